@@ -25,6 +25,7 @@ import io.flotilla.cli.command.UpCommand;
 import io.flotilla.cli.command.UpgradeCommand;
 import io.flotilla.cli.command.ViewCommands;
 import io.flotilla.cli.output.OutputOptions;
+import io.flotilla.cli.output.TerminalText;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
@@ -241,7 +242,7 @@ final class Flotilla implements Runnable {
     if (wantsJson(parsed)) {
       context.err().println(json(failure.reason(), failure.userMessage(), failure.exitCode()));
     } else {
-      context.err().println("flotilla: " + failure.userMessage());
+      context.err().println("flotilla: " + TerminalText.lines(failure.userMessage()));
       if (!(e instanceof CliException)) {
         e.printStackTrace(context.err());
       }

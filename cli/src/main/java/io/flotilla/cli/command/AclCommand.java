@@ -5,6 +5,7 @@ import io.flotilla.cli.client.AdminSession;
 import io.flotilla.cli.client.CliContext;
 import io.flotilla.cli.client.CliException;
 import io.flotilla.cli.client.ExitCode;
+import io.flotilla.cli.output.TerminalText;
 import io.flotilla.proto.admin.ImportUsersRequest;
 import io.flotilla.proto.admin.ImportUsersResponse;
 import java.io.IOException;
@@ -54,7 +55,7 @@ public final class AclCommand {
                 response.getUsersCount() == 0
                     ? "No users found in the file.\n"
                     : "Users imported and active on all nodes: "
-                        + String.join(", ", response.getUsersList())
+                        + TerminalText.line(String.join(", ", response.getUsersList()))
                         + ".\n");
         return ExitCode.OK.number();
       }

@@ -7,6 +7,7 @@ import static io.flotilla.proto.admin.ImportLeftOutReason.IMPORT_LEFT_OUT_REASON
 import io.flotilla.cli.client.Terminal;
 import io.flotilla.cli.output.CellFormat;
 import io.flotilla.cli.output.Table;
+import io.flotilla.cli.output.TerminalText;
 import io.flotilla.proto.admin.ImportCheckpoint;
 import io.flotilla.proto.admin.ImportCounts;
 import io.flotilla.proto.admin.ImportLeftOut;
@@ -119,7 +120,7 @@ final class ImportReports {
         ", ",
         counts.getLeftOutList().stream()
             .filter(l -> wanted.contains(l.getReason()))
-            .map(l -> l.getCount() + " " + l.getWhat() + exampleKeys(l))
+            .map(l -> l.getCount() + " " + TerminalText.line(l.getWhat()) + exampleKeys(l))
             .toList());
   }
 
@@ -128,7 +129,7 @@ final class ImportReports {
       return "";
     }
     return " ("
-        + String.join(", ", skipped.getKeysList())
+        + TerminalText.line(String.join(", ", skipped.getKeysList()))
         + (skipped.getCount() > skipped.getKeysCount() ? ", …)" : ")");
   }
 
@@ -172,7 +173,10 @@ final class ImportReports {
           .append(".\n");
     }
     for (ImportLeftOut skipped : counts.getLeftOutList()) {
-      text.append("Skipped ").append(skipped.getCount()).append(' ').append(skipped.getWhat());
+      text.append("Skipped ")
+          .append(skipped.getCount())
+          .append(' ')
+          .append(TerminalText.line(skipped.getWhat()));
       text.append(exampleKeys(skipped));
       text.append(skipped.getMissed() ? "\n" : " (as requested, or not a key)\n");
     }
@@ -185,8 +189,8 @@ final class ImportReports {
             CellFormat.bytes(report.getFileSize()),
             report.getRdbVersion(),
             report.getRedisVersion().startsWith("Valkey")
-                ? report.getRedisVersion()
-                : "Redis " + CellFormat.orDash(report.getRedisVersion()),
+                ? TerminalText.line(report.getRedisVersion())
+                : "Redis " + CellFormat.orDash(TerminalText.line(report.getRedisVersion())),
             report.getTookMillis() / 1000.0));
     return text.toString();
   }

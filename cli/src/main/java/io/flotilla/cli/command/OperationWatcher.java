@@ -6,6 +6,7 @@ import io.flotilla.cli.client.CliException;
 import io.flotilla.cli.client.ExitCode;
 import io.flotilla.cli.client.HostPort;
 import io.flotilla.cli.output.ProgressLine;
+import io.flotilla.cli.output.TerminalText;
 import io.flotilla.proto.admin.ListOperationsRequest;
 import io.flotilla.proto.admin.ListOperationsResponse;
 import io.flotilla.proto.admin.NodeStatus;
@@ -91,7 +92,7 @@ final class OperationWatcher implements AutoCloseable {
                       + "/"
                       + current.getStepsCount()
                       + " "
-                      + current.getSteps(printedSteps).getWhat());
+                      + TerminalText.line(current.getSteps(printedSteps).getWhat()));
           context.err().flush();
         }
         if (isRunning(current) && !current.getNote().isEmpty() && !current.getNote().equals(note)) {
@@ -100,7 +101,7 @@ final class OperationWatcher implements AutoCloseable {
               .err()
               .println(
                   (current.hasMoveSlots() ? "Retrying batch: " : "  waiting: ")
-                      + current.getNote()
+                      + TerminalText.line(current.getNote())
                       + ".");
           context.err().flush();
         }

@@ -47,13 +47,13 @@ public final class StepViews {
         Locale.ROOT,
         "Operation %d (%s), %s: %d of %d steps, %s moved, in %.1f s%s.\n",
         operation.getNumber(),
-        operation.getWhat(),
+        TerminalText.line(operation.getWhat()),
         state(operation),
         operation.getStepsDone(),
         operation.getStepsCount(),
         CellFormat.bytes(sum(operation, StepStatus::getBytesMoved)),
         operation.getTookMillis() / 1000.0,
-        operation.getNote().isEmpty() ? "" : "; " + operation.getNote());
+        operation.getNote().isEmpty() ? "" : "; " + TerminalText.line(operation.getNote()));
   }
 
   /** Describes the operation, and its current step if it has not finished. */

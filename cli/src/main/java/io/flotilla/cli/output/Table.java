@@ -12,13 +12,17 @@ import java.util.stream.IntStream;
  *
  * <p>If the terminal is too narrow, whole columns are hidden, least important first, and a footer
  * lists them; wrapped lines or truncated numbers would be misread. The first column is always
- * shown. A cell must be one line of single-width characters (names, numbers, addresses).
+ * shown. Control characters are escaped, and all characters are assumed to be one column wide.
  */
 public final class Table {
   private static final String GAP = "  ";
 
   /** A cell's text and style. */
   public record Cell(String text, CellStyle style) {
+    public Cell {
+      text = TerminalText.line(text);
+    }
+
     static Cell of(String text) {
       return new Cell(text, CellStyle.PLAIN);
     }
@@ -36,7 +40,7 @@ public final class Table {
 
   /** Adds a left-aligned text column. */
   public Table column(String title, int rank) {
-    columns.add(new Column(title, false, rank));
+    columns.add(new Column(TerminalText.line(title), false, rank));
     return this;
   }
 

@@ -79,9 +79,11 @@ public final class TableViews {
             status.getFeatureLevel(),
             status.getMetadata().getLeaderName().isEmpty()
                 ? "none"
-                : status.getMetadata().getLeaderName()));
+                : TerminalText.line(status.getMetadata().getLeaderName())));
     for (String problem : status.getProblemsList()) {
-      text.append(health.style().paint("! ", terminal.colors())).append(problem).append('\n');
+      text.append(health.style().paint("! ", terminal.colors()))
+          .append(TerminalText.line(problem))
+          .append('\n');
     }
     text.append('\n').append(nodes(status.getNodesList()));
     text.append('\n').append(shards(status.getShardsList()));

@@ -29,6 +29,17 @@ final class TableTest {
   }
 
   @Test
+  void controlCharactersAreEscaped() {
+    Table table = new Table().column("n\r1", 0).column("KEYS", 0).row("ä\nb\033[31m", 7);
+    assertThat(table.render(Terminal.PLAIN))
+        .isEqualTo(
+            """
+            n\\x0d1          KEYS
+            ä\\x0ab\\x1b[31m  7
+            """);
+  }
+
+  @Test
   void narrowTerminalHidesLeastImportantColumns() {
     assertThat(table().render(new Terminal(false, 20)))
         .isEqualTo(
