@@ -4,9 +4,12 @@
   configuration, pass -Dlogback.configurationFile=FILE.
 -->
 <configuration>
+  <conversionRule conversionWord="escapedMessage" class="io.flotilla.node.logging.EscapedMessageConverter"/>
+  <conversionRule conversionWord="escapedThrowable" class="io.flotilla.node.logging.EscapedThrowableConverter"/>
+
   <appender name="OUT" class="ch.qos.logback.core.ConsoleAppender">
     <encoder>
-      <pattern>%d{yyyy-MM-dd'T'HH:mm:ss.SSSXXX} %-5level %logger{0} - %msg%n</pattern>
+      <pattern>%d{yyyy-MM-dd'T'HH:mm:ss.SSSXXX} %-5level %logger{0} - %escapedMessage%n%escapedThrowable</pattern>
     </encoder>
   </appender>
 

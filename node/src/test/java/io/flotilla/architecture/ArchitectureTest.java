@@ -50,6 +50,7 @@ final class ArchitectureTest {
           "consistency",
           "diagnostics",
           "guards",
+          "logging",
           "metadata",
           "metrics",
           "migration",

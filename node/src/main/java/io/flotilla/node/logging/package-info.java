@@ -1,0 +1,5 @@
+/** The node's log output: its format, its level, and the escaping of untrusted text. */
+@NullMarked
+package io.flotilla.node.logging;
+
+import org.jspecify.annotations.NullMarked;
