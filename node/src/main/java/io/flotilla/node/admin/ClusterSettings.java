@@ -1,5 +1,7 @@
 package io.flotilla.node.admin;
 
+import io.flotilla.node.metadata.MetadataGroup;
+import io.flotilla.node.metadata.RetryBudget;
 import io.flotilla.node.rpc.AdminException;
 import io.flotilla.node.rpc.AdminException.Kind;
 import io.flotilla.node.rpc.ClusterContext;
@@ -18,12 +20,13 @@ import io.flotilla.statemachine.metadata.ApplyResult;
 import java.nio.file.FileSystems;
 import java.nio.file.Path;
 import java.nio.file.PathMatcher;
-import java.util.LinkedHashMap;
-import java.util.Map;
+import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 
 /** Lists cluster and node settings, and changes cluster settings. */
 final class ClusterSettings {
+  /** How long a change is retried while other changes conflict with it. */
+  private static final Duration TIMEOUT = Duration.ofSeconds(10);
 
   private final SettingsHandler node;
 
@@ -39,14 +42,12 @@ final class ClusterSettings {
     if (cluster != null) {
       MetadataState state = cluster.state().get();
       b.setVersion(state.getSettingsVersion());
-      Map<String, String> set = new LinkedHashMap<>();
-      state.getSettingsList().forEach(s -> set.put(s.getName(), s.getValue()));
       for (SettingsHandler.ClusterSetting known : node.clusterSettings()) {
         if (glob.matches(Path.of(known.name()))) {
           b.addSettings(
               Setting.newBuilder()
                   .setName(known.name())
-                  .setValue(set.getOrDefault(known.name(), known.defaultValue()))
+                  .setValue(valueOf(known, state))
                   .setDefaultValue(known.defaultValue())
                   .setDescription(known.description())
                   .setScope(SettingScope.SETTING_SCOPE_CLUSTER));
@@ -68,22 +69,21 @@ final class ClusterSettings {
       throw new AdminException(
           Kind.INVALID, "bad-value", request.getName() + ": " + e.getMessage());
     }
-    MetadataState state = cluster.state().get();
-    PutSetting.Builder put = PutSetting.newBuilder().setName(request.getName()).setValue(value);
+    Change change = put(cluster, known, value, request.getExpectedVersion());
     return SetConfigResponse.newBuilder()
-        .setPreviousValue(valueOf(known, state))
-        .setVersion(put(cluster, put, request.getExpectedVersion(), state).version())
+        .setPreviousValue(change.previousValue())
+        .setVersion(change.version())
         .build();
   }
 
   ResetConfigResponse reset(ClusterContext cluster, ResetConfigRequest request) {
     SettingsHandler.ClusterSetting known = clusterSetting(request.getName());
-    MetadataState state = cluster.state().get();
-    PutSetting.Builder put = PutSetting.newBuilder().setName(request.getName());
+    String stored = known.defaultValue().equals(known.unsetValue()) ? null : known.defaultValue();
+    Change change = put(cluster, known, stored, request.getExpectedVersion());
     return ResetConfigResponse.newBuilder()
-        .setPreviousValue(valueOf(known, state))
+        .setPreviousValue(change.previousValue())
         .setDefaultValue(known.defaultValue())
-        .setVersion(put(cluster, put, request.getExpectedVersion(), state).version())
+        .setVersion(change.version())
         .build();
   }
 
@@ -103,7 +103,12 @@ final class ClusterSettings {
         .findFirst()
         .orElseThrow(() ->
             new AdminException(
-                Kind.NOT_FOUND, "unknown-setting", "cluster setting \"" + name + "\" not found"));
+                Kind.NOT_FOUND,
+                "unknown-setting",
+                "cluster setting \""
+                    + name
+                    + "\" not found. `flotilla config get` lists the settings;"
+                    + " per-node parameters such as loglevel are changed with CONFIG SET"));
   }
 
   private static String valueOf(SettingsHandler.ClusterSetting setting, MetadataState state) {
@@ -111,16 +116,44 @@ final class ClusterSettings {
         .filter(s -> s.getName().equals(setting.name()))
         .map(io.flotilla.proto.metadata.Setting::getValue)
         .findFirst()
-        .orElse(setting.defaultValue());
+        .orElse(setting.unsetValue());
   }
 
+  private record Change(String previousValue, long version) {}
+
   /**
-   * Commits the change if the settings version matches the caller's expected version or, if none
-   * was given, the version seen here.
+   * Stores a value, or removes it if it is null. The change is a compare-and-set, so that the
+   * previous value is exact; it is retried unless the caller expects a particular version.
    */
-  private static ApplyResult put(
-      ClusterContext cluster, PutSetting.Builder put, long expectedVersion, MetadataState seen) {
-    put.setIfSettingsVersion(expectedVersion != 0 ? expectedVersion : seen.getSettingsVersion());
-    return cluster.change(MetadataEntry.newBuilder().setPutSetting(put).build());
+  private static Change put(
+      ClusterContext cluster,
+      SettingsHandler.ClusterSetting setting,
+      @Nullable String value,
+      long expectedVersion) {
+    PutSetting.Builder put = PutSetting.newBuilder().setName(setting.name());
+    if (value != null) {
+      put.setValue(value);
+    }
+    RetryBudget budget = new RetryBudget(TIMEOUT);
+    while (true) {
+      awaitApplied(cluster, cluster.change(MetadataGroup.BARRIER), budget);
+      MetadataState seen = cluster.state().get();
+      put.setIfSettingsVersion(expectedVersion != 0 ? expectedVersion : seen.getSettingsVersion());
+      try {
+        ApplyResult result = cluster.change(MetadataEntry.newBuilder().setPutSetting(put).build());
+        awaitApplied(cluster, result, budget);
+        return new Change(valueOf(setting, seen), result.version());
+      } catch (AdminException e) {
+        if (e.kind() != Kind.ABORTED || expectedVersion != 0 || budget.remaining().isZero()) {
+          throw e;
+        }
+      }
+    }
+  }
+
+  /** Gives this node time to apply the result, so that its next read includes it. */
+  private static void awaitApplied(ClusterContext cluster, ApplyResult result, RetryBudget budget) {
+    boolean unused =
+        budget.retryUntil(() -> cluster.state().get().getVersion() >= result.version());
   }
 }

@@ -14,6 +14,7 @@ import java.util.HashMap;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.TreeMap;
 import java.util.UUID;
 import java.util.random.RandomGenerator;
@@ -47,6 +48,14 @@ public final class BootstrapPlan {
       List.of(
           Setting.newBuilder().setName("protected-mode").setValue("yes").build(),
           Setting.newBuilder().setName("flotilla-rebuild-after").setValue("1800").build());
+
+  /** Returns the value that a new cluster stores for this setting, if it stores one. */
+  public static Optional<String> initialValue(String setting) {
+    return INITIAL_SETTINGS.stream()
+        .filter(each -> each.getName().equals(setting))
+        .map(Setting::getValue)
+        .findAny();
+  }
 
   /**
    * Returns a plan for these nodes, in this order. The cluster starts at the highest feature level

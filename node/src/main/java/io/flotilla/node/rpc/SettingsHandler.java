@@ -15,7 +15,16 @@ public interface SettingsHandler {
   interface ClusterSetting {
     String name();
 
+    /** The value in a new cluster and after a reset. */
     String defaultValue();
+
+    /**
+     * The value in force while none is stored. It differs from the default if clusters that predate
+     * the setting must keep their behavior.
+     */
+    default String unsetValue() {
+      return defaultValue();
+    }
 
     String description();
 
