@@ -1,15 +1,18 @@
 package io.flotilla.node;
 
+import io.flotilla.node.commands.ParameterAdvice;
 import io.flotilla.node.config.ConfigException;
 import io.flotilla.node.config.ConfigKeys;
 import io.flotilla.node.config.NodeConfig;
 import io.flotilla.node.diagnostics.RecentLog;
 import io.flotilla.node.raft.Halt;
 import io.flotilla.node.recovery.DirectoryRecovery;
+import io.flotilla.node.server.ConfigCheck;
 import io.flotilla.node.server.FullDiskDiagnosis;
 import io.flotilla.node.server.NodeExitCode;
 import io.flotilla.node.server.RunningNode;
 import io.flotilla.node.server.StartupException;
+import io.flotilla.node.server.StartupLog;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -20,7 +23,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Entry point of the node process. Reads settings from {@code --config FILE}, the environment, or
- * both.
+ * both. With {@code --check}, it only validates them.
  *
  * <p>Exits with an {@link NodeExitCode}. SIGTERM and SIGINT cause a graceful shutdown: the hook
  * signals the main thread to stop the node, waits for it, and exits with the main thread's code,
@@ -48,17 +51,26 @@ public final class Main {
     List<String> args = new ArrayList<>(List.of(arguments));
     boolean recovers = args.remove(RECOVER);
     boolean confirmed = recovers && args.remove("--yes");
+    boolean checks = !recovers && args.remove("--check");
     boolean hasFile = args.size() == 2 && args.get(0).equals("--config");
     if (!hasFile && (!args.isEmpty() || !NodeConfig.hasSettings(System.getenv()))) {
       System.err.println(
-          "usage: flotilla node --config FILE, or pass settings as environment variables,"
+          "usage: flotilla node --config FILE [--check], or pass settings as environment variables,"
               + " e.g. FLOTILLA_SET_NODE_NAME=n1");
       exit(NodeExitCode.USAGE);
       return;
     }
     NodeConfig config;
     try {
-      config = NodeConfig.read(hasFile ? Path.of(args.get(1)) : null, System.getenv());
+      config =
+          NodeConfig.read(
+              hasFile ? Path.of(args.get(1)) : null, System.getenv(), new ParameterAdvice());
+      if (checks) {
+        ConfigCheck.run(config);
+        System.out.println(config.source() + " is valid.");
+        exit(NodeExitCode.STOPPED);
+        return;
+      }
     } catch (ConfigException e) {
       System.err.println("flotilla: " + e.source() + " is invalid:");
       e.problems().forEach(p -> System.err.println("  " + p));
@@ -71,6 +83,7 @@ public final class Main {
       exit(new DirectoryRecovery(config, confirmed, System.out).run(System.err));
       return;
     }
+    StartupLog.begin(config);
     CountDownLatch done = new CountDownLatch(1);
     Thread main = Thread.currentThread();
     ProcessState running = new ProcessState();

@@ -38,7 +38,8 @@ import picocli.CommandLine.Parameters;
     description = {
       "Run or manage individual nodes.",
       "To run a node in the foreground, use `flotilla node --config FILE`. See"
-          + " docs/reference/config.md for the settings."
+          + " docs/reference/config.md for the settings. Add `--check` to validate the file"
+          + " without starting the node."
     })
 public final class NodeCommand {
   private static final Duration NODE_TIMEOUT = Duration.ofSeconds(60);

@@ -219,8 +219,8 @@ final class AclCommands {
   private Reply list(Session session, byte[][] argv) {
     return bulkArray(
         users.users().values().stream()
-            .map(
-                each -> each.withRequirepass(session.context().settings().password()).toAclLine()));
+            .map(each ->
+                each.withNodePassword(session.context().settings().password()).toAclLine()));
   }
 
   private Reply getUser(Session session, byte[][] argv) {
@@ -228,7 +228,7 @@ final class AclCommands {
     if (stored == null) {
       return Reply.NIL;
     }
-    AclUser user = stored.withRequirepass(session.context().settings().password());
+    AclUser user = stored.withNodePassword(session.context().settings().password());
     List<Selector> selectors = user.permissions().selectors();
     List<Reply> fields =
         new ArrayList<>(

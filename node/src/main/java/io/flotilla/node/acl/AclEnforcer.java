@@ -9,6 +9,7 @@ import io.flotilla.node.session.RequestGate;
 import io.flotilla.node.session.RequestGate.Stage;
 import io.flotilla.node.session.Session;
 import io.flotilla.node.session.SessionContext;
+import io.flotilla.node.session.TransactionAccess;
 import io.flotilla.statemachine.acl.Denial;
 import io.flotilla.statemachine.acl.Permissions;
 import io.flotilla.statemachine.bytes.Ascii;
@@ -17,11 +18,14 @@ import io.flotilla.statemachine.command.CommandException;
 import io.flotilla.statemachine.command.CommandGroup;
 import io.flotilla.statemachine.reply.Reply;
 import java.time.Duration;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.function.Function;
 import java.util.function.Predicate;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -38,11 +42,20 @@ public final class AclEnforcer implements CommandFeature, Authenticator, Request
   private static final Set<String> ALLOWED_WHILE_JOINING =
       Set.of("auth", "hello", "info", "ping", "quit");
 
+  /** A transaction's log entry carries one set of permissions. */
+  private static final Reply SCRIPT_PERMISSIONS_DIFFER =
+      Reply.error(
+          "NOPERM the script was not run: the permissions changed after an earlier script of this"
+              + " transaction; run it in a separate transaction");
+
   private final LocalAclUsers users;
   private final ClusterUsers cluster;
   private final Function<Session, String> clientInfo;
   private final AclLog denials = new AclLog();
   private final LogThrottle failedLoginThrottle = new LogThrottle(Duration.ofSeconds(1));
+
+  /** The last password that CONFIG SET received on this node. Only in memory, for CONFIG GET. */
+  private volatile String lastRequirepass = "";
 
   /**
    * Creates an enforcer for the given users.
@@ -83,17 +96,28 @@ public final class AclEnforcer implements CommandFeature, Authenticator, Request
 
   @Override
   public boolean isWithoutPassword(SessionContext sessionContext) {
-    return usesNodePassword() && sessionContext.settings().password().isEmpty();
+    return defaultUser().withNodePassword(sessionContext.settings().password()).noPassword();
   }
 
   @Override
-  public boolean usesNodePassword() {
-    return defaultUser().noPassword();
+  public String requirepass(SessionContext sessionContext) {
+    String nodePassword = sessionContext.settings().password();
+    List<String> hashes = defaultUser().withNodePassword(nodePassword).hashes();
+    return Stream.of(lastRequirepass, nodePassword)
+        .filter(known -> hashes.contains(AclUser.hash(Ascii.bytes(known))))
+        .findFirst()
+        .orElse("");
+  }
+
+  @Override
+  public void setRequirepass(String password) {
+    cluster.setRequirepass(password);
+    lastRequirepass = password;
   }
 
   @Override
   public boolean isOpen(SessionContext sessionContext) {
-    AclUser user = defaultUser().withRequirepass(sessionContext.settings().password());
+    AclUser user = defaultUser().withNodePassword(sessionContext.settings().password());
     return user.enabled() && user.noPassword();
   }
 
@@ -103,7 +127,7 @@ public final class AclEnforcer implements CommandFeature, Authenticator, Request
     AclUser account = users.users().get(name);
     if (account != null
         && account
-            .withRequirepass(session.context().settings().password())
+            .withNodePassword(session.context().settings().password())
             .acceptsPassword(password)) {
       Login.of(session, users).switchTo(account);
       session.authenticate(true);
@@ -160,15 +184,43 @@ public final class AclEnforcer implements CommandFeature, Authenticator, Request
   }
 
   @Override
-  public @Nullable Reply rejectionInExec(Session session, ClientRequest queued) {
-    if (Login.of(session, users).isQueueChecked()) {
-      return null;
+  public TransactionAccess checkTransaction(Session session, List<ClientRequest> queued) {
+    Login login = Login.of(session, users);
+    boolean changesAccess = queued.stream().anyMatch(QueuedAccessChanges::isChange);
+    Permissions current = login.permissions();
+    if (!changesAccess && login.isQueueChecked()) {
+      return new TransactionAccess(Map.of(), current, false);
     }
-    Denial denial = permissions(session).denial(queued.entry().command(), queued.arguments());
-    if (denial == null) {
-      return null;
+    Map<String, AclUser> stored = users.users();
+    QueuedAccessChanges changes =
+        new QueuedAccessChanges(
+            stored,
+            cluster,
+            session.context().settings().password(),
+            Login.nameOf(session),
+            login.user(stored) == null);
+    Map<Integer, Reply> rejections = new HashMap<>();
+    Permissions ofScripts = null;
+    for (int i = 0; i < queued.size(); i++) {
+      ClientRequest each = queued.get(i);
+      Permissions permissions = changes.permissions();
+      Denial denial = permissions.denial(each.entry().command(), each.arguments());
+      if (denial != null) {
+        logDenial(session, denial, true);
+        rejections.put(i, deniedInExec(denial));
+      } else if (!each.entry().command().runsScript()) {
+        changes.add(each);
+      } else if (ofScripts == null) {
+        ofScripts = permissions;
+      } else if (!ofScripts.text().equals(permissions.text())) {
+        rejections.put(i, SCRIPT_PERMISSIONS_DIFFER);
+      }
     }
-    logDenial(session, denial, true);
+    return new TransactionAccess(
+        rejections, Objects.requireNonNullElse(ofScripts, current), changesAccess);
+  }
+
+  private static Reply deniedInExec(Denial denial) {
     return Reply.error(
         "NOPERM ACLs rules changed between the moment the transaction was accumulated and the EXEC call."
             + " This command is no longer allowed for the following reason: no permission to "

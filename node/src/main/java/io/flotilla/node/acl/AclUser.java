@@ -87,15 +87,15 @@ record AclUser(
   }
 
   /**
-   * Applies a node's {@code requirepass}, which takes effect only while the cluster's default user
-   * has no password.
+   * Applies a node's {@code client.password-file}, which takes effect only while the cluster's
+   * default user has no password.
    */
-  AclUser withRequirepass(String nodePassword) {
+  AclUser withNodePassword(String nodePassword) {
     return noPassword && !nodePassword.isEmpty() && name().equals(DEFAULT_NAME)
         ? new AclUser(
             enabled,
             false,
-            List.of(hash(nodePassword.getBytes(StandardCharsets.UTF_8))),
+            List.of(hash(Ascii.bytes(nodePassword))),
             sanitizes,
             permissions,
             creationVersion)

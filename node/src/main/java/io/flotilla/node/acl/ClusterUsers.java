@@ -50,7 +50,7 @@ public final class ClusterUsers {
    * Creates an editor for the cluster's users.
    *
    * @param isCommand whether Redis has a command with this full name
-   * @param nodePassword this node's {@code requirepass}
+   * @param nodePassword the password from this node's {@code client.password-file}
    */
   public ClusterUsers(
       ClusterAccess cluster,
@@ -64,24 +64,45 @@ public final class ClusterUsers {
     this.timeout = timeout;
   }
 
-  /**
-   * The node's {@code requirepass} becomes a cluster-wide password only if the rules modify
-   * passwords.
-   */
   void set(String name, List<String> rules) {
+    put(name, stored -> Optional.of(edit(stored.orElseGet(() -> AclUser.newUser(name)), rules)));
+    awaitAllNodes();
+  }
+
+  /**
+   * Returns the user that the rules produce, without storing it. The node's own password becomes a
+   * cluster-wide password only if the rules modify passwords. Does not block.
+   */
+  AclUser edit(AclUser before, List<String> rules) {
     boolean changesPasswords =
         rules.stream().anyMatch(rule -> rule.matches("(?is)[<>#!].*|nopass|resetpass|reset"));
-    put(
-        name,
-        stored -> {
-          AclUser before = stored.orElseGet(() -> AclUser.newUser(name));
-          return Optional.of(
-              AclUserEdit.apply(
-                  changesPasswords ? before.withRequirepass(nodePassword.get()) : before,
-                  rules,
-                  isCommand));
-        });
-    awaitAllNodes();
+    return AclUserEdit.apply(
+        changesPasswords ? before.withNodePassword(nodePassword.get()) : before, rules, isCommand);
+  }
+
+  /** The rules for the default user that are equivalent to setting {@code requirepass}. */
+  static List<String> requirepassRules(String password) {
+    return password.isEmpty() ? List.of("nopass") : List.of("resetpass", ">" + password);
+  }
+
+  /** Replaces the default user's passwords; an empty password removes them. */
+  void setRequirepass(String password) {
+    if (password.isEmpty() && !nodePassword.get().isEmpty()) {
+      throw new CommandException(
+          "ERR this node requires the password in its client.password-file whenever the cluster"
+              + " has none. Remove that setting from every node first, or run ACL SETUSER default"
+              + " nopass to use the file's password");
+    }
+    MetadataState state = editor.latest(new RetryBudget(timeout));
+    if (password.isEmpty() && find(state, AclUser.DEFAULT_NAME).isEmpty()) {
+      return;
+    }
+    if (state.getFeatureLevel() < MIN_FEATURE_LEVEL) {
+      throw new CommandException(
+          "ERR a cluster-wide password requires a newer feature level; run 'flotilla upgrade"
+              + " finalize', or set client.password-file on every node");
+    }
+    set(AclUser.DEFAULT_NAME, requirepassRules(password));
   }
 
   /** Returns the number of users deleted. */
@@ -117,7 +138,10 @@ public final class ClusterUsers {
   public List<String> load(String file) {
     Map<String, AclUser> users = new LinkedHashMap<>();
     List<String> lines =
-        Ascii.text(file.getBytes(StandardCharsets.UTF_8)).lines().map(String::trim).toList();
+        Ascii.text(file.getBytes(StandardCharsets.UTF_8))
+            .lines()
+            .map(line -> RedisCliOutput.unquote(line.trim()))
+            .toList();
     for (int i = 0; i < lines.size(); i++) {
       try {
         if (!lines.get(i).isEmpty() && !lines.get(i).startsWith("#")) {
@@ -125,7 +149,7 @@ public final class ClusterUsers {
         }
       } catch (CommandException e) {
         throw new CommandException(
-            e.reply().text().replaceFirst("^ERR ", "ERR line " + (i + 1) + ": "));
+            decode(e.reply().text()).replaceFirst("^ERR ", "ERR line " + (i + 1) + ": "));
       }
     }
     Set<String> all = new HashSet<>(users.keySet());
@@ -137,9 +161,12 @@ public final class ClusterUsers {
         .sorted(Comparator.comparing(user -> user.name().equals(AclUser.DEFAULT_NAME)))
         .forEachOrdered(user -> puts.change(() -> put(user.name(), stored -> Optional.of(user))));
     awaitAllNodes();
-    return users.keySet().stream()
-        .map(name -> new String(Ascii.bytes(name), StandardCharsets.UTF_8))
-        .toList();
+    return users.keySet().stream().map(ClusterUsers::decode).toList();
+  }
+
+  /** Decodes a string in which each char represents one byte of UTF-8. */
+  private static String decode(String bytes) {
+    return new String(Ascii.bytes(bytes), StandardCharsets.UTF_8);
   }
 
   private void parseLine(List<String> tokens, Map<String, AclUser> users) {

@@ -56,7 +56,7 @@ final class Login implements SessionFeature {
   }
 
   /** Returns null if the user was deleted, even if a new user has the same name. */
-  private @Nullable AclUser user(Map<String, AclUser> all) {
+  @Nullable AclUser user(Map<String, AclUser> all) {
     AclUser user = all.get(name);
     return user != null && user.creationVersion() == creationVersion ? user : null;
   }

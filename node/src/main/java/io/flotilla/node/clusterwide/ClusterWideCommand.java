@@ -40,7 +40,11 @@ public record ClusterWideCommand(Target target, Function<byte[][], Reply> work)
 
   @Override
   public void runInExec(Session session, ClientRequest request, ReplyCallback callback) {
-    byte[][] argv = request.arguments();
+    start(session, request.arguments(), callback);
+  }
+
+  /** Starts the work for these arguments. The callback is called on the session's loop. */
+  public void start(Session session, byte[][] argv, ReplyCallback callback) {
     session
         .feature(TaskQueue.class, TaskQueue::new)
         .add(new Task(() -> computeReply(argv), callback));

@@ -5,6 +5,7 @@ import static io.flotilla.statemachine.command.CommandFlag.LOADING;
 import static io.flotilla.statemachine.command.CommandFlag.NOSCRIPT;
 import static io.flotilla.statemachine.command.CommandFlag.STALE;
 
+import io.flotilla.node.session.ClientNames;
 import io.flotilla.node.session.CommandRegistry.Bindings;
 import io.flotilla.node.session.Session;
 import io.flotilla.statemachine.bytes.Ascii;
@@ -12,7 +13,6 @@ import io.flotilla.statemachine.command.CommandSpec;
 import io.flotilla.statemachine.command.RedisErrors;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.List;
-import org.jspecify.annotations.Nullable;
 
 /** The CLIENT subcommands, which inspect and control connections. */
 final class ClientCommands {
@@ -85,16 +85,6 @@ final class ClientCommands {
               "Unblocks a client blocked by a blocking command from a different connection."),
           adminSpec("CLIENT UNPAUSE", "6.2.0", "Resumes processing commands from paused clients."));
 
-  private static final Reply BAD_NAME =
-      Reply.error("ERR Client names cannot contain spaces, newlines or special characters.");
-
-  /** ACL LOG, SLOWLOG and CLIENT LIST copy a client's name and library for each entry. */
-  private static final int MAX_NAME_BYTES = 4096;
-
-  private static final Reply NAME_TOO_LONG =
-      Reply.error(
-          "ERR a client name, lib-name or lib-ver may have at most " + MAX_NAME_BYTES + " bytes");
-
   private static CommandSpec spec(String syntax, String since, String summary) {
     return CommandSpec.node(syntax)
         .since(since)
@@ -134,16 +124,6 @@ final class ClientCommands {
             }));
   }
 
-  /** Redis's rule: printable ASCII without spaces. */
-  private static boolean isName(byte[] name) {
-    for (byte b : name) {
-      if (b < '!' || b > '~') {
-        return false;
-      }
-    }
-    return true;
-  }
-
   private static Reply onOff(byte[] arg, java.util.function.Consumer<Boolean> setting) {
     switch (CommandUtils.upper(arg)) {
       case "ON" -> setting.accept(true);
@@ -155,16 +135,8 @@ final class ClientCommands {
     return Reply.OK;
   }
 
-  /** The error for this client name; null if it is valid. */
-  static @Nullable Reply nameError(byte[] name) {
-    if (name.length > MAX_NAME_BYTES) {
-      return NAME_TOO_LONG;
-    }
-    return isName(name) ? null : BAD_NAME;
-  }
-
   private static Reply setName(Session session, byte[][] argv) {
-    Reply error = nameError(argv[2]);
+    Reply error = ClientNames.error(argv[2]);
     if (error != null) {
       return error;
     }
@@ -178,12 +150,9 @@ final class ClientCommands {
     if (!attribute.equals("lib-name") && !attribute.equals("lib-ver")) {
       return Reply.error("ERR Unrecognized option '" + option + "'");
     }
-    if (argv[3].length > MAX_NAME_BYTES) {
-      return NAME_TOO_LONG;
-    }
-    if (!isName(argv[3])) {
-      return Reply.error(
-          "ERR " + attribute + " cannot contain spaces, newlines or special characters.");
+    Reply error = ClientNames.error(attribute, argv[3]);
+    if (error != null) {
+      return error;
     }
     if (attribute.equals("lib-name")) {
       session.client().libraryName(Ascii.text(argv[3]));

@@ -26,7 +26,7 @@ public final class ClientList {
         .inOrder(
             "client|info",
             CommandUtils.prompt(
-                (session, argv) -> CommandUtils.text(line(session, requestBytes(argv)) + "\n")))
+                (session, argv) -> verbatim(line(session, requestBytes(argv)) + "\n")))
         .inOrder("client|kill", CommandUtils.prompt(ClientList::kill))
         .inOrder("client|list", CommandUtils.prompt(ClientList::list));
   }
@@ -46,7 +46,12 @@ public final class ClientList {
         lines.append(line(each, each.id() == session.id() ? requestBytes(argv) : 0)).append('\n');
       }
     }
-    return new Reply.Verbatim("txt", lines.toString().getBytes(StandardCharsets.ISO_8859_1));
+    return verbatim(lines.toString());
+  }
+
+  /** Each char represents one byte, because user names are binary strings. */
+  private static Reply verbatim(String lines) {
+    return new Reply.Verbatim("txt", lines.getBytes(StandardCharsets.ISO_8859_1));
   }
 
   /**

@@ -5,13 +5,16 @@ import static io.flotilla.statemachine.command.CommandFlag.LOADING;
 import static io.flotilla.statemachine.command.CommandFlag.NOSCRIPT;
 import static io.flotilla.statemachine.command.CommandFlag.STALE;
 
+import io.flotilla.node.clusterwide.ClusterWideCommand;
 import io.flotilla.node.commands.ConfigParameters.BadValue;
 import io.flotilla.node.session.CommandRegistry.Bindings;
+import io.flotilla.node.session.CommandRunner;
 import io.flotilla.node.session.GlobMatchBudget;
 import io.flotilla.node.session.NodeCommand;
 import io.flotilla.node.session.Session;
 import io.flotilla.node.session.SessionContext;
 import io.flotilla.statemachine.bytes.Ascii;
+import io.flotilla.statemachine.command.CommandException;
 import io.flotilla.statemachine.command.CommandSpec;
 import io.flotilla.statemachine.command.RedisErrors;
 import io.flotilla.statemachine.reply.Reply;
@@ -44,7 +47,7 @@ final class ConfigCommands {
               .tips("request_policy:all_nodes", "response_policy:all_succeeded"),
           spec("CONFIG RESETSTAT", "Resets the server's statistics.")
               .tips("request_policy:all_nodes", "response_policy:all_succeeded"),
-          spec("CONFIG REWRITE", "Not supported: Flotilla never rewrites the configuration file.")
+          spec("CONFIG REWRITE", "Checks that all changed parameters survive a restart.")
               .since("2.8.0")
               .tips("request_policy:all_nodes", "response_policy:all_succeeded"),
           CommandSpec.node("CONFIG HELP")
@@ -74,13 +77,20 @@ final class ConfigCommands {
         .inOrder("config|get", CommandUtils.lookup(this::get))
         .inOrder("config|set", (NodeCommand.Async) this::set)
         .inOrder("config|resetstat", (NodeCommand.Async) this::resetStat)
-        .inOrder(
-            "config|rewrite",
-            CommandUtils.prompt((session, argv) ->
-                Reply.error(
-                    "ERR CONFIG REWRITE is not supported on Flotilla: the node never modifies its"
-                        + " configuration file, and cluster-wide settings are stored in the metadata"
-                        + " group; see 'flotilla config'")));
+        .inOrder("config|rewrite", CommandUtils.prompt((session, argv) -> rewrite(session)));
+  }
+
+  /** Writes nothing: cluster-wide parameters are already durable, and the others cannot be. */
+  private Reply rewrite(Session session) {
+    List<String> lost = parameters.lostOnRestart(session.context());
+    return lost.isEmpty()
+        ? Reply.OK
+        : Reply.error(
+            "ERR CONFIG REWRITE cannot save "
+                + String.join(", ", lost)
+                + ": Flotilla never modifies its configuration file. Set them again after a"
+                + " restart, or use the corresponding node settings. Cluster-wide parameters and"
+                + " requirepass are already saved");
   }
 
   private Reply get(Session session, byte[][] argv) {
@@ -119,13 +129,9 @@ final class ConfigCommands {
         later.complete(failed(name, "duplicate parameter"));
         return;
       }
-      if (name.equals("requirepass") && !context.registry().authenticator().usesNodePassword()) {
-        later.complete(
-            failed(name, "the default user has cluster-wide passwords: use ACL SETUSER default"));
-        return;
-      }
       changes.put(name, Ascii.text(argv[i + 1]));
     }
+    String password = changes.remove(ConfigParameters.REQUIREPASS);
     Map<String, String> local = new LinkedHashMap<>();
     Map<String, String> shared = new LinkedHashMap<>();
     for (Map.Entry<String, String> change : changes.entrySet()) {
@@ -143,6 +149,51 @@ final class ConfigCommands {
         return;
       }
     }
+    if (password == null) {
+      apply(session, local, shared, later);
+      return;
+    }
+    new ClusterWideCommand(CommandRunner.Target.NODE, any -> setPassword(context, password))
+        .start(
+            session,
+            argv,
+            outcome -> {
+              // UNCONFIRMED means that the password is committed.
+              if (outcome instanceof Reply.Error error && !error.code().equals("UNCONFIRMED")) {
+                later.complete(outcome);
+              } else {
+                apply(session, local, shared, rest -> later.complete(combined(outcome, rest)));
+              }
+            });
+  }
+
+  private static Reply setPassword(SessionContext context, String password) {
+    try {
+      context.registry().authenticator().setRequirepass(password);
+      return Reply.OK;
+    } catch (CommandException e) {
+      return e.reply().code().equals("ERR")
+          ? failed(ConfigParameters.REQUIREPASS, e.reply().text().substring("ERR ".length()))
+          : e.reply();
+    }
+  }
+
+  /** The password and the other parameters are separate changes of the metadata. */
+  private static Reply combined(Reply ofPassword, Reply ofRest) {
+    return ofRest instanceof Reply.Error error
+        ? Reply.error(
+            "TIMEOUT partially applied: requirepass was set, but the rest of the command failed: "
+                + error.text())
+        : ofPassword;
+  }
+
+  /** Commits the cluster-wide changes, and applies the local ones if that succeeds. */
+  private void apply(
+      Session session,
+      Map<String, String> local,
+      Map<String, String> shared,
+      NodeCommand.ReplyCallback later) {
+    SessionContext context = session.context();
     if (shared.isEmpty()) {
       local.forEach((name, value) -> parameters.apply(context, name, value));
       later.complete(Reply.OK);

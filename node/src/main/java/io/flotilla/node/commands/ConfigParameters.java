@@ -1,5 +1,7 @@
 package io.flotilla.node.commands;
 
+import io.flotilla.node.config.LogLevel;
+import io.flotilla.node.logging.LogOutput;
 import io.flotilla.node.placement.PlacementSetting;
 import io.flotilla.node.session.ClientMemoryLimit;
 import io.flotilla.node.session.ClientType;
@@ -15,6 +17,7 @@ import io.flotilla.statemachine.datatypes.EncodingLimits;
 import io.flotilla.statemachine.keyspace.EvictionPolicy;
 import io.flotilla.statemachine.keyspace.NotificationConfig;
 import java.math.BigDecimal;
+import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -34,12 +37,11 @@ import org.jspecify.annotations.Nullable;
  * The CONFIG parameters under their Redis names: the values each accepts and the effect of changing
  * it.
  *
- * <p>There are four kinds. <i>Shared</i> parameters affect command replies, so they are
- * cluster-wide: the metadata group commits a change, and every shard receives it as a log entry.
- * <i>Local</i> parameters apply to this node's sessions. <i>Fixed</i> parameters report constant
- * behavior or values that only the configuration file can change. <i>Stored</i> parameters tune
- * mechanisms that Flotilla lacks; they are stored so that tools that set them keep working, and
- * have no effect unless a feature subscribes with {@link #subscribe}.
+ * <p><i>Shared</i> parameters affect command replies, so they are cluster-wide: the metadata group
+ * commits a change, and every shard receives it as a log entry. <i>Local</i> parameters apply to
+ * this node's sessions. <i>Fixed</i> parameters report constant behavior or values that only the
+ * configuration file can change. <i>Stored</i> parameters are kept here for the components that
+ * read them or {@link #subscribe} to them, unless they are {@link IgnoredParameters}.
  *
  * <p>Thread-safe.
  */
@@ -75,12 +77,28 @@ public final class ConfigParameters {
     /** Never changed by CONFIG SET. */
     record Fixed(String value) implements Kind {}
 
-    /** Stored, but has no effect. */
+    /** Kept in memory on this node. */
     record Stored(String initial) implements Kind {}
+
+    /** The default user's password, which is part of the cluster's ACL. */
+    record Password() implements Kind {}
+
+    /** The level of this process's log. */
+    record Logging() implements Kind {}
 
     /** Like {@link Fixed}, but rejected with its own error message. */
     record Rejected(String value, String reason) implements Kind {}
   }
+
+  /** Where a change of a parameter applies. */
+  enum Scope {
+    CLUSTER,
+    NODE,
+    READ_ONLY,
+    IGNORED
+  }
+
+  static final String REQUIREPASS = "requirepass";
 
   private record Parameter(Type type, Kind kind) {}
 
@@ -90,6 +108,15 @@ public final class ConfigParameters {
   private final Map<String, Parameter> byName = new TreeMap<>();
   private final Map<String, String> stored = new ConcurrentHashMap<>();
   private final Map<String, LongConsumer> listeners = new ConcurrentHashMap<>();
+  private final IgnoredParameters ignored = new IgnoredParameters();
+
+  /** The values at startup of the node-scoped parameters that have been set since. */
+  private final Map<String, String> startupValues = new ConcurrentHashMap<>();
+
+  /** Returns parameters that belong to no node, for looking up names and scopes. */
+  static ConfigParameters withoutNode() {
+    return new ConfigParameters("", 0, "", 0);
+  }
 
   /**
    * Creates a node's parameters.
@@ -144,7 +171,11 @@ public final class ConfigParameters {
                 .toArray(String[]::new)),
         "noeviction");
 
-    local("requirepass", value -> value, SessionSettings::password, SessionSettings::withPassword);
+    byName.put(REQUIREPASS, new Parameter(value -> value, new Kind.Password()));
+    byName.put(
+        "loglevel",
+        new Parameter(
+            choice("debug", "verbose", "notice", "warning", "nothing"), new Kind.Logging()));
     local(
         "maxclients",
         integer(1, INT_MAX),
@@ -199,7 +230,7 @@ public final class ConfigParameters {
                 "" + port,
                 "Unable to listen on this port: change listen.client in the node's configuration file")));
     fixed("bind", host);
-    fixed("dir", directory);
+    fixed("dir", Ascii.text(directory.getBytes(StandardCharsets.UTF_8)));
     fixed("databases", "1");
     fixed("appendonly", "yes");
     fixed("appendfsync", "always");
@@ -239,7 +270,6 @@ public final class ConfigParameters {
     stored("min-slaves-to-write", integer(0, INT_MAX), "0");
     stored("cluster-node-timeout", integer(0, Long.MAX_VALUE), "15000");
     stored("cluster-allow-reads-when-down", YES_NO, "no");
-    stored("loglevel", choice("debug", "verbose", "notice", "warning", "nothing"), "notice");
     stored("tracking-table-max-keys", integer(0, Long.MAX_VALUE), "1000000");
     stored("client-query-buffer-limit", memory(1 << 20), "1073741824");
     stored("list-max-ziplist-entries", integer(0, Long.MAX_VALUE), "512");
@@ -283,6 +313,8 @@ public final class ConfigParameters {
             : value;
       }
       case Kind.Local local -> local.read().apply(context.settings());
+      case Kind.Password password -> context.registry().authenticator().requirepass(context);
+      case Kind.Logging logging -> LogOutput.PROCESS.level().name().toLowerCase(Locale.ROOT);
       case Kind.Fixed fixed -> fixed.value();
       case Kind.Rejected rejected -> rejected.value();
       case Kind.Stored initial -> {
@@ -306,8 +338,41 @@ public final class ConfigParameters {
     return byName.containsKey(name);
   }
 
+  /** Returns all names, sorted. */
+  List<String> names() {
+    return List.copyOf(byName.keySet());
+  }
+
+  /** Whether the parameter is accepted but has no effect. */
+  public static boolean isIgnored(String name) {
+    return IgnoredParameters.reason(name) != null;
+  }
+
+  Scope scope(String name) {
+    if (isIgnored(name)) {
+      return Scope.IGNORED;
+    }
+    return switch (parameter(name).kind()) {
+      case Kind.Shared shared -> Scope.CLUSTER;
+      case Kind.Password password -> Scope.CLUSTER;
+      case Kind.Local local -> name.equals("enable-debug-command") ? Scope.READ_ONLY : Scope.NODE;
+      case Kind.Logging logging -> Scope.NODE;
+      case Kind.Stored kept -> Scope.NODE;
+      case Kind.Fixed fixed -> Scope.READ_ONLY;
+      case Kind.Rejected rejected -> Scope.READ_ONLY;
+    };
+  }
+
+  /** Returns the names of the parameters whose effective values a restart would undo. */
+  List<String> lostOnRestart(SessionContext context) {
+    return startupValues.keySet().stream()
+        .filter(name -> !value(context, name).equals(startupValues.get(name)))
+        .sorted()
+        .toList();
+  }
+
   /**
-   * Validates a change.
+   * Validates a change, and logs the first change of a parameter that has no effect.
    *
    * @return the normalized value
    * @throws BadValue with Redis's error text
@@ -320,8 +385,7 @@ public final class ConfigParameters {
       }
       return value;
     }
-    boolean fixed = parameter.kind() instanceof Kind.Fixed || name.equals("enable-debug-command");
-    if (fixed) {
+    if (scope(name) == Scope.READ_ONLY) {
       if (!value.equals(value(context, name))) {
         throw new BadValue("can't set immutable config");
       }
@@ -337,6 +401,9 @@ public final class ConfigParameters {
               + level
               + "; run 'flotilla upgrade finalize' first");
     }
+    if (scope(name) == Scope.IGNORED && !normalized.equals(value(context, name))) {
+      ignored.changed(name);
+    }
     return normalized;
   }
 
@@ -347,7 +414,14 @@ public final class ConfigParameters {
 
   /** Applies a change that has passed {@link #check} and is not cluster-wide. */
   void apply(SessionContext context, String name, String value) {
+    if (scope(name) == Scope.NODE) {
+      startupValues.putIfAbsent(name, value(context, name));
+    }
     switch (parameter(name).kind()) {
+      case Kind.Logging logging ->
+          LogOutput.PROCESS.setLevel(LogLevel.valueOf(value.toUpperCase(Locale.ROOT)));
+      case Kind.Password password ->
+          throw new IllegalArgumentException(name + " is a cluster-wide parameter");
       case Kind.Local local -> context.settings(settings -> local.write().apply(settings, value));
       case Kind.Stored remembered -> {
         stored.put(name, value);

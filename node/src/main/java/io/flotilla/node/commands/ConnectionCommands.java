@@ -10,12 +10,15 @@ import static io.flotilla.statemachine.command.CommandFlag.STALE;
 import io.flotilla.node.resp.Protocol;
 import io.flotilla.node.session.ClientType;
 import io.flotilla.node.session.CommandRegistry.Bindings;
+import io.flotilla.node.session.HelloArguments;
 import io.flotilla.node.session.Session;
 import io.flotilla.statemachine.bytes.Ascii;
+import io.flotilla.statemachine.command.CommandException;
 import io.flotilla.statemachine.command.CommandSpec;
 import io.flotilla.statemachine.command.RedisErrors;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.List;
+import java.util.Objects;
 
 /** Connection commands: handshake, authentication, read mode and disconnect. */
 final class ConnectionCommands {
@@ -79,7 +82,6 @@ final class ConnectionCommands {
       Reply.error(
           "ERR AUTH <password> called without any password configured for the default user. Are you sure your configuration is"
               + " correct?");
-  private static final Reply NO_PROTOCOL = Reply.error("NOPROTO unsupported protocol version");
   private static final Reply NOT_AUTHENTICATED =
       Reply.error(
           "NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO <proto> AUTH <user> <pass>"
@@ -165,35 +167,16 @@ final class ConnectionCommands {
   }
 
   private Reply hello(Session session, byte[][] argv) {
-    Protocol protocol = session.client().protocol();
-    if (argv.length > 1) {
-      Long version = CommandUtils.integer(argv[1]);
-      if (version == null) {
-        return Reply.error("ERR Protocol version is not an integer or out of range");
-      }
-      if (version != 2 && version != 3) {
-        return NO_PROTOCOL;
-      }
-      protocol = version == 2 ? Protocol.RESP2 : Protocol.RESP3;
+    HelloArguments hello;
+    try {
+      hello = HelloArguments.parse(argv);
+    } catch (CommandException e) {
+      return e.reply();
     }
-    byte[] name = null;
-    byte[] user = null;
-    byte[] password = null;
-    for (int i = 2; i < argv.length; i++) {
-      String option = CommandUtils.upper(argv[i]);
-      if (option.equals("AUTH") && i + 2 < argv.length) {
-        user = argv[++i];
-        password = argv[++i];
-      } else if (option.equals("SETNAME") && i + 1 < argv.length) {
-        name = argv[++i];
-        Reply error = ClientCommands.nameError(name);
-        if (error != null) {
-          return error;
-        }
-      } else {
-        return Reply.error("ERR Syntax error in HELLO option '" + Ascii.text(argv[i]) + "'");
-      }
-    }
+    Protocol protocol = Objects.requireNonNullElse(hello.protocol(), session.client().protocol());
+    byte[] name = hello.name();
+    byte[] user = hello.user();
+    byte[] password = hello.password();
     if (user != null && password != null) {
       Reply authReply = authenticate(session, user, password);
       if (authReply instanceof Reply.Error) {

@@ -7,7 +7,10 @@ final class InfoText {
   private InfoText() {}
 
   static void field(StringBuilder out, String name, Object value) {
-    out.append(name).append(':').append(value).append("\r\n");
+    out.append(name).append(':');
+    // A value such as a file name must not start a new line, which clients would parse as a field.
+    value.toString().chars().forEach(c -> out.append(Character.isISOControl(c) ? '_' : (char) c));
+    out.append("\r\n");
   }
 
   static String decimal(double value) {

@@ -127,6 +127,21 @@ public final class ConfigKey<T> {
     return scalar(name, "text", defaultValue, description, rationale, text -> text);
   }
 
+  /** Creates a setting for a name that appears in tables and messages. */
+  static ConfigKey<String> label(
+      String name, @Nullable String defaultValue, String description, String rationale) {
+    return scalar(name, "text", defaultValue, description, rationale, ConfigKey::printable);
+  }
+
+  /** Returns the text, or throws if it contains a control character. */
+  static String printable(String text) {
+    if (text.chars().anyMatch(Character::isISOControl)) {
+      throw new IllegalArgumentException(
+          "a name must not contain line breaks or other control characters");
+    }
+    return text;
+  }
+
   static ConfigKey<Path> path(
       String name, @Nullable String defaultValue, String description, String rationale) {
     return scalar(name, "path", defaultValue, description, rationale, ConfigPaths::parse);
@@ -158,7 +173,7 @@ public final class ConfigKey<T> {
         description,
         rationale,
         text ->
-            switch (text) {
+            switch (text.toLowerCase(Locale.ROOT)) {
               case "true" -> true;
               case "false" -> false;
               default ->
@@ -191,7 +206,7 @@ public final class ConfigKey<T> {
         description,
         rationale,
         text -> {
-          int index = names.indexOf(text);
+          int index = names.indexOf(text.toLowerCase(Locale.ROOT));
           if (index < 0) {
             throw new IllegalArgumentException(
                 "\"" + text + "\" is not " + String.join(" or ", names));

@@ -24,7 +24,7 @@ public final class ConfigKeys {
 
   public static final ConfigKey<String> NODE_NAME =
       key(
-          ConfigKey.text(
+          ConfigKey.label(
               "node.name",
               null,
               "Human-readable name of the node. Must be unique in the cluster.",
@@ -41,7 +41,7 @@ public final class ConfigKeys {
 
   public static final ConfigKey<String> NODE_ZONE =
       key(
-          ConfigKey.text(
+          ConfigKey.label(
               "node.zone",
               "",
               "Failure domain of the node, such as a rack, a server room or an availability zone.",
@@ -161,8 +161,8 @@ public final class ConfigKeys {
           ConfigKey.text(
               "client.password-file",
               "",
-              "File whose first line is the password of the default user. If empty, this node"
-                  + " sets no password.",
+              "File whose first line is the password of the default user on this node, unless"
+                  + " `CONFIG SET requirepass` or `ACL SETUSER` has set one for the cluster.",
               "The password is kept in a separate file because configuration files get"
                   + " printed, diffed and committed to repositories."));
 
@@ -580,6 +580,26 @@ public final class ConfigKeys {
                       + " overhead negligible while limiting how long a diverged replica can go"
                       + " undetected and become leader.")
               .withAlias("check.every-minutes"));
+
+  // Logging
+
+  public static final ConfigKey<LogLevel> LOG_LEVEL =
+      key(
+          ConfigKey.choice(
+              "log.level",
+              LogLevel.NOTICE,
+              "Log level at startup, like Redis's `loglevel`. `CONFIG SET loglevel` changes it"
+                  + " until the node restarts.",
+              "`notice` logs one line per state change. `verbose` adds retries and connection"
+                  + " errors, and `debug` also adds the events of the Raft library."));
+
+  public static final ConfigKey<LogFormat> LOG_FORMAT =
+      key(
+          ConfigKey.choice(
+              "log.format",
+              LogFormat.TEXT,
+              "Format of the log. `json` writes one object per line.",
+              "Use `json` for a log collector, so that a stack trace stays in one record."));
 
   // Shutdown
 

@@ -1,5 +1,9 @@
 package io.flotilla.node.config;
 
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 
 /**
@@ -21,16 +25,24 @@ public final class ConfigReference {
         The node does not start if a key is unknown, a value is out of range or two values conflict.
         Environment variables override the file: `FLOTILLA_SET_LISTEN_CLIENT` sets `listen.client`. Replace dots and hyphens with
         `_`, and separate list elements with commas. An unknown `FLOTILLA_SET_` variable also prevents startup.
-        Cluster-wide settings are not in this file: see `flotilla config`.
+        `flotilla node --config FILE --check` validates a file without starting the node.
+        Cluster-wide settings are not in this file: see [CONFIG parameters](parameters.md).
         """);
-    String section = "";
+    Map<String, List<ConfigKey<?>>> sections = new LinkedHashMap<>();
     for (ConfigKey<?> key : ConfigKeys.all()) {
-      String first = key.name().substring(0, key.name().indexOf('.'));
-      if (!first.equals(section)) {
-        section = first;
-        page.append("\n## ").append(section).append("\n\n");
-        page.append("| Key | Values | Default | Description | Notes |\n|---|---|---|---|---|\n");
-      }
+      String section = key.name().substring(0, key.name().indexOf('.'));
+      sections.computeIfAbsent(section, any -> new ArrayList<>()).add(key);
+    }
+    sections.forEach((section, keys) -> {
+      page.append("\n## ").append(section).append("\n\n");
+      appendTable(page, keys);
+    });
+    return page.append(aliases()).toString();
+  }
+
+  private static void appendTable(StringBuilder page, List<ConfigKey<?>> keys) {
+    page.append("| Key | Values | Default | Description | Notes |\n|---|---|---|---|---|\n");
+    for (ConfigKey<?> key : keys) {
       page.append("| `").append(key.name()).append("` | ").append(key.type()).append(" | ");
       if (key.defaultValue() == null) {
         page.append("required");
@@ -45,7 +57,6 @@ public final class ConfigReference {
           .append(key.rationale())
           .append(" |\n");
     }
-    return page.append(aliases()).toString();
   }
 
   private static String aliases() {

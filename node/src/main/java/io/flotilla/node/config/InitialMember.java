@@ -8,7 +8,8 @@ public record InitialMember(String name, HostPort admin) {
       throw new IllegalArgumentException("\"" + text + "\" is not name=host:port");
     }
     return new InitialMember(
-        text.substring(0, equals).strip(), HostPort.parse(text.substring(equals + 1).strip()));
+        ConfigKey.printable(text.substring(0, equals).strip()),
+        HostPort.parse(text.substring(equals + 1).strip()));
   }
 
   @Override

@@ -65,19 +65,26 @@ public final class NodeConfig {
     return read(file, Map.of());
   }
 
+  /** As {@link #read(Path, Map, MisplacedSettings)}, without advice for unknown names. */
+  public static NodeConfig read(@Nullable Path file, Map<String, String> environment)
+      throws ConfigException {
+    return read(file, environment, MisplacedSettings.NONE);
+  }
+
   /**
    * Reads the file, if any, and applies overrides from environment variables.
    *
    * @param environment the whole environment; unrelated variables are ignored
    */
-  public static NodeConfig read(@Nullable Path file, Map<String, String> environment)
+  public static NodeConfig read(
+      @Nullable Path file, Map<String, String> environment, MisplacedSettings misplaced)
       throws ConfigException {
     if (file == null) {
-      return parse("the environment", "", environment);
+      return parse("the environment", "", environment, misplaced);
     }
     try {
       String source = file + (hasSettings(environment) ? " with the environment" : "");
-      return parse(source, TextFile.read(file), environment);
+      return parse(source, TextFile.read(file), environment, misplaced);
     } catch (NoSuchFileException e) {
       throw new ConfigException(file.toString(), List.of("file not found"));
     } catch (CharacterCodingException e) {
@@ -99,6 +106,12 @@ public final class NodeConfig {
 
   static NodeConfig parse(String source, String text, Map<String, String> environment)
       throws ConfigException {
+    return parse(source, text, environment, MisplacedSettings.NONE);
+  }
+
+  private static NodeConfig parse(
+      String source, String text, Map<String, String> environment, MisplacedSettings misplaced)
+      throws ConfigException {
     Object root;
     try {
       LoadSettings settings =
@@ -119,8 +132,8 @@ public final class NodeConfig {
       problems.add("is not a map of settings");
     }
     resolveAliases(found, name -> name, problems);
-    found.putAll(readVariables(environment, problems));
-    return of(source, found, problems);
+    found.putAll(readVariables(environment, misplaced, problems));
+    return of(source, found, misplaced, problems);
   }
 
   /** Resolves every scalar to a string, except the null forms that templates produce. */
@@ -144,7 +157,7 @@ public final class NodeConfig {
 
   /** Returns the settings in the environment, by their names. */
   private static Map<String, List<String>> readVariables(
-      Map<String, String> environment, List<String> problems) {
+      Map<String, String> environment, MisplacedSettings misplaced, List<String> problems) {
     Map<String, String> unread = new TreeMap<>(environment);
     unread.keySet().removeIf(name -> !name.startsWith(VARIABLE_PREFIX));
     Map<String, List<String>> found = new LinkedHashMap<>();
@@ -159,7 +172,9 @@ public final class NodeConfig {
     Set<String> known =
         ConfigKeys.all().stream().map(NodeConfig::variable).collect(Collectors.toSet());
     for (String name : unread.keySet()) {
-      problems.add("unknown variable " + name + "; closest match: " + nearest(name, known));
+      String setting = name.substring(VARIABLE_PREFIX.length()).replace('_', '-');
+      problems.add(
+          "unknown variable " + name + "; " + hint(name, misplaced.advice(setting), known));
     }
     resolveAliases(found, NodeConfig::variable, problems);
     return found;
@@ -218,13 +233,17 @@ public final class NodeConfig {
   }
 
   private static NodeConfig of(
-      String source, Map<String, List<String>> found, List<String> problems)
+      String source,
+      Map<String, List<String>> found,
+      MisplacedSettings misplaced,
+      List<String> problems)
       throws ConfigException {
     Map<String, ConfigKey<?>> known = new HashMap<>();
     ConfigKeys.all().forEach(k -> known.put(k.name(), k));
     for (String name : found.keySet()) {
       if (!known.containsKey(name)) {
-        problems.add("unknown key " + name + "; closest match: " + nearest(name, known.keySet()));
+        String advice = misplaced.advice(name.substring(name.lastIndexOf('.') + 1));
+        problems.add("unknown key " + name + "; " + hint(name, advice, known.keySet()));
       }
     }
     Map<ConfigKey<?>, Object> values = new HashMap<>();
@@ -465,6 +484,10 @@ public final class NodeConfig {
 
   private String contradiction(ConfigKey<?> a, String relation, ConfigKey<?> b) {
     return a + " " + of(a) + " " + relation + " " + b + " " + of(b);
+  }
+
+  private static String hint(String name, @Nullable String advice, Set<String> known) {
+    return advice != null ? advice : "closest match: " + nearest(name, known);
   }
 
   private static String nearest(String name, Set<String> known) {

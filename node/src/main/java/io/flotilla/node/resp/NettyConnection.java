@@ -109,7 +109,7 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
     this.loop = loop;
     this.requestMemory = options.requestMemory();
     this.replies = options.replies();
-    this.decoder = new RequestDecoder(options.limits(), options.authenticated());
+    this.decoder = new RequestDecoder(options.limits(), options.sockets(), options.authenticated());
   }
 
   /** Binds the connection to its socket and opens its session. */

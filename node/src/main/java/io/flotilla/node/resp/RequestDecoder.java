@@ -60,6 +60,7 @@ public final class RequestDecoder {
   private static final int HUGE_BYTES = 32 << 20;
 
   private final RequestLimits limits;
+  private final SocketSettings sockets;
 
   private boolean authenticated;
 
@@ -112,7 +113,12 @@ public final class RequestDecoder {
    *     password is required
    */
   public RequestDecoder(RequestLimits limits, boolean authenticated) {
+    this(limits, new SocketSettings(), authenticated);
+  }
+
+  RequestDecoder(RequestLimits limits, SocketSettings sockets, boolean authenticated) {
     this.limits = limits;
+    this.sockets = sockets;
     this.authenticated = authenticated;
   }
 
@@ -306,6 +312,9 @@ public final class RequestDecoder {
     cost += length + COST_PER_ARGUMENT;
     if (cost > limits.maxRequestBytes() && dropping == null) {
       drop(ConnectionHandler.Drop.TOO_LARGE);
+    }
+    if (cost > sockets.queryBufferBytes() && dropping == null) {
+      throw new ProtocolException("the request is larger than client-query-buffer-limit");
     }
     return true;
   }

@@ -4,6 +4,7 @@ import io.flotilla.node.tls.PortTls;
 import io.netty.bootstrap.ServerBootstrap;
 import io.netty.buffer.PooledByteBufAllocator;
 import io.netty.channel.Channel;
+import io.netty.channel.ChannelConfig;
 import io.netty.channel.ChannelInitializer;
 import io.netty.channel.ChannelOption;
 import io.netty.channel.epoll.EpollChannelOption;
@@ -45,8 +46,7 @@ public final class RespServer implements AutoCloseable {
    * @param limits the limits for one request
    * @param requestMemory the memory limit for all requests together
    * @param authenticated whether clients start out authenticated
-   * @param keepAliveSeconds Redis's tcp-keepalive: idle time before a connection is probed; 0
-   *     disables it
+   * @param sockets the settings that can change at run time
    * @param tls whether plain or encrypted connections are accepted
    */
   public record Options(
@@ -56,7 +56,7 @@ public final class RespServer implements AutoCloseable {
       RequestMemoryLimit requestMemory,
       ReplyMemoryLimit replies,
       boolean authenticated,
-      int keepAliveSeconds,
+      SocketSettings sockets,
       PortTls tls) {}
 
   private final Options options;
@@ -82,9 +82,6 @@ public final class RespServer implements AutoCloseable {
             .childOption(ChannelOption.ALLOCATOR, PooledByteBufAllocator.DEFAULT)
             .childOption(ChannelOption.ALLOW_HALF_CLOSURE, true)
             .childHandler(new Initializer());
-    if (options.keepAliveSeconds() > 0) {
-      keepAlive(bootstrap, loops.isEpoll(), options.keepAliveSeconds());
-    }
     var bound = bootstrap.bind(options.address()).awaitUninterruptibly();
     if (!bound.isSuccess()) {
       if (ownLoops) {
@@ -105,24 +102,23 @@ public final class RespServer implements AutoCloseable {
   /**
    * As in Redis: the first probe after the idle time, then three probes within the same time again.
    */
-  private static void keepAlive(ServerBootstrap bootstrap, boolean epoll, int idleSeconds) {
-    bootstrap
-        .childOption(ChannelOption.SO_KEEPALIVE, true)
-        .childOption(
-            epoll
-                ? EpollChannelOption.TCP_KEEPIDLE
-                : NioChannelOption.of(ExtendedSocketOptions.TCP_KEEPIDLE),
-            idleSeconds)
-        .childOption(
-            epoll
-                ? EpollChannelOption.TCP_KEEPINTVL
-                : NioChannelOption.of(ExtendedSocketOptions.TCP_KEEPINTERVAL),
-            Math.max(1, idleSeconds / KEEPALIVE_PROBES))
-        .childOption(
-            epoll
-                ? EpollChannelOption.TCP_KEEPCNT
-                : NioChannelOption.of(ExtendedSocketOptions.TCP_KEEPCOUNT),
-            KEEPALIVE_PROBES);
+  private static void keepAlive(ChannelConfig socket, boolean epoll, int idleSeconds) {
+    socket.setOption(ChannelOption.SO_KEEPALIVE, true);
+    socket.setOption(
+        epoll
+            ? EpollChannelOption.TCP_KEEPIDLE
+            : NioChannelOption.of(ExtendedSocketOptions.TCP_KEEPIDLE),
+        idleSeconds);
+    socket.setOption(
+        epoll
+            ? EpollChannelOption.TCP_KEEPINTVL
+            : NioChannelOption.of(ExtendedSocketOptions.TCP_KEEPINTERVAL),
+        Math.max(1, idleSeconds / KEEPALIVE_PROBES));
+    socket.setOption(
+        epoll
+            ? EpollChannelOption.TCP_KEEPCNT
+            : NioChannelOption.of(ExtendedSocketOptions.TCP_KEEPCOUNT),
+        KEEPALIVE_PROBES);
   }
 
   /**
@@ -168,6 +164,10 @@ public final class RespServer implements AutoCloseable {
     @Override
     protected void initChannel(Channel channel) {
       children.add(channel);
+      int idleSeconds = options.sockets().keepAliveSeconds();
+      if (idleSeconds > 0) {
+        keepAlive(channel.config(), loops.isEpoll(), idleSeconds);
+      }
       options.tls().accepted(channel, () -> serve(channel));
     }
 

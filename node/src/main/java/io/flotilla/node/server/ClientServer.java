@@ -19,6 +19,7 @@ import io.flotilla.node.config.NodeConfig;
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.guards.DiskAdmission;
 import io.flotilla.node.guards.NodeMemory;
+import io.flotilla.node.metadata.BootstrapPlan;
 import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.node.metadata.ClusterViews;
 import io.flotilla.node.metadata.DataDirectory;
@@ -37,6 +38,7 @@ import io.flotilla.node.resp.EventLoops;
 import io.flotilla.node.resp.RequestLimits;
 import io.flotilla.node.resp.RequestMemoryLimit;
 import io.flotilla.node.resp.RespServer;
+import io.flotilla.node.resp.SocketSettings;
 import io.flotilla.node.routing.Router;
 import io.flotilla.node.rpc.SettingsHandler;
 import io.flotilla.node.scripts.ScriptCommands;
@@ -50,12 +52,14 @@ import io.flotilla.node.tls.NodeTls;
 import io.flotilla.node.tracking.TrackingCommands;
 import io.flotilla.node.tracking.TrackingTable;
 import io.flotilla.proto.identity.Membership;
+import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.command.CommandTable;
 import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.commands.CommandGroups;
 import io.flotilla.statemachine.reply.Reply;
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -68,8 +72,6 @@ import org.jspecify.annotations.Nullable;
  * connections.
  */
 final class ClientServer {
-  /** Redis's tcp-keepalive. */
-  private static final int KEEP_ALIVE_SECONDS = 300;
 
   private final ClusterUsers users;
   private final CommandTable table;
@@ -82,6 +84,7 @@ final class ClientServer {
   private final ClusterViews views;
   private final AclEnforcer access;
   private final RequestLimits limits;
+  private final SocketSettings sockets = new SocketSettings();
   private final boolean hasPasswordFile;
   private volatile @Nullable RespServer server;
 
@@ -117,6 +120,8 @@ final class ClientServer {
     messages = new MessageSender();
     tracked = new TrackingTable(bytes(config, ConfigKeys.CLIENT_TRACKING_MEBIBYTES));
     parameters.subscribe("tracking-table-max-keys", tracked::maxKeys);
+    parameters.subscribe("tcp-keepalive", sockets::setKeepAliveSeconds);
+    parameters.subscribe("client-query-buffer-limit", sockets::setQueryBufferBytes);
     users =
         new ClusterUsers(
             clusterAccess,
@@ -138,7 +143,8 @@ final class ClientServer {
             new UnsupportedCommands(),
             requestMemory,
             SessionSettings.DEFAULTS
-                .withPassword(password == null ? "" : password)
+                .withPassword(
+                    password == null ? "" : Ascii.text(password.getBytes(StandardCharsets.UTF_8)))
                 .withMaxClients(config.of(ConfigKeys.CLIENT_MAX_CONNECTIONS))
                 .withDebugCommand(config.of(ConfigKeys.CLIENT_DEBUG_COMMAND))
                 .withParkMillis(config.of(ConfigKeys.CLIENT_LEADER_WAIT_MILLIS))
@@ -166,7 +172,7 @@ final class ClientServer {
                 sessionContext.requestMemory(),
                 sessionContext.replyMemory(),
                 !hasPasswordFile,
-                KEEP_ALIVE_SECONDS,
+                sockets,
                 tls.clients()),
             new ProtectedMode(
                 sessionContext,
@@ -313,11 +319,19 @@ final class ClientServer {
 
     @Override
     public String defaultValue() {
+      return BootstrapPlan.initialValue(name).orElse(initial);
+    }
+
+    @Override
+    public String unsetValue() {
       return initial;
     }
 
     @Override
     public String description() {
+      if (ConfigParameters.isIgnored(name)) {
+        return "Redis's " + name + "; accepted, but has no effect.";
+      }
       if (name.equals(Meter.MAX_STEPS_SETTING)) {
         return "Maximum work for one command, script or transaction, in steps of about 10 ns.";
       }

@@ -29,8 +29,9 @@ final class ProtectedMode implements RespServer.Sessions {
   private static final Reply.Error DENIED =
       new Reply.Error(
           "DENIED This node is in protected mode and has no password, so it only accepts"
-              + " connections from the loopback interface. To accept other clients, 1) set"
-              + " client.password-file on each node to a file that contains a password; or, if"
+              + " connections from the loopback interface. To accept other clients, 1) run"
+              + " CONFIG SET requirepass from this node's host, or set client.password-file on each"
+              + " node to a file that contains a password; or, if"
               + " this port is not reachable by untrusted clients, 2) run CONFIG SET"
               + " protected-mode no from this node's host, which applies to the whole cluster,"
               + " or 3) set client.protected-mode to false on each node.");

@@ -13,10 +13,18 @@ public interface Authenticator {
   boolean isWithoutPassword(SessionContext context);
 
   /**
-   * Whether the node's own {@code requirepass} applies. It does not once the cluster has set
-   * passwords for the default user.
+   * The value of {@code requirepass}: a valid password of the default user if this node knows one
+   * in clear text, otherwise empty. One char represents one byte.
    */
-  boolean usesNodePassword();
+  String requirepass(SessionContext context);
+
+  /**
+   * Replaces the default user's passwords on all nodes; an empty password removes them. Blocks, so
+   * it must not be called on the loop.
+   *
+   * @throws io.flotilla.statemachine.command.CommandException with the client's error
+   */
+  void setRequirepass(String password);
 
   /** Whether a new connection is served without authenticating. */
   boolean isOpen(SessionContext context);
@@ -26,6 +34,9 @@ public interface Authenticator {
 
   /** The current permissions of the session's user. */
   Permissions permissions(Session session);
+
+  /** Checks each queued command against the permissions that apply at its position. */
+  TransactionAccess checkTransaction(Session session, List<ClientRequest> queued);
 
   /** Records the calls that a shard denied to the session's scripts. */
   void deniedInScripts(Session session, List<Denial> denials);

@@ -197,19 +197,6 @@ public final class CommandRegistry {
     return null;
   }
 
-  /** The first error from any gate for a queued request that EXEC is about to run. */
-  @Nullable Reply rejectionInExec(Session session, ClientRequest queued) {
-    for (Stage stage : Stage.values()) {
-      for (RequestGate gate : gatesOf(stage)) {
-        Reply rejection = gate.rejectionInExec(session, queued);
-        if (rejection != null) {
-          return rejection;
-        }
-      }
-    }
-    return null;
-  }
-
   private RequestGate[] gatesOf(Stage stage) {
     return stage == Stage.PERMISSIONS ? permissionGates : modeGates;
   }

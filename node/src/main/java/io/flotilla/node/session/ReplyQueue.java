@@ -103,7 +103,7 @@ final class ReplyQueue {
     connection.releaseRequest(request.cost());
     boolean failed = reply instanceof Reply.Error;
     if (failed) {
-      context.counters().error(((Reply.Error) reply).code());
+      context.counters().error((Reply.Error) reply);
     }
     if (request.hasRun()) {
       BoundCommand entry = request.entry();

@@ -28,12 +28,4 @@ public interface RequestGate {
 
   /** The error for the client, with Redis's text; null if the request may proceed. */
   @Nullable Reply rejection(Session session, ClientRequest request);
-
-  /**
-   * Checks a queued request again when EXEC is about to run it. An error replaces its reply; the
-   * other commands still run.
-   */
-  default @Nullable Reply rejectionInExec(Session session, ClientRequest queued) {
-    return null;
-  }
 }

@@ -37,7 +37,7 @@ public final class ScriptCallReporter implements ScriptCallListener {
 
   @Override
   public void caught(Reply.Error error) {
-    context.counters().error(error.code());
+    context.counters().error(error);
   }
 
   private void show(byte[][] argv) {

@@ -11,7 +11,8 @@ import java.util.concurrent.TimeUnit;
 /**
  * Settings for all sessions. Operators can change most of them at run time with CONFIG SET.
  *
- * @param password the default user's password; empty if none is required
+ * @param password the password from the node's {@code client.password-file}, one char per byte;
+ *     empty if there is none
  * @param maxClients Redis's maxclients
  * @param timeoutSeconds Redis's timeout: closes a connection that has been idle for longer; 0
  *     disables it

@@ -331,22 +331,25 @@ final class TransactionState {
       return;
     }
     List<BatchItem.Watched> conditions = watched.values().stream().map(Watch::condition).toList();
-    @Nullable Reply[] rejections = new @Nullable Reply[commands.size()];
+    TransactionAccess access =
+        context.registry().authenticator().checkTransaction(session, commands);
     List<byte[][]> onShard = new ArrayList<>();
     int slot = KeySlot.NO_KEYS;
     boolean oneSlot = true;
     boolean scripts = false;
-    for (int i = 0; i < rejections.length; i++) {
+    for (int i = 0; i < commands.size(); i++) {
       ClientRequest each = commands.get(i);
-      rejections[i] = context.registry().rejectionInExec(session, each);
-      if (rejections[i] != null || !each.entry().isShardCommand()) {
+      if (!each.entry().isShardCommand()) {
         continue;
       }
-      onShard.add(each.arguments());
-      scripts |= each.entry().command().runsScript();
+      // Denied commands are routed too, or the routing would reveal whether a queued AUTH is valid.
       int keySlot = KeySlot.of(each.entry(), each.arguments());
       oneSlot &= keySlot < 0 || slot < 0 || keySlot == slot;
       slot = keySlot >= 0 ? keySlot : slot;
+      if (access.rejection(i) == null) {
+        onShard.add(each.arguments());
+        scripts |= each.entry().command().runsScript();
+      }
     }
     RouteTable routes = context.router().table();
     for (ClientRequest each : commands) {
@@ -404,7 +407,10 @@ final class TransactionState {
     Monitor.feed(session, request);
     end();
     session.replyQueue().add(request);
-    PendingExec pendingExec = new PendingExec(request, commands, rejections);
+    PendingExec pendingExec = new PendingExec(request, commands, access);
+    if (access.changesAccess()) {
+      session.waits().begin(SessionPauseReasons.Reason.CHANGING_ACCESS);
+    }
     if (shard == null) {
       pendingExec.begin(List.of());
       return;
@@ -422,7 +428,7 @@ final class TransactionState {
                 shard,
                 slot >= 0 ? slot : ShardRequest.NO_SLOT,
                 new BatchItem.Transaction(
-                    conditions, onShard, scripts ? session.permissions() : Permissions.ALL),
+                    conditions, onShard, scripts ? access.scriptPermissions() : Permissions.ALL),
                 request,
                 pendingExec::onShardReply));
   }
@@ -482,7 +488,9 @@ final class TransactionState {
       waits.end(SessionPauseReasons.Reason.EXECUTING);
     } else if (!pendingExecs.isEmpty()) {
       waits.begin(SessionPauseReasons.Reason.EXECUTING);
-      session.connection().loop().schedule(this::runPendingExecs, 1);
+      if (!first.paused) {
+        session.connection().loop().schedule(this::runPendingExecs, 1);
+      }
     }
     if (finished) {
       first.countDown();
@@ -499,7 +507,7 @@ final class TransactionState {
   private final class PendingExec {
     private final ClientRequest exec;
     private final List<ClientRequest> commands;
-    private final @Nullable Reply[] rejections;
+    private final TransactionAccess access;
     private final Reply[] replies;
     private int missing;
     private long nodeReplyBytes;
@@ -507,21 +515,22 @@ final class TransactionState {
     private int nextShardReply;
     private int nextCommand;
 
+    /** The node commands that have started and not yet replied. */
+    private int running;
+
+    /** Whether the next pass waits for the reply to a command that may change permissions. */
+    private boolean paused;
+
     /** The permissions that the commands were checked against. */
     private final Permissions checkedPermissions = session.permissions();
 
     /** The bytes added to the node's request memory while it waits for another pass. */
     private long heldBytes;
 
-    /**
-     * Creates the pending EXEC.
-     *
-     * @param rejections for each command, the error that replaces its reply, or null
-     */
-    PendingExec(ClientRequest exec, List<ClientRequest> commands, @Nullable Reply[] rejections) {
+    PendingExec(ClientRequest exec, List<ClientRequest> commands, TransactionAccess access) {
       this.exec = exec;
       this.commands = commands;
-      this.rejections = rejections;
+      this.access = access;
       this.replies = new Reply[commands.size()];
       this.missing = replies.length + 1;
     }
@@ -531,7 +540,7 @@ final class TransactionState {
       if (fromShard instanceof Reply.Array array) {
         begin(array.elements());
       } else {
-        exec.complete(fromShard);
+        finish(fromShard);
       }
     }
 
@@ -553,12 +562,15 @@ final class TransactionState {
      */
     @SuppressWarnings("ReferenceEquality") // permissions are immutable, and replaced on each change
     boolean runPass() {
-      Permissions permissions = session.permissions();
       long busyNanos = 0;
       while (nextCommand < replies.length && busyNanos < Session.MAX_BUSY_NANOS) {
+        if (running > 0 && access.changesAccess()) {
+          paused = true;
+          break;
+        }
         int i = nextCommand++;
         ClientRequest each = commands.get(i);
-        Reply rejection = rejections[i];
+        Reply rejection = access.rejection(i);
         if (rejection != null) {
           each.entry().recordRejection();
           put(i, rejection);
@@ -569,6 +581,7 @@ final class TransactionState {
           put(i, Reply.NIL);
         } else {
           long startNanos = context.nanoTime();
+          Permissions permissions = session.permissions();
           Denial denial =
               permissions == checkedPermissions
                   ? null
@@ -614,8 +627,14 @@ final class TransactionState {
       NodeCommand.ReplyCallback callback =
           reply -> {
             nodeReplyBytes += limited ? ReplySize.of(reply) - AWAITED_REPLY_BYTES : 0;
+            running--;
             onReply(at, reply);
+            if (paused) {
+              paused = false;
+              session.connection().loop().execute(TransactionState.this::runPendingExecs);
+            }
           };
+      running++;
       inExec = true;
       command.entry().runner().runInExec(session, command, callback);
       inExec = false;
@@ -632,7 +651,7 @@ final class TransactionState {
 
     private void put(int at, Reply reply) {
       if (reply instanceof Reply.Error error) {
-        context.counters().error(error.code());
+        context.counters().error(error);
       }
       replies[at] = reply;
       countDown();
@@ -640,7 +659,20 @@ final class TransactionState {
 
     private void countDown() {
       if (--missing == 0) {
-        exec.complete(Reply.array(List.of(replies)));
+        finish(Reply.array(List.of(replies)));
+      }
+    }
+
+    private void finish(Reply reply) {
+      exec.complete(reply);
+      if (access.changesAccess()) {
+        session
+            .connection()
+            .loop()
+            .execute(() -> {
+              session.waits().end(SessionPauseReasons.Reason.CHANGING_ACCESS);
+              session.waits().resume();
+            });
       }
     }
   }

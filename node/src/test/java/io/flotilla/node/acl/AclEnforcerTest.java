@@ -9,8 +9,10 @@ import io.flotilla.node.session.ClientRegistry;
 import io.flotilla.node.session.RespClient;
 import io.flotilla.node.session.TestNode;
 import io.flotilla.proto.metadata.MetadataState;
+import io.flotilla.statemachine.bytes.Ascii;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -161,21 +163,6 @@ final class AclEnforcerTest {
   }
 
   @Test
-  void requirepassAppliesUntilDefaultUserHasPassword() {
-    admin
-        .expect("CONFIG SET requirepass first", "OK")
-        .expect("ACL SETUSER default -flushall", "OK")
-        .expect("CONFIG SET requirepass own", "OK")
-        .expect("AUTH first", WRONGPASS)
-        .expect("ACL SETUSER default >next", "OK")
-        .expect("AUTH own", "OK")
-        .expect("AUTH next", "OK")
-        .expect("ACL SETUSER default <own", "OK")
-        .expect("AUTH own", WRONGPASS);
-    assertThat(admin.call("CONFIG SET requirepass other")).contains("use ACL SETUSER default");
-  }
-
-  @Test
   void unauthenticatedClientThatNeverReadsIsClosed() {
     admin.expect("CONFIG SET requirepass secret", "OK");
     try (RespClient unauthenticated = node.connect()) {
@@ -222,6 +209,31 @@ final class AclEnforcerTest {
     assertThat(node.cluster.metadata().getUsersCount()).isZero();
     assertThat(users(ClusterUsers.TIMEOUT).load(file)).containsExactly("ada");
     ada.expect("AUTH ada secret", "OK").expect("GET b", "nil").expect("SET b 1", NO_KEY);
+  }
+
+  @Test
+  void aclFileErrorQuotesTheWordAsTyped() {
+    assertThatThrownBy(() -> users(ClusterUsers.TIMEOUT).load("user u on Zoë"))
+        .hasMessageContaining("'Zoë'");
+  }
+
+  @Test
+  void aclListOutputFromTerminalIsImported() {
+    String file =
+        """
+         9) "user ada on nopass ~a\\"b\\\\\\\\ +@all"
+        10) "user zo\\xc3\\xab off -@all"
+        """;
+    assertThat(users(ClusterUsers.TIMEOUT).load(file)).containsExactly("ada", "zoë");
+    ada.expect("AUTH ada any", "OK").expect("GET a\"b\\", "nil").expect("GET ab", NO_KEY);
+  }
+
+  @Test
+  void clientInfoShowsTheBytesOfTheUserName() {
+    String name = Ascii.text("ä".getBytes(StandardCharsets.UTF_8));
+    admin.expect("ACL SETUSER " + name + " on nopass +@all", "OK");
+    assertThat(ada.expect("AUTH " + name + " any", "OK").call("CLIENT INFO"))
+        .contains(" user=" + name + " ");
   }
 
   /** A partitioned node receives both changes at once. */

@@ -335,9 +335,7 @@ class AdminServiceTest {
     assertThatThrownBy(() -> admin.replaceNode(request).next())
         .isInstanceOfSatisfying(
             StatusRuntimeException.class,
-            e ->
-                assertThat(e.getStatus().getDescription())
-                    .contains("node n2 is not serving yet"));
+            e -> assertThat(e.getStatus().getDescription()).contains("node n2 is not serving yet"));
   }
 
   @Test

@@ -687,8 +687,6 @@ class NodeCommandsTest {
       assertThat(client.call("MIGRATE 127.0.0.1 6379 a 0 100"))
           .startsWith("(error) ERR MIGRATE is not supported on Flotilla")
           .contains("DUMP and RESTORE");
-      assertThat(client.call("CONFIG REWRITE"))
-          .startsWith("(error) ERR CONFIG REWRITE is not supported on Flotilla");
       assertThat(client.call("LOLWUT")).contains("Flotilla ver. 0.1.0");
     }
   }

@@ -55,6 +55,31 @@ final class NodeConfigTest {
   }
 
   @Test
+  void booleansAndChoicesIgnoreCase() throws ConfigException {
+    NodeConfig config = parse(MINIMAL + "client.protected-mode: FALSE\nlog.format: JSON\n");
+    assertThat(config.of(ConfigKeys.CLIENT_PROTECTED_MODE)).isFalse();
+    assertThat(config.of(ConfigKeys.LOG_FORMAT)).isEqualTo(LogFormat.JSON);
+  }
+
+  @Test
+  void namesWithControlCharactersAreRejected() {
+    assertThat(
+            problems(
+                """
+                node: {name: "a\\tb", directory: d, zone: "a\\nb\\e[31m"}
+                cluster.members: ["a\\eb=127.0.0.1:36379"]
+                """))
+        .hasSize(3)
+        .allMatch(problem -> problem.endsWith("control characters"));
+  }
+
+  @Test
+  void referencePageHasEachHeadingOnce() {
+    assertThat(ConfigReference.markdown().lines().filter(line -> line.startsWith("#")))
+        .doesNotHaveDuplicates();
+  }
+
+  @Test
   void parsesFullFile() throws ConfigException {
     NodeConfig config =
         parse(

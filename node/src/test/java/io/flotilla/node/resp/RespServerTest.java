@@ -43,6 +43,7 @@ import org.junit.jupiter.params.provider.MethodSource;
 class RespServerTest {
   private static final int TIMEOUT_MILLIS = Math.toIntExact(TestTimeouts.WAIT.toMillis());
 
+  private final SocketSettings sockets = new SocketSettings();
   private final List<Echo> sessions = new CopyOnWriteArrayList<>();
   private @org.jspecify.annotations.Nullable RespServer server;
   private PortTls tls = PortTls.PLAIN;
@@ -321,6 +322,17 @@ class RespServerTest {
   }
 
   @Test
+  void keepaliveCanBeDisabledForNewConnections() throws IOException {
+    sockets.setKeepAliveSeconds(0);
+    try (Socket client = connect(RequestMemoryLimit.forHeap(1L << 30))) {
+      send(client, "ECHO a\r\n");
+      expect(client, "$1\r\na\r\n");
+      NettyConnection connection = (NettyConnection) only().connection;
+      assertThat(connection.socket().config().getOption(ChannelOption.SO_KEEPALIVE)).isFalse();
+    }
+  }
+
+  @Test
   void portInUseIsReported() throws IOException {
     try (Socket client = connect(RequestMemoryLimit.forHeap(1L << 30))) {
       assertThat(client.isConnected()).isTrue();
@@ -365,7 +377,7 @@ class RespServerTest {
         requestMemory,
         new ReplyMemoryLimit(1L << 30),
         true,
-        300,
+        sockets,
         tls);
   }
 

@@ -168,11 +168,6 @@ class FeatureTest {
             ? Reply.error("NOPERM not " + forbidden)
             : null;
       }
-
-      @Override
-      public @Nullable Reply rejectionInExec(Session session, ClientRequest queued) {
-        return rejection(session, queued);
-      }
     }
 
     Session session() throws InterruptedException {
@@ -279,12 +274,10 @@ class FeatureTest {
   }
 
   @Test
-  void gateIsCheckedOnArrivalAndAtExec() {
+  void gateIsCheckedOnArrival() {
     try (RespClient client = node.connect()) {
-      client.expect("MULTI", "OK").expect("SET a 1", "QUEUED").expect("GET a", "QUEUED");
       feature.forbidden = "set";
       client
-          .expect("EXEC", "[(error) NOPERM not set, nil]")
           .expect("SET a 1", "(error) NOPERM not set")
           .expect("MULTI", "OK")
           .expect("SET a 1", "(error) NOPERM not set")

@@ -32,6 +32,7 @@ import io.flotilla.node.pubsub.ShardMessages;
 import io.flotilla.node.resp.RequestLimits;
 import io.flotilla.node.resp.RequestMemoryLimit;
 import io.flotilla.node.resp.RespServer;
+import io.flotilla.node.resp.SocketSettings;
 import io.flotilla.node.resp.SocketTransport;
 import io.flotilla.node.routing.Router;
 import io.flotilla.node.scripts.MachineCluster;
@@ -230,6 +231,8 @@ public final class TestNode implements AutoCloseable, NodeInfo {
     ConfigParameters parameters =
         new ConfigParameters("127.0.0.1", 7000, "/data", RequestLimits.DEFAULT_MAX_BULK_BYTES);
     parameters.subscribe("tracking-table-max-keys", tracked::maxKeys);
+    SocketSettings sockets = new SocketSettings();
+    parameters.subscribe("client-query-buffer-limit", sockets::setQueryBufferBytes);
     RequestMemoryLimit requestMemory = new RequestMemoryLimit(1 << 24, 1 << 28);
     context =
         new SessionContext(
@@ -255,7 +258,7 @@ public final class TestNode implements AutoCloseable, NodeInfo {
                   requestMemory,
                   context.replyMemory(),
                   true,
-                  300,
+                  sockets,
                   PortTls.PLAIN),
               transport,
               context);

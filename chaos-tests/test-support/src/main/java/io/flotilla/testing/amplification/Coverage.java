@@ -19,7 +19,6 @@ public final class Coverage {
       Set.of(
           "acl|load",
           "cluster|cancelslotmigrations",
-          "config|rewrite",
           "debug",
           "function|kill",
           "latency|graph",

@@ -1,5 +1,6 @@
 package io.flotilla.node.session.stats;
 
+import io.flotilla.statemachine.reply.Reply;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;
@@ -9,6 +10,9 @@ import java.util.concurrent.atomic.LongAdder;
 public final class SessionCounters {
   /** Normal use never produces more distinct error codes than this; same limit as Redis. */
   private static final int MAX_ERROR_CODES = 128;
+
+  /** Same as in Redis. */
+  private static final int MAX_CODE_LENGTH = 30;
 
   public final LongAdder connections = new LongAdder();
   public final LongAdder rejectedConnections = new LongAdder();
@@ -46,7 +50,9 @@ public final class SessionCounters {
     return outRate.perSecond();
   }
 
-  public void error(String code) {
+  /** Counts an error reply under its code. */
+  public void error(Reply.Error error) {
+    String code = codeOf(error.text());
     errorReplies.increment();
     LongAdder counter = errors.get(code);
     if (counter == null && errors.size() < MAX_ERROR_CODES) {
@@ -55,6 +61,22 @@ public final class SessionCounters {
     if (counter != null) {
       counter.increment();
     }
+  }
+
+  /**
+   * Returns the first word of an error as part of an INFO field name. Scripts choose their errors
+   * freely, so, as in Redis, a text without a short first word counts as ERR.
+   */
+  private static String codeOf(String text) {
+    StringBuilder code = new StringBuilder();
+    for (int i = 0; i < text.length() && i <= MAX_CODE_LENGTH; i++) {
+      char c = text.charAt(i);
+      if (c == ' ' || c == '\r' || c == '\n') {
+        return code.toString();
+      }
+      code.append(c < ' ' || c > '~' || c == ':' || c == '#' ? '_' : c);
+    }
+    return "ERR";
   }
 
   /** The number of error replies, by error code. */

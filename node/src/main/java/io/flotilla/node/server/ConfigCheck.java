@@ -1,0 +1,57 @@
+package io.flotilla.node.server;
+
+import io.flotilla.node.config.ConfigException;
+import io.flotilla.node.config.ConfigKeys;
+import io.flotilla.node.config.NodeConfig;
+import io.flotilla.node.tls.ClusterSecret;
+import io.flotilla.node.tls.NodeTls;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+
+/**
+ * {@code flotilla node --check}: loads the files that a configuration names, as startup does. It
+ * binds no port and opens nothing in the data directory, so it is safe beside a running node.
+ */
+public final class ConfigCheck {
+  private interface Loader {
+    Object load() throws ConfigException;
+  }
+
+  private ConfigCheck() {}
+
+  /** Throws an exception that lists the problems that would prevent startup. */
+  public static void run(NodeConfig config) throws ConfigException {
+    List<String> problems = new ArrayList<>();
+    List<Loader> loaders =
+        List.of(
+            () -> config.secret(ConfigKeys.CLIENT_PASSWORD_FILE) != null,
+            () -> ClusterSecret.of(config),
+            () -> new NodeTls(config));
+    for (Loader loader : loaders) {
+      try {
+        Object unused = loader.load();
+      } catch (ConfigException e) {
+        problems.add(String.valueOf(e.getMessage()));
+      }
+    }
+    checkDirectory(config.of(ConfigKeys.NODE_DIRECTORY).toAbsolutePath(), problems);
+    if (!problems.isEmpty()) {
+      throw new ConfigException(config.source(), problems);
+    }
+  }
+
+  private static void checkDirectory(Path directory, List<String> problems) {
+    Path existing = directory;
+    while (existing != null && !Files.exists(existing)) {
+      existing = existing.getParent();
+    }
+    if (existing != null && !(Files.isDirectory(existing) && Files.isWritable(existing))) {
+      problems.add(
+          "%s %s cannot be used: %s is not a directory that user %s can write to"
+              .formatted(
+                  ConfigKeys.NODE_DIRECTORY, directory, existing, System.getProperty("user.name")));
+    }
+  }
+}

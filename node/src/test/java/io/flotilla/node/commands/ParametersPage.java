@@ -1,0 +1,97 @@
+package io.flotilla.node.commands;
+
+import io.flotilla.node.commands.ConfigParameters.Scope;
+import io.flotilla.node.config.ConfigKey;
+import io.flotilla.node.metadata.BootstrapPlan;
+import io.flotilla.node.session.SessionContext;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+
+/** Generates docs/reference/parameters.md. */
+final class ParametersPage {
+  private static final Map<String, String> NOTES =
+      Map.of(
+          "requirepass", "See [Security](../security.md#set-a-password).",
+          "client-output-buffer-limit",
+              "The `slave` class has no effect: replicas are not clients.",
+          "client-query-buffer-limit", "A larger request closes its connection.",
+          "latency-tracking", "`no` only hides the percentiles in INFO.",
+          "tcp-keepalive", "Applies to new connections.",
+          "proto-max-bulk-len", "Depends on `write.max-command-mebibytes` and the heap size.");
+
+  /** Parameters whose values depend on the node. */
+  private static final List<String> WITHOUT_DEFAULT =
+      List.of("bind", "dir", "port", "proto-max-bulk-len");
+
+  private final ConfigParameters parameters = ConfigParameters.withoutNode();
+  private final SessionContext context;
+
+  ParametersPage(SessionContext context) {
+    this.context = context;
+  }
+
+  String markdown() {
+    return """
+    # CONFIG parameters
+
+    Generated from `io.flotilla.node.commands.ConfigParameters`; a test keeps it up to date.
+
+    These are all the parameters of CONFIG GET and CONFIG SET. They have the same meaning as in Redis unless noted. The settings in a
+    node's file are listed under [Node configuration](config.md).
+
+    ## Cluster-wide
+
+    A change applies to all nodes and survives restarts. Except for `requirepass`, `flotilla config` can also show, set and reset them.
+    [Scaling](../scaling.md#automatic-repair-and-balancing) explains the `flotilla-` parameters.
+
+    %s
+    ## Per node
+
+    A change applies to the node that receives it, until that node restarts. CONFIG REWRITE fails and names the changed parameters.
+
+    %s
+    ## Read-only
+
+    CONFIG SET accepts only the current value.
+
+    %s
+    ## Accepted without effect
+
+    CONFIG SET stores these so that existing tools keep working. The node logs a warning the first time each one is changed.
+
+    %s\
+    """
+        .formatted(
+            table(Scope.CLUSTER), table(Scope.NODE), table(Scope.READ_ONLY), table(Scope.IGNORED));
+  }
+
+  private String table(Scope scope) {
+    StringBuilder table = new StringBuilder("| Parameter | Default | Notes |\n|---|---|---|\n");
+    for (String name : parameters.names()) {
+      if (parameters.scope(name) == scope) {
+        table.append("| `%s` | %s | %s |\n".formatted(name, defaultOf(name), notes(name)));
+      }
+    }
+    return table.toString();
+  }
+
+  private String defaultOf(String name) {
+    if (WITHOUT_DEFAULT.contains(name)) {
+      return "";
+    }
+    String value = BootstrapPlan.initialValue(name).orElse(parameters.value(context, name));
+    return value.isEmpty() ? "empty" : "`" + value + "`";
+  }
+
+  private String notes(String name) {
+    String shared = Objects.requireNonNullElse(parameters.sharedName(name), name);
+    String reason = IgnoredParameters.reason(name);
+    ConfigKey<?> setting = ParameterAdvice.nodeSetting(name);
+    return ((shared.equals(name) ? "" : "Alias of `" + shared + "`.")
+            + (reason == null ? "" : reason.replaceAll("[a-z]+[-.][-a-z.*]*[a-z*]", "`$0`") + ".")
+            + NOTES.getOrDefault(name, "")
+            + (setting == null ? "" : " Node setting: `" + setting + "`."))
+        .strip();
+  }
+}
