@@ -447,6 +447,19 @@ final class CommandsTest {
   }
 
   @Test
+  void stopIsRefusedWhileAnotherNodeLoadsItsData() throws IOException {
+    serve(7301, new FakeAdmin());
+    admin.status =
+        Examples.status().toBuilder()
+            .setNodes(
+                2,
+                Examples.node(Examples.N3, "n3", 2).toBuilder()
+                    .setPhase(NodePhase.NODE_PHASE_LOADING))
+            .build();
+    assertThat(executeAt7300("node", "stop", "n2")).isEqualTo(ExitCode.REFUSED.number());
+  }
+
+  @Test
   void stoppingOneNodeAfterAnotherOnlyWarns() throws IOException {
     serve(7301, new FakeAdmin());
     assertThat(executeAt7300("node", "stop", "n2")).isZero();

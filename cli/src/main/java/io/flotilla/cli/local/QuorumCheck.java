@@ -59,28 +59,32 @@ public final class QuorumCheck {
 
   private static boolean isHealthyVoter(GroupStatus group, String nodeId) {
     return group.getReplicasList().stream()
-        .anyMatch(r -> r.getNodeId().equals(nodeId) && r.getVoter() && r.getProblem().isEmpty());
+        .anyMatch(r -> r.getNodeId().equals(nodeId) && isHealthy(r));
+  }
+
+  private static boolean isHealthy(ReplicaStatus replica) {
+    return replica.getReachable() && replica.getVoter() && replica.getProblem().isEmpty();
   }
 
   private static List<ReplicaStatus> running(
       ClusterStatus status, GroupStatus group, String except) {
-    Set<String> stopping =
-        nodeIds(status, node -> node.getPhase() == NodePhase.NODE_PHASE_STOPPING);
+    Set<String> running =
+        nodeIds(
+            status,
+            node -> node.getReachable() && node.getPhase() != NodePhase.NODE_PHASE_STOPPING);
     return group.getReplicasList().stream()
-        .filter(r -> r.getReachable() && r.getVoter())
-        .filter(r -> !stopping.contains(r.getNodeId()) && !r.getNodeId().equals(except))
+        .filter(r -> running.contains(r.getNodeId()) && !r.getNodeId().equals(except))
         .toList();
   }
 
   /** Returns the healthy replicas that this one could lead, including itself. */
   private static List<ReplicaStatus> reachedBy(
       ReplicaStatus leader, List<ReplicaStatus> replicas, ClusterStatus status) {
-    if (!leader.getProblem().isEmpty()) {
+    if (!isHealthy(leader)) {
       return List.of();
     }
     return replicas.stream()
-        .filter(r ->
-            r.getProblem().isEmpty() && reaches(status, leader, r) && reaches(status, r, leader))
+        .filter(r -> isHealthy(r) && reaches(status, leader, r) && reaches(status, r, leader))
         .toList();
   }
 

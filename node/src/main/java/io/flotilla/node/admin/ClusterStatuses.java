@@ -67,7 +67,7 @@ final class ClusterStatuses {
   static ClusterStatuses query(NodeRpcClient nodeRpc, ClusterContext cluster, boolean localOnly)
       throws InterruptedException {
     MetadataState state = cluster.state().get();
-    Map<String, LocalStatusResponse> responses = nodeRpc.localStatuses(state, localOnly);
+    Map<String, LocalStatusResponse> responses = nodeRpc.statusesIncludingLoading(state, localOnly);
     return new ClusterStatuses(
         state, cluster.metadataGroup(), responses, cluster.hints()::leader, localOnly);
   }

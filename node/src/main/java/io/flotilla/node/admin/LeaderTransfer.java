@@ -98,7 +98,13 @@ final class LeaderTransfer {
       try {
         request(nodeClient, DisplayNames.node(state, from), group, to, timeout);
       } catch (AdminException e) {
-        throw preferenceChanged ? afterPreference(e, DisplayNames.nodeName(state, to)) : e;
+        boolean rejected = e.kind() == Kind.FAILED_PRECONDITION;
+        if (moved == null
+            || !preferenceChanged
+            || (rejected && restorePreference(cluster, moved))) {
+          throw e;
+        }
+        throw afterPreference(e, DisplayNames.nodeName(state, to));
       }
     }
     LeaderHint now = ClusterStatuses.query(nodeRpc, cluster, false).leader(group);
@@ -131,6 +137,16 @@ final class LeaderTransfer {
           Kind.FAILED_PRECONDITION,
           "drained",
           "node " + to.getName() + " is drained: undrain it first, or choose another node");
+    }
+  }
+
+  /** Makes the shard's previous preferred leader the preferred one again, if possible. */
+  private static boolean restorePreference(ClusterContext cluster, Shard before) {
+    try {
+      return !before.getPreferredLeader().isEmpty()
+          && prefer(cluster, before.getId(), before.getPreferredLeader());
+    } catch (AdminException | CompletionException | AmbiguousConflictException e) {
+      return false;
     }
   }
 

@@ -1,6 +1,7 @@
 package io.flotilla.node.admin;
 
 import io.flotilla.proto.admin.GroupStatus;
+import io.flotilla.proto.admin.NodePhase;
 import io.flotilla.proto.admin.NodeStatus;
 import io.flotilla.proto.admin.ReplicaStatus;
 import io.flotilla.proto.admin.UnreachablePeer;
@@ -32,7 +33,9 @@ final class NodeProblems {
       Map<String, List<String>> sourcesByReason = new LinkedHashMap<>();
       for (NodeStatus source : nodes) {
         for (UnreachablePeer peer : source.getUnreachablePeersList()) {
-          if (target.getReachable() && peer.getNodeId().equals(target.getNodeId())) {
+          if (target.getReachable()
+              && target.getPhase() != NodePhase.NODE_PHASE_LOADING
+              && peer.getNodeId().equals(target.getNodeId())) {
             sourcesByReason
                 .computeIfAbsent(peer.getReason(), reason -> new ArrayList<>())
                 .add(source.getName());

@@ -64,7 +64,7 @@ public final class MetadataLeaderTasks {
 
   private final MetadataGroup group;
   private final LeaderHints hints;
-  private final Predicate<NodeId> isAlive;
+  private final Predicate<NodeId> mayLead;
   private final @Nullable FormationPlan plan;
   private final Map<String, NodeHealth> health = new HashMap<>();
 
@@ -96,17 +96,17 @@ public final class MetadataLeaderTasks {
   /**
    * Creates the tasks.
    *
-   * @param isAlive whether a node currently responds
+   * @param mayLead whether a node currently responds and is fit to lead
    * @param plan the bootstrap plan; present only on initial members
    */
   public MetadataLeaderTasks(
       MetadataGroup group,
       LeaderHints hints,
-      Predicate<NodeId> isAlive,
+      Predicate<NodeId> mayLead,
       @Nullable FormationPlan plan) {
     this.group = group;
     this.hints = hints;
-    this.isAlive = isAlive;
+    this.mayLead = mayLead;
     this.plan = plan;
   }
 
@@ -161,7 +161,7 @@ public final class MetadataLeaderTasks {
   private void watchHealth(MetadataState state, long nowNanos) {
     for (Node node : state.getNodesList()) {
       NodeHealth s = health.computeIfAbsent(node.getId(), n -> new NodeHealth());
-      boolean usableNow = !node.getDraining() && isAlive.test(new NodeId(node.getId()));
+      boolean usableNow = !node.getDraining() && mayLead.test(new NodeId(node.getId()));
       if (usableNow == s.usable) {
         s.changedSinceNanos = -1;
       } else if (s.changedSinceNanos == -1) {
@@ -173,8 +173,8 @@ public final class MetadataLeaderTasks {
         log.info(
             "{}: node={}",
             usableNow
-                ? "node is reachable and not draining, so it can be a preferred leader again"
-                : "node is unreachable or draining, so its shards get other preferred leaders",
+                ? "node is reachable and fit to lead, so it can be a preferred leader again"
+                : "node is unreachable, draining or short of space, so its shards get other preferred leaders",
             node.getName());
       }
     }

@@ -12,6 +12,7 @@ import io.flotilla.proto.metadata.Node;
 import io.flotilla.proto.nodes.LocalStatusRequest;
 import io.flotilla.proto.nodes.LocalStatusResponse;
 import io.flotilla.statemachine.ids.NodeId;
+import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import java.time.Duration;
 import java.util.Collection;
@@ -55,17 +56,61 @@ public final class NodeRpcClient {
   /** Returns the statuses of all nodes that respond, or only this node's, by node id. */
   public Map<String, LocalStatusResponse> localStatuses(MetadataState state, boolean localOnly)
       throws InterruptedException {
+    return statuses(state, localOnly, this::localStatus);
+  }
+
+  /** Like {@link #localStatuses}, but a node that is still loading responds, without replicas. */
+  public Map<String, LocalStatusResponse> statusesIncludingLoading(
+      MetadataState state, boolean localOnly) throws InterruptedException {
+    return statuses(
+        state,
+        localOnly,
+        n -> {
+          try {
+            return localStatus(n);
+          } catch (StatusRuntimeException e) {
+            if (e.getStatus().getCode() != Status.Code.FAILED_PRECONDITION) {
+              throw e;
+            }
+            return loading(identify(n));
+          }
+        });
+  }
+
+  private static LocalStatusResponse loading(Identity identity) {
+    LocalStatusResponse.Builder response = LocalStatusResponse.newBuilder();
+    response
+        .getNodeBuilder()
+        .setNodeId(identity.getNodeId())
+        .setName(identity.getName())
+        .setPhase(identity.getPhase())
+        .setVersion(identity.getVersion())
+        .setFeatureLevel(identity.getFeatureLevel())
+        .setPid(identity.getPid())
+        .setNotReady("is loading its data");
+    return response.build();
+  }
+
+  private LocalStatusResponse localStatus(Node n) {
+    return nodeClient
+        .node(admin(n), STATUS_TIMEOUT)
+        .localStatus(LocalStatusRequest.getDefaultInstance());
+  }
+
+  private Identity identify(Node n) {
+    return nodeClient
+        .admin(admin(n), STATUS_TIMEOUT)
+        .identify(IdentifyRequest.getDefaultInstance());
+  }
+
+  private Map<String, LocalStatusResponse> statuses(
+      MetadataState state, boolean localOnly, Function<Node, LocalStatusResponse> call)
+      throws InterruptedException {
     Map<String, LocalStatusResponse> responses = new LinkedHashMap<>();
     if (localOnly) {
       responses.put(self(), node.status());
     } else {
-      responses.putAll(
-          callAll(
-              state.getNodesList(),
-              n ->
-                  nodeClient
-                      .node(admin(n), STATUS_TIMEOUT)
-                      .localStatus(LocalStatusRequest.getDefaultInstance())));
+      responses.putAll(callAll(state.getNodesList(), call));
       // A replacement node may have taken over the address; its response does not count for the old
       // node.
       responses.entrySet().removeIf(e -> !e.getValue().getNode().getNodeId().equals(e.getKey()));
@@ -160,11 +205,6 @@ public final class NodeRpcClient {
 
   /** Returns these nodes' identities by id, omitting nodes that do not respond. */
   public Map<String, Identity> identities(List<Node> nodes) throws InterruptedException {
-    return callAll(
-        nodes,
-        n ->
-            nodeClient
-                .admin(admin(n), STATUS_TIMEOUT)
-                .identify(IdentifyRequest.getDefaultInstance()));
+    return callAll(nodes, this::identify);
   }
 }

@@ -100,6 +100,18 @@ record ClusterMember(
         .anyMatch(step -> step.getRetire().equals(raft.self().hex()));
   }
 
+  /**
+   * Whether this node's replica is being removed.
+   *
+   * @param shard null for the metadata group
+   */
+  boolean mustLeave(ClusterView.@Nullable Shard shard) {
+    return isLeaving()
+        || isMovingToOrFromThisNode(shard)
+        || metadata.state().getNodesList().stream()
+            .anyMatch(node -> node.getReplaces().equals(raft.self().hex()));
+  }
+
   private boolean isMovingToOrFromThisNode(ClusterView.@Nullable Shard shard) {
     Step.ReplicaMove move = step().getMoveReplica();
     return shard != null

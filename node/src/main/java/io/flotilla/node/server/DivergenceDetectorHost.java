@@ -92,6 +92,7 @@ final class DivergenceDetectorHost implements DivergenceDetector.Host {
 
   @Override
   public void stop(GroupId group, Set<NodeId> correctReplicas, String reason) {
+    state.markStopping(); // so that any correct replica is a better leader
     stepDown(group, correctReplicas);
     shutdown.stopDiverged(reason);
   }

@@ -126,6 +126,14 @@ final class NodeHealth {
     }
   }
 
+  boolean isDraining() {
+    return state.isDraining();
+  }
+
+  boolean isLowOnDisk() {
+    return disk.isLow();
+  }
+
   /** This node's fitness to lead. */
   LeaderFitness fitness() {
     if (state.phase() == NodePhase.NODE_PHASE_STOPPING) {
@@ -165,9 +173,16 @@ final class NodeHealth {
         : null;
   }
 
-  /** The node's part of {@link io.flotilla.node.raft.TransferTargets}. */
+  /**
+   * The node's part of {@link io.flotilla.node.raft.TransferTargets}. A leader that must leave the
+   * group also accepts a target that is less fit than itself.
+   */
   @Nullable String transferObstacle(ClusterMember member, GroupId group, NodeId target) {
     LeaderFitness theirs = reportOf(member, target).fitness();
-    return fitness().isBetterThan(theirs) ? theirs.description() : problemOf(member, group, target);
+    LeaderFitness worstAccepted =
+        member.mustLeave(views.get().shard(group)) ? LeaderFitness.DRAINED : fitness();
+    return worstAccepted.isBetterThan(theirs)
+        ? theirs.description()
+        : problemOf(member, group, target);
   }
 }

@@ -15,6 +15,7 @@ import io.flotilla.node.tls.NodeTls;
 import io.flotilla.proto.identity.Membership;
 import io.flotilla.proto.metadata.MetadataState;
 import io.flotilla.proto.metadata.Node;
+import io.flotilla.statemachine.command.FeatureLevel;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.concurrent.Callable;
@@ -108,7 +109,11 @@ final class PeriodicTasks {
     Membership membership = member.membership();
     MetadataLeaderTasks leaderTasks =
         new MetadataLeaderTasks(
-            metadata, hints, peers::isAlive, membership.hasPlan() ? membership.getPlan() : null);
+            metadata,
+            hints,
+            node ->
+                peers.isAlive(node) && health.reportOf(member, node).fitness() == LeaderFitness.FIT,
+            membership.hasPlan() ? membership.getPlan() : null);
     ShardMetadataSync metadataSync = new ShardMetadataSync(metadata);
     every(
         scheduler,
@@ -145,7 +150,12 @@ final class PeriodicTasks {
     peers.persistAddresses(state);
     directory.saveFeatureLevel(state.getFeatureLevel());
     if (!state.getClusterId().isEmpty()) {
-      registration.register(m.client(), state, health.fitness() != LeaderFitness.FIT);
+      // An older metadata leader receives no health reports, and would keep preferring this node.
+      // Otherwise only a drain is recorded, because a draining node is never rebuilt automatically.
+      boolean draining =
+          health.isDraining()
+              || (state.getFeatureLevel() < FeatureLevel.HEALTH_REPORTS && health.isLowOnDisk());
+      registration.register(m.client(), state, draining);
       if (state.getRetiredNodesList().contains(self.getId())) {
         shutdown.retire();
       }

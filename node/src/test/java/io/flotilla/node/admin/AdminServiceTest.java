@@ -166,6 +166,14 @@ class AdminServiceTest {
   }
 
   @Test
+  void loadingNodeIsNotReportedAsUnreachable() {
+    cluster.process(N2).loading = true;
+    assertThat(status().getProblemsList())
+        .contains("node n2 is not ready: is loading its data", "shard 0 has 2 of 3 replicas")
+        .doesNotContain("node n2 is unreachable");
+  }
+
+  @Test
   void entriesSkippedByOnlySomeReplicasAreReported() {
     String entry = "00000000-0000-0002-0000-000000000000/3/17";
     cluster.process(N1).skippedEntries.add(entry);
@@ -208,13 +216,14 @@ class AdminServiceTest {
   }
 
   @Test
-  void rejectedTransferHasUnknownOutcomeIfPreferredLeaderChanged() {
+  void rejectedTransferRestoresThePreferredLeader() {
+    TransferLeaderRequest.Builder request = TransferLeaderRequest.newBuilder().setShard("0");
+    assertThat(admin.transferLeader(request.setToNode("n2").build()).getToNodeId()).isEqualTo(N2);
     cluster.rejectsTransfers = true;
-    TransferLeaderRequest request =
-        TransferLeaderRequest.newBuilder().setShard("0").setToNode("n3").build();
-    assertRejected(Status.Code.DEADLINE_EXCEEDED, () -> admin.transferLeader(request));
-    assertThat(cluster.state().getShards(0).getPreferredLeader()).isEqualTo(N3);
-    assertRejected(Status.Code.FAILED_PRECONDITION, () -> admin.transferLeader(request));
+    assertRejected(
+        Status.Code.FAILED_PRECONDITION,
+        () -> admin.transferLeader(request.setToNode("n3").build()));
+    assertThat(cluster.state().getShards(0).getPreferredLeader()).isEqualTo(N2);
   }
 
   private String length() {

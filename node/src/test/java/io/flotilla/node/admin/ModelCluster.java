@@ -256,6 +256,7 @@ final class ModelCluster implements AutoCloseable {
 
     /** Log entries that it is configured to skip. */
     final List<String> skippedEntries = new ArrayList<>();
+    volatile boolean loading;
 
     /** The value that {@link #digest} returns; null simulates no response. */
     volatile @Nullable String digest = "d1";
@@ -347,6 +348,9 @@ final class ModelCluster implements AutoCloseable {
 
     @Override
     public LocalStatusResponse status() {
+      if (loading) {
+        throw new AdminException(Kind.FAILED_PRECONDITION, "unformed", "no replica is open yet");
+      }
       LocalStatusResponse.Builder b = LocalStatusResponse.newBuilder();
       b.getNodeBuilder()
           .setNodeId(node.getId())

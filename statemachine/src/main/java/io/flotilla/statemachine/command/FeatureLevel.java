@@ -32,6 +32,9 @@ public final class FeatureLevel {
   /** From this level on, MEMORY USAGE and XINFO STREAM reply the same after a restore. */
   public static final int SIZES_BY_CONTENT = 3;
 
+  /** From this level on, every node reports its health to the others. */
+  public static final int HEALTH_REPORTS = 3;
+
   /** The newest level that this version supports. */
   public static final int NEWEST = 3;
 
