@@ -313,8 +313,8 @@ public final class RequestDecoder {
     if (cost > limits.maxRequestBytes() && dropping == null) {
       drop(ConnectionHandler.Drop.TOO_LARGE);
     }
-    if (cost > sockets.queryBufferBytes() && dropping == null) {
-      throw new ProtocolException("the request is larger than client-query-buffer-limit");
+    if (length > sockets.queryBufferBytes() && dropping == null) {
+      throw new ProtocolException("an argument is larger than client-query-buffer-limit");
     }
     return true;
   }

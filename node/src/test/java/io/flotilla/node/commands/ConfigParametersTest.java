@@ -66,9 +66,10 @@ final class ConfigParametersTest {
   }
 
   @Test
-  void requestAboveQueryBufferLimitClosesConnection() {
+  void onlyArgumentAboveQueryBufferLimitClosesConnection() {
     client.expect("CONFIG SET client-query-buffer-limit 1mb", "OK");
     client.expect("SET k " + "v".repeat(1_000_000), "OK");
+    client.expect("RPUSH list" + (" " + "v".repeat(10_000)).repeat(200), "200");
     client.raw("*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$2000000\r\n");
     assertThat(client.readToEnd()).contains("client-query-buffer-limit");
   }
