@@ -134,7 +134,7 @@ public final class ConfigKey<T> {
   }
 
   /** Returns the text, or throws if it contains a control character. */
-  static String printable(String text) {
+  private static String printable(String text) {
     if (text.chars().anyMatch(Character::isISOControl)) {
       throw new IllegalArgumentException(
           "a name must not contain line breaks or other control characters");

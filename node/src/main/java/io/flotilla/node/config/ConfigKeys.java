@@ -24,7 +24,7 @@ public final class ConfigKeys {
 
   public static final ConfigKey<String> NODE_NAME =
       key(
-          ConfigKey.label(
+          ConfigKey.text(
               "node.name",
               null,
               "Human-readable name of the node. Must be unique in the cluster.",

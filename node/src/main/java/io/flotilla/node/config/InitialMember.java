@@ -8,8 +8,7 @@ public record InitialMember(String name, HostPort admin) {
       throw new IllegalArgumentException("\"" + text + "\" is not name=host:port");
     }
     return new InitialMember(
-        ConfigKey.printable(text.substring(0, equals).strip()),
-        HostPort.parse(text.substring(equals + 1).strip()));
+        text.substring(0, equals).strip(), HostPort.parse(text.substring(equals + 1).strip()));
   }
 
   @Override

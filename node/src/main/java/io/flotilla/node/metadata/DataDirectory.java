@@ -124,6 +124,11 @@ public final class DataDirectory implements AutoCloseable {
     }
   }
 
+  /** Whether a node has used the directory, which fixes the node's name. */
+  public static boolean hasIdentity(Path directory) {
+    return Files.exists(directory.resolve(IdentityFile.NAME));
+  }
+
   private static FileLock lock(Path directory, FileChannel lockFile) throws IOException {
     FileLock lock;
     try {

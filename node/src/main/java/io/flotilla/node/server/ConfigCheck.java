@@ -3,6 +3,7 @@ package io.flotilla.node.server;
 import io.flotilla.node.config.ConfigException;
 import io.flotilla.node.config.ConfigKeys;
 import io.flotilla.node.config.NodeConfig;
+import io.flotilla.node.metadata.DataDirectory;
 import io.flotilla.node.tls.ClusterSecret;
 import io.flotilla.node.tls.NodeTls;
 import java.nio.file.Files;
@@ -26,6 +27,7 @@ public final class ConfigCheck {
     List<String> problems = new ArrayList<>();
     List<Loader> loaders =
         List.of(
+            () -> nodeName(config),
             () -> config.secret(ConfigKeys.CLIENT_PASSWORD_FILE) != null,
             () -> ClusterSecret.of(config),
             () -> new NodeTls(config));
@@ -40,6 +42,22 @@ public final class ConfigCheck {
     if (!problems.isEmpty()) {
       throw new ConfigException(config.source(), problems);
     }
+  }
+
+  /**
+   * Returns the node's name. Only a new node is refused one with control characters, because a node
+   * with data cannot be renamed.
+   */
+  static String nodeName(NodeConfig config) throws ConfigException {
+    String name = config.of(ConfigKeys.NODE_NAME);
+    if (name.chars().anyMatch(Character::isISOControl)
+        && !DataDirectory.hasIdentity(config.of(ConfigKeys.NODE_DIRECTORY))) {
+      throw new ConfigException(
+          config.source(),
+          List.of(
+              ConfigKeys.NODE_NAME + " must not contain line breaks or other control characters"));
+    }
+    return name;
   }
 
   private static void checkDirectory(Path directory, List<String> problems) {

@@ -192,7 +192,7 @@ public final class RunningNode implements AutoCloseable {
       directory =
           resources.push(
               DataDirectory.open(
-                  config.of(ConfigKeys.NODE_DIRECTORY), config.of(ConfigKeys.NODE_NAME)));
+                  config.of(ConfigKeys.NODE_DIRECTORY), ConfigCheck.nodeName(config)));
       self = SettingsMapping.self(config, directory.nodeId());
       DiskGuard disk =
           new DiskGuard(

@@ -62,14 +62,9 @@ final class NodeConfigTest {
   }
 
   @Test
-  void namesWithControlCharactersAreRejected() {
-    assertThat(
-            problems(
-                """
-                node: {name: "a\\tb", directory: d, zone: "a\\nb\\e[31m"}
-                cluster.members: ["a\\eb=127.0.0.1:36379"]
-                """))
-        .hasSize(3)
+  void zoneWithControlCharactersIsRejected() {
+    assertThat(problems("node: {name: n1, directory: d, zone: \"a\\nb\\e[31m\"}"))
+        .hasSize(1)
         .allMatch(problem -> problem.endsWith("control characters"));
   }
 

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.flotilla.node.config.ConfigException;
 import io.flotilla.node.config.NodeConfig;
+import io.flotilla.node.metadata.DataDirectory;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -23,6 +24,19 @@ final class ConfigCheckTest {
   void validFileCreatesNothing() throws ConfigException {
     ConfigCheck.run(config("node: {name: n1, directory: ROOT/new/data}"));
     assertThat(root).isEmptyDirectory();
+  }
+
+  @Test
+  void onlyNodeWithDataMayHaveControlCharactersInItsName() throws ConfigException, IOException {
+    NodeConfig config =
+        config(
+            """
+            node: {name: "a\\tb", directory: ROOT}
+            cluster.members: ["a\\tb=127.0.0.1:36379"]
+            """);
+    assertThatThrownBy(() -> ConfigCheck.run(config)).hasMessageContaining("control characters");
+    DataDirectory.open(root, "a\tb").close();
+    ConfigCheck.run(config);
   }
 
   @Test
