@@ -67,6 +67,12 @@ record AclUser(
     return new AclUser(enabled, noPassword, hashes, sanitizes, permissions, version);
   }
 
+  /** Returns this user with the other user's passwords. */
+  AclUser withPasswordsOf(AclUser other) {
+    return new AclUser(
+        enabled, other.noPassword, other.hashes, sanitizes, permissions, creationVersion);
+  }
+
   String name() {
     return permissions.user();
   }

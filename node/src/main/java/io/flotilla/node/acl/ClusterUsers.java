@@ -233,6 +233,26 @@ public final class ClusterUsers {
         "TIMEOUT outcome unknown: concurrent metadata changes kept conflicting");
   }
 
+  /**
+   * Returns the entry to commit for an entry from a backup. A default user without a password keeps
+   * the cluster's passwords, so that a restore never opens a protected cluster.
+   */
+  public static MetadataEntry keepingPasswords(MetadataEntry restored, MetadataState state) {
+    PutUser put = restored.getPutUser();
+    Optional<User> current = find(state, AclUser.DEFAULT_NAME);
+    if (!put.getName().equals(AclUser.DEFAULT_NAME) || current.isEmpty()) {
+      return restored;
+    }
+    AclUser user =
+        LocalAclUsers.parseUser(
+            User.newBuilder().setName(put.getName()).setRules(put.getRules()).build());
+    if (!user.noPassword()) {
+      return restored;
+    }
+    AclUser kept = user.withPasswordsOf(LocalAclUsers.parseUser(current.get()));
+    return restored.toBuilder().setPutUser(put.toBuilder().setRules(kept.serialize())).build();
+  }
+
   private static Optional<User> find(MetadataState state, String name) {
     return state.getUsersList().stream().filter(user -> user.getName().equals(name)).findAny();
   }

@@ -551,7 +551,8 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
                   "old-level",
                   "the backup contains ACL users, which require `flotilla upgrade finalize`");
             }
-            ApplyResult unused = cluster.change(entry);
+            ApplyResult unused =
+                cluster.change(ClusterUsers.keepingPasswords(entry, cluster.state().get()));
           }
         },
         () -> enabled ? awaitUsers() : List.of());

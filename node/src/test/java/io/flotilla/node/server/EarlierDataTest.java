@@ -117,7 +117,7 @@ class EarlierDataTest {
     assertReplies(nodes, recordedReplies(level));
   }
 
-  private static void restore(NodesInProcess nodes, byte[] backup) throws Exception {
+  static void restore(NodesInProcess nodes, byte[] backup) throws Exception {
     ManagedChannel channel = adminChannel(nodes);
     try {
       var call = AdminGrpc.newBlockingV2Stub(channel).importFile();

@@ -10,6 +10,7 @@ import io.flotilla.proto.admin.ResetConfigRequest;
 import io.flotilla.proto.admin.ResetConfigResponse;
 import io.flotilla.proto.admin.SetConfigRequest;
 import io.flotilla.proto.admin.Setting;
+import io.flotilla.statemachine.acl.Permissions;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.grpc.Grpc;
 import io.grpc.InsecureChannelCredentials;
@@ -54,6 +55,36 @@ final class SettingsOnAllNodesTest {
       nodes.startAll();
       assertRequired(nodes, password, fromFile);
     }
+  }
+
+  @Test
+  void restoreReplacesButNeverRemovesThePassword() throws Exception {
+    String hashOfFoo = "2c26b46b68ffc68ff99b453c1d30413413422d706483bfa0f98a5e886266e7ae";
+    try (NodesInProcess nodes = new NodesInProcess(directory, 1).withStableLeaders()) {
+      nodes.startAll();
+      try (RespClient admin = new RespClient(nodes.port("n1", "client"))) {
+        await().until(() -> admin.call("CONFIG SET requirepass own").equals("OK"));
+        EarlierDataTest.restore(nodes, backupWithDefaultUser("nopass skip-sanitize-payload"));
+        assertThat(admin.call("ACL LIST")).contains("skip-sanitize-payload");
+      }
+      assertRequired(nodes, "own", "foo");
+      EarlierDataTest.restore(nodes, backupWithDefaultUser("#" + hashOfFoo));
+      assertRequired(nodes, "foo", "own");
+    }
+  }
+
+  /** Returns an RDB file with one auxiliary field, no keys and no checksum. */
+  private static byte[] backupWithDefaultUser(String authRules) {
+    return Ascii.bytes(
+        "REDIS0011\372"
+            + rdbString("flotilla-user:default")
+            + rdbString("0 on " + authRules + "\n" + Permissions.ALL.text())
+            + "\377"
+            + "\0".repeat(8));
+  }
+
+  private static String rdbString(String text) {
+    return "\100" + (char) text.length() + text; // a 14-bit length
   }
 
   private static void assertRequired(NodesInProcess nodes, String password, String previous) {
