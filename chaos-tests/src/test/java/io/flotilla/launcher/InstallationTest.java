@@ -119,7 +119,7 @@ final class InstallationTest {
   }
 
   /** Starts the image's entry point, as Compose does, with a node that exits with this code. */
-  private Process startContainer(int exitCode) throws IOException {
+  private Process startContainer(int exitCode, String... options) throws IOException {
     assertThat(dist.resolve("deploy/compose.yaml"))
         .content()
         .contains("FLOTILLA_HOLD_ON_ERROR: \"true\"");
@@ -128,6 +128,7 @@ final class InstallationTest {
     Files.copy(Script.ROOT.resolve("deploy/entrypoint"), entrypoint);
     ProcessBuilder container =
         new ProcessBuilder("bash", entrypoint.toString(), "node", "--config", "file");
+    container.command().addAll(List.of(options));
     container.environment().put("FLOTILLA_HOLD_ON_ERROR", "true");
     return container.redirectError(scratch.resolve("log").toFile()).start();
   }
@@ -151,6 +152,17 @@ final class InstallationTest {
       assertThat(container.isAlive()).isTrue();
       container.destroy();
       assertThat(container.waitFor()).isEqualTo(exitCode);
+    } finally {
+      container.destroyForcibly();
+    }
+  }
+
+  @Test
+  void containerExitsAfterFailedCheck() throws Exception {
+    Process container = startContainer(78, "--check");
+    try {
+      await().until(() -> !container.isAlive());
+      assertThat(container.exitValue()).isEqualTo(78);
     } finally {
       container.destroyForcibly();
     }
