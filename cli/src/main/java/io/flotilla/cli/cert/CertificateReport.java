@@ -97,19 +97,15 @@ public final class CertificateReport {
     for (Row row : rows) {
       Path file = row.file().startsWith(base) ? base.relativize(row.file()) : row.file();
       table.row(
-          printable(file.toString()),
+          file.toString(),
           row.use(),
           state(row),
           LocalDate.ofInstant(row.expires(), ZoneOffset.UTC).toString(),
-          row.hosts().isEmpty() ? "-" : printable(String.join(",", row.hosts())),
-          printable(row.certificate().getSubjectX500Principal().getName()),
-          printable(row.certificate().getIssuerX500Principal().getName()));
+          row.hosts().isEmpty() ? "-" : String.join(",", row.hosts()),
+          row.certificate().getSubjectX500Principal().getName(),
+          row.certificate().getIssuerX500Principal().getName());
     }
     return table.render(terminal);
-  }
-
-  private static String printable(String text) {
-    return text.replaceAll("\\p{Cc}", "?");
   }
 
   public ObjectNode json() {
