@@ -256,6 +256,7 @@ final class ModelCluster implements AutoCloseable {
 
     /** Log entries that it is configured to skip. */
     final List<String> skippedEntries = new ArrayList<>();
+
     volatile boolean loading;
 
     /** The value that {@link #digest} returns; null simulates no response. */
