@@ -14,10 +14,14 @@ import java.nio.charset.Charset;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.PosixFilePermissions;
+import java.security.cert.CertificateFactory;
 import java.security.cert.X509Certificate;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.Base64;
+import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Stream;
@@ -161,5 +165,44 @@ final class CertCommandTest {
     Files.write(file("saved.crt"), saved.getBytes(charset));
 
     assertThat(certificate("saved")).isEqualTo(certificate("ca"));
+  }
+
+  private void save(String name, String label, byte[] der) throws IOException {
+    Files.writeString(
+        file(name),
+        "-----BEGIN %1$s-----\n%2$s\n-----END %1$s-----\n"
+            .formatted(label, Base64.getMimeEncoder().encodeToString(der)));
+  }
+
+  /** The settings are those of {@code openssl x509 -addtrust} and {@code -addreject}. */
+  @ParameterizedTest
+  @CsvSource({
+    "no settings, '', true",
+    "trusts serverAuth, 300c300a06082b06010505070301, true",
+    "rejects emailProtection, 300ca00a06082b06010505070304, true",
+    "trusts emailProtection, 300c300a06082b06010505070304, false",
+    "rejects serverAuth, 300ca00a06082b06010505070301, false"
+  })
+  void cacertFollowsTrustSettings(String name, String settings, boolean trusted) throws Exception {
+    cert("create-ca");
+    HexFormat hex = HexFormat.of();
+    X509Certificate ca = certificate("ca");
+    save("t.crt", "TRUSTED CERTIFICATE", hex.parseHex(hex.formatHex(ca.getEncoded()) + settings));
+    Files.write(
+        file("t.crt"), Files.readAllBytes(file("client-ca.crt")), StandardOpenOption.APPEND);
+
+    assertThat(CertificateFile.readServerAuthorities(file("t.crt"), "").contains(ca))
+        .as(name)
+        .isEqualTo(trusted);
+  }
+
+  @Test
+  void cacertMayBePkcs7() throws Exception {
+    cert("create-ca");
+    List<X509Certificate> both = List.of(certificate("ca"), certificate("client-ca"));
+    CertificateFactory factory = CertificateFactory.getInstance("X.509");
+    save("ca.p7b", "PKCS7", factory.generateCertPath(both).getEncoded("PKCS7"));
+
+    assertThat(CertificateFile.readServerAuthorities(file("ca.p7b"), "")).hasSameElementsAs(both);
   }
 }

@@ -49,7 +49,7 @@ import org.bouncycastle.operator.jcajce.JcaContentSignerBuilder;
 import org.bouncycastle.util.IPAddress;
 import org.bouncycastle.util.encoders.DecoderException;
 
-/** A CA that issues node or client certificates. This is the only user of Bouncy Castle. */
+/** A CA that issues node or client certificates. */
 final class CertificateAuthority {
   /** Makes a new certificate valid on hosts whose clocks are behind. */
   private static final Duration BACKDATING = Duration.ofHours(1);

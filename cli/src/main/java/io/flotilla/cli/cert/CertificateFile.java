@@ -20,12 +20,12 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * Reads and writes PEM certificates. Uses only the JDK, so that {@code --cacert} does not add
- * Bouncy Castle's startup time to every command.
+ * Reads and writes PEM certificates. Plain blocks need only the JDK, so that {@code --cacert} does
+ * not add Bouncy Castle's startup time to every command.
  */
 public final class CertificateFile {
   private static final Pattern BLOCK =
-      Pattern.compile("-----BEGIN (?:TRUSTED |X509 )?CERTIFICATE-----([^-]*)-----END");
+      Pattern.compile("-----BEGIN ((?:TRUSTED |X509 )?CERTIFICATE|PKCS7)-----([^-]*)-----END");
 
   /** A bundle of all public CAs has about 300 KiB. */
   private static final int MAX_BYTES = 4 << 20;
@@ -38,19 +38,41 @@ public final class CertificateFile {
    * @param reason the machine-readable reason of a failure
    */
   public static List<X509Certificate> read(Path file, String reason) {
+    return read(file, reason, /* toVerifyServers= */ false);
+  }
+
+  /** As {@link #read}, but without the CAs whose trust settings exclude servers. */
+  public static List<X509Certificate> readServerAuthorities(Path file, String reason) {
+    return read(file, reason, /* toVerifyServers= */ true);
+  }
+
+  private static List<X509Certificate> read(Path file, String reason, boolean toVerifyServers) {
     String problem;
     try (InputStream in = Files.newInputStream(file)) {
       // Dropping the zero bytes turns the ASCII characters of a UTF-16 file into single bytes.
       String text =
           new String(in.readNBytes(MAX_BYTES), StandardCharsets.ISO_8859_1).replace("\0", "");
       List<X509Certificate> certificates = new ArrayList<>();
+      problem = "it contains none. Check the path, or convert DER with `openssl x509 -inform DER`";
       for (Matcher block = BLOCK.matcher(text); block.find(); ) {
-        certificates.add(decode(Base64.getMimeDecoder().decode(block.group(1))));
+        String label = block.group(1);
+        byte[] der = Base64.getMimeDecoder().decode(block.group(2));
+        if (label.equals("PKCS7")) {
+          CertificateFactory.getInstance("X.509")
+              .generateCertificates(new ByteArrayInputStream(der))
+              .forEach(certificate -> certificates.add((X509Certificate) certificate));
+        } else if (toVerifyServers
+            && label.startsWith("TRUSTED")
+            && !TrustedBlock.allowsServers(der)) {
+          problem =
+              "none is trusted for serverAuth. Use the CA that signed the nodes' certificates";
+        } else {
+          certificates.add(decode(der));
+        }
       }
       if (!certificates.isEmpty()) {
         return certificates;
       }
-      problem = "it contains none. Check the path, or convert DER with `openssl x509 -inform DER`";
     } catch (IOException e) {
       problem = PendingFile.describe(e) + ". Check the path";
     } catch (CertificateException | IllegalArgumentException e) {

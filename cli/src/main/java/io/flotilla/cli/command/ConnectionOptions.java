@@ -95,7 +95,8 @@ final class ConnectionOptions {
     try {
       byte[] pem =
           CertificateFile.encode(
-              CertificateFile.read(context.workingDirectory().resolve(file.strip()), "bad-cacert"));
+              CertificateFile.readServerAuthorities(
+                  context.workingDirectory().resolve(file.strip()), "bad-cacert"));
       ChannelCredentials tls =
           TlsChannelCredentials.newBuilder().trustManager(new ByteArrayInputStream(pem)).build();
       return endpoint -> CliContext.channel(endpoint, tls);

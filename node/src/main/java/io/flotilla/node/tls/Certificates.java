@@ -6,12 +6,14 @@ import io.flotilla.node.config.ConfigKeys;
 import io.flotilla.node.config.NodeConfig;
 import io.flotilla.node.config.TlsFiles;
 import io.flotilla.node.config.TlsMode;
+import io.flotilla.node.tls.TrustSettings.Use;
 import java.io.IOException;
 import java.security.GeneralSecurityException;
 import java.security.KeyStore;
 import java.security.cert.X509Certificate;
 import java.time.Instant;
 import java.time.InstantSource;
+import java.util.ArrayList;
 import java.util.List;
 import javax.net.ssl.KeyManager;
 import javax.net.ssl.SSLContext;
@@ -94,16 +96,21 @@ final class Certificates {
       file = ConfigKeys.TLS_KEY_FILE;
       NodeIdentity identity = NodeIdentity.of(certificates, files.key());
       file = ConfigKeys.TLS_CA_FILE;
-      List<X509Certificate> nodeAuthorities = authorities(config.of(file), files.nodeAuthorities());
+      List<String> ignored = new ArrayList<>();
+      List<X509Certificate> nodeAuthorities =
+          authorities(file, files.nodeAuthorities(), List.of(Use.values()), ignored);
       SSLContext forNodes = context(identity, nodeAuthorities);
       file = ConfigKeys.TLS_CLIENT_CA_FILE;
       SSLContext forClients =
-          context(identity, authorities(config.of(file), files.clientAuthorities()));
+          context(
+              identity,
+              authorities(file, files.clientAuthorities(), List.of(Use.CLIENT_AUTH), ignored));
       file = ConfigKeys.TLS_CERTIFICATE_FILE;
       boolean betweenNodes = config.of(ConfigKeys.TLS_NODES) != TlsMode.OFF;
       String invalid = CertificateCheck.validityProblem(identity.leaf(), clock.instant());
       if (invalid != null) {
-        if (betweenNodes || reloading) {
+        // Peers do not check the dates of a certificate that is itself in their CA file.
+        if (reloading || (betweenNodes && !nodeAuthorities.contains(identity.leaf()))) {
           throw new GeneralSecurityException(invalid);
         }
         // The node can still replicate, and the other nodes may need it for their quorum.
@@ -116,16 +123,42 @@ final class Certificates {
         CertificateCheck.requireUsableBetweenNodes(
             identity.chain(), nodeAuthorities, forNodes, clock.instant());
       }
+      if (!ignored.isEmpty()) {
+        log.warn(
+            "ignoring CAs whose trust settings exclude their use: authorities={}. To trust one, remove"
+                + " its settings with `openssl x509`",
+            ignored);
+      }
       return new Contexts(forNodes, forClients, identity.leaf().getNotAfter().toInstant());
     } catch (GeneralSecurityException | IOException e) {
       throw new ConfigException(config.of(file), List.of(file + ": " + e.getMessage()));
     }
   }
 
-  /** Returns no CAs if no file is configured; the host's trust store is never used. */
-  private static List<X509Certificate> authorities(String file, String text)
+  /**
+   * Returns the CAs that are trusted for all these uses, and describes the others in {@code
+   * ignored}. Returns none if no file is configured; the host's trust store is never used.
+   */
+  private List<X509Certificate> authorities(
+      ConfigKey<String> file, String text, List<Use> uses, List<String> ignored)
       throws GeneralSecurityException {
-    return file.isEmpty() ? List.of() : Pem.certificates(text);
+    if (config.of(file).isEmpty()) {
+      return List.of();
+    }
+    List<X509Certificate> trusted = new ArrayList<>();
+    for (Pem.Block block : Pem.blocks(text)) {
+      if (uses.stream().allMatch(block.trust()::allows)) {
+        trusted.add(block.certificate());
+      } else {
+        ignored.add(block.certificate().getSubjectX500Principal() + " in " + file);
+      }
+    }
+    if (trusted.isEmpty()) {
+      throw new GeneralSecurityException(
+          "the trust settings of every certificate exclude this use; use another CA, or remove the"
+              + " settings with `openssl x509`");
+    }
+    return trusted;
   }
 
   private static SSLContext context(NodeIdentity identity, List<X509Certificate> authorities)

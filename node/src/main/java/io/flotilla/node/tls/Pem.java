@@ -2,6 +2,7 @@ package io.flotilla.node.tls;
 
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
+import java.nio.ByteBuffer;
 import java.security.GeneralSecurityException;
 import java.security.InvalidKeyException;
 import java.security.KeyFactory;
@@ -45,25 +46,32 @@ final class Pem {
   // DER encoding.
   private static final int SEQUENCE = 0x30;
   private static final int OCTETS = 0x04;
-  private static final int REJECTED_USES = 0xa0;
   private static final int LONG_LENGTH = 0x80;
   private static final byte[] VERSION_ZERO = {2, 1, 0};
 
   private Pem() {}
 
+  /** A certificate, with the trust settings of its block. */
+  record Block(X509Certificate certificate, TrustSettings trust) {}
+
   /** Returns the distinct certificates in the text, in order; there must be at least one. */
   static List<X509Certificate> certificates(String text) throws GeneralSecurityException {
-    List<X509Certificate> all = new ArrayList<>();
+    return blocks(text).stream().map(Block::certificate).distinct().toList();
+  }
+
+  /** Returns the certificate blocks in the text, in order; there must be at least one. */
+  static List<Block> blocks(String text) throws GeneralSecurityException {
+    List<Block> all = new ArrayList<>();
     for (Matcher block = CERTIFICATE.matcher(text); block.find(); ) {
-      all.add(certificate(block.group(2), all.size() + 1));
+      all.add(block(block.group(2), "TRUSTED ".equals(block.group(1)), all.size() + 1));
     }
     if (all.isEmpty()) {
       throw missing("certificate", text, "openssl x509 -inform DER");
     }
-    return all.stream().distinct().toList();
+    return all;
   }
 
-  private static X509Certificate certificate(@Nullable String base64, int number)
+  private static Block block(@Nullable String base64, boolean hasTrust, int number)
       throws GeneralSecurityException {
     String name = "certificate " + number + " of the file";
     if (base64 == null) {
@@ -80,29 +88,8 @@ final class Pem {
       throw new GeneralSecurityException(
           name + " is damaged or of an unsupported kind; check it with `openssl x509 -text`", e);
     }
-    if (rejectsUses(der, certificate.getEncoded().length)) {
-      throw new GeneralSecurityException(
-          name
-              + " is marked as rejected for some uses, which Flotilla cannot enforce; remove the"
-              + " certificate, or remove the mark with `openssl x509 -clrreject`");
-    }
-    return certificate;
-  }
-
-  /**
-   * Whether the trust settings that follow the certificate in a TRUSTED CERTIFICATE block reject
-   * any use. They are a sequence that starts with the optional lists of trusted and rejected uses.
-   */
-  private static boolean rejectsUses(byte[] der, int settings) {
-    if (settings + 2 >= der.length) {
-      return false;
-    }
-    int field = settings + headerBytes(der, settings);
-    if (field + 1 < der.length && der[field] == SEQUENCE) {
-      int header = headerBytes(der, field);
-      field += header + (der[Math.min(field + header, der.length) - 1] & 0xff);
-    }
-    return field < der.length && (der[field] & 0xff) == REJECTED_USES;
+    int end = hasTrust ? Math.min(certificate.getEncoded().length, der.length) : der.length;
+    return new Block(certificate, TrustSettings.parse(ByteBuffer.wrap(der, end, der.length - end)));
   }
 
   /** Returns the size of the tag and length of the DER value at this offset. */

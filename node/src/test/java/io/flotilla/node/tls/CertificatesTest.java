@@ -1,6 +1,7 @@
 package io.flotilla.node.tls;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatCode;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.flotilla.node.config.ConfigException;
@@ -11,6 +12,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
+import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -89,7 +91,8 @@ final class CertificatesTest {
 
   @Test
   void trustedCertificateBlocksAreRead() throws Exception {
-    ca.openssl("x509 -in ca.crt -addtrust clientAuth -setalias root -out trusted-ca.crt");
+    ca.openssl(
+        "x509 -in ca.crt -addtrust clientAuth -addtrust serverAuth -setalias root -out trusted-ca.crt");
     ca.openssl("x509 -in n.crt -trustout -out trusted-leaf.crt");
     ca.openssl("req -x509 -key n.key -out other.crt -subj /CN=other");
     concatenate("authorities", "other trusted-ca");
@@ -99,12 +102,45 @@ final class CertificatesTest {
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"-addreject clientAuth", "-addtrust serverAuth -addreject clientAuth"})
-  void authorityMarkedAsRejectedIsNotTrusted(String settings) throws Exception {
-    ca.openssl("x509 -in ca.crt " + settings + " -out rejected.crt");
+  @CsvSource({
+    "-addtrust anyExtendedKeyUsage, true, true",
+    "-addreject emailProtection, true, true",
+    "-addtrust clientAuth, false, true",
+    "-addreject serverAuth, false, true",
+    "-addtrust serverAuth, false, false",
+    "-addtrust emailProtection, false, false",
+    "-addtrust anyExtendedKeyUsage -addreject clientAuth, false, false",
+    "-addreject anyExtendedKeyUsage, false, false"
+  })
+  void authorityIsTrustedOnlyForItsUses(String settings, boolean nodes, boolean clients)
+      throws Exception {
+    ca.openssl("x509 -in ca.crt -setalias " + "a".repeat(300) + " " + settings + " -out ca2.crt");
+    String asClientCa =
+        "clients: required, auth-clients: yes, client-ca-file: " + ca.file("ca2.crt");
 
-    assertThatThrownBy(() -> load("n.crt", "n.key", "rejected.crt"))
-        .hasMessageContaining("tls.ca-file: certificate 1 of the file is marked as rejected");
+    assertTrusted(nodes, () -> load("n.crt", "n.key", "ca2.crt"));
+    assertTrusted(clients, () -> load("n.crt", "n.key", "ca.crt", asClientCa));
+  }
+
+  private static void assertTrusted(boolean trusted, ThrowingCallable load) {
+    if (trusted) {
+      assertThatCode(load).doesNotThrowAnyException();
+    } else {
+      assertThatThrownBy(load).hasMessageContaining("trust settings of every certificate exclude");
+    }
+  }
+
+  @Test
+  void excludedAuthorityDoesNotAffectTheOthers() throws Exception {
+    ca.openssl("req -x509 -key n.key -out other.crt -subj /CN=other");
+    ca.openssl("x509 -in other.crt -addreject serverAuth -out rejected-other.crt");
+    ca.openssl("x509 -in ca.crt -addtrust emailProtection -out email-ca.crt");
+    concatenate("usable", "rejected-other ca");
+    concatenate("unusable", "other email-ca");
+
+    load("n.crt", "n.key", "usable");
+    assertThatThrownBy(() -> load("n.crt", "n.key", "unusable"))
+        .hasMessageContaining("not signed by a CA in tls.ca-file");
   }
 
   @ParameterizedTest
@@ -208,6 +244,14 @@ final class CertificatesTest {
     assertThatThrownBy(() -> load("n.crt", "n.key", "ca.crt"))
         .hasMessageContaining("the certificate CN=n expired at");
     load("n.crt", "n.key", "ca.crt", "clients: required");
+  }
+
+  @Test
+  void expiredCertificateThatPeersTrustDirectlyStillServes() throws Exception {
+    ca.openssl("x509 -req -in n.csr -signkey n.key -days 0 -out self.crt");
+    clockOffset = Duration.ofDays(1);
+
+    load("self.crt", "n.key", "self.crt");
   }
 
   @Test
