@@ -97,17 +97,6 @@ public final class DataDirectory implements AutoCloseable {
     try {
       FileLock lock = lock(directory, lockFile);
       NodeIdentity identity = readOrCreate(directory, nodeName);
-      if (!identity.getName().equals(nodeName)) {
-        throw new UnusableDirectoryException(
-            directory,
-            "it belongs to node "
-                + identity.getName()
-                + " ("
-                + identity.getNodeId()
-                + "), but the configuration is for node "
-                + nodeName
-                + ": give each node its own directory");
-      }
       if (PrivateFiles.isOpenToAll(directory)
           && PrivateFiles.isOpenToAll(directory.resolve(RAFT))) {
         log.warn(
@@ -151,10 +140,30 @@ public final class DataDirectory implements AutoCloseable {
     return lock;
   }
 
-  private static NodeIdentity readOrCreate(Path directory, String nodeName) throws IOException {
+  /**
+   * Throws if {@link #open} would reject the directory's content. Takes no lock, and only reads.
+   */
+  public static void check(Path directory, String nodeName) throws IOException {
+    NodeIdentity unused = read(directory, nodeName);
+  }
+
+  /** Returns this node's identity, or null if the directory is unused. */
+  private static @Nullable NodeIdentity read(Path directory, String nodeName) throws IOException {
     Path file = directory.resolve(IdentityFile.NAME);
     if (Files.exists(file)) {
-      return IdentityFile.decode(directory, Files.readAllBytes(file));
+      NodeIdentity identity = IdentityFile.decode(directory, Files.readAllBytes(file));
+      if (!identity.getName().equals(nodeName)) {
+        throw new UnusableDirectoryException(
+            directory,
+            "it belongs to node "
+                + identity.getName()
+                + " ("
+                + identity.getNodeId()
+                + "), but the configuration is for node "
+                + nodeName
+                + ": give each node its own directory");
+      }
+      return identity;
     }
     try (Stream<Path> found = Files.list(directory)) {
       List<String> unexpected =
@@ -173,6 +182,14 @@ public final class DataDirectory implements AutoCloseable {
                 + ": it is not a node's directory, or its identity was lost. Set"
                 + " node.directory to an empty directory");
       }
+    }
+    return null;
+  }
+
+  private static NodeIdentity readOrCreate(Path directory, String nodeName) throws IOException {
+    NodeIdentity existing = read(directory, nodeName);
+    if (existing != null) {
+      return existing;
     }
     byte[] id = new byte[20];
     new SecureRandom().nextBytes(id);

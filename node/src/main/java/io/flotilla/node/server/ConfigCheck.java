@@ -1,11 +1,17 @@
 package io.flotilla.node.server;
 
 import io.flotilla.node.config.ConfigException;
+import io.flotilla.node.config.ConfigKey;
 import io.flotilla.node.config.ConfigKeys;
+import io.flotilla.node.config.HostPort;
 import io.flotilla.node.config.NodeConfig;
 import io.flotilla.node.metadata.DataDirectory;
+import io.flotilla.node.metadata.UnusableDirectoryException;
 import io.flotilla.node.tls.ClusterSecret;
 import io.flotilla.node.tls.NodeTls;
+import java.io.IOException;
+import java.net.InetSocketAddress;
+import java.net.Socket;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -13,7 +19,7 @@ import java.util.List;
 
 /**
  * {@code flotilla node --check}: loads the files that a configuration names, as startup does. It
- * binds no port and opens nothing in the data directory, so it is safe beside a running node.
+ * listens on no port and only reads the data directory, so it is safe beside a running node.
  */
 public final class ConfigCheck {
   private interface Loader {
@@ -38,7 +44,8 @@ public final class ConfigCheck {
         problems.add(String.valueOf(e.getMessage()));
       }
     }
-    checkDirectory(config.of(ConfigKeys.NODE_DIRECTORY).toAbsolutePath(), problems);
+    checkDirectory(config, problems);
+    checkListenHosts(config, problems);
     if (!problems.isEmpty()) {
       throw new ConfigException(config.source(), problems);
     }
@@ -60,7 +67,8 @@ public final class ConfigCheck {
     return name;
   }
 
-  private static void checkDirectory(Path directory, List<String> problems) {
+  private static void checkDirectory(NodeConfig config, List<String> problems) {
+    Path directory = config.of(ConfigKeys.NODE_DIRECTORY).toAbsolutePath();
     Path existing = directory;
     while (existing != null && !Files.exists(existing)) {
       existing = existing.getParent();
@@ -70,6 +78,37 @@ public final class ConfigCheck {
           "%s %s cannot be used: %s is not a directory that user %s can write to"
               .formatted(
                   ConfigKeys.NODE_DIRECTORY, directory, existing, System.getProperty("user.name")));
+    } else if (directory.equals(existing)) {
+      try {
+        DataDirectory.check(directory, config.of(ConfigKeys.NODE_NAME));
+      } catch (UnusableDirectoryException e) {
+        problems.add(String.valueOf(e.getMessage()));
+      } catch (IOException e) {
+        problems.add(
+            "%s %s cannot be read: %s. Run the check as the node's user"
+                .formatted(ConfigKeys.NODE_DIRECTORY, directory, e));
+      }
+    }
+  }
+
+  /** Binds an ephemeral port, because the running node may hold the configured one. */
+  private static void checkListenHosts(NodeConfig config, List<String> problems) {
+    for (ConfigKey<HostPort> key :
+        List.of(
+            ConfigKeys.LISTEN_CLIENT,
+            ConfigKeys.LISTEN_RAFT,
+            ConfigKeys.LISTEN_PEER,
+            ConfigKeys.LISTEN_ADMIN,
+            ConfigKeys.LISTEN_HTTP)) {
+      InetSocketAddress address = config.of(key).bindAddress();
+      try (Socket socket = new Socket()) {
+        socket.bind(
+            address.isUnresolved() ? address : new InetSocketAddress(address.getAddress(), 0));
+      } catch (IOException e) {
+        problems.add(
+            "%s %s cannot be used: %s. Give an address of this host"
+                .formatted(key, config.of(key), e.getMessage()));
+      }
     }
   }
 }

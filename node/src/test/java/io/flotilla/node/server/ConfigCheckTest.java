@@ -7,6 +7,8 @@ import io.flotilla.node.config.ConfigException;
 import io.flotilla.node.config.NodeConfig;
 import io.flotilla.node.metadata.DataDirectory;
 import java.io.IOException;
+import java.net.InetAddress;
+import java.net.ServerSocket;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import org.junit.jupiter.api.Test;
@@ -55,5 +57,28 @@ final class ConfigCheckTest {
         .isInstanceOfSatisfying(ConfigException.class, e -> assertThat(e.problems()).hasSize(4))
         .hasMessageContainingAll(
             "client.password-file", "admin.token-file", "tls.", "node.directory");
+  }
+
+  @Test
+  void directoryMustBelongToTheNode() throws ConfigException, IOException {
+    try (DataDirectory running = DataDirectory.open(root.resolve("data"), "n1")) {
+      String yaml = "node: {name: %s, directory: " + running.path() + "}";
+      ConfigCheck.run(config(yaml.replace("%s", "n1")));
+      assertThatThrownBy(() -> ConfigCheck.run(config(yaml.replace("%s", "n2"))))
+          .hasMessageContaining("it belongs to node n1");
+      assertThatThrownBy(() -> ConfigCheck.run(config("node: {name: n1, directory: ROOT}")))
+          .hasMessageContaining("it is not a node's directory");
+    }
+  }
+
+  @Test
+  void listenAddressMustBeLocalButMayBeInUse() throws ConfigException, IOException {
+    String yaml = "node: {name: n1, directory: ROOT}\nlisten.http: ";
+    try (ServerSocket running = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
+      ConfigCheck.run(config(yaml + "127.0.0.1:" + running.getLocalPort()));
+    }
+    // No host has this address (RFC 5737), and binding sends nothing.
+    assertThatThrownBy(() -> ConfigCheck.run(config(yaml + "203.0.113.1:8080")))
+        .hasMessageContaining("listen.http 203.0.113.1:8080 cannot be used");
   }
 }
