@@ -119,16 +119,15 @@ final class InstallationTest {
   }
 
   /** Starts the image's entry point, as Compose does, with a node that exits with this code. */
-  private Process startContainer(int exitCode, String... options) throws IOException {
+  private Process startContainer(int exitCode, String arguments) throws IOException {
     assertThat(dist.resolve("deploy/compose.yaml"))
         .content()
         .contains("FLOTILLA_HOLD_ON_ERROR: \"true\"");
     writeProgram(dist.resolve("bin/flotilla"), "exit " + exitCode);
     Path entrypoint = Files.createDirectory(dist.resolve("container")).resolve("entrypoint");
     Files.copy(Script.ROOT.resolve("deploy/entrypoint"), entrypoint);
-    ProcessBuilder container =
-        new ProcessBuilder("bash", entrypoint.toString(), "node", "--config", "file");
-    container.command().addAll(List.of(options));
+    ProcessBuilder container = new ProcessBuilder("bash", entrypoint.toString());
+    container.command().addAll(List.of(arguments.split(" ", -1)));
     container.environment().put("FLOTILLA_HOLD_ON_ERROR", "true");
     return container.redirectError(scratch.resolve("log").toFile()).start();
   }
@@ -145,7 +144,7 @@ final class InstallationTest {
   @ParameterizedTest
   @MethodSource("codesThatNeedOperator")
   void containerWaitsForOperator(int exitCode) throws Exception {
-    Process container = startContainer(exitCode);
+    Process container = startContainer(exitCode, "node --config file");
     try {
       await()
           .until(() -> Files.readString(scratch.resolve("log")).contains("a restart does not fix"));
@@ -157,21 +156,18 @@ final class InstallationTest {
     }
   }
 
-  @Test
-  void containerExitsAfterFailedCheck() throws Exception {
-    Process container = startContainer(78, "--check");
-    try {
-      await().until(() -> !container.isAlive());
-      assertThat(container.exitValue()).isEqualTo(78);
-    } finally {
-      container.destroyForcibly();
-    }
-  }
-
   @ParameterizedTest
-  @ValueSource(ints = {0, 3, 69, 70})
-  void containerExitsIfRestartMayHelp(int exitCode) throws Exception {
-    Process container = startContainer(exitCode);
+  @CsvSource({
+    "0, node --config file",
+    "3, node --config file",
+    "69, node --config file",
+    "70, node --config file",
+    "78, node --check",
+    "78, node --config file --check",
+    "1, node drain n1"
+  })
+  void containerExitsUnlessNodeNeedsOperator(int exitCode, String arguments) throws Exception {
+    Process container = startContainer(exitCode, arguments);
     try {
       await().until(() -> !container.isAlive());
       assertThat(container.exitValue()).isEqualTo(exitCode);
