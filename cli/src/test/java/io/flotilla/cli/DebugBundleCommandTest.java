@@ -12,10 +12,13 @@ import io.flotilla.proto.admin.GetConfigRequest;
 import io.flotilla.proto.admin.GetConfigResponse;
 import io.flotilla.proto.admin.IdentifyRequest;
 import io.flotilla.proto.admin.Identity;
+import io.flotilla.proto.admin.ListOperationsRequest;
+import io.flotilla.proto.admin.ListOperationsResponse;
 import io.flotilla.proto.admin.NodeStatus;
 import io.flotilla.proto.admin.Setting;
 import io.flotilla.proto.admin.StatusRequest;
 import io.grpc.Server;
+import io.grpc.Status;
 import io.grpc.inprocess.InProcessChannelBuilder;
 import io.grpc.inprocess.InProcessServerBuilder;
 import io.grpc.stub.StreamObserver;
@@ -71,6 +74,17 @@ final class DebugBundleCommandTest {
     }
 
     @Override
+    public void listOperations(
+        ListOperationsRequest request, StreamObserver<ListOperationsResponse> to) {
+      if (request.getLocalOnly()) {
+        to.onNext(ListOperationsResponse.getDefaultInstance());
+        to.onCompleted();
+      } else {
+        to.onError(Status.FAILED_PRECONDITION.withDescription("no quorum").asException());
+      }
+    }
+
+    @Override
     public void getConfig(GetConfigRequest request, StreamObserver<GetConfigResponse> to) {
       to.onNext(
           GetConfigResponse.newBuilder()
@@ -120,6 +134,7 @@ final class DebugBundleCommandTest {
       assertThat(Files.readString(zip.getPath("flotilla-debug/nodes/___n2/settings.json")))
           .contains("/etc/token", "requirepass")
           .doesNotContain("hunter2");
+      assertThat(zip.getPath("flotilla-debug/nodes/n1/operations.json")).exists();
       assertThat(Files.readString(zip.getPath("flotilla-debug/summary.json")))
           .contains("older version", "\"responded\" : false");
     }

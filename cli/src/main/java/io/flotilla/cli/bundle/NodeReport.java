@@ -30,6 +30,9 @@ final class NodeReport {
   private static final Pattern SECRET_SETTING =
       Pattern.compile("(?i)(?!.*-file$).*(password|pass$|masterauth|secret|token).*");
 
+  private static final ListOperationsRequest WITHOUT_QUORUM =
+      ListOperationsRequest.newBuilder().setLocalOnly(true).build();
+
   final HostPort endpoint;
   final Identity identity;
 
@@ -66,7 +69,7 @@ final class NodeReport {
       query(
           session,
           "operations",
-          admin -> admin.listOperations(ListOperationsRequest.getDefaultInstance()),
+          admin -> admin.listOperations(WITHOUT_QUORUM),
           operations -> addJson("operations.json", operations));
     }
   }

@@ -1,6 +1,7 @@
 package io.flotilla.node.admin;
 
 import io.flotilla.node.metadata.ClusterView;
+import io.flotilla.node.metadata.MetadataUnavailableException;
 import io.flotilla.node.metadata.RetryBudget;
 import io.flotilla.node.migration.MoveException;
 import io.flotilla.node.migration.SlotOperations;
@@ -100,11 +101,25 @@ final class OperationHandlers {
   }
 
   ListOperationsResponse list(ClusterContext cluster, boolean localOnly) {
-    MetadataState state = localOnly ? cluster.state().get() : operations.newest();
+    MetadataState state = localOnly ? cluster.state().get() : readNewest();
     return ListOperationsResponse.newBuilder()
         .addAllOperations(
             state.getOperationsList().stream().map(each -> status(state, each)).toList())
         .build();
+  }
+
+  /** A read proposes a barrier, but its failure must not be reported as that of a change. */
+  private MetadataState readNewest() {
+    try {
+      return operations.newest();
+    } catch (MetadataUnavailableException e) {
+      throw new AdminException(
+          Kind.UNAVAILABLE,
+          "metadata-unavailable",
+          "cannot read the operations: "
+              + e.reason()
+              + "; run 'flotilla status' to see which nodes are missing");
+    }
   }
 
   private static OperationStatus runAndGetStatus(

@@ -17,6 +17,7 @@ import io.flotilla.proto.admin.GetConfigRequest;
 import io.flotilla.proto.admin.GetUpgradeRequest;
 import io.flotilla.proto.admin.Health;
 import io.flotilla.proto.admin.IdentifyRequest;
+import io.flotilla.proto.admin.ListOperationsRequest;
 import io.flotilla.proto.admin.NodeProgram;
 import io.flotilla.proto.admin.ReplaceNodeRequest;
 import io.flotilla.proto.admin.ReplicaDigest;
@@ -81,6 +82,16 @@ class AdminServiceTest {
   void tearDown() {
     cluster.close();
     executor.shutdownNow();
+  }
+
+  @Test
+  void listingOperationsWithoutQuorumReportsNoChange() {
+    cluster.hints.offer(FakeLog.GROUP, new LeaderHint(2, new NodeId(N2))); // it does not lead
+    executor.shutdownNow(); // no retries
+
+    assertThatThrownBy(() -> admin.listOperations(ListOperationsRequest.getDefaultInstance()))
+        .hasMessageStartingWith("UNAVAILABLE: cannot read the operations")
+        .hasMessageNotContaining("change");
   }
 
   @Test
