@@ -388,8 +388,9 @@ public final class ConfigKeys {
               1,
               512,
               "Maximum size of a value in a write, and approximately of a whole command or"
-                  + " transaction, in MiB. Larger commands, and those above one eighth of the heap,"
-                  + " are rejected without being executed. In a cluster formed at feature level 1,"
+                  + " transaction, in MiB. Larger commands, and those above one eighth of the heap"
+                  + " or 64 MiB, whichever is larger, are rejected without being executed."
+                  + " In a cluster formed at feature level 1,"
                   + " this setting also determines the maximum log entry size (8 MiB if unset, at"
                   + " most 60 MiB): do not lower or remove it there while the logs contain larger"
                   + " entries.",
