@@ -5,6 +5,7 @@ import io.flotilla.cli.client.CliContext;
 import io.flotilla.cli.client.CliException;
 import io.flotilla.cli.client.ExitCode;
 import io.flotilla.cli.output.PendingFile;
+import io.flotilla.cli.output.TerminalText;
 import java.io.FileDescriptor;
 import java.io.FileOutputStream;
 import java.io.IOException;
@@ -85,7 +86,7 @@ public final class DebugBundleCommand extends ClusterCommand {
               + ".");
       if (!bundle.problems().isEmpty()) {
         to.println("Missing from the bundle:");
-        bundle.problems().forEach(line -> to.println("  " + line.replaceAll("\\p{Cc}", "?")));
+        bundle.problems().forEach(line -> to.println("  " + TerminalText.line(line)));
       }
       to.println("It contains addresses, paths and names. Review it before you share it.");
     }
