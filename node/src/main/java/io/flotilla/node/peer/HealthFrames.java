@@ -14,15 +14,31 @@ import org.jspecify.annotations.Nullable;
 public final class HealthFrames {
   private final PeerMesh mesh;
   private final Map<NodeId, HealthReport> received = new ConcurrentHashMap<>();
-  private volatile HealthReport own = HealthReport.assumed(false);
+  private volatile @Nullable HealthReport own;
 
-  /** Starts the exchange. Call once, before the mesh has peers. */
-  public HealthFrames(PeerMesh mesh) {
+  /**
+   * Starts the exchange. Call once, before the mesh has peers.
+   *
+   * @param onChange runs on the mesh's loop after a report has arrived or was forgotten
+   */
+  public HealthFrames(PeerMesh mesh, Runnable onChange) {
     this.mesh = mesh;
     mesh.handle(
-        FrameKind.HEALTH, (from, body, responder) -> received.put(from, FrameCodec.health(body)));
-    mesh.onLinkUp(peer -> mesh.send(peer, FrameKind.HEALTH, FrameCodec.health(own)));
-    mesh.onLinkDown(received::remove);
+        FrameKind.HEALTH,
+        (from, body, responder) -> {
+          received.put(from, FrameCodec.health(body));
+          onChange.run();
+        });
+    mesh.onLinkUp(peer -> {
+      HealthReport report = own;
+      if (report != null) {
+        mesh.send(peer, FrameKind.HEALTH, FrameCodec.health(report));
+      }
+    });
+    mesh.onLinkDown(peer -> {
+      received.remove(peer);
+      onChange.run();
+    });
   }
 
   /** Sends this node's report to every connected node. */

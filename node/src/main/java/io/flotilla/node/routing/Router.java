@@ -2,11 +2,13 @@ package io.flotilla.node.routing;
 
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.consensus.ShardLog.LeaderHint;
+import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.node.metadata.ClusterViews;
 import io.flotilla.node.metadata.LeaderHints;
 import io.flotilla.statemachine.ids.NodeId;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Keeps the {@link RouteTable} current with the latest view and leader hints, and wakes the tasks
@@ -21,6 +23,7 @@ public final class Router {
   private final NodeId self;
   private final Queue<Runnable> waiting = new ConcurrentLinkedQueue<>();
   private volatile RouteTable table = RouteTable.EMPTY;
+  private volatile ClusterView.@Nullable Endpoint servingPeer;
 
   /** Creates this node's router, which subscribes to changes immediately. */
   public Router(ClusterViews views, LeaderHints hints, NodeId self) {
@@ -46,6 +49,25 @@ public final class Router {
   /** The current routes. */
   public RouteTable table() {
     return table;
+  }
+
+  /** Sets the client address of another node that is ready, or null if none is known. */
+  public void setServingPeer(ClusterView.@Nullable Endpoint peer) {
+    servingPeer = peer;
+    refresh();
+  }
+
+  /**
+   * Replaces the lack of a cluster view with a redirect to a node that has one. A restarting node
+   * gets its view only after loading its data, while clients with an old slot map reach it earlier.
+   */
+  public Route redirectIfStarting(Route route, int slot) {
+    ClusterView.Endpoint peer = servingPeer;
+    return peer != null
+            && route instanceof Route.Down(Route.Reason reason)
+            && reason == Route.Reason.NO_VIEW
+        ? new Route.Moved(slot, peer)
+        : route;
   }
 
   /**

@@ -100,7 +100,9 @@ final class NodeHealth {
     if (!report.equals(sent) || now - sentNanos >= REPORT_EVERY.toNanos()) {
       sent = report;
       sentNanos = now;
-      peers.broadcast(report);
+      if (views.get().version() > 0) { // a starting node redirects its clients to nodes that report
+        peers.broadcast(report);
+      }
     }
     String phase = startingOrStopping();
     if (!phase.isEmpty()) {

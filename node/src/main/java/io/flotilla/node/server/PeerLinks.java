@@ -3,7 +3,9 @@ package io.flotilla.node.server;
 import io.flotilla.node.commands.NodeInfo;
 import io.flotilla.node.config.NodeConfig;
 import io.flotilla.node.guards.HealthReport;
+import io.flotilla.node.guards.LeaderFitness;
 import io.flotilla.node.metadata.ClusterView;
+import io.flotilla.node.metadata.ClusterViewBuilder;
 import io.flotilla.node.metadata.ClusterViews;
 import io.flotilla.node.metadata.DataDirectory;
 import io.flotilla.node.metadata.MembershipProbe;
@@ -16,6 +18,7 @@ import io.flotilla.node.peer.PeerCounters;
 import io.flotilla.node.peer.PeerMesh;
 import io.flotilla.node.peer.RaftFrames;
 import io.flotilla.node.raft.transport.RaftLinks;
+import io.flotilla.node.routing.Router;
 import io.flotilla.node.rpc.GrpcNodeClient;
 import io.flotilla.proto.admin.Endpoint;
 import io.flotilla.proto.identity.HeldGroup;
@@ -92,14 +95,34 @@ final class PeerLinks {
   }
 
   /** Connects both meshes to the other nodes and keeps them connected when addresses change. */
-  void connect(PeerMesh peerMesh, PeerMesh messageLinks, Membership membership) {
+  void connect(PeerMesh peerMesh, PeerMesh messageLinks, Membership membership, Router router) {
     AddressGossipFrames unused = new AddressGossipFrames(peerMesh, addressBook);
-    health = new HealthFrames(peerMesh);
+    health =
+        new HealthFrames(
+            peerMesh,
+            () -> {
+              if (views.get().version() == 0) {
+                router.setServingPeer(servingPeer());
+              }
+            });
     views.subscribe(addressBook::fromMetadata);
     addressBook.onMove(() -> peerMesh.peers(this::peerAddresses));
     addressBook.onMove(() -> messageLinks.peers(this::peerAddresses));
     addressBook.addPersisted(membership.getKnownNodesList());
     mesh = peerMesh;
+  }
+
+  /** Returns the client address of a node that reports itself as healthy; null if none does. */
+  private ClusterView.@Nullable Endpoint servingPeer() {
+    for (Node node : knownNodes()) {
+      HealthReport report = healthOf(new NodeId(node.getId()));
+      if (report != null
+          && report.unhealthy().isEmpty()
+          && report.fitness() != LeaderFitness.STOPPING) {
+        return ClusterViewBuilder.endpoint(node.getClient());
+      }
+    }
+    return null;
   }
 
   /** Does the same for the mesh that carries Raft messages. */

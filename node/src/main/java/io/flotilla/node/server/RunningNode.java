@@ -500,7 +500,7 @@ public final class RunningNode implements AutoCloseable {
             ::leaderChanged);
     PeerMesh messageLinks = resources.push(peerMesh.secondary("pub/sub link"));
     clientServer.startPubSubForwarding(peerMesh, messageLinks, incarnation);
-    peers.connect(peerMesh, messageLinks, membership);
+    peers.connect(peerMesh, messageLinks, membership, clientServer.sessionContext().router());
     return shards;
   }
 

@@ -272,6 +272,9 @@ final class CommandDispatcher {
     if (allowReplica && route instanceof Route.Local here && shards.isCatchingUp(here.shard())) {
       route = routes.route(slot, false);
     }
+    if (route instanceof Route.Down && request.entry().target() == Target.KEYS) {
+      route = context.router().redirectIfStarting(route, slot);
+    }
     boolean inCutOver =
         route instanceof Route.Local local && shards.isInCutOver(local.shard(), slot);
     // In-flight requests may still bounce back from the slot's previous shard, and must not be

@@ -21,6 +21,7 @@ import java.nio.file.FileStore;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.concurrent.Future;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -150,6 +151,22 @@ final class OneBadNodeTest {
     restart(spacious);
     await().until(this::awaitLeader, spacious::equals);
     await().until(() -> call(spacious, "SET k 3"), "OK"::equals);
+  }
+
+  @Test
+  void restartingNodeRedirectsClientsBeforeItKnowsTheCluster() throws Exception {
+    try (Firewall firewall = new Firewall()) {
+      // Without Raft traffic, n3 never learns that its metadata log is committed.
+      firewall.isolate(id("n3"), List.of(id("n1"), id("n2")));
+      nodes.stop("n3");
+      Future<RunningNode> starting = nodes.startAsync("n3", nodes.names());
+      await().ignoreExceptions().until(() -> call("n3", "PING"), "PONG"::equals);
+      assertThat(call("n3", "SET k 1"))
+          .contains("MOVED 7629 ")
+          .doesNotContain(":" + nodes.port("n3", "client"));
+      firewall.heal();
+      starting.get().close();
+    }
   }
 
   private void restart(String node) throws InterruptedException {
