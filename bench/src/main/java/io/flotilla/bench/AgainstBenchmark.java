@@ -6,15 +6,14 @@ import io.flotilla.bench.load.PairedRatios;
 import io.flotilla.bench.load.Sample;
 import io.flotilla.bench.server.BenchException;
 import io.flotilla.bench.server.FlotillaTarget;
-import io.flotilla.bench.server.Subprocesses;
 import io.flotilla.bench.server.Workspace;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Locale;
 import java.util.concurrent.Callable;
-import java.util.regex.Pattern;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -59,16 +58,13 @@ final class AgainstBenchmark implements Callable<Integer> {
 
   @Option(
       names = "--shards",
-      paramLabel = "N",
-      description = "Number of shards in each cluster. Default: ${DEFAULT-VALUE}.",
+      paramLabel = "LIST",
+      split = ",",
+      description = "Shard counts, separated by commas. Default: ${DEFAULT-VALUE}.",
       defaultValue = "1")
-  private int shards = 1;
+  private List<Integer> counts = List.of(1);
 
-  @Option(
-      names = "--only",
-      paramLabel = "REGEX",
-      description = "Run only loads whose name matches REGEX, for example 'SET c=50 P=16'.")
-  private Pattern only = Pattern.compile("");
+  @Mixin private LoadFilter only = new LoadFilter();
 
   @Override
   public Integer call() {
@@ -79,29 +75,34 @@ final class AgainstBenchmark implements Callable<Integer> {
               + launcher
               + "; DIR must be a source tree or an unpacked distribution");
     }
-    if (!Subprocesses.isInstalled("redis-benchmark")) {
-      throw new BenchException(
-          "redis-benchmark not found; install it with: apt-get install redis-tools");
-    }
-    List<Load> loads = LOADS.stream().filter(load -> only.matcher(load.toString()).find()).toList();
-    if (loads.isEmpty()) {
-      throw new BenchException("--only: " + only + " does not match any load");
-    }
+    List<Load> loads = only.apply(LOADS);
     Report report = new Report("against", options.flags());
     List<List<String>> table = new ArrayList<>();
-    table.add(List.of("load", "this", "other", "ratio", "quartiles", "pairs", "stolen"));
-    try (Workspace workspace = new Workspace();
-        FlotillaTarget theirs = FlotillaTarget.start(workspace, shards, "other", launcher);
-        FlotillaTarget ours =
-            FlotillaTarget.start(workspace, shards, "this", FlotillaTarget.launcher())) {
-      LoadRunner runner = new LoadRunner();
-      for (FlotillaTarget target : List.of(ours, theirs)) {
-        target.awaitHealthy();
-        LoadRunner.fill(target, KEYS);
-        runner.warmUp(target, loads, options.warmUp());
-      }
-      for (Load load : loads) {
-        measure(runner, load, ours, theirs, report, table);
+    table.add(
+        List.of(
+            "load",
+            "shards",
+            "this",
+            "other",
+            "ratio",
+            "quartiles",
+            "pairs",
+            "CPU us/op",
+            "stolen"));
+    for (int shards : counts) {
+      try (Workspace workspace = new Workspace();
+          FlotillaTarget theirs = FlotillaTarget.start(workspace, shards, "other", launcher);
+          FlotillaTarget ours =
+              FlotillaTarget.start(workspace, shards, "this", FlotillaTarget.launcher())) {
+        LoadRunner runner = LoadRunner.overAllSlots();
+        for (FlotillaTarget target : List.of(ours, theirs)) {
+          target.awaitHealthy();
+          LoadRunner.fillAllSlots(target, KEYS);
+          runner.warmUp(target, loads, options.warmUp());
+        }
+        for (Load load : loads) {
+          measure(runner, load, shards, ours, theirs, report, table);
+        }
       }
     }
     System.out.println();
@@ -113,6 +114,7 @@ final class AgainstBenchmark implements Callable<Integer> {
   private void measure(
       LoadRunner runner,
       Load load,
+      int shards,
       FlotillaTarget ours,
       FlotillaTarget theirs,
       Report report,
@@ -139,15 +141,21 @@ final class AgainstBenchmark implements Callable<Integer> {
     table.add(
         List.of(
             load.toString(),
+            Integer.toString(shards),
             Report.rate(ourMedian.perSecond()),
             Report.rate(theirMedian.perSecond()),
             Report.ratio(ratios.median()),
             quartiles,
             Integer.toString(ratios.all().size()),
+            String.format(
+                Locale.ROOT, "%.1f, %.1f", ourMedian.cpuMicros(), theirMedian.cpuMicros()),
             Report.percents(ourMedian.stolenPercent(), theirMedian.stolenPercent())));
     System.out.println(load + ": " + Report.ratio(ratios.median()) + " (" + quartiles + ")");
     ObjectNode node = report.row();
     node.put("load", load.toString());
+    node.put("shards", shards);
+    node.put("this_cpu_micros", ourMedian.cpuMicros());
+    node.put("other_cpu_micros", theirMedian.cpuMicros());
     node.put("this_per_second", ourMedian.perSecond());
     node.put("other_per_second", theirMedian.perSecond());
     node.put("ratio_median", ratios.median());
@@ -163,6 +171,6 @@ final class AgainstBenchmark implements Callable<Integer> {
 
   /** Rounds are short so that both rounds of a pair see the same background load. */
   private Duration round() {
-    return options.quick() ? Duration.ofSeconds(1) : Duration.ofSeconds(3);
+    return options.measureOr(Duration.ofSeconds(options.quick() ? 1 : 3));
   }
 }

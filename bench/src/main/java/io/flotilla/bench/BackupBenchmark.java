@@ -28,7 +28,7 @@ import picocli.CommandLine.Mixin;
         "Back up 1 GB under load, then compare the restore time with redis-server's"
             + " load time.")
 final class BackupBenchmark implements Callable<Integer> {
-  private static final List<DataSet> DATA =
+  static final List<DataSet> DATA =
       List.of(
           DataSet.STRINGS,
           DataSet.HASHES,
@@ -104,7 +104,7 @@ final class BackupBenchmark implements Callable<Integer> {
         target.name(), "set_" + phase + "_worst_round_p99_millis", Collections.max(p99));
   }
 
-  private static double seconds(Runnable work) {
+  static double seconds(Runnable work) {
     long begin = System.nanoTime();
     work.run();
     return (System.nanoTime() - begin) / 1e9;

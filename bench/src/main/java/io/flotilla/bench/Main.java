@@ -31,6 +31,7 @@ import picocli.CommandLine.Mixin;
       LuaBenchmark.class,
       ScriptsBenchmark.class,
       BackupBenchmark.class,
+      RestoreBenchmark.class,
       SlotMoveBenchmark.class,
       TopologyBenchmark.class,
       ValuesBenchmark.class,

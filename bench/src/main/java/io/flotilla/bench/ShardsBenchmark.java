@@ -2,13 +2,16 @@ package io.flotilla.bench;
 
 import io.flotilla.bench.load.Load;
 import io.flotilla.bench.load.LoadRunner;
+import io.flotilla.bench.load.PairedRatios;
 import io.flotilla.bench.load.Sample;
+import io.flotilla.bench.server.BenchException;
 import io.flotilla.bench.server.FlotillaTarget;
 import io.flotilla.bench.server.RedisTarget;
 import io.flotilla.bench.server.Target;
 import io.flotilla.bench.server.Workspace;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Locale;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -21,7 +24,7 @@ import picocli.CommandLine.Option;
 @Command(
     name = "shards",
     description =
-        "Compare 3 and 16 shards with a Redis Cluster of 3 masters and 3 replicas,"
+        "Compare 3 and 16 shards with a Redis Cluster of 3 masters with 2 replicas each,"
             + " using keys in all slots.")
 final class ShardsBenchmark implements Callable<Integer> {
   private static final int KEYS = 100_000;
@@ -29,9 +32,12 @@ final class ShardsBenchmark implements Callable<Integer> {
 
   private static final List<Load> LOADS =
       List.of(
-          new Load(Load.Kind.SET, CLIENTS, 1, KEYS), new Load(Load.Kind.SET, CLIENTS, 16, KEYS));
+          new Load(Load.Kind.SET, CLIENTS, 1, KEYS),
+          new Load(Load.Kind.SET, CLIENTS, 16, KEYS),
+          new Load(Load.Kind.GET, CLIENTS, 1, KEYS));
 
   @Mixin private Options options = new Options();
+  @Mixin private LoadFilter only = new LoadFilter();
 
   @Option(
       names = "--shards",
@@ -41,17 +47,33 @@ final class ShardsBenchmark implements Callable<Integer> {
       defaultValue = "3,16")
   private List<Integer> counts = List.of(3, 16);
 
+  @Option(
+      names = "--replicas",
+      paramLabel = "N",
+      description =
+          "Replicas of each Redis master. Default: ${DEFAULT-VALUE}, which keeps as many copies as"
+              + " Flotilla.",
+      defaultValue = "2")
+  private int replicas = 2;
+
   @Override
   public Integer call() {
+    List<Load> loads = only.apply(LOADS);
+    if (replicas < 0) {
+      throw new BenchException("--replicas must not be negative");
+    }
     Report report = new Report("shards", options.flags());
+    report.flag("replicas per Redis master", replicas);
     try (Workspace workspace = new Workspace();
-        Target theirs = RedisTarget.cluster(workspace)) {
+        Target theirs = RedisTarget.cluster(workspace, replicas)) {
+      LoadRunner runner = LoadRunner.overAllSlots();
+      LoadRunner.fillAllSlots(theirs, KEYS);
       for (int shards : counts) {
         try (FlotillaTarget ours = FlotillaTarget.start(workspace, shards)) {
           ours.awaitHealthy();
-          LoadRunner runner = LoadRunner.overAllSlots();
-          runner.warmUp(ours, LOADS, options.warmUp());
-          LOADS.forEach(load -> compare(runner, load, ours, theirs, report));
+          LoadRunner.fillAllSlots(ours, KEYS);
+          runner.warmUp(ours, loads, options.warmUp());
+          loads.forEach(load -> compare(runner, load, ours, theirs, report));
         }
       }
     }
@@ -63,17 +85,20 @@ final class ShardsBenchmark implements Callable<Integer> {
     runner.warmUp(ours, List.of(load), options.rowWarmUp());
     List<Sample> our = new ArrayList<>();
     List<Sample> their = new ArrayList<>();
+    PairedRatios ratios = new PairedRatios();
     for (int round = 0; round < options.rounds(); round++) {
       our.add(runner.measure(ours, load, options.measure()));
       their.add(runner.measure(theirs, load, options.measure()));
+      ratios.add(our.getLast().perSecond(), their.getLast().perSecond());
     }
-    String name = "set_pipeline_" + load.pipeline();
+    String name = load.kind().name().toLowerCase(Locale.ROOT) + "_pipeline_" + load.pipeline();
     Sample median = Sample.median(our);
+    Sample theirMedian = Sample.median(their);
     report.addResult(ours.name(), name + "_per_second", median.perSecond());
     report.addResult(ours.name(), name + "_p99_millis", median.p99Millis());
-    report.addResult(
-        ours.name(),
-        name + "_of_redis_cluster",
-        median.perSecond() / Sample.median(their).perSecond());
+    report.addResult(ours.name(), name + "_cpu_micros", median.cpuMicros());
+    report.addResult(ours.name(), name + "_redis_per_second", theirMedian.perSecond());
+    report.addResult(ours.name(), name + "_redis_cpu_micros", theirMedian.cpuMicros());
+    report.addResult(ours.name(), name + "_of_redis_cluster", ratios.median());
   }
 }

@@ -3,6 +3,7 @@ package io.flotilla.bench.load;
 import io.flotilla.bench.server.BenchException;
 import io.flotilla.bench.server.StolenTime;
 import io.flotilla.bench.server.Target;
+import java.io.IOException;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
@@ -69,6 +70,17 @@ public final class LoadRunner {
   public static void fill(Target target, int keys) {
     Load writes = new Load(Load.Kind.SET, 50, 64, keys);
     new LoadRunner().run(target, writes, FILL_WRITES_PER_KEY * keys * target.leaders());
+  }
+
+  /** Writes the keys that the loads of {@link #overAllSlots} will read. */
+  public static void fillAllSlots(Target target, int keys) {
+    try {
+      for (ServedKeys server : ServedKeys.of(target, keys)) {
+        server.fill();
+      }
+    } catch (IOException e) {
+      throw new BenchException("cannot write the keys to " + target.name() + ": " + e, e);
+    }
   }
 
   private Sample run(Target target, Load load, long requests) {

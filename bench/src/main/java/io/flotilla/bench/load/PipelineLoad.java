@@ -1,6 +1,7 @@
 package io.flotilla.bench.load;
 
 import io.flotilla.bench.server.BenchException;
+import io.flotilla.bench.server.ProcessStats;
 import io.flotilla.bench.server.Target;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -44,13 +45,14 @@ public final class PipelineLoad {
 
   public static Sample run(Target target, Load load, long requests) {
     try {
-      return new PipelineLoad(load, ServedKeys.of(target, load.keys()), requests).run(requests);
+      return new PipelineLoad(load, ServedKeys.of(target, load.keys()), requests)
+          .run(requests, target.processes());
     } catch (IOException e) {
       throw new BenchException(load + " against " + target.name() + ": " + e, e);
     }
   }
 
-  private Sample run(long requests) throws IOException {
+  private Sample run(long requests, List<ProcessHandle> processes) throws IOException {
     long rounded = (requests + load.pipeline() - 1) / load.pipeline() * load.pipeline();
     remaining = rounded;
     try (Selector selector = Selector.open()) {
@@ -63,6 +65,7 @@ public final class PipelineLoad {
         channel.configureBlocking(false);
         channel.register(selector, SelectionKey.OP_READ, new Connection(channel, server.keys()));
       }
+      double cpuBefore = ProcessStats.totalCpuSeconds(processes);
       long startNanos = System.nanoTime();
       for (SelectionKey key : selector.keys()) {
         ((Connection) key.attachment()).sendNext();
@@ -84,14 +87,16 @@ public final class PipelineLoad {
         selector.selectedKeys().clear();
       }
       double seconds = (System.nanoTime() - startNanos) / 1e9;
+      double cpuSeconds = ProcessStats.totalCpuSeconds(processes) - cpuBefore;
       for (SelectionKey key : selector.keys()) {
         key.channel().close();
       }
       return new Sample(
-          rounded / seconds,
-          micros.getValueAtPercentile(50) / 1000.0,
-          micros.getValueAtPercentile(99) / 1000.0,
-          micros.getMaxValue() / 1000.0);
+              rounded / seconds,
+              micros.getValueAtPercentile(50) / 1000.0,
+              micros.getValueAtPercentile(99) / 1000.0,
+              micros.getMaxValue() / 1000.0)
+          .withCpuMicros(cpuSeconds * 1e6 / rounded);
     }
   }
 

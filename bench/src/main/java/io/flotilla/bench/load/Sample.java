@@ -12,17 +12,28 @@ import java.util.List;
  * @param p99Millis 99th percentile latency
  * @param maxMillis maximum latency
  * @param stolenPercent the host's CPU steal time during the measurement
+ * @param cpuMicros the CPU time of all server processes per command, or NaN if it was not measured
  */
 public record Sample(
-    double perSecond, double p50Millis, double p99Millis, double maxMillis, double stolenPercent) {
-  /** Creates a sample with no recorded steal time. */
+    double perSecond,
+    double p50Millis,
+    double p99Millis,
+    double maxMillis,
+    double stolenPercent,
+    double cpuMicros) {
+  /** Creates a sample with no recorded steal time or CPU time. */
   Sample(double perSecond, double p50Millis, double p99Millis, double maxMillis) {
-    this(perSecond, p50Millis, p99Millis, maxMillis, 0);
+    this(perSecond, p50Millis, p99Millis, maxMillis, 0, Double.NaN);
   }
 
   /** Returns a copy with the given steal time. */
   Sample withStolenPercent(double percent) {
-    return new Sample(perSecond, p50Millis, p99Millis, maxMillis, percent);
+    return new Sample(perSecond, p50Millis, p99Millis, maxMillis, percent, cpuMicros);
+  }
+
+  /** Returns a copy with the given CPU time per command. */
+  Sample withCpuMicros(double micros) {
+    return new Sample(perSecond, p50Millis, p99Millis, maxMillis, stolenPercent, micros);
   }
 
   /**

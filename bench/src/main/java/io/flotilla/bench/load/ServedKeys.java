@@ -29,6 +29,17 @@ record ServedKeys(int port, List<String> keys) {
     }
   }
 
+  /** Writes each key once. */
+  void fill() throws IOException {
+    String value = "x".repeat(Load.VALUE_BYTES);
+    try (DataSet.Pipe pipe = new DataSet.Pipe(port)) {
+      for (String key : keys) {
+        pipe.send("SET", key, value);
+      }
+      pipe.drain();
+    }
+  }
+
   static List<ServedKeys> divide(String clusterNodes, List<String> keys) {
     List<ServedKeys> servers = new ArrayList<>();
     for (String line : clusterNodes.lines().toList()) {

@@ -282,7 +282,9 @@ final class Tables {
           rows.rate("set_pipeline_16_per_second"),
           rows.fixed("set_pipeline_16_of_redis_cluster", 2));
     }
-    return table.below(run.caption("shards", METHOD));
+    String replicas = run.flagOr("shards", "replicas per Redis master", "1");
+    return table.below(
+        run.caption("shards", METHOD + " Replicas per Redis master: " + replicas + "."));
   }
 
   private static String commands(Run run) {

@@ -4,6 +4,7 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
 
 /** Reads process statistics from Linux's /proc. */
 public final class ProcessStats {
@@ -19,6 +20,11 @@ public final class ProcessStats {
     // after it.
     String[] cells = stat.substring(stat.lastIndexOf(')') + 2).split(" ", -1);
     return (Long.parseLong(cells[11]) + Long.parseLong(cells[12])) / TICKS_PER_SECOND;
+  }
+
+  /** Returns the CPU seconds that the processes have used together. */
+  public static double totalCpuSeconds(List<ProcessHandle> processes) {
+    return processes.stream().mapToDouble(ProcessStats::cpuSeconds).sum();
   }
 
   /** Returns the current resident set size in bytes. */

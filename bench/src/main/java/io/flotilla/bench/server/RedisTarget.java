@@ -9,7 +9,7 @@ import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
 
-/** A standalone redis-server, or a Redis Cluster of three masters with one replica each. */
+/** A standalone redis-server, or a Redis Cluster of three masters and their replicas. */
 public final class RedisTarget implements Target {
   private static final Duration TIMEOUT = Duration.ofSeconds(60);
   private static final int BUS_OFFSET = 10_000;
@@ -116,14 +116,14 @@ public final class RedisTarget implements Target {
   }
 
   private void launch(Path directory, int serverPort, String options) {
-    List<String> command =
-        new ArrayList<>(
-            List.of(
-                "redis-server",
-                "--port",
-                Integer.toString(serverPort),
-                "--dir",
-                directory.toString()));
+    List<String> command = new ArrayList<>();
+    // Linux may divide the CPU among sessions, and `flotilla up` starts one for each node.
+    if (leaders > 1 && Subprocesses.isInstalled("setsid")) {
+      command.add("setsid");
+    }
+    command.addAll(
+        List.of(
+            "redis-server", "--port", Integer.toString(serverPort), "--dir", directory.toString()));
     // A double space yields the empty argument that "--save" requires.
     command.addAll(List.of(options.split(" ", -1)));
     try {

@@ -42,6 +42,25 @@ final class PipelineLoadTest {
   }
 
   @Test
+  void readsOfFilledClusterFindKeysOnAllMasters() throws IOException {
+    try (Workspace workspace = new Workspace();
+        RedisTarget cluster = RedisTarget.cluster(workspace, 0)) {
+      LoadRunner.fillAllSlots(cluster, 1_000);
+
+      Sample sample = PipelineLoad.run(cluster, new Load(Load.Kind.GET, 6, 16, 1_000), 9_600);
+
+      assertThat(sample.cpuMicros()).isFinite();
+      assertThat(ServedKeys.of(cluster, 1_000)).hasSize(3);
+      for (ServedKeys master : ServedKeys.of(cluster, 1_000)) {
+        try (RespConnection probe = new RespConnection(master.port(), TestTimeouts.WAIT)) {
+          assertThat(probe.call("DBSIZE")).isEqualTo(":" + master.keys().size());
+          assertThat(LookupStats.parse(probe.call("INFO", "stats")).misses()).isZero();
+        }
+      }
+    }
+  }
+
+  @Test
   void errorReplyAbortsRun() throws IOException {
     try (Workspace workspace = new Workspace();
         RedisTarget redis = RedisTarget.noPersistence(workspace);

@@ -1,0 +1,89 @@
+package io.flotilla.bench;
+
+import static io.flotilla.bench.BackupBenchmark.seconds;
+
+import io.flotilla.bench.server.BenchException;
+import io.flotilla.bench.server.FlotillaTarget;
+import io.flotilla.bench.server.ProcessStats;
+import io.flotilla.bench.server.RedisTarget;
+import io.flotilla.bench.server.RespConnection;
+import io.flotilla.bench.server.Workspace;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.Callable;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+
+/** Times the restore of an RDB file into three shards, and a restart right after it. */
+@Command(
+    name = "restore",
+    description =
+        "Restore a file of mixed types into three shards, then kill and restart all nodes.")
+final class RestoreBenchmark implements Callable<Integer> {
+  private static final Duration TIMEOUT = Duration.ofMinutes(9);
+
+  @Mixin private Options options = new Options();
+  @Mixin private Shrink shrink = new Shrink();
+
+  @Option(
+      names = "--file",
+      paramLabel = "FILE",
+      description =
+          "RDB file to restore. Default: the data of the backup benchmark, saved by redis-server.")
+  private @Nullable Path given;
+
+  @Override
+  public Integer call() throws IOException {
+    if (given != null && !Files.isRegularFile(given)) {
+      throw new BenchException("--file: " + given + " is not a file");
+    }
+    Report report = new Report("restore", options.flags());
+    try (Workspace workspace = new Workspace()) {
+      Path file = given == null ? save(workspace) : given.toAbsolutePath();
+      String checkpoint = workspace.directory("restore").resolve("checkpoint").toString();
+      double megabytes = Files.size(file) / 1e6;
+      report.addResult("file", "megabytes", megabytes);
+      try (FlotillaTarget cluster = FlotillaTarget.start(workspace, 3)) {
+        cluster.awaitHealthy();
+        List<ProcessHandle> nodes = cluster.processes();
+        double cpuBefore = ProcessStats.totalCpuSeconds(nodes);
+        double elapsed =
+            seconds(() -> cluster.flotilla("restore", file.toString(), "--checkpoint", checkpoint));
+        report.addResult(cluster.name(), "restore_seconds", elapsed);
+        report.addResult(cluster.name(), "restore_megabytes_per_second", megabytes / elapsed);
+        report.addResult(
+            cluster.name(), "restore_cpu_seconds", ProcessStats.totalCpuSeconds(nodes) - cpuBefore);
+        restart(cluster, nodes, report);
+      }
+    }
+    report.write(options.results());
+    return 0;
+  }
+
+  private static void restart(FlotillaTarget cluster, List<ProcessHandle> nodes, Report report) {
+    nodes.forEach(ProcessHandle::destroyForcibly);
+    Workspace.await(
+        "the nodes have exited", TIMEOUT, () -> nodes.stream().noneMatch(ProcessHandle::isAlive));
+    report.addResult(cluster.name(), "restart_seconds", seconds(cluster::up));
+    report.addResult(
+        cluster.name(), "restart_cpu_seconds", ProcessStats.totalCpuSeconds(cluster.processes()));
+  }
+
+  private Path save(Workspace workspace) throws IOException {
+    try (RedisTarget redis = RedisTarget.loaded(workspace, "source");
+        RespConnection connection = new RespConnection(redis.port(), TIMEOUT)) {
+      BackupBenchmark.DATA.forEach(
+          data -> data.fill(redis.port(), shrink.apply(data.elements(options.quick()))));
+      String reply = connection.call("SAVE");
+      if (!reply.equals("+OK")) {
+        throw new BenchException("redis-server could not save the file: " + reply);
+      }
+    }
+    return workspace.directory("source").resolve("dump.rdb");
+  }
+}
