@@ -26,7 +26,8 @@ import org.slf4j.LoggerFactory;
  *   frame := length:u32 kind:u8 body        length counts kind and body
  * </pre>
  *
- * <p>Frames written during one socket read are flushed once, when the read completes. Outgoing
+ * <p>Frames written during one socket read are flushed once, when the read completes. Other frames
+ * are flushed after the loop's queued tasks, so the frames of all groups share one write. Outgoing
  * bytes are limited by the channel's high watermark; beyond it frames are dropped, which every user
  * of the mesh must tolerate anyway.
  *
@@ -37,10 +38,14 @@ abstract class FrameChannel extends ByteToMessageDecoder implements FrameHandler
 
   private static final int HEADER_BYTES = Integer.BYTES + 1;
 
+  /** This many bytes gain nothing from sharing a write, and would count against the watermark. */
+  static final int MAX_UNFLUSHED_BYTES = 64 << 10;
+
   private final PeerMesh mesh;
   private @Nullable Channel channel;
   private boolean reading;
-  private boolean dirty;
+  private boolean flushPosted;
+  private long unflushedBytes;
   private long lastReadNanos;
   private long readTimeoutNanos = PeerMesh.READ_TIMEOUT_NANOS;
   private boolean tlsFailed;
@@ -113,15 +118,29 @@ abstract class FrameChannel extends ByteToMessageDecoder implements FrameHandler
     }
     out.writerIndex(HEADER_BYTES + bytes);
     var unused = to.write(out, to.voidPromise());
-    dirty = true;
+    unflushedBytes += HEADER_BYTES + bytes;
     return true;
   }
 
   /** Flushes the queued frames. */
   final void flush() {
-    if (dirty && channel != null) {
-      dirty = false;
+    if (unflushedBytes > 0 && channel != null) {
+      unflushedBytes = 0;
+      mesh.counters().flushed();
       channel.flush();
+    }
+  }
+
+  /** Flushes the queued frames together with those that the loop's queued tasks will add. */
+  final void flushSoon() {
+    if (unflushedBytes >= MAX_UNFLUSHED_BYTES) {
+      flush();
+    } else if (unflushedBytes > 0 && !flushPosted) {
+      flushPosted = true;
+      mesh.post(() -> {
+        flushPosted = false;
+        flush();
+      });
     }
   }
 
@@ -130,7 +149,7 @@ abstract class FrameChannel extends ByteToMessageDecoder implements FrameHandler
     mesh.onLoop(() -> {
       write(kind, body);
       if (!reading) {
-        flush();
+        flushSoon();
       }
     });
   }

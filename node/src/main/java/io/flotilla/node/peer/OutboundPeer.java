@@ -96,6 +96,12 @@ final class OutboundPeer {
     }
   }
 
+  void flushSoon() {
+    if (link != null) {
+      link.flushSoon();
+    }
+  }
+
   boolean isUp() {
     return state == State.UP;
   }

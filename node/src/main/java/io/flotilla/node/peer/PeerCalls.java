@@ -128,7 +128,7 @@ public final class PeerCalls {
       pending.put(
           number,
           new PendingRequest(node, subject, System.nanoTime() + timeout.toNanos(), response));
-      mesh.flush();
+      mesh.flushSoon(node);
       if (!ticking) {
         ticking = true;
         mesh.schedule(this::tick, TICK_NANOS);

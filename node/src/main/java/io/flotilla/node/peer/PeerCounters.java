@@ -6,6 +6,7 @@ import java.util.concurrent.atomic.LongAdder;
 public final class PeerCounters {
   private final LongAdder framesDropped = new LongAdder();
   private final LongAdder framesUnknown = new LongAdder();
+  private final LongAdder flushes = new LongAdder();
   private final LongAdder connects = new LongAdder();
   private final LongAdder disconnects = new LongAdder();
   private final LongAdder rejections = new LongAdder();
@@ -16,6 +17,10 @@ public final class PeerCounters {
 
   void unknown() {
     framesUnknown.increment();
+  }
+
+  void flushed() {
+    flushes.increment();
   }
 
   void connected() {
@@ -38,6 +43,11 @@ public final class PeerCounters {
   /** Frames received whose kind has no handler. */
   public long framesUnknown() {
     return framesUnknown.sum();
+  }
+
+  /** Socket writes, each with one or more frames. */
+  long flushes() {
+    return flushes.sum();
   }
 
   /** Connections to peers that were established. */

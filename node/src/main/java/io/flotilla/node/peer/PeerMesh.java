@@ -95,7 +95,6 @@ public final class PeerMesh implements AutoCloseable {
   private final Map<NodeId, Integer> entryLimits = new HashMap<>();
 
   private final List<IntConsumer> entryLimitListeners = new CopyOnWriteArrayList<>();
-  private boolean flushPosted;
   private String lastRejection = "";
 
   private final int frameBytesMax;
@@ -290,7 +289,7 @@ public final class PeerMesh implements AutoCloseable {
   public void send(NodeId to, FrameKind kind, byte[] body) {
     onLoop(() -> {
       if (write(to, kind, body)) {
-        postFlush();
+        flushSoon(to);
       }
     });
   }
@@ -301,9 +300,9 @@ public final class PeerMesh implements AutoCloseable {
       for (OutboundPeer peer : peers.values()) {
         if (peer.isUp()) {
           peer.write(kind, body.length, out -> out.put(body));
+          peer.flushSoon();
         }
       }
-      postFlush();
     });
   }
 
@@ -372,13 +371,11 @@ public final class PeerMesh implements AutoCloseable {
     }
   }
 
-  private void postFlush() {
-    if (!flushPosted) {
-      flushPosted = true;
-      loop.execute(() -> {
-        flushPosted = false;
-        flush();
-      });
+  /** See {@link FrameChannel#flushSoon}. */
+  void flushSoon(NodeId to) {
+    OutboundPeer peer = peers.get(to);
+    if (peer != null) {
+      peer.flushSoon();
     }
   }
 
@@ -440,7 +437,14 @@ public final class PeerMesh implements AutoCloseable {
   void onLoop(Runnable task) {
     if (loop.inEventLoop()) {
       task.run();
-    } else if (!loop.isShuttingDown()) {
+    } else {
+      post(task);
+    }
+  }
+
+  /** Runs the task after the loop's queued tasks, even if the caller is on the loop. */
+  void post(Runnable task) {
+    if (!loop.isShuttingDown()) {
       loop.execute(task);
     }
   }

@@ -1,0 +1,113 @@
+package io.flotilla.node.peer;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import io.flotilla.node.resp.EventLoops;
+import io.flotilla.node.tls.ClusterSecret;
+import io.flotilla.node.tls.PortTls;
+import io.flotilla.statemachine.ids.NodeId;
+import io.flotilla.testing.TestTimeouts;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CopyOnWriteArrayList;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+
+/** The requests and responses of many groups share their socket writes. */
+final class PeerCallsTest {
+  private static final NodeId CALLER = new NodeId("a".repeat(40));
+  private static final NodeId CALLEE = new NodeId("b".repeat(40));
+  private static final PeerCalls.Subject SUBJECT = new PeerCalls.Subject(1, "TEST");
+  private static final int GROUPS = 16;
+
+  private final EventLoops loops = new EventLoops(1);
+  private final List<CompletableFuture<byte[]>> received = new CopyOnWriteArrayList<>();
+  private final List<CompletableFuture<byte[]>> responses = new ArrayList<>();
+  private PeerMesh caller;
+  private PeerMesh callee;
+  private PeerCalls calls;
+
+  @BeforeEach
+  void connect() throws IOException {
+    caller = mesh(CALLER);
+    callee = mesh(CALLEE);
+    calls = new PeerCalls(caller);
+    new PeerCalls(callee)
+        .register(
+            SUBJECT,
+            (from, body) -> {
+              CompletableFuture<byte[]> response = new CompletableFuture<>();
+              received.add(response);
+              return response;
+            });
+    caller.peers(() -> Map.of(CALLEE, List.of(callee.address())));
+    await()
+        .until(() -> caller.links().stream().anyMatch(link -> link.state() == LinkStatus.State.UP));
+  }
+
+  @AfterEach
+  void close() {
+    caller.close();
+    callee.close();
+    loops.close();
+  }
+
+  @Test
+  void requestsOfOnePassShareOneWrite() {
+    assertThat(flushesOf(caller, () -> callAll(100))).isBetween(1L, 2L);
+    await().until(() -> received.size() == GROUPS);
+  }
+
+  @Test
+  void lateResponsesOfOnePassShareOneWrite() {
+    flushesOf(caller, () -> callAll(100));
+    await().until(() -> received.size() == GROUPS);
+    assertThat(flushesOf(callee, () -> received.forEach(each -> each.complete(new byte[8]))))
+        .isBetween(1L, 2L);
+    responses.forEach(response -> assertThat(response.join()).hasSize(8));
+  }
+
+  @Test
+  void largeRequestIsWrittenImmediately() {
+    assertThat(flushesOf(caller, () -> callAll(FrameChannel.MAX_UNFLUSHED_BYTES)))
+        .isGreaterThanOrEqualTo(GROUPS);
+  }
+
+  private void callAll(int bytes) {
+    for (int i = 0; i < GROUPS; i++) {
+      responses.add(
+          calls.call(CALLEE, SUBJECT, bytes, out -> out.put(new byte[bytes]), TestTimeouts.WAIT));
+    }
+  }
+
+  /** Counts the socket writes of a task and of the tasks that it posts, and perhaps of a ping. */
+  private static long flushesOf(PeerMesh mesh, Runnable task) {
+    CompletableFuture<Long> flushes = new CompletableFuture<>();
+    mesh.post(() -> {
+      long before = mesh.counters().flushes();
+      task.run();
+      mesh.post(() -> flushes.complete(mesh.counters().flushes() - before));
+    });
+    return flushes.join();
+  }
+
+  private PeerMesh mesh(NodeId node) throws IOException {
+    return PeerMesh.start(
+        () -> "cluster",
+        node,
+        1,
+        new InetSocketAddress(InetAddress.getLoopbackAddress(), 0),
+        loops,
+        PeerMesh.FRAME_BYTES_MAX,
+        0,
+        PortTls.PLAIN,
+        ClusterSecret.NONE);
+  }
+}
