@@ -114,6 +114,15 @@ public final class RaftFrames implements RaftLinks {
   }
 
   @Override
+  public void schedule(Runnable task, long delayNanos) {
+    if (delayNanos > 0) {
+      mesh.schedule(task, delayNanos);
+    } else {
+      mesh.post(task);
+    }
+  }
+
+  @Override
   public boolean isRejection(Throwable failure) {
     return failure instanceof PeerCalls.RejectedException;
   }

@@ -10,6 +10,7 @@ import io.flotilla.node.raft.storage.DurabilityMarker;
 import io.flotilla.node.raft.storage.GroupDirectories;
 import io.flotilla.node.raft.storage.GroupDirectory;
 import io.flotilla.node.raft.storage.GroupDiskUsage;
+import io.flotilla.node.raft.transport.FollowerSelector;
 import io.flotilla.node.raft.transport.GrpcAuthentication;
 import io.flotilla.node.raft.transport.LinkedTransport;
 import io.flotilla.node.raft.transport.RaftLinks;
@@ -95,6 +96,7 @@ public final class RaftHost implements AutoCloseable {
   private final ExecutorService backgroundExecutor;
   private final RatisRequests requests;
   private final StartupElectionTimeouts firstElections;
+  private final FollowerSelector followerSelector;
   private final RaftServer server;
   private final RaftGroupOperations changes;
   private final Watchdog watchdog;
@@ -143,6 +145,10 @@ public final class RaftHost implements AutoCloseable {
     this.requests = new RatisRequests(RaftPeerId.valueOf(self.hex()), backgroundExecutor);
     this.firstElections =
         new StartupElectionTimeouts(settings, self, options.firstLeaders(), directories.isEmpty());
+    this.followerSelector =
+        links == null
+            ? FollowerSelector.disabled(self)
+            : new FollowerSelector(self, settings.spareLag(), System::nanoTime, links::schedule);
     this.server =
         RaftServer.newBuilder()
             .setServerId(requests.peerId())
@@ -236,6 +242,7 @@ public final class RaftHost implements AutoCloseable {
             machines,
             new Reporter(),
             directory.snapshots(),
+            followerSelector,
             counters,
             halt);
     replicas.put(group, replica);

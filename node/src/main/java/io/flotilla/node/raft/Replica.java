@@ -11,6 +11,7 @@ import io.flotilla.node.consensus.ShardLoop;
 import io.flotilla.node.raft.storage.SnapshotFiles;
 import io.flotilla.node.raft.transport.BootstrappingMembers;
 import io.flotilla.node.raft.transport.DeferredFollowers;
+import io.flotilla.node.raft.transport.FollowerSelector;
 import io.flotilla.node.raft.transport.LinkedAppender;
 import io.flotilla.statemachine.ids.NodeId;
 import java.io.IOException;
@@ -128,6 +129,7 @@ final class Replica implements ShardLog {
       StateMachineFactory machines,
       SnapshotManager.Reporter reporter,
       SnapshotFiles files,
+      FollowerSelector followerSelector,
       RaftCounters counters,
       Halt halt) {
     this.group = group;
@@ -139,7 +141,10 @@ final class Replica implements ShardLog {
     this.halt = halt;
     this.entryBytesMax = settings.entryBytesMax();
     this.deferredFollowers =
-        new DeferredFollowers(self, this::voters, settings.spareLag(), System::nanoTime);
+        new DeferredFollowers(
+            followerSelector,
+            this::voters,
+            () -> appenders.values().forEach(LinkedAppender::notifyLogAppender));
     this.loop = new CallerRunsLoop("flotilla-loop-" + group, this::taskFailed);
     this.snapshots = new SnapshotManager(this, settings, files, reporter, counters);
     this.machine = machines.open(group, this, loop);
@@ -617,8 +622,8 @@ final class Replica implements ShardLog {
   }
 
   void appenderStarted(NodeId follower, LinkedAppender appender) {
-    deferredFollowers.compareAgain();
     appenders.put(follower, appender);
+    deferredFollowers.reset();
   }
 
   void appenderStopped(NodeId follower, LinkedAppender appender) {
@@ -692,6 +697,7 @@ final class Replica implements ShardLog {
 
   void close() {
     closing = true;
+    deferredFollowers.close();
     snapshots.close();
     loop.close();
   }

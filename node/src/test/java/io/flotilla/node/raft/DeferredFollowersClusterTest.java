@@ -4,7 +4,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import io.flotilla.node.consensus.GroupId;
-import io.flotilla.node.raft.transport.DeferredFollowers.Decision;
 import io.flotilla.statemachine.ids.NodeId;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -51,7 +50,7 @@ final class DeferredFollowersClusterTest {
   private Optional<NodeId> writeAndFindDeferred() {
     last = cluster.write(group, "acknowledged " + ++writes).index();
     return cluster.others(leader).stream()
-        .filter(node -> replica(leader).deferredFollowers().decide(node, last) == Decision.HOLD)
+        .filter(node -> replica(leader).deferredFollowers().holdsBack(node, last))
         .filter(node -> division(node).getRaftLog().getNextIndex() <= last)
         .findAny();
   }

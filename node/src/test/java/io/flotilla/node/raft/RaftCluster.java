@@ -73,6 +73,7 @@ public final class RaftCluster implements AutoCloseable {
   private volatile Map<GroupId, NodeId> firstLeaders = Map.of();
   private final @Nullable ElectionDriver elections;
   private final Map<NodeId, Set<NodeId>> linked = new ConcurrentHashMap<>();
+  private final Map<NodeId, CompletableFuture<Void>> delays = new ConcurrentHashMap<>();
   private volatile RpcInterceptor interceptor = (subject, request) -> request.get();
 
   /**
@@ -232,6 +233,11 @@ public final class RaftCluster implements AutoCloseable {
     interceptor = newInterceptor;
   }
 
+  /** Holds back all further RPCs to the node, without a timeout, until the future completes. */
+  void delayRpcsTo(NodeId node, CompletableFuture<Void> resumed) {
+    delays.put(node, resumed);
+  }
+
   /** Sets whether each append is delivered to its follower on two threads concurrently. */
   public void setDuplicateAppends(boolean enabled) {
     duplicateAppends = enabled;
@@ -270,6 +276,10 @@ public final class RaftCluster implements AutoCloseable {
 
     @Override
     public CompletableFuture<byte[]> call(NodeId to, Subject subject, Body body, Duration timeout) {
+      CompletableFuture<Void> resumed = delays.get(to);
+      if (resumed != null && !resumed.isDone()) {
+        return resumed.thenCompose(now -> links.call(to, subject, body, timeout));
+      }
       CompletableFuture<byte[]> response =
           interceptor.intercept(subject, () -> links.call(to, subject, body, timeout));
       Runnable hook = responseHook;
@@ -277,6 +287,11 @@ public final class RaftCluster implements AutoCloseable {
           ? response
           : response.whenCompleteAsync(
               (bytes, failure) -> hook.run(), task -> Thread.ofVirtual().start(task));
+    }
+
+    @Override
+    public void schedule(Runnable task, long delayNanos) {
+      links.schedule(task, delayNanos);
     }
 
     /** An interceptor rejects an RPC with an IllegalStateException. */

@@ -1,36 +1,31 @@
 package io.flotilla.node.raft.transport;
 
 import io.flotilla.node.consensus.ShardLog.Voters;
+import io.flotilla.node.raft.transport.FollowerSelector.Selection;
 import io.flotilla.statemachine.ids.NodeId;
 import java.time.Duration;
 import java.util.HashMap;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
-import java.util.function.LongSupplier;
 import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
- * Selects the followers that a busy leader does not need for its quorum, and defers their entries
- * into batches (decision 0023). An append costs a follower the same for one small entry as for
- * twenty.
+ * Holds back one group's entries from the followers that the node's {@link FollowerSelector} has
+ * deferred. This only delays messages, which Raft tolerates from any network.
  *
- * <pre>
- *   all get each entry ── several small entries in quick succession ──▶ the fastest get each entry,
- *            ▲                                                          the others periodic batches
- *            └── a pause, a large entry, a stalled commit, a caller needs all, or it is time to compare again
- * </pre>
+ * <p>The group sends to all followers, without affecting other groups, if an entry is large, if a
+ * caller needs all followers, and for as long as a selected follower lags in this group.
  *
- * <p>This only delays messages, which Raft tolerates from any network. Entries are held back only
- * while the follower's appender thread is due to call {@link #poll} again soon, so no wake-up is
- * needed when a batch is due.
+ * <p>Invariant: entries are held back only while the selector's timer runs, and every release
+ * notifies the appenders.
  *
- * <p>Thread-safe.
+ * <p>Thread-safe: guarded by the selector's monitor.
  */
 public final class DeferredFollowers {
-  /** Number of entries sent to all followers to find the fastest. */
-  static final int COMPARED_ENTRIES = 8;
+  private static final Logger log = LoggerFactory.getLogger(DeferredFollowers.class);
 
   /**
    * The cost of a larger entry is dominated by its size, and a batch of them would delay other
@@ -43,176 +38,179 @@ public final class DeferredFollowers {
    */
   static final int MAX_BATCH_ENTRIES = 64;
 
-  /** A batch is also sent early at this many bytes. */
-  static final int MAX_BATCH_BYTES = 1 << 20;
+  private static final long NONE = -1;
 
-  /** Followers are compared again after this many batch intervals. */
-  static final int INTERVALS_PER_SELECTION = 40;
-
-  /** A commit that is pending from one poll to the next counts as stalled. */
-  private static final int POLLS_PER_INTERVAL = 5;
-
-  /** What to do with the entries that a follower lacks. */
-  public enum Decision {
-    SEND,
-    /** The follower is deferred, but its appender thread has not noticed yet. */
-    SEND_AND_WAKE,
-    HOLD
-  }
-
-  private final NodeId self;
+  private final FollowerSelector selector;
   private final Supplier<Voters> voters;
-  private final LongSupplier nanoTime;
-  private final long lagNanos;
+  private final Runnable notifyAppenders;
 
-  // The fields below are guarded by this.
-  private final Set<NodeId> deferred = new HashSet<>();
-  private final Set<NodeId> polling = new HashSet<>();
-  private final Map<NodeId, Long> minRoundTripNanos = new HashMap<>();
+  private final Map<NodeId, Long> acknowledged = new HashMap<>();
+  private @Nullable Selection selection;
+  private long lastIndex = NONE;
+
+  /** The entries after this one, up to {@link #lastIndex}, are held back. */
+  private long releasedIndex = NONE;
+
   private long comparedFromIndex;
-  private long lastIndex;
-  private long appendedNanos;
+  private long lastIndexAtTick = NONE;
   private long allNeededUntilNanos;
-  private long chosenNanos;
-  private long lastPollNanos;
-  private long lastIndexAtPoll;
-  private long releasedIndex;
-  private long releasedNanos;
-  private long heldBytes;
+  private boolean stalled;
+  private boolean closed;
 
   /**
-   * @param lag the interval between batches; zero disables deferral
+   * @param notifyAppenders makes the group's appenders send what is due; runs on the timer's thread
    */
   public DeferredFollowers(
-      NodeId self, Supplier<Voters> voters, Duration lag, LongSupplier nanoTime) {
-    this.self = self;
+      FollowerSelector selector, Supplier<Voters> voters, Runnable notifyAppenders) {
+    this.selector = selector;
     this.voters = voters;
-    this.nanoTime = nanoTime;
-    this.lagNanos = lag.toNanos();
-    this.allNeededUntilNanos = nanoTime.getAsLong();
-    this.appendedNanos = allNeededUntilNanos - lagNanos;
-  }
-
-  /** The interval between calls to {@link #poll}. */
-  long pollIntervalNanos() {
-    return lagNanos / POLLS_PER_INTERVAL;
+    this.notifyAppenders = notifyAppenders;
+    this.allNeededUntilNanos = selector.nowNanos();
   }
 
   /** Called before the leader appends an entry. */
-  public synchronized void appending(long index, int bytes) {
-    long now = nanoTime.getAsLong();
-    boolean worthDeferring =
-        now - appendedNanos < lagNanos
-            && bytes <= SMALL_ENTRY_BYTES
-            && now - allNeededUntilNanos >= 0;
-    appendedNanos = now;
-    lastIndex = index;
-    if (!worthDeferring
-        || (!deferred.isEmpty() && now - chosenNanos >= INTERVALS_PER_SELECTION * lagNanos)) {
-      compareAgain();
-    } else if (!deferred.isEmpty()) {
-      heldBytes += bytes;
-      if (heldBytes >= MAX_BATCH_BYTES || index - releasedIndex >= MAX_BATCH_ENTRIES) {
-        release(index, now);
+  public void appending(long index, int bytes) {
+    Voters members = voters.get();
+    synchronized (selector) {
+      if (closed) {
+        return;
       }
-    } else if (index - comparedFromIndex >= COMPARED_ENTRIES) {
-      choose(now);
+      Selection current = selection;
+      if (current == null || !current.isFor(members)) {
+        leaveSelection();
+        current = selector.join(this, members);
+        selection = current;
+        comparedFromIndex = index;
+        lastIndex = index - 1;
+        releasedIndex = lastIndex;
+      }
+      long now = selector.nowNanos();
+      boolean mayDefer = bytes <= SMALL_ENTRY_BYTES && now - allNeededUntilNanos >= 0;
+      if (mayDefer) {
+        current.appending(index - comparedFromIndex, now);
+      }
+      if (mayDefer && !stalled && current.isDeferring()) {
+        lastIndex = index;
+        current.held(bytes, now);
+        if (index - releasedIndex >= MAX_BATCH_ENTRIES) {
+          current.release(now);
+        }
+      } else {
+        // The append itself notifies the appenders.
+        lastIndex = index;
+        releasedIndex = index;
+      }
+    }
+  }
+
+  /** Whether the entries of a follower with this next index must wait for its next batch. */
+  public boolean holdsBack(NodeId follower, long nextIndex) {
+    synchronized (selector) {
+      return nextIndex > releasedIndex
+          && nextIndex <= lastIndex
+          && selection != null
+          && selection.defers(follower);
     }
   }
 
   /** Records that a follower has all entries up to this index on disk, and the round-trip time. */
-  synchronized void onAcknowledged(NodeId follower, long index, long tookNanos) {
-    if (deferred.isEmpty() && index >= comparedFromIndex) {
-      minRoundTripNanos.merge(follower, tookNanos, Math::min);
+  void onAcknowledged(NodeId follower, long index, long tookNanos) {
+    synchronized (selector) {
+      acknowledged.put(follower, index);
+      if (selection != null && index >= comparedFromIndex) {
+        selection.recordRoundTrip(follower, tookNanos);
+      }
     }
   }
 
-  private void choose(long now) {
-    Voters members = voters.get();
-    int needed = members.current().size() / 2;
-    List<NodeId> fastest =
-        minRoundTripNanos.entrySet().stream()
-            .filter(sample -> members.current().contains(sample.getKey()))
-            .sorted(Map.Entry.comparingByValue())
-            .limit(needed)
-            .map(Map.Entry::getKey)
-            .toList();
-    if (fastest.size() == needed && members.old().isEmpty() && members.current().contains(self)) {
-      members.current().stream()
-          .filter(voter -> !voter.equals(self) && !fastest.contains(voter))
-          .forEach(deferred::add);
+  /** Records that a follower has stopped responding. */
+  void onFailed(NodeId follower) {
+    synchronized (selector) {
+      if (selection != null && selection.needs(follower)) {
+        selection.compareAgain();
+      }
     }
-    if (deferred.isEmpty()) {
-      compareAgain();
-      return;
-    }
-    chosenNanos = now;
-    lastPollNanos = now;
-    lastIndexAtPoll = lastIndex;
-    release(lastIndex, now);
-  }
-
-  private void release(long index, long now) {
-    releasedIndex = index;
-    releasedNanos = now;
-    heldBytes = 0;
-  }
-
-  /** Sends every entry to all followers until the fastest have been determined again. */
-  public synchronized void compareAgain() {
-    deferred.clear();
-    polling.clear();
-    minRoundTripNanos.clear();
-    comparedFromIndex = lastIndex;
   }
 
   /**
    * Sends every entry to all followers for at least this long, because a caller is waiting for
    * them.
    */
-  public synchronized void needAll(Duration time) {
-    long until = nanoTime.getAsLong() + time.toNanos();
-    if (until - allNeededUntilNanos > 0) {
-      allNeededUntilNanos = until;
+  public void needAll(Duration time) {
+    synchronized (selector) {
+      long until = selector.nowNanos() + time.toNanos();
+      if (until - allNeededUntilNanos > 0) {
+        allNeededUntilNanos = until;
+      }
+      release();
     }
-    compareAgain();
   }
 
-  /** The decision for a follower with this next index. */
-  public synchronized Decision decide(NodeId follower, long nextIndex) {
-    if (!deferred.contains(follower)) {
-      return Decision.SEND;
+  /** Forgets the followers and the log, because a leadership or a membership has begun. */
+  public void reset() {
+    synchronized (selector) {
+      leaveSelection();
+      acknowledged.clear();
     }
-    if (!polling.contains(follower)) {
-      return Decision.SEND_AND_WAKE;
-    }
-    return nextIndex > releasedIndex ? Decision.HOLD : Decision.SEND;
   }
 
-  /**
-   * Called by a follower's appender thread before it sends what is due.
-   *
-   * @return whether entries may be held back from now on; if so, it must call again within {@link
-   *     #pollIntervalNanos}
-   */
-  synchronized boolean poll(NodeId follower, long logEndIndex, long committedIndex) {
-    if (!deferred.contains(follower)) {
-      return false;
+  /** Removes the group from the selector permanently. */
+  public void close() {
+    synchronized (selector) {
+      closed = true;
+      leaveSelection();
     }
-    long now = nanoTime.getAsLong();
-    boolean due = now - lastPollNanos >= pollIntervalNanos();
-    if ((due && committedIndex < lastIndexAtPoll) || now - appendedNanos >= lagNanos) {
-      compareAgain();
-      return false;
+  }
+
+  private void leaveSelection() {
+    release();
+    if (selection != null) {
+      selection.leave(this);
+      selection = null;
     }
-    if (due) {
-      lastPollNanos = now;
-      lastIndexAtPoll = logEndIndex;
+    lastIndex = NONE;
+    releasedIndex = NONE;
+    lastIndexAtTick = NONE;
+    stalled = false;
+  }
+
+  // ------------------------------------------------------------ for the selector
+
+  /** Called without the monitor; the other methods below require it. */
+  void notifyAppenders() {
+    try {
+      notifyAppenders.run();
+    } catch (IllegalStateException e) {
+      // The log was closed after the release, which must not keep other groups from sending.
+      log.debug("cannot send a batch to a deferred follower", e);
     }
-    if (now - releasedNanos >= lagNanos) {
-      release(logEndIndex, now);
+  }
+
+  void release() {
+    if (releasedIndex < lastIndex) {
+      releasedIndex = lastIndex;
+      selector.sendSoon(this);
     }
-    polling.add(follower);
-    return true;
+  }
+
+  void beginComparison() {
+    release();
+    comparedFromIndex = lastIndex + 1;
+  }
+
+  /** The entries so far have until the next tick to be acknowledged. */
+  void watchForStall() {
+    lastIndexAtTick = lastIndex;
+  }
+
+  void checkForStall(List<NodeId> needed) {
+    stalled = false;
+    for (NodeId follower : needed) {
+      stalled |= acknowledged.getOrDefault(follower, NONE) < lastIndexAtTick;
+    }
+    if (stalled) {
+      release();
+    }
+    watchForStall();
   }
 }

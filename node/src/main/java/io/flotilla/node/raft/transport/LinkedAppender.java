@@ -1,6 +1,5 @@
 package io.flotilla.node.raft.transport;
 
-import io.flotilla.node.raft.transport.DeferredFollowers.Decision;
 import io.flotilla.node.raft.transport.RaftLinks.Subject;
 import io.flotilla.statemachine.ids.NodeId;
 import java.io.IOException;
@@ -56,8 +55,8 @@ import org.slf4j.event.Level;
  * the follower to apply it ({@link #hurryCommits}), a heartbeat is sent early, as soon as no append
  * is in flight. It is an ordinary heartbeat, so Raft's rules are unaffected.
  *
- * <p><b>A follower that is not needed for the quorum</b> receives its entries in batches from the
- * appender thread while the leader is busy ({@link DeferredFollowers}).
+ * <p><b>A follower that is not needed for the quorum</b> receives its entries in batches while the
+ * node is busy ({@link DeferredFollowers}).
  *
  * <p><b>Locks.</b> {@link #buildLock} is held while a request is built, which may read from disk
  * for a lagging follower; an appending thread never waits for it and leaves the work to the
@@ -188,12 +187,8 @@ public final class LinkedAppender extends LogAppenderBase {
   @Override
   public void notifyLogAppender() {
     if (hasAppendEntries()) {
-      Decision decision = decision();
-      if (decision == Decision.HOLD) {
+      if (isHeldBack()) {
         return;
-      }
-      if (decision == Decision.SEND_AND_WAKE) {
-        super.notifyLogAppender();
       }
       if (!isNearlyCaughtUp()) {
         super.notifyLogAppender();
@@ -218,8 +213,8 @@ public final class LinkedAppender extends LogAppenderBase {
     }
   }
 
-  private Decision decision() {
-    return deferredFollowers.decide(node, getFollower().getNextIndex());
+  private boolean isHeldBack() {
+    return deferredFollowers.holdsBack(node, getFollower().getNextIndex());
   }
 
   /** Sends every commit index change immediately, for a limited time. Thread-safe. */
@@ -255,7 +250,7 @@ public final class LinkedAppender extends LogAppenderBase {
 
   /** Builds and sends appends while there are entries to send. Requires {@link #buildLock}. */
   private void sendEntries() throws RaftLogIOException {
-    while (hasAppendEntries() && decision() != Decision.HOLD) {
+    while (hasAppendEntries() && !isHeldBack()) {
       long currentGeneration;
       long call;
       synchronized (lock) {
@@ -462,7 +457,7 @@ public final class LinkedAppender extends LogAppenderBase {
       }
     }
     if (first) {
-      deferredFollowers.compareAgain();
+      deferredFollowers.onFailed(node);
       log.info(
           "follower is not responding, retrying: appender={} cause={}", this, cause.getMessage());
     }
@@ -503,9 +498,6 @@ public final class LinkedAppender extends LogAppenderBase {
 
   private void serve() throws InterruptedException, IOException {
     while (isRunning()) {
-      RaftLog raftLog = getRaftLog();
-      boolean isDeferred =
-          deferredFollowers.poll(node, raftLog.getNextIndex() - 1, raftLog.getLastCommittedIndex());
       if (hasAppendEntries() || getLeaderState().isFollowerBootstrapping(getFollower())) {
         SnapshotInfo snapshot = mayInstall() ? shouldInstallSnapshot() : null;
         if (snapshot != null) {
@@ -522,11 +514,7 @@ public final class LinkedAppender extends LogAppenderBase {
       maybeSendHeartbeat();
       recheckCommit();
       getLeaderState().checkHealth(getFollower());
-      long pause = TimeUnit.MILLISECONDS.toNanos(pauseMillis());
-      getEventAwaitForSignal()
-          .await(
-              isDeferred ? Math.min(pause, deferredFollowers.pollIntervalNanos()) : pause,
-              TimeUnit.NANOSECONDS);
+      getEventAwaitForSignal().await(pauseMillis(), TimeUnit.MILLISECONDS);
     }
   }
 
@@ -562,7 +550,7 @@ public final class LinkedAppender extends LogAppenderBase {
   private long pauseMillis() {
     long wait = getHeartbeatWaitTimeMs();
     synchronized (lock) {
-      if (errors > 0 && hasAppendEntries()) {
+      if (errors > 0 && hasAppendEntries() && !isHeldBack()) {
         wait = Math.min(wait, TimeUnit.NANOSECONDS.toMillis(retryNanos - System.nanoTime()));
       }
     }

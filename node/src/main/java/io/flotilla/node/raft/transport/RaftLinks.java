@@ -71,6 +71,9 @@ public interface RaftLinks {
    */
   CompletableFuture<byte[]> call(NodeId to, Subject subject, Body body, Duration timeout);
 
+  /** Runs the task on the links' thread after the delay; it must not block. Thread-safe. */
+  void schedule(Runnable task, long delayNanos);
+
   /**
    * Whether the other node received and rejected the request; otherwise it may not have been
    * received.
