@@ -126,4 +126,13 @@ final class LingerPolicy {
     batchesInFlight--;
     lastCompletionNanos = nowNanos;
   }
+
+  /**
+   * Like {@link #completed}, for a single batch in flight whose parts complete separately. The
+   * connections that were served first and have joined again count toward the open batch.
+   */
+  void completedAll(long nowNanos) {
+    completed(connectionsInFlight, nowNanos);
+    newlyJoined = joined;
+  }
 }

@@ -41,7 +41,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Registry of the shards that have a replica on this node, plus their shared state: ReadIndex
- * rounds, batch numbers, ticks, and the handling of frames from other nodes.
+ * rounds, the write gate, batch numbers, ticks, and the handling of frames from other nodes.
  *
  * <p>Wiring: create one per node; have the Raft host's state machine factory call {@link #open};
  * have the peer mesh deliver frames to {@link #onTermCheck} and the related handlers; call {@link
@@ -64,6 +64,7 @@ public final class LocalShards implements AutoCloseable {
   final ReadIndexTransport peers;
   final ProposalSettings settings;
   final Clocks clocks;
+  final WriteGate gate;
   final ProposalCounters counters = new ProposalCounters();
   volatile PubSubListener subscribers = NoListeners.INSTANCE;
   volatile ClientTrackingListener caches = NoListeners.INSTANCE;
@@ -111,6 +112,7 @@ public final class LocalShards implements AutoCloseable {
     this.peers = peers;
     this.settings = settings;
     this.clocks = clocks;
+    this.gate = new WriteGate(home, settings, clocks.nanoTime());
     this.progress = new ReplicaProgress(clocks.nanoTime());
     this.rounds =
         new ReadIndexCoordinator(self, incarnation, home, peers, settings, clocks, counters);

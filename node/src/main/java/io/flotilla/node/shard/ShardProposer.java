@@ -27,7 +27,8 @@ import org.jspecify.annotations.Nullable;
  * <p><b>Group commit.</b> The log's cost is per entry. While entries are in flight, new requests
  * collect in the next batch; once the in-flight limit allows, {@link LingerPolicy} decides when the
  * batch is sent. A limit of one works best with short round trips, because the open batch then
- * collects all clients that wait for the one in flight.
+ * collects all clients that wait for the one in flight. If the node leads several shards, their
+ * small batches wait for the {@link WriteGate} instead.
  *
  * <p><b>Order.</b> Batches are proposed one at a time, in the order they were formed, by whichever
  * thread finds one due: an event loop that has just submitted, the shard loop after apply, or a
@@ -53,6 +54,7 @@ final class ShardProposer {
   private final LongSupplier nanoTime;
   private final ProposalCounters counters;
   private final Backpressure backpressure;
+  private final WriteGate.Member gate;
 
   private final Object lock = new Object();
 
@@ -86,7 +88,8 @@ final class ShardProposer {
       IntSupplier entryBytesMax,
       Clocks clocks,
       ProposalCounters counters,
-      Backpressure backpressure) {
+      Backpressure backpressure,
+      WriteGate gate) {
     this.shard = shard;
     this.log = log;
     this.settings = settings;
@@ -96,6 +99,7 @@ final class ShardProposer {
     this.linger = new LingerPolicy(settings.lingerNanos(), nanoTime.getAsLong());
     this.backpressure = backpressure;
     this.queue = new WriteQueue(this, settings, backpressure, linger);
+    this.gate = gate.newMember(this::propose);
   }
 
   // ------------------------------------------------------------------------------ submission
@@ -129,6 +133,7 @@ final class ShardProposer {
         queue.add(request, now);
       }
       linger.recordActivity(now);
+      gate.joined(slice, now);
     }
     if (rejected) {
       slice.setOutcome(ProposalFailures.failure(Proposal.Rejection.CLOSED, null));
@@ -150,7 +155,9 @@ final class ShardProposer {
   /** Records that the replies to a slice have just been written. */
   void served() {
     synchronized (lock) {
-      linger.recordActivity(nanoTime.getAsLong());
+      long now = nanoTime.getAsLong();
+      linger.recordActivity(now);
+      gate.served(now);
     }
   }
 
@@ -278,9 +285,9 @@ final class ShardProposer {
     if (batch == null || checkingAdmission) {
       return null;
     }
-    long wait = queue.lingerNanos(nanoTime.getAsLong());
-    if (wait > 0) {
-      armTimer(wait);
+    long now = nanoTime.getAsLong();
+    boolean gated = gate.isGated(now) && !queue.hasClosedBatch() && batch.isSmall();
+    if (gated ? !gate.mayPropose() : lingers(now)) {
       return null;
     }
     if (shard.hasBudgets()) {
@@ -293,6 +300,9 @@ final class ShardProposer {
       checkingAdmission = inFlight == 0 && shard.estimate(this::checkAdmission);
       return null;
     }
+    if (gated) {
+      gate.proposed();
+    }
     queue.remove();
     batch.assignId(shard.nextBatchId());
     batch.proposedNanos = nanoTime.getAsLong();
@@ -302,6 +312,15 @@ final class ShardProposer {
     inFlight++;
     pending.put(batch.number(), batch);
     return batch;
+  }
+
+  /** Whether the first batch must wait for more requests; if so, a timer proposes it. */
+  private boolean lingers(long nowNanos) {
+    long wait = queue.lingerNanos(nowNanos);
+    if (wait > 0) {
+      armTimer(wait);
+    }
+    return wait > 0;
   }
 
   private Set<ShardStrand> pendingStrands() {
@@ -540,6 +559,7 @@ final class ShardProposer {
       inFlight--;
       batch.completedNanos = nanoTime.getAsLong();
       linger.completed(batch.lingerToken, batch.completedNanos);
+      gate.completed(batch.proposedNanos, batch.completedNanos);
     }
   }
 
@@ -564,6 +584,13 @@ final class ShardProposer {
     }
     for (WriteBatch batch : waitedTooLong) {
       batch.fail(new Failure.NotReady("timed out waiting for the shard's log"));
+    }
+  }
+
+  /** Called when this replica becomes the leader. */
+  void leadershipGained() {
+    synchronized (lock) {
+      gate.setLeading(!closed);
     }
   }
 
@@ -604,6 +631,7 @@ final class ShardProposer {
     List<ControlProposal> queuedControls;
     synchronized (lock) {
       closed |= closing;
+      gate.setLeading(false);
       pauseId = 0;
       waiting = takeWaiting();
       queuedControls = new ArrayList<>(controls);

@@ -145,7 +145,14 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
                 batchers.values().forEach(batcher -> batcher.loop.execute(batcher::resumeReading)));
     this.proposer =
         new ShardProposer(
-            this, log, settings, node::entryBytesMax, node.clocks, counters, backpressure);
+            this,
+            log,
+            settings,
+            node::entryBytesMax,
+            node.clocks,
+            counters,
+            backpressure,
+            node.gate);
     this.chunkSender = new ChunkedCommandSender(this, node);
     this.evictor = new ShardEvictor(this, machine, proposer, node);
     this.blocked = new BlockedRequests(proposer::propose);
@@ -681,6 +688,7 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
   public void leaderChanged(@Nullable LeaderHint leader, boolean selfIsLeader) {
     if (selfIsLeader && !leading) {
       clock.elected(machine.replicatedTimeMillis());
+      proposer.leadershipGained();
     }
     boolean lost = leading && !selfIsLeader;
     if (lost || leader == null) {

@@ -28,6 +28,9 @@ final class ShardStrand implements Strand {
   final LingerPolicy.Participant inWrites = new LingerPolicy.Participant();
   final LingerPolicy.Participant inReads = new LingerPolicy.Participant();
 
+  /** Shared by all strands of the connection; guarded by the {@link WriteGate}. */
+  LingerPolicy.@Nullable Participant atGate;
+
   /**
    * This strand's reads that are waiting for the replicated clock. Accessed only on the shard loop.
    */

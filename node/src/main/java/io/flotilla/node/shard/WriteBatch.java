@@ -40,6 +40,11 @@ import org.jspecify.annotations.Nullable;
 final class WriteBatch implements Proposal {
   private static final int HEADER_BYTES = 104;
 
+  /** Up to this size, the cost of an entry is mostly independent of its contents. */
+  static final int SMALL_COMMANDS = 256;
+
+  private static final int SMALL_BYTES = 128 << 10;
+
   private final ShardProposer proposer;
   final long createdNanos;
   final List<BatchSlice> slices = new ArrayList<>(2);
@@ -93,6 +98,18 @@ final class WriteBatch implements Proposal {
     count++;
     hasReads |= request.kind != Request.Kind.WRITE;
     entryBytes += request.entryBytes();
+  }
+
+  /** Whether it is small and has only fast commands, so that other shards may wait for it. */
+  boolean isSmall() {
+    long bytes = 0;
+    for (BatchSlice slice : slices) {
+      if (slice.mayBeSlow) {
+        return false;
+      }
+      bytes += slice.bytes;
+    }
+    return count <= SMALL_COMMANDS && bytes <= SMALL_BYTES;
   }
 
   /** The request of the item at this position. */

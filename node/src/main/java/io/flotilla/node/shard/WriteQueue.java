@@ -96,6 +96,11 @@ final class WriteQueue {
     return full.isEmpty() ? openBatch : full.peek();
   }
 
+  /** Whether the first batch is closed, so that it must not wait for more requests. */
+  boolean hasClosedBatch() {
+    return !full.isEmpty();
+  }
+
   /** How long the first batch should still wait for more requests. */
   long lingerNanos(long nowNanos) {
     return full.isEmpty() ? linger.waitNanos(nowNanos) : 0;
