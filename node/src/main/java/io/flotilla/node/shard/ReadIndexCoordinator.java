@@ -29,8 +29,8 @@ import org.jspecify.annotations.Nullable;
  * <p>Confined to the home loop.
  */
 final class ReadIndexCoordinator implements ReadIndexRounds.Driver {
-  /** Tick interval for in-flight rounds; well below the resend interval. */
-  private static final long TICK_NANOS = 10_000_000;
+  /** Tick interval for in-flight rounds; below the delay before all voters are asked. */
+  private static final long TICK_NANOS = 2_000_000;
 
   private final ConnectionLoop home;
   private final ReadIndexTransport peers;

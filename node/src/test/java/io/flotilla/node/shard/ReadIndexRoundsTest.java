@@ -214,6 +214,73 @@ final class ReadIndexRoundsTest {
     assertThat(outcomes).hasSize(1);
   }
 
+  /** Completes round 1, which asks all voters, with responses from these. */
+  private ScriptedLog confirmedOnceBy(Set<NodeId> voters, NodeId... first) {
+    ScriptedLog log = log(1, 3, 10, voters);
+    rounds.begin(List.of(log), 0);
+    for (NodeId voter : first) {
+      respond(voter, 1, 1, 3);
+    }
+    sent.clear();
+    outcomes.clear();
+    return log;
+  }
+
+  private List<NodeId> takeRecipients() {
+    List<NodeId> recipients = sent.stream().map(Sent::to).toList();
+    sent.clear();
+    return recipients;
+  }
+
+  @Test
+  void laterRoundsAskOnlyFastestMajorityForAllGroups() {
+    Set<NodeId> voters = Set.of(A, B, C, D, E);
+    rounds.begin(List.of(confirmedOnceBy(voters, E, C), log(2, 4, 20, voters)), 1);
+    assertThat(takeRecipients()).containsExactlyInAnyOrder(C, E);
+    respond(C, 2, 1, 3);
+    assertThat(outcomes).isEmpty();
+    respond(E, 2, 1, 3);
+    assertThat(outcomes).containsExactly("g1 confirmed at 3 up to 10");
+  }
+
+  @Test
+  void silentPeerIsReplacedAfterShortDelay() {
+    ScriptedLog log = confirmedOnceBy(Set.of(A, B, C), B);
+    rounds.begin(List.of(log), 0);
+    rounds.tick(rounds.fallbackNanos() - 1);
+    assertThat(takeRecipients()).containsExactly(B);
+    rounds.tick(rounds.fallbackNanos());
+    assertThat(takeRecipients()).contains(C);
+    respond(C, 2, 1, 3);
+    assertThat(outcomes).hasSize(1);
+    rounds.begin(List.of(log), RESEND);
+    assertThat(takeRecipients()).containsExactly(C);
+  }
+
+  @Test
+  void peerThatCannotConfirmIsReplacedImmediately() {
+    rounds.begin(List.of(confirmedOnceBy(Set.of(A, B, C), B)), 0);
+    assertThat(takeRecipients()).containsExactly(B);
+    respond(B, 2, 1, 2);
+    assertThat(takeRecipients()).contains(C);
+    respond(B, 2, 1, 2);
+    assertThat(sent).as("the response to the repeated check causes no further one").isEmpty();
+  }
+
+  @Test
+  void allVotersAreComparedAgainPeriodically() {
+    ScriptedLog log = confirmedOnceBy(Set.of(A, B, C), B);
+    rounds.begin(List.of(log), 10 * RESEND);
+    assertThat(takeRecipients()).containsExactlyInAnyOrder(B, C);
+  }
+
+  @Test
+  void jointConfigurationAsksAllVoters() {
+    confirmedOnceBy(Set.of(A, B, C), B);
+    rounds.begin(List.of(log(1, 3, 10, Set.of(A, B, C), Set.of(A, C, D))), 0);
+    assertThat(takeRecipients()).containsExactlyInAnyOrder(B, C, D);
+  }
+
   @Test
   void roundWithoutResponsesFailsAtDeadline() {
     rounds.begin(List.of(log(1, 3, 10, Set.of(A, B, C))), 0);

@@ -6,11 +6,13 @@ import io.flotilla.node.consensus.ShardLog;
 import io.flotilla.statemachine.ids.NodeId;
 import java.util.ArrayList;
 import java.util.Collection;
+import java.util.HashMap;
 import java.util.Iterator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import org.jspecify.annotations.Nullable;
 
 /**
  * One node's ReadIndex rounds, which make reads linearizable without writing to the log
@@ -31,6 +33,10 @@ import java.util.Set;
  * so a group whose voters are down does not delay the others. A group has at most one pending
  * check; reads that arrive meanwhile wait for its next round. A lost frame is resent with the same
  * round number. This is safe because a response only has to be produced after the round started.
+ *
+ * <p>A round first asks only a bare majority: the peers that completed the last quorum for the same
+ * voters. It asks the rest after a short delay, or as soon as one of those peers cannot confirm a
+ * group. From time to time a round asks all voters, which selects the fastest again.
  *
  * <p>Invariants: a round number is used once per incarnation. A response counts only for its own
  * round. A read point is confirmed only by a strict majority of the current voters and, in a joint
@@ -56,6 +62,12 @@ public final class ReadIndexRounds {
     void failed(ShardLog log, Failure cause);
   }
 
+  /** The remaining voters are asked after the resend interval divided by this. */
+  private static final int FALLBACKS_PER_RESEND = 10;
+
+  /** All voters are asked again after this many resend intervals. */
+  private static final int RESENDS_PER_SELECTION = 10;
+
   private final NodeId self;
   private final long incarnation;
   private final long deadlineNanos;
@@ -66,6 +78,10 @@ public final class ReadIndexRounds {
   /** Rounds with pending checks, oldest first. */
   private final Map<Long, Round> rounds = new LinkedHashMap<>();
 
+  /** For each set of voters, the first majority that confirmed a check sent to all of them. */
+  private final Map<Set<NodeId>, List<NodeId>> fastest = new HashMap<>();
+
+  private long selectedNanos;
   private long lastRound;
 
   /**
@@ -92,6 +108,10 @@ public final class ReadIndexRounds {
 
   /** Starts a round for these groups, none of which may have a pending check. */
   public void begin(Collection<? extends ShardLog> logs, long nowNanos) {
+    if (fastest.isEmpty() || nowNanos - selectedNanos >= RESENDS_PER_SELECTION * resendNanos) {
+      fastest.clear();
+      selectedNanos = nowNanos;
+    }
     Round round = new Round(++lastRound, nowNanos + deadlineNanos, nowNanos + resendNanos);
     for (ShardLog log : logs) {
       switch (taker.take(log)) {
@@ -101,6 +121,10 @@ public final class ReadIndexRounds {
           if (check.isConfirmed()) {
             driver.confirmed(log, point.term(), point.readIndex());
           } else {
+            check.askedFirst = point.voters().old().isEmpty() ? majorityOf(check) : null;
+            if (check.askedFirst != null) {
+              round.resendAt = nowNanos + fallbackNanos();
+            }
             round.pending.add(check);
           }
         }
@@ -110,7 +134,16 @@ public final class ReadIndexRounds {
       return;
     }
     rounds.put(round.number, round);
-    round.sendRequests();
+    round.sendRequests(round.pending);
+  }
+
+  private @Nullable List<NodeId> majorityOf(GroupCheck check) {
+    return fastest.get(check.point.voters().current());
+  }
+
+  /** How long a round waits for a bare majority before it asks all voters. */
+  public long fallbackNanos() {
+    return resendNanos / FALLBACKS_PER_RESEND;
   }
 
   /** Handles a response; ignores it if it matches no pending check. */
@@ -127,6 +160,8 @@ public final class ReadIndexRounds {
     }
     if (round.pending.isEmpty()) {
       rounds.remove(round.number);
+    } else {
+      round.askAllWhereUnconfirmedBy(from);
     }
   }
 
@@ -143,7 +178,8 @@ public final class ReadIndexRounds {
         }
       } else if (nowNanos - round.resendAt >= 0) {
         round.resendAt = nowNanos + resendNanos;
-        round.sendRequests();
+        round.pending.forEach(check -> check.askedFirst = null);
+        round.sendRequests(round.pending);
       }
     }
   }
@@ -167,13 +203,27 @@ public final class ReadIndexRounds {
     }
 
     /** Sends each peer the checks that it has not yet acknowledged. */
-    void sendRequests() {
+    void sendRequests(List<GroupCheck> checks) {
       Map<NodeId, List<GroupTerm>> byPeer = new LinkedHashMap<>();
-      for (GroupCheck check : pending) {
+      for (GroupCheck check : checks) {
         check.addToRequests(byPeer);
       }
       byPeer.forEach(
           (peer, groups) -> driver.send(peer, new TermCheckRequest(incarnation, number, groups)));
+    }
+
+    /** Widens the checks that relied on this peer, which lacks their group or their term. */
+    void askAllWhereUnconfirmedBy(NodeId peer) {
+      List<GroupCheck> widened = new ArrayList<>();
+      for (GroupCheck check : pending) {
+        if (check.askedFirst != null
+            && check.askedFirst.contains(peer)
+            && !check.current.acks.contains(peer)) {
+          check.askedFirst = null;
+          widened.add(check);
+        }
+      }
+      sendRequests(widened);
     }
 
     void onResponse(NodeId from, GroupTerm peerTerm) {
@@ -185,6 +235,9 @@ public final class ReadIndexRounds {
             driver.failed(check.log, new Failure.NotLeader(check.log.leader()));
           } else if (peerTerm.term() == check.point.term() && check.acknowledge(from)) {
             pending.remove(i);
+            if (check.askedFirst == null && check.old.voters.isEmpty()) {
+              fastest.put(check.current.voters, check.current.acks);
+            }
             driver.confirmed(check.log, check.point.term(), check.point.readIndex());
           }
           return;
@@ -200,6 +253,9 @@ public final class ReadIndexRounds {
     private final GroupTerm term;
     private final Quorum current;
     private final Quorum old;
+
+    /** The only voters to ask; null to ask all. */
+    @Nullable List<NodeId> askedFirst;
 
     GroupCheck(ShardLog log, ReadPoint.Point point, NodeId self) {
       this.log = log;
@@ -227,7 +283,7 @@ public final class ReadIndexRounds {
     /** Adds this check to the frames for the voters that have not acknowledged yet. */
     void addToRequests(Map<NodeId, List<GroupTerm>> byPeer) {
       for (NodeId peer : current.voters) {
-        if (!current.acks.contains(peer)) {
+        if (!current.acks.contains(peer) && (askedFirst == null || askedFirst.contains(peer))) {
           byPeer.computeIfAbsent(peer, p -> new ArrayList<>(4)).add(term);
         }
       }
