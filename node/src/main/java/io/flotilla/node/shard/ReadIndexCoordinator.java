@@ -11,6 +11,7 @@ import io.flotilla.node.shard.readindex.ReadPoint;
 import io.flotilla.node.shard.readindex.TermCheckRequest;
 import io.flotilla.node.shard.readindex.TermCheckResponse;
 import io.flotilla.statemachine.ids.NodeId;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.LongConsumer;
@@ -26,6 +27,10 @@ import org.jspecify.annotations.Nullable;
  * busy, it lingers according to {@link LingerPolicy}: a round's frames cost each node about 20 to
  * 30 µs of CPU, regardless of the number of reads.
  *
+ * <p>All groups share rounds: the next one waits until the last has its first confirmation. Groups
+ * with slow or lost voters do not hold back the others. The wait is limited, and there is none for
+ * a round that consists only of groups whose previous round exceeded that limit.
+ *
  * <p>Confined to the home loop.
  */
 final class ReadIndexCoordinator implements ReadIndexRounds.Driver {
@@ -40,9 +45,14 @@ final class ReadIndexCoordinator implements ReadIndexRounds.Driver {
   private final LingerPolicy linger;
   private final List<Queue> waiting = new ArrayList<>();
   private final List<Queue> open = new ArrayList<>();
+
+  /** The rounds that {@link #linger} counts as in flight, oldest first. */
+  private final ArrayDeque<StartedRound> unfinished = new ArrayDeque<>();
+
   private boolean beginPosted;
   private boolean timerArmed;
   private boolean ticking;
+  private boolean inResponse;
 
   ReadIndexCoordinator(
       NodeId self,
@@ -67,11 +77,15 @@ final class ReadIndexCoordinator implements ReadIndexRounds.Driver {
     this.linger = new LingerPolicy(settings.readLingerNanos(), nanoTime.getAsLong());
   }
 
-  /** A round as {@link LingerPolicy} sees it: complete when all of its groups are. */
+  /**
+   * A round as {@link LingerPolicy} sees it: finished when all of its groups are complete, or when
+   * a peer has confirmed a group in it or in a later round.
+   */
   private static final class StartedRound {
     long startNanos;
     int lingerToken;
     int pendingGroups;
+    boolean isWorthAwaiting;
   }
 
   /**
@@ -88,6 +102,7 @@ final class ReadIndexCoordinator implements ReadIndexRounds.Driver {
     private List<LongConsumer> inFlightCallbacks = List.of();
     private boolean isWaiting;
     private boolean isOpen;
+    private boolean wasSlow;
     private StartedRound started = new StartedRound();
 
     /**
@@ -104,6 +119,7 @@ final class ReadIndexCoordinator implements ReadIndexRounds.Driver {
     /** Moves the waiting requests into a round. That round must not confirm later arrivals. */
     private void open(StartedRound round) {
       started = round;
+      round.isWorthAwaiting |= !wasSlow;
       isWaiting = false;
       isOpen = true;
       if (!slices.isEmpty()) {
@@ -154,6 +170,12 @@ final class ReadIndexCoordinator implements ReadIndexRounds.Driver {
     }
   }
 
+  private void postBeginIfWaiting() {
+    if (!waiting.isEmpty()) {
+      postBegin();
+    }
+  }
+
   private void postBegin() {
     if (!beginPosted) {
       beginPosted = true;
@@ -163,9 +185,13 @@ final class ReadIndexCoordinator implements ReadIndexRounds.Driver {
 
   private void maybeBegin() {
     beginPosted = false;
+    long now = nanoTime.getAsLong();
+    StartedRound last = unfinished.peekLast();
+    if (last != null && last.isWorthAwaiting && !isOverdue(last, now)) {
+      return; // Its end or a tick checks again.
+    }
     List<ShardLog> logs = null;
     StartedRound started = new StartedRound();
-    long now = nanoTime.getAsLong();
     for (int i = 0; i < waiting.size(); ) {
       Queue queue = waiting.get(i);
       if (queue.isOpen) {
@@ -191,6 +217,7 @@ final class ReadIndexCoordinator implements ReadIndexRounds.Driver {
     started.startNanos = now;
     started.lingerToken = linger.sent();
     started.pendingGroups = logs.size();
+    unfinished.add(started);
     counters.round();
     rounds.begin(logs, now);
     peers.flush();
@@ -198,6 +225,10 @@ final class ReadIndexCoordinator implements ReadIndexRounds.Driver {
       ticking = true;
       home.schedule(this::tick, TICK_NANOS);
     }
+  }
+
+  private boolean isOverdue(StartedRound round, long nowNanos) {
+    return nowNanos - round.startNanos >= rounds.fallbackNanos();
   }
 
   private void armTimer(long waitNanos) {
@@ -216,6 +247,7 @@ final class ReadIndexCoordinator implements ReadIndexRounds.Driver {
     ticking = false;
     rounds.tick(nanoTime.getAsLong());
     peers.flush();
+    postBeginIfWaiting();
     if (rounds.hasPending()) {
       ticking = true;
       home.schedule(this::tick, TICK_NANOS);
@@ -224,7 +256,13 @@ final class ReadIndexCoordinator implements ReadIndexRounds.Driver {
 
   /** Handles a peer's response. */
   void onResponse(NodeId from, TermCheckResponse response) {
-    rounds.onResponse(from, response);
+    inResponse = true;
+    try {
+      rounds.onResponse(from, response);
+    } finally {
+      inResponse = false;
+    }
+    peers.flush();
   }
 
   // ------------------------------------------------------------------------------ outcomes
@@ -237,7 +275,7 @@ final class ReadIndexCoordinator implements ReadIndexRounds.Driver {
 
   @Override
   public void confirmed(ShardLog log, long term, long readIndex) {
-    Queue queue = close(log);
+    Queue queue = close(log, inResponse);
     List<BatchSlice> slices = queue.inFlightSlices;
     List<LongConsumer> callbacks = queue.inFlightCallbacks;
     queue.inFlightSlices = List.of();
@@ -256,7 +294,7 @@ final class ReadIndexCoordinator implements ReadIndexRounds.Driver {
 
   @Override
   public void failed(ShardLog log, Failure cause) {
-    Queue queue = close(log);
+    Queue queue = close(log, false);
     List<BatchSlice> slices = queue.inFlightSlices;
     List<LongConsumer> callbacks = queue.inFlightCallbacks;
     queue.inFlightSlices = List.of();
@@ -272,18 +310,24 @@ final class ReadIndexCoordinator implements ReadIndexRounds.Driver {
   }
 
   /** Ends the group's round. Requests that arrived meanwhile may start the next one. */
-  private Queue close(ShardLog log) {
+  private Queue close(ShardLog log, boolean confirmedByPeer) {
     for (int i = 0; i < open.size(); i++) {
       Queue queue = open.get(i);
       if (queue.log.equals(log)) {
         open.remove(i);
         queue.isOpen = false;
-        if (--queue.started.pendingGroups == 0) {
-          linger.completed(queue.started.lingerToken, nanoTime.getAsLong());
+        long now = nanoTime.getAsLong();
+        StartedRound round = queue.started;
+        queue.wasSlow = isOverdue(round, now);
+        round.pendingGroups--;
+        if (confirmedByPeer) {
+          while (unfinished.contains(round)) {
+            linger.completed(unfinished.remove().lingerToken, now);
+          }
+        } else if (round.pendingGroups == 0 && unfinished.remove(round)) {
+          linger.completed(round.lingerToken, now);
         }
-        if (queue.isWaiting) {
-          postBegin();
-        }
+        postBeginIfWaiting();
         return queue;
       }
     }

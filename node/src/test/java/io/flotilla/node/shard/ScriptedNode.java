@@ -38,6 +38,9 @@ final class ScriptedNode {
   final List<TermCheck> termChecks = new ArrayList<>();
   final LocalShards shards;
 
+  /** The size of {@link #termChecks} at the last flush. */
+  int flushedChecks;
+
   ScriptedNode(ProposalSettings settings) {
     ReadIndexTransport peers =
         new ReadIndexTransport() {
@@ -50,7 +53,9 @@ final class ScriptedNode {
           public void requestReadIndex(NodeId to, ReadIndexRequest request) {}
 
           @Override
-          public void flush() {}
+          public void flush() {
+            flushedChecks = termChecks.size();
+          }
         };
     Clocks clocks = new Clocks(() -> nanos, () -> 1_700_000_000_000L + nanos / 1_000_000);
     shards = new LocalShards(SELF, 1, home, peers, settings, clocks);
