@@ -47,8 +47,8 @@ public final class RatisSettings {
   static final int SNAPSHOT_CHUNK_BYTES = 4 * 1024 * 1024;
 
   /**
-   * Overhead around the largest append or snapshot chunk: previous entry, all peers' commit infos,
-   * ids.
+   * Overhead around the largest append or snapshot chunk: previous entry, ids and, from an
+   * unpatched leader, all peers' commit infos.
    */
   static final int MESSAGE_ENVELOPE_BYTES = 1024 * 1024;
 
@@ -246,18 +246,14 @@ public final class RatisSettings {
     // The other types delay replies.
     Read.ReadIndex.setType(p, Read.ReadIndex.Type.COMMIT_INDEX);
     Read.ReadIndex.setRepliedIndexBatchInterval(p, millis(Duration.ofMillis(10)));
-    // (C) One cache entry per client id, and we have one client id per process, so the expiry time
-    // is irrelevant.
+    // Patch 22 leaves this cache and the retry cache empty.
     Read.ReadAfterWriteConsistent.setWriteIndexCacheExpiryTime(p, millis(Duration.ofSeconds(5)));
-    // (C) Each replica caches one reply per applied entry for this long, without a size limit, and
-    // a replay applies the whole log in seconds. Every submission has a fresh call id, so the cache
-    // is never hit. Zero disables it.
     RaftServerConfigKeys.RetryCache.setExpiryTime(p, TimeDuration.ZERO);
     RaftServerConfigKeys.RetryCache.setStatisticsExpiryTime(p, millis(Duration.ofSeconds(10)));
     // Limits on uncommitted entries and bytes at a leader. Our own window is far smaller.
     RaftServerConfigKeys.Write.setElementLimit(p, 4096);
     RaftServerConfigKeys.Write.setByteLimit(p, SizeInBytes.valueOf("256MB"));
-    // Ratis's watch API is not used.
+    // Ratis's watch API is not used, and patch 22 disables it.
     RaftServerConfigKeys.Watch.setElementLimit(p, 1);
     RaftServerConfigKeys.Watch.setTimeout(p, millis(Duration.ofSeconds(10)));
     RaftServerConfigKeys.Watch.setTimeoutDenomination(p, millis(Duration.ofSeconds(1)));

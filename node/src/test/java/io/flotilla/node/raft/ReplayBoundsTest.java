@@ -36,6 +36,18 @@ final class ReplayBoundsTest {
   }
 
   @Test
+  void followersKeepNoCommitIndicesOfOtherMembers() throws Exception {
+    try (RaftCluster cluster = RaftCluster.ofJournals(dir, 3, RaftCluster.stable())) {
+      GroupId group = cluster.createGroup();
+      long index = cluster.write(group, "entry").index();
+      for (NodeId node : cluster.others(cluster.leader(group))) {
+        cluster.awaitApplied(node, group, index);
+        assertThat(cluster.division(node, group).getCommitInfos()).hasSize(1);
+      }
+    }
+  }
+
+  @Test
   void oneMinuteOfApplyTimeTriggersSnapshot() throws Exception {
     try (RaftCluster cluster = RaftCluster.ofJournals(dir, 1, RaftCluster.stable())) {
       GroupId group = cluster.createGroup();
