@@ -15,6 +15,9 @@ import org.jspecify.annotations.Nullable;
  * as replies, never as exceptions.
  */
 public interface ReplicatedStateMachine {
+  /** The {@link #applyCost} of an entry that may take long. */
+  int UNBOUNDED_COST = Integer.MAX_VALUE;
+
   /**
    * Applies the committed entry at (term, index).
    *
@@ -23,6 +26,14 @@ public interface ReplicatedStateMachine {
    *     tracks it
    */
   void apply(long term, long index, ByteBuffer entry, @Nullable Proposal own);
+
+  /**
+   * An upper bound on the work of applying this replica's own proposal as the next entry, in units
+   * of about a microsecond. A cheap entry may be applied on a thread that other groups depend on.
+   */
+  default int applyCost(Proposal own) {
+    return UNBOUNDED_COST;
+  }
 
   /**
    * Advances past an entry that carries nothing for the state machine (Raft's configuration and

@@ -97,6 +97,7 @@ public final class RaftHost implements AutoCloseable {
   private final RatisRequests requests;
   private final StartupElectionTimeouts firstElections;
   private final FollowerSelector followerSelector;
+  private final @Nullable RaftEventLoop eventLoop;
   private final RaftServer server;
   private final RaftGroupOperations changes;
   private final Watchdog watchdog;
@@ -149,6 +150,7 @@ public final class RaftHost implements AutoCloseable {
         links == null
             ? FollowerSelector.disabled(self)
             : new FollowerSelector(self, settings.spareLag(), System::nanoTime, links::schedule);
+    this.eventLoop = links == null ? null : new RaftEventLoop(task -> links.schedule(task, 0));
     this.server =
         RaftServer.newBuilder()
             .setServerId(requests.peerId())
@@ -243,6 +245,7 @@ public final class RaftHost implements AutoCloseable {
             new Reporter(),
             directory.snapshots(),
             followerSelector,
+            eventLoop,
             counters,
             halt);
     replicas.put(group, replica);

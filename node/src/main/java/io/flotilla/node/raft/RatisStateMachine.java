@@ -18,6 +18,7 @@ import java.util.Optional;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
@@ -29,6 +30,7 @@ import org.apache.ratis.protocol.RaftGroupMemberId;
 import org.apache.ratis.protocol.RaftPeerId;
 import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.server.impl.ElectionHooks;
+import org.apache.ratis.server.impl.ExecutionHooks;
 import org.apache.ratis.server.protocol.TermIndex;
 import org.apache.ratis.server.storage.RaftStorage;
 import org.apache.ratis.statemachine.SnapshotInfo;
@@ -49,7 +51,7 @@ import org.slf4j.LoggerFactory;
  * the loop, because a loop task may be waiting for that lock in propose.
  */
 final class RatisStateMachine extends BaseStateMachine
-    implements ElectionHooks.FirstTimeout, AppenderOwner {
+    implements ElectionHooks.FirstTimeout, ExecutionHooks.Scheduler, AppenderOwner {
   /** How much of the committed log may wait for the replica's loop. */
   private static final long MAX_QUEUED_BYTES = 4L << 20;
 
@@ -66,7 +68,7 @@ final class RatisStateMachine extends BaseStateMachine
   /** Set before any event; its log opens only after {@link #initialize}. */
   private volatile RaftServer.@Nullable Division division;
 
-  /** Bytes passed to the loop since it last caught up. Accessed on Ratis's apply thread only. */
+  /** Bytes passed to the loop since it last caught up. Guarded by Ratis's apply lock. */
   private long queuedBytes;
 
   RatisStateMachine(
@@ -102,6 +104,21 @@ final class RatisStateMachine extends BaseStateMachine
   @Override
   public void appenderStopped(NodeId follower, LinkedAppender appender) {
     replica.appenderStopped(follower, appender);
+  }
+
+  @Override
+  public void scheduleReply(Runnable task, Executor fallback) {
+    replica.scheduler().scheduleReply(task, fallback);
+  }
+
+  @Override
+  public boolean scheduleCommit() {
+    return replica.scheduler().scheduleCommit();
+  }
+
+  @Override
+  public boolean scheduleApply() {
+    return replica.scheduler().scheduleApply();
   }
 
   // --------------------------------------------------------------------------------------------------------------- life cycle

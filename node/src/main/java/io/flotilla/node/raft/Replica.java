@@ -58,7 +58,7 @@ import org.slf4j.LoggerFactory;
  *
  * <pre>
  *   propose ─▶ Ratis: startTransaction ─▶ preAppend (position known) ─▶ log, followers ─▶ committed
- *                                                                                             │  Ratis's apply thread
+ *                                                                                             │  see ReplicaScheduler
  *   machine.apply(entry, own proposal) ◀── on the loop, in log order ◀─────────────────────────┘
  * </pre>
  *
@@ -93,6 +93,7 @@ final class Replica implements ShardLog {
   private final SnapshotManager snapshots;
   private final BootstrappingMembers newMembers = new BootstrappingMembers();
   private final DeferredFollowers deferredFollowers;
+  private final ReplicaScheduler scheduler;
   private final int entryBytesMax;
 
   /** Each follower's appender, while this replica leads using the links transport. */
@@ -130,6 +131,7 @@ final class Replica implements ShardLog {
       SnapshotManager.Reporter reporter,
       SnapshotFiles files,
       FollowerSelector followerSelector,
+      @Nullable RaftEventLoop eventLoop,
       RaftCounters counters,
       Halt halt) {
     this.group = group;
@@ -145,6 +147,7 @@ final class Replica implements ShardLog {
             followerSelector,
             this::voters,
             () -> appenders.values().forEach(LinkedAppender::notifyLogAppender));
+    this.scheduler = new ReplicaScheduler(this, eventLoop);
     this.loop = new CallerRunsLoop("flotilla-loop-" + group, this::taskFailed);
     this.snapshots = new SnapshotManager(this, settings, files, reporter, counters);
     this.machine = machines.open(group, this, loop);
@@ -170,6 +173,10 @@ final class Replica implements ShardLog {
 
   BootstrappingMembers newMembers() {
     return newMembers;
+  }
+
+  ReplicaScheduler scheduler() {
+    return scheduler;
   }
 
   DeferredFollowers deferredFollowers() {
@@ -305,6 +312,11 @@ final class Replica implements ShardLog {
     if (halted) {
       return DONE; // The process is exiting; Ratis must not wait for us.
     }
+    if (loop.isOnLoop()) { // The scheduler has entered the loop for this entry.
+      applyNow(entry);
+      counters.appliedWithoutHandOff.increment();
+      return DONE;
+    }
     ApplyTask task = new ApplyTask(entry);
     if (loop.tryRun(task)) {
       counters.appliedWithoutHandOff.increment();
@@ -316,6 +328,22 @@ final class Replica implements ShardLog {
       done.cancel(false);
     }
     return done;
+  }
+
+  /**
+   * See {@link ReplicatedStateMachine#applyCost}; on the loop. Unbounded unless the entry is this
+   * leader's own proposal and is next in order: Ratis may have just queued earlier ones.
+   */
+  int applyCost(long index) {
+    if (index == lastApplied.index() + 1 && isLeader()) {
+      LogPosition position = new LogPosition(currentTerm(), index);
+      for (ProposalSubmission submission : inFlight.values()) {
+        if (position.equals(submission.position()) && !submission.settled) {
+          return machine.applyCost(submission.proposal);
+        }
+      }
+    }
+    return ReplicatedStateMachine.UNBOUNDED_COST;
   }
 
   private final class ApplyTask implements Runnable {

@@ -111,7 +111,16 @@ final class SnapshotManager {
       }
       failScheduled("timed out waiting for the scheduled entry");
     }
-    if (!running && isDue()) {
+    startIfDue();
+  }
+
+  private void startIfDue() {
+    if (running || pendingSchedule != null || !isDue()) {
+      return;
+    }
+    if (replica.scheduler().isOnEventLoop()) {
+      replica.post(this::startIfDue); // Capturing the state may take long.
+    } else {
       start();
     }
   }

@@ -23,6 +23,11 @@ abstract class ForwardingStateMachine implements ReplicatedStateMachine {
   }
 
   @Override
+  public int applyCost(Proposal own) {
+    return machine.applyCost(own);
+  }
+
+  @Override
   public void pass(long term, long index) {
     machine.pass(term, index);
   }

@@ -357,6 +357,11 @@ final class ShardReader {
     }
   }
 
+  /** Whether applying the next entry may run reads. */
+  boolean awaitsEntry() {
+    return !awaitingApply.isEmpty() || awaitingClock != null;
+  }
+
   private void takeAwaitingClock(ReadBatch waiting) {
     awaitingClock = null;
     hasAwaitingClock = false;

@@ -609,6 +609,20 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
     reader.applied();
   }
 
+  /** Applying a batch may also serve blocked clients, run reads, feed a scan or start evicting. */
+  @Override
+  public int applyCost(Proposal own) {
+    return own instanceof WriteBatch batch
+            && blocked.bytes() == 0
+            && !reader.awaitsEntry()
+            && !machine.hasWork()
+            && !machine.moves().isExporting()
+            && !machine.mayHideFields(clock.nowMillis())
+            && !evictor.canEvict()
+        ? ApplyCost.of(batch)
+        : UNBOUNDED_COST;
+  }
+
   private void apply(long term, long index, WriteBatch batch) {
     appliedOwnBatch = true;
     machine.repliesNeeded(true);

@@ -26,6 +26,9 @@ import org.jspecify.annotations.Nullable;
  * every state machine relies on, and records its callbacks.
  */
 public final class JournalMachine implements ReplicatedStateMachine {
+  /** The prefix of entries that may take long to apply. */
+  static final String SLOW = "slow";
+
   private final ShardLoop loop;
   private final List<String> entries = new CopyOnWriteArrayList<>();
   private final List<String> faults = new CopyOnWriteArrayList<>();
@@ -36,6 +39,7 @@ public final class JournalMachine implements ReplicatedStateMachine {
   private final AtomicInteger restored = new AtomicInteger();
   private volatile Consumer<String> beforeApply = entry -> {};
   private volatile @Nullable CountDownLatch snapshotGate;
+  private volatile int applyCost = 1;
 
   public JournalMachine(ShardLog log, ShardLoop loop) {
     this.loop = loop;
@@ -56,6 +60,18 @@ public final class JournalMachine implements ReplicatedStateMachine {
       faults.add("a foreign proposal at " + index);
     }
     busy.set(false);
+  }
+
+  @Override
+  public int applyCost(Proposal own) {
+    return StandardCharsets.UTF_8.decode(own.entry()).toString().startsWith(SLOW)
+        ? UNBOUNDED_COST
+        : applyCost;
+  }
+
+  /** Sets the cost of the entries that do not start with {@link #SLOW}. */
+  void setApplyCost(int cost) {
+    applyCost = cost;
   }
 
   @Override

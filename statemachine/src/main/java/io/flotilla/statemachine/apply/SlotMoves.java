@@ -249,6 +249,11 @@ public final class SlotMoves {
     return started;
   }
 
+  /** Whether an export is in progress, so that a write may have to copy keys first. */
+  public boolean isExporting() {
+    return export != null;
+  }
+
   /** Ends the export, if there is one. */
   public void endExport() {
     if (export != null) {

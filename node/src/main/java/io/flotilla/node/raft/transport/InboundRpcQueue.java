@@ -92,6 +92,19 @@ public final class InboundRpcQueue {
     }
   }
 
+  /** Runs the task on the calling thread unless an RPC is running; returns whether it did. */
+  boolean tryRun(Runnable task) {
+    if (!serial.tryEnter()) {
+      return false;
+    }
+    try {
+      task.run();
+      return true;
+    } finally {
+      serial.leave();
+    }
+  }
+
   /**
    * Appends after all earlier RPCs, once the log's write queue has capacity: when it is full, Ratis
    * blocks while holding a lock.

@@ -173,6 +173,22 @@ public final class LinkedServerRpc implements RaftServerRpc {
     queues.forgetClosed();
   }
 
+  /**
+   * Runs the task on this thread if the replica is not handling an RPC, and starts none meanwhile.
+   * Never blocks.
+   *
+   * @return whether the task was run
+   */
+  public boolean tryRunBetweenRpcs(RaftServer.Division replica, Runnable task) {
+    ByteString group = replica.getMemberId().getGroupId().toByteString();
+    InboundRpcQueue queue = queues.known(group);
+    if (queue == null && replica.getInfo().isAlive()) {
+      // A leader may never have received an RPC. This creates its queue for the next task.
+      var unused = runBlocking(() -> queues.of(group));
+    }
+    return queue != null && queue.isOf(replica) && queue.tryRun(task);
+  }
+
   /** Does nothing: the links reconnect automatically. */
   @Override
   public void handleException(RaftPeerId peer, Exception e, boolean reconnect) {}
