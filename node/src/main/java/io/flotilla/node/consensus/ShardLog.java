@@ -66,6 +66,12 @@ public interface ShardLog {
    */
   default void sendCommitsEagerly(NodeId follower) {}
 
+  /**
+   * Sets whether this replica, while it is a follower, may delay committed entries by up to 100 ms
+   * to apply them in batches. Initially it may not; turning it off applies the delayed entries.
+   */
+  default void setBatchedApply(boolean enabled) {}
+
   /** Steps down if this replica is the leader, optionally hinting at a successor. Never blocks. */
   void stepDown(String reason);
 

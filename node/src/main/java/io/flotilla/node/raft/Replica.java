@@ -649,6 +649,11 @@ final class Replica implements ShardLog {
     }
   }
 
+  @Override
+  public void setBatchedApply(boolean enabled) {
+    scheduler.setBatchedApply(enabled);
+  }
+
   void appenderStarted(NodeId follower, LinkedAppender appender) {
     appenders.put(follower, appender);
     deferredFollowers.reset();

@@ -16,6 +16,7 @@ import org.slf4j.LoggerFactory;
  *
  * <pre>
  *   follower: entry fsynced          ──▶ event loop: acknowledge
+ *             entries committed      ──▶ Ratis's apply thread, in batches
  *   leader:   fsync, acknowledgment  ──▶ event loop: commit, and apply cheap entries
  *                                            └──▶ Ratis's threads, if that could take long
  * </pre>
@@ -32,6 +33,7 @@ final class ReplicaScheduler implements ExecutionHooks.Scheduler {
 
   private final Replica replica;
   private final @Nullable RaftEventLoop eventLoop;
+  private final FollowerApplyPolicy followerPolicy = new FollowerApplyPolicy();
   private final AtomicBoolean commitPosted = new AtomicBoolean();
 
   /** The event loop's thread while it commits or applies for this replica. */
@@ -88,7 +90,17 @@ final class ReplicaScheduler implements ExecutionHooks.Scheduler {
 
   @Override
   public boolean scheduleApply() {
-    return isOnEventLoop();
+    return isOnEventLoop()
+        || (!replica.isLeader()
+            && followerPolicy.mayWait(replica.committedIndex(), System.nanoTime()));
+  }
+
+  /** See {@code ShardLog.setBatchedApply}. */
+  void setBatchedApply(boolean enabled) {
+    RaftServer.Division division = replica.division();
+    if (division != null && followerPolicy.setBatching(enabled)) {
+      ExecutionHooks.wakeUpdater(division);
+    }
   }
 
   private void commitAndApply(RaftServer.Division division, RaftEventLoop loop) {

@@ -96,6 +96,22 @@ final class ReplicaSchedulerTest {
   }
 
   @Test
+  void batchingFollowerAppliesItsLastEntriesAndCanLead() {
+    NodeId follower = cluster.others(leader).getFirst();
+    cluster.log(follower, group).setBatchedApply(true);
+    cluster.log(leader, group).sendCommitsEagerly(follower);
+    for (int i = 0; i < FollowerApplyPolicy.BATCH_ENTRIES + 3; i++) {
+      write(group);
+    }
+    cluster.awaitApplied(follower, group, cluster.write(group, "last").index());
+
+    write(group);
+    cluster.transferLeadership(group, follower);
+    cluster.write(group, "as the leader");
+    assertThat(cluster.journal(follower, group).entries()).hasSize(writes + 2);
+  }
+
+  @Test
   void entriesStayInOrderWhileThreadsAlternate() {
     List<String> expected = new ArrayList<>();
     JournalMachine journal = cluster.journal(leader, group);

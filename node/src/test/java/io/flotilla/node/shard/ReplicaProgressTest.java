@@ -43,6 +43,31 @@ final class ReplicaProgressTest implements ReplicaProgress.Peers {
   }
 
   @Test
+  void followerAppliesInBatchesOnlyWhileNobodyWaitsForIt() {
+    Map<GroupId, ProgressReport.Progress> leading =
+        Map.of(GROUP, new ProgressReport.Progress(5, true, true, false));
+    progress.tick(nanos);
+    assertThat(log.batchedApply).as("while catching up").isFalse();
+    progress.onReport(OTHER, new ProgressReport(false, leading));
+    apply(5);
+    progress.tick(nanos);
+    assertThat(log.batchedApply).isTrue();
+
+    progress.onReport(OTHER, new ProgressReport(true, leading));
+    assertThat(log.batchedApply).as("after WAIT on the leader").isFalse();
+    progress.tick(nanos);
+    assertThat(log.batchedApply).isFalse();
+    nanos += TimeUnit.MINUTES.toNanos(1);
+    progress.tick(nanos);
+    assertThat(log.batchedApply).isTrue();
+
+    local.read();
+    assertThat(log.batchedApply).as("after a read").isFalse();
+    progress.tick(nanos);
+    assertThat(log.batchedApply).isFalse();
+  }
+
+  @Test
   void replicaCatchesUpAtFirstReportedLeaderIndex() {
     apply(5);
     assertThat(local.hasCaughtUp())

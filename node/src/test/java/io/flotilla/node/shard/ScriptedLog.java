@@ -26,6 +26,7 @@ final class ScriptedLog implements ShardLog {
   Voters voters;
   @Nullable LeaderHint hint;
   int stepDowns;
+  boolean batchedApply;
   final List<NodeId> eagerFollowers = new ArrayList<>();
 
   ScriptedLog(GroupId group, NodeId self) {
@@ -118,5 +119,10 @@ final class ScriptedLog implements ShardLog {
   @Override
   public void sendCommitsEagerly(NodeId follower) {
     eagerFollowers.add(follower);
+  }
+
+  @Override
+  public void setBatchedApply(boolean enabled) {
+    batchedApply = enabled;
   }
 }

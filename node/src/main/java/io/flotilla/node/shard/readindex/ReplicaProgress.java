@@ -32,6 +32,7 @@ import org.jspecify.annotations.Nullable;
  *   <li>A replica that serves reads requests <i>eager commits</i>: its leader notifies it of each
  *       commit immediately. If no client reads from replicas, this message per entry is saved.
  *   <li>WAIT requests reports and counts the replicas that have applied the entry.
+ *   <li>A follower that has caught up, and is neither read nor waited for, applies in batches.
  * </ul>
  *
  * <p>No guarantee of a leader depends on a report, and any report may be lost. Thread-safe unless a
@@ -48,6 +49,9 @@ public final class ReplicaProgress {
 
   /** Minimum interval between report requests, regardless of how many clients WAIT on a shard. */
   private static final long MIN_REQUEST_INTERVAL_NANOS = TimeUnit.MICROSECONDS.toNanos(500);
+
+  /** How long a follower applies each entry immediately after its leader requested a report. */
+  private static final long RECENT_WAIT_NANOS = TimeUnit.SECONDS.toNanos(3);
 
   /** Transport to the other nodes. Thread-safe; never blocks. */
   public interface Peers {
@@ -104,6 +108,9 @@ public final class ReplicaProgress {
           Local local = locals.get(group);
           if (local != null) {
             local.onReport(from, progress);
+            if (report.wantsResponse() && progress.leads()) {
+              local.onAwaited();
+            }
           }
         });
   }
@@ -157,6 +164,7 @@ public final class ReplicaProgress {
     boolean changed = false;
     for (Local local : locals.values()) {
       changed |= local.refresh(nowNanos);
+      local.updateBatchedApply(nowNanos);
     }
     if (changed || nowNanos - reportedNanos >= REPORT_EVERY_NANOS) {
       reportedNanos = nowNanos;
@@ -184,6 +192,7 @@ public final class ReplicaProgress {
     // Accessed only on the home loop.
     private long catchUpIndex = UNKNOWN;
     private long readNanos;
+    private long awaitedNanos = nanoTime.getAsLong() - RECENT_WAIT_NANOS;
     private @Nullable LeaderHint knownLeader;
 
     private Local(ShardLog log) {
@@ -199,6 +208,7 @@ public final class ReplicaProgress {
       readSinceRefresh = true;
       if (!recentlyRead) {
         recentlyRead = true;
+        log.setBatchedApply(false);
         broadcast();
       }
     }
@@ -254,6 +264,16 @@ public final class ReplicaProgress {
           && leader.node().equals(from)) {
         catchUpIndex = other.applied();
       }
+    }
+
+    private void onAwaited() {
+      awaitedNanos = nanoTime.getAsLong();
+      log.setBatchedApply(false);
+    }
+
+    private void updateBatchedApply(long nowNanos) {
+      log.setBatchedApply(
+          caughtUp && !recentlyRead && nowNanos - awaitedNanos >= RECENT_WAIT_NANOS);
     }
 
     /** Updates the state; returns whether the other nodes should get a report immediately. */
