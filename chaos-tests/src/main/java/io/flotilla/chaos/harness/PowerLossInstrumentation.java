@@ -10,22 +10,45 @@ import java.util.List;
  * bytes, a byte that is 1 while an fsync is stalled, and the segment's path. The length is updated
  * before the fsync returns to the log writer, so nothing beyond it was acknowledged.
  *
- * <p>While {@link NodeProcesses#powerSwitch} contains a block size, the fsync of a write that spans
- * two such blocks never starts. A power loss then has a write to tear.
+ * <p>{@link NodeProcesses#powerSwitch} gives a power loss a write to tear. While it contains a
+ * block size and "segments", all entries bypass the journal, and the fsync of a write that spans
+ * two such blocks never starts. While it contains "journal" instead, the journal's next batch is
+ * written without one of its sectors, and its fsync never starts.
  */
 final class PowerLossInstrumentation {
-  static final String LOG_FILE = "node/src/main/java/io/flotilla/node/raft/storage/LogFile.java";
-  private static final String LOG_FILE_IO =
-      "node/src/main/java/io/flotilla/node/raft/storage/LogFileIo.java";
+  static final String STORAGE = "node/src/main/java/io/flotilla/node/raft/storage/";
+  static final String LOG_FILE = STORAGE + "LogFile.java";
 
   private PowerLossInstrumentation() {}
 
   static List<SeededFault.Edit> edits() {
     return List.of(
         new SeededFault.Edit(
-            LOG_FILE_IO,
-            "new LogFile(FileChannel.open(file.toPath(), options))",
-            "new LogFile(FileChannel.open(file.toPath(), options)).recorded(file.toPath())"),
+            STORAGE + "LogFileIo.java",
+            "new LogFile(files.open(file.toPath(), options))",
+            "new LogFile(files.open(file.toPath(), options)).recorded(file.toPath())"),
+        new SeededFault.Edit(
+            STORAGE + "JournaledLog.java",
+            "if (bytes >= journal.limits().entryBytes()) {",
+            "if (bytes >= journal.limits().entryBytes() || LogFile.tornBlock(\"segments\") > 0) {"),
+        new SeededFault.Edit(
+            STORAGE + "JournaledSegment.java",
+            "syncer.force(false);",
+            "long end = writer.position(); syncer.force(false); ((LogFile) writer).synced(end);"),
+        new SeededFault.Edit(
+            STORAGE + "JournalFile.java",
+            "seal(batch, length, end);",
+            """
+            seal(batch, length, end);
+            boolean torn = LogFile.tornBlock("journal") > 0;
+            if (torn) {
+              batch.put(new java.util.Random().nextInt(length) / 512 * 512, new byte[512]);
+            }
+            """),
+        new SeededFault.Edit(
+            STORAGE + "JournalFile.java",
+            "ring.force(false);",
+            "while (torn) { java.util.concurrent.locks.LockSupport.park(); } ring.force(false);"),
         new SeededFault.Edit(
             LOG_FILE,
             "  private long unsyncedBytes;",
@@ -33,6 +56,7 @@ final class PowerLossInstrumentation {
             private long unsyncedBytes;
             private static final java.io.File POWER_SWITCH = new java.io.File(System.getenv("%s"));
             private MappedByteBuffer record;
+            private boolean syncedSincePowerFails;
 
             LogFile recorded(java.nio.file.Path segment) throws IOException {
               java.nio.file.Path records = java.nio.file.Path.of(System.getenv("%s"));
@@ -51,9 +75,26 @@ final class PowerLossInstrumentation {
               return this;
             }
 
+            synchronized void synced(long length) {
+              record.putLong(0, Math.max(record.getLong(0), length));
+            }
+
+            static int tornBlock(String target) {
+              try {
+                String text =
+                    POWER_SWITCH.exists() ? java.nio.file.Files.readString(POWER_SWITCH.toPath()) : "";
+                return text.endsWith(target) ? Integer.parseInt(text.split(" ")[0]) : 0;
+              } catch (IOException e) {
+                return 0;
+              }
+            }
+
             private void stallIfPowerFails() throws IOException {
-              if (POWER_SWITCH.exists()) {
-                int block = Integer.parseInt(java.nio.file.Files.readString(POWER_SWITCH.toPath()));
+              int block = tornBlock("segments");
+              // The first fsync passes, so that the tail has no entries that the journal restores.
+              boolean stalls = block > 0 && syncedSincePowerFails;
+              syncedSincePowerFails = block > 0;
+              if (stalls) {
                 while (record.getLong(0) / block < (file.position() - 1) / block) {
                   record.put(8, (byte) 1);
                   java.util.concurrent.locks.LockSupport.park();
@@ -65,6 +106,6 @@ final class PowerLossInstrumentation {
         new SeededFault.Edit(
             LOG_FILE,
             "    file.force(metadata);",
-            "stallIfPowerFails(); file.force(metadata); record.putLong(0, file.position());"));
+            "stallIfPowerFails(); file.force(metadata); synced(file.position());"));
   }
 }

@@ -19,7 +19,8 @@ import java.util.stream.Stream;
 
 /**
  * All nodes lose power at once: each is killed, and blocks of its logs that were not fsynced are
- * lost in any order. All nodes must then start and serve.
+ * lost in any order. The write in progress is torn, either in a log or in the journal. All nodes
+ * must then start and serve.
  */
 final class PowerLoss {
   private static final int SECTOR_BYTES = 512;
@@ -42,10 +43,11 @@ final class PowerLoss {
     Random losses = new Random(random.nextLong());
     IntPredicate isLost =
         random.nextBoolean() ? block -> block == 0 : block -> losses.nextBoolean();
+    String torn = losses.nextBoolean() ? "segments" : "journal";
     List<Outcome> outcomes = new ArrayList<>();
     try {
       Path fresh = cluster.powerSwitch().resolveSibling("power-loss.new");
-      Files.writeString(fresh, Integer.toString(blockBytes));
+      Files.writeString(fresh, blockBytes + " " + torn);
       Files.move(fresh, cluster.powerSwitch(), StandardCopyOption.ATOMIC_MOVE);
       boolean unused =
           MembershipFaults.pollUntil(
@@ -65,8 +67,9 @@ final class PowerLoss {
       throw new UncheckedIOException("cannot simulate the power loss", e);
     }
     return new Injected(
-        "blocks of %d bytes were reordered in %d logs and dropped in %d"
+        "while writing the %s, blocks of %d bytes were reordered in %d logs and dropped in %d"
             .formatted(
+                torn,
                 blockBytes,
                 Collections.frequency(outcomes, Outcome.REORDERED),
                 Collections.frequency(outcomes, Outcome.DROPPED)),

@@ -6,7 +6,7 @@ import io.flotilla.node.consensus.ReplicatedStateMachine;
 import io.flotilla.node.raft.storage.DurableFiles;
 import io.flotilla.node.raft.storage.GroupDirectories;
 import io.flotilla.node.raft.storage.GroupDirectory;
-import io.flotilla.node.raft.storage.LogPreflight;
+import io.flotilla.node.raft.storage.JournalRecovery;
 import io.flotilla.node.raft.storage.SnapshotFiles;
 import java.io.IOException;
 import java.io.InputStream;
@@ -61,17 +61,18 @@ public final class SurvivingReplica {
   }
 
   /**
-   * Returns all replicas of a node, validated as at startup.
+   * Returns all replicas of a node, recovered and validated as at startup.
    *
    * @throws CorruptStorageException if one does not match what the node acknowledged
    */
   public static List<SurvivingReplica> inspect(Path dir, RaftSettings settings) throws IOException {
     Path groups = dir.resolve(GroupDirectories.GROUPS_DIRECTORY).toAbsolutePath();
     List<SurvivingReplica> found = new ArrayList<>();
+    JournalRecovery recovery = new JournalRecovery(dir);
     for (Path path : DurableFiles.list(groups)) {
       GroupId group = new GroupId(UUID.fromString(path.getFileName().toString()));
       GroupDirectory directory = new GroupDirectory(group, groups);
-      LogPreflight.inspect(directory, settings.entryBytesMax());
+      recovery.recover(directory, settings.entryBytesMax());
       LogPosition[] last = {snapshotOf(directory)};
       read(
           directory,

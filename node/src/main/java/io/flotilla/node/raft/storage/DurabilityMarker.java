@@ -19,7 +19,8 @@ import org.jspecify.annotations.Nullable;
  * lacks acknowledged entries. The marker detects this: startup rejects a log that ends before it,
  * and a vote file with an older term. It is written at most {@link #REFRESH_MILLIS} after the log
  * grows, so the loss of entries from that interval before a crash goes undetected; a clean stop
- * leaves no such gap.
+ * leaves no such gap. For entries that go through the {@link Journal}, the journal's header serves
+ * this purpose, and the marker is raised only at checkpoints.
  *
  * <p>Invariant: the marker is never ahead of the log. When another leader's entries replace local
  * ones, Ratis lowers its flush index and calls {@link #lowerTo}, both before it truncates the

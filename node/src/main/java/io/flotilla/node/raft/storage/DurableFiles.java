@@ -46,6 +46,13 @@ public final class DurableFiles {
     syncDirectory(parent(file));
   }
 
+  /** Writes all remaining bytes at an offset of the file. */
+  static void write(FileChannel channel, ByteBuffer bytes, long offset) throws IOException {
+    for (long at = offset; bytes.hasRemaining(); ) {
+      at += channel.write(bytes, at);
+    }
+  }
+
   /** The file's parent directory, which must exist in the path. */
   public static Path parent(Path file) {
     return Objects.requireNonNull(file.getParent(), () -> file + " has no parent");
@@ -53,9 +60,7 @@ public final class DurableFiles {
 
   /** Fsyncs a directory, making creations, renames and deletions in it durable. */
   public static void syncDirectory(Path directory) throws IOException {
-    try (FileChannel channel = FileChannel.open(directory, StandardOpenOption.READ)) {
-      channel.force(true);
-    }
+    FileOpener.SYSTEM.syncDirectory(directory);
   }
 
   /** Fsyncs all files and directories under a directory; does nothing if it does not exist. */

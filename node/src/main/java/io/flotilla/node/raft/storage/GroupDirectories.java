@@ -69,12 +69,13 @@ public final class GroupDirectories {
   }
 
   /**
-   * Validates all replicas before Ratis opens any.
+   * Completes all replicas from the journal and validates them, before Ratis opens any.
    *
    * @throws CorruptStorageException if a replica's files do not match what this node acknowledged
    */
   public void inspect(int entryBytesMax) throws IOException {
     List<String> errors = new ArrayList<>();
+    JournalRecovery recovery = new JournalRecovery(DurableFiles.parent(groups));
     for (Path p : DurableFiles.list(groups)) {
       Optional<GroupId> id = groupId(p);
       if (id.isEmpty()) {
@@ -83,7 +84,7 @@ public final class GroupDirectories {
       }
       GroupDirectory directory = of(id.get());
       try {
-        if (!directory.rejoinFence().isReachedBy(LogPreflight.inspect(directory, entryBytesMax))) {
+        if (!directory.rejoinFence().isReachedBy(recovery.recover(directory, entryBytesMax))) {
           markForDeletion(directory.group());
           continue;
         }

@@ -13,7 +13,8 @@ import org.apache.ratis.server.raftlog.LogProtoUtils;
  * The directory of one replica, with Ratis's files and Flotilla's.
  *
  * <pre>
- *   groups/&lt;group&gt;/current/    Ratis: log segments, raft-meta (term and vote), raft-meta.conf (members)
+ *   groups/&lt;group&gt;/current/    Ratis: log segments, raft-meta (term and vote), raft-meta.conf (members);
+ *                              Flotilla: the {@link JournalLink}
  *                  sm/         the latest two snapshots; Ratis swaps the directory when it installs one
  *                  tmp/        Ratis: an incoming snapshot
  *                  flotilla/   durable ({@link DurabilityMarker}), vote ({@link VoteFileBackup}), the

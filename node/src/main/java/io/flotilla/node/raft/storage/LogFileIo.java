@@ -12,9 +12,19 @@ import org.apache.ratis.server.raftlog.segmented.SegmentFileIo;
  * it as a service.
  */
 public final class LogFileIo implements SegmentFileIo {
+  private final FileOpener files;
+
+  public LogFileIo() {
+    this(FileOpener.SYSTEM);
+  }
+
+  LogFileIo(FileOpener files) {
+    this.files = files;
+  }
+
   @Override
   public FileChannel open(File file, OpenOption... options) throws IOException {
-    return new LogFile(FileChannel.open(file.toPath(), options));
+    return new LogFile(files.open(file.toPath(), options));
   }
 
   @Override

@@ -10,6 +10,7 @@ import java.nio.file.StandardOpenOption;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
+import java.util.OptionalLong;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.apache.ratis.statemachine.impl.SingleFileSnapshotInfo;
@@ -45,24 +46,34 @@ public final class LogPreflight {
   private final GroupId group;
   private final int recordBytesMax;
 
+  /** The last entry that was replayed from the journal; empty if the log has no link to it. */
+  private final OptionalLong replayed;
+
   private record Segment(Path file, long first, long last, boolean open) {}
 
-  private LogPreflight(GroupDirectory directory, int recordBytesMax) {
+  private LogPreflight(GroupDirectory directory, int entryBytesMax, OptionalLong replayed) {
     this.directory = directory;
     this.group = directory.group();
-    this.recordBytesMax = recordBytesMax;
+    this.recordBytesMax = entryBytesMax + LogSegmentParser.ENTRY_ENVELOPE_BYTES;
+    this.replayed = replayed;
   }
 
   /**
-   * Validates a replica's directory and repairs what can be repaired safely.
+   * Validates a replica's directory and repairs what can be repaired safely. A log that depends on
+   * the journal is rejected; see {@link JournalRecovery}.
    *
    * @param entryBytesMax the largest entry that the log may hold
    * @return the last log index; -1 if there is none
    * @throws CorruptStorageException if the replica must not start
    */
   public static long inspect(GroupDirectory directory, int entryBytesMax) throws IOException {
-    return new LogPreflight(directory, entryBytesMax + LogSegmentParser.ENTRY_ENVELOPE_BYTES)
-        .inspect();
+    return new LogPreflight(directory, entryBytesMax, OptionalLong.empty()).inspect();
+  }
+
+  /** Validates a log into which the journal was replayed; entries up to that index were durable. */
+  static long inspectReplayed(GroupDirectory directory, int entryBytesMax, long replayedIndex)
+      throws IOException {
+    return new LogPreflight(directory, entryBytesMax, OptionalLong.of(replayedIndex)).inspect();
   }
 
   private long inspect() throws IOException {
@@ -79,6 +90,7 @@ public final class LogPreflight {
       return -1; // Ratis created the directory, and the process died before the replica could
       // vote or append.
     }
+    mark = new DurabilityMarker.Mark(Math.max(mark.index(), replayed.orElse(-1)), mark.term());
     inspectVotes(mark);
     finishInterruptedInstall();
     Files.deleteIfExists(directory.snapshots().unfinished());
@@ -250,7 +262,8 @@ public final class LogPreflight {
         if (Files.size(file) > 0) {
           found.add(new Segment(file, Long.parseLong(open.group(1)), Long.MAX_VALUE, true));
         }
-      } else if (name.startsWith("log_")) {
+      } else if (name.startsWith("log_")
+          && !(replayed.isPresent() && name.equals(JournalLink.FILE_NAME))) {
         throw untrusted(file, "unexpected file among the log segments");
       }
     }
