@@ -60,6 +60,9 @@ import org.jspecify.annotations.Nullable;
  * property.
  */
 final class ChaosRun {
+  /** Nodes copy journaled entries to their log segments twice a second. */
+  private static final Duration JOURNAL_LAG = Duration.ofSeconds(2);
+
   /**
    * Time allowed for a workload to succeed again after a fault is healed. Covers a restart of all
    * nodes on a busy host. The actual time is reported.
@@ -260,6 +263,7 @@ final class ChaosRun {
       return;
     }
     archive.close();
+    LockSupport.parkNanos(JOURNAL_LAG.toNanos());
     try {
       CommittedLogChecker checker = new CommittedLogChecker(archive.committed());
       checker.check(transcript.all()).stream().limit(20).forEach(this::violation);

@@ -29,6 +29,7 @@ final class InstrumentedBuilds {
     }
     if (extras.contains(Extra.STALLED_DISKS)) {
       edits.add(stalledDisk());
+      edits.add(stalledJournal());
       edits.add(stalledTruncation());
     }
     if (extras.contains(Extra.POWER_LOSS)) {
@@ -80,6 +81,21 @@ try {
 
           @Override
           public void notifyLeaderReady() {\
+        """
+            .formatted(NodeProcesses.STALLED_DISK));
+  }
+
+  /** A stalled disk also blocks the journal, before it writes a batch. */
+  private static SeededFault.Edit stalledJournal() {
+    return new SeededFault.Edit(
+        PowerLossInstrumentation.STORAGE + "Journal.java",
+        "    append(batch);",
+        """
+        String held = System.getenv("%s");
+        while (held != null && java.nio.file.Files.exists(java.nio.file.Path.of(held))) {
+          java.util.concurrent.locks.LockSupport.parkNanos(5_000_000);
+        }
+        append(batch);
         """
             .formatted(NodeProcesses.STALLED_DISK));
   }

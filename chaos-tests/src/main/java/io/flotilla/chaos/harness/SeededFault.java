@@ -243,7 +243,11 @@ record SeededFault(
                 new Edit(
                     NODE + "raft/storage/LogPreflight.java",
                     "    boolean mayBeTorn = last && s.open && next > mark.index();",
-                    "    boolean mayBeTorn = last && s.open;")),
+                    "    boolean mayBeTorn = last && s.open;"),
+                new Edit(
+                    NODE + "raft/storage/JournalFile.java",
+                    "position < durableEnd || hasBatchAfter(ring, position, id)",
+                    "position < 0")),
             List.of("forget"),
             List.of("append", "register", "set"),
             60,
@@ -292,9 +296,9 @@ record SeededFault(
                     "return flushIndex.get();"),
                 // Otherwise the marker rises to the stale index, and the node refuses to restart.
                 new Edit(
-                    NODE + "raft/Watchdog.java",
-                    "raiseTo(raftLog::getFlushIndex, term)",
-                    "raiseTo(() -> -1, term)")),
+                    NODE + "raft/storage/DurabilityMarker.java",
+                    "long index = flushIndex.getAsLong();",
+                    "long index = -1;")),
             List.of("stalled-truncation"),
             List.of("register"),
             60,

@@ -16,6 +16,8 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Random;
 import java.util.concurrent.locks.LockSupport;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
@@ -25,8 +27,8 @@ import org.jspecify.annotations.Nullable;
  * or flipping a bit.
  *
  * <p>The node must refuse to start, with the exit code for untrusted data; the file is then
- * restored. One other outcome is valid: the node sets a corrupt snapshot aside if the previous
- * snapshot and the log can replace it.
+ * restored. Two other outcomes are valid: the node sets a corrupt snapshot aside if the previous
+ * snapshot and the log can replace it, and it restores entries that are still in its journal.
  *
  * <p>A log is corrupted at an entry that the node recorded as durable and that none of its
  * snapshots covers. Half of the truncations fall exactly between two entries, where the file itself
@@ -51,6 +53,8 @@ final class FileCorruption {
   /** Maximum number of durable entries to remove. */
   private static final int MAX_TRUNCATED_ENTRIES = 20;
 
+  private static final int JOURNAL_HEADER_BYTES = 8192;
+
   private FileCorruption() {}
 
   static Injected inject(NemesisContext context, Random random) {
@@ -70,13 +74,13 @@ final class FileCorruption {
       String description = Cluster.nameOf(node) + ": " + file.getFileName() + corruption.how;
       byte[] original = Files.readAllBytes(file);
       Files.write(file, corruption.damaged);
-      if (isRejected(context, node, description, file)) {
+      if (isRejected(context, node, description, corruption)) {
         Files.write(file, original);
         context.start(node);
         return Injected.instant(description + ", rejected at startup");
       }
       context.start(node);
-      return Injected.instant(description + ", and was set aside");
+      return Injected.instant(description + ", and was set aside or restored from the journal");
     } catch (IOException e) {
       throw new AssertionError("cannot access the files of " + Cluster.nameOf(node) + ": " + e, e);
     }
@@ -85,7 +89,7 @@ final class FileCorruption {
   /**
    * Truncates a log so that acknowledged writes are at risk. All nodes except a leader and one
    * other are paused, so newly acknowledged writes exist only on those two. Both are killed, the
-   * other node's log is truncated, and it restarts without the leader.
+   * other node's log is truncated and its journal erased, and it restarts without the leader.
    *
    * <p>It must refuse to start. Otherwise it would form a quorum with the paused nodes in which no
    * member has those writes.
@@ -120,6 +124,8 @@ final class FileCorruption {
               + ", without "
               + Cluster.nameOf(leader);
       Files.write(corruption.file, corruption.damaged);
+      Path journal = RequiredFiles.journalOf(corruption.file).orElse(null);
+      byte[] originalJournal = journal == null ? new byte[0] : eraseBatches(journal);
       StartOutcome outcome = start(context, other, description);
       if (outcome == StartOutcome.SERVES) {
         context.violation(description + STARTED);
@@ -130,6 +136,9 @@ final class FileCorruption {
         cluster.kill(other);
       }
       Files.write(corruption.file, original);
+      if (journal != null) {
+        Files.write(journal, originalJournal);
+      }
       both.forEach(context::start);
       return Injected.instant(description + ", rejected at startup");
     } catch (IOException e) {
@@ -137,10 +146,18 @@ final class FileCorruption {
     }
   }
 
+  /** Zeroes everything after the journal's header, and returns the original content. */
+  private static byte[] eraseBatches(Path journal) throws IOException {
+    byte[] original = Files.readAllBytes(journal);
+    Files.write(
+        journal, Arrays.copyOf(Arrays.copyOf(original, JOURNAL_HEADER_BYTES), original.length));
+    return original;
+  }
+
   /** Removes the last entries of an open log segment, including durable ones. */
   private static @Nullable Corruption truncateTail(Path data, Random random) throws IOException {
     Map<Path, List<DurableEntry>> byFile = new LinkedHashMap<>();
-    for (DurableEntry choice : RequiredFiles.durableEntries(data)) {
+    for (DurableEntry choice : RequiredFiles.durableOrJournaledEntries(data)) {
       if (isOpen(choice.file())) {
         byFile.computeIfAbsent(choice.file(), f -> new ArrayList<>()).add(choice);
       }
@@ -157,12 +174,16 @@ final class FileCorruption {
     DurableEntry choice = busiest.get(busiest.size() - count);
     return new Corruption(
         choice.file(),
+        choice.location().entry().index(),
         " truncated before entry " + choice.location().entry().index(),
         Arrays.copyOf(Files.readAllBytes(choice.file()), choice.location().from()));
   }
 
+  /**
+   * @param index the first damaged log entry; -1 for a snapshot
+   */
   @SuppressWarnings("ArrayRecordComponent") // never compared
-  private record Corruption(Path file, String how, byte[] damaged) {}
+  private record Corruption(Path file, long index, String how, byte[] damaged) {}
 
   private static @Nullable Corruption snapshot(Path data, Random random) throws IOException {
     List<Path> files = RequiredFiles.newestSnapshots(data);
@@ -173,8 +194,8 @@ final class FileCorruption {
     byte[] original = Files.readAllBytes(file);
     int offset = random.nextInt(original.length);
     return random.nextBoolean()
-        ? new Corruption(file, " truncated", Arrays.copyOf(original, offset))
-        : new Corruption(file, " has a bit flipped", flipped(original, offset, random));
+        ? new Corruption(file, -1, " truncated", Arrays.copyOf(original, offset))
+        : new Corruption(file, -1, " has a bit flipped", flipped(original, offset, random));
   }
 
   private static byte[] flipped(byte[] original, int offset, Random random) {
@@ -198,21 +219,25 @@ final class FileCorruption {
     byte[] original = Files.readAllBytes(choice.file());
     int first = choice.location().from();
     int within = first + 1 + random.nextInt(choice.location().to() - first - 1);
-    String entry = " entry " + choice.location().entry().index();
+    long index = choice.location().entry().index();
+    String entry = " entry " + index;
     return switch (random.nextInt(4)) {
       case 0 ->
           new Corruption(
-              choice.file(), " has a bit flipped in" + entry, flipped(original, within, random));
+              choice.file(),
+              index,
+              " has a bit flipped in" + entry,
+              flipped(original, within, random));
       case 1 ->
           new Corruption(
-              choice.file(), " truncated within" + entry, Arrays.copyOf(original, within));
+              choice.file(), index, " truncated within" + entry, Arrays.copyOf(original, within));
       case 2 ->
           new Corruption(
-              choice.file(), " truncated before" + entry, Arrays.copyOf(original, first));
+              choice.file(), index, " truncated before" + entry, Arrays.copyOf(original, first));
       default -> {
         byte[] zeros = original.clone();
         Arrays.fill(zeros, first, zeros.length, (byte) 0);
-        yield new Corruption(choice.file(), " zeroed from" + entry, zeros);
+        yield new Corruption(choice.file(), index, " zeroed from" + entry, zeros);
       }
     };
   }
@@ -251,7 +276,9 @@ final class FileCorruption {
 
   /** Whether the node refused to start on a corrupt file; false if it legitimately kept running. */
   private static boolean isRejected(
-      NemesisContext context, int node, String description, Path file) {
+      NemesisContext context, int node, String description, Corruption corruption) {
+    Path file = corruption.file;
+    int logged = context.cluster().log(node).length();
     switch (start(context, node, description)) {
       case EXITED -> {}
       case SERVES -> {
@@ -265,12 +292,24 @@ final class FileCorruption {
             .anyMatch(line -> line.contains(named) && line.contains("; set aside"))) {
           return false;
         }
+        if (wasRestored(context.cluster().log(node).substring(logged), corruption)) {
+          return false;
+        }
         context.violation(description + STARTED);
         context.cluster().kill(node);
       }
       case NEITHER -> context.cluster().kill(node);
     }
     return true;
+  }
+
+  /** Whether the node logged that its journal reached back to the damaged entry. */
+  private static boolean wasRestored(String log, Corruption corruption) {
+    Path file = corruption.file;
+    Path inGroups = file.subpath(file.getNameCount() - 3, file.getNameCount());
+    Matcher restored =
+        Pattern.compile(Pattern.quote(inGroups + " firstIndex=") + "(\\d+)").matcher(log);
+    return restored.find() && Long.parseLong(restored.group(1)) <= corruption.index;
   }
 
   /** Counts how often a node has logged that it serves. */

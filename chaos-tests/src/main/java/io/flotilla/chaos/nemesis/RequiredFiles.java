@@ -10,6 +10,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.stream.Stream;
 
 /**
@@ -23,7 +24,8 @@ final class RequiredFiles {
   private static final int DURABLE_INDEX_OFFSET = 8;
 
   private static final String SNAPSHOT = ".*/groups/[^/]+/sm/snapshot\\.\\d+_\\d+";
-  private static final String LOG = ".*/groups/[^/]+/current/log_[^/]+";
+  private static final String LOG = ".*/groups/[^/]+/current/log_(inprogress_)?\\d[^/]*";
+  private static final String JOURNAL_LINK = "log_continues_in_journal";
 
   private RequiredFiles() {}
 
@@ -45,10 +47,30 @@ final class RequiredFiles {
    * Returns all entries that the node recorded as durable and that none of its snapshots covers.
    */
   static List<DurableEntry> durableEntries(Path data) throws IOException {
+    return entries(data, false);
+  }
+
+  /** Like {@link #durableEntries}, but includes those that only the journal records as durable. */
+  static List<DurableEntry> durableOrJournaledEntries(Path data) throws IOException {
+    return entries(data, true);
+  }
+
+  /** The journal that completes this segment after a crash, if there is one. */
+  static Optional<Path> journalOf(Path segment) {
+    Path groups = parent(parent(parent(segment)));
+    return Files.exists(segment.resolveSibling(JOURNAL_LINK))
+        ? Optional.of(groups.resolveSibling("journal"))
+        : Optional.empty();
+  }
+
+  private static List<DurableEntry> entries(Path data, boolean journaled) throws IOException {
     List<DurableEntry> entries = new ArrayList<>();
     for (Path file : files(data, LOG)) {
       Path group = parent(parent(file));
-      long durable = durableIndex(group.resolve("flotilla").resolve("durable"));
+      long durable =
+          journaled && journalOf(file).isPresent()
+              ? Long.MAX_VALUE
+              : durableIndex(group.resolve("flotilla").resolve("durable"));
       long covered =
           files(group, SNAPSHOT).stream().mapToLong(RequiredFiles::index).max().orElse(-1);
       for (LogRecords.Location location : LogRecords.locations(Files.readAllBytes(file))) {

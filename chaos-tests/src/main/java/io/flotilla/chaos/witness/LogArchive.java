@@ -31,6 +31,8 @@ public final class LogArchive implements Closeable {
 
   private static final Duration SCAN_INTERVAL = Duration.ofMillis(200);
 
+  private static final Pattern SEGMENT = Pattern.compile("log_(inprogress_)?\\d.*");
+
   private static final Pattern GROUP =
       Pattern.compile("\\p{XDigit}{8}(-\\p{XDigit}{4}){3}-\\p{XDigit}{12}");
 
@@ -65,7 +67,9 @@ public final class LogArchive implements Closeable {
     for (int node = 0; node < cluster.nodes(); node++) {
       Path data = cluster.dataOf(node);
       try (Stream<Path> found = Files.walk(data)) {
-        found.filter(f -> f.getFileName().toString().startsWith("log_")).forEach(this::link);
+        found
+            .filter(f -> SEGMENT.matcher(f.getFileName().toString()).matches())
+            .forEach(this::link);
       } catch (IOException | UncheckedIOException e) {
         logger.log(System.Logger.Level.DEBUG, "file deleted during the scan, retrying", e);
       }
