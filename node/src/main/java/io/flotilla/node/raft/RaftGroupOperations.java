@@ -216,6 +216,7 @@ final class RaftGroupOperations {
         })
         .thenRunAsync(
             () -> {
+              host.journal().closeLog(group);
               host.forget(group);
               replica.close();
               if (server.getServerRpc() instanceof LinkedServerRpc linked) {

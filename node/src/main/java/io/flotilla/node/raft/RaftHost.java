@@ -10,6 +10,7 @@ import io.flotilla.node.raft.storage.DurabilityMarker;
 import io.flotilla.node.raft.storage.GroupDirectories;
 import io.flotilla.node.raft.storage.GroupDirectory;
 import io.flotilla.node.raft.storage.GroupDiskUsage;
+import io.flotilla.node.raft.storage.Journal;
 import io.flotilla.node.raft.transport.FollowerSelector;
 import io.flotilla.node.raft.transport.GrpcAuthentication;
 import io.flotilla.node.raft.transport.LinkedTransport;
@@ -92,6 +93,7 @@ public final class RaftHost implements AutoCloseable {
   private final RaftCounters counters = new RaftCounters();
   private final Map<GroupId, Replica> replicas = new ConcurrentHashMap<>();
   private final GroupDirectories directories;
+  private final Journal journal;
   private final ExecutorService snapshotWriter;
   private final ExecutorService backgroundExecutor;
   private final RatisRequests requests;
@@ -139,6 +141,12 @@ public final class RaftHost implements AutoCloseable {
     }
     directories.inspect(settings.entryBytesMax());
     directories.backUpVotes(links != null);
+    this.journal =
+        new Journal(
+            options.dir(),
+            self.brief(),
+            counters.fsyncs::record,
+            cause -> halt.halt("the Raft log cannot be written", cause));
     this.snapshotWriter =
         Executors.newSingleThreadExecutor(threads("flotilla-snapshots-" + self.brief()));
     this.backgroundExecutor =
@@ -218,6 +226,16 @@ public final class RaftHost implements AutoCloseable {
     log.info("opened the Raft groups: node={} groups={}", self.brief(), replicas.size());
   }
 
+  /**
+   * Lets all groups share one fsync from now on. Idempotent, and does not block. After a crash,
+   * only a version that has the journal can open the directory.
+   *
+   * @return whether the journal is in use; the node also works without it
+   */
+  public CompletableFuture<Boolean> startJournal() {
+    return journal.start();
+  }
+
   /** Deletes the files of removed groups; takes time proportional to their size. */
   void finishRemovals() {
     try {
@@ -249,7 +267,8 @@ public final class RaftHost implements AutoCloseable {
             counters,
             halt);
     replicas.put(group, replica);
-    return new RatisStateMachine(replica, directory, directory.snapshots(), firstElections);
+    return new RatisStateMachine(
+        replica, directory, directory.snapshots(), journal, firstElections);
   }
 
   // ------------------------------------------------------------ queries
@@ -528,6 +547,10 @@ public final class RaftHost implements AutoCloseable {
     return directories.of(replica.group()).marker();
   }
 
+  Journal journal() {
+    return journal;
+  }
+
   Path logDirectory(Replica replica) {
     return directories.of(replica.group()).log();
   }
@@ -679,6 +702,7 @@ public final class RaftHost implements AutoCloseable {
     if (closeRatis()) {
       replicas.values().forEach(watchdog::raiseMarker);
     }
+    journal.close();
     replicas.values().forEach(Replica::close);
     backgroundExecutor.shutdown();
     awaitQuietly(backgroundExecutor, SNAPSHOT_CLOSE_WAIT);

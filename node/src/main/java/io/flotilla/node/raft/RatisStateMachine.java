@@ -2,6 +2,7 @@ package io.flotilla.node.raft;
 
 import io.flotilla.node.consensus.LogPosition;
 import io.flotilla.node.raft.storage.GroupDirectory;
+import io.flotilla.node.raft.storage.Journal;
 import io.flotilla.node.raft.storage.SnapshotFiles;
 import io.flotilla.node.raft.transport.AppenderOwner;
 import io.flotilla.node.raft.transport.BootstrappingMembers;
@@ -32,6 +33,7 @@ import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.server.impl.ElectionHooks;
 import org.apache.ratis.server.impl.ExecutionHooks;
 import org.apache.ratis.server.protocol.TermIndex;
+import org.apache.ratis.server.raftlog.segmented.SharedLogWriter;
 import org.apache.ratis.server.storage.RaftStorage;
 import org.apache.ratis.statemachine.SnapshotInfo;
 import org.apache.ratis.statemachine.SnapshotRetentionPolicy;
@@ -51,7 +53,10 @@ import org.slf4j.LoggerFactory;
  * the loop, because a loop task may be waiting for that lock in propose.
  */
 final class RatisStateMachine extends BaseStateMachine
-    implements ElectionHooks.FirstTimeout, ExecutionHooks.Scheduler, AppenderOwner {
+    implements ElectionHooks.FirstTimeout,
+        ExecutionHooks.Scheduler,
+        SharedLogWriter.Provider,
+        AppenderOwner {
   /** How much of the committed log may wait for the replica's loop. */
   private static final long MAX_QUEUED_BYTES = 4L << 20;
 
@@ -63,6 +68,7 @@ final class RatisStateMachine extends BaseStateMachine
   private final Replica replica;
   private final GroupDirectory directory;
   private final SnapshotFiles files;
+  private final Journal journal;
   private final StartupElectionTimeouts firstElections;
 
   /** Set before any event; its log opens only after {@link #initialize}. */
@@ -75,10 +81,12 @@ final class RatisStateMachine extends BaseStateMachine
       Replica replica,
       GroupDirectory directory,
       SnapshotFiles files,
+      Journal journal,
       StartupElectionTimeouts firstElections) {
     this.replica = replica;
     this.directory = directory;
     this.files = files;
+    this.journal = journal;
     this.firstElections = firstElections;
   }
 
@@ -137,6 +145,11 @@ final class RatisStateMachine extends BaseStateMachine
               division = d;
             },
             IOException.class);
+  }
+
+  @Override
+  public SharedLogWriter newSharedLogWriter(SharedLogWriter.Log raftLog) {
+    return journal.newLog(directory, raftLog);
   }
 
   /**

@@ -362,7 +362,8 @@ final class Watchdog implements AutoCloseable {
         // Ratis renames its vote file without fsyncing the directory.
         DurableFiles.syncDirectory(host.logDirectory(replica));
       }
-      host.marker(replica).raiseTo(raftLog::getFlushIndex, term);
+      long limit = host.journal().markerLimit(replica.group());
+      host.marker(replica).raiseTo(() -> Math.min(raftLog.getFlushIndex(), limit), term);
     } catch (IOException e) {
       if (!replica.isClosing()) {
         replica.haltNode("the last fsynced log index cannot be recorded on disk", e);

@@ -57,6 +57,7 @@ import io.flotilla.node.tls.ClusterSecret;
 import io.flotilla.node.tls.NodeTls;
 import io.flotilla.proto.identity.Membership;
 import io.flotilla.proto.metadata.Node;
+import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.ids.NodeId;
 import java.io.IOException;
 import java.net.BindException;
@@ -417,6 +418,9 @@ public final class RunningNode implements AutoCloseable {
         new NodeStateMachineFactory(
             config, directory, views, hints, checks, clientServer.table(), metadataId, shards);
     RaftHost raft = openRaft(membership, machineFactory);
+    views.subscribe(view -> startJournalIfFinalized(raft, view.featureLevel()));
+    startJournalIfFinalized(
+        raft, Math.max(membership.getFeatureLevel(), views.get().featureLevel()));
     ReplicaRegistry groups = new ReplicaRegistry(directory, raft);
     groups.open(
         membership, plan -> clusterJoin.awaitReplicasOfOthers(plan, FIRST_REPLICAS_TIMEOUT));
@@ -466,6 +470,13 @@ public final class RunningNode implements AutoCloseable {
         self.getName(),
         self.getId(),
         System.currentTimeMillis() - state.startedMillis());
+  }
+
+  /** Below the journal's level, the previous version must be able to open the directory. */
+  private static void startJournalIfFinalized(RaftHost raft, int featureLevel) {
+    if (featureLevel >= FeatureLevel.JOURNAL) {
+      var unused = raft.startJournal();
+    }
   }
 
   /** Creates the shards, without replicas yet, and the links they use to query their peers. */

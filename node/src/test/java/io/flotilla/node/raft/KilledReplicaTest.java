@@ -117,6 +117,7 @@ class KilledReplicaTest {
             (reason, cause) -> {
               throw new AssertionError(reason, cause);
             });
+    assertThat(host.startJournal().join()).isTrue();
     if (host.groups().isEmpty()) {
       host.createGroup(GROUP, List.of(new Peer(NODE, "127.0.0.1", port)), List.of()).join();
     }

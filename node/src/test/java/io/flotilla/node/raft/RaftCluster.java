@@ -177,6 +177,7 @@ public final class RaftCluster implements AutoCloseable {
                   halts.add(
                       node.brief() + ": " + reason + (cause == null ? "" : " (" + cause + ")")));
       hosts.put(node, host);
+      host.startJournal().join();
       return host;
     } catch (IOException | RuntimeException e) {
       stop(node);

@@ -104,14 +104,17 @@ class EarlierDataTest {
     }
   }
 
-  private static void assertRepliesBeforeAndAfterUpgrade(NodesInProcess nodes, int level)
+  private void assertRepliesBeforeAndAfterUpgrade(NodesInProcess nodes, int level)
       throws Exception {
     assertReplies(nodes, recordedReplies(level));
+    Path journal = directory.resolve("n1/raft/journal");
+    assertThat(journal).as("the previous version cannot read a journal").doesNotExist();
 
     FinalizeUpgradeResponse upgrade = finalizeUpgrade(nodes);
     assertThat(upgrade.getPreviousLevel()).isEqualTo(level);
     assertThat(upgrade.getFeatureLevel()).isEqualTo(FeatureLevel.NEWEST);
     assertThat(upgrade.getShardsBehindList()).isEmpty();
+    await("the journal").until(() -> Files.exists(journal));
     nodes.stop("n1");
     nodes.startAll();
     assertReplies(nodes, recordedReplies(level));

@@ -35,6 +35,9 @@ public final class FeatureLevel {
   /** From this level on, every node reports its health to the others. */
   public static final int HEALTH_REPORTS = 3;
 
+  /** From this level on, a node's logs may depend on its journal after a crash. */
+  public static final int JOURNAL = 3;
+
   /** The newest level that this version supports. */
   public static final int NEWEST = 3;
 
