@@ -145,6 +145,7 @@ public final class RaftHost implements AutoCloseable {
         new Journal(
             options.dir(),
             self.brief(),
+            links == null ? Runnable::run : task -> links.schedule(task, 0),
             counters.fsyncs::record,
             cause -> halt.halt("the Raft log cannot be written", cause));
     this.snapshotWriter =

@@ -18,6 +18,7 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
@@ -102,10 +103,12 @@ public final class Journal implements AutoCloseable {
   private final Path path;
   private final FileOpener files;
   private final Limits limits;
+  private final Executor eventLoop;
   private final LongConsumer fsyncNanos;
   private final Consumer<Throwable> onFailure;
   private final Thread writer;
   private final Thread checkpointer;
+  private final AtomicBoolean wakeupPosted = new AtomicBoolean();
   private final AtomicBoolean started = new AtomicBoolean();
   private final CompletableFuture<Boolean> opened = new CompletableFuture<>();
   private final Map<GroupId, JournaledLog> logs = new ConcurrentHashMap<>();
@@ -131,16 +134,24 @@ public final class Journal implements AutoCloseable {
   /**
    * @param dir the node's Raft directory
    * @param node names the threads
+   * @param eventLoop wakes the writer, so that all entries that the loop appends in one pass share a
+   *     batch; it must not throw
    * @param fsyncNanos receives the duration of each batch's write and fsync
    * @param onFailure must halt the node; called at most once
    */
-  public Journal(Path dir, String node, LongConsumer fsyncNanos, Consumer<Throwable> onFailure) {
-    this(dir, node, fsyncNanos, onFailure, FileOpener.SYSTEM, Limits.DEFAULT);
+  public Journal(
+      Path dir,
+      String node,
+      Executor eventLoop,
+      LongConsumer fsyncNanos,
+      Consumer<Throwable> onFailure) {
+    this(dir, node, eventLoop, fsyncNanos, onFailure, FileOpener.SYSTEM, Limits.DEFAULT);
   }
 
   Journal(
       Path dir,
       String node,
+      Executor eventLoop,
       LongConsumer fsyncNanos,
       Consumer<Throwable> onFailure,
       FileOpener files,
@@ -148,6 +159,7 @@ public final class Journal implements AutoCloseable {
     this.path = dir.resolve(FILE_NAME);
     this.files = files;
     this.limits = limits;
+    this.eventLoop = eventLoop;
     this.fsyncNanos = fsyncNanos;
     this.onFailure = onFailure;
     this.writer =
@@ -227,7 +239,12 @@ public final class Journal implements AutoCloseable {
 
   void add(Write write) {
     queue.add(write);
-    wakeWriter();
+    if (wakeupPosted.compareAndSet(false, true)) {
+      eventLoop.execute(() -> {
+        wakeupPosted.set(false);
+        wakeWriter();
+      });
+    }
   }
 
   void wakeWriter() {

@@ -80,7 +80,8 @@ final class SimulatedNode implements AutoCloseable {
     this.dir = dir;
     this.directories = new GroupDirectories(dir, change -> {});
     this.disk = new SimulatedDisk(dir);
-    this.journal = new Journal(dir, "test", nanos -> {}, failures::add, disk, LIMITS);
+    this.journal =
+        new Journal(dir, "test", Runnable::run, nanos -> {}, failures::add, disk, LIMITS);
   }
 
   /** Recovers every replica, as startup does. */
