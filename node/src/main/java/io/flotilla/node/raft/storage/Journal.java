@@ -134,8 +134,8 @@ public final class Journal implements AutoCloseable {
   /**
    * @param dir the node's Raft directory
    * @param node names the threads
-   * @param eventLoop wakes the writer, so that all entries that the loop appends in one pass share a
-   *     batch; it must not throw
+   * @param eventLoop wakes the writer, so that all entries that the loop appends in one pass share
+   *     a batch; it must not throw
    * @param fsyncNanos receives the duration of each batch's write and fsync
    * @param onFailure must halt the node; called at most once
    */
