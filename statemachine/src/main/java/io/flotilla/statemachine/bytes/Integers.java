@@ -60,6 +60,24 @@ public final class Integers {
 
   /** Formats the value in decimal. */
   public static byte[] format(long value) {
-    return Ascii.bytes(Long.toString(value));
+    byte[] text = new byte[length(value)];
+    text[0] = '-';
+    long rest = value < 0 ? value : -value; // only the negative range includes Long.MIN_VALUE
+    int at = text.length;
+    do {
+      text[--at] = (byte) ('0' - rest % 10);
+      rest /= 10;
+    } while (rest != 0);
+    return text;
+  }
+
+  /** The length of the value in decimal, including a minus sign. */
+  public static int length(long value) {
+    long negative = value < 0 ? value : -value;
+    int digits = 1;
+    for (long bound = -10; digits < MAX_LENGTH - 1 && negative <= bound; bound *= 10) {
+      digits++;
+    }
+    return value < 0 ? digits + 1 : digits;
   }
 }

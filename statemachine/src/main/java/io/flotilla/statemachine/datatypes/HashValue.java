@@ -1,6 +1,7 @@
 package io.flotilla.statemachine.datatypes;
 
 import io.flotilla.statemachine.bytes.SipHash;
+import java.util.Arrays;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -55,6 +56,16 @@ public final class HashValue implements Value {
     return large
         ? new HashValue(hash, new HashedRecords(hash, HashedRecords.ELEMENT))
         : empty(hash);
+  }
+
+  /**
+   * Creates a small hash from alternating fields and values. Returns null unless they are certainly
+   * complete pairs with distinct fields.
+   */
+  public static @Nullable HashValue ofPacked(SipHash hash, PackedElements pairs) {
+    return pairs.hasDistinctKeys()
+        ? new HashValue(hash, Leaf.of(Arrays.copyOf(pairs.array(), pairs.end()), pairs.count() / 2))
+        : null;
   }
 
   /** Receives a field and its value. Both arrays may be retained and are never modified. */
@@ -124,6 +135,14 @@ public final class HashValue implements Value {
     } else {
       large().forEach(unpacking(visitor));
     }
+  }
+
+  /** Visits the alternating fields and values in order, without unpacking them. */
+  public void forEachPacked(PackedVisitor visitor) {
+    visitAll((array, field, value) -> {
+      visitor.packed(array, field, value - field);
+      visitor.packed(array, value, PackedElement.length(array, value));
+    });
   }
 
   /** Visits all field names in order, without copying any value. */

@@ -150,8 +150,19 @@ final class HashedRecords {
     return put(hashOf(member), PackedElement.of(member), payload);
   }
 
-  private boolean put(int memberHash, byte[] packed, byte[] payload) {
+  /** Adds a member unless it exists. Returns whether it is new. */
+  boolean putIfAbsent(byte[] member, byte[] payload) {
+    int memberHash = hashOf(member);
+    byte[] packed = PackedElement.of(member);
     long found = find(memberHash, packed);
+    return found < 0 && put(found, memberHash, packed, payload);
+  }
+
+  private boolean put(int memberHash, byte[] packed, byte[] payload) {
+    return put(find(memberHash, packed), memberHash, packed, payload);
+  }
+
+  private boolean put(long found, int memberHash, byte[] packed, byte[] payload) {
     if (found >= 0 && payload.length > HUGE_BYTES) {
       removeAt(found);
       put(memberHash, packed, payload);

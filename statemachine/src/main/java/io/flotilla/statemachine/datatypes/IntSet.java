@@ -1,5 +1,6 @@
 package io.flotilla.statemachine.datatypes;
 
+import io.flotilla.statemachine.bytes.ByteSink;
 import io.flotilla.statemachine.bytes.Integers;
 import java.lang.invoke.MethodHandles;
 import java.lang.invoke.VarHandle;
@@ -34,6 +35,11 @@ final class IntSet {
   private IntSet(Leaf leaf, int width) {
     this.leaf = leaf;
     this.width = width;
+  }
+
+  /** Takes over an array of ascending little-endian integers of this width. */
+  static IntSet of(byte[] integers, int width) {
+    return new IntSet(Leaf.of(integers, integers.length / width), width);
   }
 
   int size() {
@@ -133,6 +139,18 @@ final class IntSet {
    */
   int bytes() {
     return size() == 0 ? 0 : size() * Math.max(widthOf(at(0)), widthOf(at(size() - 1)));
+  }
+
+  /** Writes the integers little-endian, in {@link #bytes} bytes. The set must not be empty. */
+  void writeTo(ByteSink sink) {
+    int needed = bytes() / size();
+    if (needed == width) {
+      sink.raw(leaf.array, leaf.start, leaf.length());
+      return;
+    }
+    for (int at = leaf.start; at < leaf.end; at += width) {
+      sink.raw(leaf.array, at, needed);
+    }
   }
 
   void emit(ElementVisitor visitor) {

@@ -61,6 +61,11 @@ final class Leaf {
     return new Leaf(record, 0, record.length, 1, null);
   }
 
+  /** Creates a leaf that takes over an array filled with this many records. */
+  static Leaf of(byte[] records, int count) {
+    return new Leaf(records, 0, records.length, count, null);
+  }
+
   /** The bytes used by records. */
   int length() {
     return end - start;

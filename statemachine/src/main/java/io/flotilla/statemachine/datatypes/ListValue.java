@@ -571,6 +571,18 @@ public final class ListValue implements Value {
     pushRight(element);
   }
 
+  /** Appends elements to a large list. */
+  public void restoreAll(PackedElements elements) {
+    PackedList.appendAll(large(), elements, LEAF_BYTES);
+  }
+
+  /** Visits all elements in order, without unpacking them. */
+  public void forEachPacked(PackedVisitor visitor) {
+    for (Leaf leaf : small != null ? new Leaf[] {small} : large().all()) {
+      PackedList.forEachPacked(leaf, visitor);
+    }
+  }
+
   // ---------------------------------------------------------------- Value methods
 
   @Override

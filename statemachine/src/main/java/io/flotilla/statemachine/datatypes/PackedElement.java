@@ -74,7 +74,8 @@ public final class PackedElement {
     return packed;
   }
 
-  private static byte[] ofInteger(long value) {
+  /** Packs an integer into a new array. */
+  public static byte[] ofInteger(long value) {
     if (value >= 0 && value <= 127) {
       return new byte[] {(byte) value};
     }
@@ -197,7 +198,7 @@ public final class PackedElement {
   }
 
   /** The unpacked length of the element at the given offset. */
-  static int unpackedLength(byte[] array, int at) {
+  public static int unpackedLength(byte[] array, int at) {
     int tag = array[at] & 0xff;
     if (tag >= 0x80 && tag < 0xc0) {
       return tag & 0x3f;
@@ -208,7 +209,46 @@ public final class PackedElement {
     if (tag >= 0xe0 && tag < LONG_STRING_TAG) {
       return shortStringLength(array, at, tag);
     }
-    return bytes(array, at).length;
+    return Integers.length(integer(array, at));
+  }
+
+  /** Whether the element at the given offset is stored as an integer. */
+  static boolean isInteger(byte[] array, int at) {
+    int tag = array[at] & 0xff;
+    return tag < 0x80 || (tag >= 0xc0 && tag < 0xe0) || tag > LONG_STRING_TAG;
+  }
+
+  /** Reads an element that {@link #isInteger is an integer}. */
+  static long integer(byte[] array, int at) {
+    int tag = array[at] & 0xff;
+    return tag < 0x80 ? tag : integer(array, at, tag);
+  }
+
+  /**
+   * Whether a listpack element of this packed length is certainly what {@link #of} makes of its
+   * bytes. Another writer may use a longer form, or store an integer as text.
+   */
+  static boolean isCanonical(byte[] array, int at, int length) {
+    int tag = array[at] & 0xff;
+    if (tag < 0x80) {
+      return true;
+    }
+    if (tag < 0xc0) {
+      return length == 1
+          || length > 1 + Integers.MAX_LENGTH
+          || (array[at + 1] != '-' && (array[at + 1] < '0' || array[at + 1] > '9'));
+    }
+    if (tag >= 0xe0 && tag <= LONG_STRING_TAG) {
+      return length > (tag == LONG_STRING_TAG ? 5 + SHORT_STRING : 2 + TINY_STRING);
+    }
+    long value = integer(array, at, tag);
+    return switch (tag) {
+      case INT16_TAG -> value < -4096 || value > 4095;
+      case INT24_TAG -> value != (short) value;
+      case INT32_TAG -> value != value << 40 >> 40;
+      case INT64_TAG -> value != (int) value;
+      default -> value < 0 || value > 127;
+    };
   }
 
   /** Whether the element at the given offset equals this packed element. */

@@ -17,14 +17,69 @@ final class PackedList {
   /** Packs an element and appends its length. */
   static byte[] entry(byte[] bytes) {
     byte[] packed = PackedElement.of(bytes);
-    int length = packed.length;
-    byte[] entry = java.util.Arrays.copyOf(packed, length + lengthBytes(length));
+    byte[] entry = java.util.Arrays.copyOf(packed, packed.length + lengthBytes(packed.length));
+    writeLength(entry, packed.length, packed.length);
+    return entry;
+  }
+
+  /** Writes the length that follows an element, and returns the offset after it. */
+  private static int writeLength(byte[] array, int at, int length) {
+    int end = at + lengthBytes(length);
     int left = length;
-    for (int i = entry.length - 1; i >= length; i--) {
-      entry[i] = (byte) ((left & 0x7f) | (i > length ? 0x80 : 0));
+    for (int i = end - 1; i >= at; i--) {
+      array[i] = (byte) ((left & 0x7f) | (i > at ? 0x80 : 0));
       left >>>= 7;
     }
-    return entry;
+    return end;
+  }
+
+  /**
+   * Appends elements to the leaves of a list. Only a leaf of one element exceeds the given size.
+   */
+  static void appendAll(LeafSequence leaves, PackedElements elements, int leafBytes) {
+    for (int from = 0; from < elements.end(); ) {
+      int to = from;
+      int bytes = 0;
+      while (to < elements.end()) {
+        int length = elements.next(to) - to;
+        if (bytes > 0 && bytes + length + lengthBytes(length) > leafBytes) {
+          break;
+        }
+        bytes += length + lengthBytes(length);
+        to += length;
+      }
+      Leaf leaf = leafOf(elements, from, bytes);
+      int last = leaves.last();
+      if (last != LeafSequence.NONE && leaves.leaf(last).length() + bytes <= leafBytes) {
+        leaves.writable(last).append(leaf);
+        leaves.changed(last, 0);
+      } else {
+        leaves.insertAfter(last, leaf, 0);
+      }
+      from = to;
+    }
+  }
+
+  private static Leaf leafOf(PackedElements elements, int from, int bytes) {
+    byte[] array = new byte[bytes];
+    int count = 0;
+    int source = from;
+    for (int at = 0; at < bytes; count++) {
+      int length = elements.next(source) - source;
+      System.arraycopy(elements.array(), source, array, at, length);
+      at = writeLength(array, at + length, length);
+      source += length;
+    }
+    return Leaf.of(array, count);
+  }
+
+  /** Visits the elements of a leaf without unpacking them. */
+  static void forEachPacked(Leaf leaf, PackedVisitor visitor) {
+    for (int at = leaf.start; at < leaf.end; ) {
+      int length = PackedElement.length(leaf.array, at);
+      visitor.packed(leaf.array, at, length);
+      at += length + lengthBytes(length);
+    }
   }
 
   private static int lengthBytes(int length) {

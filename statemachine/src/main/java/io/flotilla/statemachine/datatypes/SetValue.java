@@ -1,7 +1,9 @@
 package io.flotilla.statemachine.datatypes;
 
+import io.flotilla.statemachine.bytes.ByteSink;
 import io.flotilla.statemachine.bytes.Integers;
 import io.flotilla.statemachine.bytes.SipHash;
+import java.util.Objects;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -67,6 +69,23 @@ public final class SetValue implements Value {
       return empty(hash, Form.INTEGERS);
     }
     return empty(hash, expected <= limits.setMaxListpackEntries() ? Form.SMALL : Form.LARGE);
+  }
+
+  /**
+   * Creates a set that takes over an array of ascending little-endian integers of 2, 4 or 8 bytes.
+   */
+  public static SetValue ofIntegers(SipHash hash, byte[] array, int width, EncodingLimits limits) {
+    IntSet integers = IntSet.of(array, width);
+    SetValue set = new SetValue(hash, integers, null, null);
+    if (integers.size() > Math.max(0, Math.min(limits.setMaxIntsetEntries(), MAX_INTEGERS))) {
+      set.convertToLarge();
+    }
+    return set;
+  }
+
+  /** Writes a non-empty set of {@link Form#INTEGERS} little-endian, at the least possible width. */
+  public void writeIntegers(ByteSink sink) {
+    Objects.requireNonNull(integers).writeTo(sink);
   }
 
   /** The current encoding. */

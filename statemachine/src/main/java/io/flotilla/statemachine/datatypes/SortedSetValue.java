@@ -56,6 +56,15 @@ public final class SortedSetValue implements Value {
         expected > limits.zsetMaxListpackEntries() || firstBytes > limits.zsetMaxListpackValue());
   }
 
+  /**
+   * Creates a small sorted set from alternating members and scores. Returns null unless they are
+   * certainly valid and in order.
+   */
+  public static @Nullable SortedSetValue ofPacked(SipHash hash, PackedElements pairs) {
+    Leaf leaf = PackedScores.leafOf(pairs);
+    return leaf == null ? null : new SortedSetValue(hash, leaf, null, null);
+  }
+
   /** Receives a member and its score. The bytes may be retained and are never modified. */
   @FunctionalInterface
   public interface Visitor {
@@ -273,6 +282,15 @@ public final class SortedSetValue implements Value {
         remove(member, old);
         add(member, score);
       }
+    }
+    return isNew;
+  }
+
+  /** Adds a member to a large sorted set unless it exists. Returns whether it is new. */
+  public boolean putIfAbsent(byte[] member, double score) {
+    boolean isNew = scores().putIfAbsent(member, PackedElement.ofScore(score));
+    if (isNew) {
+      order().add(score, member);
     }
     return isNew;
   }

@@ -352,6 +352,33 @@ final class StreamBlock {
       return all;
     }
 
+    @Override
+    public void forEachPacked(PackedVisitor visitor) {
+      int fieldAt = fieldsAt;
+      int elementAt = elementsAt;
+      for (int i = 0; i < pairs; i++) {
+        if (ownFields) {
+          elementAt = visit(elementAt, visitor);
+        } else {
+          fieldAt = visit(fieldAt, visitor);
+        }
+        elementAt = visit(elementAt, visitor);
+      }
+      end = elementAt;
+    }
+
+    /** Visits the element at this offset and returns the offset of the next. */
+    private int visit(int elementAt, PackedVisitor visitor) {
+      int length = PackedElement.length(array, elementAt);
+      visitor.packed(array, elementAt, length);
+      return elementAt + length;
+    }
+
+    @Override
+    public boolean startsBlock() {
+      return at == entriesAt;
+    }
+
     /** Returns the offsets of all entries in order. */
     static int[] offsets(Leaf block) {
       int[] offsets = new int[block.count];

@@ -13,4 +13,10 @@ public interface StreamEntry {
 
   /** Alternating fields and values, in new arrays. */
   byte[][] fieldsAndValues();
+
+  /** Visits the alternating fields and values without unpacking them. */
+  void forEachPacked(PackedVisitor visitor);
+
+  /** Whether it is the first entry of one of the stream's blocks. */
+  boolean startsBlock();
 }

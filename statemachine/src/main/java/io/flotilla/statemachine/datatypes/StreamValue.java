@@ -240,12 +240,16 @@ public final class StreamValue implements Value {
 
   /** Adds an entry. Its ID must be greater than {@link #lastId}. */
   public void add(StreamId id, byte[][] fieldsAndValues, EncodingLimits limits) {
-    byte[][] packed = StreamBlock.pack(fieldsAndValues);
+    addPacked(id, StreamBlock.pack(fieldsAndValues), limits);
+  }
+
+  /** Adds an entry whose fields and values are {@link PackedElement packed}, and copies them. */
+  public void addPacked(StreamId id, byte[][] packed, EncodingLimits limits) {
     int last = blocks.last();
     if (last != LeafSequence.NONE) {
       long bytes = 0;
-      for (byte[] element : fieldsAndValues) {
-        bytes += element.length;
+      for (byte[] element : packed) {
+        bytes += PackedElement.unpackedLength(element, 0);
       }
       if (StreamBlock.isFull(blocks.leaf(last), id, bytes, limits)) {
         blocks.writable(last).trim();

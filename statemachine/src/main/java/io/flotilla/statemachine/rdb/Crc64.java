@@ -34,12 +34,17 @@ final class Crc64 {
     long next = crc;
     int at = from;
     for (; from + length - at >= Long.BYTES; at += Long.BYTES) {
-      long sum = 0;
-      for (int i = 0; i < Long.BYTES; i++) {
-        int one = ((int) (next >>> (i * Byte.SIZE)) ^ bytes[at + i]) & 0xff;
-        sum ^= TABLE[(Long.BYTES - 1 - i) * 256 + one];
-      }
-      next = sum;
+      int low = (int) next;
+      int high = (int) (next >>> Integer.SIZE);
+      next =
+          TABLE[7 * 256 + ((low ^ bytes[at]) & 0xff)]
+              ^ TABLE[6 * 256 + (((low >>> 8) ^ bytes[at + 1]) & 0xff)]
+              ^ TABLE[5 * 256 + (((low >>> 16) ^ bytes[at + 2]) & 0xff)]
+              ^ TABLE[4 * 256 + (((low >>> 24) ^ bytes[at + 3]) & 0xff)]
+              ^ TABLE[3 * 256 + ((high ^ bytes[at + 4]) & 0xff)]
+              ^ TABLE[2 * 256 + (((high >>> 8) ^ bytes[at + 5]) & 0xff)]
+              ^ TABLE[256 + (((high >>> 16) ^ bytes[at + 6]) & 0xff)]
+              ^ TABLE[((high >>> 24) ^ bytes[at + 7]) & 0xff];
     }
     for (; at < from + length; at++) {
       next = update(next, bytes[at]);

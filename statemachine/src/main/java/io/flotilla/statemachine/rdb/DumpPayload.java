@@ -56,7 +56,10 @@ public final class DumpPayload {
     boolean hasFieldTtls = value instanceof HashValue hash && hash.expiringFields() > 0;
     writer.littleEndian(hasFieldTtls ? VERSION_REDIS_7_4 : VERSION_REDIS_7_0, VERSION_BYTES);
     writer.flush();
-    long length = chunks.stream().mapToLong(chunk -> chunk.length).sum();
+    long length = 0;
+    for (byte[] chunk : chunks) {
+      length += chunk.length;
+    }
     ByteBuffer payload =
         ByteBuffer.allocate(Math.toIntExact(length + Long.BYTES)).order(ByteOrder.LITTLE_ENDIAN);
     chunks.forEach(payload::put);

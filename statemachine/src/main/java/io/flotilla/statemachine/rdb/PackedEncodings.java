@@ -2,6 +2,8 @@ package io.flotilla.statemachine.rdb;
 
 import io.flotilla.statemachine.bytes.ByteSource.CorruptException;
 import io.flotilla.statemachine.bytes.Integers;
+import io.flotilla.statemachine.datatypes.PackedElement;
+import io.flotilla.statemachine.datatypes.PackedElements;
 import java.util.Arrays;
 import java.util.function.Consumer;
 
@@ -22,7 +24,7 @@ import java.util.function.Consumer;
 final class PackedEncodings {
   private static final int LISTPACK_HEADER = 6;
   private static final int ZIPLIST_HEADER = 10;
-  private static final int INTSET_HEADER = 8;
+  static final int INTSET_HEADER = 8;
   private static final int END = 0xff;
 
   /** Count value meaning that there are too many elements and they must be counted. */
@@ -71,60 +73,68 @@ final class PackedEncodings {
   }
 
   private byte[] string(long length) {
-    check(length <= Integer.MAX_VALUE, "element extends past the end of its container");
-    require((int) length);
-    at += (int) length;
+    skip(length);
     return Arrays.copyOfRange(bytes, at - (int) length, at);
+  }
+
+  private void skip(long length) {
+    check(length <= bytes.length - at, "element extends past the end of its container");
+    at += (int) length;
   }
 
   // ---------------------------------------------------------------- listpack
 
-  /** Visits the elements of a listpack. Returns their number. */
-  static long listpack(byte[] bytes, Consumer<byte[]> elements) {
+  /** Returns the elements of a listpack, and reports each to the meter. */
+  static PackedElements listpack(byte[] bytes, RestoreMeter meter) {
     check(bytes.length > LISTPACK_HEADER, "listpack has no header");
     PackedEncodings parser = new PackedEncodings(bytes, 0);
     check(parser.number(4) == bytes.length, "listpack length mismatch");
     long count = parser.number(2);
     check((bytes[bytes.length - 1] & 0xff) == END, "listpack has no end marker");
-    long seen = 0;
+    PackedElements elements = new PackedElements(bytes.length);
     while (parser.at < bytes.length - 1) {
-      int from = parser.at;
-      elements.accept(parser.listpackElement());
-      int length = parser.at - from;
-      int back = backBytes(length);
-      parser.require(back + 1);
-      for (int i = back - 1, left = length; i >= 0; i--, left >>>= 7) {
-        int expected = (left & 0x7f) | (i > 0 ? 0x80 : 0);
-        check((bytes[parser.at + i] & 0xff) == expected, "listpack element length mismatch");
-      }
-      parser.at += back;
-      seen++;
+      parser.listpackEntry(elements, meter);
     }
-    check(count == UNCOUNTED || count == seen, "listpack element count mismatch");
-    return seen;
+    check(count == UNCOUNTED || count == elements.count(), "listpack element count mismatch");
+    return elements;
   }
 
-  private byte[] listpackElement() {
+  private void listpackEntry(PackedElements elements, RestoreMeter meter) {
+    int from = at;
+    skip(listpackContentBytes());
+    int length = at - from;
+    meter.unpacked(PackedElement.unpackedLength(bytes, from));
+    elements.add(bytes, from, length);
+    int back = backBytes(length);
+    require(back + 1);
+    for (int i = back - 1, left = length; i >= 0; i--, left >>>= 7) {
+      int expected = (left & 0x7f) | (i > 0 ? 0x80 : 0);
+      check((bytes[at + i] & 0xff) == expected, "listpack element length mismatch");
+    }
+    at += back;
+  }
+
+  /** Reads an element's tag and length field, and returns the number of bytes that follow. */
+  private long listpackContentBytes() {
     int tag = u8();
     if (tag < 0x80) {
-      return Integers.format(tag);
+      return 0;
     }
     if (tag < 0xc0) {
-      return string(tag & 0x3f);
+      return tag & 0x3f;
     }
     if (tag < 0xe0) {
-      int value = ((tag & 0x1f) << 8) | u8();
-      return Integers.format(value << 19 >> 19);
+      return 1;
     }
     if (tag < 0xf0) {
-      return string(((tag & 0x0f) << 8) | u8());
+      return ((tag & 0x0fL) << 8) | u8();
     }
     return switch (tag) {
-      case 0xf0 -> string(number(4));
-      case 0xf1 -> integer(2);
-      case 0xf2 -> integer(3);
-      case 0xf3 -> integer(4);
-      case 0xf4 -> integer(8);
+      case 0xf0 -> number(4);
+      case 0xf1 -> 2;
+      case 0xf2 -> 3;
+      case 0xf3 -> 4;
+      case 0xf4 -> 8;
       default -> throw new CorruptException("invalid listpack element tag " + tag);
     };
   }
@@ -222,22 +232,23 @@ final class PackedEncodings {
     return head < ZIPMAP_BIG ? head : number(4);
   }
 
-  /** Visits the integers of an intset. Returns their number. */
-  static long intset(byte[] bytes, Consumer<byte[]> elements) {
+  /** Validates an intset and returns the width of its integers, which follow the header. */
+  static int intsetWidth(byte[] bytes) {
     check(bytes.length >= INTSET_HEADER, "intset has no header");
     PackedEncodings parser = new PackedEncodings(bytes, 0);
     long width = parser.number(4);
     long count = parser.number(4);
-    check(width == 2 || width == 4 || width == 8, "invalid intset width: " + width + " bytes");
+    if (width != 2 && width != 4 && width != 8) {
+      throw new CorruptException("invalid intset width: " + width + " bytes");
+    }
     check(count * width == bytes.length - INTSET_HEADER, "intset length mismatch");
     long before = Long.MIN_VALUE;
     int unused = Long.SIZE - (int) width * Byte.SIZE;
     for (long i = 0; i < count; i++) {
       long value = parser.number((int) width) << unused >> unused;
       check(i == 0 || value > before, "intset is not in ascending order");
-      elements.accept(Integers.format(value));
       before = value;
     }
-    return count;
+    return (int) width;
   }
 }

@@ -7,7 +7,6 @@ import io.flotilla.statemachine.bytes.SipHash;
 import io.flotilla.statemachine.datatypes.EncodingLimits;
 import io.flotilla.statemachine.datatypes.Value;
 import io.flotilla.statemachine.expiry.Expirable;
-import java.io.BufferedInputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.UncheckedIOException;
@@ -123,7 +122,7 @@ public final class RdbFile {
   /** Creates a reader that resumes at a position. The stream must start at that position. */
   public RdbFile(InputStream in, Position from, SipHash hash, EncodingLimits limits) {
     position = from;
-    source = new RdbSource(new BufferedInputStream(in), from.offset(), from.crc());
+    source = new RdbSource(in, from.offset(), from.crc());
     reader = new RdbReader(source, hash, limits, errors);
   }
 

@@ -8,6 +8,7 @@ import io.flotilla.statemachine.bytes.SipHash;
 import io.flotilla.statemachine.datatypes.EncodingLimits;
 import io.flotilla.statemachine.datatypes.HashValue;
 import io.flotilla.statemachine.datatypes.ListValue;
+import io.flotilla.statemachine.datatypes.PackedElements;
 import io.flotilla.statemachine.datatypes.SetValue;
 import io.flotilla.statemachine.datatypes.SortedSetValue;
 import io.flotilla.statemachine.datatypes.StringValue;
@@ -69,22 +70,16 @@ final class RdbReader {
           case RdbType.LIST_QUICKLIST -> quicklist(false);
           case RdbType.LIST_QUICKLIST_2 -> quicklist(true);
           case RdbType.SET -> set();
-          case RdbType.SET_INTSET -> {
-            SetValue set = SetValue.empty(hash, SetValue.Form.INTEGERS);
-            byte[] packed = source.string();
-            errors.runChecked(
-                () -> PackedEncodings.intset(packed, member -> set.add(member, limits)));
-            yield set;
-          }
+          case RdbType.SET_INTSET -> intset();
           case RdbType.SET_LISTPACK -> packedSet();
           case RdbType.SORTED_SET -> sortedSet(false);
           case RdbType.SORTED_SET_2 -> sortedSet(true);
           case RdbType.SORTED_SET_ZIPLIST -> packedSortedSet(elements(PackedEncodings::ziplist));
-          case RdbType.SORTED_SET_LISTPACK -> packedSortedSet(elements(PackedEncodings::listpack));
+          case RdbType.SORTED_SET_LISTPACK -> listpackSortedSet();
           case RdbType.HASH -> hash();
           case RdbType.HASH_ZIPMAP -> zipmap();
           case RdbType.HASH_ZIPLIST -> packedHash(elements(PackedEncodings::ziplist));
-          case RdbType.HASH_LISTPACK -> packedHash(elements(PackedEncodings::listpack));
+          case RdbType.HASH_LISTPACK -> listpackHash();
           case RdbType.HASH_TTLS -> hashWithTtls(source.littleEndian(Long.BYTES) - 1);
           case RdbType.HASH_TTLS_PRE_GA -> hashWithTtls(0);
           case RdbType.HASH_LISTPACK_TTLS -> {
@@ -94,7 +89,7 @@ final class RdbReader {
           case RdbType.HASH_LISTPACK_TTLS_PRE_GA -> packedHashWithTtls();
           case RdbType.VALKEY_HASH_TTLS -> valkeyHash();
           case RdbType.HASH_TEMPLATE_LISTPACK -> {
-            List<byte[]> elements = elements(PackedEncodings::listpack);
+            List<byte[]> elements = listpack().unpack();
             boolean named = !elements.isEmpty() && Integers.isStrict(elements.getFirst());
             errors.check(named, "hash has no template ID");
             yield named
@@ -150,6 +145,14 @@ final class RdbReader {
     return elements;
   }
 
+  /** Reads a listpack. An invalid one is reported and yields no elements. */
+  private PackedElements listpack() {
+    byte[] packed = source.string();
+    PackedElements elements =
+        errors.getChecked(() -> PackedEncodings.listpack(packed, source.meter));
+    return elements == null ? new PackedElements(0) : elements;
+  }
+
   private void checkNotDuplicate(boolean added) {
     errors.check(added, "duplicate member");
   }
@@ -184,7 +187,8 @@ final class RdbReader {
       if (container == CONTAINER_PLAIN) {
         list.restore(node);
       } else if (second) {
-        errors.runChecked(() -> PackedEncodings.listpack(node, list::restore));
+        errors.runChecked(
+            () -> list.restoreAll(PackedEncodings.listpack(node, RestoreMeter.UNLIMITED)));
       } else {
         errors.runChecked(() -> PackedEncodings.ziplist(node, list::restore));
       }
@@ -207,8 +211,18 @@ final class RdbReader {
     return set;
   }
 
+  private SetValue intset() {
+    byte[] packed = source.string();
+    Integer width = errors.getChecked(() -> PackedEncodings.intsetWidth(packed));
+    if (width == null) {
+      return SetValue.empty(hash, SetValue.Form.INTEGERS);
+    }
+    byte[] integers = Arrays.copyOfRange(packed, PackedEncodings.INTSET_HEADER, packed.length);
+    return SetValue.ofIntegers(hash, integers, width, limits);
+  }
+
   private SetValue packedSet() {
-    List<byte[]> members = elements(PackedEncodings::listpack);
+    List<byte[]> members = listpack().unpack();
     SetValue set =
         SetValue.empty(
             hash,
@@ -240,6 +254,16 @@ final class RdbReader {
     return set;
   }
 
+  /** Copies a well-formed small sorted set, and rebuilds any other member by member. */
+  private SortedSetValue listpackSortedSet() {
+    PackedElements pairs = listpack();
+    SortedSetValue small =
+        pairs.count() / 2 > limits.zsetMaxListpackEntries()
+            ? null
+            : SortedSetValue.ofPacked(hash, pairs);
+    return small != null ? small : packedSortedSet(pairs.unpack());
+  }
+
   private SortedSetValue packedSortedSet(List<byte[]> elements) {
     int size = completeLength(elements, 2);
     SortedSetValue set = SortedSetValue.empty(hash, size / 2 > limits.zsetMaxListpackEntries());
@@ -251,6 +275,10 @@ final class RdbReader {
 
   private void put(SortedSetValue set, byte[] member, double score) {
     errors.check(!Double.isNaN(score), "score is not a number");
+    if (set.isLarge() && !Double.isNaN(score)) {
+      checkNotDuplicate(set.putIfAbsent(member, score));
+      return;
+    }
     boolean fresh = Double.isNaN(set.score(member));
     checkNotDuplicate(fresh);
     if (fresh && !Double.isNaN(score)) {
@@ -309,6 +337,16 @@ final class RdbReader {
     return value;
   }
 
+  /** Copies a well-formed small hash, and rebuilds any other field by field. */
+  private HashValue listpackHash() {
+    PackedElements pairs = listpack();
+    HashValue small =
+        pairs.count() / 2 > limits.hashMaxListpackEntries()
+            ? null
+            : HashValue.ofPacked(hash, pairs);
+    return small != null ? small : packedHash(pairs.unpack());
+  }
+
   private HashValue packedHash(List<byte[]> elements) {
     int size = completeLength(elements, 2);
     HashValue value = HashValue.restoring(hash, size / 2 > limits.hashMaxListpackEntries());
@@ -357,7 +395,7 @@ final class RdbReader {
   }
 
   private HashValue packedHashWithTtls() {
-    List<byte[]> elements = elements(PackedEncodings::listpack);
+    List<byte[]> elements = listpack().unpack();
     int size = completeLength(elements, 3);
     HashValue value = HashValue.restoring(hash, size / 3 > limits.hashMaxListpackEntries());
     Set<byte[]> seen = new TreeSet<>(Arrays::compare);

@@ -4,13 +4,13 @@ import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.ByteSource.CorruptException;
 import io.flotilla.statemachine.bytes.Integers;
 import io.flotilla.statemachine.datatypes.StringValue;
-import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.UncheckedIOException;
 import java.util.Arrays;
 import java.util.List;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Reads RDB-encoded numbers and strings from a stream and maintains the checksum.
@@ -36,8 +36,23 @@ final class RdbSource {
 
   private static final byte[] SKIPPED = {};
 
-  private final InputStream in;
+  private static final int BUFFER_BYTES = 64 * 1024;
+
+  /** Null for a payload. */
+  private final @Nullable InputStream in;
+
   private final boolean file;
+
+  /**
+   * The whole payload, or a part of the file. The unread bytes are from {@code at} to {@code end}.
+   */
+  private final byte[] buffer;
+
+  private int at;
+  private int end;
+
+  /** The offset in the buffer up to which {@link #crc} is computed. */
+  private int checked;
 
   /** The longest string that is read from a file. */
   int maxStringBytes = MAX_BYTES;
@@ -53,19 +68,21 @@ final class RdbSource {
 
   /** Resumes reading a file at a known position and checksum. */
   RdbSource(InputStream in, long position, long crc) {
-    this(in, true, position, crc);
-  }
-
-  private RdbSource(InputStream in, boolean file, long position, long crc) {
     this.in = in;
-    this.file = file;
+    this.file = true;
+    this.buffer = new byte[BUFFER_BYTES];
     this.position = position;
     this.crc = crc;
   }
 
   /** Reads a payload. */
   RdbSource(byte[] bytes, int from, int length) {
-    this(new ByteArrayInputStream(bytes, from, length), false, 0, 0);
+    this.in = null;
+    this.file = false;
+    this.buffer = bytes;
+    this.at = from;
+    this.checked = from;
+    this.end = from + length;
   }
 
   /** The number of bytes consumed so far. */
@@ -78,8 +95,10 @@ final class RdbSource {
     return ended;
   }
 
-  /** The checksum of what was read. */
+  /** The checksum of what was read. It is computed on demand, which a payload never needs. */
   long crc() {
+    crc = Crc64.update(crc, buffer, checked, at - checked);
+    checked = at;
     return crc;
   }
 
@@ -96,18 +115,31 @@ final class RdbSource {
   }
 
   int u8() {
-    try {
-      int next = in.read();
-      if (next < 0) {
-        ended = true;
-        throw new CorruptException("it ends too early");
-      }
-      crc = Crc64.update(crc, next);
-      position++;
-      return next;
-    } catch (IOException failed) {
-      throw new UncheckedIOException(failed);
+    if (at == end) {
+      refill("it ends too early");
     }
+    position++;
+    return buffer[at++] & 0xff;
+  }
+
+  /** Reads more of the file into the exhausted buffer. Throws with this message at the end. */
+  private void refill(String messageAtEnd) {
+    int read = 0;
+    if (in != null) {
+      crc();
+      try {
+        read = in.read(buffer, 0, buffer.length);
+      } catch (IOException failed) {
+        throw new UncheckedIOException(failed);
+      }
+    }
+    if (read <= 0) {
+      ended = true;
+      throw new CorruptException(messageAtEnd);
+    }
+    at = 0;
+    checked = 0;
+    end = read;
   }
 
   byte[] raw(long length) {
@@ -117,26 +149,22 @@ final class RdbSource {
     if (length > maxStringBytes) {
       return skipString(length, length);
     }
-    try {
-      byte[] bytes = new byte[(int) Math.min(length, STEP_BYTES)];
-      int size = 0;
-      while (size < length) {
-        if (size == bytes.length) {
-          bytes = Arrays.copyOf(bytes, (int) Math.min(length, 2L * size));
-        }
-        int read = in.readNBytes(bytes, size, bytes.length - size);
-        if (size + read < bytes.length) {
-          ended = true;
-          throw new CorruptException("a string ends too early");
-        }
-        size += read;
+    byte[] bytes = new byte[(int) Math.min(length, Math.max(STEP_BYTES, end - at))];
+    int size = 0;
+    while (size < length) {
+      if (at == end) {
+        refill("a string ends too early");
       }
-      position += size;
-      crc = Crc64.update(crc, bytes, 0, bytes.length);
-      return bytes;
-    } catch (IOException failed) {
-      throw new UncheckedIOException(failed);
+      if (size == bytes.length) {
+        bytes = Arrays.copyOf(bytes, (int) Math.min(length, 2L * size));
+      }
+      int taken = Math.min(end - at, bytes.length - size);
+      System.arraycopy(buffer, at, bytes, size, taken);
+      at += taken;
+      size += taken;
     }
+    position += size;
+    return bytes;
   }
 
   /** Skips a string that exceeds the length limit. */

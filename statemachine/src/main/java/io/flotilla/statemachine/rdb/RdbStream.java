@@ -2,15 +2,15 @@ package io.flotilla.statemachine.rdb;
 
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.ByteSource.CorruptException;
-import io.flotilla.statemachine.bytes.Integers;
 import io.flotilla.statemachine.datatypes.EncodingLimits;
+import io.flotilla.statemachine.datatypes.PackedElement;
+import io.flotilla.statemachine.datatypes.PackedElements;
 import io.flotilla.statemachine.datatypes.StreamConsumer;
 import io.flotilla.statemachine.datatypes.StreamGroup;
 import io.flotilla.statemachine.datatypes.StreamId;
 import io.flotilla.statemachine.datatypes.StreamValue;
 import java.nio.ByteBuffer;
-import java.util.ArrayList;
-import java.util.List;
+import java.util.Arrays;
 import java.util.Map;
 import java.util.TreeMap;
 
@@ -131,72 +131,94 @@ final class RdbStream {
 
   /** Sequential reader for the elements of a node. */
   private static final class Elements {
-    private final List<byte[]> all = new ArrayList<>();
-    private int next;
+    private final PackedElements all;
+    private int at;
+    private int remaining;
 
-    byte[] bytes() {
-      check(next < all.size(), "stream entry extends past the end of its node");
-      return all.get(next++);
+    Elements(PackedElements all) {
+      this.all = all;
+      this.remaining = all.count();
+    }
+
+    /** Advances past an element and returns its offset. */
+    private int take() {
+      check(remaining > 0, "stream entry extends past the end of its node");
+      remaining--;
+      int taken = at;
+      at = all.next(taken);
+      return taken;
+    }
+
+    byte[] packed() {
+      int from = take();
+      return Arrays.copyOfRange(all.array(), from, at);
     }
 
     long number() {
-      byte[] digits = bytes();
-      check(Integers.isStrict(digits), "expected an integer in a stream node");
-      return Integers.parseStrict(digits);
+      int from = take();
+      check(all.isInteger(from), "expected an integer in a stream node");
+      return all.integer(from);
     }
 
     int count(int each) {
       long count = number();
       check(
-          count >= 0 && count <= (all.size() - next) / each,
+          count >= 0 && count <= remaining / each,
           "stream field count exceeds the node's elements");
       return (int) count;
     }
 
     boolean isAtEnd() {
-      return next == all.size();
+      return remaining == 0;
     }
   }
 
   private void node(StreamId id, byte[] packed) {
-    Elements elements = new Elements();
-    PackedEncodings.listpack(packed, source.collecting(elements.all));
+    Elements elements = new Elements(PackedEncodings.listpack(packed, source.meter));
     long entries = elements.number();
     long deleted = elements.number();
     byte[][] fields = new byte[elements.count(1)][];
     long nameBytes = 0;
     for (int i = 0; i < fields.length; i++) {
-      fields[i] = elements.bytes();
-      nameBytes += fields[i].length;
+      fields[i] = elements.packed();
+      nameBytes += PackedElement.unpackedLength(fields[i], 0);
     }
     check(elements.number() == 0, "stream node header has no terminator");
     while (!elements.isAtEnd()) {
-      long flags = elements.number();
-      StreamId entry = new StreamId(id.ms() + elements.number(), id.seq() + elements.number());
-      boolean same = (flags & SAME_FIELDS) != 0;
-      int pairs = same ? fields.length : elements.count(2);
-      byte[][] content = new byte[2 * pairs][];
-      for (int i = 0; i < pairs; i++) {
-        content[2 * i] = same ? fields[i] : elements.bytes();
-        content[2 * i + 1] = elements.bytes();
-      }
-      long expectedElements = same ? pairs + 3L : 2L * pairs + 4;
-      check(elements.number() == expectedElements, "stream entry element count mismatch");
-      if ((flags & DELETED) != 0) {
-        deleted--;
-      } else {
+      if (entry(id, fields, nameBytes, elements)) {
         entries--;
-        check(
-            pairs > 0 && entry.isAfter(stream.lastId()),
-            "stream entries are empty or not in ascending order");
-        long before = stream.footprint();
-        stream.add(entry, content, limits);
-        if (same) { // the payload has these names once; the stream compares and may repeat them
-          source.meter.repeated(nameBytes, stream.footprint() - before >= nameBytes);
-        }
+      } else {
+        deleted--;
       }
     }
     count(entries == 0 && deleted == 0, "stream node entry count mismatch");
+  }
+
+  /** Reads a node's next entry and adds it. Returns false if it is a deleted one. */
+  private boolean entry(StreamId nodeId, byte[][] fields, long nameBytes, Elements elements) {
+    long flags = elements.number();
+    StreamId id = new StreamId(nodeId.ms() + elements.number(), nodeId.seq() + elements.number());
+    boolean same = (flags & SAME_FIELDS) != 0;
+    int pairs = same ? fields.length : elements.count(2);
+    byte[][] content = new byte[2 * pairs][];
+    for (int i = 0; i < pairs; i++) {
+      content[2 * i] = same ? fields[i] : elements.packed();
+      content[2 * i + 1] = elements.packed();
+    }
+    long expectedElements = same ? pairs + 3L : 2L * pairs + 4;
+    check(elements.number() == expectedElements, "stream entry element count mismatch");
+    if ((flags & DELETED) != 0) {
+      return false;
+    }
+    check(
+        pairs > 0 && id.isAfter(stream.lastId()),
+        "stream entries are empty or not in ascending order");
+    long before = stream.footprint();
+    stream.addPacked(id, content, limits);
+    if (same) { // the payload has these names once; the stream compares and may repeat them
+      source.meter.repeated(nameBytes, stream.footprint() - before >= nameBytes);
+    }
+    return true;
   }
 
   // ---------------------------------------------------------------- groups

@@ -1,6 +1,7 @@
 package io.flotilla.statemachine.rdb;
 
 import io.flotilla.statemachine.bytes.ByteSource.CorruptException;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -60,6 +61,16 @@ final class RdbValidationErrors {
       parser.run();
     } catch (CorruptException e) {
       raise(String.valueOf(e.getMessage()));
+    }
+  }
+
+  /** Like {@link #runChecked}, for a parser with a result. Returns null if the parser failed. */
+  <T> @Nullable T getChecked(Supplier<T> parser) {
+    try {
+      return parser.get();
+    } catch (CorruptException e) {
+      raise(String.valueOf(e.getMessage()));
+      return null;
     }
   }
 

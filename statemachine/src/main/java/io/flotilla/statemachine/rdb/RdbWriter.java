@@ -3,7 +3,6 @@ package io.flotilla.statemachine.rdb;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.ByteSink;
 import io.flotilla.statemachine.bytes.Doubles;
-import io.flotilla.statemachine.bytes.Integers;
 import io.flotilla.statemachine.datatypes.HashValue;
 import io.flotilla.statemachine.datatypes.ListValue;
 import io.flotilla.statemachine.datatypes.PackedElement;
@@ -16,8 +15,6 @@ import io.flotilla.statemachine.datatypes.StreamId;
 import io.flotilla.statemachine.datatypes.StreamValue;
 import io.flotilla.statemachine.datatypes.StringValue;
 import io.flotilla.statemachine.datatypes.Value;
-import java.util.ArrayList;
-import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -37,12 +34,7 @@ final class RdbWriter {
   /** Bytes per list node: Redis's default for a large list. */
   private static final int NODE_BYTES = 8192;
 
-  /** Entries per stream node: Redis's default. */
-  private static final int NODE_ENTRIES = 100;
-
   private static final int CONTAINER_PACKED = 2;
-  private static final int LISTPACK_FRAME = 7;
-  private static final int UNCOUNTED = 0xffff;
 
   private final ByteSink sink;
   private final @Nullable RdbSink output;
@@ -57,7 +49,7 @@ final class RdbWriter {
   }
 
   /** Flushes the buffer if it is full. Called between elements. */
-  private void spill() {
+  void spill() {
     if (sink.size() >= SPILL_BYTES) {
       flush();
     }
@@ -125,12 +117,12 @@ final class RdbWriter {
                 spill();
               });
         } else {
-          Listpack pack = new Listpack();
+          ListpackBuilder pack = new ListpackBuilder();
           set.forEach((member, score) -> {
             pack.add(member);
             pack.add(Ascii.bytes(Doubles.format(score)));
           });
-          pack.write();
+          pack.drainTo(this);
         }
       }
       case StreamValue stream -> stream(stream);
@@ -155,12 +147,9 @@ final class RdbWriter {
             spill();
           });
         } else {
-          Listpack pack = new Listpack();
-          hash.forEach((field, content) -> {
-            pack.add(field);
-            pack.add(content);
-          });
-          pack.write();
+          ListpackBuilder pack = new ListpackBuilder();
+          hash.forEachPacked(pack);
+          pack.drainTo(this);
         }
       }
     }
@@ -185,6 +174,11 @@ final class RdbWriter {
     }
   }
 
+  /** Writes bytes that are already encoded. */
+  void raw(ByteSink bytes) {
+    sink.raw(bytes.array(), 0, bytes.size());
+  }
+
   void string(byte[] bytes) {
     string(bytes, bytes.length);
   }
@@ -200,23 +194,11 @@ final class RdbWriter {
   }
 
   private void integers(SetValue set) {
-    long[] values = new long[(int) set.size()];
-    int[] count = {0};
-    set.forEach(member -> values[count[0]++] = Integers.parseStrict(member));
-    long min = values[0];
-    long max = values[values.length - 1];
-    int width = 8;
-    if (min >= Short.MIN_VALUE && max <= Short.MAX_VALUE) {
-      width = 2;
-    } else if (min >= Integer.MIN_VALUE && max <= Integer.MAX_VALUE) {
-      width = 4;
-    }
-    length(8L + (long) width * values.length);
-    littleEndian(width, 4);
-    littleEndian(values.length, 4);
-    for (long value : values) {
-      littleEndian(value, width);
-    }
+    long bytes = set.bytesUpTo(Long.MAX_VALUE);
+    length(PackedEncodings.INTSET_HEADER + bytes);
+    littleEndian(bytes / set.size(), 4);
+    littleEndian(set.size(), 4);
+    set.writeIntegers(sink);
   }
 
   /** Writes nodes and returns their number. */
@@ -236,27 +218,26 @@ final class RdbWriter {
     }
     ByteSink buffer = new ByteSink(256);
     length(nodes.write(new RdbWriter(buffer)));
-    sink.raw(buffer.array(), 0, buffer.size());
+    raw(buffer);
   }
 
   private long nodes(ListValue list) {
     long[] count = {0};
-    Listpack[] pack = {new Listpack()};
-    list.forEach(element -> {
-      if (pack[0].count > 0 && pack[0].bytes() + element.length > NODE_BYTES) {
-        node(pack[0]);
+    ListpackBuilder pack = new ListpackBuilder();
+    list.forEachPacked((array, at, length) -> {
+      if (!pack.isEmpty() && pack.bytes() + PackedElement.unpackedLength(array, at) > NODE_BYTES) {
+        node(pack);
         count[0]++;
-        pack[0] = new Listpack();
       }
-      pack[0].add(element);
+      pack.packed(array, at, length);
     });
-    node(pack[0]);
+    node(pack);
     return count[0] + 1;
   }
 
-  private void node(Listpack pack) {
+  private void node(ListpackBuilder pack) {
     length(CONTAINER_PACKED);
-    pack.write();
+    pack.drainTo(this);
     spill();
   }
 
@@ -275,66 +256,25 @@ final class RdbWriter {
   }
 
   private long nodes(StreamValue stream) {
-    List<Entry> entries = new ArrayList<>();
-    long[] counts = {0, 0}; // node count, and bytes in the last node
-    stream.range(
+    StreamNodeWriter nodes = new StreamNodeWriter(this);
+    stream.visit(
         StreamId.MIN,
         StreamId.MAX,
-        (id, fieldsAndValues) -> {
-          if (entries.size() == NODE_ENTRIES || counts[1] > NODE_BYTES) {
-            node(entries);
-            counts[0]++;
-            counts[1] = 0;
-            entries.clear();
-          }
-          entries.add(new Entry(id, fieldsAndValues));
-          for (byte[] each : fieldsAndValues) {
-            counts[1] += each.length;
-          }
+        false,
+        entry -> {
+          nodes.add(entry);
           return true;
         });
-    if (!entries.isEmpty()) {
-      node(entries);
-      counts[0]++;
-    }
-    return counts[0];
+    return nodes.finish();
   }
-
-  /** An entry buffered for the next node. */
-  @SuppressWarnings("ArrayRecordComponent") // never compared
-  private record Entry(StreamId id, byte[][] fieldsAndValues) {}
 
   private void id(StreamId id) {
     length(id.ms());
     length(id.seq());
   }
 
-  private void rawId(StreamId id) {
+  void rawId(StreamId id) {
     sink.u64(id.ms()).u64(id.seq());
-  }
-
-  /** Writes entries as one listpack. Each entry has its own fields; the node has no shared ones. */
-  private void node(List<Entry> entries) {
-    StreamId first = entries.get(0).id;
-    length(2 * Long.BYTES);
-    rawId(first);
-    Listpack pack = new Listpack();
-    pack.add(entries.size());
-    pack.add(0);
-    pack.add(0);
-    pack.add(0);
-    for (Entry entry : entries) {
-      pack.add(0);
-      pack.add(entry.id.ms() - first.ms());
-      pack.add(entry.id.seq() - first.seq());
-      pack.add(entry.fieldsAndValues.length / 2);
-      for (byte[] each : entry.fieldsAndValues) {
-        pack.add(each);
-      }
-      pack.add(entry.fieldsAndValues.length + 4L);
-    }
-    pack.write();
-    spill();
   }
 
   private void group(StreamGroup group) {
@@ -361,40 +301,6 @@ final class RdbWriter {
         StreamId next = id.next();
         id = next == null ? null : consumer.pendingFrom(next);
       }
-    }
-  }
-
-  /** Builds a listpack, as {@link PackedEncodings#listpack} reads it. */
-  private final class Listpack {
-    private final ByteSink entries = new ByteSink(128);
-    private long count;
-
-    int bytes() {
-      return entries.size();
-    }
-
-    void add(long number) {
-      add(Integers.format(number));
-    }
-
-    void add(byte[] element) {
-      byte[] packed = PackedElement.of(element);
-      entries.raw(packed, 0, packed.length);
-      int back = PackedEncodings.backBytes(packed.length);
-      for (int i = 0; i < back; i++) {
-        int bits = packed.length >>> (7 * (back - 1 - i)) & 0x7f;
-        entries.u8(i > 0 ? bits | 0x80 : bits);
-      }
-      count++;
-    }
-
-    void write() {
-      int total = entries.size() + LISTPACK_FRAME;
-      length(total);
-      littleEndian(total, 4);
-      littleEndian(Math.min(count, UNCOUNTED), 2);
-      sink.raw(entries.array(), 0, entries.size());
-      sink.u8(0xff);
     }
   }
 }

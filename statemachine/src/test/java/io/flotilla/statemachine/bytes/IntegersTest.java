@@ -48,6 +48,16 @@ class IntegersTest {
   }
 
   @Example
+  void formatMatchesJavaAroundEveryPowerOfTen() {
+    for (long power = 1; power > 0; power = power > Long.MAX_VALUE / 10 ? 0 : power * 10) {
+      for (long value :
+          new long[] {power - 1, power, 1 - power, -power, Long.MIN_VALUE, Long.MAX_VALUE}) {
+        assertThat(Ascii.text(Integers.format(value))).isEqualTo(Long.toString(value));
+      }
+    }
+  }
+
+  @Example
   void rangeIsLimitedTo64Bits() {
     assertThat(Integers.isStrict(Ascii.bytes("9223372036854775807"))).isTrue();
     assertThat(Integers.isStrict(Ascii.bytes("9223372036854775808"))).isFalse();

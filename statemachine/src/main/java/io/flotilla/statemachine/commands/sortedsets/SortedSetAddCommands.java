@@ -133,6 +133,10 @@ final class SortedSetAddCommands {
     double last = Double.NaN;
     for (int i = 0; i < pairs; i++) {
       byte[] member = arguments.at(options.first + 2 * i + 1);
+      if (options.nx && !options.incr && set.isLarge()) { // one lookup instead of three
+        added += set.putIfAbsent(member, scores[i]) ? 1 : 0;
+        continue;
+      }
       double old = set.score(member);
       double score = options.incr && !Double.isNaN(old) ? old + scores[i] : scores[i];
       if (Double.isNaN(score) && !options.nx) {
