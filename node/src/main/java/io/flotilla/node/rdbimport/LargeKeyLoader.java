@@ -11,6 +11,7 @@ import io.flotilla.proto.nodes.LoadWork;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.HashSlot;
 import io.flotilla.statemachine.bytes.Printable;
+import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.datatypes.HashValue;
 import io.flotilla.statemachine.datatypes.Value;
 import io.flotilla.statemachine.expiry.Expirable;
@@ -60,9 +61,15 @@ final class LargeKeyLoader {
       Pattern.compile(TEMP_KEY_PREFIX + "[0-9a-f]{1,16}:\\{[0-9]{1,6}\\}");
 
   private static final String NO_SUCH_KEY = "ERR no such key";
+  private static final String SYNTAX_ERROR = "ERR syntax error";
 
   /** A non-idempotent chunk has an unknown outcome, so the value must restart. */
   private static final class OutcomeUnknown extends RuntimeException {
+    private static final long serialVersionUID = 1L;
+  }
+
+  /** The cluster's feature level was just raised, and the shard is still at the previous one. */
+  private static final class AppendUnsupported extends RuntimeException {
     private static final long serialVersionUID = 1L;
   }
 
@@ -105,6 +112,7 @@ final class LargeKeyLoader {
         return;
       }
     }
+    boolean packsEntries = view.get().featureLevel() >= FeatureLevel.RESTORE_APPEND;
     for (int lost = 0; lost < MAX_TEMP_KEY_LOSSES; ) {
       byte[] tempKey = newTempKey(key);
       boolean[] first = {true};
@@ -113,6 +121,7 @@ final class LargeKeyLoader {
             LargeValueSplitter.write(
                 value,
                 tempKey,
+                packsEntries,
                 (c, idempotent) -> {
                   sendChunk(key, tempKey, c, first[0], idempotent, stall);
                   first[0] = false;
@@ -139,6 +148,8 @@ final class LargeKeyLoader {
         lost++;
       } catch (OutcomeUnknown d) {
         stall.check();
+      } catch (AppendUnsupported e) {
+        packsEntries = false;
       }
     }
     throw new ImportException(
@@ -189,6 +200,10 @@ final class LargeKeyLoader {
     while (true) {
       LoadOutcome outcome = sendOnce(tempKey, work, stall);
       if (outcome.getVerdict() == LoadVerdict.LOAD_VERDICT_DONE) {
+        if (outcome.getError().startsWith(SYNTAX_ERROR)
+            && commands.stream().anyMatch(command -> Ascii.text(command[0]).equals("RESTORE"))) {
+          throw new AppendUnsupported();
+        }
         boolean executed = outcome.getNumbersCount() == all.size();
         if (!first && executed && outcome.getNumbers(commands.size()) == 0) {
           throw new TempKeyLost();

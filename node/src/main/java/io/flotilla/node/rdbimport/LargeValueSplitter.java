@@ -8,11 +8,13 @@ import io.flotilla.statemachine.datatypes.PendingEntry;
 import io.flotilla.statemachine.datatypes.SetValue;
 import io.flotilla.statemachine.datatypes.SortedSetValue;
 import io.flotilla.statemachine.datatypes.StreamConsumer;
+import io.flotilla.statemachine.datatypes.StreamEntry;
 import io.flotilla.statemachine.datatypes.StreamGroup;
 import io.flotilla.statemachine.datatypes.StreamId;
 import io.flotilla.statemachine.datatypes.StreamValue;
 import io.flotilla.statemachine.datatypes.StringValue;
 import io.flotilla.statemachine.datatypes.Value;
+import io.flotilla.statemachine.rdb.StreamPayloadBuilder;
 import java.util.ArrayList;
 import java.util.List;
 
@@ -23,14 +25,17 @@ import java.util.List;
  * <p>Commands are limited in size (decision 0009) but values are not, and a RESTORE of several
  * megabytes would block the shard while it is decoded. The value is therefore built with ordinary
  * client commands: SETRANGE, RPUSH, SADD, ZADD, HSET with HPEXPIREAT, and XADD with XGROUP and
- * XCLAIM.
+ * XCLAIM. From feature level 3, RESTORE with APPEND replaces thousands of XADD commands at a time.
  *
- * <p>All of them except RPUSH and XADD are idempotent, which {@link Sink#chunk} reports: such a
- * chunk is simply resent if its outcome is unknown.
+ * <p>All of them except those for lists and streams are idempotent, which {@link Sink#chunk}
+ * reports: such a chunk is simply resent if its outcome is unknown.
  */
 final class LargeValueSplitter {
   /** Approximate chunk size: one or two milliseconds of shard time. */
   static final int CHUNK_BYTES = 128 * 1024;
+
+  /** Approximate size of a payload of stream entries: a few milliseconds of shard time. */
+  private static final int PAYLOAD_BYTES = 256 * 1024;
 
   /** Approximate overhead of a command or argument, in addition to its bytes. */
   private static final int OVERHEAD_BYTES = 16;
@@ -49,9 +54,12 @@ final class LargeValueSplitter {
   private final Sink sink;
   private final boolean idempotent;
   private final List<byte[][]> commands = new ArrayList<>();
+  private final boolean packsEntries;
   private long bytes;
+  private StreamPayloadBuilder packed = new StreamPayloadBuilder();
 
-  private LargeValueSplitter(byte[] key, Sink sink, boolean idempotent) {
+  private LargeValueSplitter(byte[] key, Sink sink, boolean idempotent, boolean packsEntries) {
+    this.packsEntries = packsEntries;
     this.key = key;
     this.sink = sink;
     this.idempotent = idempotent;
@@ -60,12 +68,13 @@ final class LargeValueSplitter {
   /**
    * Writes a value to a key that does not exist.
    *
+   * @param packsEntries whether the shard accepts RESTORE with APPEND
    * @return the number of pending entries skipped because the stream no longer contains them; no
    *     command can make those pending again
    */
-  static long write(Value value, byte[] key, Sink sink) {
+  static long write(Value value, byte[] key, boolean packsEntries, Sink sink) {
     boolean idempotent = !(value instanceof ListValue || value instanceof StreamValue);
-    LargeValueSplitter splitter = new LargeValueSplitter(key, sink, idempotent);
+    LargeValueSplitter splitter = new LargeValueSplitter(key, sink, idempotent, packsEntries);
     long skipped = 0;
     switch (value) {
       case StringValue string -> splitter.string(string);
@@ -80,7 +89,7 @@ final class LargeValueSplitter {
         variadic.end();
       }
       case SortedSetValue set -> {
-        VariadicCommand variadic = splitter.new VariadicCommand("ZADD");
+        VariadicCommand variadic = splitter.new VariadicCommand("ZADD", "NX");
         set.forEach((member, score) -> variadic.add(Ascii.bytes(Doubles.format(score)), member));
         variadic.end();
       }
@@ -148,12 +157,16 @@ final class LargeValueSplitter {
 
   /** Builds a command with as many arguments as fit in a chunk. */
   private final class VariadicCommand {
-    private final byte[] name;
+    private final List<byte[]> head = new ArrayList<>();
     private final List<byte[]> arguments = new ArrayList<>();
     private long size;
 
-    VariadicCommand(String name) {
-      this.name = Ascii.bytes(name);
+    VariadicCommand(String name, String... options) {
+      head.add(Ascii.bytes(name));
+      head.add(key);
+      for (String option : options) {
+        head.add(Ascii.bytes(option));
+      }
     }
 
     void add(byte[]... more) {
@@ -170,8 +183,7 @@ final class LargeValueSplitter {
 
     void end() {
       if (!arguments.isEmpty()) {
-        arguments.add(0, key);
-        arguments.add(0, name);
+        arguments.addAll(0, head);
         LargeValueSplitter.this.add(arguments.toArray(byte[][]::new));
         arguments.clear();
         size = 0;
@@ -212,19 +224,20 @@ final class LargeValueSplitter {
   }
 
   private long stream(StreamValue stream) {
-    byte[] xadd = ImportBatch.arg("XADD");
-    stream.range(
+    stream.visit(
         StreamId.MIN,
         StreamId.MAX,
-        (id, fieldsAndValues) -> {
-          byte[][] command = new byte[fieldsAndValues.length + 3][];
-          command[0] = xadd;
-          command[1] = key;
-          command[2] = ImportBatch.arg(id.toString());
-          System.arraycopy(fieldsAndValues, 0, command, 3, fieldsAndValues.length);
-          add(command);
+        false,
+        entry -> {
+          if (packsEntries && entry.bytes() <= CHUNK_BYTES) {
+            pack(entry);
+          } else {
+            appendPacked();
+            xadd(entry);
+          }
           return true;
         });
+    appendPacked();
     add(
         ImportBatch.arg("XSETID"),
         key,
@@ -238,6 +251,36 @@ final class LargeValueSplitter {
       skipped += group(stream, group);
     }
     return skipped;
+  }
+
+  /** Payloads end between blocks, so that the stream gets the blocks that XADD would build. */
+  private void pack(StreamEntry entry) {
+    if (entry.startsBlock() && packed.bytes() >= PAYLOAD_BYTES) {
+      appendPacked();
+    }
+    packed.add(entry);
+  }
+
+  private void appendPacked() {
+    if (!packed.isEmpty()) {
+      add(
+          ImportBatch.arg("RESTORE"),
+          key,
+          ImportBatch.arg(0),
+          packed.build(),
+          ImportBatch.arg("APPEND"));
+      packed = new StreamPayloadBuilder();
+    }
+  }
+
+  private void xadd(StreamEntry entry) {
+    byte[][] fieldsAndValues = entry.fieldsAndValues();
+    byte[][] command = new byte[fieldsAndValues.length + 3][];
+    command[0] = ImportBatch.arg("XADD");
+    command[1] = key;
+    command[2] = ImportBatch.arg(entry.id().toString());
+    System.arraycopy(fieldsAndValues, 0, command, 3, fieldsAndValues.length);
+    add(command);
   }
 
   private long group(StreamValue stream, StreamGroup group) {

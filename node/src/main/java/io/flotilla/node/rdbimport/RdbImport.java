@@ -14,6 +14,7 @@ import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.ByteSource.CorruptException;
 import io.flotilla.statemachine.bytes.SipHash;
 import io.flotilla.statemachine.datatypes.EncodingLimits;
+import io.flotilla.statemachine.datatypes.StreamId;
 import io.flotilla.statemachine.datatypes.StreamValue;
 import io.flotilla.statemachine.datatypes.Value;
 import io.flotilla.statemachine.expiry.Expirable;
@@ -76,6 +77,9 @@ public final class RdbImport {
 
   /** Space that a command needs in addition to its largest argument. */
   private static final int COMMAND_OVERHEAD_BYTES = 1 << 10;
+
+  /** Elements are less than this many times as long as their packed form. */
+  private static final int MAX_UNPACKED_RATIO = 4;
 
   /** Values are only passed through, so any hash key works. */
   private static final SipHash ANY_HASH = new SipHash(0, 0);
@@ -379,7 +383,8 @@ public final class RdbImport {
 
   /** Whether the value has an element too large for any command. */
   private boolean isTooLong(Value value) {
-    return value.bytesUpTo(maxCommandBytes) > maxCommandBytes
+    long harmlessBytes = Math.max(maxCommandBytes, maxElementBytes / MAX_UNPACKED_RATIO);
+    return value.bytesUpTo(harmlessBytes) > harmlessBytes
         && LargeValueSplitter.longest(value) + COMMAND_OVERHEAD_BYTES > maxElementBytes;
   }
 
@@ -396,15 +401,32 @@ public final class RdbImport {
     return !(value instanceof StreamValue) && value.bytesUpTo(LARGE_BYTES) > LARGE_BYTES;
   }
 
+  /** Whether the value is a stream whose entries alone make its payload larger than the limit. */
+  private static boolean hasEntriesOver(Value value, long limitBytes) {
+    long[] bytes = {0};
+    if (value instanceof StreamValue stream) {
+      stream.visit(
+          StreamId.MIN,
+          StreamId.MAX,
+          false,
+          entry -> {
+            bytes[0] += entry.bytes();
+            return bytes[0] <= limitBytes;
+          });
+    }
+    return bytes[0] > limitBytes;
+  }
+
   // ---------------------------------------------------------------- windows
 
   private void importKey(
       byte[] key, Value value, long expiresAtMillis, RdbFile.Position endPosition) {
-    byte[] payload = isLarge(value) ? null : DumpPayload.of(value);
     int payloadMax =
         value instanceof StreamValue
             ? Math.min(LARGE_STREAM_BYTES, maxCommandBytes)
             : maxCommandBytes;
+    byte[] payload =
+        isLarge(value) || hasEntriesOver(value, payloadMax) ? null : DumpPayload.of(value);
     if (payload == null || payload.length + COMMAND_OVERHEAD_BYTES > payloadMax) {
       send(nextKeyPosition);
       awaitInFlight();

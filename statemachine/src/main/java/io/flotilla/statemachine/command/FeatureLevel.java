@@ -26,6 +26,9 @@ public final class FeatureLevel {
   /** From this level on, every kind of entry serves the blocked clients whose keys it changed. */
   public static final int SERVE_AFTER_EVERY_ENTRY = 3;
 
+  /** From this level on, RESTORE has the option APPEND, with which imports load large streams. */
+  public static final int RESTORE_APPEND = 3;
+
   /** From this level on, a batch carries a budget, and every command is metered. */
   public static final int ENTRY_BUDGET = 3;
 

@@ -267,6 +267,22 @@ public final class StreamValue implements Value {
     entriesAdded++;
   }
 
+  /**
+   * Takes over the blocks of a stream that is not used afterward. It must have entries and no
+   * deleted ones, and its first ID must be greater than {@link #lastId}.
+   */
+  public void addAll(StreamValue other) {
+    if (!blocks.isEmpty()) {
+      blocks.writable(blocks.last()).trim();
+    }
+    for (Leaf block : other.blocks.all()) {
+      restore(block);
+    }
+    lastId = other.lastEntryId();
+    newest = lastId;
+    entriesAdded += other.size();
+  }
+
   private void addBlock(int after, StreamId id, byte[][] packed) {
     blocks.insertAfter(after, StreamBlock.create(id, packed), key(id));
   }
