@@ -19,7 +19,9 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
-/** Times the restore of an RDB file into three shards, and a restart right after it. */
+/**
+ * Times the restore of an RDB file into three shards, and restarts from the log and from snapshots.
+ */
 @Command(
     name = "restore",
     description =
@@ -58,20 +60,24 @@ final class RestoreBenchmark implements Callable<Integer> {
         report.addResult(cluster.name(), "restore_megabytes_per_second", megabytes / elapsed);
         report.addResult(
             cluster.name(), "restore_cpu_seconds", ProcessStats.totalCpuSeconds(nodes) - cpuBefore);
-        restart(cluster, nodes, report);
+        restart(cluster, "restart", report);
+        cluster.awaitHealthy();
+        cluster.snapshot();
+        restart(cluster, "restart_from_snapshots", report);
       }
     }
     report.write(options.results());
     return 0;
   }
 
-  private static void restart(FlotillaTarget cluster, List<ProcessHandle> nodes, Report report) {
+  private static void restart(FlotillaTarget cluster, String name, Report report) {
+    List<ProcessHandle> nodes = cluster.processes();
     nodes.forEach(ProcessHandle::destroyForcibly);
     Workspace.await(
         "the nodes have exited", TIMEOUT, () -> nodes.stream().noneMatch(ProcessHandle::isAlive));
-    report.addResult(cluster.name(), "restart_seconds", seconds(cluster::up));
+    report.addResult(cluster.name(), name + "_seconds", seconds(cluster::up));
     report.addResult(
-        cluster.name(), "restart_cpu_seconds", ProcessStats.totalCpuSeconds(cluster.processes()));
+        cluster.name(), name + "_cpu_seconds", ProcessStats.totalCpuSeconds(cluster.processes()));
   }
 
   private Path save(Workspace workspace) throws IOException {
