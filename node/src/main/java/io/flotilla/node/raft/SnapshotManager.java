@@ -40,7 +40,7 @@ final class SnapshotManager {
    * A snapshot is due after this much time spent applying entries. A tiny entry can run a script
    * for seconds, so neither the number nor the size of entries limits replay time.
    */
-  private static final long MAX_REPLAY_NANOS = TimeUnit.MINUTES.toNanos(1);
+  private static final long MAX_REPLAY_NANOS = TimeUnit.SECONDS.toNanos(5);
 
   /** A large shard waits longer, 100 s per GB of its last snapshot: writing one costs time too. */
   private static final long REPLAY_NANOS_PER_SNAPSHOT_BYTE = 100;

@@ -48,7 +48,7 @@ final class ReplayBoundsTest {
   }
 
   @Test
-  void oneMinuteOfApplyTimeTriggersSnapshot() throws Exception {
+  void fiveSecondsOfApplyTimeTriggerSnapshot() throws Exception {
     try (RaftCluster cluster = RaftCluster.ofJournals(dir, 1, RaftCluster.stable())) {
       GroupId group = cluster.createGroup();
       NodeId node = cluster.nodes().getFirst();
@@ -57,8 +57,8 @@ final class ReplayBoundsTest {
           ((RatisStateMachine) cluster.division(node, group).getStateMachine()).replica();
 
       replica.post(() -> {
-        replica.snapshots().applied(1, TimeUnit.SECONDS.toNanos(30));
-        replica.snapshots().applied(1, TimeUnit.SECONDS.toNanos(30));
+        replica.snapshots().applied(1, TimeUnit.MILLISECONDS.toNanos(2_500));
+        replica.snapshots().applied(1, TimeUnit.MILLISECONDS.toNanos(2_500));
       });
 
       await("a snapshot").until(() -> cluster.status(node, group).snapshot() == index);
