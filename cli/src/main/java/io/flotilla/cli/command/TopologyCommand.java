@@ -6,10 +6,12 @@ import io.flotilla.cli.client.CliException;
 import io.flotilla.cli.client.ExitCode;
 import io.flotilla.cli.client.HostPort;
 import io.flotilla.cli.output.StepViews;
+import io.flotilla.proto.admin.ClusterStatus;
 import io.flotilla.proto.admin.ListNodesRequest;
 import io.flotilla.proto.admin.Measure;
 import io.flotilla.proto.admin.OperationStatus;
 import io.flotilla.proto.admin.ReshapeRequest;
+import io.flotilla.proto.admin.StatusRequest;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -74,6 +76,10 @@ public abstract class TopologyCommand extends ClusterCommand {
                 .query(s -> s.listNodes(ListNodesRequest.newBuilder().setLocalOnly(true).build()))
                 .getNodesList(),
             connection);
+      }
+      if (request.hasAddShard()) {
+        ClusterStatus status = session.query(s -> s.status(StatusRequest.getDefaultInstance()));
+        ShardCountWarning.print(context, status.getNodesList(), status.getShardsCount() + 1);
       }
       OperationStatus started = session.change(s -> s.reshape(request.build()));
       OperationStatus current = noWait ? started : watcher.awaitEnd(started);

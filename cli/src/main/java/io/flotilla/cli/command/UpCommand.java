@@ -168,6 +168,9 @@ public final class UpCommand implements Callable<Integer> {
       }
       long tookMillis = TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - startNanos);
       report(cluster, plan, running, exited, tookMillis);
+      if (fresh) {
+        ShardCountWarning.print(context, lastStatus.getNodesList(), plan.shards());
+      }
       if (!exited.isEmpty()) {
         throw exitedEarly(cluster, exited, "The remaining nodes are serving.");
       }

@@ -162,12 +162,11 @@ final class ClientServer {
    */
   RespServer listen(NodeTls tls, DataDirectory directory) throws IOException {
     HostPort listen = config.of(ConfigKeys.LISTEN_CLIENT);
-    int loops = config.of(ConfigKeys.CLIENT_EVENT_LOOPS);
     RespServer started =
         RespServer.start(
             new RespServer.Options(
                 listen.bindAddress(),
-                loops == 0 ? Math.max(1, Runtime.getRuntime().availableProcessors() / 2) : loops,
+                eventLoopCount(),
                 limits,
                 sessionContext.requestMemory(),
                 sessionContext.replyMemory(),
@@ -289,6 +288,13 @@ final class ClientServer {
    */
   EventLoops loops() {
     return Objects.requireNonNull(server, "the client port is not open").loops();
+  }
+
+  int eventLoopCount() {
+    int configured = config.of(ConfigKeys.CLIENT_EVENT_LOOPS);
+    return configured == 0
+        ? Math.max(1, Runtime.getRuntime().availableProcessors() / 2)
+        : configured;
   }
 
   int connections() {

@@ -110,6 +110,7 @@ final class LocalStatusHandler implements StatusHandler {
             .setHeapUsedBytes(runtime.totalMemory() - runtime.freeMemory())
             .setHeapMaxBytes(runtime.maxMemory())
             .setClientConnections(clientServer.get().connections())
+            .setEventLoops(clientServer.get().eventLoopCount())
             .setPid(ProcessHandle.current().pid());
     config.of(ConfigKeys.RAFT_SKIP_ENTRIES).forEach(e -> node.addPassEntries(e.toString()));
     try {
