@@ -12,6 +12,7 @@ import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.HashSlot;
 import io.flotilla.statemachine.bytes.Printable;
 import io.flotilla.statemachine.command.FeatureLevel;
+import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.datatypes.HashValue;
 import io.flotilla.statemachine.datatypes.Value;
 import io.flotilla.statemachine.expiry.Expirable;
@@ -61,15 +62,17 @@ final class LargeKeyLoader {
       Pattern.compile(TEMP_KEY_PREFIX + "[0-9a-f]{1,16}:\\{[0-9]{1,6}\\}");
 
   private static final String NO_SUCH_KEY = "ERR no such key";
-  private static final String SYNTAX_ERROR = "ERR syntax error";
 
   /** A non-idempotent chunk has an unknown outcome, so the value must restart. */
   private static final class OutcomeUnknown extends RuntimeException {
     private static final long serialVersionUID = 1L;
   }
 
-  /** The cluster's feature level was just raised, and the shard is still at the previous one. */
-  private static final class AppendUnsupported extends RuntimeException {
+  /**
+   * The shard rejected RESTORE with APPEND but may accept XADD: it is still at the previous feature
+   * level, or decoding the payload exceeds a limit on one command.
+   */
+  private static final class AppendRejected extends RuntimeException {
     private static final long serialVersionUID = 1L;
   }
 
@@ -148,7 +151,9 @@ final class LargeKeyLoader {
         lost++;
       } catch (OutcomeUnknown d) {
         stall.check();
-      } catch (AppendUnsupported e) {
+      } catch (AppendRejected e) {
+        byte[][] delete = ImportBatch.command(ImportBatch.arg("DEL"), tempKey);
+        sendWithRetries(tempKey, ImportBatch.of(List.<byte[][]>of(delete)), stall);
         packsEntries = false;
       }
     }
@@ -200,9 +205,10 @@ final class LargeKeyLoader {
     while (true) {
       LoadOutcome outcome = sendOnce(tempKey, work, stall);
       if (outcome.getVerdict() == LoadVerdict.LOAD_VERDICT_DONE) {
-        if (outcome.getError().startsWith(SYNTAX_ERROR)
+        if (!outcome.getError().isEmpty()
+            && !outcome.getError().equals(Meter.OUT_OF_MEMORY.text())
             && commands.stream().anyMatch(command -> Ascii.text(command[0]).equals("RESTORE"))) {
-          throw new AppendUnsupported();
+          throw new AppendRejected();
         }
         boolean executed = outcome.getNumbersCount() == all.size();
         if (!first && executed && outcome.getNumbers(commands.size()) == 0) {

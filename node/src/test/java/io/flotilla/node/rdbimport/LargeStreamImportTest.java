@@ -17,6 +17,7 @@ import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.commands.CommandGroups;
 import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.statemachine.ids.ShardId;
+import io.flotilla.statemachine.log.EntryBudget;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.transcripts.BareMachine;
 import java.io.ByteArrayInputStream;
@@ -87,6 +88,24 @@ final class LargeStreamImportTest {
     assertThat(shard.describe()).isEqualTo(EXPECTED);
   }
 
+  @Test
+  void payloadOverTheSmallestBudgetFallsBackToXadd() throws IOException {
+    Shard source = new Shard();
+    source.call("XADD s 1-0 field " + "v".repeat(200_000)); // creates the temporary key by XADD
+    for (int i = 2; i <= ENTRIES; i++) {
+      source.call("XADD s " + i + "-0" + " f 1".repeat(25));
+    }
+    Shard shard = new Shard();
+    shard.file = file(source);
+    shard.machine.budget(new EntryBudget(1 << 30, 1 << 20, 1 << 20, EntryBudget.DEFAULT_STEPS));
+
+    shard.load(FeatureLevel.RESTORE_APPEND);
+
+    assertThat(shard.count("RESTORE")).isEqualTo(1);
+    assertThat(shard.call("EXISTS " + shard.appendedKey)).isEqualTo(Reply.ZERO);
+    assertThat(shard.describe()).isEqualTo(source.describe());
+  }
+
   /** Entries with changing fields and sizes, one that is too large for a payload, and a group. */
   private static Shard source() {
     Shard source = new Shard();
@@ -118,6 +137,8 @@ final class LargeStreamImportTest {
     private Fault fault = Fault.NO_LEADER;
     private int faultyCall = -1;
     private boolean knowsAppend = true;
+    private byte[] file = FILE;
+    private String appendedKey = "";
     private int calls;
 
     Shard() {
@@ -144,7 +165,7 @@ final class LargeStreamImportTest {
           ImportBegin.newBuilder().setExisting(ImportExisting.IMPORT_EXISTING_REPLACE).build();
       try (ExecutorService executor = Executors.newVirtualThreadPerTaskExecutor()) {
         new RdbImport(begin, this, () -> view, 1 << 20, () -> 0, executor, progress -> {})
-            .run(new ByteArrayInputStream(FILE));
+            .run(new ByteArrayInputStream(file));
       }
       return this;
     }
@@ -181,8 +202,11 @@ final class LargeStreamImportTest {
               .toList();
       for (byte[][] command : commands) {
         received.add(Ascii.text(command[0]));
-        if (!knowsAppend && received.getLast().equals("RESTORE")) {
-          command[command.length - 1] = Ascii.bytes("UNKNOWN");
+        if (received.getLast().equals("RESTORE")) {
+          appendedKey = Ascii.text(command[1]);
+          if (!knowsAppend) {
+            command[command.length - 1] = Ascii.bytes("UNKNOWN");
+          }
         }
       }
       return LocalImportExecutor.writeOutcome(machine.transaction(commands));

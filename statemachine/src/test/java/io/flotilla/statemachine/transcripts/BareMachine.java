@@ -13,6 +13,7 @@ import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.statemachine.keyspace.NotificationClass;
 import io.flotilla.statemachine.log.BatchId;
 import io.flotilla.statemachine.log.BatchItem;
+import io.flotilla.statemachine.log.EntryBudget;
 import io.flotilla.statemachine.log.LogEntry;
 import io.flotilla.statemachine.reply.Reply;
 import java.io.ByteArrayInputStream;
@@ -47,6 +48,7 @@ public final class BareMachine implements Subject {
   private boolean listening;
   private boolean verifyingReads = true;
   private Map<String, String> settings = Map.of();
+  private @Nullable EntryBudget budget;
 
   /** Creates a state machine with these commands. */
   public BareMachine(CommandTable table) {
@@ -81,6 +83,11 @@ public final class BareMachine implements Subject {
   /** Sets the settings, by name, that apply from the next {@link #reset} on. */
   public void settings(Map<String, String> values) {
     settings = new TreeMap<>(values);
+  }
+
+  /** Sets the budget of each later write. By default there is none. */
+  public void budget(EntryBudget value) {
+    budget = value;
   }
 
   /** Applies a control entry, created with the current clock time. */
@@ -168,7 +175,8 @@ public final class BareMachine implements Subject {
 
   private Reply apply(BatchItem item) {
     index++;
-    LogEntry entry = new LogEntry.Batch(new BatchId(NODE, 1, index), nowMillis, List.of(item));
+    LogEntry entry =
+        new LogEntry.Batch(new BatchId(NODE, 1, index), nowMillis, List.of(item), budget);
     Reply reply = machine.apply(1, index, entry)[0];
 
     return reply;
