@@ -79,6 +79,16 @@ final class JournaledLog implements SharedLogWriter {
   }
 
   @Override
+  public void truncate(File file, long bytes) throws IOException {
+    io.truncate(file, bytes);
+  }
+
+  @Override
+  public void syncDirectory(File logDirectory) throws IOException {
+    io.syncDirectory(logDirectory);
+  }
+
+  @Override
   public synchronized boolean offer(LogEntryProto entry, Runnable onDurable) {
     int bytes = JournalRecord.segmentBytes(entry);
     if (bytes >= journal.limits().entryBytes()) {

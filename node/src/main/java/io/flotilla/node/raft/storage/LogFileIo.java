@@ -5,11 +5,12 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.file.OpenOption;
+import java.nio.file.StandardOpenOption;
 import org.apache.ratis.server.raftlog.segmented.SegmentFileIo;
 
 /**
- * Opens and extends the log segments that Ratis writes (decision 0015). Public because Ratis loads
- * it as a service.
+ * Opens, extends (decision 0015) and truncates the log segments that Ratis writes. Public because
+ * Ratis loads it as a service.
  */
 public final class LogFileIo implements SegmentFileIo {
   private final FileOpener files;
@@ -30,5 +31,18 @@ public final class LogFileIo implements SegmentFileIo {
   @Override
   public long preallocate(FileChannel file, long bytes, ByteBuffer zeros) throws IOException {
     return LogPreallocation.ofThisThread().grow(file, bytes, zeros);
+  }
+
+  @Override
+  public void truncate(File file, long bytes) throws IOException {
+    try (FileChannel channel = files.open(file.toPath(), StandardOpenOption.WRITE)) {
+      channel.truncate(bytes);
+      channel.force(true);
+    }
+  }
+
+  @Override
+  public void syncDirectory(File directory) throws IOException {
+    files.syncDirectory(directory.toPath());
   }
 }
