@@ -64,7 +64,7 @@ import java.util.stream.Collectors;
  * quorum from one surviving data directory.
  *
  * <pre>
- *   lock the directory · inspect the logs · probe all other nodes          nothing is changed
+ *   lock the directory · inspect the logs · probe all other nodes          repairs logs as startup does
  *   report what may be lost                                                stops here without --yes
  *   node.identity: new cluster id, abandoned nodes, "recovering"           the node cannot start
  *   the metadata log skips the indexes that shards have seen
@@ -84,7 +84,7 @@ public final class DirectoryRecovery {
   private static final String IDENTITY = "node.identity";
   private static final int ID_BYTES = 20;
 
-  /** Thrown when recovery is not possible; nothing was changed. */
+  /** Thrown when recovery is not possible, before it has begun. */
   private static final class RecoveryRejectedException extends Exception {
     private static final long serialVersionUID = 1L;
 
@@ -96,6 +96,7 @@ public final class DirectoryRecovery {
   private final NodeConfig config;
   private final boolean confirmed;
   private final PrintStream out;
+  private boolean logsInspected;
 
   public DirectoryRecovery(NodeConfig config, boolean confirmed, PrintStream out) {
     this.config = config;
@@ -114,12 +115,19 @@ public final class DirectoryRecovery {
         return recover(directory);
       }
     } catch (RecoveryRejectedException | IOException | ConfigException e) {
-      err.println("flotilla: " + e.getMessage() + ". Nothing was changed.");
+      err.println("flotilla: " + e.getMessage() + ". " + unchanged());
       return NodeExitCode.DIRECTORY_UNUSABLE;
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
       return NodeExitCode.HALTED;
     }
+  }
+
+  /** Inspecting the logs replays the journal into them and truncates torn writes. */
+  private String unchanged() {
+    return logsInspected
+        ? "Nothing was changed, except for any log repairs that a normal start also makes."
+        : "Nothing was changed.";
   }
 
   private NodeExitCode recover(DataDirectory directory)
@@ -137,6 +145,7 @@ public final class DirectoryRecovery {
           ConfigKeys.RAFT_TRANSPORT
               + " must be links: other transports cannot identify lost nodes that return");
     }
+    logsInspected = true;
     List<SurvivingReplica> replicas =
         SurvivingReplica.inspect(directory.raft(), SettingsMapping.raftSettings(config));
     Map<GroupId, SurvivingReplica> held = new HashMap<>();
@@ -183,7 +192,7 @@ public final class DirectoryRecovery {
       out.println("The latest changes to the " + what + " are lost: check them after startup.");
     }
     if (!confirmed) {
-      out.println("Nothing was changed. To proceed, run the command again with --yes.");
+      out.println(unchanged() + " To proceed, run the command again with --yes.");
       return NodeExitCode.USAGE;
     }
     if (!membership.getRecovering()) {
