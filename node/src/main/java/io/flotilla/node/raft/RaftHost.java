@@ -6,7 +6,6 @@ import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.consensus.LogPosition;
 import io.flotilla.node.consensus.ShardLog;
 import io.flotilla.node.consensus.ShardLoop;
-import io.flotilla.node.raft.storage.DurabilityMarker;
 import io.flotilla.node.raft.storage.GroupDirectories;
 import io.flotilla.node.raft.storage.GroupDirectory;
 import io.flotilla.node.raft.storage.GroupDiskUsage;
@@ -544,8 +543,8 @@ public final class RaftHost implements AutoCloseable {
     return replicas.remove(group);
   }
 
-  DurabilityMarker marker(Replica replica) {
-    return directories.of(replica.group()).marker();
+  GroupDirectory directory(Replica replica) {
+    return directories.of(replica.group());
   }
 
   Journal journal() {

@@ -363,7 +363,7 @@ final class Watchdog implements AutoCloseable {
         DurableFiles.syncDirectory(host.logDirectory(replica));
       }
       long limit = host.journal().markerLimit(replica.group());
-      host.marker(replica).raiseTo(() -> Math.min(raftLog.getFlushIndex(), limit), term);
+      host.directory(replica).raiseMarker(() -> Math.min(raftLog.getFlushIndex(), limit), term);
     } catch (IOException e) {
       if (!replica.isClosing()) {
         replica.haltNode("the last fsynced log index cannot be recorded on disk", e);

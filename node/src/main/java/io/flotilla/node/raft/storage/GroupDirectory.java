@@ -5,6 +5,7 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.function.LongSupplier;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.apache.ratis.server.RaftConfiguration;
 import org.apache.ratis.server.raftlog.LogProtoUtils;
@@ -73,6 +74,19 @@ public final class GroupDirectory {
 
   public DurabilityMarker marker() {
     return marker;
+  }
+
+  /**
+   * Raises the marker. During a snapshot install only its term rises, because Ratis sets the flush
+   * index to the snapshot's before the snapshot is durable.
+   */
+  public void raiseMarker(LongSupplier flushIndex, long term) throws IOException {
+    marker.raiseTo(
+        () -> {
+          long index = flushIndex.getAsLong(); // Read first: an install may begin at any time.
+          return snapshots().isInstalling() ? -1 : index;
+        },
+        term);
   }
 
   public RejoinFence rejoinFence() {

@@ -58,6 +58,9 @@ public final class Journal implements AutoCloseable {
   /** The file is created only if this many times its size is free, so that it fills no disk. */
   private static final int FREE_SPACE_FACTOR = 8;
 
+  /** Bounds the time for which an entry is durable only in the journal, to five seconds. */
+  static final int PASSES_PER_CHECKPOINT = (int) (5000 / DurabilityMarker.REFRESH_MILLIS);
+
   /** How long closing waits for a thread that is blocked on the disk. */
   private static final Duration CLOSE_WAIT = Duration.ofSeconds(5);
 
@@ -117,10 +120,13 @@ public final class Journal implements AutoCloseable {
   private final Queue<Write> queue = new ConcurrentLinkedQueue<>();
   private final AtomicReference<@Nullable Throwable> failure = new AtomicReference<>();
 
-  /** Held during a checkpoint, and guards the file's header and {@link #markedEnd}. */
+  /** Held during a checkpoint, and guards the file's header and the next two fields. */
   private final Object checkpointLock = new Object();
 
   private long markedEnd;
+
+  /** The calls of {@link #maintain} that found the ring in use since the last checkpoint. */
+  private int dirtyPasses;
 
   /** Every batch before this position has been appended to its segments. */
   private volatile long appendedEnd;
@@ -307,7 +313,7 @@ public final class Journal implements AutoCloseable {
     Set<JournaledLog> flushed = new LinkedHashSet<>();
     for (int i = 0; i < writes.size(); i++) {
       Write write = writes.get(i);
-      write.segment.append(records.get(i).bytes());
+      write.segment.append(records.get(i));
       write.log.written(write);
       flushed.add(write.log);
     }
@@ -391,10 +397,13 @@ public final class Journal implements AutoCloseable {
     return file().usedBytes() >= limits.ringBytes / 2;
   }
 
-  /** Frees the ring if it is half full, and records how far the journal is durable. */
+  /** Frees the ring if it is half full or holds old entries, and records how far it is durable. */
   void maintain() throws IOException {
     synchronized (checkpointLock) {
-      if (isCheckpointDue()) {
+      if (file().usedBytes() > 0) {
+        dirtyPasses++;
+      }
+      if (isCheckpointDue() || dirtyPasses >= PASSES_PER_CHECKPOINT) {
         checkpoint();
       } else if (file().end() > markedEnd) {
         writeHeader(file().start());
@@ -413,6 +422,7 @@ public final class Journal implements AutoCloseable {
       segment.checkpoint();
     }
     writeHeader(newStart);
+    dirtyPasses = 0;
   }
 
   private void writeHeader(long start) throws IOException {

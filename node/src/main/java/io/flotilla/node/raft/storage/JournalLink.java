@@ -24,12 +24,16 @@ import org.jspecify.annotations.Nullable;
  * <p>The file's name begins like a segment's. Every version without the journal rejects such a
  * file, and so cannot open a log that may lack acknowledged entries.
  *
+ * <p>An empty <em>flag</em> file in the parent directory is durably created after the link and
+ * deleted before it. A flag without a link therefore proves that the link was lost.
+ *
  * <pre>
  *   CRC-32C of the rest (4) · journal id (8) · segment id (8) · the segment's file name
  * </pre>
  */
 record JournalLink(long journalId, long segmentId, String segmentName) {
   static final String FILE_NAME = "log_continues_in_journal";
+  static final String FLAG_NAME = "journal-in-use";
 
   private static final String TEMPORARY_NAME = "journal-link.tmp";
   private static final int NAME_OFFSET = Integer.BYTES + 2 * Long.BYTES;
@@ -38,6 +42,10 @@ record JournalLink(long journalId, long segmentId, String segmentName) {
   static @Nullable JournalLink read(GroupDirectory directory) throws IOException {
     Path file = directory.log().resolve(FILE_NAME);
     if (!Files.exists(file)) {
+      if (Files.exists(directory.root().resolve(FLAG_NAME))) {
+        throw new CorruptStorageException(
+            directory.group(), file, "the link to the journal is missing");
+      }
       return null;
     }
     ByteBuffer bytes = ByteBuffer.wrap(Files.readAllBytes(file));
@@ -61,10 +69,14 @@ record JournalLink(long journalId, long segmentId, String segmentName) {
     }
     Files.move(temporary, directory.log().resolve(FILE_NAME), StandardCopyOption.ATOMIC_MOVE);
     files.syncDirectory(directory.log());
+    Files.write(directory.root().resolve(FLAG_NAME), new byte[0]);
+    files.syncDirectory(directory.root());
   }
 
   /** Durably deletes the link. The segment must have been fsynced. */
   static void delete(FileOpener files, GroupDirectory directory) throws IOException {
+    Files.deleteIfExists(directory.root().resolve(FLAG_NAME));
+    files.syncDirectory(directory.root());
     Files.delete(directory.log().resolve(FILE_NAME));
     files.syncDirectory(directory.log());
   }

@@ -54,6 +54,11 @@ public final class JournalRecovery {
   public long recover(GroupDirectory directory, int entryBytesMax) throws IOException {
     JournalLink link = JournalLink.read(directory);
     if (link == null) {
+      if (Files.isDirectory(directory.log())) {
+        // A killed process may have deleted a link without an fsync. It must not come back after
+        // its journal has been discarded.
+        files.syncDirectory(directory.log());
+      }
       return LogPreflight.inspect(directory, entryBytesMax);
     }
     Path segment = directory.log().resolve(link.segmentName());

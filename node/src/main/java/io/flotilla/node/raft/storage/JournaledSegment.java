@@ -37,6 +37,7 @@ final class JournaledSegment {
   private final ByteBuffer buffer;
   private long unsyncedBytes;
   private boolean released;
+  private volatile long lastAppendedIndex = -1;
   private volatile @Nullable IOException failure;
 
   /** Links the segment, which must be durable up to the writer's position, to the journal. */
@@ -62,7 +63,8 @@ final class JournaledSegment {
     return id;
   }
 
-  void append(ByteBuffer entry) throws IOException {
+  void append(JournalRecord record) throws IOException {
+    ByteBuffer entry = record.bytes();
     synchronized (bufferLock) {
       unsyncedBytes += entry.remaining();
       if (entry.remaining() > buffer.remaining()) {
@@ -73,6 +75,7 @@ final class JournaledSegment {
       } else {
         buffer.put(entry);
       }
+      lastAppendedIndex = record.index();
     }
   }
 
@@ -127,8 +130,11 @@ final class JournaledSegment {
   void checkpoint() throws IOException {
     synchronized (syncLock) {
       if (!released) {
+        long synced = lastAppendedIndex;
         sync();
-        directory.marker().raiseTo(flushIndex, 0);
+        // The flush index is lower while a truncation is pending. It is higher after a snapshot
+        // install, and the snapshot may not be durable yet.
+        directory.marker().raiseTo(() -> Math.min(flushIndex.getAsLong(), synced), 0);
       }
     }
   }

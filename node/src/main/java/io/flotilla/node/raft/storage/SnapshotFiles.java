@@ -92,7 +92,7 @@ public final class SnapshotFiles {
   private volatile @Nullable SingleFileSnapshotInfo latest;
 
   private volatile @Nullable SingleFileSnapshotInfo written;
-  private boolean installing;
+  private volatile boolean installing;
 
   /** Loads a snapshot's content into the state machine. */
   @FunctionalInterface
@@ -274,6 +274,11 @@ public final class SnapshotFiles {
   public synchronized void beginInstall() {
     installing = true;
     written = null;
+  }
+
+  /** Whether a received snapshot may have replaced the directory without being durable yet. */
+  public boolean isInstalling() {
+    return installing;
   }
 
   /** Called after Ratis has installed the received snapshot. */

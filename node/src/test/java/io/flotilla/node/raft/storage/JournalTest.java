@@ -64,6 +64,21 @@ final class JournalTest {
     return new GroupDirectory(first.group(), image.resolve(GroupDirectories.GROUPS_DIRECTORY));
   }
 
+  private GroupDirectory crashedWithoutUnsyncedWrites() throws IOException {
+    node.disk.crashInto(image, SimulatedDisk.LOSE_UNSYNCED);
+    return new GroupDirectory(first.group(), image.resolve(GroupDirectories.GROUPS_DIRECTORY));
+  }
+
+  private void maintainUntilCheckpoint() throws IOException {
+    for (int i = 0; i < Journal.PASSES_PER_CHECKPOINT; i++) {
+      node.journal.maintain();
+    }
+  }
+
+  private long markedIndex() throws IOException {
+    return Objects.requireNonNull(first.directory.marker().read()).index();
+  }
+
   private void assertRecovered(Path dir) throws IOException {
     Map<GroupId, Content> recovered = SimulatedNode.read(dir);
     for (SimulatedNode.Log log : node.logs()) {
@@ -149,6 +164,93 @@ final class JournalTest {
     assertRejected("the link to the journal is damaged");
   }
 
+  @Test
+  void missingLinkIsRejected() throws IOException {
+    startJournal();
+    Files.delete(link(crashedWithoutUnsyncedWrites()));
+
+    assertRejected("the link to the journal is missing");
+  }
+
+  @Test
+  void quietNodeCheckpointsOnceAndThenWritesNothing() throws IOException {
+    startJournal();
+    maintainUntilCheckpoint();
+    int fsyncs = node.disk.allFsyncs();
+    maintainUntilCheckpoint();
+
+    assertThat(node.disk.allFsyncs()).isEqualTo(fsyncs);
+    assertThat(markedIndex()).isEqualTo(first.lastIndex());
+    GroupDirectory directory = crashedWithoutUnsyncedWrites();
+    Files.delete(link(directory));
+    Files.delete(directory.root().resolve(JournalLink.FLAG_NAME));
+    assertRecovered(image);
+  }
+
+  @Test
+  void checkpointRetainsBatchWrittenAfterFsyncOfItsSegment() throws IOException {
+    startJournal();
+    first.append(100, random);
+    node.disk.afterFsync(file -> {
+      if (file.equals(first.directory.log().resolve(SEGMENT))) {
+        node.journal.writeBatch();
+      }
+    });
+
+    maintainUntilCheckpoint();
+
+    assertThat(first.flushIndex()).isEqualTo(first.lastIndex());
+    crashedWithoutUnsyncedWrites();
+    assertRecovered(image);
+  }
+
+  /** The snapshot's renames are fsynced only after the log has released its segment. */
+  @Test
+  void markerReachesInstalledSnapshotOnlyOnceThatIsDurable() throws IOException {
+    startJournal();
+    long lastEntry = first.lastIndex();
+
+    first.install(lastEntry + 5);
+    first.directory.snapshots().beginInstall();
+    first.raiseMarker();
+
+    assertThat(link(first.directory)).doesNotExist();
+    assertThat(markedIndex()).isEqualTo(lastEntry);
+    first.directory.snapshots().endInstall();
+    first.raiseMarker();
+    assertThat(markedIndex()).isEqualTo(lastEntry + 5);
+  }
+
+  @Test
+  void linkDeletedByKilledProcessStaysDeletedAfterRestartAndPowerLoss() throws IOException {
+    startJournal();
+    node.disk.skipFsyncs(first.directory.log()::equals); // Killed before the link's last fsync.
+    node.close();
+    node.disk.skipFsyncs(file -> false);
+
+    SimulatedNode.recover(node.dir, node.disk);
+    try (Journal restarted = node.newJournal()) {
+      assertThat(restarted.open()).isTrue();
+      crashedWithoutUnsyncedWrites();
+    }
+
+    assertRecovered(image);
+  }
+
+  @Test
+  void truncatedEntriesStayRemovedAfterPowerLoss() throws IOException {
+    startJournal();
+    write(first, 100);
+    write(first, 100);
+    first.replaceFrom(first.lastIndex() - 1, random);
+    first.settle();
+
+    crashedWithoutUnsyncedWrites();
+
+    assertThat(Objects.requireNonNull(SimulatedNode.read(image).get(first.group())).entries())
+        .isEqualTo(first.entries);
+  }
+
   /** Versions without the journal run the same check. */
   @Test
   void logIsRejectedWithoutRecoveryUntilJournalIsReplayed() throws IOException {
@@ -171,8 +273,7 @@ final class JournalTest {
     Files.delete(node.dir.resolve(Journal.FILE_NAME));
 
     assertRecovered(node.dir);
-    assertThat(Objects.requireNonNull(first.directory.marker().read()).index())
-        .isEqualTo(first.lastIndex());
+    assertThat(markedIndex()).isEqualTo(first.lastIndex());
   }
 
   @Test

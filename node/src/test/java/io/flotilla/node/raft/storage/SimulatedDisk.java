@@ -16,19 +16,22 @@ import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.BasicFileAttributes;
 import java.util.Arrays;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
-import java.util.Random;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.Predicate;
+import java.util.random.RandomGenerator;
 import java.util.stream.Stream;
 
 /**
  * A file layer that knows what has been fsynced, and produces the files that a power loss could
  * leave: each unsynced sector is kept or dropped independently, so writes are lost, torn and
- * reordered, and an unsynced creation or deletion of a {@link JournalLink} may be undone.
+ * reordered, and an unsynced creation or deletion of a {@link JournalLink} or its flag may be
+ * undone, as may an unsynced truncation.
  *
  * <p>The files are real, because Ratis lists, renames and deletes them directly. Those operations,
  * and files that are not opened through this layer, count as durable at once.
@@ -38,6 +41,9 @@ import java.util.stream.Stream;
 final class SimulatedDisk implements FileOpener {
   private static final int SECTOR_BYTES = 512;
 
+  /** Makes {@link #crashInto} drop everything that has not been fsynced. */
+  static final RandomGenerator LOSE_UNSYNCED = () -> 0;
+
   private final Path root;
 
   /** The fsynced content of files, by inode, so that it follows a rename. */
@@ -46,18 +52,26 @@ final class SimulatedDisk implements FileOpener {
   /** The link in each directory at its last fsync, by the directory's inode. */
   private final Map<Object, Optional<byte[]>> syncedLinks = new HashMap<>();
 
+  /** The inodes of the directories that held a link's flag at their last fsync. */
+  private final Set<Object> syncedFlags = new HashSet<>();
+
   private final Map<String, Integer> fsyncs = new HashMap<>();
   private Runnable onWrite = () -> {};
+  private FsyncListener afterFsync = file -> {};
   private Predicate<Path> skipsFsync = file -> false;
   private Predicate<Path> failsFsync = file -> false;
   private Predicate<Path> failsWrite = file -> false;
+
+  interface FsyncListener {
+    void fsynced(Path file) throws IOException;
+  }
 
   /** Everything that exists below the root is durable. */
   SimulatedDisk(Path root) throws IOException {
     this.root = root;
     try (Stream<Path> all = Files.walk(root)) {
       for (Path directory : all.filter(Files::isDirectory).toList()) {
-        syncedLinks.put(inode(directory), linkIn(directory));
+        recordSynced(directory);
       }
     }
   }
@@ -65,6 +79,10 @@ final class SimulatedDisk implements FileOpener {
   /** Runs after each write, and before and after each fsync of a directory. */
   synchronized void onWrite(Runnable listener) {
     onWrite = listener;
+  }
+
+  synchronized void afterFsync(FsyncListener listener) {
+    afterFsync = listener;
   }
 
   /** Makes the fsyncs of these files and directories do nothing. */
@@ -108,14 +126,28 @@ final class SimulatedDisk implements FileOpener {
   public synchronized void syncDirectory(Path directory) throws IOException {
     onWrite.run();
     if (!skipsFsync.test(directory)) {
-      syncedLinks.put(inode(directory), linkIn(directory));
+      recordSynced(directory);
     }
     onWrite.run();
+  }
+
+  private void recordSynced(Path directory) throws IOException {
+    syncedLinks.put(inode(directory), linkIn(directory));
+    if (hasFlag(directory)) {
+      syncedFlags.add(inode(directory));
+    } else {
+      syncedFlags.remove(inode(directory));
+    }
+  }
+
+  private static boolean hasFlag(Path directory) {
+    return Files.exists(directory.resolve(JournalLink.FLAG_NAME));
   }
 
   /** Forgets a directory that is about to be deleted, because its inode may be reused. */
   synchronized void forget(Path directory) throws IOException {
     syncedLinks.remove(inode(directory));
+    syncedFlags.remove(inode(DurableFiles.parent(directory)));
   }
 
   private static Optional<byte[]> linkIn(Path directory) throws IOException {
@@ -128,7 +160,7 @@ final class SimulatedDisk implements FileOpener {
   }
 
   /** Writes to a new directory what a power loss at this moment could leave. */
-  synchronized void crashInto(Path image, Random random) throws IOException {
+  synchronized void crashInto(Path image, RandomGenerator random) throws IOException {
     while (true) {
       try {
         Map<Path, Long> before = sizes();
@@ -153,7 +185,7 @@ final class SimulatedDisk implements FileOpener {
     return sizes;
   }
 
-  private void copy(List<Path> files, Path image, Random random) throws IOException {
+  private void copy(List<Path> files, Path image, RandomGenerator random) throws IOException {
     for (Path file : files) {
       Path to = image.resolve(root.relativize(file));
       String name = file.getFileName().toString();
@@ -166,7 +198,10 @@ final class SimulatedDisk implements FileOpener {
         if (link.isPresent()) {
           Files.write(to.resolve(JournalLink.FILE_NAME), afterCrash(file, link.get(), random));
         }
-      } else if (!name.equals(JournalLink.FILE_NAME)) {
+        if (random.nextBoolean() ? hasFlag(file) : syncedFlags.contains(inode(file))) {
+          Files.createFile(to.resolve(JournalLink.FLAG_NAME));
+        }
+      } else if (!name.equals(JournalLink.FILE_NAME) && !name.equals(JournalLink.FLAG_NAME)) {
         byte[] now = Files.readAllBytes(file);
         boolean tracked = name.startsWith("log_") || name.equals(Journal.FILE_NAME);
         Files.write(to, tracked ? mix(synced.getOrDefault(inode(file), now), now, random) : now);
@@ -175,19 +210,21 @@ final class SimulatedDisk implements FileOpener {
   }
 
   /** A link's content is lost too unless it was fsynced before its rename. */
-  private byte[] afterCrash(Path directory, byte[] link, Random random) throws IOException {
+  private byte[] afterCrash(Path directory, byte[] link, RandomGenerator random)
+      throws IOException {
     Path file = directory.resolve(JournalLink.FILE_NAME);
     return Files.exists(file) && Arrays.equals(Files.readAllBytes(file), link)
         ? mix(synced.getOrDefault(inode(file), link), link, random)
         : link;
   }
 
-  private static byte[] mix(byte[] old, byte[] now, Random random) {
+  private static byte[] mix(byte[] old, byte[] now, RandomGenerator random) {
     int size = now.length;
     if (old.length < size && random.nextBoolean()) {
       size = Math.max(old.length, random.nextInt(size) / SECTOR_BYTES * SECTOR_BYTES);
     }
-    byte[] result = Arrays.copyOf(old, size);
+    boolean truncationLost = old.length > now.length && !random.nextBoolean();
+    byte[] result = Arrays.copyOf(old, truncationLost ? old.length : size);
     int keptPercent = List.of(0, 50, 90, 100).get(random.nextInt(4));
     for (int at = 0; at < size; at += SECTOR_BYTES) {
       if (random.nextInt(100) < keptPercent) {
@@ -261,6 +298,7 @@ final class SimulatedDisk implements FileOpener {
         if (!skipsFsync.test(path)) {
           synced.put(inode, content());
         }
+        afterFsync.fsynced(path);
       }
     }
 

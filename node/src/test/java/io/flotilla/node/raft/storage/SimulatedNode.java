@@ -80,8 +80,11 @@ final class SimulatedNode implements AutoCloseable {
     this.dir = dir;
     this.directories = new GroupDirectories(dir, change -> {});
     this.disk = new SimulatedDisk(dir);
-    this.journal =
-        new Journal(dir, "test", Runnable::run, nanos -> {}, failures::add, disk, LIMITS);
+    this.journal = newJournal();
+  }
+
+  Journal newJournal() {
+    return new Journal(dir, "test", Runnable::run, nanos -> {}, failures::add, disk, LIMITS);
   }
 
   /** Recovers every replica, as startup does. */
@@ -308,7 +311,7 @@ final class SimulatedNode implements AutoCloseable {
     /** Does what the watchdog does. */
     void raiseMarker() throws IOException {
       long limit = journal.markerLimit(group());
-      directory.marker().raiseTo(() -> Math.min(flushIndex(), limit), 0);
+      directory.raiseMarker(() -> Math.min(flushIndex(), limit), 0);
     }
 
     private CompletableFuture<?> closeAsync() {
