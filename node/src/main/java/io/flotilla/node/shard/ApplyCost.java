@@ -2,13 +2,15 @@ package io.flotilla.node.shard;
 
 import static io.flotilla.node.consensus.ReplicatedStateMachine.UNBOUNDED_COST;
 
+import io.flotilla.statemachine.bytes.Ascii;
 import java.util.Set;
 
 /**
  * Bounds the work of a batch from its commands alone; see {@code ReplicatedStateMachine.applyCost}.
  *
  * <p>Redis's "fast" flag is not enough for this. SPOP with a count, XADD with trimming and SETRANGE
- * with a large offset are fast only for some arguments and values.
+ * with a large offset are fast only for some arguments and values. GET, HGET and HINCRBY may copy a
+ * stored value of any size.
  */
 final class ApplyCost {
   /** Commands whose work depends on their arguments, and at most logarithmically on the data. */
@@ -18,10 +20,6 @@ final class ApplyCost {
           "setnx",
           "setex",
           "psetex",
-          "get",
-          "getset",
-          "getdel",
-          "getex",
           "incr",
           "incrby",
           "decr",
@@ -37,8 +35,6 @@ final class ApplyCost {
           "hset",
           "hsetnx",
           "hmset",
-          "hget",
-          "hincrby",
           "lpush",
           "rpush",
           "sadd",
@@ -54,6 +50,8 @@ final class ApplyCost {
 
   private static final int ARGUMENTS_PER_UNIT = 4;
 
+  private static final int FIRST_SET_OPTION = 3;
+
   private ApplyCost() {}
 
   static int of(WriteBatch batch) {
@@ -64,12 +62,26 @@ final class ApplyCost {
       }
       for (int i = 0; i < slice.count; i++) {
         Request request = slice.requests[i];
-        if (request.chunkedId != 0 || !BOUNDED_COMMANDS.contains(request.command().fullName())) {
+        if (request.chunkedId != 0 || !isBounded(request)) {
           return UNBOUNDED_COST;
         }
         cost += 1 + request.argv().length / ARGUMENTS_PER_UNIT;
       }
     }
     return (int) Math.min(UNBOUNDED_COST, cost + batch.entryBytes / BYTES_PER_UNIT);
+  }
+
+  private static boolean isBounded(Request request) {
+    String name = request.command().fullName();
+    return BOUNDED_COMMANDS.contains(name) && !(name.equals("set") && hasGetOption(request.argv()));
+  }
+
+  private static boolean hasGetOption(byte[][] argv) {
+    for (int i = FIRST_SET_OPTION; i < argv.length; i++) {
+      if (Ascii.equalsIgnoreCase(argv[i], "GET")) {
+        return true;
+      }
+    }
+    return false;
   }
 }

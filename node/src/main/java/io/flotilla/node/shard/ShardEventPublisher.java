@@ -113,8 +113,16 @@ final class ShardEventPublisher implements StateMachineObserver {
   void begin(boolean isOwn) {
     own = isOwn;
     anyCache = caches.hasTrackingClients();
-    anyEvents =
-        own && !machine.notificationConfig().letters().isEmpty() && subscribers.hasSubscribers();
+    anyEvents = own && notifiesSubscribers();
+  }
+
+  /** Whether this node's own entries cause work for client-side caches or subscribers. */
+  boolean hasListeners() {
+    return caches.hasTrackingClients() || notifiesSubscribers();
+  }
+
+  private boolean notifiesSubscribers() {
+    return !machine.notificationConfig().letters().isEmpty() && subscribers.hasSubscribers();
   }
 
   /** Starts a batch proposed by this node, whose requests are looked up by position. */

@@ -609,11 +609,15 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
     reader.applied();
   }
 
-  /** Applying a batch may also serve blocked clients, run reads, feed a scan or start evicting. */
+  /**
+   * Applying a batch may also serve blocked clients, notify subscribers and caches, run reads, feed
+   * a scan or start evicting.
+   */
   @Override
   public int applyCost(Proposal own) {
     return own instanceof WriteBatch batch
             && blocked.bytes() == 0
+            && !events.hasListeners()
             && !reader.awaitsEntry()
             && !machine.hasWork()
             && !machine.moves().isExporting()

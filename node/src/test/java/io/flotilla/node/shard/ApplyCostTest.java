@@ -4,13 +4,19 @@ import static io.flotilla.node.consensus.ReplicatedStateMachine.UNBOUNDED_COST;
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.shard.ScriptedNode.Client;
 import io.flotilla.node.shard.ScriptedNode.Shard;
+import io.flotilla.node.shard.hooks.ClientTrackingListener;
+import io.flotilla.node.shard.hooks.PubSubListener;
 import io.flotilla.statemachine.command.CommandTable;
 import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.commands.CommandGroups;
+import io.flotilla.statemachine.keyspace.NotificationConfig;
 import io.flotilla.statemachine.log.LogEntry;
 import java.nio.charset.StandardCharsets;
+import java.util.List;
+import java.util.Map;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -18,7 +24,8 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** A batch that is wrongly reported as cheap would stop the heartbeats of all groups. */
 final class ApplyCostTest {
   private final ScriptedNode node = new ScriptedNode(ProposalSettings.defaults());
-  private final Shard shard = node.lead();
+  private final Listeners listeners = new Listeners();
+  private final Shard shard = leadWithListeners();
   private final Client client = node.connect();
 
   @Test
@@ -39,11 +46,55 @@ final class ApplyCostTest {
 
   @ParameterizedTest
   @ValueSource(
-      strings = {"EVAL return 0", "SPOP key 1000000", "SETRANGE key 100000000 x", "FLUSHALL"})
+      strings = {
+        "EVAL return 0",
+        "SPOP key 1000000",
+        "SETRANGE key 100000000 x",
+        "FLUSHALL",
+        "GET key",
+        "GETEX key",
+        "GETDEL key",
+        "GETSET key value",
+        "SET key value EX 1 get",
+        "HGET key field",
+        "HINCRBY key field 1"
+      })
   void oneExpensiveCommandMakesBatchUnbounded(String command) {
     client.set(shard);
     client.send(shard, Request.Kind.WRITE, command.split(" ", -1));
     assertThat(cost()).isEqualTo(UNBOUNDED_COST);
+  }
+
+  @Test
+  void keyOrValueNamedGetIsNoOption() {
+    client.send(shard, Request.Kind.WRITE, "SET", "GET", "GET");
+    assertThat(cost()).isEqualTo(1);
+  }
+
+  @Test
+  void writeIsUnboundedWhileClientsTrackKeys() {
+    client.set(shard);
+    assertThat(cost()).isEqualTo(1);
+    listeners.tracking = true;
+    assertThat(cost()).isEqualTo(UNBOUNDED_COST);
+  }
+
+  @Test
+  void writeIsUnboundedWhileSubscribersAreNotified() {
+    listeners.subscribed = true;
+    client.set(shard);
+    assertThat(cost()).as("without notifications").isEqualTo(1);
+    shard.apply();
+    node.advance(0);
+    var settled =
+        shard.replica.propose(
+            time -> new LogEntry.Settle(time, 1, Map.of(NotificationConfig.SETTING, "KEA")));
+    shard.apply();
+    assertThat(settled).isCompleted();
+    client.set(shard);
+    assertThat(cost()).isEqualTo(UNBOUNDED_COST);
+    listeners.subscribed = false;
+    assertThat(cost()).isEqualTo(1);
   }
 
   @Test
@@ -79,8 +130,43 @@ final class ApplyCostTest {
     assertThat(cost()).isEqualTo(1);
   }
 
+  private Shard leadWithListeners() {
+    node.shards.setListeners(listeners, listeners);
+    return node.lead();
+  }
+
   private int cost() {
     node.advance(0);
     return shard.replica.applyCost(shard.log.proposed.element());
+  }
+
+  private static final class Listeners implements PubSubListener, ClientTrackingListener {
+    boolean subscribed;
+    boolean tracking;
+
+    @Override
+    public boolean hasSubscribers() {
+      return subscribed;
+    }
+
+    @Override
+    public boolean hasTrackingClients() {
+      return tracking;
+    }
+
+    @Override
+    public void notifyKeyspaceEvent(NotificationConfig config, String event, byte[] key) {}
+
+    @Override
+    public void missedEvents() {}
+
+    @Override
+    public void publish(byte[] channel, byte[] text, boolean inShard) {}
+
+    @Override
+    public void keysAccessed(GroupId shard, boolean asLeader, long client, List<KeyUse> uses) {}
+
+    @Override
+    public void invalidateAll(GroupId shard, boolean asLeader) {}
   }
 }
