@@ -20,14 +20,16 @@ final class RaftEventLoop {
   static final int APPLY_BUDGET = 512;
 
   private final Executor loop;
+  private final Halt halt;
   private final Queue<Runnable> tasks = new ConcurrentLinkedQueue<>();
   private final AtomicBoolean passPosted = new AtomicBoolean();
 
   /** Accessed on the loop only. */
   private int remainingBudget;
 
-  RaftEventLoop(Executor loop) {
+  RaftEventLoop(Executor loop, Halt halt) {
     this.loop = loop;
+    this.halt = halt;
   }
 
   /** Runs the task, which must not block, in the next pass. Thread-safe. */
@@ -53,7 +55,9 @@ final class RaftEventLoop {
     for (Runnable task = tasks.poll(); task != null; task = tasks.poll()) {
       try {
         task.run();
-      } catch (RuntimeException | Error e) {
+      } catch (Error e) {
+        halt.halt("a fatal JVM error occurred in a Raft task on the event loop", e);
+      } catch (RuntimeException e) {
         log.error("a Raft task failed unexpectedly on the event loop. Report this as a bug", e);
       }
     }

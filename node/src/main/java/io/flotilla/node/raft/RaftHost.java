@@ -158,7 +158,8 @@ public final class RaftHost implements AutoCloseable {
         links == null
             ? FollowerSelector.disabled(self)
             : new FollowerSelector(self, settings.spareLag(), System::nanoTime, links::schedule);
-    this.eventLoop = links == null ? null : new RaftEventLoop(task -> links.schedule(task, 0));
+    this.eventLoop =
+        links == null ? null : new RaftEventLoop(task -> links.schedule(task, 0), halt);
     this.server =
         RaftServer.newBuilder()
             .setServerId(requests.peerId())

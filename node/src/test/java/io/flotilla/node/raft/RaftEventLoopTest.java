@@ -11,7 +11,9 @@ import org.junit.jupiter.api.Test;
 /** The groups of a node share the event loop's wake-ups and its budget for applying entries. */
 final class RaftEventLoopTest {
   private final Queue<Runnable> posted = new ArrayDeque<>();
-  private final RaftEventLoop loop = new RaftEventLoop(posted::add);
+  private final List<String> halts = new ArrayList<>();
+  private final RaftEventLoop loop =
+      new RaftEventLoop(posted::add, (reason, cause) -> halts.add(reason));
   private final List<Boolean> applied = new ArrayList<>();
 
   @Test
@@ -35,5 +37,15 @@ final class RaftEventLoopTest {
     loop.execute(() -> applied.add(true));
     posted.remove().run();
     assertThat(applied).hasSize(1);
+    assertThat(halts).isEmpty();
+  }
+
+  @Test
+  void fatalErrorHaltsNode() {
+    loop.execute(() -> {
+      throw new OutOfMemoryError("expected by the test");
+    });
+    posted.remove().run();
+    assertThat(halts).hasSize(1);
   }
 }
