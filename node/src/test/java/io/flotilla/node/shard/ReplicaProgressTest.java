@@ -1,6 +1,7 @@
 package io.flotilla.node.shard;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.consensus.LogPosition;
@@ -10,11 +11,11 @@ import io.flotilla.node.shard.readindex.ProgressReport;
 import io.flotilla.node.shard.readindex.ProgressReport.Progress;
 import io.flotilla.node.shard.readindex.ReplicaProgress;
 import io.flotilla.statemachine.ids.NodeId;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.UUID;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -30,7 +31,7 @@ final class ReplicaProgressTest implements ReplicaProgress.Peers {
 
   private long nanos;
   private boolean otherIsOld;
-  private final List<ProgressReport> sent = new ArrayList<>();
+  private final List<ProgressReport> sent = new CopyOnWriteArrayList<>();
   private final ScriptedLog log = new ScriptedLog(GROUP, SELF);
   private final ReplicaProgress progress = new ReplicaProgress(() -> nanos);
   private final ReplicaProgress.Local local = progress.open(log);
@@ -64,6 +65,22 @@ final class ReplicaProgressTest implements ReplicaProgress.Peers {
     local.read();
     assertThat(log.batchedApply).as("after a read").isFalse();
     progress.tick(nanos);
+    assertThat(log.batchedApply).isFalse();
+  }
+
+  @Test
+  void concurrentTickDoesNotResumeBatchingAfterRead() throws InterruptedException {
+    progress.onReport(
+        OTHER, new ProgressReport(false, Map.of(GROUP, new Progress(5, true, true, false))));
+    apply(5);
+    Thread reader = new Thread(local::read);
+    log.beforeBatchingStarts = () -> {
+      reader.start();
+      await().until(() -> !reader.isAlive() || reader.getState() == Thread.State.BLOCKED);
+    };
+    progress.tick(nanos);
+    reader.join();
+    assertThat(reader.getState()).isEqualTo(Thread.State.TERMINATED);
     assertThat(log.batchedApply).isFalse();
   }
 

@@ -27,6 +27,7 @@ final class ScriptedLog implements ShardLog {
   @Nullable LeaderHint hint;
   int stepDowns;
   boolean batchedApply;
+  Runnable beforeBatchingStarts = () -> {};
   final List<NodeId> eagerFollowers = new ArrayList<>();
 
   ScriptedLog(GroupId group, NodeId self) {
@@ -123,6 +124,9 @@ final class ScriptedLog implements ShardLog {
 
   @Override
   public void setBatchedApply(boolean enabled) {
+    if (enabled) {
+      beforeBatchingStarts.run();
+    }
     batchedApply = enabled;
   }
 }

@@ -207,8 +207,10 @@ public final class ReplicaProgress {
     public void read() {
       readSinceRefresh = true;
       if (!recentlyRead) {
-        recentlyRead = true;
-        log.setBatchedApply(false);
+        synchronized (this) { // Otherwise a concurrent tick could turn batching back on.
+          recentlyRead = true;
+          log.setBatchedApply(false);
+        }
         broadcast();
       }
     }
@@ -271,7 +273,7 @@ public final class ReplicaProgress {
       log.setBatchedApply(false);
     }
 
-    private void updateBatchedApply(long nowNanos) {
+    private synchronized void updateBatchedApply(long nowNanos) {
       log.setBatchedApply(
           caughtUp && !recentlyRead && nowNanos - awaitedNanos >= RECENT_WAIT_NANOS);
     }
