@@ -29,13 +29,23 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>All groups share rounds: the next one waits until the last has its first confirmation. Groups
  * with slow or lost voters do not hold back the others. The wait is limited, and there is none for
- * a round that consists only of groups whose previous round exceeded that limit.
+ * a round that consists only of groups whose previous round exceeded that limit, or that usually
+ * take several times as long as a waiting group.
  *
  * <p>Confined to the home loop.
  */
 final class ReadIndexCoordinator implements ReadIndexRounds.Driver {
   /** Tick interval for in-flight rounds; below the delay before all voters are asked. */
   private static final long TICK_NANOS = 2_000_000;
+
+  /** A group does not wait for others that usually take more than this many times as long. */
+  private static final int SLOWER_FACTOR = 4;
+
+  /** Shorter rounds are always awaited, because their differences are scheduling noise. */
+  private static final long MIN_SLOW_NANOS = 1_000_000;
+
+  /** Each round moves a group's average by the reciprocal of this toward its own duration. */
+  private static final int SMOOTHING = 8;
 
   private final ConnectionLoop home;
   private final ReadIndexTransport peers;
@@ -86,6 +96,9 @@ final class ReadIndexCoordinator implements ReadIndexRounds.Driver {
     int lingerToken;
     int pendingGroups;
     boolean isWorthAwaiting;
+
+    /** The usual duration of its fastest group. */
+    long expectedNanos = Long.MAX_VALUE;
   }
 
   /**
@@ -103,6 +116,7 @@ final class ReadIndexCoordinator implements ReadIndexRounds.Driver {
     private boolean isWaiting;
     private boolean isOpen;
     private boolean wasSlow;
+    private long usualNanos;
     private StartedRound started = new StartedRound();
 
     /**
@@ -120,6 +134,7 @@ final class ReadIndexCoordinator implements ReadIndexRounds.Driver {
     private void open(StartedRound round) {
       started = round;
       round.isWorthAwaiting |= !wasSlow;
+      round.expectedNanos = Math.min(round.expectedNanos, usualNanos);
       isWaiting = false;
       isOpen = true;
       if (!slices.isEmpty()) {
@@ -187,7 +202,7 @@ final class ReadIndexCoordinator implements ReadIndexRounds.Driver {
     beginPosted = false;
     long now = nanoTime.getAsLong();
     StartedRound last = unfinished.peekLast();
-    if (last != null && last.isWorthAwaiting && !isOverdue(last, now)) {
+    if (last != null && last.isWorthAwaiting && !isOverdue(last, now) && !isTooSlow(last)) {
       return; // Its end or a tick checks again.
     }
     List<ShardLog> logs = null;
@@ -229,6 +244,14 @@ final class ReadIndexCoordinator implements ReadIndexRounds.Driver {
 
   private boolean isOverdue(StartedRound round, long nowNanos) {
     return nowNanos - round.startNanos >= rounds.fallbackNanos();
+  }
+
+  /** Whether the round is expected to take much longer than a group that waits for it. */
+  private boolean isTooSlow(StartedRound round) {
+    return round.expectedNanos > MIN_SLOW_NANOS
+        && waiting.stream()
+            .anyMatch(
+                queue -> !queue.isOpen && round.expectedNanos > SLOWER_FACTOR * queue.usualNanos);
   }
 
   private void armTimer(long waitNanos) {
@@ -321,6 +344,8 @@ final class ReadIndexCoordinator implements ReadIndexRounds.Driver {
         queue.wasSlow = isOverdue(round, now);
         round.pendingGroups--;
         if (confirmedByPeer) {
+          long took = Math.min(now - round.startNanos, rounds.fallbackNanos());
+          queue.usualNanos += (took - queue.usualNanos) / SMOOTHING;
           while (unfinished.contains(round)) {
             linger.completed(unfinished.remove().lingerToken, now);
           }

@@ -80,6 +80,26 @@ final class ReadIndexCoordinatorTest {
     assertThat(waiting.replies).isZero();
   }
 
+  @Test
+  void fastShardDoesNotWaitForRoundOfSlowShard() {
+    Shard fast = shardWith(PEER);
+    Shard slow = shardWith(PEER);
+    Client client = node.connect();
+    for (int i = 0; i < 20; i++) {
+      for (Shard shard : List.of(slow, fast)) {
+        client.get(shard);
+        node.advance(0);
+        node.advance(shard.equals(slow) ? 5 * MILLI / 2 : MILLI / 5);
+        respond();
+      }
+    }
+    client.get(slow);
+    node.advance(0);
+    node.connect().get(fast);
+    node.advance(0);
+    assertThat(respond()).containsExactly(1, 1);
+  }
+
   private Shard shardWith(NodeId peer) {
     Shard shard = node.lead();
     shard.log.voters = new Voters(Set.of(ScriptedNode.SELF, peer), Set.of());

@@ -268,6 +268,28 @@ final class ReadIndexRoundsTest {
   }
 
   @Test
+  void degradedGroupDoesNotRedirectOthers() {
+    ScriptedLog healthy = confirmedOnceBy(Set.of(A, B, C), B);
+    rounds.begin(List.of(log(2, 4, 20, Set.of(A, B, C))), 0);
+    respond(B, 2, 2, 3);
+    respond(C, 2, 2, 4);
+    assertThat(outcomes).hasSize(1);
+    sent.clear();
+    rounds.begin(List.of(healthy), 0);
+    assertThat(takeRecipients()).containsExactly(B);
+  }
+
+  @Test
+  void degradedGroupDoesNotSelectFastestMajority() {
+    rounds.begin(List.of(log(2, 4, 20, Set.of(A, B, C))), 0);
+    respond(B, 1, 2, 3);
+    respond(C, 1, 2, 4);
+    sent.clear();
+    rounds.begin(List.of(log(1, 3, 10, Set.of(A, B, C))), 0);
+    assertThat(takeRecipients()).containsExactlyInAnyOrder(B, C);
+  }
+
+  @Test
   void allVotersAreComparedAgainPeriodically() {
     ScriptedLog log = confirmedOnceBy(Set.of(A, B, C), B);
     rounds.begin(List.of(log), 10 * RESEND);

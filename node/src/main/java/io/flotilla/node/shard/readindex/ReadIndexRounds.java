@@ -36,7 +36,8 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>A round first asks only a bare majority: the peers that completed the last quorum for the same
  * voters. It asks the rest after a short delay, or as soon as one of those peers cannot confirm a
- * group. From time to time a round asks all voters, which selects the fastest again.
+ * group. Only the delay discards the selection, so one degraded group does not redirect the others.
+ * From time to time a round asks all voters, which selects the fastest again.
  *
  * <p>Invariants: a round number is used once per incarnation. A response counts only for its own
  * round. A read point is confirmed only by a strict majority of the current voters and, in a joint
@@ -178,7 +179,12 @@ public final class ReadIndexRounds {
         }
       } else if (nowNanos - round.resendAt >= 0) {
         round.resendAt = nowNanos + resendNanos;
-        round.pending.forEach(check -> check.askedFirst = null);
+        for (GroupCheck check : round.pending) {
+          if (check.askedFirst != null) {
+            fastest.remove(check.current.voters, check.askedFirst);
+            check.askedFirst = null;
+          }
+        }
         round.sendRequests(round.pending);
       }
     }
@@ -216,11 +222,12 @@ public final class ReadIndexRounds {
     void askAllWhereUnconfirmedBy(NodeId peer) {
       List<GroupCheck> widened = new ArrayList<>();
       for (GroupCheck check : pending) {
-        if (check.askedFirst != null
-            && check.askedFirst.contains(peer)
-            && !check.current.acks.contains(peer)) {
-          check.askedFirst = null;
-          widened.add(check);
+        if (check.awaits(peer)) {
+          check.degraded = true;
+          if (check.askedFirst != null) {
+            check.askedFirst = null;
+            widened.add(check);
+          }
         }
       }
       sendRequests(widened);
@@ -235,8 +242,8 @@ public final class ReadIndexRounds {
             driver.failed(check.log, new Failure.NotLeader(check.log.leader()));
           } else if (peerTerm.term() == check.point.term() && check.acknowledge(from)) {
             pending.remove(i);
-            if (check.askedFirst == null && check.old.voters.isEmpty()) {
-              fastest.put(check.current.voters, check.current.acks);
+            if (check.askedFirst == null && !check.degraded && check.old.voters.isEmpty()) {
+              fastest.putIfAbsent(check.current.voters, check.current.acks);
             }
             driver.confirmed(check.log, check.point.term(), check.point.readIndex());
           }
@@ -256,6 +263,9 @@ public final class ReadIndexRounds {
 
     /** The only voters to ask; null to ask all. */
     @Nullable List<NodeId> askedFirst;
+
+    /** Whether a voter responded without confirming, so the quorum may not be the fastest one. */
+    boolean degraded;
 
     GroupCheck(ShardLog log, ReadPoint.Point point, NodeId self) {
       this.log = log;
@@ -280,10 +290,17 @@ public final class ReadIndexRounds {
           && (old.voters.isEmpty() || old.isReached());
     }
 
+    /** Whether the peer is a current voter that is asked and has not acknowledged. */
+    boolean awaits(NodeId peer) {
+      return current.voters.contains(peer)
+          && !current.acks.contains(peer)
+          && (askedFirst == null || askedFirst.contains(peer));
+    }
+
     /** Adds this check to the frames for the voters that have not acknowledged yet. */
     void addToRequests(Map<NodeId, List<GroupTerm>> byPeer) {
       for (NodeId peer : current.voters) {
-        if (!current.acks.contains(peer) && (askedFirst == null || askedFirst.contains(peer))) {
+        if (awaits(peer)) {
           byPeer.computeIfAbsent(peer, p -> new ArrayList<>(4)).add(term);
         }
       }
