@@ -91,6 +91,17 @@ final class LingerPolicy {
     lastActivityNanos = nowNanos;
   }
 
+  /** Whether at most one connection is busy, in flight or in the open batch. */
+  boolean hasSingleConnection() {
+    return busy <= 1 && connectionsInFlight + newlyJoined <= 1;
+  }
+
+  /** Records that the commands of the open batch were sent separately and are not waited for. */
+  void clearOpenBatch() {
+    joined = 0;
+    newlyJoined = 0;
+  }
+
   /** The remaining wait for the open batch; 0 or less means send it now. */
   long waitNanos(long nowNanos) {
     int missing = busy - joined;

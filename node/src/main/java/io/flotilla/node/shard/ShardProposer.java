@@ -67,6 +67,11 @@ final class ShardProposer {
   private boolean proposing;
   private boolean checkingAdmission;
 
+  /** Whether the last proposed batch, and the last completed one, went through the gate. */
+  private boolean proposedGated;
+
+  private boolean completedGated;
+
   /** Whether the queue may hold a woken command that was withdrawn since. */
   private boolean hasAbandoned;
 
@@ -133,7 +138,10 @@ final class ShardProposer {
         queue.add(request, now);
       }
       linger.recordActivity(now);
-      gate.joined(slice, now);
+      // Other shards must not linger for connections that bypass the gate or wait for such a batch.
+      if (queue.hasOnlySmallOpenBatch() && (inFlight == 0 || proposedGated)) {
+        gate.joined(slice, now);
+      }
     }
     if (rejected) {
       slice.setOutcome(ProposalFailures.failure(Proposal.Rejection.CLOSED, null));
@@ -157,7 +165,9 @@ final class ShardProposer {
     synchronized (lock) {
       long now = nanoTime.getAsLong();
       linger.recordActivity(now);
-      gate.served(now);
+      if (completedGated) {
+        gate.served(now);
+      }
     }
   }
 
@@ -286,7 +296,7 @@ final class ShardProposer {
       return null;
     }
     long now = nanoTime.getAsLong();
-    boolean gated = gate.isGated(now) && !queue.hasClosedBatch() && batch.isSmall();
+    boolean gated = gate.isGated(now) && queue.hasOnlySmallOpenBatch();
     if (gated ? !gate.mayPropose() : lingers(now)) {
       return null;
     }
@@ -301,8 +311,9 @@ final class ShardProposer {
       return null;
     }
     if (gated) {
-      gate.proposed();
+      gate.proposed(now);
     }
+    proposedGated = gated;
     queue.remove();
     batch.assignId(shard.nextBatchId());
     batch.proposedNanos = nanoTime.getAsLong();
@@ -557,6 +568,7 @@ final class ShardProposer {
     if (batch.inFlight) {
       batch.inFlight = false;
       inFlight--;
+      completedGated = proposedGated; // The gate is used only with one batch in flight.
       batch.completedNanos = nanoTime.getAsLong();
       linger.completed(batch.lingerToken, batch.completedNanos);
       gate.completed(batch.proposedNanos, batch.completedNanos);

@@ -8,6 +8,8 @@ import java.util.Map;
 import java.util.WeakHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Makes the shards that this node leads propose their small batches together, in <i>rounds</i>
@@ -25,16 +27,20 @@ import java.util.function.LongSupplier;
  * does with a slow disk or distant followers. A shard that is late while others are on time, or is
  * regularly slower than most, stays outside for many times as long as it delayed them, which bounds
  * the share of time that it can cost them. A shard outside the gate lingers by itself, as does a
- * node's only leader.
+ * node's only leader. A round of slow shards alone has no faster batch to compare with, so until
+ * its first batch completes, it is judged by the usual duration of the fastest waiting shard.
  *
  * <p>The gate only delays proposals, so no guarantee depends on it.
  *
  * <p>Thread-safe. Its monitor is acquired under a proposer's lock, and is never held while a
  * proposer is called. Rounds start on the home loop, after the tasks that are queued there, so that
- * one round covers a whole pass over the sockets.
+ * one round covers a whole pass over the sockets. A node's only busy connection proposes on its own
+ * loop instead, which saves it a thread handoff.
  */
 final class WriteGate {
-  /** A round is overdue after this many times as long as its first batch took, or usually takes. */
+  private static final Logger log = LoggerFactory.getLogger(WriteGate.class);
+
+  /** A round is overdue after this many times as long as its first batch, or a waiting shard's. */
   private static final int OVERDUE_FACTOR = 4;
 
   /** Shorter delays are scheduling noise, however fast rounds are. */
@@ -75,9 +81,6 @@ final class WriteGate {
 
   private long medianNanos;
 
-  /** The average of {@link #firstNanos}. */
-  private long usualNanos = MAX_ROUND_NANOS / OVERDUE_FACTOR;
-
   private boolean checkPosted;
   private boolean timerArmed;
   private long timerDueNanos;
@@ -111,6 +114,9 @@ final class WriteGate {
     private long excludedUntilNanos;
     private long usualLagNanos;
 
+    /** The average duration of the shard's batches. */
+    private long usualNanos = MAX_ROUND_NANOS / OVERDUE_FACTOR;
+
     private Member(Runnable propose, long nowNanos) {
       this.propose = propose;
       this.excludedUntilNanos = nowNanos;
@@ -132,10 +138,10 @@ final class WriteGate {
       }
     }
 
-    /** Records that these requests have joined the shard's open batch. */
+    /** Records that these requests have joined the shard's open batch, which is small. */
     void joined(BatchSlice slice, long nowNanos) {
       synchronized (WriteGate.this) {
-        if (slice.mayBeSlow || !isGated(nowNanos)) {
+        if (!isGated(nowNanos)) {
           return;
         }
         for (int i = 0; i < slice.count; i++) {
@@ -162,23 +168,31 @@ final class WriteGate {
     /** Whether the shard may propose a batch now. If not, the next round calls it. */
     boolean mayPropose() {
       synchronized (WriteGate.this) {
-        if (!permitted) {
-          if (!isWaiting) {
-            isWaiting = true;
-            waiting.add(this);
-          }
-          postCheck();
+        if (permitted || (hasSingleConnection() && !home.isOnLoop())) {
+          return true;
         }
-        return permitted;
+        if (!isWaiting) {
+          isWaiting = true;
+          waiting.add(this);
+        }
+        postCheck();
+        return false;
       }
     }
 
     /** Records that the shard proposes the batch that {@link #mayPropose} allowed. */
-    void proposed() {
+    void proposed(long nowNanos) {
       synchronized (WriteGate.this) {
         if (permitted) {
           permitted = false;
           inFlight.add(this);
+        } else if (hasSingleConnection()) {
+          if (roundActive) { // The connection's pipeline spans shards.
+            linger.clearOpenBatch();
+          } else {
+            startRound(nowNanos);
+            inFlight.add(this);
+          }
         }
       }
     }
@@ -187,13 +201,13 @@ final class WriteGate {
     void completed(long proposedNanos, long nowNanos) {
       synchronized (WriteGate.this) {
         late = nowNanos - proposedNanos > MAX_ROUND_NANOS;
+        usualNanos += ((late ? MAX_ROUND_NANOS : nowNanos - proposedNanos) - usualNanos) / SMOOTHING;
         if (!inFlight.remove(this)) {
           return;
         }
         long took = nowNanos - roundStartNanos;
         if (completions++ == 0) {
           firstNanos = took;
-          recordUsual(took);
           postCheck(); // The round may now be overdue sooner.
         }
         if (completions <= inFlight.size() + 1) {
@@ -214,8 +228,13 @@ final class WriteGate {
     }
   }
 
-  private void recordUsual(long tookNanos) {
-    usualNanos += (Math.min(tookNanos, MAX_ROUND_NANOS) - usualNanos) / SMOOTHING;
+  private boolean hasSingleConnection() {
+    return waiting.isEmpty() && linger.hasSingleConnection();
+  }
+
+  /** The usual duration of the fastest of these members; 0 if there are none. */
+  private static long fastestNanos(List<Member> members) {
+    return members.stream().mapToLong(member -> member.usualNanos).min().orElse(0);
   }
 
   private void postCheck() {
@@ -235,15 +254,18 @@ final class WriteGate {
     if (members.isEmpty()) {
       return;
     }
-    try {
-      members.forEach(member -> member.propose.run());
-    } finally {
-      synchronized (this) {
-        proposing = false;
-        members.forEach(member -> member.permitted = false);
-        if (inFlight.isEmpty()) {
-          endRound(nanoTime.getAsLong());
-        }
+    for (Member member : members) {
+      try {
+        member.propose.run();
+      } catch (RuntimeException | Error e) {
+        log.error("a shard failed unexpectedly to propose its writes. Report this as a bug", e);
+      }
+    }
+    synchronized (this) {
+      proposing = false;
+      members.forEach(member -> member.permitted = false);
+      if (inFlight.isEmpty()) {
+        endRound(nanoTime.getAsLong());
       }
     }
   }
@@ -255,20 +277,22 @@ final class WriteGate {
     }
     long now = nanoTime.getAsLong();
     if (roundActive) {
-      long expected = completions > 0 ? firstNanos : usualNanos;
+      long expected = completions > 0 ? firstNanos : fastestNanos(waiting);
       long limit = Math.clamp(OVERDUE_FACTOR * expected, MIN_ROUND_NANOS, MAX_ROUND_NANOS);
       long remaining = roundStartNanos + limit - now;
-      if (remaining > 0) {
+      boolean willBeOverdue = completions == 0 && fastestNanos(inFlight) > limit;
+      if (remaining > 0 && !willBeOverdue) {
         armTimer(remaining, now);
         return List.of();
       }
       excludeLateMembers(limit, now);
-      endRound(now);
-    }
-    long wait = linger.waitNanos(now);
-    if (wait > 0) {
-      armTimer(wait, now);
-      return List.of();
+      endRound(now); // No linger follows, because the missing connections wait for late shards.
+    } else {
+      long wait = linger.waitNanos(now);
+      if (wait > 0) {
+        armTimer(wait, now);
+        return List.of();
+      }
     }
     List<Member> members = waiting;
     waiting = new ArrayList<>();
@@ -276,12 +300,16 @@ final class WriteGate {
       member.isWaiting = false;
       member.permitted = true;
     }
+    startRound(now);
+    proposing = true;
+    return members;
+  }
+
+  private void startRound(long nowNanos) {
     var unused = linger.sent();
     roundActive = true;
-    proposing = true;
     completions = 0;
-    roundStartNanos = now;
-    return members;
+    roundStartNanos = nowNanos;
   }
 
   private void excludeLateMembers(long waitedNanos, long nowNanos) {
@@ -292,9 +320,6 @@ final class WriteGate {
       }
     }
     inFlight.clear();
-    if (completions == 0) {
-      recordUsual(waitedNanos);
-    }
   }
 
   private void endRound(long nowNanos) {

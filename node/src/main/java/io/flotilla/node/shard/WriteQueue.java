@@ -96,9 +96,9 @@ final class WriteQueue {
     return full.isEmpty() ? openBatch : full.peek();
   }
 
-  /** Whether the first batch is closed, so that it must not wait for more requests. */
-  boolean hasClosedBatch() {
-    return !full.isEmpty();
+  /** Whether the first batch is open and small, so that it may wait for the {@link WriteGate}. */
+  boolean hasOnlySmallOpenBatch() {
+    return full.isEmpty() && openBatch != null && openBatch.isSmall();
   }
 
   /** How long the first batch should still wait for more requests. */

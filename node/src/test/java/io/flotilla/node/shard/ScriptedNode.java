@@ -73,7 +73,11 @@ final class ScriptedNode {
   }
 
   Client connect() {
-    return new Client();
+    return connect(home);
+  }
+
+  Client connect(ManualLoop loop) {
+    return new Client(loop);
   }
 
   final class Shard {
@@ -112,8 +116,13 @@ final class ScriptedNode {
   /** A connection that may use every shard. */
   final class Client implements ConnectionListener {
     private final Map<Shard, Strand> strands = new HashMap<>();
+    private final ManualLoop loop;
     int pending;
     int replies;
+
+    private Client(ManualLoop loop) {
+      this.loop = loop;
+    }
 
     void set(Shard shard) {
       send(shard, Request.Kind.WRITE, "SET", "key", "value");
@@ -142,8 +151,8 @@ final class ScriptedNode {
             }
           };
       pending++;
-      Strand strand = strands.computeIfAbsent(shard, s -> s.replica.strand(home, this));
-      home.now(() -> strand.submit(request));
+      Strand strand = strands.computeIfAbsent(shard, s -> s.replica.strand(loop, this));
+      loop.now(() -> strand.submit(request));
     }
 
     @Override

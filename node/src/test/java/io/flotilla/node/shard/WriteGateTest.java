@@ -133,6 +133,103 @@ final class WriteGateTest {
   }
 
   @Test
+  void connectionsBehindScriptCauseNoLinger() {
+    script(node.connect(), first);
+    node.advance(0);
+    for (int i = 0; i < 3; i++) {
+      node.connect().set(first);
+      writeAlone(two, second, MILLI, 1);
+    }
+  }
+
+  @Test
+  void connectionsInLargeBatchCauseNoLinger() {
+    for (int i = 0; i <= WriteBatch.SMALL_COMMANDS; i++) {
+      node.connect().set(first);
+    }
+    node.advance(0);
+    writeAlone(two, second, MILLI, 3);
+  }
+
+  @Test
+  void repliesToScriptDoNotExtendLinger() {
+    Shard third = node.lead();
+    script(node.connect(), third);
+    completeRoundOfBoth();
+    one.set(first);
+    node.advance(0);
+    node.advance(LINGER - 1);
+    third.apply();
+    node.advance(0);
+    assertThat(first.hasProposed()).isFalse();
+    node.advance(1);
+    assertThat(first.hasProposed()).isTrue();
+  }
+
+  @Test
+  void occasionalWriteDoesNotWaitForRoundsOfSlowShard() {
+    writeAlone(one, first, 800 * MICRO, 30);
+    writeAlone(two, second, 8 * MILLI, 30);
+    two.set(second);
+    node.advance(0);
+    one.set(first);
+    node.advance(0);
+    assertThat(List.of(first, second)).allMatch(Shard::hasProposed);
+  }
+
+  @Test
+  void waitForStalledRoundIsLimitedByOwnUsualDuration() {
+    writeAlone(one, first, 500 * MICRO, 40);
+    writeAlone(two, second, 1500 * MICRO, 40);
+    two.set(second);
+    node.advance(0);
+    one.set(first);
+    node.advance(1900 * MICRO);
+    assertThat(first.hasProposed()).isFalse();
+    node.advance(200 * MICRO);
+    assertThat(first.hasProposed()).isTrue();
+  }
+
+  @Test
+  void singleConnectionProposesOnItsOwnLoop() {
+    ManualLoop loop = new ManualLoop(() -> node.nanos);
+    for (int i = 0; i < 4; i++) {
+      Client pooled = node.connect(loop);
+      List<Shard> used = i % 2 == 0 ? List.of(first, second) : List.of(second);
+      used.forEach(pooled::set);
+      loop.pass();
+      assertThat(used).allMatch(Shard::hasProposed);
+      used.forEach(Shard::apply);
+      loop.pass();
+    }
+  }
+
+  @Test
+  void secondConnectionOnAnotherLoopWaitsForRound() {
+    ManualLoop loop = new ManualLoop(() -> node.nanos);
+    node.connect(loop).set(first);
+    node.connect(loop).set(second);
+    loop.pass();
+    node.advance(0);
+    assertThat(List.of(first, second)).filteredOn(Shard::hasProposed).hasSize(1);
+  }
+
+  @Test
+  void failingShardDoesNotStopRound() {
+    WriteGate gate = new WriteGate(node.home, ProposalSettings.defaults(), () -> node.nanos);
+    int[] calls = {0};
+    Runnable failing = () -> {
+      calls[0]++;
+      throw new IllegalStateException("expected by the test");
+    };
+    for (int i = 0; i < 2; i++) {
+      node.home.now(() -> assertThat(gate.newMember(failing).mayPropose()).isFalse());
+    }
+    node.advance(0);
+    assertThat(calls[0]).isEqualTo(2);
+  }
+
+  @Test
   void lostLeadershipEndsWaitForItsBatch() {
     Shard third = node.lead();
     one.set(first);
@@ -216,6 +313,18 @@ final class WriteGateTest {
 
   private static void script(Client client, Shard shard) {
     client.send(shard, Request.Kind.WRITE, "EVAL", "return 1", "1", "key");
+  }
+
+  /** Writes one command at a time, and checks that each is proposed immediately. */
+  private void writeAlone(Client client, Shard shard, long entryNanos, int count) {
+    for (int i = 0; i < count; i++) {
+      client.set(shard);
+      node.advance(0);
+      assertThat(shard.hasProposed()).isTrue();
+      node.advance(entryNanos);
+      shard.apply();
+      node.advance(0);
+    }
   }
 
   private void completeRoundOfBoth() {
