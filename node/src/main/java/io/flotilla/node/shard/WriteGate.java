@@ -201,7 +201,8 @@ final class WriteGate {
     void completed(long proposedNanos, long nowNanos) {
       synchronized (WriteGate.this) {
         late = nowNanos - proposedNanos > MAX_ROUND_NANOS;
-        usualNanos += ((late ? MAX_ROUND_NANOS : nowNanos - proposedNanos) - usualNanos) / SMOOTHING;
+        usualNanos +=
+            ((late ? MAX_ROUND_NANOS : nowNanos - proposedNanos) - usualNanos) / SMOOTHING;
         if (!inFlight.remove(this)) {
           return;
         }

@@ -74,10 +74,11 @@ final class ReplicaProgressTest implements ReplicaProgress.Peers {
         OTHER, new ProgressReport(false, Map.of(GROUP, new Progress(5, true, true, false))));
     apply(5);
     Thread reader = new Thread(local::read);
-    log.beforeBatchingStarts = () -> {
-      reader.start();
-      await().until(() -> !reader.isAlive() || reader.getState() == Thread.State.BLOCKED);
-    };
+    log.beforeBatchingStarts =
+        () -> {
+          reader.start();
+          await().until(() -> !reader.isAlive() || reader.getState() == Thread.State.BLOCKED);
+        };
     progress.tick(nanos);
     reader.join();
     assertThat(reader.getState()).isEqualTo(Thread.State.TERMINATED);

@@ -114,7 +114,7 @@ final class ScriptedNode {
   }
 
   /** A connection that may use every shard. */
-  final class Client implements ConnectionListener {
+  static final class Client implements ConnectionListener {
     private final Map<Shard, Strand> strands = new HashMap<>();
     private final ManualLoop loop;
     int pending;

@@ -218,10 +218,11 @@ final class WriteGateTest {
   void failingShardDoesNotStopRound() {
     WriteGate gate = new WriteGate(node.home, ProposalSettings.defaults(), () -> node.nanos);
     int[] calls = {0};
-    Runnable failing = () -> {
-      calls[0]++;
-      throw new IllegalStateException("expected by the test");
-    };
+    Runnable failing =
+        () -> {
+          calls[0]++;
+          throw new IllegalStateException("expected by the test");
+        };
     for (int i = 0; i < 2; i++) {
       node.home.now(() -> assertThat(gate.newMember(failing).mayPropose()).isFalse());
     }
