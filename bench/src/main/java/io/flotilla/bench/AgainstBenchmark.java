@@ -13,6 +13,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -92,8 +93,7 @@ final class AgainstBenchmark implements Callable<Integer> {
     for (int shards : counts) {
       try (Workspace workspace = new Workspace();
           FlotillaTarget theirs = FlotillaTarget.start(workspace, shards, "other", launcher);
-          FlotillaTarget ours =
-              FlotillaTarget.start(workspace, shards, "this", FlotillaTarget.launcher())) {
+          FlotillaTarget ours = FlotillaTarget.startWith(workspace, shards, "this", Map.of())) {
         LoadRunner runner = LoadRunner.overAllSlots();
         for (FlotillaTarget target : List.of(ours, theirs)) {
           target.awaitHealthy();

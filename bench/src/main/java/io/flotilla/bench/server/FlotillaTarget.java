@@ -85,8 +85,7 @@ public final class FlotillaTarget implements Target {
   /** Starts a three-node cluster with another build's {@code bin/flotilla}. */
   public static FlotillaTarget start(Workspace workspace, int shards, String name, Path launcher) {
     // An inherited FLOTILLA_DIST would make the other build's launcher run this build.
-    Map<String, String> variables =
-        launcher.equals(launcher()) ? Map.of() : Map.of("FLOTILLA_DIST", "");
+    Map<String, String> variables = Map.of("FLOTILLA_DIST", "");
     FlotillaTarget target = prepare(workspace, name, launcher, 3, shards, variables);
     target.up();
     return target;
