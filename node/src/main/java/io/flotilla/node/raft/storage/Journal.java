@@ -257,7 +257,7 @@ public final class Journal implements AutoCloseable {
     LockSupport.unpark(writer);
   }
 
-  /** Stops all writing for good. */
+  /** Stops all writing permanently. */
   void fail(Throwable cause) {
     if (failure.compareAndSet(null, cause) && !closed) {
       onFailure.accept(cause);

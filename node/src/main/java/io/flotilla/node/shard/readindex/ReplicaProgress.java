@@ -28,7 +28,7 @@ import org.jspecify.annotations.Nullable;
  * <ul>
  *   <li>A replica has <i>caught up</i> when it has applied the index in the first report it
  *       received from a leader. Until then it serves no reads, no node advertises it to clients,
- *       and it is the last choice for a leadership transfer.
+ *       and leadership is not transferred to it.
  *   <li>A replica that serves reads requests <i>eager commits</i>: its leader notifies it of each
  *       commit immediately. If no client reads from replicas, this message per entry is saved.
  *   <li>WAIT requests reports and counts the replicas that have applied the entry.

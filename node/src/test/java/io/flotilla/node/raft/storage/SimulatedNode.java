@@ -163,7 +163,7 @@ final class SimulatedNode implements AutoCloseable {
     journal.close();
   }
 
-  /** A replica's log, and a model of what it was told to hold. The disk's monitor guards it. */
+  /** A replica's log, and a model of its expected entries. The disk's monitor guards it. */
   final class Log extends BaseStateMachine implements SharedLogWriter.Provider {
     final GroupDirectory directory;
     final NavigableMap<Long, Entry> entries;
