@@ -85,6 +85,7 @@ final class InboundPeer extends FrameChannel {
     handshakeCompleted();
     mesh().setEntryLimit(peer, result.maxEntryBytes());
     write(FrameKind.WELCOME, mesh().handshake().welcome(result.version(), ownProof));
+    mesh().peerConnected(peer);
   }
 
   private boolean lacksProof() {

@@ -399,6 +399,14 @@ public final class PeerMesh implements AutoCloseable {
     inbound.add(peer);
   }
 
+  /** Called when a peer has completed the handshake on a connection that it opened. */
+  void peerConnected(NodeId peer) {
+    OutboundPeer outbound = peers.get(peer);
+    if (outbound != null) {
+      outbound.skipBackoff();
+    }
+  }
+
   void inboundClosed(InboundPeer peer) {
     inbound.remove(peer);
   }
