@@ -44,6 +44,15 @@ jvm_flags() {
       # copied, and G1 keeps it at 5 % of the heap or more unless it is given another minimum.
       echo '-XX:NewSize=16m'
       echo '-XX:MaxGCPauseMillis=100'
+      # The pause target alone lets the young generation grow to 60 % of the heap while little survives. The next burst of writes or
+      # snapshot load then causes a pause of up to a second, and all of that space stays resident. Smaller heaps need no limit.
+      if [ -z "${3-}" ] || [ "$3" -ge 192 ]; then
+        echo '-XX:MaxNewSize=64m'
+      fi
+      if [ "$2" -ge 22 ] && [ -e /etc/ld.so.cache ]; then
+        # With glibc, return the native memory that the JIT compiler and the collector have freed.
+        echo '-XX:TrimNativeHeapInterval=4000'
+      fi
       # Netty's leak detector samples one buffer in 4096 instead of one in 128. Each sample costs two stack traces, which at the
       # default rate take 2 to 3% of the socket thread's time for GET with a pipeline of 16.
       echo '-Dio.netty.leakDetection.samplingInterval=4096'

@@ -45,6 +45,7 @@ import org.apache.ratis.protocol.RaftPeerId;
 import org.apache.ratis.protocol.SnapshotManagementRequest;
 import org.apache.ratis.server.RaftConfiguration;
 import org.apache.ratis.server.RaftServer;
+import org.apache.ratis.server.raftlog.segmented.SegmentedRaftLog;
 import org.apache.ratis.server.raftlog.RaftLog;
 import org.apache.ratis.server.storage.RaftStorage;
 import org.apache.ratis.statemachine.StateMachine;
@@ -303,6 +304,21 @@ public final class RaftHost implements AutoCloseable {
   /** Counters for this node's groups since it was opened. */
   public RaftCounters counters() {
     return counters;
+  }
+
+  /**
+   * Drops the closed log segments that no replica needs any more from the heap. Ratis alone keeps
+   * one per group for ever. Returns their number. May block.
+   */
+  public int evictConsumedSegments() {
+    int evicted = 0;
+    for (Replica replica : replicas.values()) {
+      RaftServer.Division d = replica.division();
+      if (d != null && !replica.isClosing() && d.getRaftLog() instanceof SegmentedRaftLog raftLog) {
+        evicted += raftLog.evictConsumedSegments();
+      }
+    }
+    return evicted;
   }
 
   /** A group's disk usage on this node. Accesses the file system, so it may block. */

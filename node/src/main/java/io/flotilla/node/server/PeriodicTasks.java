@@ -3,6 +3,7 @@ package io.flotilla.node.server;
 import io.flotilla.node.acl.LocalAclUsers;
 import io.flotilla.node.backup.LocalBackupSnapshots;
 import io.flotilla.node.guards.LeaderFitness;
+import io.flotilla.node.guards.HeapTrimmer;
 import io.flotilla.node.guards.NodeMemory;
 import io.flotilla.node.metadata.DataDirectory;
 import io.flotilla.node.metadata.LeaderHints;
@@ -94,6 +95,10 @@ final class PeriodicTasks {
   /** Starts checking the memory. Call once, after the node has joined a cluster. */
   static void startMemoryChecks(NodeMemory memory, ScheduledExecutorService scheduler) {
     every(scheduler, TICK, "checking the memory", memory::tick);
+    HeapTrimmer trimmer = HeapTrimmer.ofProcess(memory.dataLimit()::usedBytes);
+    if (trimmer != null) {
+      every(scheduler, HeapTrimmer.PERIOD, "returning unused memory", trimmer::tick);
+    }
   }
 
   /**
@@ -135,6 +140,7 @@ final class PeriodicTasks {
     every(scheduler, HEALTH_PERIOD, "checking the node's health", () -> checkHealth(member));
     every(transfers, HEALTH_PERIOD, "transferring leaderships", () -> evacuation.tick(member));
     every(scheduler, HOUSEKEEPING_PERIOD, "housekeeping", () -> runHousekeeping(member));
+    every(scheduler, HEALTH_PERIOD, "evicting log segments", member.raft()::evictConsumedSegments);
     every(scheduler, HOUSEKEEPING_PERIOD, "counting commands", sessions::tick);
   }
 

@@ -1,0 +1,109 @@
+package io.flotilla.node.guards;
+
+import java.time.Duration;
+import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Returns unused heap to the operating system while the node is nearly idle.
+ *
+ * <p>G1 grows the heap under load and shrinks it only after a marking cycle, which an idle node
+ * never starts. Permanent periodic cycles would cost an idle node CPU time in proportion to its
+ * data, and a permanently tight heap would shrink and grow repeatedly under load. So both are
+ * enabled only after the heap has grown or data was deleted, and only until the load returns.
+ *
+ * <p>Only one thread may call {@link #tick}.
+ */
+public final class HeapTrimmer {
+  /** The interval at which to call {@link #tick}. */
+  public static final Duration PERIOD = Duration.ofMillis(500);
+
+  /** Several times the allocation rate of a node without clients. */
+  private static final long MAX_IDLE_BYTES_PER_SECOND = 16L << 20;
+
+  /** Smaller changes, or those below a tenth of the heap, are not worth a marking cycle. */
+  private static final long MIN_CHANGE_BYTES = 32L << 20;
+
+  /** The first cycle finds the sparse regions; the second releases them after their evacuation. */
+  private static final int CYCLES = 2;
+
+  /** Limits how often a node with bursts of load shrinks its heap and grows it again. */
+  static final Duration MIN_INTERVAL = Duration.ofSeconds(30);
+
+  /** The garbage collector. */
+  interface Collector {
+    long committedBytes();
+
+    /** Returns the bytes allocated since startup. */
+    long allocatedBytes();
+
+    /** Returns the number of completed marking cycles. */
+    long cycles();
+
+    /** Starts or stops running concurrent cycles that shrink the heap to its contents. */
+    void setTrimming(boolean enabled);
+  }
+
+  private final Collector collector;
+  private final LongSupplier dataBytes;
+  private final LongSupplier nanoTime;
+
+  private long lastNanos;
+  private long lastAllocatedBytes;
+  private long trimmedHeapBytes;
+  private long peakDataBytes;
+  private long notBeforeNanos;
+  private boolean trimming;
+  private long lastCycle;
+
+  HeapTrimmer(Collector collector, LongSupplier dataBytes, LongSupplier nanoTime) {
+    this.collector = collector;
+    this.dataBytes = dataBytes;
+    this.nanoTime = nanoTime;
+    lastNanos = nanoTime.getAsLong();
+    notBeforeNanos = lastNanos;
+    lastAllocatedBytes = collector.allocatedBytes();
+    trimmedHeapBytes = collector.committedBytes();
+  }
+
+  /** Returns a trimmer for this JVM, or null if its collector or flags do not allow one. */
+  public static @Nullable HeapTrimmer ofProcess(LongSupplier dataBytes) {
+    Collector g1 = G1Collector.ofProcess();
+    return g1 == null ? null : new HeapTrimmer(g1, dataBytes, System::nanoTime);
+  }
+
+  /** Starts or stops trimming, and returns whether it is in progress. */
+  public boolean tick() {
+    long now = nanoTime.getAsLong();
+    long allocated = collector.allocatedBytes();
+    boolean idle =
+        allocated - lastAllocatedBytes <= MAX_IDLE_BYTES_PER_SECOND * ((now - lastNanos) / 1e9);
+    lastNanos = now;
+    lastAllocatedBytes = allocated;
+    long data = dataBytes.getAsLong();
+    peakDataBytes = Math.max(peakDataBytes, data);
+
+    if (trimming && collector.cycles() >= lastCycle) {
+      trimmedHeapBytes = collector.committedBytes();
+      peakDataBytes = data;
+      notBeforeNanos = now + MIN_INTERVAL.toNanos();
+      setTrimming(false);
+    } else if (trimming && !idle) {
+      setTrimming(false);
+    } else if (!trimming && idle && now - notBeforeNanos >= 0 && hasUnusedHeap(data)) {
+      lastCycle = collector.cycles() + CYCLES;
+      setTrimming(true);
+    }
+    return trimming;
+  }
+
+  private boolean hasUnusedHeap(long data) {
+    long change = Math.max(collector.committedBytes() - trimmedHeapBytes, peakDataBytes - data);
+    return change >= Math.max(MIN_CHANGE_BYTES, trimmedHeapBytes / 10);
+  }
+
+  private void setTrimming(boolean enabled) {
+    trimming = enabled;
+    collector.setTrimming(enabled);
+  }
+}
