@@ -41,6 +41,9 @@ public final class FeatureLevel {
   /** From this level on, a node's logs may depend on its journal after a crash. */
   public static final int JOURNAL = 3;
 
+  /** From this level on, the commands, options and replies are those of Redis 8 and Valkey 9. */
+  public static final int REDIS_8 = 3;
+
   /** The newest level that this version supports. */
   public static final int NEWEST = 3;
 
