@@ -136,14 +136,11 @@ final class ReplicaProgressTest implements ReplicaProgress.Peers {
 
   /** As the leader it could serve no client until it has replayed its log. */
   @Test
-  void replayingReplicaIsLastLeaderCandidate() {
-    NodeId third = new NodeId("c".repeat(40));
-    progress.onReport(
-        third, new ProgressReport(false, Map.of(GROUP, new Progress(90, false, true, false))));
+  void replayingReplicaOfAnotherNodeHasNotCaughtUp() {
     receive(new Progress(3, false, false, true));
-    assertThat(progress.caughtUpFirst(List.of(OTHER, third), GROUP)).containsExactly(third, OTHER);
+    assertThat(progress.hasCaughtUp(OTHER, GROUP)).isFalse();
     receive(new Progress(90, false, true, false));
-    assertThat(progress.caughtUpFirst(List.of(OTHER, third), GROUP)).containsExactly(OTHER, third);
+    assertThat(progress.hasCaughtUp(OTHER, GROUP)).isTrue();
   }
 
   private void apply(long index) {

@@ -1,21 +1,15 @@
 package io.flotilla.node.shard.readindex;
 
-import static java.util.Objects.requireNonNull;
-
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.consensus.ShardLog;
 import io.flotilla.node.consensus.ShardLog.LeaderHint;
 import io.flotilla.node.shard.readindex.ProgressReport.Progress;
 import io.flotilla.statemachine.ids.NodeId;
-import java.util.Collection;
 import java.util.HashMap;
-import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
-import java.util.stream.Collectors;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -126,18 +120,6 @@ public final class ReplicaProgress {
   public boolean hasCaughtUp(NodeId node, GroupId group) {
     Progress progress = of(node, group);
     return progress == null ? neverReports(node) : progress.caughtUp();
-  }
-
-  /**
-   * Returns the nodes with caught-up replicas first. A replica that is still replaying its log
-   * meets Raft's requirements for a leader, but could serve no client until it finishes.
-   */
-  public List<NodeId> caughtUpFirst(Collection<NodeId> nodes, GroupId group) {
-    Map<Boolean, List<NodeId>> parts =
-        nodes.stream().collect(Collectors.partitioningBy(node -> hasCaughtUp(node, group)));
-    return Stream.of(true, false)
-        .flatMap(each -> requireNonNull(parts.get(each)).stream())
-        .toList();
   }
 
   /** The last entry that another node's replica is known to have applied; −1 for none. */
