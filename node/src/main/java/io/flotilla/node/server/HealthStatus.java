@@ -16,7 +16,7 @@ import java.util.Set;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
-/** Adds a node's {@link NodeHealth}, links and shortages to its status response. */
+/** Adds a node's {@link NodeHealth}, links, disk space and shortages to its status response. */
 record HealthStatus(
     NodeHealth health,
     ClusterViews views,
@@ -50,6 +50,7 @@ record HealthStatus(
     if (memory.isFull()) {
       node.addShortOf("memory");
     }
+    node.setDiskFreeBytes(disk.freeBytes()).setDiskTotalBytes(disk.totalBytes());
     if (disk.isLow()) {
       node.addShortOf("disk");
     }

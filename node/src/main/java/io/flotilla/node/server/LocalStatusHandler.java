@@ -18,7 +18,6 @@ import io.flotilla.proto.admin.ReplicaStatus;
 import io.flotilla.proto.identity.Membership;
 import io.flotilla.proto.metadata.Node;
 import io.flotilla.proto.nodes.LocalStatusResponse;
-import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -113,12 +112,6 @@ final class LocalStatusHandler implements StatusHandler {
             .setEventLoops(clientServer.get().eventLoopCount())
             .setPid(ProcessHandle.current().pid());
     config.of(ConfigKeys.RAFT_SKIP_ENTRIES).forEach(e -> node.addPassEntries(e.toString()));
-    try {
-      var store = java.nio.file.Files.getFileStore(directory.path());
-      node.setDiskFreeBytes(store.getUsableSpace()).setDiskTotalBytes(store.getTotalSpace());
-    } catch (IOException e) {
-      node.setDiskFreeBytes(0);
-    }
     b.setNode(node);
     List<GroupId> groups = new ArrayList<>(member.groups().visible());
     List<@Nullable CompletableFuture<ShardStats>> statsFutures = new ArrayList<>();

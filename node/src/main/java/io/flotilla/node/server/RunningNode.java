@@ -200,6 +200,7 @@ public final class RunningNode implements AutoCloseable {
               directory.path(),
               config.of(ConfigKeys.DISK_REFUSE_WRITES_PERCENT),
               config.of(ConfigKeys.DISK_GIVE_UP_LEADERSHIP_PERCENT));
+      disk.poll(); // A status request can arrive before the first periodic check.
       NodeShutdown.rejectIfDiverged(directory);
       memory =
           new NodeMemory(
