@@ -3,9 +3,7 @@ package io.flotilla.cli;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
-import io.flotilla.cli.client.CliContext;
 import io.flotilla.cli.client.ExitCode;
-import io.flotilla.cli.client.Terminal;
 import io.flotilla.proto.admin.AdminGrpc;
 import io.flotilla.proto.admin.BackupPart;
 import io.flotilla.proto.admin.BackupReport;
@@ -13,20 +11,15 @@ import io.flotilla.proto.admin.BackupRequest;
 import io.flotilla.proto.admin.IdentifyRequest;
 import io.flotilla.proto.admin.Identity;
 import io.flotilla.proto.admin.NodePhase;
-import io.grpc.Server;
 import io.grpc.Status;
-import io.grpc.inprocess.InProcessChannelBuilder;
-import io.grpc.inprocess.InProcessServerBuilder;
 import io.grpc.stub.StreamObserver;
 import java.io.IOException;
-import java.io.PrintWriter;
 import java.io.StringWriter;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Map;
-import java.util.UUID;
 import java.util.stream.Stream;
-import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -36,10 +29,9 @@ final class BackupCommandTest {
   private static final ByteString BYTES = ByteString.copyFromUtf8("REDIS0010 and so on");
 
   @TempDir private Path directory = Path.of("");
-  private final String name = UUID.randomUUID().toString();
+  @AutoClose private final InProcessNetwork network = new InProcessNetwork();
   private final StringWriter err = new StringWriter();
   private final Sender sender = new Sender();
-  private Server server = InProcessServerBuilder.forName(name).build();
 
   /** Fake node that fails {@code breaks} times and then sends a file. */
   private static final class Sender extends AdminGrpc.AdminImplBase {
@@ -71,24 +63,12 @@ final class BackupCommandTest {
 
   @BeforeEach
   void serve() throws IOException {
-    server = InProcessServerBuilder.forName(name).addService(sender).build().start();
-  }
-
-  @AfterEach
-  void stop() {
-    server.shutdownNow();
+    network.serve("127.0.0.1:7300", sender);
   }
 
   private int execute(String... args) {
-    CliContext context =
-        new CliContext(
-            new PrintWriter(new StringWriter()),
-            new PrintWriter(err),
-            Map.of("FLOTILLA_ENDPOINTS", "127.0.0.1:7300"),
-            directory,
-            Terminal.PLAIN,
-            endpoint -> InProcessChannelBuilder.forName(name).build());
-    return Flotilla.commandLine(context).execute(args);
+    return network.execute(
+        new StringWriter(), err, Map.of("FLOTILLA_ENDPOINTS", "127.0.0.1:7300"), directory, args);
   }
 
   private void assertOnlyFile(String content) throws IOException {

@@ -8,7 +8,6 @@ import io.flotilla.cli.client.CliContext;
 import io.flotilla.cli.client.CliException;
 import io.flotilla.cli.client.ExitCode;
 import io.flotilla.cli.client.HostPort;
-import io.flotilla.cli.client.Terminal;
 import io.flotilla.cli.local.LocalCluster;
 import io.flotilla.cli.local.LocalClusterPlan;
 import io.flotilla.cli.output.MessageJson;
@@ -42,31 +41,25 @@ import io.flotilla.proto.admin.VerifyVerdict;
 import io.flotilla.testing.TestTimeouts;
 import io.grpc.BindableService;
 import io.grpc.Metadata;
-import io.grpc.Server;
 import io.grpc.ServerCall;
 import io.grpc.ServerCallHandler;
 import io.grpc.ServerInterceptor;
 import io.grpc.Status;
-import io.grpc.inprocess.InProcessChannelBuilder;
-import io.grpc.inprocess.InProcessServerBuilder;
 import java.io.IOException;
-import java.io.PrintWriter;
 import java.io.StringWriter;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.UUID;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
-import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -84,8 +77,7 @@ final class CommandsTest {
 
   @TempDir private Path directory = Path.of("");
 
-  private final String run = UUID.randomUUID().toString();
-  private final List<Server> servers = new ArrayList<>();
+  @AutoClose private final InProcessNetwork network = new InProcessNetwork();
   private final Map<String, String> environment = new HashMap<>();
   private final StringWriter out = new StringWriter();
   private final StringWriter err = new StringWriter();
@@ -94,40 +86,23 @@ final class CommandsTest {
 
   /** Serves the service in process, under the name 127.0.0.1 and this port. */
   private void serve(int port, BindableService service) throws IOException {
-    servers.add(
-        InProcessServerBuilder.forName(run + "/127.0.0.1:" + port)
-            .addService(service)
-            .intercept(
-                new ServerInterceptor() {
-                  @Override
-                  public <Q, A> ServerCall.Listener<Q> interceptCall(
-                      ServerCall<Q, A> call, Metadata headers, ServerCallHandler<Q, A> next) {
-                    String token =
-                        headers.get(
-                            Metadata.Key.of("authorization", Metadata.ASCII_STRING_MARSHALLER));
-                    tokens.add(token == null ? "none" : token);
-                    return next.startCall(call, headers);
-                  }
-                })
-            .build()
-            .start());
-  }
-
-  @AfterEach
-  void stop() {
-    servers.forEach(Server::shutdownNow);
+    network.serve(
+        "127.0.0.1:" + port,
+        service,
+        new ServerInterceptor() {
+          @Override
+          public <Q, A> ServerCall.Listener<Q> interceptCall(
+              ServerCall<Q, A> call, Metadata headers, ServerCallHandler<Q, A> next) {
+            String token =
+                headers.get(Metadata.Key.of("authorization", Metadata.ASCII_STRING_MARSHALLER));
+            tokens.add(token == null ? "none" : token);
+            return next.startCall(call, headers);
+          }
+        });
   }
 
   private int execute(String... args) {
-    CliContext context =
-        new CliContext(
-            new PrintWriter(out),
-            new PrintWriter(err),
-            environment,
-            directory,
-            Terminal.PLAIN,
-            endpoint -> InProcessChannelBuilder.forName(run + "/" + endpoint).build());
-    return Flotilla.commandLine(context).execute(args);
+    return network.execute(out, err, environment, directory, args);
   }
 
   private int executeAt7300(String... args) throws IOException {

@@ -2,10 +2,8 @@ package io.flotilla.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.flotilla.cli.client.CliContext;
 import io.flotilla.cli.client.ExitCode;
 import io.flotilla.cli.client.HostPort;
-import io.flotilla.cli.client.Terminal;
 import io.flotilla.proto.admin.AdminGrpc;
 import io.flotilla.proto.admin.ClusterStatus;
 import io.flotilla.proto.admin.GetConfigRequest;
@@ -17,23 +15,17 @@ import io.flotilla.proto.admin.ListOperationsResponse;
 import io.flotilla.proto.admin.NodeStatus;
 import io.flotilla.proto.admin.Setting;
 import io.flotilla.proto.admin.StatusRequest;
-import io.grpc.Server;
 import io.grpc.Status;
-import io.grpc.inprocess.InProcessChannelBuilder;
-import io.grpc.inprocess.InProcessServerBuilder;
 import io.grpc.stub.StreamObserver;
 import java.io.IOException;
-import java.io.PrintWriter;
 import java.io.StringWriter;
 import java.nio.file.FileSystem;
 import java.nio.file.FileSystems;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import java.util.UUID;
-import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -42,8 +34,7 @@ final class DebugBundleCommandTest {
   private static final List<String> NAMES = List.of("n1", "../n2", "n3");
 
   @TempDir private Path directory = Path.of("");
-  private final String network = UUID.randomUUID().toString();
-  private final List<Server> servers = new ArrayList<>();
+  @AutoClose private final InProcessNetwork network = new InProcessNetwork();
   private final StringWriter output = new StringWriter();
 
   /** A node of a release without GetDiagnostics. */
@@ -96,28 +87,14 @@ final class DebugBundleCommandTest {
   }
 
   private void start(int port) throws IOException {
-    servers.add(
-        InProcessServerBuilder.forName(network + port)
-            .addService(new OlderNode(NAMES.get(port - 1)))
-            .build()
-            .start());
-  }
-
-  @AfterEach
-  void stop() {
-    servers.forEach(Server::shutdownNow);
+    OlderNode node = new OlderNode(NAMES.get(port - 1));
+    network.serve("node:" + port, node);
+    network.serve("alias:" + port, node);
   }
 
   private int execute(String... args) {
-    CliContext context =
-        new CliContext(
-            new PrintWriter(output),
-            new PrintWriter(output),
-            Map.of("FLOTILLA_ENDPOINTS", "alias:1"),
-            directory,
-            Terminal.PLAIN,
-            endpoint -> InProcessChannelBuilder.forName(network + endpoint.port()).build());
-    return Flotilla.commandLine(context).execute(args);
+    return network.execute(
+        output, output, Map.of("FLOTILLA_ENDPOINTS", "alias:1"), directory, args);
   }
 
   @Test

@@ -2,9 +2,7 @@ package io.flotilla.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.flotilla.cli.client.CliContext;
 import io.flotilla.cli.client.ExitCode;
-import io.flotilla.cli.client.Terminal;
 import io.flotilla.cli.rdb.PipedDump;
 import io.flotilla.proto.admin.ClusterStatus;
 import io.flotilla.proto.admin.ImportBegin;
@@ -12,12 +10,8 @@ import io.flotilla.proto.admin.ImportDeadlines;
 import io.flotilla.proto.admin.ImportPlace;
 import io.flotilla.proto.admin.ImportProgress;
 import io.flotilla.proto.admin.ShardStatus;
-import io.grpc.Server;
-import io.grpc.inprocess.InProcessChannelBuilder;
-import io.grpc.inprocess.InProcessServerBuilder;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
-import java.io.PrintWriter;
 import java.io.StringWriter;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
@@ -26,8 +20,7 @@ import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.List;
 import java.util.Map;
-import java.util.UUID;
-import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -38,14 +31,13 @@ final class RestoreCommandTest {
 
   @TempDir private Path directory = Path.of("");
   @TempDir private Path temporary = Path.of("");
-  private final String name = UUID.randomUUID().toString();
+  @AutoClose private final InProcessNetwork network = new InProcessNetwork();
   private final StringWriter err = new StringWriter();
   private final FakeAdmin admin = new FakeAdmin();
-  private Server server = InProcessServerBuilder.forName(name).build();
 
   @BeforeEach
   void serve() throws IOException {
-    server = InProcessServerBuilder.forName(name).addService(admin).build().start();
+    network.serve("127.0.0.1:7300", admin);
     Files.writeString(directory.resolve("b.rdb"), DUMP);
     admin.imported =
         List.of(
@@ -56,26 +48,15 @@ final class RestoreCommandTest {
                 .build());
   }
 
-  @AfterEach
-  void stop() {
-    server.shutdownNow();
-  }
-
   private int restore(long keysInTheCluster, String... options) {
     admin.status =
         ClusterStatus.newBuilder()
             .addShards(ShardStatus.newBuilder().setKeys(keysInTheCluster))
             .build();
     admin.requests.clear();
-    CliContext context =
-        new CliContext(
-            new PrintWriter(new StringWriter()),
-            new PrintWriter(err),
-            Map.of("FLOTILLA_ENDPOINTS", "127.0.0.1:7300", "TMPDIR", temporary.toString()),
-            directory,
-            Terminal.PLAIN,
-            endpoint -> InProcessChannelBuilder.forName(name).build());
-    return Flotilla.commandLine(context).execute(options);
+    Map<String, String> environment =
+        Map.of("FLOTILLA_ENDPOINTS", "127.0.0.1:7300", "TMPDIR", temporary.toString());
+    return network.execute(new StringWriter(), err, environment, directory, options);
   }
 
   private List<ImportBegin> loads() {

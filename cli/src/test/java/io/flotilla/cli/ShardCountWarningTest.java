@@ -2,8 +2,6 @@ package io.flotilla.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.flotilla.cli.client.CliContext;
-import io.flotilla.cli.client.Terminal;
 import io.flotilla.proto.admin.AdminGrpc;
 import io.flotilla.proto.admin.ClusterStatus;
 import io.flotilla.proto.admin.IdentifyRequest;
@@ -13,18 +11,13 @@ import io.flotilla.proto.admin.OperationStatus;
 import io.flotilla.proto.admin.ReshapeRequest;
 import io.flotilla.proto.admin.ShardStatus;
 import io.flotilla.proto.admin.StatusRequest;
-import io.grpc.Server;
-import io.grpc.inprocess.InProcessChannelBuilder;
-import io.grpc.inprocess.InProcessServerBuilder;
 import io.grpc.stub.StreamObserver;
 import java.io.IOException;
-import java.io.PrintWriter;
 import java.io.StringWriter;
 import java.nio.file.Path;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;
-import java.util.UUID;
 import org.junit.jupiter.api.Test;
 
 /** Tests when adding a shard warns that a node leads more shards than it has event loops. */
@@ -59,23 +52,13 @@ final class ShardCountWarningTest {
       status.addNodes(
           NodeStatus.newBuilder().setName("n" + (status.getNodesCount() + 1)).setEventLoops(loops));
     }
-    String name = UUID.randomUUID().toString();
-    Server server =
-        InProcessServerBuilder.forName(name).addService(new Admin(status.build())).build().start();
     StringWriter err = new StringWriter();
-    try {
-      CliContext context =
-          new CliContext(
-              new PrintWriter(new StringWriter()),
-              new PrintWriter(err),
-              Map.of("FLOTILLA_ENDPOINTS", "127.0.0.1:7300"),
-              Path.of(""),
-              Terminal.PLAIN,
-              endpoint -> InProcessChannelBuilder.forName(name).build());
+    try (InProcessNetwork network = new InProcessNetwork()) {
+      network.serve("127.0.0.1:7300", new Admin(status.build()));
+      Map<String, String> environment = Map.of("FLOTILLA_ENDPOINTS", "127.0.0.1:7300");
       String[] arguments = ("shard " + String.join(" ", command) + " --dry-run").split(" ", -1);
-      assertThat(Flotilla.commandLine(context).execute(arguments)).as("%s", err).isZero();
-    } finally {
-      server.shutdownNow();
+      int exitCode = network.execute(new StringWriter(), err, environment, Path.of(""), arguments);
+      assertThat(exitCode).as("%s", err).isZero();
     }
     return err.toString();
   }
