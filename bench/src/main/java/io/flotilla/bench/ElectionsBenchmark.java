@@ -8,13 +8,11 @@ import io.flotilla.bench.server.RespConnection;
 import io.flotilla.bench.server.Subprocesses;
 import io.flotilla.bench.server.Workspace;
 import java.io.IOException;
-import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.concurrent.Callable;
-import java.util.concurrent.atomic.AtomicBoolean;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -73,22 +71,12 @@ final class ElectionsBenchmark implements Callable<Integer> {
   }
 
   /** Writes to nodes that are still JIT-compiling while spinning threads saturate all CPUs. */
+  @SuppressWarnings("try") // the threads only need to be running
   private void overload(FlotillaTarget flotilla) {
-    AtomicBoolean done = new AtomicBoolean();
-    for (int i = 0; i < SPINNERS_PER_CPU * Runtime.getRuntime().availableProcessors(); i++) {
-      Thread.ofPlatform()
-          .daemon()
-          .start(() -> {
-            while (!done.get()) {
-              Thread.onSpinWait();
-            }
-          });
-    }
-    try {
+    int count = SPINNERS_PER_CPU * Runtime.getRuntime().availableProcessors();
+    try (BusyThreads threads = new BusyThreads(count)) {
       Load writes = new Load(Load.Kind.SET, 50, 16, 100_000);
       LoadRunner.overAllSlots().warmUp(flotilla, List.of(writes), options.warmUp());
-    } finally {
-      done.set(true);
     }
   }
 
@@ -100,7 +88,7 @@ final class ElectionsBenchmark implements Callable<Integer> {
     int leader = flotilla.leaderOf(shard);
     ProcessHandle process = flotilla.process(leader);
     long startNanos = System.nanoTime();
-    signal(process, "STOP");
+    Subprocesses.signal(process, "STOP");
     try {
       for (int attempt = 0; System.nanoTime() - startNanos < TIMEOUT.toNanos(); attempt++) {
         int node = attempt % flotilla.nodes();
@@ -111,7 +99,7 @@ final class ElectionsBenchmark implements Callable<Integer> {
       }
       throw new BenchException("shard " + shard + " has no leader after " + TIMEOUT);
     } finally {
-      signal(process, "CONT");
+      Subprocesses.signal(process, "CONT");
     }
   }
 
@@ -121,10 +109,5 @@ final class ElectionsBenchmark implements Callable<Integer> {
     } catch (IOException e) {
       throw new BenchException("no reply from a running node: " + e, e);
     }
-  }
-
-  private static void signal(ProcessHandle process, String name) {
-    Subprocesses.run(
-        TIMEOUT, Path.of("."), List.of("sh", "-c", "kill -" + name + " " + process.pid()));
   }
 }

@@ -23,6 +23,7 @@ import picocli.CommandLine.Mixin;
       IdleBenchmark.class,
       GrowthBenchmark.class,
       ShardsBenchmark.class,
+      IsolationBenchmark.class,
       SnapshotStallBenchmark.class,
       LongestCommandBenchmark.class,
       CommandGroupsBenchmark.class,

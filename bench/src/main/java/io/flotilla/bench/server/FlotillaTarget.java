@@ -82,6 +82,13 @@ public final class FlotillaTarget implements Target {
     return target;
   }
 
+  /** Starts a cluster of this many nodes and waits until it is ready. */
+  public static FlotillaTarget start(Workspace workspace, int nodes, int shards) {
+    FlotillaTarget target = prepare(workspace, name(shards), launcher(), nodes, shards, Map.of());
+    target.up();
+    return target;
+  }
+
   /** Starts a three-node cluster with another build's {@code bin/flotilla}. */
   public static FlotillaTarget start(Workspace workspace, int shards, String name, Path launcher) {
     // An inherited FLOTILLA_DIST would make the other build's launcher run this build.

@@ -13,6 +13,8 @@ import java.util.stream.Stream;
 
 /** Runs external programs to completion. */
 public final class Subprocesses {
+  private static final Duration SIGNAL_TIMEOUT = Duration.ofSeconds(30);
+
   private Subprocesses() {}
 
   /** Runs a command. A nonzero exit code aborts the benchmark. */
@@ -52,6 +54,11 @@ public final class Subprocesses {
       Thread.currentThread().interrupt();
       throw new BenchException("interrupted", e);
     }
+  }
+
+  /** Sends a signal, such as STOP or CONT, to a process. */
+  public static void signal(ProcessHandle process, String name) {
+    run(SIGNAL_TIMEOUT, Path.of("."), List.of("sh", "-c", "kill -" + name + " " + process.pid()));
   }
 
   /** Returns whether a program is on the PATH. */
