@@ -33,6 +33,7 @@ final class FakeRatisReplica {
   long term = 5;
   long flushed = -1;
   long committed = -1;
+  private long nextIndex;
 
   /**
    * @param stagingDir the staging directory for snapshot chunks
@@ -62,15 +63,17 @@ final class FakeRatisReplica {
                   case "getCurrentTerm" -> term;
                   case "getLeaderId" -> LEADER;
                   case "getFlushIndex" -> flushed;
+                  case "getNextIndex" -> nextIndex;
                   case "getLastCommittedIndex" -> committed;
                   case "getTmpDir" -> stagingDir.toFile();
-                  case "appendEntriesAsync" -> append();
+                  case "appendEntriesAsync" -> append((AppendEntriesRequestProto) arguments[0]);
                   case "installSnapshot" -> install((InstallSnapshotRequestProto) arguments[0]);
                   default -> throw new AssertionError("unexpected call: " + method);
                 });
   }
 
-  private CompletableFuture<AppendEntriesReplyProto> append() {
+  private CompletableFuture<AppendEntriesReplyProto> append(AppendEntriesRequestProto request) {
+    request.getEntriesList().forEach(entry -> nextIndex = entry.getIndex() + 1);
     CompletableFuture<AppendEntriesReplyProto> reply = new CompletableFuture<>();
     appends.add(reply);
     return reply;

@@ -93,7 +93,20 @@ class InboundRpcQueueTest {
     assertThat(queue.tryAppend(append(5, 1, InboundRpcQueue.MAX_QUEUED_ENTRIES))).isNotNull();
     long next = InboundRpcQueue.MAX_QUEUED_ENTRIES + 1;
     assertThat(queue.tryAppend(append(5, next, next))).isNull();
-    assertThat(queue.tryAppend(append(5, 1, 3))).as("sent again").isNotNull();
+    var unused = queue.enqueueAppend(append(5, 1, 3), NO_CHECK);
+    runTasks();
+    assertThat(replica.appends).as("entries that are sent again need no capacity").hasSize(2);
+  }
+
+  /** A truncation fsyncs the durability marker on the appending thread. */
+  @Test
+  void appendThatMayTruncateDoesNotRunInline() {
+    assertThat(queue.tryAppend(append(5, 1, 3))).isNotNull();
+    replica.term = 6; // The new leader's heartbeat has arrived.
+
+    assertThat(queue.tryAppend(append(6, 3, 4))).isNull();
+    assertThat(queue.tryAppend(append(6, 1, 0))).as("a heartbeat").isNotNull();
+    assertThat(queue.tryAppend(append(6, 4, 4))).isNotNull();
   }
 
   @Test

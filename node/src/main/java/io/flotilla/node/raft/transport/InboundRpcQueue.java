@@ -24,7 +24,7 @@ import org.jspecify.annotations.Nullable;
  * <p>If two threads append concurrently, Ratis throws and then considers an append in flight
  * forever; such a replica never campaigns. Ratis also holds one lock per replica while it fsyncs a
  * vote or installs a snapshot. A shared I/O thread must not wait for that lock, so it runs an
- * append itself only if no other RPC is running and only the log changes. Everything else is queued
+ * append itself only if no other RPC is running and the log only grows. Everything else is queued
  * in order for threads that may block.
  */
 public final class InboundRpcQueue {
@@ -86,10 +86,16 @@ public final class InboundRpcQueue {
       return null;
     }
     try {
-      return isFromCurrentLeader(request) ? acks.append(request) : null;
+      return isFromCurrentLeader(request) && !mayTruncate(request) ? acks.append(request) : null;
     } finally {
       serial.leave();
     }
+  }
+
+  /** A truncation lowers the durability marker, which is fsynced on the appending thread. */
+  private boolean mayTruncate(AppendEntriesRequestProto request) {
+    return request.getEntriesCount() > 0
+        && request.getEntries(0).getIndex() < replica.getRaftLog().getNextIndex();
   }
 
   /** Runs the task on the calling thread unless an RPC is running; returns whether it did. */
