@@ -364,6 +364,9 @@ public final class LinkedAppender extends LogAppenderBase {
   // ------------------------------------------------------------ responses
 
   private void onResponse(InFlightAppend sent, byte[] response) {
+    if (!isRunning()) {
+      return; // The next leader may be truncating the log, which holds its lock during an fsync.
+    }
     AppendEntriesReplyProto reply;
     try {
       reply = AppendEntriesReplyProto.parseFrom(response);
@@ -401,6 +404,15 @@ public final class LinkedAppender extends LogAppenderBase {
     }
     getLeaderState().onAppendEntriesReply(this, reply);
     notifyLogAppender();
+  }
+
+  /**
+   * Queues a step-down if the follower's term is higher. Ratis's version takes the server lock,
+   * which the step-down caused by an earlier response holds while it fsyncs the term.
+   */
+  @Override
+  public boolean onFollowerTerm(long followerTerm) {
+    return isRunning() && getLeaderState().onFollowerTerm(getFollower(), followerTerm);
   }
 
   private void succeeded(InFlightAppend sent) {
