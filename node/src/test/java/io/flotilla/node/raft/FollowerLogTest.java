@@ -184,6 +184,35 @@ final class FollowerLogTest {
     assertLogSurvivesARestart(0, 9);
   }
 
+  /** Ratis then deletes the old snapshots, purges the log and acknowledges the new snapshot. */
+  @Test
+  void snapshotInstallFsyncsItsRenames() throws Exception {
+    Path snapshot = snapshotOf(first.noOps(5));
+
+    try (RecordedFsyncs fsyncs = new RecordedFsyncs()) {
+      first.install(follower, snapshot, SNAPSHOT);
+
+      assertThat(fsyncs.within("finalizeSnapshot"))
+          .contains(cluster.groupDirectory(follower, GROUP));
+    }
+  }
+
+  /** The process may have exited between the renames and their fsync. */
+  @Test
+  void startupFsyncsInterruptedInstallThatItCompletes() throws Exception {
+    first.install(follower, snapshotOf(first.noOps(5)), SNAPSHOT);
+    Path root = cluster.groupDirectory(follower, GROUP);
+    cluster.stop(follower);
+    Path previous = Files.createDirectory(root.resolve("sm.tmp1"));
+
+    try (RecordedFsyncs fsyncs = new RecordedFsyncs()) {
+      cluster.start(follower);
+
+      assertThat(fsyncs.within("finishInterruptedInstall")).contains(root);
+    }
+    assertThat(previous).doesNotExist();
+  }
+
   private Path snapshotOf(ScriptedLog log) throws IOException {
     log.commit(SNAPSHOT).deliver(other, 0, SNAPSHOT);
     cluster.awaitApplied(other, GROUP, SNAPSHOT);

@@ -183,7 +183,8 @@ public final class LogPreflight {
           aside.getFirst());
       Files.move(aside.getFirst(), sm, StandardCopyOption.ATOMIC_MOVE);
       DurableFiles.syncDirectory(directory.root());
-    } else if (Files.exists(sm)) {
+    } else if (Files.exists(sm) && !aside.isEmpty()) {
+      DurableFiles.syncDirectory(directory.root()); // The renames may not be on disk yet.
       for (Path p : aside) {
         DurableFiles.removeTree(p);
       }

@@ -27,7 +27,7 @@ import org.jspecify.annotations.Nullable;
  * </pre>
  *
  * <p>Ratis would do the last three steps at once, under the lock that heartbeats need. This class
- * adds the empty chunk, so that only a few renames run under the lock.
+ * adds the empty chunk, so that only a few renames and their fsync run under the lock.
  *
  * <p>A chunk that is resent because its response was lost gets the same response; Ratis would abort
  * the transfer. When a snapshot replaces the log, Ratis drops queued writes and leaves those
