@@ -7,6 +7,7 @@ import io.flotilla.statemachine.transcripts.Notation;
 import io.flotilla.statemachine.transcripts.RealTimeRun;
 import io.flotilla.statemachine.transcripts.RespConnection;
 import io.flotilla.statemachine.transcripts.ServerSubject;
+import io.flotilla.statemachine.transcripts.ServerVersion;
 import io.flotilla.statemachine.transcripts.Transcript;
 import io.flotilla.statemachine.transcripts.TranscriptFiles;
 import java.nio.file.Path;
@@ -29,7 +30,8 @@ final class TranscriptsOnANodeTest {
    * Treats the node as the latest real Redis: lines marked {@code @ours} apply only to a bare state
    * machine.
    */
-  private static final Transcript.CheckFilter TARGET = Transcript.CheckFilter.realRedis("99.0");
+  private static final Transcript.CheckFilter TARGET =
+      Transcript.CheckFilter.realRedis(new ServerVersion("99.0", "99.0"));
 
   @TempDir Path directory;
 

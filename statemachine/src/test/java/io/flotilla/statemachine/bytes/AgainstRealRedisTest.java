@@ -78,7 +78,7 @@ class AgainstRealRedisTest {
       commands.add(command("ZSCORE", "z" + i, "m"));
     }
     List<Reply> replies = pipeline(commands);
-    boolean writesShortest = !redis().version().startsWith("7.0.");
+    boolean writesShortest = !redis().version().isBefore("7.2");
     for (int i = 0; i < ROUNDS; i++) {
       double ours = Doubles.parse(Ascii.bytes(texts.get(i)));
       String what = "'" + texts.get(i) + "', seed " + seed;

@@ -5,6 +5,7 @@ import io.flotilla.statemachine.bytes.Integers;
 import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.command.Command.Body;
 import io.flotilla.statemachine.command.CommandTable;
+import io.flotilla.statemachine.transcripts.ServerVersion;
 import java.util.List;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
@@ -27,8 +28,8 @@ final class CommandFilter {
   private static final long FAR_FUTURE_SECONDS = 4_000_000_000L;
 
   /**
-   * In Redis 7.2 these create their consumer even if it receives nothing, so the fuzzer creates it
-   * first.
+   * From Redis 7.2 on, these create their consumer even if it receives nothing, so for 7.0 the
+   * fuzzer creates it first.
    */
   private static final Set<String> CONSUMER_COMMANDS = Set.of("XREADGROUP", "XCLAIM", "XAUTOCLAIM");
 
@@ -65,8 +66,10 @@ final class CommandFilter {
   private static final long MIN_SATURATING_VALUE = -(1L << 62);
 
   private final CommandTable table;
+  private final ServerVersion oracle;
 
-  CommandFilter(CommandTable table) {
+  CommandFilter(CommandTable table, ServerVersion oracle) {
+    this.oracle = oracle;
     this.table = table;
   }
 
@@ -110,8 +113,8 @@ final class CommandFilter {
   }
 
   /** Whether the command must be preceded by one that creates its consumer. */
-  static boolean namesConsumer(FuzzCommand line) {
-    return CONSUMER_COMMANDS.contains(line.name());
+  boolean namesConsumer(FuzzCommand line) {
+    return oracle.isBefore("7.2") && CONSUMER_COMMANDS.contains(line.name());
   }
 
   /**
@@ -140,14 +143,14 @@ final class CommandFilter {
         : null;
   }
 
-  /** Whether MULTI queues the command both here and in Redis 7.0, which has no WITHSCORE. */
+  /** Whether MULTI queues the command on both sides. Redis 7.0 has no WITHSCORE. */
   boolean isQueued(FuzzCommand line) {
     Command command = table.find(line.argv());
     boolean needsRedis72 =
         line.size() >= 4 && (line.name().equals("ZRANK") || line.name().equals("ZREVRANK"));
     return command != null
         && command.acceptsCount(line.size())
-        && !needsRedis72
+        && !(needsRedis72 && oracle.isBefore("7.2"))
         && hasUnambiguousKeys(line);
   }
 
@@ -216,7 +219,7 @@ final class CommandFilter {
    * modified as strings, and BITFIELD SAT with a value so low that Redis saturates in the wrong
    * direction.
    */
-  private static boolean isDefined(FuzzCommand line) {
+  private boolean isDefined(FuzzCommand line) {
     String name = line.name();
     boolean lexicographic = name.contains("LEX");
     boolean saturates = false;
@@ -226,7 +229,8 @@ final class CommandFilter {
     }
     for (int i = 1; i < line.size(); i++) {
       // "*" uses the server's clock; 7.2 rejects IDs below the maximum deleted ID, 7.0 accepts them
-      if ((name.equals("XADD") && line.text(i).equals("*")) || name.equals("XSETID")) {
+      if ((name.equals("XADD") && line.text(i).equals("*"))
+          || (name.equals("XSETID") && oracle.isBefore("7.2"))) {
         return false;
       }
       // we start a new stream node when entries are more than 62 bits of milliseconds apart; Redis

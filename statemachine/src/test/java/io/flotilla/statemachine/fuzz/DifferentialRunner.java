@@ -3,6 +3,7 @@ package io.flotilla.statemachine.fuzz;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.command.CommandTable;
 import io.flotilla.statemachine.fuzz.Step.Kind;
+import io.flotilla.statemachine.rdb.DumpPayload;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.transcripts.BareMachine;
 import io.flotilla.statemachine.transcripts.Notation;
@@ -55,7 +56,7 @@ final class DifferentialRunner {
 
   DifferentialRunner(Oracle theirs, CommandTable table, InjectedBug fault) {
     this.theirs = theirs;
-    this.ours = new BareMachine(table);
+    this.ours = new BareMachine(table, theirs.version().featureLevel());
     this.fault = fault;
   }
 
@@ -258,7 +259,7 @@ final class DifferentialRunner {
 
   private @Nullable Difference compare(int stepIndex, FuzzCommand line, Reply our, Reply their) {
     encodingsMayDiffer |= KnownDifferences.mayConvertToSkiplist(line);
-    if (KnownDifferences.same(line, our, their, config.protocol())) {
+    if (KnownDifferences.same(line, our, their, config.protocol(), theirs.version())) {
       return null;
     }
     Difference difference = replyDifference(stepIndex, line, our, their);
@@ -471,11 +472,12 @@ final class DifferentialRunner {
     if (!(their instanceof Reply.Bulk theirPayload) || !(our instanceof Reply.Bulk ourPayload)) {
       return compare(stepIndex, dump, our, their);
     }
+    boolean own =
+        step.kind() == Kind.RESTORE_OWN_DUMP
+            ? KnownDifferences.canRestore(theirs.version(), ourPayload.bytes())
+            : !DumpPayload.hasValidFooter(theirPayload.bytes());
     FuzzCommand restore =
-        step.lines()
-            .getLast()
-            .replaced(
-                3, (step.kind() == Kind.RESTORE_OWN_DUMP ? ourPayload : theirPayload).bytes());
+        step.lines().getLast().replaced(3, (own ? ourPayload : theirPayload).bytes());
     return compare(stepIndex, restore, our(restore), their(restore));
   }
 

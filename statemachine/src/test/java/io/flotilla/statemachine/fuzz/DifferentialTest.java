@@ -14,7 +14,7 @@ import org.junit.jupiter.api.Test;
  * A fuzzer run of a few seconds that checks random commands from all command groups against a real
  * Redis. The seed is fixed, so a failure indicates a regression; use {@code bin/fuzz} to search for
  * new bugs for hours. {@code -Dtests.seed=7 -Ddifferential.commands=1000000} changes the seed and
- * the length.
+ * the length, and {@code -Ddifferential.groups=lists,sets} selects command groups.
  */
 class DifferentialTest {
   private static final long SEED = TestSeed.get();
@@ -34,13 +34,16 @@ class DifferentialTest {
 
   private static void compare(long commands) {
     assumeTrue(RealRedis.isInstalled(), "redis-server is not installed");
+    String chosen = System.getProperty("differential.groups", "");
+    List<String> groups =
+        chosen.isEmpty() ? Fuzzer.commandGroups() : List.of(chosen.split(",", -1));
     List<String> differences = new ArrayList<>();
-    try (RedisOracle oracle = new RedisOracle()) {
+    try (RedisOracle oracle = new RedisOracle(RealRedis.start())) {
       Fuzzer.Outcome outcome =
-          new Fuzzer(oracle, Fuzzer.commandGroups(), InjectedBug.NONE)
+          new Fuzzer(oracle, groups, InjectedBug.NONE)
               .run(
                   new Fuzzer.RunOptions(SEED, commands, null, MAX_DIFFERENCES),
-                  finding -> differences.add(Report.of(finding, Fuzzer.commandGroups(), oracle)),
+                  finding -> differences.add(Report.of(finding, groups, oracle)),
                   progress -> {});
       assertThat(differences).as("with seed %s", SEED).isEmpty();
       assertThat(outcome.countsBySignature()).as("with seed %s", SEED).isEmpty();

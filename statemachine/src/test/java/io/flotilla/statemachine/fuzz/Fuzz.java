@@ -1,5 +1,8 @@
 package io.flotilla.statemachine.fuzz;
 
+import io.flotilla.statemachine.transcripts.RealRedis;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.Callable;
@@ -55,6 +58,13 @@ final class Fuzz implements Callable<Integer> {
       defaultValue = "20")
   private int differences = 20;
 
+  @Option(
+      names = "--server",
+      paramLabel = "PATH",
+      description =
+          "The redis-server or valkey-server to compare with. Default: $FLOTILLA_REDIS_SERVER, or the one on the PATH.")
+  private @Nullable Path server;
+
   @Option(names = "--list", description = "List the command groups and exit.")
   private boolean list;
 
@@ -76,12 +86,14 @@ final class Fuzz implements Callable<Integer> {
       Fuzzer.commandGroups().forEach(System.out::println);
       return 0;
     }
-    if (!io.flotilla.statemachine.transcripts.RealRedis.isInstalled()) {
-      System.err.println("fuzz: redis-server is not installed: apt-get install redis-server");
+    Path program = server != null ? server : RealRedis.program().orElse(null);
+    if (program == null || !Files.isExecutable(program)) {
+      System.err.println(
+          "fuzz: no server found: install redis-server, or pass its path with --server");
       return NO_SERVER;
     }
-    try (RedisOracle oracle = new RedisOracle()) {
-      System.out.println("redis-server " + oracle.version());
+    try (RedisOracle oracle = new RedisOracle(RealRedis.start(program))) {
+      System.out.println(oracle.version() + ", feature level " + oracle.version().featureLevel());
       return selfTest ? selfTest(oracle) : fuzz(oracle);
     }
   }

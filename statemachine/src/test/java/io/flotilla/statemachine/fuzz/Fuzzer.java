@@ -2,6 +2,7 @@ package io.flotilla.statemachine.fuzz;
 
 import io.flotilla.statemachine.command.CommandTable;
 import io.flotilla.statemachine.commands.CommandGroups;
+import io.flotilla.statemachine.transcripts.ServerVersion;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.util.ArrayList;
@@ -28,14 +29,14 @@ final class Fuzzer {
   Fuzzer(Oracle oracle, Collection<String> commandGroups, InjectedBug bug) {
     CommandTable table = new CommandTable(CommandGroups.ALL);
     this.oracle = oracle;
-    this.filter = new CommandFilter(table);
-    this.generator = new Generator(Grammar.read(), commandGroups, filter);
+    this.filter = new CommandFilter(table, oracle.version());
+    this.generator = new Generator(Grammar.read(oracle.version()), commandGroups, filter);
     this.runner = new DifferentialRunner(oracle, table, bug);
   }
 
   /** All command groups, sorted by name. */
   static List<String> commandGroups() {
-    return Grammar.read().names();
+    return Grammar.read(ServerVersion.TARGET).names();
   }
 
   /**

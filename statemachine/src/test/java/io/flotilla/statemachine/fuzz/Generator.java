@@ -136,7 +136,7 @@ final class Generator {
         if (!filter.accepts(line)) {
           continue;
         }
-        if (!CommandFilter.namesConsumer(line)) {
+        if (!filter.namesConsumer(line)) {
           return List.of(line);
         }
         FuzzCommand consumer = CommandFilter.consumer(line);

@@ -1,5 +1,6 @@
 package io.flotilla.statemachine.fuzz;
 
+import io.flotilla.statemachine.transcripts.ServerVersion;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStream;
@@ -9,6 +10,7 @@ import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
+import java.util.Optional;
 import java.util.Random;
 import java.util.TreeMap;
 
@@ -38,8 +40,8 @@ final class Grammar {
 
   private Grammar() {}
 
-  /** Reads the file. */
-  static Grammar read() {
+  /** Reads the templates that this oracle understands. */
+  static Grammar read(ServerVersion oracle) {
     Grammar grammar = new Grammar();
     try (InputStream in = Grammar.class.getResourceAsStream(FILE)) {
       if (in == null) {
@@ -52,13 +54,28 @@ final class Grammar {
           group = new ArrayList<>();
           grammar.commandGroups.put(line.substring(1, line.length() - 1), group);
         } else if (!line.isBlank() && !line.startsWith("# ") && !line.equals("#")) {
-          group.add(form(line));
+          template(line, oracle).map(Grammar::form).ifPresent(group::add);
         }
       }
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
     return grammar;
+  }
+
+  /** Returns the line without its prefixes, unless it has some and the oracle meets none. */
+  private static Optional<String> template(String line, ServerVersion oracle) {
+    String rest = line;
+    boolean understood = !line.startsWith("@");
+    while (rest.startsWith("@")) {
+      String[] parts = rest.substring(1).split(" ", 2);
+      if (parts.length < 2 || !ServerVersion.isRequirement(parts[0])) {
+        throw new IllegalArgumentException("expected @8.8 or @valkey before a template: " + line);
+      }
+      understood |= oracle.meets(parts[0]);
+      rest = parts[1];
+    }
+    return understood ? Optional.of(rest) : Optional.empty();
   }
 
   /** The command group names, sorted. */

@@ -3,6 +3,7 @@ package io.flotilla.statemachine.fuzz;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.transcripts.Notation;
+import io.flotilla.statemachine.transcripts.ServerVersion;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
@@ -11,9 +12,9 @@ import java.util.regex.Pattern;
 import java.util.stream.IntStream;
 
 /**
- * Known differences between Redis 7.0 (the oracle) and Redis 7.2 (the target), and replies that
- * differ between any two servers. Each has a stated reason; nothing else may differ. They are also
- * listed in {@code docs/testing.md}.
+ * Known differences between each oracle and Flotilla, and replies that differ between any two
+ * servers. Each has a stated reason; nothing else may differ. They are also listed in {@code
+ * docs/testing.md}.
  */
 final class KnownDifferences {
   /** Maximum clock skew between the two sides during a run. */
@@ -36,10 +37,14 @@ final class KnownDifferences {
 
   private static final Pattern SIGNED_ZERO = Pattern.compile("-0(?![0-9]|\\.[0-9]*[1-9])");
 
+  private static final int PAYLOAD_FOOTER_BYTES = 10;
+  private static final int RDB_VERSION_7_2 = 11;
+
   private KnownDifferences() {}
 
   /** Whether the replies are equal apart from known differences. */
-  static boolean same(FuzzCommand line, Reply ours, Reply theirs, int protocol) {
+  static boolean same(
+      FuzzCommand line, Reply ours, Reply theirs, int protocol, ServerVersion oracle) {
     String name = line.name();
     if (UNORDERED_COMMANDS.contains(name)) {
       return Notation.format(Notation.sorted(normalize(ours, protocol)))
@@ -52,18 +57,15 @@ final class KnownDifferences {
     if (isError(theirs, "CROSSSLOT") && ours instanceof Reply.Error) {
       return true;
     }
+    if (oracle.isBefore("7.2") && changedInRedis72(line, ours, theirs)) {
+      return true;
+    }
     if (TTL_COMMANDS.contains(name)) {
       return isNear(ours, theirs, name.startsWith("P") ? 1 : 1000);
     }
     return switch (name) {
       // our payloads are not compressed; their contents are compared by restoring them
       case "DUMP" -> ours instanceof Reply.Bulk && theirs instanceof Reply.Bulk;
-      // in cluster mode 7.2 rejects another database immediately; 7.0 keeps parsing and rejects it
-      // at the end
-      case "COPY" ->
-          isError(ours, "ERR DB index is out of range")
-              && (isError(theirs, "ERR Copying to another database")
-                  || isError(theirs, "ERR syntax error"));
       case "SORT", "SORT_RO" ->
           matchesUnsorted(line, normalize(ours, protocol), theirs)
               || isStaleErrnoError(line, ours, theirs);
@@ -72,14 +74,6 @@ final class KnownDifferences {
           hasOption(line, "COUNT")
               && Notation.format(Notation.sorted(normalize(ours, protocol)))
                   .equals(Notation.format(Notation.sorted(theirs)));
-      // 7.2 has WITHSCORE
-      case "ZRANK", "ZREVRANK" ->
-          line.size() >= 4 && isError(theirs, "ERR wrong number of arguments");
-      // 7.2 formats the command name as in other errors
-      case "XREAD", "XREADGROUP" ->
-          isError(theirs, "ERR Unbalanced " + name + " list")
-              && isError(
-                  ours, "ERR Unbalanced '" + line.text(0).toLowerCase(Locale.ROOT) + "' list");
       case "OBJECT" ->
           (isCollectionEncoding(ours) && isCollectionEncoding(theirs))
               // INCRBYFLOAT stores an integer result as text, which only OBJECT ENCODING reveals
@@ -91,6 +85,33 @@ final class KnownDifferences {
               .equals(Notation.format(comparable(line, theirs)));
       default -> false;
     };
+  }
+
+  private static boolean changedInRedis72(FuzzCommand line, Reply ours, Reply theirs) {
+    return switch (line.name()) {
+      // in cluster mode 7.2 rejects another database immediately; 7.0 keeps parsing and rejects it
+      // at the end
+      case "COPY" ->
+          isError(ours, "ERR DB index is out of range")
+              && (isError(theirs, "ERR Copying to another database")
+                  || isError(theirs, "ERR syntax error"));
+      // 7.2 has WITHSCORE
+      case "ZRANK", "ZREVRANK" ->
+          line.size() >= 4 && isError(theirs, "ERR wrong number of arguments");
+      // 7.2 formats the command name as in other errors
+      case "XREAD", "XREADGROUP" ->
+          isError(theirs, "ERR Unbalanced " + line.name() + " list")
+              && isError(
+                  ours, "ERR Unbalanced '" + line.text(0).toLowerCase(Locale.ROOT) + "' list");
+      default -> false;
+    };
+  }
+
+  /**
+   * Whether the oracle accepts the RDB version of our payload. Valkey rejects Redis's after 7.2.
+   */
+  static boolean canRestore(ServerVersion oracle, byte[] payload) {
+    return !oracle.isValkey() || payload[payload.length - PAYLOAD_FOOTER_BYTES] <= RDB_VERSION_7_2;
   }
 
   /**

@@ -1,10 +1,14 @@
 package io.flotilla.statemachine.fuzz;
 
 import io.flotilla.statemachine.reply.Reply;
+import io.flotilla.statemachine.transcripts.ServerVersion;
 import java.util.List;
 
 /** The reference implementation. Commands are pipelined and replies arrive in order. */
 interface Oracle extends AutoCloseable {
+  /** The product and version whose replies the oracle gives. */
+  ServerVersion version();
+
   /** Clears all state and applies this configuration. */
   void reset(CaseConfig config);
 

@@ -4,6 +4,7 @@ import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.transcripts.RealRedis;
 import io.flotilla.statemachine.transcripts.ServerSubject;
+import io.flotilla.statemachine.transcripts.ServerVersion;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -15,8 +16,8 @@ final class RedisOracle implements Oracle {
   private final ServerSubject resp3Session;
   private ServerSubject session;
 
-  RedisOracle() {
-    redis = RealRedis.start();
+  RedisOracle(RealRedis redis) {
+    this.redis = redis;
     resp2Session = redis.session(2);
     resp3Session = redis.session(3);
     resp3Session.anyDigits();
@@ -25,8 +26,8 @@ final class RedisOracle implements Oracle {
     resp3Session.execute(args("DEBUG", "SET-ACTIVE-EXPIRE", "0"));
   }
 
-  /** The server's version. */
-  String version() {
+  @Override
+  public ServerVersion version() {
     return redis.version();
   }
 

@@ -5,6 +5,7 @@ import io.flotilla.statemachine.command.CommandTable;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.transcripts.BareMachine;
 import io.flotilla.statemachine.transcripts.Notation;
+import io.flotilla.statemachine.transcripts.ServerVersion;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
@@ -27,6 +28,11 @@ final class StateMachineOracle implements Oracle {
   StateMachineOracle(CommandTable table) {
     machine = new BareMachine(table);
     machine.verifyReads(false);
+  }
+
+  @Override
+  public ServerVersion version() {
+    return ServerVersion.TARGET;
   }
 
   @Override

@@ -119,7 +119,7 @@ class RdbFileTest {
             .contains("1-1 0-0 1", "entry 1-1 f v", "group group 1-1 1")
             .anyMatch(each -> each.startsWith("pending of group me: 1-1 "));
         assertThat(recorded.contents).as("seed %s", seed).isEqualTo(expected);
-        assertThat(recorded.about).containsEntry("redis-ver", redis.version());
+        assertThat(recorded.about).containsEntry("redis-ver", redis.version().redis());
         assertThat(recorded.others)
             .contains("functions " + library)
             .anyMatch(each -> each.startsWith("sizes " + (expected.size() + 1) + " "));

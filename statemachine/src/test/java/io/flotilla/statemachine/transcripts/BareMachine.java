@@ -49,16 +49,23 @@ public final class BareMachine implements Subject {
   private boolean verifyingReads = true;
   private Map<String, String> settings = Map.of();
   private @Nullable EntryBudget budget;
+  private final int featureLevel;
 
   /** Creates a state machine with these commands. */
   public BareMachine(CommandTable table) {
+    this(table, FeatureLevel.NEWEST);
+  }
+
+  /** Creates a state machine at this feature level. */
+  public BareMachine(CommandTable table, int featureLevel) {
+    this.featureLevel = featureLevel;
     this.table = table;
     machine = newInitializedMachine();
   }
 
   private ShardStateMachine newInitializedMachine() {
     ShardStateMachine fresh = empty();
-    fresh.apply(1, 0, new LogEntry.Raise(nowMillis, FeatureLevel.NEWEST));
+    fresh.apply(1, 0, new LogEntry.Raise(nowMillis, featureLevel));
     fresh.apply(1, ++index, new LogEntry.Genesis(nowMillis, new SipHash(1, 2)));
     fresh.apply(
         1,

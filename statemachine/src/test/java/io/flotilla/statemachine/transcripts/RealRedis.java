@@ -7,19 +7,25 @@ import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
+import java.util.Optional;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
 import org.awaitility.Awaitility;
 
 /**
  * Test oracle: a local redis-server running as a single-node cluster that owns every slot, on free
  * ports, in a temporary directory, without persistence.
+ *
+ * <p>The program is the one that {@code FLOTILLA_REDIS_SERVER} names, or else redis-server or
+ * valkey-server from the first directory of the PATH that has one.
  */
 public final class RealRedis implements AutoCloseable {
+  private static final String VARIABLE = "FLOTILLA_REDIS_SERVER";
 
   private final Process process;
   private final int port;
   private final Path directory;
-  private final String version;
+  private final ServerVersion version;
 
   private RealRedis(Process process, int port, Path directory) {
     this.process = process;
@@ -32,25 +38,41 @@ public final class RealRedis implements AutoCloseable {
           .atMost(TestTimeouts.WAIT)
           .until(() ->
               Notation.format(connection.call("CLUSTER", "INFO")).contains("cluster_state:ok"));
-      String info = Notation.inline(connection.call("INFO", "server"));
-      version = info.replaceAll(".*redis_version:([0-9.]+).*", "$1");
+      version = ServerVersion.ofInfo(Notation.inline(connection.call("INFO", "server")));
     }
   }
 
-  /** Whether redis-server is installed. */
+  /** Whether a server is installed or named. A wrong name fails a test instead of skipping it. */
   public static boolean isInstalled() {
+    return program().isPresent();
+  }
+
+  /** The server program that the environment selects. */
+  public static Optional<Path> program() {
+    String named = System.getenv().getOrDefault(VARIABLE, "");
+    if (!named.isEmpty()) {
+      return Optional.of(Path.of(named));
+    }
     return Arrays.stream(System.getenv().getOrDefault("PATH", "").split(":", -1))
-        .anyMatch(directory -> Files.isExecutable(Path.of(directory, "redis-server")));
+        .flatMap(directory ->
+            Stream.of(Path.of(directory, "redis-server"), Path.of(directory, "valkey-server")))
+        .filter(Files::isExecutable)
+        .findFirst();
+  }
+
+  /** Starts the server that the environment selects. */
+  public static RealRedis start() {
+    return start(program().orElseThrow());
   }
 
   /** Starts a server and waits until it serves all slots. */
-  public static RealRedis start() {
+  public static RealRedis start(Path program) {
     try {
       Path directory = Files.createTempDirectory("real-redis");
       int port = TestPorts.one();
       Process process =
           new ProcessBuilder(
-                  "redis-server",
+                  program.toString(),
                   "--port",
                   String.valueOf(port),
                   "--bind",
@@ -94,8 +116,8 @@ public final class RealRedis implements AutoCloseable {
     return connect();
   }
 
-  /** The version, such as 7.0.15. */
-  public String version() {
+  /** The product and its version. */
+  public ServerVersion version() {
     return version;
   }
 

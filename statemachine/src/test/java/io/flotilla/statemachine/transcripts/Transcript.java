@@ -156,6 +156,9 @@ public final class Transcript {
           annotations.add(line);
         }
         case "@since" -> {
+          if (!ServerVersion.isRequirement(rest)) {
+            throw syntaxError("expected a Redis version such as @since 8.0, or @since valkey");
+          }
           since = rest;
           annotations.add(line);
         }
@@ -245,24 +248,11 @@ public final class Transcript {
     /** Whether this exchange is checked. */
     boolean isChecked(Exchange exchange);
 
-    /** Selects the exchanges that apply to a real Redis of this version, such as 7.0.15. */
-    static CheckFilter realRedis(String version) {
-      return exchange -> exchange.ours().isEmpty() && isAtLeast(version, exchange.since());
-    }
-
-    private static boolean isAtLeast(String version, String required) {
-      if (required.isEmpty()) {
-        return true;
-      }
-      String[] has = version.split("\\.", -1);
-      String[] needs = required.split("\\.", -1);
-      for (int i = 0; i < Math.min(has.length, needs.length); i++) {
-        int order = Integer.compare(Integer.parseInt(has[i]), Integer.parseInt(needs[i]));
-        if (order != 0) {
-          return order > 0;
-        }
-      }
-      return true;
+    /** Selects the exchanges that apply to this server. */
+    static CheckFilter realRedis(ServerVersion version) {
+      return exchange ->
+          exchange.ours().isEmpty()
+              && (exchange.since().isEmpty() || version.meets(exchange.since()));
     }
   }
 
