@@ -47,14 +47,13 @@ final class AllBenchmarks implements Callable<Integer> {
   }
 
   /**
-   * The first three steps use their full method and take about 25 minutes on two cores. The others
-   * are shortened to share about 30 minutes. {@code memory} measures fewer data sets instead of
-   * smaller ones, which its noise would hide.
+   * The steps are shortened to share about 45 minutes on two cores; the first two get the most.
+   * {@code memory} measures fewer data sets instead of smaller ones, which its noise would hide.
    */
   static final List<Step> STEPS =
       List.of(
-          new Step("table", List.of()),
-          Step.of("shards"),
+          new Step("table", List.of("--seconds", "3", "--row-warm-up", "5")),
+          Step.of("shards --seconds 3 --row-warm-up 5"),
           Step.of("failover --kills 25"),
           Step.of("elections --warm-up 20 --freezes 5"),
           Step.of("start --rounds 1"),

@@ -43,7 +43,7 @@ import tools.jackson.databind.node.ObjectNode;
  * </ul>
  *
  * <p>The cluster has one node and one shard. As in Redis, each additional replica costs the same
- * again.
+ * again. The growth is also measured on three new nodes with default settings and no forced GC.
  */
 @Command(
     name = "memory",
@@ -52,12 +52,14 @@ final class MemoryBenchmark implements Callable<Integer> {
   private static final double MAX_RATIO = 1.0;
 
   /**
-   * An empty node's memory varies by this much between samples, because the log caches two 20 MB
-   * segments of varying fill. Smaller growth is noise.
+   * An empty node's memory varies by this much between samples, because the log caches up to two 20
+   * MB segments of varying fill. Smaller growth is noise.
    */
   private static final long NOISE_BYTES = 40_000_000;
 
   private static final Duration TIMEOUT = Duration.ofSeconds(60);
+
+  private static final Duration AFTER_LOAD = Duration.ofSeconds(5);
 
   /** Time for the kernel to reclaim memory that a process has released. */
   private static final Duration SETTLE = Duration.ofSeconds(2);
@@ -66,7 +68,8 @@ final class MemoryBenchmark implements Callable<Integer> {
    * By default a node's heap starts at 64 MB and never shrinks below that. Most of it is unused
    * without data, which would hide the growth.
    */
-  private static final String SMALLEST_HEAP = "-Xms8m";
+  private static final String SMALLEST_HEAP =
+      "-Xms8m -XX:MinHeapFreeRatio=0 -XX:MaxHeapFreeRatio=0";
 
   private static final int TOP_CLASSES = 12;
 
@@ -133,6 +136,10 @@ final class MemoryBenchmark implements Callable<Integer> {
       double ratio = flotilla.grown() / redis.grown();
       System.out.println(data.description() + ": " + Report.ratio(ratio));
       row.put("grown_ratio", ratio);
+      double byDefault = (double) growthWithDefaults(data, elements) / elements;
+      System.out.println("  with default settings: " + Report.ratio(byDefault / redis.grown()));
+      row.put("flotilla_default_grown_bytes_per_element", byDefault);
+      row.put("default_grown_ratio", byDefault / redis.grown());
       row.put("live_to_used_ratio", flotilla.live() / redis.live());
       row.put("resident_ratio", flotilla.resident() / redis.resident());
       if (redis.grown() * elements < NOISE_BYTES || flotilla.grown() <= 0) {
@@ -207,12 +214,26 @@ final class MemoryBenchmark implements Callable<Integer> {
 
   // ---------------------------------------------------------------- flotilla
 
+  /** Returns the largest growth in resident memory among three new nodes, as top would show it. */
+  private static long growthWithDefaults(DataSet data, int elements) {
+    try (Workspace workspace = new Workspace();
+        FlotillaTarget flotilla = FlotillaTarget.start(workspace, 1)) {
+      List<ProcessHandle> nodes = flotilla.processes();
+      long[] before = nodes.stream().mapToLong(ProcessStats::residentBytes).toArray();
+      data.fill(flotilla.port(), elements);
+      Workspace.pause(AFTER_LOAD);
+      long largest = 0;
+      for (int i = 0; i < before.length; i++) {
+        largest = Math.max(largest, ProcessStats.residentBytes(nodes.get(i)) - before[i]);
+      }
+      return largest;
+    }
+  }
+
   private Growth flotilla(DataSet data, int elements, ObjectNode row) {
     try (Workspace workspace = new Workspace();
         FlotillaTarget flotilla = FlotillaTarget.startSingleNode(workspace, SMALLEST_HEAP)) {
       ProcessHandle node = flotilla.process(0);
-      jcmd(node, "VM.set_flag", "MinHeapFreeRatio", "0");
-      jcmd(node, "VM.set_flag", "MaxHeapFreeRatio", "0");
       data.fill(flotilla.port(), elements);
       flush(flotilla.port());
       quiesce(flotilla);

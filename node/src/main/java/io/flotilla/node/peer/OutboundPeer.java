@@ -36,8 +36,8 @@ import org.slf4j.LoggerFactory;
  * They are tried in order, and the handshake verifies the peer's identity.
  *
  * <p>Backoff doubles from 50 ms to 2 s after each pass over all addresses, with jitter so that
- * nodes do not reconnect in lockstep; a successful connection resets it. A connection
- * from the peer ends the wait, so a restarted node has links in both directions at once. One line is logged when
+ * nodes do not reconnect in lockstep; a successful connection resets it. A connection from the peer
+ * ends the wait, so a restarted node has links in both directions at once. One line is logged when
  * the link comes up and one when it goes down, none for the attempts in between.
  *
  * <p>Threads: the mesh's event loop, except for address resolution.

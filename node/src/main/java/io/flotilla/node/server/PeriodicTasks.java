@@ -2,8 +2,8 @@ package io.flotilla.node.server;
 
 import io.flotilla.node.acl.LocalAclUsers;
 import io.flotilla.node.backup.LocalBackupSnapshots;
-import io.flotilla.node.guards.LeaderFitness;
 import io.flotilla.node.guards.HeapTrimmer;
+import io.flotilla.node.guards.LeaderFitness;
 import io.flotilla.node.guards.NodeMemory;
 import io.flotilla.node.metadata.DataDirectory;
 import io.flotilla.node.metadata.LeaderHints;

@@ -1,6 +1,7 @@
 package io.flotilla.node.raft;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.statemachine.ids.NodeId;
@@ -16,9 +17,34 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Closing a log joins its cache eviction thread, which may need the log's write lock. */
+/** Eviction of log segments from the heap. */
 @Tag("cluster")
 final class LogEvictionTest {
+  @Test
+  void leaderKeepsClosedSegmentUntilAllFollowersHaveIt(@TempDir Path directory) throws Exception {
+    try (RaftCluster cluster = RaftCluster.ofJournals(directory, 3, RaftCluster.stable())) {
+      GroupId group = cluster.createGroup();
+      NodeId leader = cluster.leader(group);
+      NodeId lagging = cluster.others(leader).getFirst();
+      cluster.stop(lagging);
+      long last = 0;
+      for (int i = 0; i < 10; i++) { // one and a half segments
+        last = cluster.write(group, "x".repeat(40_000)).index();
+      }
+      RaftHost follower = cluster.host(cluster.others(leader).getLast());
+      await().until(() -> follower.evictConsumedSegments() == 1);
+      assertThat(cluster.host(leader).evictConsumedSegments()).isZero();
+
+      cluster.start(lagging);
+      cluster.awaitApplied(lagging, group, last);
+
+      await().until(() -> cluster.host(leader).evictConsumedSegments() == 1);
+      assertThat(cluster.host(leader).evictConsumedSegments()).isZero();
+      assertThat(cluster.division(leader, group).getRaftLog().get(1).getIndex()).isEqualTo(1);
+    }
+  }
+
+  /** Closing a log joins its cache eviction thread, which may need the log's write lock. */
   @Test
   void closeStopsEvictionThreadBeforeTakingLock(@TempDir Path directory) throws Exception {
     try (RaftCluster cluster = RaftCluster.ofJournals(directory, 1, RaftCluster.stable())) {

@@ -1,0 +1,93 @@
+package io.flotilla.node.guards;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.time.Duration;
+import org.junit.jupiter.api.Test;
+
+final class HeapTrimmerTest {
+  private static final long MIB = 1 << 20;
+
+  private final FakeCollector collector = new FakeCollector();
+  private long dataBytes;
+  private long nanos;
+  private final HeapTrimmer trimmer = new HeapTrimmer(collector, () -> dataBytes, () -> nanos);
+
+  private static final class FakeCollector implements HeapTrimmer.Collector {
+    private long committed = 64 * MIB;
+    private long allocated;
+    private long cycles;
+    private boolean trimming;
+
+    @Override
+    public long committedBytes() {
+      return committed;
+    }
+
+    @Override
+    public long allocatedBytes() {
+      return allocated;
+    }
+
+    @Override
+    public long cycles() {
+      return cycles;
+    }
+
+    @Override
+    public void setTrimming(boolean enabled) {
+      trimming = enabled;
+    }
+  }
+
+  private boolean trimsAfter(Duration time, long allocatedMib) {
+    nanos += time.toNanos();
+    collector.allocated += allocatedMib * MIB;
+    trimmer.tick();
+    return collector.trimming;
+  }
+
+  private boolean trimsWhenIdle() {
+    return trimsAfter(HeapTrimmer.PERIOD, 1);
+  }
+
+  private boolean trimsUnderLoad() {
+    return trimsAfter(HeapTrimmer.PERIOD, 100);
+  }
+
+  private void trimTo(long committedMib) {
+    collector.committed = 2 * committedMib * MIB;
+    assertThat(trimsWhenIdle()).isTrue();
+    collector.committed = committedMib * MIB;
+    collector.cycles++;
+    assertThat(trimsWhenIdle()).isTrue();
+    collector.cycles++;
+    assertThat(trimsWhenIdle()).isFalse();
+  }
+
+  @Test
+  void unchangedHeapIsNeverTrimmed() {
+    assertThat(trimsAfter(Duration.ofHours(1), 100)).isFalse();
+    trimTo(1000);
+    collector.committed += 90 * MIB;
+    assertThat(trimsAfter(Duration.ofHours(1), 100)).isFalse();
+  }
+
+  @Test
+  void loadPostponesAndInterruptsTrimming() {
+    collector.committed = 500 * MIB;
+    assertThat(trimsUnderLoad()).isFalse();
+    assertThat(trimsWhenIdle()).isTrue();
+    assertThat(trimsUnderLoad()).isFalse();
+    assertThat(trimsWhenIdle()).isTrue();
+  }
+
+  @Test
+  void deletedDataIsReturnedAfterTheMinimumInterval() {
+    dataBytes = 900 * MIB;
+    trimTo(1000);
+    dataBytes = 0;
+    assertThat(trimsWhenIdle()).isFalse();
+    assertThat(trimsAfter(HeapTrimmer.MIN_INTERVAL, 1)).isTrue();
+  }
+}
