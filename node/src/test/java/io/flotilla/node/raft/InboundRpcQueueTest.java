@@ -90,12 +90,20 @@ class InboundRpcQueueTest {
   /** Ratis's log blocks the caller when its queue is full. */
   @Test
   void appendBeyondQueueLimitDoesNotRunInline() {
-    assertThat(queue.tryAppend(append(5, 1, InboundRpcQueue.MAX_QUEUED_ENTRIES))).isNotNull();
+    var filling = queue.enqueueAppend(append(5, 1, InboundRpcQueue.MAX_QUEUED_ENTRIES), NO_CHECK);
+    runTasks();
+    assertThat(filling).isNotDone();
     long next = InboundRpcQueue.MAX_QUEUED_ENTRIES + 1;
     assertThat(queue.tryAppend(append(5, next, next))).isNull();
     var unused = queue.enqueueAppend(append(5, 1, 3), NO_CHECK);
     runTasks();
     assertThat(replica.appends).as("entries that are sent again need no capacity").hasSize(2);
+  }
+
+  @Test
+  void longAppendDoesNotRunInline() {
+    assertThat(queue.tryAppend(append(5, 1, InboundRpcQueue.MAX_INLINE_ENTRIES + 1))).isNull();
+    assertThat(queue.tryAppend(append(5, 1, InboundRpcQueue.MAX_INLINE_ENTRIES))).isNotNull();
   }
 
   /** A truncation fsyncs the durability marker on the appending thread. */

@@ -44,6 +44,12 @@ public final class InboundRpcQueue {
   /** The corresponding limit in bytes. */
   private static final long MAX_QUEUED_BYTES = LOG_QUEUE_BYTES / 2;
 
+  /**
+   * Longer appends come from catching up. On a node that has just started, they would keep the I/O
+   * thread from its clients and the other groups for a second or more.
+   */
+  public static final int MAX_INLINE_ENTRIES = 64;
+
   /** Matches the leader's RPC timeout. */
   private static final TimeDuration FLUSH_TIMEOUT =
       TimeDuration.valueOf(RpcTimeouts.REQUEST_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
@@ -82,7 +88,9 @@ public final class InboundRpcQueue {
    */
   public @Nullable CompletableFuture<AppendEntriesReplyProto> tryAppend(
       AppendEntriesRequestProto request) {
-    if (!acks.staysWithin(MAX_QUEUED_ENTRIES, MAX_QUEUED_BYTES, request) || !serial.tryEnter()) {
+    if (request.getEntriesCount() > MAX_INLINE_ENTRIES
+        || !acks.staysWithin(MAX_QUEUED_ENTRIES, MAX_QUEUED_BYTES, request)
+        || !serial.tryEnter()) {
       return null;
     }
     try {
