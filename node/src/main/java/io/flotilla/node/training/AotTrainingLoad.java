@@ -20,11 +20,6 @@ import java.util.SplittableRandom;
  * key, a value that arrives in two reads) and recompiles when such a path is taken.
  */
 final class AotTrainingLoad {
-  /**
-   * Long enough for C2 to reach the code that runs once per entry; only its profiles are stored.
-   */
-  private static final Duration LOAD = Duration.ofSeconds(12);
-
   private static final int CONNECTIONS = 16;
 
   /** Rounds per connection before the workload switches commands and all clients reconnect. */
@@ -40,7 +35,10 @@ final class AotTrainingLoad {
 
   private static final String SMALL = "x".repeat(64);
 
-  /** Commands on keys of one slot; %s is its hash tag. */
+  /**
+   * Commands on keys of one slot; %s is its hash tag. A PING follows each element to mark the end
+   * of its replies, so a transaction must be one element: it would queue the PING.
+   */
   private static final List<String> EVERYTHING =
       List.of(
           "HELLO 3",
@@ -75,9 +73,7 @@ final class AotTrainingLoad {
           "TYPE {%s}z",
           "SCAN 0 COUNT 10",
           "DBSIZE",
-          "MULTI",
-          "INCR {%s}s",
-          "EXEC",
+          "MULTI\r\nINCR {%s}s\r\nEXEC",
           "DEL {%s}h {%s}l {%s}t {%s}z",
           "NOSUCHCOMMAND",
           "GET");
@@ -104,41 +100,48 @@ final class AotTrainingLoad {
           new Workload(4, "XADD {%s}stream * f " + SMALL),
           new Workload(1, "DEL {%s}k:%d"));
 
+  /**
+   * The result of one node's workload.
+   *
+   * @param served the repeated commands that succeeded
+   * @param completed false if the connection failed or a reply timed out
+   */
+  record Outcome(int served, boolean completed) {}
+
   private final int port;
   private final SplittableRandom random = new SplittableRandom(1);
-  private int replies;
+  private int served;
 
   private AotTrainingLoad(int port) {
     this.port = port;
   }
 
   /**
-   * Runs the workload and returns the number of replies. On a busy host a leader may be lost during
-   * the run; the profiles collected so far are still useful.
+   * Runs the workload for the duration, and each common command at least once. On a busy host a
+   * leader may be lost during the run; the profiles collected so far are still useful.
    */
-  static int run(int port) {
+  static Outcome run(int port, Duration duration) {
     AotTrainingLoad load = new AotTrainingLoad(port);
     try {
-      load.run();
+      load.run(duration);
+      return new Outcome(load.served, true);
     } catch (IOException e) {
       System.out.println("AOT training: the load ended early: " + e);
+      return new Outcome(load.served, false);
     }
-    return load.replies;
   }
 
-  private void run() throws IOException {
+  private void run(Duration duration) throws IOException {
     String tag;
     try (Client client = new Client(port)) {
       tag = ledTag(client);
       for (String command : EVERYTHING) {
         client.send(command.replace("%s", tag) + "\r\nPING\r\n");
-        while (!client.line().equals("+PONG")) {
-          replies++;
-        }
+        client.skipThrough("+PONG");
       }
     }
-    long until = System.nanoTime() + LOAD.toNanos();
-    for (int pass = 0; System.nanoTime() - until < 0; pass++) {
+    long until = System.nanoTime() + duration.toNanos();
+    for (int pass = 0; pass < COMMON.size() || System.nanoTime() - until < 0; pass++) {
       Workload workload = COMMON.get(pass % COMMON.size());
       repeat(workload.pipeline(), workload.command().replace("%s", tag));
     }
@@ -167,8 +170,7 @@ final class AotTrainingLoad {
       for (int round = 0; round <= ROUNDS; round++) {
         for (Client client : clients) {
           for (int i = 0; i < pipeline && round > 0; i++) {
-            client.skipReply();
-            replies++;
+            served += client.skipReply() ? 1 : 0;
           }
           if (round < ROUNDS) {
             client.send(requests(pipeline, command));
@@ -209,12 +211,20 @@ final class AotTrainingLoad {
       socket.getOutputStream().write(text.getBytes(StandardCharsets.US_ASCII));
     }
 
-    /** Skips a line and the bulk string it announces, if any. */
-    void skipReply() throws IOException {
+    void skipThrough(String lastLine) throws IOException {
+      String line;
+      do {
+        line = line();
+      } while (!line.equals(lastLine));
+    }
+
+    /** Skips a line and the bulk string it announces, if any. Returns false for an error. */
+    boolean skipReply() throws IOException {
       String first = line();
       if (first.startsWith("$") && !first.startsWith("$-")) {
         in.skipNBytes(Long.parseLong(first.substring(1)) + 2);
       }
+      return !first.startsWith("-");
     }
 
     String line() throws IOException {

@@ -8,6 +8,7 @@ import io.flotilla.node.server.RunningNode;
 import java.io.IOException;
 import java.net.ServerSocket;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -46,6 +47,11 @@ public final class AotTrainingRun {
   private static final int CLIENT = 0;
   private static final int ADMIN = 3;
 
+  /**
+   * Long enough for C2 to reach the code that runs once per entry; only its profiles are stored.
+   */
+  private static final Duration LOAD = Duration.ofSeconds(10);
+
   /** A host that needs longer goes without a cache. */
   private static final int SECONDS_MAX = 120;
 
@@ -67,7 +73,7 @@ public final class AotTrainingRun {
             });
     limit.start();
     try {
-      run(Path.of(arguments[0]), Arrays.asList(arguments).subList(1, arguments.length));
+      run(Path.of(arguments[0]), Arrays.asList(arguments).subList(1, arguments.length), LOAD);
       System.exit(NodeExitCode.STOPPED.code);
     } catch (IOException | ConfigException | ExecutionException | RuntimeException e) {
       System.err.println("AOT training: " + e);
@@ -76,7 +82,8 @@ public final class AotTrainingRun {
     }
   }
 
-  private static void run(Path directory, List<String> command)
+  /** Returns the outcome of each node's workload. */
+  static List<AotTrainingLoad.Outcome> run(Path directory, List<String> command, Duration load)
       throws IOException, ConfigException, ExecutionException, InterruptedException {
     int[][] ports = freePorts();
     List<NodeConfig> configs = new ArrayList<>();
@@ -91,13 +98,13 @@ public final class AotTrainingRun {
       List<RunningNode> nodes = all(threads, starts);
       Future<Integer> trained =
           threads.submit(() -> command.isEmpty() ? 0 : commandLine(command, ports[0][ADMIN]));
-      List<Callable<Integer>> loads = new ArrayList<>();
+      List<Callable<AotTrainingLoad.Outcome>> loads = new ArrayList<>();
       for (int[] port : ports) {
-        loads.add(() -> AotTrainingLoad.run(port[CLIENT]));
+        loads.add(() -> AotTrainingLoad.run(port[CLIENT], load));
       }
-      int served = all(threads, loads).stream().mapToInt(i -> i).sum();
+      List<AotTrainingLoad.Outcome> outcomes = all(threads, loads);
       int exitCode = trained.get();
-      System.out.println("AOT training: " + served + " replies; the CLI exited with " + exitCode);
+      System.out.println("AOT training: " + outcomes + "; the CLI exited with " + exitCode);
       all(
           threads,
           nodes.stream()
@@ -108,6 +115,7 @@ public final class AotTrainingRun {
                         return true;
                       })
               .toList());
+      return outcomes;
     }
   }
 
