@@ -13,8 +13,6 @@ import io.flotilla.statemachine.bytes.HashSlot;
 import io.flotilla.statemachine.bytes.Printable;
 import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.command.Meter;
-import io.flotilla.statemachine.datatypes.HashValue;
-import io.flotilla.statemachine.datatypes.Value;
 import io.flotilla.statemachine.expiry.Expirable;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -106,12 +104,16 @@ final class LargeKeyLoader {
    * @param onChunk runs on the calling thread after each acknowledged chunk
    */
   void load(
-      byte[] key, Value value, long expiresAtMillis, ImportCounters counters, Runnable onChunk) {
+      byte[] key,
+      LargeValue value,
+      long expiresAtMillis,
+      ImportCounters counters,
+      Runnable onChunk) {
     StallDetector stall = new StallDetector(onWait);
     if (!conflicts.replaces()) {
       LoadOutcome current = sendWithRetries(key, ImportBatch.compare(key), stall);
       if (current.getExists()) {
-        conflicts.resolve(key, ValueFingerprint.of(value), expiresAtMillis, current, counters);
+        conflicts.resolve(key, value.fingerprint(), expiresAtMillis, current, counters);
         return;
       }
     }
@@ -230,7 +232,7 @@ final class LargeKeyLoader {
   private boolean finish(
       byte[] tempKey,
       byte[] key,
-      Value value,
+      LargeValue value,
       long expiresAtMillis,
       ImportCounters counters,
       StallDetector stall) {
@@ -262,7 +264,7 @@ final class LargeKeyLoader {
       }
       boolean renamed = !gone && (conflicts.replaces() || outcome.getNumbers(1) == 1);
       if (renamed) {
-        counters.loaded(value.type().toString(), value.weight());
+        counters.loaded(value.type(), value.elements());
         counters.chunked();
         return true;
       }
@@ -276,33 +278,28 @@ final class LargeKeyLoader {
    * Handles a missing temporary key. Returns true, and counts the key as expired, if the value has
    * expired.
    */
-  private boolean countIfExpired(Value value, long expiresAtMillis, ImportCounters counters) {
+  private boolean countIfExpired(LargeValue value, long expiresAtMillis, ImportCounters counters) {
     long now = wallMillis.getAsLong();
     boolean keyExpired = expiresAtMillis != Expirable.NEVER && expiresAtMillis <= now;
-    if (keyExpired || (value instanceof HashValue hash && allFieldsExpired(hash, now))) {
+    if (keyExpired || value.allFieldsExpired(now)) {
       counters.expired();
       return true;
     }
     return false;
   }
 
-  private static boolean allFieldsExpired(HashValue hash, long now) {
-    boolean[] anyLive = {false};
-    hash.forEach((field, content) -> {
-      long until = hash.expiresAtMillis(field);
-      anyLive[0] |= until < 0 || until > now;
-    });
-    return !anyLive[0];
-  }
-
   /** Handles a key that has been written in the meantime, possibly by this import. */
   private boolean resolveExisting(
-      byte[] key, Value value, long expiresAtMillis, ImportCounters counters, StallDetector stall) {
+      byte[] key,
+      LargeValue value,
+      long expiresAtMillis,
+      ImportCounters counters,
+      StallDetector stall) {
     LoadOutcome current = sendWithRetries(key, ImportBatch.compare(key), stall);
     if (!current.getExists()) {
       return false;
     }
-    conflicts.resolve(key, ValueFingerprint.of(value), expiresAtMillis, current, counters);
+    conflicts.resolve(key, value.fingerprint(), expiresAtMillis, current, counters);
     return true;
   }
 

@@ -2,11 +2,13 @@ package io.flotilla.node.rdbimport;
 
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.Doubles;
+import io.flotilla.statemachine.datatypes.DataType;
 import io.flotilla.statemachine.datatypes.HashValue;
 import io.flotilla.statemachine.datatypes.ListValue;
 import io.flotilla.statemachine.datatypes.PendingEntry;
 import io.flotilla.statemachine.datatypes.SetValue;
 import io.flotilla.statemachine.datatypes.SortedSetValue;
+import io.flotilla.statemachine.datatypes.StreamBlockSequence;
 import io.flotilla.statemachine.datatypes.StreamConsumer;
 import io.flotilla.statemachine.datatypes.StreamEntry;
 import io.flotilla.statemachine.datatypes.StreamGroup;
@@ -14,8 +16,9 @@ import io.flotilla.statemachine.datatypes.StreamId;
 import io.flotilla.statemachine.datatypes.StreamValue;
 import io.flotilla.statemachine.datatypes.StringValue;
 import io.flotilla.statemachine.datatypes.Value;
-import io.flotilla.statemachine.rdb.StreamPayloadBuilder;
+import io.flotilla.statemachine.rdb.UnindexedCollection;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 
 /**
@@ -25,7 +28,8 @@ import java.util.List;
  * <p>Commands are limited in size (decision 0009) but values are not, and a RESTORE of several
  * megabytes would block the shard while it is decoded. The value is therefore built with ordinary
  * client commands: SETRANGE, RPUSH, SADD, ZADD, HSET with HPEXPIREAT, and XADD with XGROUP and
- * XCLAIM. From feature level 3, RESTORE with APPEND replaces thousands of XADD commands at a time.
+ * XCLAIM. From feature level 3, RESTORE with APPEND takes a stream's blocks instead of an XADD for
+ * each entry.
  *
  * <p>All of them except those for lists and streams are idempotent, which {@link Sink#chunk}
  * reports: such a chunk is simply resent if its outcome is unknown.
@@ -56,7 +60,6 @@ final class LargeValueSplitter {
   private final List<byte[][]> commands = new ArrayList<>();
   private final boolean packsEntries;
   private long bytes;
-  private StreamPayloadBuilder packed = new StreamPayloadBuilder();
 
   private LargeValueSplitter(byte[] key, Sink sink, boolean idempotent, boolean packsEntries) {
     this.packsEntries = packsEntries;
@@ -72,7 +75,17 @@ final class LargeValueSplitter {
    * @return the number of pending entries skipped because the stream no longer contains them; no
    *     command can make those pending again
    */
-  static long write(Value value, byte[] key, boolean packsEntries, Sink sink) {
+  static long write(LargeValue value, byte[] key, boolean packsEntries, Sink sink) {
+    return switch (value) {
+      case LargeValue.Built built -> writeValue(built.value(), key, packsEntries, sink);
+      case LargeValue.Listed listed -> {
+        new LargeValueSplitter(key, sink, true, packsEntries).members(listed.collection());
+        yield 0;
+      }
+    };
+  }
+
+  private static long writeValue(Value value, byte[] key, boolean packsEntries, Sink sink) {
     boolean idempotent = !(value instanceof ListValue || value instanceof StreamValue);
     LargeValueSplitter splitter = new LargeValueSplitter(key, sink, idempotent, packsEntries);
     long skipped = 0;
@@ -177,7 +190,7 @@ final class LargeValueSplitter {
       if (size > 0 && size + addedBytes > CHUNK_BYTES) {
         end();
       }
-      arguments.addAll(List.of(more));
+      Collections.addAll(arguments, more);
       size += addedBytes;
     }
 
@@ -189,6 +202,23 @@ final class LargeValueSplitter {
         size = 0;
       }
     }
+  }
+
+  private void members(UnindexedCollection collection) {
+    VariadicCommand variadic;
+    if (collection.type().equals(DataType.SET)) {
+      variadic = new VariadicCommand("SADD");
+      collection.forEach((member, content, score) -> variadic.add(member));
+    } else if (collection.type().equals(DataType.HASH)) {
+      variadic = new VariadicCommand("HSET");
+      collection.forEach((member, content, score) -> variadic.add(member, content));
+    } else {
+      variadic = new VariadicCommand("ZADD", "NX");
+      collection.forEach(
+          (member, content, score) -> variadic.add(Ascii.bytes(Doubles.format(score)), member));
+    }
+    variadic.end();
+    flush();
   }
 
   private void string(StringValue string) {
@@ -224,20 +254,18 @@ final class LargeValueSplitter {
   }
 
   private long stream(StreamValue stream) {
-    stream.visit(
-        StreamId.MIN,
-        StreamId.MAX,
-        false,
-        entry -> {
-          if (packsEntries && entry.bytes() <= CHUNK_BYTES) {
-            pack(entry);
-          } else {
-            appendPacked();
+    if (packsEntries) {
+      StreamBlockSequence.write(stream, PAYLOAD_BYTES, this::append, this::xadd);
+    } else {
+      stream.visit(
+          StreamId.MIN,
+          StreamId.MAX,
+          false,
+          entry -> {
             xadd(entry);
-          }
-          return true;
-        });
-    appendPacked();
+            return true;
+          });
+    }
     add(
         ImportBatch.arg("XSETID"),
         key,
@@ -253,24 +281,8 @@ final class LargeValueSplitter {
     return skipped;
   }
 
-  /** Payloads end between blocks, so that the stream gets the blocks that XADD would build. */
-  private void pack(StreamEntry entry) {
-    if (entry.startsBlock() && packed.bytes() >= PAYLOAD_BYTES) {
-      appendPacked();
-    }
-    packed.add(entry);
-  }
-
-  private void appendPacked() {
-    if (!packed.isEmpty()) {
-      add(
-          ImportBatch.arg("RESTORE"),
-          key,
-          ImportBatch.arg(0),
-          packed.build(),
-          ImportBatch.arg("APPEND"));
-      packed = new StreamPayloadBuilder();
-    }
+  private void append(byte[] blocks) {
+    add(ImportBatch.arg("RESTORE"), key, ImportBatch.arg(0), blocks, ImportBatch.arg("APPEND"));
   }
 
   private void xadd(StreamEntry entry) {

@@ -88,10 +88,8 @@ public final class LocalImportExecutor {
       LoadRequest request,
       Duration timeout)
       throws InterruptedException {
-    List<List<PendingRequest>> all = new ArrayList<>();
-    for (LoadWork work : request.getWorkList()) {
-      all.add(toRequests(table, work));
-    }
+    List<List<PendingRequest>> all =
+        request.getWorkList().stream().map(work -> toRequests(table, work)).toList();
     loop.execute(() -> {
       Strand strand = shard.strand(loop, NO_OP_LISTENER);
       for (List<PendingRequest> work : all) {
@@ -101,14 +99,17 @@ public final class LocalImportExecutor {
     long deadlineNanos = System.nanoTime() + timeout.toNanos();
     LoadResponse.Builder b = LoadResponse.newBuilder();
     for (List<PendingRequest> work : all) {
-      List<Object> outcomes = new ArrayList<>();
-      for (PendingRequest each : work) {
-        outcomes.add(await(each, deadlineNanos));
-      }
-      b.addOutcomes(
-          outcomes.size() == 1 ? writeOutcome(outcomes.get(0)) : compareOutcome(outcomes));
+      b.addOutcomes(outcome(work, deadlineNanos));
     }
     return b.build();
+  }
+
+  private static LoadOutcome outcome(List<PendingRequest> work, long deadlineNanos)
+      throws InterruptedException {
+    Object first = await(work.getFirst(), deadlineNanos);
+    return work.size() == 1
+        ? writeOutcome(first)
+        : compareOutcome(List.of(first, await(work.getLast(), deadlineNanos)));
   }
 
   private static Object await(PendingRequest pending, long deadlineNanos)

@@ -2,6 +2,7 @@ package io.flotilla.node.rdbimport;
 
 import io.flotilla.proto.metadata.MetadataState;
 import io.flotilla.proto.metadata.Node;
+import io.flotilla.proto.metadata.Shard;
 import io.flotilla.proto.nodes.SurveyResponse;
 import io.flotilla.statemachine.bytes.HashSlot;
 import io.flotilla.statemachine.datatypes.StringValue;
@@ -9,21 +10,61 @@ import io.flotilla.statemachine.datatypes.Value;
 import io.flotilla.statemachine.metadata.SlotRanges;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.IntToLongFunction;
+import java.util.function.Supplier;
 
 /**
- * The memory that a file's keys will need, by slot. It only leads to warnings, because keys may
+ * The memory that a file's keys need, by slot. Nothing is rejected because of it, since keys may
  * replace existing ones, expire or be evicted during the import.
  */
 public final class MemoryEstimate {
   /** Approximately what the keyspace counts for a key besides its name and value. */
   private static final int KEY_OVERHEAD_BYTES = 72;
 
+  /** Replaying less data than this takes a fraction of a second. */
+  private static final long SNAPSHOT_MIN_BYTES = 8 << 20;
+
+  /** A snapshot rewrites all of a shard's data, so it may have at most this many times as much. */
+  private static final int SNAPSHOT_MAX_RATIO = 8;
+
   private final long[] slotBytes = new long[HashSlot.COUNT];
 
   void add(byte[] key, Value value) {
     long valueBytes =
         value instanceof StringValue ? value.bytesUpTo(Long.MAX_VALUE) : value.footprint();
+    add(key, valueBytes);
+  }
+
+  void add(byte[] key, long valueBytes) {
     slotBytes[HashSlot.of(key)] += KEY_OVERHEAD_BYTES + key.length + valueBytes;
+  }
+
+  /**
+   * Returns the shards that have received so much that a snapshot is worth its cost.
+   *
+   * @param survey asks the nodes for the bytes in their slots; called only if that matters
+   */
+  public List<Shard> shardsToSnapshot(MetadataState state, Supplier<List<SurveyResponse>> survey) {
+    List<Shard> grown =
+        state.getShardsList().stream()
+            .filter(shard -> bytesOf(shard, state) >= SNAPSHOT_MIN_BYTES)
+            .toList();
+    List<SurveyResponse> surveys = grown.isEmpty() ? List.of() : survey.get();
+    return grown.stream()
+        .filter(shard ->
+            surveys.stream()
+                .allMatch(each ->
+                    sum(shard, state, slot -> slot < each.getBytesCount() ? each.getBytes(slot) : 0)
+                        <= SNAPSHOT_MAX_RATIO * bytesOf(shard, state)))
+        .toList();
+  }
+
+  private long bytesOf(Shard shard, MetadataState state) {
+    return sum(shard, state, slot -> slotBytes[slot]);
+  }
+
+  private static long sum(Shard shard, MetadataState state, IntToLongFunction bytesOfSlot) {
+    return SlotRanges.ownedBy(shard, state).stream().mapToLong(bytesOfSlot).sum();
   }
 
   /** Returns a warning for each surveyed node that has less free memory than its replicas need. */
@@ -33,10 +74,7 @@ public final class MemoryEstimate {
       long needed =
           state.getShardsList().stream()
               .filter(shard -> shard.getReplicasList().contains(node.getId()))
-              .mapToLong(shard ->
-                  SlotRanges.ownedBy(shard, state).stream()
-                      .mapToLong(slot -> slotBytes[slot])
-                      .sum())
+              .mapToLong(shard -> bytesOf(shard, state))
               .sum();
       for (SurveyResponse survey : surveys) {
         if (survey.getNodeId().equals(node.getId()) && needed > survey.getRoomBytes()) {

@@ -20,6 +20,7 @@ import io.flotilla.statemachine.datatypes.Value;
 import io.flotilla.statemachine.expiry.Expirable;
 import io.flotilla.statemachine.rdb.DumpPayload;
 import io.flotilla.statemachine.rdb.RdbFile;
+import io.flotilla.statemachine.rdb.UnindexedCollection;
 import java.io.IOException;
 import java.io.InputStream;
 import java.util.ArrayList;
@@ -179,10 +180,11 @@ public final class RdbImport {
   /**
    * Reads the file to its end. The stream must start at the position where the import resumes.
    *
+   * @return the memory that the keys take
    * @throws ImportException if the import cannot continue
    * @throws IOException if reading the stream fails
    */
-  public void run(InputStream file) throws IOException {
+  public MemoryEstimate run(InputStream file) throws IOException {
     RdbFile.Position from =
         begin.hasFrom()
             ? new RdbFile.Position(
@@ -205,6 +207,7 @@ public final class RdbImport {
     send(reader.position());
     awaitInFlight();
     reportProgress(reader.position(), true);
+    return memory;
   }
 
   /**
@@ -245,22 +248,61 @@ public final class RdbImport {
 
     @Override
     public void key(long database, byte[] key, Value value, long fileExpiresAtMillis) {
-      awaitUsers();
       long expiresAtMillis = filter.adjustExpiry(fileExpiresAtMillis);
       filter.adjustFieldExpiries(value);
+      if (beginKey(database, key, expiresAtMillis)) {
+        if (isTooLong(value)) {
+          window.counters.tooLong(key);
+        } else {
+          memory.add(key, value);
+          if (begin.getCheckOnly()) {
+            count(value);
+          } else {
+            importKey(key, value, expiresAtMillis, reader.position());
+          }
+        }
+      }
+      endKey();
+    }
+
+    @Override
+    public void collection(
+        long database, byte[] key, UnindexedCollection collection, long fileExpiresAtMillis) {
+      if (collection.bytes() <= LARGE_BYTES
+          || collection.longest() + COMMAND_OVERHEAD_BYTES > maxElementBytes) {
+        key(database, key, collection.index(), fileExpiresAtMillis);
+        return;
+      }
+      long expiresAtMillis = filter.adjustExpiry(fileExpiresAtMillis);
+      if (beginKey(database, key, expiresAtMillis)) {
+        memory.add(key, collection.footprint());
+        LargeValue value = new LargeValue.Listed(collection);
+        if (begin.getCheckOnly()) {
+          window.counters.chunked();
+          window.counters.loaded(value.type(), value.elements());
+        } else {
+          importLargeKey(key, value, expiresAtMillis, reader.position());
+        }
+      }
+      endKey();
+    }
+
+    /** Returns whether the key is to be imported, and counts it otherwise. */
+    private boolean beginKey(long database, byte[] key, long expiresAtMillis) {
+      awaitUsers();
       if (!begin.getAllDatabases() && !wanted(database)) {
         window.counters.otherDatabase(database);
       } else if (!filter.matches(key)) {
         window.counters.otherName();
       } else if (expiresAtMillis != Expirable.NEVER && expiresAtMillis <= wallMillis.getAsLong()) {
         window.counters.expired();
-      } else if (begin.getCheckOnly()) {
-        check(key, value);
-      } else if (isTooLong(value)) {
-        window.counters.tooLong(key);
       } else {
-        importKey(key, value, expiresAtMillis, reader.position());
+        return true;
       }
+      return false;
+    }
+
+    private void endKey() {
       maybeReportProgress(reader.position());
       nextKeyPosition = reader.position();
     }
@@ -369,16 +411,12 @@ public final class RdbImport {
         .setWrittenMillis(filter.writtenMillis());
   }
 
-  private void check(byte[] key, Value value) {
-    if (isTooLong(value)) {
-      window.counters.tooLong(key);
-      return;
-    }
+  /** Counts a value as if it had been loaded. */
+  private void count(Value value) {
     if (isLarge(value) || value.bytesUpTo(maxCommandBytes) > maxCommandBytes) {
       window.counters.chunked();
     }
     window.counters.loaded(value.type().toString(), value.weight());
-    memory.add(key, value);
   }
 
   /** Whether the value has an element too large for any command. */
@@ -428,12 +466,7 @@ public final class RdbImport {
     byte[] payload =
         isLarge(value) || hasEntriesOver(value, payloadMax) ? null : DumpPayload.of(value);
     if (payload == null || payload.length + COMMAND_OVERHEAD_BYTES > payloadMax) {
-      send(nextKeyPosition);
-      awaitInFlight();
-      largeKeys.load(key, value, expiresAtMillis, window.counters, this::heartbeat);
-      acknowledged.add(window.counters.toProto());
-      window = new Window();
-      reportProgress(endPosition, false);
+      importLargeKey(key, new LargeValue.Built(value), expiresAtMillis, endPosition);
       return;
     }
     Item item = new Item(key, payload, expiresAtMillis, value);
@@ -442,6 +475,16 @@ public final class RdbImport {
     if (window.bytes >= WINDOW_BYTES || window.items.size() >= WINDOW_KEYS) {
       send(endPosition);
     }
+  }
+
+  private void importLargeKey(
+      byte[] key, LargeValue value, long expiresAtMillis, RdbFile.Position endPosition) {
+    send(nextKeyPosition);
+    awaitInFlight();
+    largeKeys.load(key, value, expiresAtMillis, window.counters, this::heartbeat);
+    acknowledged.add(window.counters.toProto());
+    window = new Window();
+    reportProgress(endPosition, false);
   }
 
   /** Sends the current window once the previous one is acknowledged. */

@@ -12,13 +12,17 @@ import io.flotilla.proto.nodes.LoadOutcome;
 import io.flotilla.proto.nodes.LoadRequest;
 import io.flotilla.proto.nodes.LoadResponse;
 import io.flotilla.statemachine.bytes.Ascii;
+import io.flotilla.statemachine.bytes.SipHash;
 import io.flotilla.statemachine.command.CommandTable;
 import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.commands.CommandGroups;
+import io.flotilla.statemachine.datatypes.Value;
 import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.statemachine.ids.ShardId;
 import io.flotilla.statemachine.log.EntryBudget;
 import io.flotilla.statemachine.reply.Reply;
+import io.flotilla.statemachine.snapshot.ChunkReader;
+import io.flotilla.statemachine.snapshot.Digest;
 import io.flotilla.statemachine.transcripts.BareMachine;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
@@ -28,6 +32,7 @@ import java.util.Arrays;
 import java.util.Collections;
 import java.util.HexFormat;
 import java.util.List;
+import java.util.Map;
 import java.util.UUID;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
@@ -59,6 +64,7 @@ final class LargeStreamImportTest {
     assertThat(byXadd.count("XADD")).isEqualTo(ENTRIES);
     assertThat(byAppend.count("RESTORE")).isBetween(3, 10);
     assertThat(byAppend.count("XADD")).as("only the oversized entry").isEqualTo(1);
+    assertThat(byAppend.digest()).isEqualTo(byXadd.digest());
     assertThat(byAppend.describe()).isEqualTo(byXadd.describe()).isEqualTo(EXPECTED);
   }
 
@@ -93,17 +99,20 @@ final class LargeStreamImportTest {
     Shard source = new Shard();
     source.call("XADD s 1-0 field " + "v".repeat(200_000)); // creates the temporary key by XADD
     for (int i = 2; i <= ENTRIES; i++) {
-      source.call("XADD s " + i + "-0" + " f 1".repeat(25));
+      source.call("XADD s " + i + "-0 " + "f".repeat(1_000) + " 1");
     }
     Shard shard = new Shard();
     shard.file = file(source);
+    shard.machine.settings(Map.of("stream-node-max-entries", "1")); // repeats the field names
+    shard.machine.reset();
     shard.machine.budget(new EntryBudget(1 << 30, 1 << 20, 1 << 20, EntryBudget.DEFAULT_STEPS));
 
     shard.load(FeatureLevel.RESTORE_APPEND);
 
     assertThat(shard.count("RESTORE")).isEqualTo(1);
     assertThat(shard.call("EXISTS " + shard.appendedKey)).isEqualTo(Reply.ZERO);
-    assertThat(shard.describe()).isEqualTo(source.describe());
+    assertThat(shard.call("XLEN s")).isEqualTo(Reply.integer(ENTRIES));
+    assertThat(shard.describe().getFirst()).isEqualTo(source.describe().getFirst());
   }
 
   /** Entries with changing fields and sizes, one that is too large for a payload, and a group. */
@@ -219,6 +228,31 @@ final class LargeStreamImportTest {
     Reply call(String line) {
       return machine.execute(
           Arrays.stream(line.split(" ", -1)).map(Ascii::bytes).toArray(byte[][]::new));
+    }
+
+    /** Returns the digest that replicas compare, without the log indexes at which keys changed. */
+    String digest() throws IOException {
+      ByteArrayOutputStream snapshot = new ByteArrayOutputStream();
+      machine.machine().beginSnapshot(snapshot::writeBytes);
+      while (machine.machine().hasWork()) {
+        machine.machine().step(Integer.MAX_VALUE);
+      }
+      Digest digest = new Digest();
+      new ChunkReader(new ByteArrayInputStream(snapshot.toByteArray()))
+          .readKeys(header ->
+              new ChunkReader.KeyConsumer() {
+                @Override
+                public SipHash hash() {
+                  return new SipHash(0, 0);
+                }
+
+                @Override
+                public void key(byte[] key, Value value, long expiresAtMillis, long version) {
+                  digest.key(key, value, expiresAtMillis, 0);
+                }
+              });
+      assertThat(digest.hex()).isNotEqualTo(new Digest().hex());
+      return digest.hex();
     }
 
     /**

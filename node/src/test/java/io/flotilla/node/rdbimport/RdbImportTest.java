@@ -168,6 +168,13 @@ final class RdbImportTest {
       source.call("HSET", "large hash", "field" + i, filler + i);
       source.call("XADD", "large stream", "*", "f", filler, "g", "" + i);
     }
+    for (int i = 0; i < 17_000; i++) { // enough members to be left unindexed
+      String member = filler.substring(0, 30) + i;
+      source.call("SADD", "set of many", member);
+      source.call("ZADD", "zset of many", "" + -i / 7.0, member);
+      source.call("HSET", "hash of many", member, "" + i);
+    }
+    source.call("PEXPIREAT", "zset of many", "" + (NOW + 8_000_000));
     source.call("SETRANGE", "large string", "3000000", "end");
     source.call("PEXPIREAT", "large string", "" + (NOW + 9_000_000));
     source.call("HPEXPIREAT", "large hash", "" + (NOW + 5_000_000), "FIELDS", "1", "field9");
@@ -317,6 +324,17 @@ final class RdbImportTest {
     assertThat(broken).as("seed %s", seed).isPositive();
     assertThat(shard.content()).as("seed %s", seed).isEqualTo(source.content());
     assertThat(keys).isEqualTo(source.content().size());
+  }
+
+  @Test
+  void checkCountsWhatIsLoaded() throws IOException {
+    byte[] file = file(source());
+    ImportBegin load = begin(ImportExisting.IMPORT_EXISTING_FAIL);
+    ImportBegin check = load.toBuilder().setCheckOnly(true).build();
+
+    ImportCounts checked = run(new FaultyShard(0), stream(file), check).getCounts();
+
+    assertThat(checked).isEqualTo(run(new FaultyShard(0), stream(file), load).getCounts());
   }
 
   @Test

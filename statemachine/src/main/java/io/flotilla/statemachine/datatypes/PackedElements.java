@@ -30,7 +30,9 @@ public final class PackedElements {
 
   /** Appends a listpack element with a valid tag, given its length including the tag. */
   public void add(byte[] array, int at, int length) {
-    if (PackedElement.isCanonical(array, at, length)) {
+    if (length == 1) { // a small integer or the empty string
+      sink.u8(array[at]);
+    } else if (PackedElement.isCanonical(array, at, length)) {
       sink.raw(array, at, length);
     } else {
       byte[] canonical = PackedElement.of(PackedElement.bytes(array, at));
@@ -39,10 +41,11 @@ public final class PackedElements {
     count++;
   }
 
-  /** Removes all elements. */
-  public void clear() {
-    sink.clear();
-    count = 0;
+  /** Packs and appends an element. */
+  public void pack(byte[] element) {
+    byte[] packed = PackedElement.of(element);
+    sink.raw(packed, 0, packed.length);
+    count++;
   }
 
   /** The number of elements. */

@@ -46,11 +46,11 @@ final class StreamBlock {
   private static final int NEWEST_AT = 16;
   private static final int WEIGHT_AT = 32;
   private static final int DELETED_AT = 36;
-  private static final int HEADER_BYTES = 40;
+  static final int HEADER_BYTES = 40;
 
-  private static final int OWN_FIELDS = 1;
-  private static final int HAS_SEQ = 2;
-  private static final int FLAG_BITS = 2;
+  static final int OWN_FIELDS = 1;
+  static final int HAS_SEQ = 2;
+  static final int FLAG_BITS = 2;
 
   /** Size of a listpack's header and end marker. */
   private static final int LISTPACK_FRAME = 7;
@@ -70,6 +70,11 @@ final class StreamBlock {
     return idAt(block, 0);
   }
 
+  /** The ID at this offset, such as the start of a block. */
+  static StreamId id(byte[] array, int at) {
+    return new StreamId((long) LONG.get(array, at), (long) LONG.get(array, at + 8));
+  }
+
   /** The id of the last entry that it ever held. */
   static StreamId newest(Leaf block) {
     return idAt(block, NEWEST_AT);
@@ -81,9 +86,7 @@ final class StreamBlock {
   }
 
   private static StreamId idAt(Leaf block, int at) {
-    return new StreamId(
-        (long) LONG.get(block.array, block.start + at),
-        (long) LONG.get(block.array, block.start + at + 8));
+    return id(block.array, block.start + at);
   }
 
   private static void idAt(Leaf block, int at, StreamId id) {
@@ -93,6 +96,13 @@ final class StreamBlock {
 
   private static int weight(Leaf block) {
     return (int) INT.get(block.array, block.start + WEIGHT_AT);
+  }
+
+  /** Fills in the header of a block without deleted entries. */
+  static void setHeader(Leaf block, StreamId id, StreamId newest, int weight) {
+    idAt(block, 0, id);
+    idAt(block, NEWEST_AT, newest);
+    INT.set(block.array, block.start + WEIGHT_AT, weight);
   }
 
   // ---------------------------------------------------------------- adding
@@ -110,15 +120,14 @@ final class StreamBlock {
   static Leaf create(StreamId id, byte[][] packed) {
     ByteSink sink = new ByteSink(HEADER_BYTES + 8 + length(packed, 0, 2));
     sink.u64(0).u64(0).u64(0).u64(0).u32(0).u32(0).varint(packed.length / 2);
-    int weight = LISTPACK_FRAME + integerWeight(packed.length / 2) + integerWeight(0);
+    int weight = headerWeight(packed.length / 2);
     for (int i = 0; i < packed.length; i += 2) {
       sink.raw(packed[i], 0, packed[i].length);
       weight += weight(packed[i].length);
     }
     Leaf block = Leaf.of(sink.toByteArray());
     block.count = 0;
-    idAt(block, 0, id);
-    INT.set(block.array, WEIGHT_AT, weight);
+    setHeader(block, id, id, weight);
     append(block, id, packed);
     return block;
   }
@@ -127,22 +136,8 @@ final class StreamBlock {
   static void append(Leaf block, StreamId id, byte[][] packed) {
     StreamId first = id(block);
     boolean same = hasFields(block, packed);
-    long msDelta = id.ms() - first.ms();
-    long seq = msDelta == 0 ? id.seq() - first.seq() : id.seq();
-    int pairs = packed.length / 2;
     ByteSink entry = new ByteSink(32);
-    // the delta has only 62 bits: an ID that is farther ahead starts a new block (isFull)
-    entry.varint(msDelta << FLAG_BITS | (same ? 0 : OWN_FIELDS) | (seq == 0 ? 0 : HAS_SEQ));
-    if (seq != 0) {
-      entry.varint(seq);
-    }
-    if (!same) {
-      entry.varint(pairs);
-    }
-    // flags, milliseconds, seq, and how many elements the entry takes
-    int weight = 2 + integerWeight(msDelta) + integerWeight(id.seq() - first.seq());
-    weight += integerWeight(pairs + 3L + (same ? 0 : pairs + 1));
-    weight += same ? 0 : integerWeight(pairs);
+    int weight = writeEntryHead(entry, first, id.ms(), id.seq(), packed.length / 2, same);
     int at = block.gap(block.end, 0, entry.size() + length(packed, same ? 1 : 0, same ? 2 : 1));
     System.arraycopy(entry.array(), 0, block.array, at, entry.size());
     at += entry.size();
@@ -154,6 +149,30 @@ final class StreamBlock {
     block.count++;
     INT.set(block.array, block.start + WEIGHT_AT, weight(block) + weight);
     idAt(block, NEWEST_AT, id);
+  }
+
+  /**
+   * Writes what precedes an entry's elements, and returns its weight.
+   *
+   * @param first the block's ID
+   * @param same whether the entry has the block's fields
+   */
+  static int writeEntryHead(
+      ByteSink sink, StreamId first, long ms, long seq, int pairs, boolean same) {
+    long msDelta = ms - first.ms();
+    long storedSeq = msDelta == 0 ? seq - first.seq() : seq;
+    // the delta has only 62 bits: an ID that is farther ahead starts a new block (isFull)
+    sink.varint(msDelta << FLAG_BITS | (same ? 0 : OWN_FIELDS) | (storedSeq == 0 ? 0 : HAS_SEQ));
+    if (storedSeq != 0) {
+      sink.varint(storedSeq);
+    }
+    if (!same) {
+      sink.varint(pairs);
+    }
+    // flags, milliseconds, seq, and how many elements the entry takes
+    int weight = 2 + integerWeight(msDelta) + integerWeight(seq - first.seq());
+    weight += integerWeight(pairs + 3L + (same ? 0 : pairs + 1));
+    return weight + (same ? 0 : integerWeight(pairs));
   }
 
   private static int length(byte[][] packed, int from, int step) {
@@ -185,18 +204,28 @@ final class StreamBlock {
    * would be full, the ID delta is too large, or Flotilla's own size limit is reached.
    */
   static boolean isFull(Leaf block, StreamId id, long bytes, EncodingLimits limits) {
+    long msDelta = id.ms() - id(block).ms();
+    return isFull(weight(block), block.count, deletedCount(block), msDelta, bytes, limits);
+  }
+
+  /** The same for a block that is described by its weight and its numbers of entries. */
+  static boolean isFull(
+      int weight, int count, int deletedCount, long msDelta, long bytes, EncodingLimits limits) {
     int settingBytes = limits.streamNodeMaxBytes();
     int settingEntries = limits.streamNodeMaxEntries();
-    int deletedCount = deletedCount(block);
     int maxBytes = settingBytes <= 0 || settingBytes > MAX_BYTES ? MAX_BYTES : settingBytes;
-    return (long) weight(block) + integerWeight(block.count) + integerWeight(deletedCount) + bytes
-            >= maxBytes
-        || (settingEntries > 0 && block.count + deletedCount >= settingEntries)
-        || (id.ms() - id(block).ms()) >>> (Long.SIZE - FLAG_BITS) != 0;
+    return (long) weight + integerWeight(count) + integerWeight(deletedCount) + bytes >= maxBytes
+        || (settingEntries > 0 && count + deletedCount >= settingEntries)
+        || msDelta >>> (Long.SIZE - FLAG_BITS) != 0;
+  }
+
+  /** The weight of an empty block with this many fields, without their names. */
+  static int headerWeight(int pairs) {
+    return LISTPACK_FRAME + integerWeight(pairs) + integerWeight(0);
   }
 
   /** Size of an element of this packed length in a listpack, including its trailing length. */
-  private static int weight(int packedLength) {
+  static int weight(int packedLength) {
     return packedLength
         + (packedLength <= 127 ? 1 : packedLength < 16383 ? 2 : packedLength < 2097151 ? 3 : 4);
   }
@@ -372,11 +401,6 @@ final class StreamBlock {
       int length = PackedElement.length(array, elementAt);
       visitor.packed(array, elementAt, length);
       return elementAt + length;
-    }
-
-    @Override
-    public boolean startsBlock() {
-      return at == entriesAt;
     }
 
     /** Returns the offsets of all entries in order. */

@@ -16,7 +16,4 @@ public interface StreamEntry {
 
   /** Visits the alternating fields and values without unpacking them. */
   void forEachPacked(PackedVisitor visitor);
-
-  /** Whether it is the first entry of one of the stream's blocks. */
-  boolean startsBlock();
 }

@@ -240,11 +240,7 @@ public final class StreamValue implements Value {
 
   /** Adds an entry. Its ID must be greater than {@link #lastId}. */
   public void add(StreamId id, byte[][] fieldsAndValues, EncodingLimits limits) {
-    addPacked(id, StreamBlock.pack(fieldsAndValues), limits);
-  }
-
-  /** Adds an entry whose fields and values are {@link PackedElement packed}, and copies them. */
-  public void addPacked(StreamId id, byte[][] packed, EncodingLimits limits) {
+    byte[][] packed = StreamBlock.pack(fieldsAndValues);
     int last = blocks.last();
     if (last != LeafSequence.NONE) {
       long bytes = 0;

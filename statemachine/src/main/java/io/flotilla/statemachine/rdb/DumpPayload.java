@@ -74,12 +74,6 @@ public final class DumpPayload {
       sink.u8(RdbFile.FUNCTION);
       writer.string(text);
     }
-    return withFooter(sink);
-  }
-
-  /** Completes a payload whose content Redis 7.0 can read. */
-  static byte[] withFooter(ByteSink sink) {
-    RdbWriter writer = new RdbWriter(sink);
     writer.littleEndian(VERSION_REDIS_7_0, VERSION_BYTES);
     writer.littleEndian(Crc64.update(0, sink.array(), 0, sink.size()), Long.BYTES);
     return sink.toByteArray();

@@ -99,14 +99,21 @@ final class PackedEncodings {
     return elements;
   }
 
+  @SuppressWarnings("ReferenceEquality") // UNLIMITED is a singleton
   private void listpackEntry(PackedElements elements, RestoreMeter meter) {
     int from = at;
     skip(listpackContentBytes());
     int length = at - from;
-    meter.unpacked(PackedElement.unpackedLength(bytes, from));
+    if (meter != RestoreMeter.UNLIMITED) {
+      meter.unpacked(PackedElement.unpackedLength(bytes, from));
+    }
     elements.add(bytes, from, length);
     int back = backBytes(length);
     require(back + 1);
+    if (back == 1) {
+      check(bytes[at++] == length, "listpack element length mismatch");
+      return;
+    }
     for (int i = back - 1, left = length; i >= 0; i--, left >>>= 7) {
       int expected = (left & 0x7f) | (i > 0 ? 0x80 : 0);
       check((bytes[at + i] & 0xff) == expected, "listpack element length mismatch");

@@ -145,6 +145,12 @@ public final class RdbFile {
      */
     void key(long database, byte[] key, Value value, long expiresAtMillis);
 
+    /** Like {@link #key}, for a set, hash or sorted set with many members. */
+    default void collection(
+        long database, byte[] key, UnindexedCollection collection, long expiresAtMillis) {
+      key(database, key, collection.index(), expiresAtMillis);
+    }
+
     /** Receives the source of a function library. */
     void functions(byte[] library);
 
@@ -355,22 +361,42 @@ public final class RdbFile {
 
   private void value(
       int type, byte[] key, int version, long database, long expiresAtMillis, Listener listener) {
-    Value value = reader.read(type);
-    updatePosition(version, database);
-    String error = errors.take();
-    long tooLong = source.takeTooLong();
-    if (tooLong > 0) {
-      listener.damaged(
-          database,
-          key,
-          "string of " + tooLong + " bytes exceeds the limit of " + source.maxStringBytes);
-    } else if (error != null) {
-      listener.damaged(database, key, error);
-    } else if (value.isEmpty()) {
+    Value value;
+    if (UnindexedCollection.supports(type)) {
+      long count = source.count();
+      if (UnindexedCollection.suits(count)) {
+        UnindexedCollection collection = reader.unindexed(type, count);
+        if (endValue(key, version, database, listener)) {
+          listener.collection(database, key, collection, expiresAtMillis);
+        }
+        return;
+      }
+      value = reader.members(type, count);
+    } else {
+      value = reader.read(type);
+    }
+    if (!endValue(key, version, database, listener)) {
+      return;
+    }
+    if (value.isEmpty()) {
       listener.empty(database, key);
     } else {
       listener.key(database, key, value, expiresAtMillis);
     }
+  }
+
+  /** Moves the position past a value. Returns false, and reports the key, if it is damaged. */
+  private boolean endValue(byte[] key, int version, long database, Listener listener) {
+    updatePosition(version, database);
+    String error = errors.take();
+    long tooLong = source.takeTooLong();
+    if (tooLong > 0) {
+      error = "string of " + tooLong + " bytes exceeds the limit of " + source.maxStringBytes;
+    }
+    if (error != null) {
+      listener.damaged(database, key, error);
+    }
+    return error == null;
   }
 
   private void skipArray() {

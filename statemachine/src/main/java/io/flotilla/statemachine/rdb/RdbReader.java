@@ -69,14 +69,12 @@ final class RdbReader {
           }
           case RdbType.LIST_QUICKLIST -> quicklist(false);
           case RdbType.LIST_QUICKLIST_2 -> quicklist(true);
-          case RdbType.SET -> set();
+          case RdbType.SET, RdbType.HASH, RdbType.SORTED_SET_2 -> members(type, source.count());
           case RdbType.SET_INTSET -> intset();
           case RdbType.SET_LISTPACK -> packedSet();
-          case RdbType.SORTED_SET -> sortedSet(false);
-          case RdbType.SORTED_SET_2 -> sortedSet(true);
+          case RdbType.SORTED_SET -> sortedSet(false, source.count());
           case RdbType.SORTED_SET_ZIPLIST -> packedSortedSet(elements(PackedEncodings::ziplist));
           case RdbType.SORTED_SET_LISTPACK -> listpackSortedSet();
-          case RdbType.HASH -> hash();
           case RdbType.HASH_ZIPMAP -> zipmap();
           case RdbType.HASH_ZIPLIST -> packedHash(elements(PackedEncodings::ziplist));
           case RdbType.HASH_LISTPACK -> listpackHash();
@@ -117,6 +115,20 @@ final class RdbReader {
       throw new CorruptException("empty collection");
     }
     return value;
+  }
+
+  /** Reads a value of a type that {@link UnindexedCollection#supports}, after its count. */
+  Value members(int type, long count) {
+    return switch (type) {
+      case RdbType.SET -> set(count);
+      case RdbType.HASH -> hash(count);
+      default -> sortedSet(true, count);
+    };
+  }
+
+  /** Like {@link #members}, but builds no indexes. */
+  UnindexedCollection unindexed(int type, long count) {
+    return UnindexedCollection.read(type, count, source, hash, errors);
   }
 
   /** Whether {@link #read} supports this value type in a file. */
@@ -199,8 +211,7 @@ final class RdbReader {
 
   // ---------------------------------------------------------------- sets
 
-  private SetValue set() {
-    long count = source.count();
+  private SetValue set(long count) {
     SetValue set =
         SetValue.empty(
             hash,
@@ -241,9 +252,9 @@ final class RdbReader {
 
   // ---------------------------------------------------------------- sorted sets
 
-  private SortedSetValue sortedSet(boolean binary) {
+  private SortedSetValue sortedSet(boolean binary, long count) {
     SortedSetValue set = SortedSetValue.empty(hash, true);
-    for (long remaining = source.count(); remaining > 0; remaining--) {
+    for (long remaining = count; remaining > 0; remaining--) {
       byte[] member = source.string();
       put(
           set,
@@ -288,8 +299,7 @@ final class RdbReader {
 
   // ---------------------------------------------------------------- hashes
 
-  private HashValue hash() {
-    long count = source.count();
+  private HashValue hash(long count) {
     HashValue value = HashValue.restoring(hash, count > limits.hashMaxListpackEntries());
     for (long remaining = count; remaining > 0; remaining--) {
       checkNotDuplicate(value.set(source.string(), source.string(), limits));

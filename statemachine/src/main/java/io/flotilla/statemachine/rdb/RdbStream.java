@@ -5,12 +5,12 @@ import io.flotilla.statemachine.bytes.ByteSource.CorruptException;
 import io.flotilla.statemachine.datatypes.EncodingLimits;
 import io.flotilla.statemachine.datatypes.PackedElement;
 import io.flotilla.statemachine.datatypes.PackedElements;
+import io.flotilla.statemachine.datatypes.StreamBuilder;
 import io.flotilla.statemachine.datatypes.StreamConsumer;
 import io.flotilla.statemachine.datatypes.StreamGroup;
 import io.flotilla.statemachine.datatypes.StreamId;
 import io.flotilla.statemachine.datatypes.StreamValue;
 import java.nio.ByteBuffer;
-import java.util.Arrays;
 import java.util.Map;
 import java.util.TreeMap;
 
@@ -44,14 +44,13 @@ final class RdbStream {
   private static final int PENDING_BYTES = 64;
 
   private final RdbSource source;
-  private final EncodingLimits limits;
   private final int type;
   private final RdbValidationErrors errors;
-  private final StreamValue stream = StreamValue.empty();
+  private final StreamBuilder builder;
 
   RdbStream(RdbSource source, EncodingLimits limits, int type, RdbValidationErrors errors) {
     this.source = source;
-    this.limits = limits;
+    this.builder = new StreamBuilder(limits);
     this.type = type;
     this.errors = errors;
   }
@@ -77,6 +76,7 @@ final class RdbStream {
         node(new StreamId(id.getLong(), id.getLong()), packed);
       });
     }
+    StreamValue stream = builder.build();
     count(source.length() == stream.size(), "stream length mismatch");
     StreamId last = id();
     if (stream.lastEntryId().isAfter(last)) {
@@ -94,7 +94,7 @@ final class RdbStream {
     }
     stream.setMetadata(last, added, deleted);
     for (long remaining = source.count(); remaining > 0; remaining--) {
-      group();
+      group(stream);
     }
     if (type >= RdbType.STREAM_4) {
       producers();
@@ -141,7 +141,7 @@ final class RdbStream {
     }
 
     /** Advances past an element and returns its offset. */
-    private int take() {
+    int take() {
       check(remaining > 0, "stream entry extends past the end of its node");
       remaining--;
       int taken = at;
@@ -149,9 +149,8 @@ final class RdbStream {
       return taken;
     }
 
-    byte[] packed() {
-      int from = take();
-      return Arrays.copyOfRange(all.array(), from, at);
+    byte[] array() {
+      return all.array();
     }
 
     long number() {
@@ -177,15 +176,15 @@ final class RdbStream {
     Elements elements = new Elements(PackedEncodings.listpack(packed, source.meter));
     long entries = elements.number();
     long deleted = elements.number();
-    byte[][] fields = new byte[elements.count(1)][];
+    int[] shared = new int[2 * elements.count(1)];
     long nameBytes = 0;
-    for (int i = 0; i < fields.length; i++) {
-      fields[i] = elements.packed();
-      nameBytes += PackedElement.unpackedLength(fields[i], 0);
+    for (int i = 0; i < shared.length; i += 2) {
+      shared[i] = elements.take();
+      nameBytes += PackedElement.unpackedLength(elements.array(), shared[i]);
     }
     check(elements.number() == 0, "stream node header has no terminator");
     while (!elements.isAtEnd()) {
-      if (entry(id, fields, nameBytes, elements)) {
+      if (entry(id, shared, nameBytes, elements)) {
         entries--;
       } else {
         deleted--;
@@ -194,29 +193,32 @@ final class RdbStream {
     count(entries == 0 && deleted == 0, "stream node entry count mismatch");
   }
 
-  /** Reads a node's next entry and adds it. Returns false if it is a deleted one. */
-  private boolean entry(StreamId nodeId, byte[][] fields, long nameBytes, Elements elements) {
+  /**
+   * Reads a node's next entry and adds it. Returns false if it is a deleted one.
+   *
+   * @param shared the offsets of the node's fields, each followed by a place for that of a value
+   */
+  private boolean entry(StreamId nodeId, int[] shared, long nameBytes, Elements elements) {
     long flags = elements.number();
-    StreamId id = new StreamId(nodeId.ms() + elements.number(), nodeId.seq() + elements.number());
+    long ms = nodeId.ms() + elements.number();
+    long seq = nodeId.seq() + elements.number();
     boolean same = (flags & SAME_FIELDS) != 0;
-    int pairs = same ? fields.length : elements.count(2);
-    byte[][] content = new byte[2 * pairs][];
-    for (int i = 0; i < pairs; i++) {
-      content[2 * i] = same ? fields[i] : elements.packed();
-      content[2 * i + 1] = elements.packed();
+    int[] offsets = same ? shared : new int[2 * elements.count(2)];
+    for (int i = same ? 1 : 0; i < offsets.length; i += same ? 2 : 1) {
+      offsets[i] = elements.take();
     }
+    int pairs = offsets.length / 2;
     long expectedElements = same ? pairs + 3L : 2L * pairs + 4;
     check(elements.number() == expectedElements, "stream entry element count mismatch");
     if ((flags & DELETED) != 0) {
       return false;
     }
     check(
-        pairs > 0 && id.isAfter(stream.lastId()),
+        pairs > 0 && builder.accepts(ms, seq),
         "stream entries are empty or not in ascending order");
-    long before = stream.footprint();
-    stream.addPacked(id, content, limits);
+    boolean namesStored = builder.add(ms, seq, elements.array(), offsets, pairs);
     if (same) { // the payload has these names once; the stream compares and may repeat them
-      source.meter.repeated(nameBytes, stream.footprint() - before >= nameBytes);
+      source.meter.repeated(nameBytes, namesStored);
     }
     return true;
   }
@@ -226,7 +228,7 @@ final class RdbStream {
   /** Delivery data of a pending entry whose consumer has not been read yet. */
   private record Delivered(long millis, long deliveries) {}
 
-  private void group() {
+  private void group(StreamValue stream) {
     byte[] name = source.string();
     errors.check(stream.group(name) == null, "duplicate consumer group");
     StreamId last = id();

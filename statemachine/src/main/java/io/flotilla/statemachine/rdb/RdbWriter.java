@@ -256,7 +256,7 @@ final class RdbWriter {
   }
 
   private long nodes(StreamValue stream) {
-    StreamNodeWriter nodes = new StreamNodeWriter(this, false);
+    StreamNodeWriter nodes = new StreamNodeWriter(this);
     stream.visit(
         StreamId.MIN,
         StreamId.MAX,
@@ -268,7 +268,7 @@ final class RdbWriter {
     return nodes.finish();
   }
 
-  void id(StreamId id) {
+  private void id(StreamId id) {
     length(id.ms());
     length(id.seq());
   }

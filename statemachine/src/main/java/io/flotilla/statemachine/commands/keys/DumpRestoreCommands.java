@@ -17,8 +17,6 @@ import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.command.ReadContext;
 import io.flotilla.statemachine.command.WriteContext;
-import io.flotilla.statemachine.datatypes.DataType;
-import io.flotilla.statemachine.datatypes.StreamValue;
 import io.flotilla.statemachine.datatypes.Value;
 import io.flotilla.statemachine.expiry.Expirable;
 import io.flotilla.statemachine.keyspace.NotificationClass;
@@ -52,13 +50,7 @@ final class DumpRestoreCommands {
       new Reply.Error("ERR Invalid FREQ value, must be >= 0 and <= 255");
   private static final Reply.Error BAD_VERSION_OR_CHECKSUM =
       new Reply.Error("ERR DUMP payload version or checksum are wrong");
-  private static final Reply.Error BAD_FORMAT = new Reply.Error("ERR Bad data format");
-  private static final Reply.Error APPEND_WITH_TTL =
-      new Reply.Error("ERR APPEND keeps the key's TTL, so the ttl argument must be 0");
-  private static final Reply.Error APPEND_NEEDS_ENTRIES =
-      new Reply.Error("ERR APPEND needs the payload of a stream with entries and without groups");
-  private static final Reply.Error APPEND_OUT_OF_ORDER =
-      new Reply.Error("ERR APPEND needs entries with IDs greater than the stream's last ID");
+  static final Reply.Error BAD_FORMAT = new Reply.Error("ERR Bad data format");
   private static final Reply.Error TOO_LARGE =
       new Reply.Error("ERR the value is too large to be dumped");
 
@@ -111,7 +103,7 @@ final class DumpRestoreCommands {
     if (arguments.count() == 5
         && arguments.is(4, "APPEND")
         && context.featureLevel() >= FeatureLevel.RESTORE_APPEND) {
-      return append(context, arguments);
+      return StreamAppend.run(context, arguments);
     }
     boolean replace = false;
     boolean absolute = false;
@@ -156,30 +148,6 @@ final class DumpRestoreCommands {
     }
     context.put(key, value, expiresAtMillis, NotificationClass.GENERIC, "restore");
     context.keyspace().setAccessStats(key, idle, (int) frequency);
-    return Reply.OK;
-  }
-
-  /**
-   * {@code RESTORE key 0 payload APPEND}, which Redis does not have: adds the entries of a stream
-   * payload to a stream, as an XADD for each would. An import loads large streams this way.
-   */
-  private static Reply append(WriteContext context, Arguments arguments) {
-    if (arguments.integer(2) != 0) {
-      throw new CommandException(APPEND_WITH_TTL);
-    }
-    byte[] key = arguments.at(1);
-    StreamValue existing = context.modify(key, DataType.STREAM);
-    if (!(value(context, arguments.at(3)) instanceof StreamValue more)
-        || more.size() == 0
-        || !more.groups().isEmpty()) {
-      throw new CommandException(APPEND_NEEDS_ENTRIES);
-    }
-    StreamValue stream = existing == null ? StreamValue.empty() : existing;
-    if (!more.firstEntryId().isAfter(stream.lastId())) {
-      throw new CommandException(APPEND_OUT_OF_ORDER);
-    }
-    stream.addAll(more);
-    context.changed(key, stream, NotificationClass.STREAM, "xadd");
     return Reply.OK;
   }
 

@@ -9,14 +9,23 @@ import io.flotilla.statemachine.bytes.SipHash;
 import io.flotilla.statemachine.command.CommandTable;
 import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.commands.CommandGroups;
+import io.flotilla.statemachine.datatypes.EncodingLimits;
+import io.flotilla.statemachine.datatypes.StreamBlockSequence;
+import io.flotilla.statemachine.datatypes.StreamValue;
+import io.flotilla.statemachine.datatypes.Value;
 import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.statemachine.log.BatchId;
 import io.flotilla.statemachine.log.BatchItem;
+import io.flotilla.statemachine.log.EntryBudget;
 import io.flotilla.statemachine.log.LogEntry;
+import io.flotilla.statemachine.rdb.DumpPayload;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.transcripts.BareMachine;
+import java.io.ByteArrayOutputStream;
+import java.nio.ByteBuffer;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Map;
 import org.junit.jupiter.api.Test;
 
 /** Tests RESTORE's option APPEND, which Redis does not have. */
@@ -48,7 +57,7 @@ final class RestoreAppendTest {
 
     assertThat(append("new", "0", payload)).isEqualTo(Reply.OK);
 
-    assertThat(dump("new")).isEqualTo(payload);
+    assertThat(dump("new")).isEqualTo(dump("source"));
   }
 
   @Test
@@ -56,19 +65,58 @@ final class RestoreAppendTest {
     call("XADD stream 5-5 a b");
     byte[] before = dump("stream");
     call("SET string v");
-    call("XADD empty MAXLEN 0 9-0 f v");
-    call("XADD grouped 9-0 f v");
-    call("XGROUP CREATE grouped group 0");
+    byte[] once = entries("6-0");
+    byte[] twice = ByteBuffer.allocate(2 * once.length).put(once).put(once).array();
 
     assertThat(error(append("stream", "0", entries("5-5", "6-0")))).contains("greater than");
     assertThat(error(append("stream", "1", entries("6-0")))).contains("must be 0");
     assertThat(error(append("stream", "0", new byte[20]))).startsWith("ERR");
-    for (String source : List.of("string", "empty", "grouped")) {
-      assertThat(error(append("stream", "0", dump(source)))).contains("with entries and without");
+    assertThat(error(append("stream", "0", twice))).contains("ascending");
+    for (byte[] payload : List.of(new byte[0], dump("string"), dump("stream"))) {
+      assertThat(error(append("stream", "0", payload))).isEqualTo("ERR Bad data format");
     }
     assertThat(error(append("string", "0", entries("6-0")))).startsWith("WRONGTYPE");
 
     assertThat(dump("stream")).isEqualTo(before);
+  }
+
+  @Test
+  void damagedPayloadIsRejectedOrGivesValidStream() {
+    call("XADD source 1-1 field value n 70000");
+    call("XADD source 1-2 field " + "v".repeat(70) + " n 1.5");
+    call("XADD source 900-0 other -5");
+    byte[] payload = blocks("source");
+    machine.verifyReads(false);
+    for (int at = 0; at < payload.length; at++) {
+      assertThat(append("cut", "0", Arrays.copyOf(payload, at))).isInstanceOf(Reply.Error.class);
+      for (int value :
+          new int[] {0, 1, '7', 0x7f, 0x80, 0xbf, 0xc0, 0xe0, 0xf0, 0xf4, 0xf5, 0xff}) {
+        byte[] damaged = payload.clone();
+        damaged[at] = (byte) value;
+        if (append("damaged", "0", damaged).equals(Reply.OK)) {
+          byte[] content = blocks("damaged");
+          call("DEL damaged");
+          assertThat(append("damaged", "0", content)).isEqualTo(Reply.OK);
+          assertThat(call("DEL damaged")).isEqualTo(Reply.integer(1));
+        }
+        assertThat(call("EXISTS damaged")).isEqualTo(Reply.ZERO);
+      }
+    }
+  }
+
+  @Test
+  void repeatedFieldNamesCountAgainstTheBudget() {
+    for (int i = 1; i <= 2_000; i++) {
+      call("XADD source " + i + "-0 " + "f".repeat(1_000) + " v");
+    }
+    byte[] payload = blocks("source");
+    machine.settings(Map.of("stream-node-max-entries", "1"));
+    machine.reset();
+    machine.budget(new EntryBudget(1 << 30, 1 << 20, 1 << 20, EntryBudget.DEFAULT_STEPS));
+
+    assertThat(error(append("stream", "0", payload))).startsWith("OOM");
+
+    assertThat(call("EXISTS stream")).isEqualTo(Reply.ZERO);
   }
 
   @Test
@@ -90,7 +138,14 @@ final class RestoreAppendTest {
     for (String id : ids) {
       call("XADD source " + id + " f v");
     }
-    return dump("source");
+    return blocks("source");
+  }
+
+  private byte[] blocks(String key) {
+    Value value = DumpPayload.restore(dump(key), new SipHash(0, 0), EncodingLimits.DEFAULT).value();
+    ByteArrayOutputStream payload = new ByteArrayOutputStream();
+    StreamBlockSequence.write((StreamValue) value, 1024, payload::writeBytes, entry -> {});
+    return payload.toByteArray();
   }
 
   private byte[] dump(String key) {
