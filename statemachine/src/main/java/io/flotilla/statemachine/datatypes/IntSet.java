@@ -42,6 +42,18 @@ final class IntSet {
     return new IntSet(Leaf.of(integers, integers.length / width), width);
   }
 
+  /** Creates a set of ascending integers. */
+  static IntSet of(long[] integers) {
+    int count = integers.length;
+    int width =
+        count == 0 ? Short.BYTES : Math.max(widthOf(integers[0]), widthOf(integers[count - 1]));
+    IntSet set = of(new byte[count * width], width);
+    for (int i = 0; i < count; i++) {
+      set.write(set.leaf.array, i * width, integers[i]);
+    }
+    return set;
+  }
+
   int size() {
     return leaf.count;
   }

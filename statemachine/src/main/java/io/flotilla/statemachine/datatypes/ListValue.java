@@ -54,6 +54,11 @@ public final class ListValue implements Value {
     return large ? new ListValue(null, new LeafSequence()) : empty();
   }
 
+  /** Creates a small list, regardless of the encoding limits. */
+  public static ListValue ofPacked(PackedElements elements) {
+    return new ListValue(PackedList.leafOf(elements), null);
+  }
+
   /** The number of elements. */
   public long size() {
     return small != null ? small.count : large().records();

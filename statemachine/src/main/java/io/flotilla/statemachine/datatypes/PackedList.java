@@ -60,6 +60,15 @@ final class PackedList {
     }
   }
 
+  /** Creates one leaf with all these elements. */
+  static Leaf leafOf(PackedElements elements) {
+    int bytes = elements.end();
+    for (int at = 0; at < elements.end(); at = elements.next(at)) {
+      bytes += lengthBytes(elements.next(at) - at);
+    }
+    return leafOf(elements, 0, bytes);
+  }
+
   private static Leaf leafOf(PackedElements elements, int from, int bytes) {
     byte[] array = new byte[bytes];
     int count = 0;

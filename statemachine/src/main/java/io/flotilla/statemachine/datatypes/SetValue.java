@@ -83,6 +83,11 @@ public final class SetValue implements Value {
     return set;
   }
 
+  /** Creates a set of {@link Form#INTEGERS} from ascending ones, regardless of the limits. */
+  public static SetValue ofIntegers(SipHash hash, long[] integers) {
+    return new SetValue(hash, IntSet.of(integers), null, null);
+  }
+
   /** Writes a non-empty set of {@link Form#INTEGERS} little-endian, at the least possible width. */
   public void writeIntegers(ByteSink sink) {
     Objects.requireNonNull(integers).writeTo(sink);

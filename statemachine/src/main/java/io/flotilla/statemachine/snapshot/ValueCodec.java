@@ -3,15 +3,18 @@ package io.flotilla.statemachine.snapshot;
 import io.flotilla.statemachine.bytes.ByteSink;
 import io.flotilla.statemachine.bytes.ByteSource;
 import io.flotilla.statemachine.bytes.ByteSource.CorruptException;
+import io.flotilla.statemachine.bytes.Integers;
 import io.flotilla.statemachine.bytes.SipHash;
 import io.flotilla.statemachine.datatypes.ElementVisitor;
 import io.flotilla.statemachine.datatypes.HashValue;
 import io.flotilla.statemachine.datatypes.ListValue;
+import io.flotilla.statemachine.datatypes.PackedElements;
 import io.flotilla.statemachine.datatypes.SetValue;
 import io.flotilla.statemachine.datatypes.SortedSetValue;
 import io.flotilla.statemachine.datatypes.StreamValue;
 import io.flotilla.statemachine.datatypes.StringValue;
 import io.flotilla.statemachine.datatypes.Value;
+import java.util.List;
 
 /**
  * Encodes a value: everything that affects its behavior, including its order and encoding, but
@@ -105,8 +108,9 @@ final class ValueCodec {
     return switch (tag) {
       case STRING -> StringValue.of(source.block());
       case STRING_CHANGED_IN_PLACE -> StringValue.changedInPlace(source.block());
-      case HASH_SMALL, HASH_LARGE -> {
-        HashValue value = HashValue.restoring(hash, tag == HASH_LARGE);
+      case HASH_SMALL -> smallHash(elements(source, 2L * source.count(2)), hash);
+      case HASH_LARGE -> {
+        HashValue value = HashValue.restoring(hash, true);
         for (long left = source.count(2); left > 0; left--) {
           value.restore(source.block(), source.block());
         }
@@ -128,14 +132,15 @@ final class ValueCodec {
         }
         yield value;
       }
-      case LIST_SMALL, LIST_LARGE -> {
-        ListValue value = ListValue.restoring(tag == LIST_LARGE);
+      case LIST_SMALL -> ListValue.ofPacked(elements(source, source.count(1)));
+      case LIST_LARGE -> {
+        ListValue value = ListValue.restoring(true);
         for (long left = source.count(1); left > 0; left--) {
           value.restore(source.block());
         }
         yield value;
       }
-      case SET_INTEGERS -> set(source, SetValue.empty(hash, SetValue.Form.INTEGERS));
+      case SET_INTEGERS -> SetValue.ofIntegers(hash, ascendingIntegers(source));
       case SET_SMALL -> set(source, SetValue.empty(hash, SetValue.Form.SMALL));
       case SET_LARGE -> set(source, SetValue.empty(hash, SetValue.Form.LARGE));
       case SORTED_SET_SMALL, SORTED_SET_LARGE -> {
@@ -148,6 +153,38 @@ final class ValueCodec {
       case STREAM -> StreamValue.read(source);
       default -> throw new CorruptException("value has unknown tag " + tag);
     };
+  }
+
+  /** Reads all elements of a small value, whose array would otherwise grow again and again. */
+  private static PackedElements elements(ByteSource source, long count) {
+    PackedElements elements = new PackedElements(256);
+    for (long left = count; left > 0; left--) {
+      elements.pack(source.block());
+    }
+    return elements;
+  }
+
+  private static HashValue smallHash(PackedElements pairs, SipHash hash) {
+    HashValue value = HashValue.ofPacked(hash, pairs);
+    if (value == null) {
+      value = HashValue.restoring(hash, false);
+      List<byte[]> unpacked = pairs.unpack();
+      for (int i = 0; i < unpacked.size(); i += 2) {
+        value.restore(unpacked.get(i), unpacked.get(i + 1));
+      }
+    }
+    return value;
+  }
+
+  private static long[] ascendingIntegers(ByteSource source) {
+    long[] integers = new long[source.count(1)];
+    for (int i = 0; i < integers.length; i++) {
+      integers[i] = Integers.parseStrict(source.block());
+      if (i > 0 && integers[i] <= integers[i - 1]) {
+        throw new CorruptException("integer set is not in ascending order");
+      }
+    }
+    return integers;
   }
 
   private static SetValue set(ByteSource source, SetValue value) {
