@@ -20,6 +20,7 @@ import io.flotilla.node.migration.MigrationRpc;
 import io.flotilla.node.migration.SlotOperations;
 import io.flotilla.node.placement.PlacementRpc;
 import io.flotilla.node.rdbimport.ClusterStateImporter;
+import io.flotilla.node.rdbimport.MemoryEstimate;
 import io.flotilla.node.rdbimport.RdbImport;
 import io.flotilla.node.rpc.AdminException;
 import io.flotilla.node.rpc.AdminException.Kind;
@@ -477,23 +478,30 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
             executor,
             (begin, file, output) -> {
               ClusterContext cluster = cluster();
-              new RdbImport(
-                      begin,
-                      (group, request) -> shardLeaders.load(cluster, group, request, LOAD_TIMEOUT),
-                      () -> ClusterViewBuilder.of(cluster.state().get()),
-                      node.imports().commandBytesMax(),
-                      System::currentTimeMillis,
-                      executor,
-                      output)
-                  .withElementsUpTo(node.imports().elementBytesMax())
-                  .withMemoryCheck(estimate -> {
-                    MetadataState state = cluster.state().get();
-                    return estimate.warnings(
-                        state, placementRpc.survey(state.getNodesList(), Measure.MEASURE_BYTES));
-                  })
-                  .withClusterState(
-                      clusterStateImporter(cluster, begin), new LibraryImport(shardLeaders, begin))
-                  .run(file);
+              MemoryEstimate loaded =
+                  new RdbImport(
+                          begin,
+                          (group, request) ->
+                              shardLeaders.load(cluster, group, request, LOAD_TIMEOUT),
+                          () -> ClusterViewBuilder.of(cluster.state().get()),
+                          node.imports().commandBytesMax(),
+                          System::currentTimeMillis,
+                          executor,
+                          output)
+                      .withElementsUpTo(node.imports().elementBytesMax())
+                      .withMemoryCheck(estimate -> {
+                        MetadataState state = cluster.state().get();
+                        return estimate.warnings(
+                            state,
+                            placementRpc.survey(state.getNodesList(), Measure.MEASURE_BYTES));
+                      })
+                      .withClusterState(
+                          clusterStateImporter(cluster, begin),
+                          new LibraryImport(shardLeaders, begin))
+                      .run(file);
+              if (!begin.getCheckOnly()) {
+                executor.execute(() -> snapshots.takeAfterImport(cluster, loaded, placementRpc));
+              }
             })
         .observer();
   }
