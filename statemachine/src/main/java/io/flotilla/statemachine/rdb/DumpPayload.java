@@ -12,6 +12,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.function.LongConsumer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Payload of DUMP and RESTORE: one value, the RDB version and a checksum.
@@ -22,12 +23,11 @@ import java.util.function.LongConsumer;
  *
  * <p>Writes the lowest version that supports the value's type: 10 (Redis 7.0), or 12 (Redis 7.4)
  * for a hash with field TTLs. Redis rejects versions above its own, so this lets both 7.0 and 7.2
- * accept the payloads. Reads versions up to {@value #MAX_VERSION}.
+ * accept the payloads. Reads the {@link PayloadFormats}, by default the newest.
  */
 public final class DumpPayload {
   private static final int VERSION_REDIS_7_0 = 10;
   private static final int VERSION_REDIS_7_4 = 12;
-  private static final int MAX_VERSION = VERSION_REDIS_7_4;
   private static final int VERSION_BYTES = 2;
   private static final int FOOTER_BYTES = VERSION_BYTES + Long.BYTES;
 
@@ -99,17 +99,41 @@ public final class DumpPayload {
 
   /** Whether a payload has a supported version and a valid checksum. */
   public static boolean hasValidFooter(byte[] payload) {
+    return hasValidFooter(payload, PayloadFormats.UP_TO_REDIS_8_8);
+  }
+
+  /** Whether a payload has a version of these formats and a valid checksum. */
+  public static boolean hasValidFooter(byte[] payload, PayloadFormats formats) {
     int length = payload.length;
     if (length < FOOTER_BYTES) {
       return false;
     }
-    int version =
-        (payload[length - FOOTER_BYTES] & 0xff) | (payload[length - FOOTER_BYTES + 1] & 0xff) << 8;
     long crc = 0;
     for (int i = 1; i <= Long.BYTES; i++) {
       crc = (crc << Byte.SIZE) | (payload[length - i] & 0xff);
     }
-    return version <= MAX_VERSION && crc == Crc64.update(0, payload, 0, length - Long.BYTES);
+    return formats.hasVersion(version(payload))
+        && crc == Crc64.update(0, payload, 0, length - Long.BYTES);
+  }
+
+  private static int version(byte[] payload) {
+    int at = payload.length - FOOTER_BYTES;
+    return (payload[at] & 0xff) | (payload[at + 1] & 0xff) << Byte.SIZE;
+  }
+
+  /**
+   * Describes the value in a payload that passed {@link #hasValidFooter}, if Redis has its type and
+   * Flotilla does not. Otherwise returns null.
+   *
+   * @throws CorruptException if the payload ends before its type is known
+   */
+  public static @Nullable String unsupportedType(byte[] payload) {
+    RdbSource source = new RdbSource(payload, 0, payload.length - FOOTER_BYTES);
+    return switch (RdbType.of(source.u8(), version(payload))) {
+      case RdbType.ARRAY -> "an array";
+      case RdbType.MODULE_2 -> "a value of the module " + RdbFile.moduleName(source.length());
+      default -> null;
+    };
   }
 
   /**
@@ -126,16 +150,23 @@ public final class DumpPayload {
    * @throws CorruptException if it does not hold a valid value
    */
   public static Restored restore(byte[] payload, SipHash hash, EncodingLimits limits) {
-    return restore(payload, hash, limits, RestoreMeter.UNLIMITED);
+    return restore(payload, PayloadFormats.UP_TO_REDIS_8_8, hash, limits, RestoreMeter.UNLIMITED);
   }
 
-  /** Deserializes a payload within the limits of a meter. */
+  /** Deserializes a payload of these formats within the limits of a meter. */
   public static Restored restore(
-      byte[] payload, SipHash hash, EncodingLimits limits, RestoreMeter meter) {
+      byte[] payload,
+      PayloadFormats formats,
+      SipHash hash,
+      EncodingLimits limits,
+      RestoreMeter meter) {
     RdbSource source = new RdbSource(payload, 0, payload.length - FOOTER_BYTES);
     source.meter = meter;
-    Value value =
-        new RdbReader(source, hash, limits, RdbValidationErrors.throwing()).read(source.u8());
+    int type = RdbType.of(source.u8(), version(payload));
+    if (!formats.hasType(type)) {
+      throw RdbReader.unknown(type);
+    }
+    Value value = new RdbReader(source, hash, limits, RdbValidationErrors.throwing()).read(type);
     return new Restored(value, source.expanded());
   }
 }

@@ -1,5 +1,7 @@
 package io.flotilla.statemachine.rdb;
 
+import static io.flotilla.statemachine.rdb.RdbType.FIRST_VALKEY_VERSION;
+
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.ByteSource.CorruptException;
 import io.flotilla.statemachine.bytes.Printable;
@@ -55,9 +57,6 @@ public final class RdbFile {
   private static final int HEADER_BYTES = 9;
   private static final String REDIS_MAGIC = "REDIS[0-9]{4}";
   private static final String VALKEY_MAGIC = "VALKEY[0-9]{3}";
-
-  /** Valkey's versions start here; Redis's are lower. */
-  private static final int FIRST_VALKEY_VERSION = 80;
 
   /** First version with a checksum. The checksum is 0 if it was disabled in Redis. */
   private static final int FIRST_CHECKSUM_VERSION = 5;
@@ -322,7 +321,7 @@ public final class RdbFile {
   }
 
   private void key(int read, int version, long database, long expiresAtMillis, Listener listener) {
-    int type = version >= FIRST_VALKEY_VERSION ? RdbType.ofValkey(read) : read;
+    int type = RdbType.of(read, version);
     byte[] key = source.string();
     if (source.takeTooLong() > 0) {
       throw new CorruptException("key is longer than " + source.maxStringBytes + " bytes");
@@ -413,7 +412,7 @@ public final class RdbFile {
     }
   }
 
-  private static String moduleName(long id) {
+  static String moduleName(long id) {
     StringBuilder name = new StringBuilder();
     for (int shift = 58; shift >= 10; shift -= 6) {
       name.append(MODULE_LETTERS.charAt((int) (id >>> shift) & 0x3f));

@@ -53,9 +53,6 @@ final class RdbReader {
 
   /** Reads the next value of the given type. The result is invalid if an error was recorded. */
   Value read(int type) {
-    if (!errors.isCollecting() && !RdbType.isInPayloads(type)) {
-      throw unknown(type);
-    }
     Value value =
         switch (type) {
           case RdbType.STRING -> StringValue.of(source.string());
@@ -140,7 +137,7 @@ final class RdbReader {
     };
   }
 
-  private static CorruptException unknown(int type) {
+  static CorruptException unknown(int type) {
     return new CorruptException("unsupported value type " + type);
   }
 

@@ -62,15 +62,14 @@ final class RdbType {
 
   private static final int LAST_IN_COMMON = STREAM_3;
 
+  /** Valkey's own RDB versions start here, with Valkey 9.0; Redis's are lower. */
+  static final int FIRST_VALKEY_VERSION = 80;
+
   private RdbType() {}
 
-  /** Maps a type byte from a Valkey file to its constant. */
-  static int ofValkey(int typeByte) {
-    return typeByte > LAST_IN_COMMON ? VALKEY_FLAG | typeByte : typeByte;
-  }
-
-  /** Whether the type is allowed in a payload: the types that Redis 7.4 and earlier write. */
-  static boolean isInPayloads(int type) {
-    return type <= LAST_IN_COMMON || type == HASH_TTLS || type == HASH_LISTPACK_TTLS;
+  /** Maps a type byte in a file or payload of this RDB version to its constant. */
+  static int of(int typeByte, int version) {
+    boolean isValkeys = version >= FIRST_VALKEY_VERSION && typeByte > LAST_IN_COMMON;
+    return isValkeys ? VALKEY_FLAG | typeByte : typeByte;
   }
 }

@@ -10,6 +10,7 @@ import static io.flotilla.statemachine.command.KeySpec.KeyFlag.OW;
 import static io.flotilla.statemachine.command.KeySpec.KeyFlag.UPDATE;
 
 import io.flotilla.statemachine.bytes.ByteSource.CorruptException;
+import io.flotilla.statemachine.bytes.Printable;
 import io.flotilla.statemachine.command.Arguments;
 import io.flotilla.statemachine.command.CommandException;
 import io.flotilla.statemachine.command.CommandSpec;
@@ -21,6 +22,7 @@ import io.flotilla.statemachine.datatypes.Value;
 import io.flotilla.statemachine.expiry.Expirable;
 import io.flotilla.statemachine.keyspace.NotificationClass;
 import io.flotilla.statemachine.rdb.DumpPayload;
+import io.flotilla.statemachine.rdb.PayloadFormats;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.List;
 
@@ -137,7 +139,7 @@ final class DumpRestoreCommands {
     if (ttl < 0) {
       throw new CommandException(NEGATIVE_TTL);
     }
-    Value value = value(context, arguments.at(3));
+    Value value = value(context, key, arguments.at(3));
     long expiresAtMillis = Expirable.NEVER;
     if (ttl > 0) {
       expiresAtMillis = absolute ? ttl : ttl + context.nowMillis();
@@ -151,15 +153,29 @@ final class DumpRestoreCommands {
     return Reply.OK;
   }
 
-  private static Value value(WriteContext context, byte[] payload) {
+  private static Value value(WriteContext context, byte[] key, byte[] payload) {
+    boolean isRedis8 = context.featureLevel() >= FeatureLevel.REDIS_8;
+    PayloadFormats formats =
+        isRedis8 ? PayloadFormats.UP_TO_REDIS_8_8 : PayloadFormats.UP_TO_REDIS_7_4;
     context.meter().worked(payload.length / CHECKED_BYTES_PER_STEP);
-    if (!DumpPayload.hasValidFooter(payload)) {
+    if (!DumpPayload.hasValidFooter(payload, formats)) {
       throw new CommandException(BAD_VERSION_OR_CHECKSUM);
     }
     RestoreReservation reservation = new RestoreReservation(context.meter());
     DumpPayload.Restored restored;
     try {
-      restored = DumpPayload.restore(payload, context.hash(), context.limits(), reservation);
+      String unsupported = isRedis8 ? DumpPayload.unsupportedType(payload) : null;
+      if (unsupported != null) {
+        throw new CommandException(
+            "ERR Bad data format: the payload for key "
+                + Printable.quoted(key)
+                + " holds "
+                + unsupported
+                + ", which Flotilla does not support. Leave this key out, or convert it on the"
+                + " source server");
+      }
+      restored =
+          DumpPayload.restore(payload, formats, context.hash(), context.limits(), reservation);
     } catch (CorruptException corrupt) {
       throw new CommandException(BAD_FORMAT);
     }

@@ -1,0 +1,35 @@
+package io.flotilla.statemachine.rdb;
+
+/**
+ * The RDB versions and value types that a DUMP payload may have. RESTORE runs in the log, so a
+ * feature level accepts the same set forever.
+ */
+public enum PayloadFormats {
+  /** What Redis up to 7.4 and Valkey up to 8 write. */
+  UP_TO_REDIS_7_4,
+
+  /** Also what Redis up to 8.8 and Valkey 9 write. */
+  UP_TO_REDIS_8_8;
+
+  private static final int VERSION_REDIS_7_4 = 12;
+  private static final int VERSION_REDIS_8_8 = 14;
+
+  boolean hasVersion(int version) {
+    return switch (this) {
+      case UP_TO_REDIS_7_4 -> version <= VERSION_REDIS_7_4;
+      case UP_TO_REDIS_8_8 ->
+          version <= VERSION_REDIS_8_8 || version == RdbType.FIRST_VALKEY_VERSION;
+    };
+  }
+
+  /** Whether a payload may have this type, one of the constants of {@link RdbType}. */
+  boolean hasType(int type) {
+    return switch (this) {
+      case UP_TO_REDIS_7_4 ->
+          type <= RdbType.STREAM_3
+              || type == RdbType.HASH_TTLS
+              || type == RdbType.HASH_LISTPACK_TTLS;
+      case UP_TO_REDIS_8_8 -> type <= RdbType.STREAM_5 || type == RdbType.VALKEY_HASH_TTLS;
+    };
+  }
+}

@@ -1,0 +1,191 @@
+package io.flotilla.statemachine.rdb;
+
+import static java.util.Objects.requireNonNull;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+
+import io.flotilla.statemachine.apply.BudgetedShard;
+import io.flotilla.statemachine.bytes.Ascii;
+import io.flotilla.statemachine.bytes.ByteSink;
+import io.flotilla.statemachine.command.FeatureLevel;
+import io.flotilla.statemachine.datatypes.HashValue;
+import io.flotilla.statemachine.datatypes.Value;
+import io.flotilla.statemachine.expiry.Expirable;
+import io.flotilla.statemachine.log.EntryBudget;
+import io.flotilla.statemachine.reply.Reply;
+import io.flotilla.statemachine.transcripts.RealRedis;
+import io.flotilla.statemachine.transcripts.RespConnection;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+
+/** Tests the exchange of files and payloads with Redis 7.4 to 8.8 and Valkey 9. */
+class NewerServersTest {
+  private static final long EXPIRES_AT_MILLIS = 4_102_444_800_000L;
+  private static final Reply WRONG_VERSION =
+      Reply.error("ERR DUMP payload version or checksum are wrong");
+  private static final Reply BAD_FORMAT = Reply.error("ERR Bad data format");
+
+  /** The keys in the files that a cluster node of each server saved. */
+  private static final Map<String, List<String>> SAVED =
+      Map.of(
+          "string", List.of("12"),
+          "list", List.of("a", "1"),
+          "set", List.of("a", "b"),
+          "integers", List.of("1", "2"),
+          "zset", List.of("a 1.5"),
+          "stream", List.of("1-1 0-0 1", "entry 1-1 f v"),
+          "hash", List.of("f v -1"),
+          "small", List.of("a 1 -1", "b two 4102444800000"),
+          "large",
+              List.of("a 1 4102444800000", "b two 4102444800500", "c " + "x".repeat(70) + " -1"));
+
+  private final Map<String, List<String>> keys = new TreeMap<>();
+  private final List<String> others = new ArrayList<>();
+
+  @Test
+  void readsFileOfRedis88AndNamesKeysOfOtherTypes() throws IOException {
+    assertThat(read("redis-8.8.rdb")).isEqualTo(14);
+
+    assertThat(keys).isEqualTo(SAVED);
+    assertThat(others)
+        .containsExactlyInAnyOrder(
+            "library",
+            "string expires at " + EXPIRES_AT_MILLIS,
+            "array: an array, which Redis 8.8 introduced",
+            "inserted: an array, which Redis 8.8 introduced",
+            "vectors: a value of the module vectorset");
+  }
+
+  @Test
+  void readsFileOfValkey91() throws IOException {
+    assertThat(read("valkey-9.1.rdb")).isEqualTo(80);
+
+    assertThat(keys).isEqualTo(SAVED);
+    assertThat(others).containsExactly("library", "string expires at " + EXPIRES_AT_MILLIS);
+  }
+
+  @Test
+  void restoreAcceptsKnownVersionsFromLevel3() {
+    String string = "\0\1v";
+    for (int version : new int[] {13, 14, 80}) {
+      assertThat(restore(2, string, version)).isEqualTo(WRONG_VERSION);
+      assertThat(restore(FeatureLevel.REDIS_8, string, version)).isEqualTo(Reply.OK);
+    }
+    for (int version : new int[] {15, 79, 81}) {
+      assertThat(restore(FeatureLevel.REDIS_8, string, version)).isEqualTo(WRONG_VERSION);
+    }
+  }
+
+  @Test
+  void restoreRejectsNewerTypesAsBeforeBelowLevel3() {
+    String hashOfReleaseCandidate = "\26\1\0\1f\1v";
+    String array = "\34\1\0\0\3\1a";
+
+    assertThat(restore(FeatureLevel.REDIS_8, hashOfReleaseCandidate, 12)).isEqualTo(Reply.OK);
+    assertThat(restore(2, hashOfReleaseCandidate, 12)).isEqualTo(BAD_FORMAT);
+    assertThat(restore(2, array, 12)).isEqualTo(BAD_FORMAT);
+  }
+
+  @Test
+  @Tag("slow")
+  void realRedisLoadsFileWithFieldTtls() throws IOException {
+    assumeTrue(RealRedis.isInstalled(), "redis-server is not installed");
+    try (RealRedis redis = RealRedis.start();
+        RespConnection client = redis.connect()) {
+      assumeTrue(
+          !(client.call("HTTL", "k", "FIELDS", "1", "f") instanceof Reply.Error),
+          "redis-server is older than 7.4");
+      Map<String, HashValue> hashes = Map.of("small", hash(3), "large", hash(2000));
+      ByteArrayOutputStream bytes = new ByteArrayOutputStream();
+      RdbFileWriter file = new RdbFileWriter(bytes::write);
+      file.begin(RdbFileWriter.VERSION_WITH_FIELD_TTLS);
+      file.aux("unknown-to-redis", Ascii.bytes("note"));
+      file.sizes(hashes.size(), 0);
+      RdbKeyWriter writer = new RdbKeyWriter(file::keys);
+      hashes.forEach((key, hash) -> writer.key(Ascii.bytes(key), hash, Expirable.NEVER));
+      writer.flush();
+      file.end();
+      Reply.Array setting = (Reply.Array) client.call("CONFIG", "GET", "dir");
+      String directory = Ascii.text(((Reply.Bulk) setting.elements().get(1)).bytes());
+      Files.write(Path.of(directory, "dump.rdb"), bytes.toByteArray());
+
+      assertThat(client.call("DEBUG", "RELOAD", "NOSAVE")).isEqualTo(Reply.OK);
+
+      hashes.forEach((key, hash) -> {
+        byte[] payload = ((Reply.Bulk) client.call("DUMP", key)).bytes();
+        assertThat(DumpPayloadTest.content(DumpPayloadTest.restored(payload)))
+            .isEqualTo(DumpPayloadTest.content(hash));
+      });
+    }
+  }
+
+  /** A hash in which every other field has a TTL. */
+  private static HashValue hash(int size) {
+    HashValue hash = HashValue.empty(DumpPayloadTest.HASH);
+    for (int i = 0; i < size; i++) {
+      byte[] field = Ascii.bytes("field:" + i);
+      hash.set(field, Ascii.bytes("" + i), DumpPayloadTest.LIMITS);
+      if (i % 2 == 0) {
+        hash.expireAt(field, EXPIRES_AT_MILLIS - i);
+      }
+    }
+    return hash;
+  }
+
+  private static Reply restore(int level, String value, int version) {
+    ByteSink sink = new ByteSink(64);
+    sink.raw(Ascii.bytes(value), 0, value.length());
+    RdbWriter writer = new RdbWriter(sink);
+    writer.littleEndian(version, 2);
+    writer.littleEndian(Crc64.update(0, sink.array(), 0, sink.size()), Long.BYTES);
+    byte[][] argv = BudgetedShard.argv("RESTORE key 0 payload");
+    argv[3] = sink.toByteArray();
+    return BudgetedShard.atLevel(level).run(EntryBudget.UNLIMITED, argv);
+  }
+
+  private int read(String name) throws IOException {
+    try (InputStream in = requireNonNull(getClass().getResourceAsStream("/rdb/" + name))) {
+      return new RdbFile(in, DumpPayloadTest.HASH, DumpPayloadTest.LIMITS).read(new Recorder());
+    }
+  }
+
+  private final class Recorder implements RdbFile.Listener {
+    @Override
+    public void aux(String name, byte[] value) {}
+
+    @Override
+    public void sizes(long announced, long expires) {}
+
+    @Override
+    public void key(long database, byte[] key, Value value, long expiresAtMillis) {
+      keys.put(Ascii.text(key), DumpPayloadTest.content(value));
+      if (expiresAtMillis != Expirable.NEVER) {
+        others.add(Ascii.text(key) + " expires at " + expiresAtMillis);
+      }
+    }
+
+    @Override
+    public void functions(byte[] library) {
+      others.add("library");
+    }
+
+    @Override
+    public void skipped(long database, byte[] key, String reason) {
+      others.add(Ascii.text(key) + ": " + reason);
+    }
+
+    @Override
+    public void skippedOfModule(String module) {
+      others.add("data of " + module);
+    }
+  }
+}
