@@ -7,38 +7,56 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The {@code [MATCH pattern] [COUNT count]} options of HSCAN, SSCAN and ZSCAN, and helpers for
- * their cursor and reply.
+ * The {@code [MATCH pattern] [COUNT count]} options of HSCAN, SSCAN and ZSCAN, the NOVALUES option
+ * of HSCAN, and helpers for their cursor and reply.
  *
  * @param pattern the pattern that elements must match; null to match all
  * @param count the approximate number of elements to examine
+ * @param namesOnly whether the reply leaves out the values
  */
-public record ScanOptions(@Nullable Glob pattern, long count) {
+public record ScanOptions(@Nullable Glob pattern, long count, boolean namesOnly) {
   private static final Reply.Error INVALID_CURSOR = new Reply.Error("ERR invalid cursor");
+  private static final Reply.Error MISPLACED_NOVALUES =
+      new Reply.Error("ERR NOVALUES option can only be used in HSCAN");
   private static final long DEFAULT_COUNT = 10;
 
   /** Parses the options from this index to the end of the arguments. */
-  public static ScanOptions of(Arguments arguments, int from) {
+  public static ScanOptions of(ReadContext context, Arguments arguments, int from) {
     Glob pattern = null;
     long count = DEFAULT_COUNT;
-    for (int i = from; i < arguments.count(); i += 2) {
-      if (i + 1 == arguments.count()) {
+    boolean namesOnly = false;
+    for (int i = from; i < arguments.count(); i++) {
+      if (isNoValues(context, arguments, i)) {
+        namesOnly = true;
+      } else if (i + 1 == arguments.count()) {
         throw arguments.syntaxError();
-      }
-      if (arguments.is(i, "COUNT")) {
-        count = arguments.integer(i + 1);
+      } else if (arguments.is(i, "COUNT")) {
+        count = arguments.integer(++i);
         if (count < 1) {
           throw arguments.syntaxError();
         }
       } else if (arguments.is(i, "MATCH")) {
         // a lone star matches everything here, including the empty string, unlike the glob
-        Glob glob = new Glob(arguments.at(i + 1));
+        Glob glob = new Glob(arguments.at(++i));
         pattern = glob.isEverything() ? null : glob;
       } else {
         throw arguments.syntaxError();
       }
     }
-    return new ScanOptions(pattern, count);
+    return new ScanOptions(pattern, count, namesOnly);
+  }
+
+  /**
+   * Whether the argument at this index is NOVALUES. Fails if it is and the command is not HSCAN.
+   */
+  public static boolean isNoValues(ReadContext context, Arguments arguments, int index) {
+    if (context.featureLevel() < FeatureLevel.REDIS_8 || !arguments.is(index, "NOVALUES")) {
+      return false;
+    }
+    if (!arguments.is(0, "HSCAN")) {
+      throw new CommandException(MISPLACED_NOVALUES);
+    }
+    return true;
   }
 
   /**

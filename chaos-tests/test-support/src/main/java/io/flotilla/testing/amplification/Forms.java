@@ -117,13 +117,18 @@ final class Forms {
       HMGET|HDEL @@hash [ m0|m# ]
       HLEN|HGETALL|HKEYS|HVALS|HRANDFIELD @@hash|@expiring_hash
       HRANDFIELD @@hash $million|$-n|$-million|$-million WITHVALUES|WITHVALUES|WITHVALUES|
-      HSCAN @@hash 0 COUNT $million |MATCH,$glob|MATCH,$class
+      HSCAN @@hash 0 COUNT $million |MATCH,$glob|MATCH,$class|NOVALUES
       HINCRBY|HINCRBYFLOAT @@hash m0 1
       HINCRBYFLOAT $new m0 $digits|1e-4900
       HEXPIRE|HEXPIREAT @tiny_hash|@expiring_hash 4000000000|4000000000|0|0 NX|XX|LT|GT
         FIELDS $n [ m# ]
       HPEXPIRE|HPEXPIREAT @huge_hash|@expiring_hash $future NX|XX|LT|GT FIELDS $n [ m0|m# ]
       HTTL|HPTTL|HEXPIRETIME|HPEXPIRETIME|HPERSIST @expiring_hash FIELDS $n [ m# ]
+      HGETDEL @@hash|@expiring_hash FIELDS $n [ m# ]
+      HGETEX @huge_hash|@tiny_hash|@expiring_hash|@expiring_hash|@tiny_hash
+        EX,100000|PX,$future|PERSIST|EXAT,0|PXAT,$future FIELDS $n [ m0|m#|m#|m#|m# ]
+      HSETEX $new|@tiny_hash|@expiring_hash|@expiring_hash|$new NX,FNX|XX,FXX|XX|XX|FNX
+        EX,100000|PX,$future|KEEPTTL|EXAT,0|PXAT,$future FIELDS $n [ m# 1 ]
 
       ZADD @@zset NX|XX,GT,CH|LT,INCR [,1,n#,]|[,#,m0,]|-1,$huge
       ZINCRBY @huge_zset 1 $huge

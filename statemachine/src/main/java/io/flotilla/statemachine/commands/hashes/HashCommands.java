@@ -21,7 +21,8 @@ public final class HashCommands {
               HashScanCommands.specs(),
               HashIncrCommands.specs(),
               HashRandomCommands.specs(),
-              HashExpireCommands.specs()));
+              HashExpireCommands.specs(),
+              HashCompoundCommands.specs()));
 
   private HashCommands() {}
 

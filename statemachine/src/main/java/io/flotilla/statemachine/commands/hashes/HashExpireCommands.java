@@ -4,14 +4,15 @@ import static io.flotilla.statemachine.command.CommandFlag.DENYOOM;
 import static io.flotilla.statemachine.command.CommandFlag.FAST;
 import static io.flotilla.statemachine.command.CommandSpec.read;
 import static io.flotilla.statemachine.command.CommandSpec.write;
+import static io.flotilla.statemachine.commands.hashes.FieldTtls.MILLISECOND;
+import static io.flotilla.statemachine.commands.hashes.FieldTtls.SECOND;
 
-import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.command.Arguments;
 import io.flotilla.statemachine.command.CommandException;
 import io.flotilla.statemachine.command.CommandSpec;
+import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.command.ReadContext;
 import io.flotilla.statemachine.command.ReadFunction;
-import io.flotilla.statemachine.command.RedisErrors;
 import io.flotilla.statemachine.command.WriteContext;
 import io.flotilla.statemachine.command.WriteFunction;
 import io.flotilla.statemachine.datatypes.DataType;
@@ -19,9 +20,7 @@ import io.flotilla.statemachine.datatypes.HashValue;
 import io.flotilla.statemachine.keyspace.NotificationClass;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.List;
-import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -32,18 +31,6 @@ import org.jspecify.annotations.Nullable;
  */
 final class HashExpireCommands {
   private static final String SINCE = "7.4.0";
-  private static final int SECOND = 1000;
-  private static final int MILLISECOND = 1;
-  private static final String FIELDS = " FIELDS numfields field [field ...]";
-
-  /** Bytes per expiration time in the table, excluding the field name. */
-  private static final int EXPIRY_BYTES = 11;
-
-  /** The steps for finding and changing one expiration time. */
-  private static final int EXPIRY_STEPS = 48;
-
-  /** The latest allowed expiration time of a field, in Unix milliseconds. Source: Redis. */
-  private static final long MAX_EXPIRES_AT_MILLIS = 0xffff_ffff_ffffL >> 2;
 
   private static final Reply.Int NO_FIELD = new Reply.Int(-2);
   private static final Reply.Int NO_TTL = new Reply.Int(-1);
@@ -51,16 +38,12 @@ final class HashExpireCommands {
   private static final Reply.Int SET = Reply.ONE;
   private static final Reply.Int REMOVED = new Reply.Int(2);
 
-  private static final Reply.Error NEGATIVE =
-      new Reply.Error("ERR invalid expire time, must be >= 0");
-  private static final Reply.Error NO_FIELDS =
-      new Reply.Error("ERR Mandatory argument FIELDS is missing or not at the right position");
-  private static final Reply.Error NOT_POSITIVE =
-      new Reply.Error("ERR Number of fields must be a positive integer");
   private static final Reply.Error NOT_ABOVE_ZERO =
       new Reply.Error("ERR Parameter `numFields` should be greater than 0");
-  private static final Reply.Error COUNT_MISMATCH =
-      new Reply.Error("ERR The `numfields` parameter must match the number of arguments");
+  private static final Reply.Error FIELDS_INCOMPLETE =
+      new Reply.Error("ERR FIELDS requires at least numfields and one field argument");
+  private static final Reply.Error SEVERAL_CONDITIONS =
+      new Reply.Error("ERR Multiple condition flags specified");
 
   static List<CommandSpec> specs() {
     return List.of(
@@ -73,14 +56,16 @@ final class HashExpireCommands {
         setter("HPEXPIREAT key unix-time-milliseconds", (c, a) -> expire(c, a, MILLISECOND, 0))
             .summary("Makes hash fields expire at a Unix time in milliseconds."),
         getter("HTTL", (c, a) -> ttl(c, a, SECOND, c.nowMillis()))
+            .tips("nondeterministic_output")
             .summary("Reports the seconds left until hash fields expire."),
         getter("HPTTL", (c, a) -> ttl(c, a, MILLISECOND, c.nowMillis()))
+            .tips("nondeterministic_output")
             .summary("Reports the milliseconds left until hash fields expire."),
         getter("HEXPIRETIME", (c, a) -> ttl(c, a, SECOND, 0))
             .summary("Reports when hash fields expire, in Unix seconds."),
         getter("HPEXPIRETIME", (c, a) -> ttl(c, a, MILLISECOND, 0))
             .summary("Reports when hash fields expire, in Unix milliseconds."),
-        write("HPERSIST key" + FIELDS, HashExpireCommands::hpersist)
+        write("HPERSIST key" + FieldArguments.SYNTAX, HashExpireCommands::hpersist)
             .since(SINCE)
             .complexity("O(N) for N fields")
             .flags(FAST)
@@ -88,14 +73,14 @@ final class HashExpireCommands {
   }
 
   private static CommandSpec setter(String syntaxPrefix, WriteFunction function) {
-    return write(syntaxPrefix + " [NX | XX | GT | LT]" + FIELDS, function)
+    return write(syntaxPrefix + " [NX | XX | GT | LT]" + FieldArguments.SYNTAX, function)
         .since(SINCE)
         .complexity("O(N) for N fields")
         .flags(DENYOOM, FAST);
   }
 
   private static CommandSpec getter(String name, ReadFunction function) {
-    return read(name + " key" + FIELDS, function)
+    return read(name + " key" + FieldArguments.SYNTAX, function)
         .since(SINCE)
         .complexity("O(N) for N fields")
         .flags(FAST);
@@ -110,6 +95,15 @@ final class HashExpireCommands {
     GT,
     LT;
 
+    static Condition at(Arguments arguments, int index) {
+      for (Condition each : values()) {
+        if (each != NONE && arguments.is(index, each.name())) {
+          return each;
+        }
+      }
+      return NONE;
+    }
+
     boolean allows(long old, long expiresAt) {
       return switch (this) {
         case NONE -> true;
@@ -121,23 +115,65 @@ final class HashExpireCommands {
     }
   }
 
+  /** The arguments of HEXPIRE after the time. */
+  private record Options(Condition condition, List<byte[]> fields) {
+    /** Parses them as Redis 7.4 does: a condition may only precede the fields. */
+    static Options inOrder(Arguments arguments) {
+      Condition condition = Condition.at(arguments, 3);
+      int index = condition == Condition.NONE ? 3 : 4;
+      return new Options(condition, FieldArguments.toEnd(arguments, index, NOT_ABOVE_ZERO));
+    }
+
+    /** Parses them as Redis 8 does. */
+    static Options inAnyOrder(Arguments arguments) {
+      Condition condition = Condition.NONE;
+      boolean conflicting = false;
+      List<byte[]> fields = List.of();
+      int i = 3;
+      while (i < arguments.count()) {
+        Condition given = Condition.at(arguments, i);
+        if (given != Condition.NONE) {
+          conflicting |= condition != Condition.NONE && condition != given;
+          condition = given;
+          i++;
+        } else if (!arguments.is(i, "FIELDS")) {
+          throw FieldArguments.unknown(arguments, i);
+        } else if (!fields.isEmpty()) {
+          throw new CommandException(FieldArguments.REPEATED);
+        } else if (i + 2 >= arguments.count()) {
+          throw new CommandException(FIELDS_INCOMPLETE);
+        } else {
+          fields = FieldArguments.counted(arguments, i + 1, 1, NOT_ABOVE_ZERO);
+          i += 2 + fields.size();
+        }
+      }
+      if (fields.isEmpty()) {
+        throw new CommandException(FieldArguments.MISSING);
+      }
+      if (conflicting) {
+        throw new CommandException(SEVERAL_CONDITIONS);
+      }
+      return new Options(condition, fields);
+    }
+  }
+
   private static Reply expire(WriteContext context, Arguments arguments, int unit, long base) {
     byte[] key = arguments.at(1);
     HashValue hash = context.modify(key, DataType.HASH);
-    long expiresAt = expiresAt(arguments, unit, base);
-    Condition condition = Condition.NONE;
-    for (Condition each : Condition.values()) {
-      condition = each != Condition.NONE && arguments.is(3, each.name()) ? each : condition;
-    }
-    List<byte[]> fields = fields(arguments, condition == Condition.NONE ? 3 : 4, NOT_ABOVE_ZERO);
+    long expiresAt = FieldTtls.expiresAt(arguments, 2, unit, base);
+    Options options =
+        context.featureLevel() >= FeatureLevel.REDIS_8
+            ? Options.inAnyOrder(arguments)
+            : Options.inOrder(arguments);
+    List<byte[]> fields = options.fields();
     List<Reply> replies = new ArrayList<>();
     if (hash == null) {
       fields.forEach(field -> replies.add(NO_FIELD));
       return Reply.array(replies);
     }
-    reserveLookups(context, hash, fields);
+    FieldTtls.reserveLookups(context, hash, fields);
     if (expiresAt > context.nowMillis()) {
-      context.meter().store(fields.stream().mapToLong(HashExpireCommands::storedBytes).sum());
+      FieldTtls.reserveStorage(context, fields);
     }
     hash.enableFieldExpiry();
     int set = 0;
@@ -145,7 +181,7 @@ final class HashExpireCommands {
     for (byte[] field : fields) {
       if (!hash.contains(field)) {
         replies.add(NO_FIELD);
-      } else if (!condition.allows(hash.expiresAtMillis(field), expiresAt)) {
+      } else if (!options.condition().allows(hash.expiresAtMillis(field), expiresAt)) {
         replies.add(CONDITION_NOT_MET);
       } else if (expiresAt <= context.nowMillis()) {
         hash.remove(field);
@@ -163,48 +199,10 @@ final class HashExpireCommands {
     return Reply.array(replies);
   }
 
-  /** Upper bound on the bytes for a field's expiration time. The table stores the name twice. */
-  private static long storedBytes(byte[] field) {
-    return (field.length + EXPIRY_BYTES) * 9L / 4;
-  }
-
-  private static void reserveLookups(
-      ReadContext context, @Nullable HashValue hash, List<byte[]> fields) {
-    HashCommands.reserveLookups(context, hash, fields.size());
-    context.meter().work((long) EXPIRY_STEPS * fields.size());
-  }
-
-  private static long expiresAt(Arguments arguments, int unit, long base) {
-    long time = arguments.integer(2);
-    if (time < 0) {
-      throw new CommandException(NEGATIVE);
-    }
-    if (time > MAX_EXPIRES_AT_MILLIS / unit || time * unit > MAX_EXPIRES_AT_MILLIS - base) {
-      throw new CommandException(
-          RedisErrors.invalidExpireTime(Ascii.text(arguments.at(0)).toLowerCase(Locale.ROOT)));
-    }
-    return time * unit + base;
-  }
-
-  /** Parses FIELDS, the field count and the fields, starting at the given argument index. */
-  private static List<byte[]> fields(Arguments arguments, int index, Reply.Error notPositive) {
-    if (!arguments.is(index, "FIELDS")) {
-      throw new CommandException(NO_FIELDS);
-    }
-    if (index + 1 >= arguments.count()) {
-      throw new CommandException(COUNT_MISMATCH);
-    }
-    long number = arguments.integer(index + 1, 1, Long.MAX_VALUE, notPositive);
-    if (number != arguments.count() - index - 2) {
-      throw new CommandException(COUNT_MISMATCH);
-    }
-    return Arrays.asList(arguments.all()).subList(index + 2, arguments.count());
-  }
-
   private static Reply ttl(ReadContext context, Arguments arguments, int unit, long base) {
     HashValue hash = context.read(arguments.at(1), DataType.HASH);
-    List<byte[]> fields = fields(arguments, 2, NOT_POSITIVE);
-    reserveLookups(context, hash, fields);
+    List<byte[]> fields = FieldArguments.afterKey(arguments);
+    FieldTtls.reserveLookups(context, hash, fields);
     List<Reply> replies = new ArrayList<>();
     for (byte[] field : fields) {
       replies.add(expiresAt(hash, field, unit, base));
@@ -223,8 +221,8 @@ final class HashExpireCommands {
   private static Reply hpersist(WriteContext context, Arguments arguments) {
     byte[] key = arguments.at(1);
     HashValue hash = context.modify(key, DataType.HASH);
-    List<byte[]> fields = fields(arguments, 2, NOT_POSITIVE);
-    reserveLookups(context, hash, fields);
+    List<byte[]> fields = FieldArguments.afterKey(arguments);
+    FieldTtls.reserveLookups(context, hash, fields);
     List<Reply> replies = new ArrayList<>();
     boolean changed = false;
     for (byte[] field : fields) {

@@ -26,7 +26,7 @@ final class HashScanCommands {
             HashScanCommands::hgetall),
         wholeHashSpec("HKEYS key", "Lists the field names of a hash.", HashScanCommands::hkeys),
         wholeHashSpec("HVALS key", "Lists the values of a hash.", HashScanCommands::hvals),
-        read("HSCAN key cursor [MATCH pattern] [COUNT count]", HashScanCommands::hscan)
+        read("HSCAN key cursor [MATCH pattern] [COUNT count] [NOVALUES]", HashScanCommands::hscan)
             .summary("Pages through a hash with a cursor.")
             .since("2.8.0")
             .complexity("O(1) per call, O(N) for a full iteration over N fields")
@@ -87,7 +87,7 @@ final class HashScanCommands {
     if (hash == null) {
       return ScanOptions.reply(0, List.of());
     }
-    ScanOptions options = ScanOptions.of(arguments, 3);
+    ScanOptions options = ScanOptions.of(context, arguments, 3);
     Meter meter = context.meter();
     ReplyElements found = new ReplyElements(meter);
     long next =
@@ -95,8 +95,11 @@ final class HashScanCommands {
             cursor,
             options.count(),
             (field, value) -> {
-              if (options.matches(field, meter)) {
+              boolean matches = options.matches(field, meter);
+              if (matches) {
                 found.add(field);
+              }
+              if (matches && !options.namesOnly()) {
                 found.add(value);
               } else {
                 meter.worked(value.length / Meter.BYTES_PER_STEP);

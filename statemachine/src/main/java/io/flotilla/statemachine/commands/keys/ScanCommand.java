@@ -84,7 +84,7 @@ public final class ScanCommand {
 
   private static Reply scan(ReadContext context, Arguments arguments, int first, int last) {
     ScanCursor cursor = ScanCursor.at(arguments, 1);
-    Query query = options(arguments);
+    Query query = options(context, arguments);
     Keyspace keyspace = context.keyspace();
     Page page = new Page(keyspace, query, context.meter());
     ScanCursor from = cursor.slot() < first ? ScanCursor.of(first) : cursor;
@@ -100,12 +100,12 @@ public final class ScanCommand {
     return ScanOptions.reply(next.number(), page.keys.list());
   }
 
-  private static Query options(Arguments arguments) {
+  private static Query options(ReadContext context, Arguments arguments) {
     long count = DEFAULT_COUNT;
     Glob pattern = null;
     String type = null;
     for (int i = 2; i < arguments.count(); i += 2) {
-      if (i + 1 == arguments.count()) {
+      if (ScanOptions.isNoValues(context, arguments, i) || i + 1 == arguments.count()) {
         throw arguments.syntaxError();
       } else if (arguments.is(i, "COUNT")) {
         count = arguments.integer(i + 1);

@@ -195,7 +195,7 @@ final class SetMemberCommands {
     if (set == null) {
       return ScanOptions.reply(0, List.of());
     }
-    ScanOptions options = ScanOptions.of(arguments, 3);
+    ScanOptions options = ScanOptions.of(context, arguments, 3);
     ReplyElements found = new ReplyElements(context.meter());
     long next =
         set.scan(

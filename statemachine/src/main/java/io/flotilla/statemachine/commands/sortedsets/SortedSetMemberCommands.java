@@ -146,7 +146,7 @@ final class SortedSetMemberCommands {
     if (set == null) {
       return ScanOptions.reply(0, List.of());
     }
-    ScanOptions options = ScanOptions.of(arguments, 3);
+    ScanOptions options = ScanOptions.of(context, arguments, 3);
     Meter meter = context.meter();
     meter.worked(SortedSetCosts.LOOKUP_STEPS);
     List<Reply> found = new ArrayList<>();
