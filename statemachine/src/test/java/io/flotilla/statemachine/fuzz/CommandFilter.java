@@ -241,6 +241,10 @@ final class CommandFilter {
       if (name.equals("BITFIELD") && saturates && number(line.argv()[i]) < MIN_SATURATING_VALUE) {
         return false;
       }
+      // we accept these options of Valkey; Redis does not
+      if (name.equals("HSETEX") && line.upperArg(i).matches("NX|XX")) {
+        return false;
+      }
       char kind = kind(line, i);
       if (lexicographic && kind != 'x' && i == (name.equals("ZRANGESTORE") ? 2 : 1)) {
         return false;
@@ -294,11 +298,11 @@ final class CommandFilter {
       String previous = line.upperArg(i - 1);
       boolean safe =
           switch (line.name()) {
-            case "EXPIRE", "SETEX" -> i != 2 || isSafeTtl(number, 1);
-            case "PEXPIRE", "PSETEX", "RESTORE" -> i != 2 || isSafeTtl(number, 1000);
-            case "EXPIREAT" -> i != 2 || isOutsideRunTime(number, 1);
-            case "PEXPIREAT" -> i != 2 || isOutsideRunTime(number, 1000);
-            case "SET", "GETEX" ->
+            case "EXPIRE", "SETEX", "HEXPIRE" -> i != 2 || isSafeTtl(number, 1);
+            case "PEXPIRE", "PSETEX", "RESTORE", "HPEXPIRE" -> i != 2 || isSafeTtl(number, 1000);
+            case "EXPIREAT", "HEXPIREAT" -> i != 2 || isOutsideRunTime(number, 1);
+            case "PEXPIREAT", "HPEXPIREAT" -> i != 2 || isOutsideRunTime(number, 1000);
+            case "HGETEX", "HSETEX", "SET", "GETEX" ->
                 switch (previous) {
                   case "EX" -> isSafeTtl(number, 1);
                   case "PX" -> isSafeTtl(number, 1000);

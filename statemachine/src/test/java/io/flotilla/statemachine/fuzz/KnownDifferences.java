@@ -64,6 +64,8 @@ final class KnownDifferences {
       return isNear(ours, theirs, name.startsWith("P") ? 1 : 1000);
     }
     return switch (name) {
+      case "HTTL", "HEXPIRETIME" -> areNear(ours, theirs, 1000);
+      case "HPTTL", "HPEXPIRETIME" -> areNear(ours, theirs, 1);
       // our payloads are not compressed; their contents are compared by restoring them
       case "DUMP" -> ours instanceof Reply.Bulk && theirs instanceof Reply.Bulk;
       case "SORT", "SORT_RO" ->
@@ -174,6 +176,16 @@ final class KnownDifferences {
 
   private static boolean hasOption(FuzzCommand line, String option) {
     return IntStream.range(2, line.size()).anyMatch(i -> line.upperArg(i).equals(option));
+  }
+
+  private static boolean areNear(Reply ours, Reply theirs, long millisPerUnit) {
+    return ours instanceof Reply.Array a
+        && theirs instanceof Reply.Array b
+        && a.elements().size() == b.elements().size()
+        && IntStream.range(0, a.elements().size())
+            .allMatch(i ->
+                a.elements().get(i).equals(b.elements().get(i))
+                    || isNear(a.elements().get(i), b.elements().get(i), millisPerUnit));
   }
 
   private static boolean isNear(Reply ours, Reply theirs, long millisPerUnit) {
