@@ -5,6 +5,7 @@ import static io.flotilla.statemachine.command.CommandSpec.read;
 import io.flotilla.statemachine.command.Arguments;
 import io.flotilla.statemachine.command.CommandException;
 import io.flotilla.statemachine.command.CommandSpec;
+import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.command.ReadContext;
 import io.flotilla.statemachine.datatypes.Bits;
 import io.flotilla.statemachine.datatypes.DataType;
@@ -55,9 +56,17 @@ final class BitSearchCommands {
   }
 
   private static Reply bitcount(ReadContext context, Arguments arguments) {
+    if (context.featureLevel() >= FeatureLevel.REDIS_8 && arguments.count() > 2) {
+      if (arguments.count() != 4 && arguments.count() != 5) {
+        throw arguments.syntaxError();
+      }
+      arguments.integer(2);
+      arguments.integer(3);
+      countsBits(arguments, 4);
+    }
     StringValue value = context.read(arguments.at(1), DataType.STRING);
     if (value == null) {
-      return Reply.ZERO; // remaining arguments are not validated
+      return Reply.ZERO; // below level 3, whatever the range
     }
     if (arguments.count() == 2) {
       return count(context, value, new Range(0, value.length() * 8L));
@@ -93,9 +102,19 @@ final class BitSearchCommands {
     if (bit != 0 && bit != 1) {
       throw new CommandException("ERR The bit argument must be 1 or 0.");
     }
+    if (context.featureLevel() >= FeatureLevel.REDIS_8 && arguments.count() > 3) {
+      if (arguments.count() > 6) {
+        throw arguments.syntaxError();
+      }
+      arguments.integer(3);
+      countsBits(arguments, 5);
+      if (arguments.count() > 4) {
+        arguments.integer(4);
+      }
+    }
     StringValue value = context.read(arguments.at(1), DataType.STRING);
     if (value == null) {
-      return Reply.integer(bit == 1 ? -1 : 0); // remaining arguments are not validated
+      return Reply.integer(bit == 1 ? -1 : 0); // below level 3, whatever the range
     }
     if (arguments.count() > 6) {
       throw arguments.syntaxError();

@@ -18,6 +18,7 @@ import io.flotilla.statemachine.bytes.Doubles;
 import io.flotilla.statemachine.command.Arguments;
 import io.flotilla.statemachine.command.CommandException;
 import io.flotilla.statemachine.command.CommandSpec;
+import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.command.KeySpec;
 import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.command.ReadContext;
@@ -192,7 +193,7 @@ final class SortCommand {
     int depth = Long.SIZE - Long.numberOfLeadingZeros(size);
     meter.work(depth * (COMPARISON_STEPS * size + bytes / Meter.BYTES_PER_STEP));
     meter.work(alpha ? 0 : Meter.ELEMENT_STEPS * size + bytes);
-    order(elements, alpha, query.descending);
+    order(elements, alpha, query.descending, context.featureLevel());
     List<byte[]> result = elements.subList((int) from, (int) to);
     if (replies && !repliesAll) {
       meter.reply(result.size(), bytes(result));
@@ -205,7 +206,8 @@ final class SortCommand {
     return elements;
   }
 
-  private static void order(List<byte[]> elements, boolean alpha, boolean descending) {
+  private static void order(
+      List<byte[]> elements, boolean alpha, boolean descending, int featureLevel) {
     if (alpha) {
       Comparator<byte[]> order = Arrays::compareUnsigned;
       elements.sort(descending ? order.reversed() : order);
@@ -213,7 +215,9 @@ final class SortCommand {
     }
     List<Weighted> weighted = new ArrayList<>(elements.size());
     for (byte[] element : elements) {
-      weighted.add(new Weighted(weight(element), element));
+      double weight =
+          featureLevel >= FeatureLevel.REDIS_8 ? weight(element) : lenientWeight(element);
+      weighted.add(new Weighted(weight, element));
     }
     weighted.sort(descending ? Collections.reverseOrder() : null);
     for (int i = 0; i < elements.size(); i++) {
@@ -232,11 +236,19 @@ final class SortCommand {
     }
   }
 
-  /**
-   * Parses an element as a number like C's {@code strtod}, up to the first zero byte and with no
-   * trailing characters. Leading whitespace is skipped, and an empty string is 0.
-   */
   private static double weight(byte[] element) {
+    double weight = Doubles.parse(element);
+    if (Double.isNaN(weight)) {
+      throw new CommandException(NOT_DOUBLES);
+    }
+    return weight;
+  }
+
+  /**
+   * Below feature level 3, parses an element like C's {@code strtod}, up to the first zero byte and
+   * with no trailing characters. Leading whitespace is skipped, and an empty string is 0.
+   */
+  private static double lenientWeight(byte[] element) {
     int end = 0;
     while (end < element.length && element[end] != 0) {
       end++;
