@@ -393,10 +393,11 @@ public final class ConfigParameters {
     }
     String normalized = parameter.type().normalize(value);
     int level = context.router().table().view().featureLevel();
-    if (name.equals(Meter.MAX_STEPS_SETTING) && level < FeatureLevel.ENTRY_BUDGET) {
+    int required = requiredLevel(name, normalized);
+    if (level < required) {
       throw new BadValue(
           "requires feature level "
-              + FeatureLevel.ENTRY_BUDGET
+              + required
               + ", but the cluster is at level "
               + level
               + "; run 'flotilla upgrade finalize' first");
@@ -405,6 +406,15 @@ public final class ConfigParameters {
       ignored.changed(name);
     }
     return normalized;
+  }
+
+  /** The feature level from which every node understands this value; 0 if all do. */
+  private static int requiredLevel(String name, String value) {
+    if (name.equals(NotificationConfig.SETTING)) {
+      NotificationConfig config = NotificationConfig.maybeOf(value);
+      return config != null && config.hasSubkeyChannels() ? FeatureLevel.REDIS_8 : 0;
+    }
+    return name.equals(Meter.MAX_STEPS_SETTING) ? FeatureLevel.ENTRY_BUDGET : 0;
   }
 
   /** Returns the parameter's name in the cluster metadata, or null if it is not cluster-wide. */
@@ -568,7 +578,7 @@ public final class ConfigParameters {
   private static String notificationFlags(String value) throws BadValue {
     NotificationConfig choice = NotificationConfig.maybeOf(value);
     if (choice == null) {
-      throw new BadValue("Invalid event class character. Use 'Ag$lshzxeKEtmdn'.");
+      throw new BadValue("Invalid event class character. Use 'Ag$lshzxeKEtmdnSTIV'.");
     }
     return choice.shown();
   }

@@ -3,6 +3,9 @@ package io.flotilla.node.pubsub;
 import io.flotilla.node.shard.hooks.PubSubListener;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.keyspace.NotificationConfig;
+import io.flotilla.statemachine.keyspace.SubkeyChannel;
+import java.util.List;
+import java.util.stream.Collectors;
 
 /**
  * Publishes the messages that originate in shards: keyspace notifications and messages from
@@ -34,6 +37,39 @@ public final class ShardMessages implements PubSubListener {
     if (config.byEvent()) {
       broker.publish(Ascii.bytes("__keyevent@0__:" + event), key);
     }
+  }
+
+  @Override
+  public void notifyFieldEvent(
+      NotificationConfig config, String event, byte[] key, List<byte[]> fields) {
+    String name = Ascii.text(key);
+    String list =
+        fields.stream()
+            .map(field -> withLength(Ascii.text(field)))
+            .collect(Collectors.joining(","));
+    if (config.has(SubkeyChannel.BY_KEY)) {
+      publishText("__subkeyspace@0__:" + name, event + "|" + list);
+    }
+    if (config.has(SubkeyChannel.BY_EVENT)) {
+      publishText("__subkeyevent@0__:" + event, withLength(name) + "|" + list);
+    }
+    // As in Redis, a key with a newline is left out, because its channels would be ambiguous.
+    if (config.has(SubkeyChannel.BY_FIELD) && name.indexOf('\n') < 0) {
+      for (byte[] field : fields) {
+        publishText("__subkeyspaceitem@0__:" + name + "\n" + Ascii.text(field), event);
+      }
+    }
+    if (config.has(SubkeyChannel.BY_EVENT_AND_KEY)) {
+      publishText("__subkeyspaceevent@0__:" + event + "|" + name, list);
+    }
+  }
+
+  private static String withLength(String text) {
+    return text.length() + ":" + text;
+  }
+
+  private void publishText(String channel, String payload) {
+    broker.publish(Ascii.bytes(channel), Ascii.bytes(payload));
   }
 
   @Override

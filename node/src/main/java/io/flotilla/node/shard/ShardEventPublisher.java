@@ -13,6 +13,8 @@ import io.flotilla.statemachine.blocking.Waiter;
 import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.command.CommandFlag;
 import io.flotilla.statemachine.keyspace.NotificationClass;
+import io.flotilla.statemachine.keyspace.NotificationConfig;
+import io.flotilla.statemachine.keyspace.SubkeyChannel;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.ArrayList;
 import java.util.List;
@@ -46,12 +48,15 @@ final class ShardEventPublisher implements StateMachineObserver {
 
   /**
    * Memory limit for a script's buffered keyspace notifications, and separately for its key
-   * accesses.
+   * accesses. Also limits the notifications of a command that are published field by field.
    */
   private static final long MAX_SCRIPT_EVENT_BYTES = 16 << 20;
 
   /** Memory overhead of one event or key access, beyond its key. */
   private static final int EVENT_OVERHEAD_BYTES = 48;
+
+  /** Memory overhead of one field of an event, beyond its name. */
+  private static final int FIELD_OVERHEAD_BYTES = 24;
 
   private final GroupId shard;
   private final ShardStateMachine machine;
@@ -168,6 +173,30 @@ final class ShardEventPublisher implements StateMachineObserver {
               || eventClass == NotificationClass.EVICTED
               || event.equals("hexpired");
       use(byServer ? Use.EXPIRED : Use.WRITTEN, key);
+    }
+  }
+
+  @Override
+  public void onFieldEvent(String event, byte[] key, List<byte[]> fields) {
+    if (!anyEvents || eventsLost) {
+      return;
+    }
+    NotificationConfig config = machine.notificationConfig();
+    if (!config.has(NotificationClass.HASH) || !config.hasSubkeyChannels()) {
+      return;
+    }
+    eventBytes += EVENT_OVERHEAD_BYTES + key.length;
+    for (byte[] field : fields) {
+      eventBytes += FIELD_OVERHEAD_BYTES + field.length;
+    }
+    if (config.has(SubkeyChannel.BY_FIELD)) {
+      // Each field's channel repeats the key, so even one command can publish far more than it
+      // sent.
+      eventBytes += (long) fields.size() * (EVENT_OVERHEAD_BYTES + key.length);
+      eventsLost = eventBytes > MAX_SCRIPT_EVENT_BYTES;
+    }
+    if (!eventsLost) {
+      messages.add(() -> subscribers.notifyFieldEvent(config, event, key, fields));
     }
   }
 

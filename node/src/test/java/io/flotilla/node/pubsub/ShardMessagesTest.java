@@ -55,6 +55,76 @@ final class ShardMessagesTest {
     expectMessage("__keyevent@0__:new", "d");
   }
 
+  /** The expected messages of the subkey tests are those of Redis 8.8. */
+  @Test
+  void subkeyNotificationsUseEveryConfiguredChannel() {
+    listen("VITSKA");
+    writer
+        .expect("CONFIG GET notify-keyspace-events", "[\"notify-keyspace-events\", \"AKSTIV\"]")
+        .expect("HSET h a 1 bb 2", "2");
+    expectMessage("__keyspace@0__:h", "hset");
+    expectMessage("__subkeyspace@0__:h", "hset|1:a,2:bb");
+    expectMessage("__subkeyevent@0__:hset", "1:h|1:a,2:bb");
+    expectMessage("__subkeyspaceitem@0__:h\na", "hset");
+    expectMessage("__subkeyspaceitem@0__:h\nbb", "hset");
+    expectMessage("__subkeyspaceevent@0__:hset|h", "1:a,2:bb");
+  }
+
+  @Test
+  void subkeyNotificationsNameTheChangedFields() {
+    listen("Sh");
+    expectFieldEvents("HMSET h a 1 b 2 c 3 d 4 a 5", "hset|1:a,1:b,1:c,1:d,1:a");
+    expectFieldEvents("HSETNX h a 1");
+    expectFieldEvents("HSETNX h e 1", "hset|1:e");
+    expectFieldEvents("HINCRBY h a 1", "hincrby|1:a");
+    expectFieldEvents("HINCRBYFLOAT h a 1", "hincrbyfloat|1:a");
+    expectFieldEvents("HDEL h z e e", "hdel|1:e");
+    expectFieldEvents("HEXPIRE h 1000 FIELDS 3 a z a", "hexpire|1:a,1:a");
+    expectFieldEvents("HEXPIRE h 1000 NX FIELDS 2 a b", "hexpire|1:b");
+    expectFieldEvents("HPERSIST h FIELDS 4 a a c z", "hpersist|1:a");
+    expectFieldEvents("HEXPIRE h 0 FIELDS 3 d d z", "hdel|1:d");
+    expectFieldEvents("HGETEX h EX 1000 FIELDS 3 a a z", "hexpire|1:a,1:a");
+    expectFieldEvents("HGETEX h PERSIST FIELDS 3 a a c", "hpersist|1:a");
+    expectFieldEvents("HGETEX h EX 0 FIELDS 3 a a z", "hdel|1:a");
+    expectFieldEvents("HSETEX h EX 1000 FIELDS 2 x 1 y 1", "hset|1:x,1:y", "hexpire|1:x,1:y");
+    expectFieldEvents("HSETEX h EX 0 FIELDS 2 x 1 y 1", "hset|1:x,1:y", "hdel|1:x,1:y");
+    expectFieldEvents("HGETDEL h FIELDS 4 c c z b", "hdel|1:c,1:b");
+  }
+
+  private void expectFieldEvents(String command, String... messages) {
+    writer.call(command);
+    for (String message : messages) {
+      expectMessage("__subkeyspace@0__:h", message);
+    }
+  }
+
+  @Test
+  void fieldChannelsLeaveOutKeysWithNewline() {
+    listen("Ih");
+    writer.expect("HSET two\nlines a 1", "1").expect("HSET h a 1", "1");
+    expectMessage("__subkeyspaceitem@0__:h\na", "hset");
+  }
+
+  @Test
+  void subscribersAreClosedWhenFieldChannelsRepeatALongKey() {
+    writer.expect("CONFIG SET notify-keyspace-events Ih", "OK");
+    listener.call("SUBSCRIBE other");
+
+    writer.expect("HSET " + "k".repeat(20_000) + " f v".repeat(1000), "1");
+
+    assertThat(listener.isClosedByServer()).isTrue();
+  }
+
+  /** An older node would stop publishing any notification. */
+  @Test
+  void subkeyNotificationsRequireLevel3() {
+    node.featureLevel = 2;
+    node.publish(1);
+
+    assertThat(writer.call("CONFIG SET notify-keyspace-events KSh"))
+        .contains("requires feature level 3, but the cluster is at level 2");
+  }
+
   @Test
   void scriptMessagesAndEventsKeepClientOrder() {
     listen("EA");

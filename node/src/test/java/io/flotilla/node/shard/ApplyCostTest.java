@@ -158,6 +158,10 @@ final class ApplyCostTest {
     public void notifyKeyspaceEvent(NotificationConfig config, String event, byte[] key) {}
 
     @Override
+    public void notifyFieldEvent(
+        NotificationConfig config, String event, byte[] key, List<byte[]> fields) {}
+
+    @Override
     public void missedEvents() {}
 
     @Override

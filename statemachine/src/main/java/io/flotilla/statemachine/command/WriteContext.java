@@ -2,12 +2,14 @@ package io.flotilla.statemachine.command;
 
 import io.flotilla.statemachine.datatypes.DataType;
 import io.flotilla.statemachine.datatypes.EncodingLimits;
+import io.flotilla.statemachine.datatypes.HashValue;
 import io.flotilla.statemachine.datatypes.StringValue;
 import io.flotilla.statemachine.datatypes.Value;
 import io.flotilla.statemachine.expiry.Expirable;
 import io.flotilla.statemachine.keyspace.Keyspace;
 import io.flotilla.statemachine.keyspace.NotificationClass;
 import io.flotilla.statemachine.reply.Reply;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -115,6 +117,16 @@ public final class WriteContext extends ReadContext {
   /** Stores a changed or new value and keeps the TTL. Deletes an empty collection. */
   public void changed(byte[] key, Value value, NotificationClass eventClass, String event) {
     keyspace.changed(key, value, eventClass, event);
+  }
+
+  /** Like {@link #changed}, for a hash. The event names the fields that have changed. */
+  public void fieldsChanged(byte[] key, HashValue hash, String event, List<byte[]> fields) {
+    keyspace.changed(key, hash, NotificationClass.HASH, event, fields);
+  }
+
+  /** Emits an event on hash fields without changing the key. */
+  public void notifyFieldEvent(String event, byte[] key, List<byte[]> fields) {
+    keyspace.notifyEvent(NotificationClass.HASH, event, key, fields);
   }
 
   /** Stores a changed or new non-empty value without a notification. */

@@ -2,6 +2,7 @@ package io.flotilla.statemachine.datatypes;
 
 import io.flotilla.statemachine.bytes.SipHash;
 import java.util.Arrays;
+import java.util.List;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -357,11 +358,14 @@ public final class HashValue implements Value {
     return expiringFields != null && expiringFields.remove(field);
   }
 
-  /** Removes up to {@code limit} expired fields, earliest first. */
-  public void removeExpired(long nowMillis, long limit) {
-    if (expiringFields != null) {
-      expiringFields.removeFirst(Math.min(limit, expiredCount(nowMillis))).forEach(this::remove);
+  /** Removes up to {@code limit} expired fields, earliest first, and returns their names. */
+  public List<byte[]> removeExpired(long nowMillis, long limit) {
+    if (expiringFields == null) {
+      return List.of();
     }
+    List<byte[]> fields = expiringFields.removeFirst(Math.min(limit, expiredCount(nowMillis)));
+    fields.forEach(this::remove);
+    return fields;
   }
 
   // ---------------------------------------------------------------- small encoding

@@ -145,6 +145,15 @@ public final class Keyspace {
     events.onEvent(eventClass, event, key);
   }
 
+  /** Emits a keyspace event that concerns these hash fields, if there are any. */
+  public void notifyEvent(
+      NotificationClass eventClass, String event, byte[] key, List<byte[]> fields) {
+    notifyEvent(eventClass, event, key);
+    if (!fields.isEmpty()) {
+      events.onFieldEvent(event, key, fields);
+    }
+  }
+
   /** This replica's counters of changes, expirations, evictions, hits and misses. */
   public KeyspaceStats stats() {
     return stats;
@@ -360,16 +369,22 @@ public final class Keyspace {
    * that has become empty is deleted, with an additional {@code del} event.
    */
   public void changed(byte[] key, Value value, NotificationClass eventClass, String event) {
+    changed(key, value, eventClass, event, List.of());
+  }
+
+  /** The same, for a change to these hash fields. */
+  public void changed(
+      byte[] key, Value value, NotificationClass eventClass, String event, List<byte[]> fields) {
     KeyEntry entry = live(key);
     if (value.isEmpty()) {
-      notifyEvent(eventClass, event, key);
+      notifyEvent(eventClass, event, key, fields);
       if (entry != null) {
         delete(key, entry, NotificationClass.GENERIC, "del");
       }
       return;
     }
     store(key, entry, value);
-    notifyEvent(eventClass, event, key);
+    notifyEvent(eventClass, event, key, fields);
     touched(key);
   }
 
@@ -829,8 +844,7 @@ public final class Keyspace {
   private void removeDueFields(byte[] key, KeyEntry entry, long limit) {
     beforeWrite(key);
     HashValue hash = (HashValue) entry.value();
-    hash.removeExpired(now, limit);
-    notifyEvent(NotificationClass.HASH, "hexpired", key);
+    notifyEvent(NotificationClass.HASH, "hexpired", key, hash.removeExpired(now, limit));
     if (hash.isEmpty()) {
       delete(key, entry, NotificationClass.GENERIC, "del");
     } else {

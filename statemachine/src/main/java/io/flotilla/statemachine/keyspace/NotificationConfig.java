@@ -18,7 +18,7 @@ public record NotificationConfig(String letters) {
   /** The expansion of {@code A}. The class {@code d} is for modules, which are not supported. */
   private static final String USUAL = "g$lshzxetd";
 
-  private static final String ALL = USUAL + "nKEm";
+  private static final String ALL = USUAL + "nKEmSTIV";
 
   /** Parses a setting value. Returns null if it contains an unknown letter. */
   public static @Nullable NotificationConfig maybeOf(String value) {
@@ -34,6 +34,19 @@ public record NotificationConfig(String letters) {
   /** Whether events of this class are published. */
   public boolean has(NotificationClass eventClass) {
     return letters.indexOf(eventClass.letter()) >= 0;
+  }
+
+  /** Whether subkey notifications are published to this kind of channel. */
+  public boolean has(SubkeyChannel channel) {
+    return letters.indexOf(channel.letter()) >= 0;
+  }
+
+  /** Whether subkey notifications are published to any channel. */
+  public boolean hasSubkeyChannels() {
+    return has(SubkeyChannel.BY_KEY)
+        || has(SubkeyChannel.BY_EVENT)
+        || has(SubkeyChannel.BY_FIELD)
+        || has(SubkeyChannel.BY_EVENT_AND_KEY);
   }
 
   /** Whether an event is published to the channel of its key. */

@@ -82,6 +82,28 @@ class FieldExpiryTest {
   }
 
   @Example
+  void expiryEventNamesTheFields() {
+    keyspace.beginWrite(1000, 1);
+    keyspace.put(KEY, withFieldTtl(B, 1500), NotificationClass.HASH, "hset");
+    List<String> events = new ArrayList<>();
+    keyspace.events(
+        new KeyspaceEventListener() {
+          @Override
+          public void onEvent(NotificationClass eventClass, String event, byte[] key) {
+            events.add(event);
+          }
+
+          @Override
+          public void onFieldEvent(String event, byte[] key, List<byte[]> fields) {
+            fields.forEach(field -> events.add(event + " " + Ascii.text(field)));
+          }
+        });
+    keyspace.beginWrite(1500, 2);
+    assertThat(keyspace.expire(KEY)).isTrue();
+    assertThat(events).containsExactly("hexpired", "hexpired b");
+  }
+
+  @Example
   void largeFieldExpiryContinuesInNextSweep() {
     keyspace.beginWrite(1000, 1);
     HashValue many = HashValue.empty(hash);

@@ -17,6 +17,10 @@ public enum NoListeners implements PubSubListener, ClientTrackingListener {
   public void notifyKeyspaceEvent(NotificationConfig choice, String event, byte[] key) {}
 
   @Override
+  public void notifyFieldEvent(
+      NotificationConfig config, String event, byte[] key, List<byte[]> fields) {}
+
+  @Override
   public void missedEvents() {}
 
   @Override

@@ -1,6 +1,7 @@
 package io.flotilla.node.shard.hooks;
 
 import io.flotilla.statemachine.keyspace.NotificationConfig;
+import java.util.List;
 
 /**
  * The shards' interface to this node's pub/sub subscribers. Called on any shard loop; never blocks.
@@ -11,6 +12,9 @@ public interface PubSubListener {
 
   /** Sends a keyspace notification to this node's subscribers on the configured channels. */
   void notifyKeyspaceEvent(NotificationConfig config, String event, byte[] key);
+
+  /** Sends a subkey notification to this node's subscribers on the configured channels. */
+  void notifyFieldEvent(NotificationConfig config, String event, byte[] key, List<byte[]> fields);
 
   /**
    * Disconnects this node's subscribers, so that they notice that keyspace notifications were

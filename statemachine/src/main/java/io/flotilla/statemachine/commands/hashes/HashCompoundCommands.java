@@ -18,7 +18,6 @@ import io.flotilla.statemachine.commands.hashes.FieldOptions.Existence;
 import io.flotilla.statemachine.commands.hashes.FieldOptions.Ttl;
 import io.flotilla.statemachine.datatypes.DataType;
 import io.flotilla.statemachine.datatypes.HashValue;
-import io.flotilla.statemachine.keyspace.NotificationClass;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -68,7 +67,7 @@ final class HashCompoundCommands {
     Found found = find(context, hash, FieldArguments.afterKey(arguments), true);
     if (hash != null && !found.fields().isEmpty()) {
       found.fields().forEach(hash::remove);
-      context.changed(key, hash, NotificationClass.HASH, "hdel");
+      context.fieldsChanged(key, hash, "hdel", found.fields());
     }
     return found.reply();
   }
@@ -96,7 +95,7 @@ final class HashCompoundCommands {
     }
     if (!changed.isEmpty()) {
       String event = options.expires() ? "hexpire" : options.deletes() ? "hdel" : "hpersist";
-      context.changed(key, hash, NotificationClass.HASH, event);
+      context.fieldsChanged(key, hash, event, changed);
     }
     return found.reply();
   }
@@ -145,6 +144,7 @@ final class HashCompoundCommands {
       return Reply.ZERO;
     }
     if (options.expires()) {
+      context.meter().store(pairs.stream().mapToLong(element -> element.length).sum());
       FieldTtls.reserveStorage(context, fields);
     }
     int longest = pairs.stream().mapToInt(element -> element.length).max().orElse(0);
@@ -164,12 +164,12 @@ final class HashCompoundCommands {
         hash.persist(field);
       }
     }
-    context.changed(key, hash, NotificationClass.HASH, "hset");
+    context.fieldsChanged(key, hash, "hset", fields);
     if (options.deletes()) {
       hash.remove(fields.getLast());
-      context.changed(key, hash, NotificationClass.HASH, "hdel");
+      context.fieldsChanged(key, hash, "hdel", fields);
     } else if (options.expires()) {
-      context.notifyEvent(NotificationClass.HASH, "hexpire", key);
+      context.notifyFieldEvent("hexpire", key, fields);
     }
     return Reply.ONE;
   }

@@ -17,7 +17,6 @@ import io.flotilla.statemachine.command.WriteContext;
 import io.flotilla.statemachine.command.WriteFunction;
 import io.flotilla.statemachine.datatypes.DataType;
 import io.flotilla.statemachine.datatypes.HashValue;
-import io.flotilla.statemachine.keyspace.NotificationClass;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.ArrayList;
 import java.util.List;
@@ -176,8 +175,7 @@ final class HashExpireCommands {
       FieldTtls.reserveStorage(context, fields);
     }
     hash.enableFieldExpiry();
-    int set = 0;
-    int removed = 0;
+    List<byte[]> changed = new ArrayList<>();
     for (byte[] field : fields) {
       if (!hash.contains(field)) {
         replies.add(NO_FIELD);
@@ -185,16 +183,17 @@ final class HashExpireCommands {
         replies.add(CONDITION_NOT_MET);
       } else if (expiresAt <= context.nowMillis()) {
         hash.remove(field);
-        removed++;
+        changed.add(field);
         replies.add(REMOVED);
       } else {
         hash.expireAt(field, expiresAt);
-        set++;
+        changed.add(field);
         replies.add(SET);
       }
     }
-    if (set + removed > 0) {
-      context.changed(key, hash, NotificationClass.HASH, removed > 0 ? "hdel" : "hexpire");
+    if (!changed.isEmpty()) {
+      context.fieldsChanged(
+          key, hash, expiresAt <= context.nowMillis() ? "hdel" : "hexpire", changed);
     }
     return Reply.array(replies);
   }
@@ -224,19 +223,19 @@ final class HashExpireCommands {
     List<byte[]> fields = FieldArguments.afterKey(arguments);
     FieldTtls.reserveLookups(context, hash, fields);
     List<Reply> replies = new ArrayList<>();
-    boolean changed = false;
+    List<byte[]> changed = new ArrayList<>();
     for (byte[] field : fields) {
       if (hash == null || !hash.contains(field)) {
         replies.add(NO_FIELD);
       } else if (hash.persist(field)) {
-        changed = true;
+        changed.add(field);
         replies.add(SET);
       } else {
         replies.add(NO_TTL);
       }
     }
-    if (changed && hash != null) {
-      context.changed(key, hash, NotificationClass.HASH, "hpersist");
+    if (!changed.isEmpty() && hash != null) {
+      context.fieldsChanged(key, hash, "hpersist", changed);
     }
     return Reply.array(replies);
   }

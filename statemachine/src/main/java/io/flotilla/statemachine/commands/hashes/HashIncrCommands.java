@@ -17,7 +17,6 @@ import io.flotilla.statemachine.command.RedisErrors;
 import io.flotilla.statemachine.command.WriteContext;
 import io.flotilla.statemachine.datatypes.DataType;
 import io.flotilla.statemachine.datatypes.HashValue;
-import io.flotilla.statemachine.keyspace.NotificationClass;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -101,6 +100,6 @@ final class HashIncrCommands {
     byte[] key = arguments.at(1);
     HashValue hash = HashSetCommands.modifyOrCreate(context, key);
     hash.setKeepingTtl(arguments.at(2), value, context.limits());
-    context.changed(key, hash, NotificationClass.HASH, event);
+    context.fieldsChanged(key, hash, event, List.of(arguments.at(2)));
   }
 }

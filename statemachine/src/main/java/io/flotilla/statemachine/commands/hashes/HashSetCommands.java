@@ -15,8 +15,9 @@ import io.flotilla.statemachine.command.RedisErrors;
 import io.flotilla.statemachine.command.WriteContext;
 import io.flotilla.statemachine.datatypes.DataType;
 import io.flotilla.statemachine.datatypes.HashValue;
-import io.flotilla.statemachine.keyspace.NotificationClass;
 import io.flotilla.statemachine.reply.Reply;
+import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 
 /** HSET and related commands: set or delete hash fields. */
@@ -77,7 +78,8 @@ final class HashSetCommands {
     for (int i = 2; i < arguments.count(); i += 2) {
       added += hash.set(arguments.at(i), arguments.at(i + 1), context.limits()) ? 1 : 0;
     }
-    context.changed(key, hash, NotificationClass.HASH, "hset");
+    List<byte[]> pairs = Arrays.asList(arguments.all()).subList(2, arguments.count());
+    context.fieldsChanged(key, hash, "hset", FieldArguments.fieldsOf(pairs));
     return added;
   }
 
@@ -96,7 +98,7 @@ final class HashSetCommands {
     }
     HashValue hash = modifyOrCreate(context, key);
     hash.set(arguments.at(2), arguments.at(3), context.limits());
-    context.changed(key, hash, NotificationClass.HASH, "hset");
+    context.fieldsChanged(key, hash, "hset", List.of(arguments.at(2)));
     return Reply.ONE;
   }
 
@@ -107,13 +109,15 @@ final class HashSetCommands {
       return Reply.ZERO;
     }
     HashCommands.reserveLookups(context, hash, arguments.count() - 2);
-    int removed = 0;
+    List<byte[]> removed = new ArrayList<>();
     for (int i = 2; i < arguments.count(); i++) {
-      removed += hash.remove(arguments.at(i)) ? 1 : 0;
+      if (hash.remove(arguments.at(i))) {
+        removed.add(arguments.at(i));
+      }
     }
-    if (removed > 0) {
-      context.changed(key, hash, NotificationClass.HASH, "hdel");
+    if (!removed.isEmpty()) {
+      context.fieldsChanged(key, hash, "hdel", removed);
     }
-    return Reply.integer(removed);
+    return Reply.integer(removed.size());
   }
 }
