@@ -54,6 +54,11 @@ final class ScriptCalls implements Host {
   }
 
   @Override
+  public int featureLevel() {
+    return context.featureLevel();
+  }
+
+  @Override
   public Reply call(byte[][] argv) {
     budget.chargeSteps(scriptBudget.callSteps());
     Command command = executor.find(argv);

@@ -1,6 +1,7 @@
 package io.flotilla.statemachine.scripting;
 
 import io.flotilla.statemachine.bytes.Ascii;
+import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.scripting.values.Budget;
 import io.flotilla.statemachine.transcripts.RealRedis;
@@ -53,9 +54,12 @@ public final class LuaFuzz {
     List<String> differences = new ArrayList<>();
     try (RealRedis redis = RealRedis.start();
         RespConnection connection = redis.connect()) {
+      // level 3 passes numbers to commands as Redis has since 7.2
+      int featureLevel =
+          redis.version().isBefore("7.2") ? FeatureLevel.REDIS_8 - 1 : FeatureLevel.NEWEST;
       for (long seed = firstSeed; seed < firstSeed + programs; seed++) {
         String program = new RandomPrograms(seed).next();
-        String ours = Scripts.run(program, new Budget(STEPS, BYTES));
+        String ours = Scripts.run(program, new Budget(STEPS, BYTES), featureLevel);
         if (ours.startsWith("overrun")) {
           continue; // a real Redis might never reply
         }

@@ -91,6 +91,12 @@ final class RandomPrograms {
     for (int i = 0; i < count; i++) {
       program.append("try(function() ").append(statement(0)).append(" end)\n");
     }
+    for (int i = 0; i < 3; i++) {
+      program
+          .append("try(function() return redis.call('ECHO', ")
+          .append(numericArgument())
+          .append(") end)\n");
+    }
     return program.append(EPILOGUE).toString();
   }
 
@@ -160,6 +166,19 @@ final class RandomPrograms {
 
   private String number() {
     return String.valueOf(random.nextInt(14) - 3);
+  }
+
+  /** A number of any magnitude, often near a limit of the integer notation. */
+  private String numericArgument() {
+    return switch (random.nextInt(6)) {
+      case 0 -> "tonumber(" + oneOf("a", "c") + ") or math.ceil(-0.4)";
+      case 1 -> random.nextInt(100_000) + " / 100";
+      case 2 -> Long.toString(random.nextLong() >> random.nextInt(16));
+      case 3 -> number() + "e" + (random.nextInt(50) - 25);
+      case 4 -> number() + " / " + number();
+      default ->
+          random.nextInt() + "." + random.nextInt(1 << 30) + "e" + (random.nextInt(590) - 300);
+    };
   }
 
   private String key() {

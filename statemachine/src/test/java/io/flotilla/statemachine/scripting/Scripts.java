@@ -2,6 +2,7 @@ package io.flotilla.statemachine.scripting;
 
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.command.DeterministicRandom;
+import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.scripting.interpreter.Host;
 import io.flotilla.statemachine.scripting.interpreter.Interpreter;
@@ -14,7 +15,7 @@ import java.util.List;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
-/** Test helper that runs scripts on the engine alone, without Redis commands. */
+/** Test helper that runs scripts on the engine alone, without a keyspace. */
 public final class Scripts {
   /** Enough for any test that is not a runaway script. */
   public static final long STEPS = 100_000_000;
@@ -34,10 +35,19 @@ public final class Scripts {
     return run(ENGINE, script, budget);
   }
 
+  /** Like {@link #run(String, Budget)}, with Redis's libraries at this feature level. */
+  static String run(String script, Budget budget, int featureLevel) {
+    return run(LuaEngine.REDIS, script, budget, featureLevel);
+  }
+
   /** Like {@link #run(String, Budget)}, on the given engine. */
   static String run(LuaEngine engine, String script, Budget budget) {
+    return run(engine, script, budget, FeatureLevel.NEWEST);
+  }
+
+  private static String run(LuaEngine engine, String script, Budget budget, int featureLevel) {
     try {
-      return text(results(engine, script, budget));
+      return text(results(engine, script, budget, featureLevel));
     } catch (LuaError error) {
       return "error: " + error.getMessage();
     } catch (BudgetExceeded overrun) {
@@ -47,11 +57,12 @@ public final class Scripts {
 
   /** Runs a script with the given budget and returns its results. */
   public static @Nullable Object[] results(String script, Budget budget) {
-    return results(ENGINE, script, budget);
+    return results(ENGINE, script, budget, FeatureLevel.NEWEST);
   }
 
-  private static @Nullable Object[] results(LuaEngine engine, String script, Budget budget) {
-    Interpreter interpreter = engine.start(budget, new NoCommands());
+  private static @Nullable Object[] results(
+      LuaEngine engine, String script, Budget budget, int featureLevel) {
+    Interpreter interpreter = engine.start(budget, new EchoHost(featureLevel));
     return interpreter.run(interpreter.load(engine.compile("user_script", Ascii.bytes(script))));
   }
 
@@ -61,13 +72,25 @@ public final class Scripts {
         .collect(Collectors.joining(", "));
   }
 
-  /** A host without commands and with a fixed PRNG seed. */
-  private static final class NoCommands implements Host {
+  /** A host whose only command is ECHO, with a fixed PRNG seed. */
+  private static final class EchoHost implements Host {
     private final DeterministicRandom random = new DeterministicRandom(1);
+    private final int featureLevel;
+
+    EchoHost(int featureLevel) {
+      this.featureLevel = featureLevel;
+    }
+
+    @Override
+    public int featureLevel() {
+      return featureLevel;
+    }
 
     @Override
     public Reply call(byte[][] arguments) {
-      return Reply.error("ERR there are no commands here");
+      return arguments.length == 2 && Ascii.equalsIgnoreCase(arguments[0], "ECHO")
+          ? Reply.bulk(arguments[1])
+          : Reply.error("ERR there are no commands here");
     }
 
     @Override

@@ -1,6 +1,7 @@
 package io.flotilla.statemachine.scripting.interpreter;
 
 import io.flotilla.statemachine.command.DeterministicRandom;
+import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.reply.Reply;
 
 /** A script's only interface to the outside, for one invocation. */
@@ -14,6 +15,11 @@ public interface Host {
    */
   default Reply checkPermission(byte[][] arguments) {
     return new Reply.Bool(false);
+  }
+
+  /** The shard's {@link FeatureLevel}, which determines how numbers become arguments. */
+  default int featureLevel() {
+    return FeatureLevel.NEWEST;
   }
 
   /** The PRNG, which yields the same sequence on every replica. */

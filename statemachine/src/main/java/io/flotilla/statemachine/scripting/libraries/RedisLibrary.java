@@ -1,7 +1,9 @@
 package io.flotilla.statemachine.scripting.libraries;
 
 import io.flotilla.statemachine.bytes.Ascii;
+import io.flotilla.statemachine.bytes.Doubles;
 import io.flotilla.statemachine.bytes.Sha1;
+import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.scripting.interpreter.Call;
 import io.flotilla.statemachine.scripting.interpreter.Interpreter;
@@ -32,7 +34,10 @@ public final class RedisLibrary {
   private static final int LOG_WARNING = 3;
   private static final int REPL_ALL = 3;
 
-  /** Integers of this magnitude or more are formatted with an exponent. */
+  /** The work of formatting a number that is not a 64-bit integer. */
+  private static final int FRACTION_STEPS = 20;
+
+  /** Below feature level 3, integers of this magnitude or more are formatted with an exponent. */
   private static final double EXPONENT_THRESHOLD = 1e17;
 
   /** The RESP version selected by the script, which determines how replies are converted. */
@@ -123,8 +128,19 @@ public final class RedisLibrary {
     return host.apply(argv);
   }
 
-  /** Formats a number with full precision, where {@code tostring} would drop digits. */
+  /** Formats a number with the fewest digits that parse back to it. Zero has no sign. */
   private static byte[] formatNumber(Call call, double number) {
+    if (call.host().featureLevel() < FeatureLevel.REDIS_8) {
+      return formatWith17Digits(call, number);
+    }
+    if (number != (long) number) {
+      call.chargeSteps(FRACTION_STEPS);
+    }
+    return Ascii.bytes(number == 0 ? "0" : Doubles.format(number));
+  }
+
+  /** Formats a number as Redis 7.0 does. */
+  private static byte[] formatWith17Digits(Call call, double number) {
     if (number == Math.rint(number)
         && Math.abs(number) < EXPONENT_THRESHOLD
         && (number != 0 || 1 / number > 0)) {
