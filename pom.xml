@@ -37,6 +37,7 @@
     <!-- Runtime libraries. docs/decisions/0002-libraries.md explains each choice. -->
     <bouncycastle.version>1.87</bouncycastle.version>
     <grpc.version>1.83.1</grpc.version>
+    <hash4j.version>0.31.0</hash4j.version>
     <jackson.version>3.2.4</jackson.version>
     <jspecify.version>1.0.1</jspecify.version>
     <logback.version>1.6.6</logback.version>
@@ -195,6 +196,11 @@
         <groupId>ch.qos.logback</groupId>
         <artifactId>logback-classic</artifactId>
         <version>${logback.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>com.dynatrace.hash4j</groupId>
+        <artifactId>hash4j</artifactId>
+        <version>${hash4j.version}</version>
       </dependency>
       <dependency>
         <groupId>info.picocli</groupId>

@@ -71,6 +71,7 @@ final class ArchitectureTest {
     "io.flotilla.statemachine..",
     "io.flotilla.proto..",
     "com.google.protobuf..",
+    "com.dynatrace.hash4j.hashing..",
     "org.jspecify.."
   };
 
@@ -106,7 +107,7 @@ final class ArchitectureTest {
   }
 
   @Test
-  void dependsOnlyOnJdkAndProtobuf() {
+  void dependsOnlyOnJdkProtobufAndHash4j() {
     noExternalDependenciesOutsideScripting(ROOT, ALLOWED_PACKAGES).check(MAIN_CLASSES);
   }
 

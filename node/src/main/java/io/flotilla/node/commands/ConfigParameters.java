@@ -393,11 +393,11 @@ public final class ConfigParameters {
     }
     String normalized = parameter.type().normalize(value);
     int level = context.router().table().view().featureLevel();
-    int required = requiredLevel(name, normalized);
-    if (level < required) {
+    int requiredLevel = requiredLevel(name, normalized);
+    if (requiredLevel > Math.max(level, FeatureLevel.FIRST)) {
       throw new BadValue(
           "requires feature level "
-              + required
+              + requiredLevel
               + ", but the cluster is at level "
               + level
               + "; run 'flotilla upgrade finalize' first");
@@ -408,13 +408,13 @@ public final class ConfigParameters {
     return normalized;
   }
 
-  /** The feature level from which every node understands this value; 0 if all do. */
+  /** The feature level from which all nodes understand this valid value. */
   private static int requiredLevel(String name, String value) {
     if (name.equals(NotificationConfig.SETTING)) {
       NotificationConfig config = NotificationConfig.maybeOf(value);
-      return config != null && config.hasSubkeyChannels() ? FeatureLevel.REDIS_8 : 0;
+      return config != null && config.needsRedis8() ? FeatureLevel.REDIS_8 : FeatureLevel.FIRST;
     }
-    return name.equals(Meter.MAX_STEPS_SETTING) ? FeatureLevel.ENTRY_BUDGET : 0;
+    return name.equals(Meter.MAX_STEPS_SETTING) ? FeatureLevel.ENTRY_BUDGET : FeatureLevel.FIRST;
   }
 
   /** Returns the parameter's name in the cluster metadata, or null if it is not cluster-wide. */
@@ -578,7 +578,7 @@ public final class ConfigParameters {
   private static String notificationFlags(String value) throws BadValue {
     NotificationConfig choice = NotificationConfig.maybeOf(value);
     if (choice == null) {
-      throw new BadValue("Invalid event class character. Use 'Ag$lshzxeKEtmdnSTIV'.");
+      throw new BadValue("Invalid event class character. Use 'Ag$lshzxeKEtmdnocaSTIV'.");
     }
     return choice.shown();
   }

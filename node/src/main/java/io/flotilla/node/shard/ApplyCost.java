@@ -73,12 +73,16 @@ final class ApplyCost {
 
   private static boolean isBounded(Request request) {
     String name = request.command().fullName();
-    return BOUNDED_COMMANDS.contains(name) && !(name.equals("set") && hasGetOption(request.argv()));
+    return BOUNDED_COMMANDS.contains(name)
+        && !(name.equals("set") && readsStoredValue(request.argv()));
   }
 
-  private static boolean hasGetOption(byte[][] argv) {
+  /** Whether SET copies or hashes the previous value, which may have any size. */
+  private static boolean readsStoredValue(byte[][] argv) {
     for (int i = FIRST_SET_OPTION; i < argv.length; i++) {
-      if (Ascii.equalsIgnoreCase(argv[i], "GET")) {
+      if (Ascii.equalsIgnoreCase(argv[i], "GET")
+          || Ascii.equalsIgnoreCase(argv[i], "IFDEQ")
+          || Ascii.equalsIgnoreCase(argv[i], "IFDNE")) {
         return true;
       }
     }

@@ -167,7 +167,7 @@ final class ShardEventPublisher implements StateMachineObserver {
   @Override
   public void onEvent(NotificationClass eventClass, String event, byte[] key) {
     announce(eventClass, event, key);
-    if (anyCache && eventClass != NotificationClass.NEW) {
+    if (anyCache && !eventClass.isSupplementary()) {
       boolean byServer =
           eventClass == NotificationClass.EXPIRED
               || eventClass == NotificationClass.EVICTED

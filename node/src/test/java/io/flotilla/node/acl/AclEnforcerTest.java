@@ -79,6 +79,21 @@ final class AclEnforcerTest {
     admin.expect("ACL LOG RESET", "OK").expect("ACL LOG", "[]");
   }
 
+  /** As in Redis, a comparison needs only write permission. */
+  @Test
+  void conditionalWritesCheckEveryKey() {
+    adaWith("+@string %R~{a}r* %W~{a}w*")
+        .expect("SET {a}w 1 IFNE 1", "OK")
+        .expect("SET {a}w 2 IFEQ 1 GET", NO_KEY)
+        .expect("SET {a}r 1 IFNE 1", NO_KEY)
+        .expect("DIGEST {a}w", NO_KEY)
+        .expect("INCREX {a}w", NO_KEY)
+        .expect("DELEX {a}r IFEQ 1", NO_KEY)
+        .expect("DELEX {a}w IFEQ 1", "1")
+        .expect("MSETEX 2 {a}w1 value {a}w2 value EX 100", "1")
+        .expect("MSETEX 2 {a}w1 {a}w2 {a}r {a}w2", NO_KEY);
+  }
+
   @Test
   void invalidRuleChangesNothing() {
     adaWith("+get");

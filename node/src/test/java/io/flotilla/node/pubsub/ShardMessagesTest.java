@@ -126,6 +126,26 @@ final class ShardMessagesTest {
   }
 
   @Test
+  void publishesOverwrittenAndTypeChangedEvents() {
+    listen("Eoc");
+    writer.expect("RPUSH a 1", "1").expect("SET b 1", "OK").expect("MSET b 2", "OK");
+    writer.expect("SET a 1", "OK");
+    expectMessage("__keyevent@0__:overwritten", "b");
+    expectMessage("__keyevent@0__:overwritten", "a");
+    expectMessage("__keyevent@0__:type_changed", "a");
+  }
+
+  /** An older version would publish nothing at all with a letter that it does not know. */
+  @Test
+  void classesOfRedis8RequireTheirFeatureLevel() {
+    node.featureLevel = 2;
+    node.publish(2);
+    assertThat(writer.call("CONFIG SET notify-keyspace-events EAo"))
+        .contains("requires feature level 3");
+    writer.expect("CONFIG SET notify-keyspace-events EAn", "OK");
+  }
+
+  @Test
   void scriptMessagesAndEventsKeepClientOrder() {
     listen("EA");
     writer.pipeline(

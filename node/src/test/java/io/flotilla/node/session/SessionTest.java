@@ -104,6 +104,11 @@ class SessionTest {
           .expect("CLIENT FOO", "(error) ERR unknown subcommand 'FOO'. Try CLIENT HELP.")
           .expect("COMMAND foo", "(error) ERR unknown subcommand 'foo'. Try COMMAND HELP.")
           .expect("MSET a 1 b 2", "(error) CROSSSLOT Keys in request don't hash to the same slot")
+          .expect(
+              "MSETEX 2 a a b a", "(error) CROSSSLOT Keys in request don't hash to the same slot")
+          .expect("MSETEX 2 {t}a 1 {t}b 2 EX 100", "1")
+          .expect("MSETEX 3 {t}a 1", "(error) ERR wrong number of key-value pairs")
+          .expect("MSETEX 0 a 1", "(error) ERR invalid numkeys value")
           .expect("MSET {t}a 1 {t}b 2", "OK");
     }
   }

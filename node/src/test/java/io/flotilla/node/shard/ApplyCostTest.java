@@ -56,6 +56,8 @@ final class ApplyCostTest {
         "GETDEL key",
         "GETSET key value",
         "SET key value EX 1 get",
+        "SET key value IFDEQ 0123456789abcdef",
+        "SET key value ifdne 0123456789abcdef",
         "HGET key field",
         "HINCRBY key field 1"
       })

@@ -6,8 +6,8 @@ import java.math.RoundingMode;
 import org.jspecify.annotations.Nullable;
 
 /**
- * An 80-bit float for INCRBYFLOAT and HINCRBYFLOAT: C's {@code long double} on x86, with a 64-bit
- * mantissa and a 15-bit exponent.
+ * An 80-bit float for INCRBYFLOAT and similar commands: C's {@code long double} on x86, with a
+ * 64-bit mantissa and a 15-bit exponent.
  *
  * <p>Java has no such type, and with 64-bit floats {@code 0.1 + 0.2} would not be {@code 0.3} as it
  * is in Redis. The value is therefore stored as {@code mantissa × 2^exponent}, and each result is
@@ -20,7 +20,7 @@ public final class LongDouble {
   /** Zero, the initial value of a missing key. */
   public static final LongDouble ZERO = new LongDouble(BigInteger.ZERO, 0);
 
-  /** Represents infinities and NaN, which Redis does not store. */
+  /** Positive infinity. Also represents NaN, because Redis stores neither. */
   private static final LongDouble NOT_FINITE = new LongDouble(BigInteger.ONE, Integer.MAX_VALUE);
 
   /** Redis only parses numbers shorter than this. */
@@ -29,6 +29,11 @@ public final class LongDouble {
   private static final int PRECISION = 64;
   private static final int MIN_EXPONENT = -16445;
   private static final int MAX_EXPONENT = 16384;
+
+  /** The largest finite value. */
+  public static final LongDouble MAX =
+      new LongDouble(
+          BigInteger.ONE.shiftLeft(PRECISION).subtract(BigInteger.ONE), MAX_EXPONENT - PRECISION);
 
   /**
    * Beyond this power of ten, every number of at most {@link #MAX_LENGTH} digits is infinite or
@@ -66,7 +71,7 @@ public final class LongDouble {
     }
     return switch (FloatSyntax.of(bytes)) {
       case NONE -> null;
-      case INFINITY -> NOT_FINITE;
+      case INFINITY -> bytes[0] == '-' ? NOT_FINITE.negated() : NOT_FINITE;
       case DECIMAL -> inRange(scan(bytes, FloatSyntax.signLength(bytes), 10));
       case HEXADECIMAL -> inRange(scan(bytes, FloatSyntax.signLength(bytes) + 2, 16));
     };
@@ -120,10 +125,33 @@ public final class LongDouble {
     return rounded(sum, common, false);
   }
 
+  /** The value with the opposite sign. */
+  public LongDouble negated() {
+    return new LongDouble(mantissa.negate(), exponent);
+  }
+
+  /** Compares exactly. Either value may be infinite. */
+  public boolean isLessThan(LongDouble other) {
+    int sign = mantissa.signum();
+    if (sign == 0 || sign != other.mantissa.signum()) {
+      return sign < other.mantissa.signum();
+    }
+    if (magnitude() != other.magnitude()) {
+      return sign * magnitude() < sign * other.magnitude();
+    }
+    int common = Math.min(exponent, other.exponent);
+    BigInteger aligned = mantissa.shiftLeft(exponent - common);
+    return aligned.compareTo(other.mantissa.shiftLeft(other.exponent - common)) < 0;
+  }
+
+  /** The position of the highest bit. */
+  private long magnitude() {
+    return (long) mantissa.abs().bitLength() + exponent;
+  }
+
   /** Whether the value is finite. */
-  @SuppressWarnings("ReferenceEquality") // singleton
   public boolean isFinite() {
-    return this != NOT_FINITE;
+    return exponent != NOT_FINITE.exponent;
   }
 
   /** Formats with 17 fractional digits, rounded half to even, without trailing zeros. */
@@ -231,7 +259,7 @@ public final class LongDouble {
       return ZERO;
     }
     if (truncated.bitLength() + (long) exponent > MAX_EXPONENT) {
-      return NOT_FINITE;
+      return number.signum() < 0 ? NOT_FINITE.negated() : NOT_FINITE;
     }
     return new LongDouble(number.signum() < 0 ? truncated.negate() : truncated, exponent);
   }

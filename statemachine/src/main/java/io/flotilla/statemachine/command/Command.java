@@ -61,7 +61,7 @@ public final class Command {
     this.keyFinder = commandSpec.keyFinder();
     this.writes = body instanceof Body.Write;
     this.runsScript = categories.contains(AclCategory.SCRIPTING) && !keySpecs.isEmpty();
-    this.quick = flags.contains(CommandFlag.FAST) || complexity.equals("O(1)");
+    this.quick = commandSpec.isQuick();
     this.singleKeyIndex =
         keySpecs.size() == 1
                 && keySpecs.get(0).begin() instanceof Begin.Index index

@@ -47,6 +47,7 @@ public final class CommandSpec {
   private String since = "1.0.0";
   private String complexity = "";
   private int arity;
+  private boolean scansValue;
   private int level = FeatureLevel.FIRST;
   private List<KeySpec> keySpecs;
   private @Nullable KeyFinder keyFinder;
@@ -117,6 +118,12 @@ public final class CommandSpec {
    */
   public CommandSpec complexity(String description) {
     complexity = description;
+    return this;
+  }
+
+  /** Marks a command as not quick despite Redis's FAST flag, because it scans a whole value. */
+  public CommandSpec scansValue() {
+    scansValue = true;
     return this;
   }
 
@@ -225,6 +232,10 @@ public final class CommandSpec {
 
   String complexity() {
     return complexity;
+  }
+
+  boolean isQuick() {
+    return !scansValue && (flags.contains(CommandFlag.FAST) || complexity.equals("O(1)"));
   }
 
   List<String> tips() {
@@ -349,7 +360,7 @@ public final class CommandSpec {
     List<KeySpec> specs = new ArrayList<>();
     for (int index = 1; index < required.size(); index++) {
       if (required.get(index).equals("numkeys")) {
-        specs.add(KeySpec.numbered(index, keyFlags));
+        specs.add(KeySpec.numbered(index, line.contains("[key value ...]") ? 2 : 1, keyFlags));
         return specs;
       }
       if (KEY_TOKENS.contains(required.get(index))) {

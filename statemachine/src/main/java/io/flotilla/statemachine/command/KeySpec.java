@@ -84,7 +84,12 @@ public record KeySpec(Begin begin, Find find, Set<KeyFlag> flags) {
 
   /** A key count at this index, followed by that many keys. */
   public static KeySpec numbered(int argIndex, KeyFlag... flags) {
-    return new KeySpec(new Begin.Index(argIndex), new Find.Number(0, 1, 1), inOrder(flags));
+    return numbered(argIndex, 1, flags);
+  }
+
+  /** A key count at this index, followed by that many keys, one every {@code step} arguments. */
+  static KeySpec numbered(int argIndex, int step, KeyFlag... flags) {
+    return new KeySpec(new Begin.Index(argIndex), new Find.Number(0, 1, step), inOrder(flags));
   }
 
   /** Keys that only the command's key finder can locate. */

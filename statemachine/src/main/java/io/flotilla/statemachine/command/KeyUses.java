@@ -18,6 +18,12 @@ public final class KeyUses {
   private static final Set<KeyFlag> READS_AND_CHANGES =
       KeySpec.inOrder(KeyFlag.RW, KeyFlag.ACCESS, KeyFlag.UPDATE);
 
+  private static final Set<KeyFlag> COMPARES_AND_CHANGES =
+      KeySpec.inOrder(KeyFlag.RW, KeyFlag.UPDATE);
+  private static final Set<KeyFlag> COMPARES_AND_DELETES =
+      KeySpec.inOrder(KeyFlag.RW, KeyFlag.DELETE);
+  private static final Set<KeyFlag> DELETES = KeySpec.inOrder(KeyFlag.RM, KeyFlag.DELETE);
+
   /** A key's argument index and access flags. */
   public record Use(int argIndex, Set<KeyFlag> flags) {}
 
@@ -46,14 +52,26 @@ public final class KeyUses {
     return uses;
   }
 
-  /** For two commands the flags depend on the options. */
+  /** For some commands the flags depend on the options. */
   private static Set<KeyFlag> flags(Command command, byte[][] argv, KeySpec spec) {
     return switch (command.fullName()) {
-      case "set" -> hasKeyword(argv, 3, "GET") ? READS_AND_CHANGES : OVERWRITES;
+      case "set" ->
+          hasKeyword(argv, 3, "GET")
+              ? READS_AND_CHANGES
+              : comparesValue(argv, 3) ? COMPARES_AND_CHANGES : OVERWRITES;
+      case "delex" -> comparesValue(argv, 2) ? COMPARES_AND_DELETES : DELETES;
       case "bitfield" ->
           hasKeyword(argv, 2, "SET") || hasKeyword(argv, 2, "INCRBY") ? READS_AND_CHANGES : READS;
       default -> spec.flags();
     };
+  }
+
+  /** As in Redis, a comparison returns no data, so it needs no read permission. */
+  private static boolean comparesValue(byte[][] argv, int from) {
+    return hasKeyword(argv, from, "IFEQ")
+        || hasKeyword(argv, from, "IFNE")
+        || hasKeyword(argv, from, "IFDEQ")
+        || hasKeyword(argv, from, "IFDNE");
   }
 
   private static boolean hasKeyword(byte[][] argv, int from, String upperCaseKeyword) {

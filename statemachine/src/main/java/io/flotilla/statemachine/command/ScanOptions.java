@@ -8,11 +8,11 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The {@code [MATCH pattern] [COUNT count]} options of HSCAN, SSCAN and ZSCAN, the NOVALUES option
- * of HSCAN, and helpers for their cursor and reply.
+ * of HSCAN, the NOSCORES option of ZSCAN, and helpers for their cursor and reply.
  *
  * @param pattern the pattern that elements must match; null to match all
  * @param count the approximate number of elements to examine
- * @param namesOnly whether the reply leaves out the values
+ * @param namesOnly whether the reply omits the score or value of each element
  */
 public record ScanOptions(@Nullable Glob pattern, long count, boolean namesOnly) {
   private static final Reply.Error INVALID_CURSOR = new Reply.Error("ERR invalid cursor");
@@ -26,7 +26,7 @@ public record ScanOptions(@Nullable Glob pattern, long count, boolean namesOnly)
     long count = DEFAULT_COUNT;
     boolean namesOnly = false;
     for (int i = from; i < arguments.count(); i++) {
-      if (isNoValues(context, arguments, i)) {
+      if (isNoValues(context, arguments, i) || isNoScores(context, arguments, i)) {
         namesOnly = true;
       } else if (i + 1 == arguments.count()) {
         throw arguments.syntaxError();
@@ -44,6 +44,12 @@ public record ScanOptions(@Nullable Glob pattern, long count, boolean namesOnly)
       }
     }
     return new ScanOptions(pattern, count, namesOnly);
+  }
+
+  private static boolean isNoScores(ReadContext context, Arguments arguments, int index) {
+    return context.featureLevel() >= FeatureLevel.REDIS_8
+        && arguments.is(index, "NOSCORES")
+        && arguments.is(0, "ZSCAN");
   }
 
   /**

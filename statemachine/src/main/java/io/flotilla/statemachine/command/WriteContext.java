@@ -141,12 +141,37 @@ public final class WriteContext extends ReadContext {
 
   /**
    * Replaces any existing value and sets this expiration time, in Unix milliseconds or {@link
-   * Expirable#NEVER}. Emits one event, for the value; a command that also reports the TTL calls
-   * {@link #notifyEvent}.
+   * Expirable#NEVER}. Emits no event for the TTL; a command that reports it calls {@link
+   * #notifyEvent}.
    */
   public void put(
       byte[] key, Value value, long expiresAtMillis, NotificationClass eventClass, String event) {
     keyspace.put(key, value, expiresAtMillis, eventClass, event);
+  }
+
+  /** See {@link Keyspace#putSilently}; for commands whose events have another order. */
+  public @Nullable DataType<?> putSilently(byte[] key, Value value, long expiresAtMillis) {
+    return keyspace.putSilently(key, value, expiresAtMillis);
+  }
+
+  /** See {@link Keyspace#notifyReplaced}. */
+  public void notifyReplaced(byte[] key, @Nullable DataType<?> replaced, Value value) {
+    keyspace.notifyReplaced(key, replaced, value);
+  }
+
+  /**
+   * Replaces any existing value with the events of RENAME, COPY and RESTORE. In Redis these delete
+   * and recreate the key, so it always counts as new, and the events of the replacement come last.
+   *
+   * @param commandEvents emits the command's own events
+   */
+  public void recreate(byte[] key, Value value, long expiresAtMillis, Runnable commandEvents) {
+    DataType<?> replaced = keyspace.putSilently(key, value, expiresAtMillis);
+    if (replaced != null) {
+      keyspace.notifyEvent(NotificationClass.NEW, "new", key);
+    }
+    commandEvents.run();
+    keyspace.notifyReplaced(key, replaced, value);
   }
 
   /** Emits a keyspace event without changing the key. */

@@ -1,5 +1,6 @@
 package io.flotilla.statemachine.keyspace;
 
+import io.flotilla.statemachine.datatypes.DataType;
 import io.flotilla.statemachine.datatypes.HashValue;
 import io.flotilla.statemachine.datatypes.StringValue;
 import io.flotilla.statemachine.datatypes.Value;
@@ -88,6 +89,10 @@ sealed class KeyEntry {
    */
   final Value peekValue() {
     return stored instanceof byte[] bytes ? StringValue.of(bytes) : (Value) stored;
+  }
+
+  final DataType<?> type() {
+    return stored instanceof byte[] ? DataType.STRING : ((Value) stored).type();
   }
 
   final void value(Value value) {

@@ -432,12 +432,22 @@ public final class Keyspace {
 
   /**
    * Replaces any existing value of a key with a non-empty one, and sets this expiration time in
-   * Unix milliseconds, or none ({@link Expirable#NEVER}). Emits one event, regardless of what was
-   * replaced.
+   * Unix milliseconds, or none ({@link Expirable#NEVER}). Emits the event after those of {@link
+   * #notifyReplaced}.
    */
   public void put(
       byte[] key, Value value, long expiresAtMillis, NotificationClass eventClass, String event) {
+    notifyReplaced(key, putSilently(key, value, expiresAtMillis), value);
+    notifyEvent(eventClass, event, key);
+  }
+
+  /**
+   * Like {@link #put}, but emits no event except {@code new}. Returns the type of the value that
+   * was replaced, or null if there was none.
+   */
+  public @Nullable DataType<?> putSilently(byte[] key, Value value, long expiresAtMillis) {
     KeyEntry entry = live(key);
+    DataType<?> replaced = entry == null ? null : entry.type();
     if (entry == null) {
       insert(key, value);
     } else {
@@ -450,7 +460,17 @@ public final class Keyspace {
         || hasFieldTtls(value)) {
       schedule(key, existing(key), expiresAtMillis);
     }
-    notifyEvent(eventClass, event, key);
+    return replaced;
+  }
+
+  /** Emits the events for replacing a value of this type, if not null, with the new value. */
+  public void notifyReplaced(byte[] key, @Nullable DataType<?> replaced, Value value) {
+    if (replaced != null) {
+      notifyEvent(NotificationClass.OVERWRITTEN, "overwritten", key);
+      if (!replaced.holds(value)) {
+        notifyEvent(NotificationClass.TYPE_CHANGED, "type_changed", key);
+      }
+    }
   }
 
   /** Removes a key and returns whether it existed. */

@@ -91,8 +91,7 @@ public final class KeyspaceStats {
     switch (eventClass) {
       case EXPIRED -> expired++;
       case EVICTED -> evicted++;
-      case NEW -> {} // counted by the event that follows
-      default -> changes++;
+      default -> changes += eventClass.isSupplementary() ? 0 : 1;
     }
   }
 }

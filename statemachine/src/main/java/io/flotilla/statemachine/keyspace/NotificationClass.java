@@ -22,6 +22,10 @@ public enum NotificationClass {
   EVICTED('e'),
   /** A key that did not exist before. */
   NEW('n'),
+  /** A key whose whole value was replaced. */
+  OVERWRITTEN('o'),
+  /** A key whose value was replaced by one of another type. */
+  TYPE_CHANGED('c'),
   /** A key that a read did not find. */
   MISSED('m');
 
@@ -34,5 +38,10 @@ public enum NotificationClass {
   /** The letter in {@code notify-keyspace-events}. */
   public char letter() {
     return letter;
+  }
+
+  /** Whether its events only add detail to another event that reports the same change. */
+  public boolean isSupplementary() {
+    return this == NEW || this == OVERWRITTEN || this == TYPE_CHANGED;
   }
 }

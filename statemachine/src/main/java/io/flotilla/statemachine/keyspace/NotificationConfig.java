@@ -18,7 +18,10 @@ public record NotificationConfig(String letters) {
   /** The expansion of {@code A}. The class {@code d} is for modules, which are not supported. */
   private static final String USUAL = "g$lshzxetd";
 
-  private static final String ALL = USUAL + "nKEmSTIV";
+  /** The classes that Redis 8 added. The class {@code a} is for arrays, which are not supported. */
+  private static final String OF_REDIS_8 = "aoc";
+
+  private static final String ALL = USUAL + "anocKEmSTIV";
 
   /** Parses a setting value. Returns null if it contains an unknown letter. */
   public static @Nullable NotificationConfig maybeOf(String value) {
@@ -59,8 +62,13 @@ public record NotificationConfig(String letters) {
     return letters.indexOf('E') >= 0;
   }
 
+  /** Whether it has a letter that versions below feature level 3 cannot parse. */
+  public boolean needsRedis8() {
+    return hasSubkeyChannels() || OF_REDIS_8.chars().anyMatch(letter -> letters.indexOf(letter) >= 0);
+  }
+
   /** The value as CONFIG GET shows it. */
   public String shown() {
-    return letters.replace(USUAL, "A");
+    return letters.replace(USUAL, "A").replace("Aa", "A");
   }
 }

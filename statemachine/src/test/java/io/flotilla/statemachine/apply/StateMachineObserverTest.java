@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.flotilla.statemachine.bytes.HashSlot;
 import io.flotilla.statemachine.bytes.SipHash;
 import io.flotilla.statemachine.command.CommandTable;
+import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.commands.CommandGroups;
 import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.statemachine.log.BatchId;
@@ -17,6 +18,8 @@ import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /**
  * Subscribers and client-side caches depend on the observer receiving every event, even across a
@@ -54,6 +57,27 @@ final class StateMachineObserverTest {
     listen();
     write("SET a 1", "APPEND a 2");
     assertThat(events).containsExactly("new", "set", "append");
+  }
+
+  /** The expected events are those of Redis 8.8. */
+  @ParameterizedTest
+  @CsvSource({
+    "SET {t}b 2, overwritten set",
+    "SET {t}list 2 KEEPTTL, overwritten type_changed set",
+    "SETEX {t}b 100 2, overwritten set expire",
+    "MSETEX 1 {t}b 2 EX 100, overwritten expire set",
+    "SORT {t}list STORE {t}b, overwritten type_changed sortstore",
+    "INCR {t}b, incrby",
+    "RENAME {t}a {t}new, new rename_from rename_to",
+    "RENAME {t}a {t}list, new rename_from rename_to overwritten type_changed",
+    "COPY {t}a {t}b REPLACE, new copy_to overwritten"
+  })
+  void replacingValueHasEventsOfRedis(String line, String expected) {
+    apply(new LogEntry.Raise(1, FeatureLevel.REDIS_8));
+    write("SET {t}a 1", "SET {t}b 1", "RPUSH {t}list 1");
+    listen();
+    write(line);
+    assertThat(String.join(" ", events)).isEqualTo(expected);
   }
 
   @Test

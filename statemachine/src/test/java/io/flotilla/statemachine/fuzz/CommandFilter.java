@@ -86,7 +86,19 @@ final class CommandFilter {
         && !isNondeterministic(line)
         && isCheap(line)
         && isClockIndependent(line)
-        && isDefined(line);
+        && isDefined(line)
+        && !getsTwoReplies(line);
+  }
+
+  /** Redis 8.8 answers SET with GET and a malformed digest with both the value and an error. */
+  private static boolean getsTwoReplies(FuzzCommand line) {
+    boolean get = false;
+    boolean digest = false;
+    for (int i = 3; line.name().equals("SET") && i < line.size(); i++) {
+      get |= line.upperArg(i).equals("GET");
+      digest |= line.upperArg(i).equals("IFDEQ") || line.upperArg(i).equals("IFDNE");
+    }
+    return get && digest;
   }
 
   /** Whether every command of a test case is accepted. */

@@ -10,7 +10,6 @@ import io.flotilla.statemachine.command.CommandTable;
 import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.command.RedisErrors;
 import io.flotilla.statemachine.ids.NodeId;
-import io.flotilla.statemachine.keyspace.NotificationClass;
 import io.flotilla.statemachine.log.BatchId;
 import io.flotilla.statemachine.log.BatchItem;
 import io.flotilla.statemachine.log.EntryBudget;
@@ -80,7 +79,7 @@ public final class BareMachine implements Subject {
   private ShardStateMachine empty() {
     ShardStateMachine fresh = new ShardStateMachine(table, GROUP_SEED, check -> {});
     fresh.observer((eventClass, event, key) -> {
-      if (listening && eventClass != NotificationClass.NEW) {
+      if (listening && !eventClass.isSupplementary()) {
         events.add(Transcript.event(event, key));
       }
     });

@@ -18,19 +18,26 @@ final class Forms {
   /** The commands that a shard's state machine executes. */
   static final String SHARD =
       """
-      GET|GETDEL|STRLEN|DUMP @string
+      GET|GETDEL|STRLEN|DUMP|DIGEST @string
       GETEX @string EX,100000|PX,$future|EXAT,$future|PXAT,$future|PERSIST
       GETRANGE|SUBSTR @string 0|1 -1|$max
       SET $new|$hugekey $huge NX|EX,100000|PX,$future|EXAT,$future|PXAT,$future
       SET @string 1 XX,GET,KEEPTTL|NX,GET
+      SET @string 1 IFEQ,$huge|IFNE,$huge|IFDEQ,0123456789abcdef|IFDNE,0123456789abcdef
+      DELEX @string |IFEQ,$huge|IFNE,$huge|IFDEQ,0123456789abcdef|IFDNE,0123456789abcdef
+      DELIFEQ @string $huge
       SETNX|GETSET|APPEND @string|$new 1|$huge
       SETEX|PSETEX $new $future $huge
       SETRANGE $new|$new|@string|@string $offset|$maxoffset|0|$offset x
       MGET [ @string ]
       MSET|MSETNX [ {a}# 1 ]
+      MSETEX $n [ {a}# 1 ] NX,EX,100000|PX,$future|EXAT,$future|PXAT,$future|XX|KEEPTTL
       INCR|DECR @number|@string
       INCRBY|DECRBY|INCRBYFLOAT @number|@string|@number 1|1|$digits
       INCRBYFLOAT $new 1e4900
+      INCREX @number|@string BYINT 1 LBOUND 0 UBOUND 1 SATURATE
+      INCREX $new BYFLOAT 1e4900|1e-4900|1|1|$digits UBOUND 1e4930
+        EX,100000,ENX|PX,$future|EXAT,$future|PXAT,$future|PERSIST
       LCS @number|@text|@text|@string|@string @number|@text|@text|@string|@number
         |LEN|IDX,MINMATCHLEN,1,WITHMATCHLEN||
 
@@ -40,7 +47,7 @@ final class Forms {
       BITPOS @string 0|1 0,-1,BYTE|1,-1,BIT
       SETBIT $other $bitoffset 1 ; BITPOS $other 1
       BITOP NOT $new @string
-      BITOP AND|OR|XOR $new [ @string ]
+      BITOP AND|OR|XOR|DIFF|DIFF1|ANDOR|ONE $new [ @string ]
       BITFIELD $new OVERFLOW WRAP|SAT|FAIL SET|INCRBY u8 $bitoffset|$bitoffset|$maxbitoffset 1
       BITFIELD @string [ INCRBY i64 # 1 ]
       BITFIELD|BITFIELD_RO @string [ GET i64 # ]
@@ -151,11 +158,13 @@ final class Forms {
       ZMPOP|BZMPOP,0.001 $n [ @@zset ] MIN|MAX COUNT $max
       BZPOPMIN|BZPOPMAX [ @@zset ] 0.001
       ZRANDMEMBER @@zset |$million,WITHSCORES|$-n|$-million,WITHSCORES
-      ZSCAN @@zset 0 COUNT $million |MATCH,$glob|MATCH,$class
+      ZSCAN @@zset 0 COUNT $million |MATCH,$glob|MATCH,$class|NOSCORES
       ZUNION|ZINTER 1,@@zset|2,@@zset,@@set|$n,[,@@zset,] WEIGHTS,2||
         AGGREGATE SUM|MIN|MAX WITHSCORES
       ZUNIONSTORE|ZINTERSTORE $new 1,@@zset|1,@@set|$n,[,@@zset,] WEIGHTS,2||
         AGGREGATE SUM|MIN|MAX
+      ZUNION|ZINTER 1 @@zset AGGREGATE COUNT
+      ZUNIONSTORE|ZINTERSTORE $new 1 @@zset AGGREGATE COUNT
       ZDIFF 1,@@zset|$n,[,@@zset,] WITHSCORES
       ZDIFFSTORE $new 1,@@zset|$n,[,@@zset,]
       ZINTERCARD 1,@@zset|$n,[,@@zset,] LIMIT 0
@@ -173,6 +182,8 @@ final class Forms {
       GEORADIUSBYMEMBER @@geo m0 $max M STORE|STOREDIST $new
       GEOSEARCH @@geo FROMMEMBER,m0|FROMLONLAT,0,0 BYRADIUS,$max|BYBOX,$max,$max M|KM|FT|MI
         WITHCOORD,WITHDIST,WITHHASH|COUNT,1,ASC|COUNT,$million,ANY|DESC
+      GEOSEARCH @@geo BYPOLYGON 3,-180,-85,180,-85,0,85|$n,[,0,0,]
+      GEOSEARCHSTORE $new @@geo BYPOLYGON 3 -180 -85 180 -85 0 85
       GEOSEARCHSTORE $new @@geo FROMMEMBER,m0|FROMLONLAT,0,0 BYRADIUS,$max|BYBOX,$max,$max
         M|KM|FT|MI STOREDIST|COUNT,1,ASC|COUNT,$million,ANY|DESC
 

@@ -10,6 +10,7 @@ import static io.flotilla.statemachine.command.KeySpec.KeyFlag.UPDATE;
 import io.flotilla.statemachine.command.Arguments;
 import io.flotilla.statemachine.command.CommandException;
 import io.flotilla.statemachine.command.CommandSpec;
+import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.command.KeySpec;
 import io.flotilla.statemachine.command.WriteContext;
 import io.flotilla.statemachine.datatypes.DataType;
@@ -22,10 +23,15 @@ import java.util.List;
 
 /** BITOP: combines strings bitwise. Shorter strings are padded with zeros. */
 final class BitOpCommand {
+  /** ONE processes this many bytes of all sources at a time, which bounds its temporary memory. */
+  private static final int BLOCK_BYTES = 4096;
+
   static List<CommandSpec> specs() {
     return List.of(
-        write("BITOP <AND | OR | XOR | NOT> destkey key [key ...]", BitOpCommand::bitop)
-            .summary("Stores the AND, OR, XOR or NOT of strings, and returns its length.")
+        write(
+                "BITOP <AND | OR | XOR | NOT | DIFF | DIFF1 | ANDOR | ONE> destkey key [key ...]",
+                BitOpCommand::bitop)
+            .summary("Stores a bitwise combination of strings, and returns its length.")
             .since("2.6.0")
             .complexity("O(N) for N bytes in all strings")
             .flags(DENYOOM)
@@ -38,13 +44,33 @@ final class BitOpCommand {
     AND,
     OR,
     XOR,
-    NOT
+    NOT,
+    /** The bits of the first source that no other has. */
+    DIFF,
+    /** The bits of the other sources that the first does not have. */
+    DIFF1,
+    /** The bits of the first source that another has too. */
+    ANDOR,
+    /** The bits that exactly one source has. */
+    ONE;
+
+    boolean comparesFirstWithOthers() {
+      return this == DIFF || this == DIFF1 || this == ANDOR;
+    }
+
+    boolean isAvailableAt(int featureLevel) {
+      return featureLevel >= FeatureLevel.REDIS_8 || !(comparesFirstWithOthers() || this == ONE);
+    }
   }
 
   private static Reply bitop(WriteContext context, Arguments arguments) {
-    Operation operation = operation(arguments);
+    Operation operation = operation(arguments, context.featureLevel());
     if (operation == Operation.NOT && arguments.count() != 4) {
       throw new CommandException("ERR BITOP NOT must be called with a single source key.");
+    }
+    if (operation.comparesFirstWithOthers() && arguments.count() == 4) {
+      throw new CommandException(
+          "ERR BITOP " + operation + " must be called with at least two source keys.");
     }
     List<StringValue> sources = new ArrayList<>();
     int longest = 0;
@@ -61,47 +87,102 @@ final class BitOpCommand {
       return Reply.ZERO;
     }
     context.meter().store(longest);
-    long combined = operation == Operation.AND ? (long) longest * sources.size() : sourceBytes;
+    long combined =
+        switch (operation) {
+          case AND -> (long) longest * sources.size();
+          case OR, XOR, NOT -> sourceBytes;
+          case DIFF, DIFF1, ANDOR, ONE -> 2 * sourceBytes;
+        };
     context.meter().work(combined / BitmapCommands.BYTES_PER_STEP);
-    byte[] result = Arrays.copyOf(sources.getFirst().array(), longest);
-    Arrays.fill(result, sources.getFirst().length(), longest, (byte) 0);
-    if (operation == Operation.NOT) {
-      for (int i = 0; i < longest; i++) {
-        result[i] = (byte) ~result[i];
-      }
-    }
-    for (StringValue source : sources.subList(1, sources.size())) {
-      combine(operation, result, source.array(), source.length());
-    }
+    byte[] result = compute(operation, sources, longest);
     context.put(target, StringValue.changedInPlace(result), NotificationClass.STRING, "set");
     return Reply.integer(longest);
   }
 
-  private static void combine(Operation operation, byte[] result, byte[] other, int length) {
+  private static byte[] compute(Operation operation, List<StringValue> sources, int length) {
+    if (operation == Operation.ONE) {
+      return bitsOfExactlyOne(sources, length);
+    }
+    StringValue first = sources.getFirst();
+    List<StringValue> others = sources.subList(1, sources.size());
+    byte[] result = new byte[length];
+    if (operation.comparesFirstWithOthers()) {
+      others.forEach(other -> combine(Operation.OR, result, other));
+      combine(operation, result, first);
+    } else if (operation == Operation.NOT) {
+      combine(operation, result, first);
+    } else {
+      System.arraycopy(first.array(), 0, result, 0, first.length());
+      others.forEach(other -> combine(operation, result, other));
+    }
+    return result;
+  }
+
+  /** For DIFF, DIFF1 and ANDOR, the source is the first, and the result the OR of the others. */
+  private static void combine(Operation operation, byte[] result, StringValue source) {
+    byte[] bytes = source.array();
+    int length = source.length();
     switch (operation) {
-      case AND -> {
+      case AND, ANDOR -> {
         for (int i = 0; i < length; i++) {
-          result[i] &= other[i];
+          result[i] &= bytes[i];
         }
         Arrays.fill(result, length, result.length, (byte) 0);
       }
       case OR -> {
         for (int i = 0; i < length; i++) {
-          result[i] |= other[i];
+          result[i] |= bytes[i];
         }
       }
       case XOR -> {
         for (int i = 0; i < length; i++) {
-          result[i] ^= other[i];
+          result[i] ^= bytes[i];
         }
       }
-      case NOT -> throw new AssertionError("NOT has one source");
+      case NOT -> {
+        for (int i = 0; i < length; i++) {
+          result[i] = (byte) ~bytes[i];
+        }
+      }
+      case DIFF -> {
+        for (int i = 0; i < length; i++) {
+          result[i] = (byte) (bytes[i] & ~result[i]);
+        }
+        Arrays.fill(result, length, result.length, (byte) 0);
+      }
+      case DIFF1 -> {
+        for (int i = 0; i < length; i++) {
+          result[i] = (byte) (result[i] & ~bytes[i]);
+        }
+      }
+      case ONE -> throw new AssertionError("ONE depends on all sources at once");
     }
   }
 
-  private static Operation operation(Arguments arguments) {
+  private static byte[] bitsOfExactlyOne(List<StringValue> sources, int length) {
+    byte[] result = new byte[length];
+    byte[] seen = new byte[Math.min(length, BLOCK_BYTES)];
+    List<StringValue> unfinished = new ArrayList<>(sources);
+    for (int block = 0; block < length; block += BLOCK_BYTES) {
+      int from = block;
+      unfinished.removeIf(source -> source.length() <= from);
+      Arrays.fill(seen, (byte) 0);
+      for (StringValue source : unfinished) {
+        byte[] bytes = source.array();
+        int count = Math.min(BLOCK_BYTES, source.length() - from);
+        for (int i = 0; i < count; i++) {
+          byte bits = bytes[from + i];
+          result[from + i] = (byte) ((result[from + i] & ~bits) | (bits & ~seen[i]));
+          seen[i] |= bits;
+        }
+      }
+    }
+    return result;
+  }
+
+  private static Operation operation(Arguments arguments, int featureLevel) {
     for (Operation operation : Operation.values()) {
-      if (arguments.is(1, operation.name())) {
+      if (arguments.is(1, operation.name()) && operation.isAvailableAt(featureLevel)) {
         return operation;
       }
     }

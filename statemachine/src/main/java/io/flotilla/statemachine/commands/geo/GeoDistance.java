@@ -18,7 +18,7 @@ final class GeoDistance {
     return degrees * RADIANS_PER_DEGREE;
   }
 
-  private static double degrees(double radians) {
+  static double degrees(double radians) {
     return radians / RADIANS_PER_DEGREE;
   }
 

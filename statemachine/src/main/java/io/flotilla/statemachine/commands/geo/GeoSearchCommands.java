@@ -12,6 +12,7 @@ import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.command.Arguments;
 import io.flotilla.statemachine.command.CommandException;
 import io.flotilla.statemachine.command.CommandSpec;
+import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.command.KeySpec;
 import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.command.ReadContext;
@@ -40,12 +41,13 @@ final class GeoSearchCommands {
       " radius" + UNITS + WITH + " [COUNT count [ANY]] [ASC | DESC]";
   private static final String STORE = " [STORE key | STOREDIST key]";
   private static final String AROUND =
-      " <FROMMEMBER member | FROMLONLAT longitude latitude>"
+      " [FROMMEMBER member | FROMLONLAT longitude latitude]"
           + " <BYRADIUS radius"
           + UNITS
           + " | BYBOX width height"
           + UNITS
-          + "> [ASC | DESC] [COUNT count [ANY]]";
+          + " | BYPOLYGON num-vertices longitude latitude [longitude latitude ...]>"
+          + " [ASC | DESC] [COUNT count [ANY]]";
   private static final String COMPLEXITY =
       "O(N+log(M)) for N members in the cells around the area, and M within it";
 
@@ -114,14 +116,14 @@ final class GeoSearchCommands {
         read(
                 "GEOSEARCH key" + AROUND + WITH,
                 (context, arguments) -> search(context, arguments, Variant.SEARCH))
-            .summary("Returns the members within a circle or a box.")
+            .summary("Returns the members within a circle, a box or a polygon.")
             .since("6.2.0")
             .complexity(COMPLEXITY)
             .arity(-7),
         write(
                 "GEOSEARCHSTORE destination source" + AROUND + " [STOREDIST]",
                 (context, arguments) -> search(context, arguments, Variant.SEARCH_STORE))
-            .summary("Stores the members within a circle or a box.")
+            .summary("Stores the members within a circle, a box or a polygon.")
             .since("6.2.0")
             .complexity(COMPLEXITY)
             .arity(-8)
@@ -175,6 +177,7 @@ final class GeoSearchCommands {
 
   /** Parsed search arguments, validated in the same order as in Redis. */
   private static final class Query {
+    private final ReadContext context;
     private final Arguments arguments;
     private final Variant variant;
     private final @Nullable SortedSetValue set;
@@ -183,6 +186,7 @@ final class GeoSearchCommands {
     private double radius = Double.NaN;
     private double width = Double.NaN;
     private double height;
+    private @Nullable GeoPolygon polygon;
     private DistanceUnit unit = DistanceUnit.M;
     private boolean fromMember;
     private boolean fromLonLat;
@@ -195,7 +199,8 @@ final class GeoSearchCommands {
     private int storeIndex = NO_INDEX;
     private boolean storeDistance;
 
-    Query(Arguments arguments, Variant variant, @Nullable SortedSetValue set) {
+    Query(ReadContext context, Arguments arguments, Variant variant, @Nullable SortedSetValue set) {
+      this.context = context;
       this.arguments = arguments;
       this.variant = variant;
       this.set = set;
@@ -271,6 +276,13 @@ final class GeoSearchCommands {
         storeDistance = true;
         return 1;
       }
+      if (remaining >= 2 && arguments.is(index, "BYPOLYGON") && allowsPolygon()) {
+        polygon = GeoPolygon.parse(context.meter(), arguments, index + 1);
+        return 2 + 2 * polygon.vertices();
+      }
+      if (polygon != null) { // it has neither a given center nor a size
+        throw arguments.syntaxError();
+      }
       if (!fromLonLat && remaining >= 1 && arguments.is(index, "FROMMEMBER")) {
         if (set != null) {
           aroundMember(index + 1, set);
@@ -299,6 +311,14 @@ final class GeoSearchCommands {
         return 4;
       }
       throw arguments.syntaxError();
+    }
+
+    private boolean allowsPolygon() {
+      return context.featureLevel() >= FeatureLevel.REDIS_8
+          && !fromMember
+          && !fromLonLat
+          && Double.isNaN(radius)
+          && Double.isNaN(width);
     }
 
     private void aroundPosition(int index) {
@@ -332,12 +352,13 @@ final class GeoSearchCommands {
                 + (variant == Variant.SEARCH_STORE ? "GEOSEARCHSTORE" : "STORE option in GEORADIUS")
                 + " is not compatible with WITHDIST, WITHHASH and WITHCOORD options");
       }
-      if (variant.isSearch() && !fromMember && !fromLonLat) {
+      boolean needsShape = variant.isSearch() && polygon == null;
+      if (needsShape && !fromMember && !fromLonLat) {
         throw new CommandException(
             "ERR exactly one of FROMMEMBER or FROMLONLAT can be specified for "
                 + arguments.text(0));
       }
-      if (variant.isSearch() && Double.isNaN(radius) && Double.isNaN(width)) {
+      if (needsShape && Double.isNaN(radius) && Double.isNaN(width)) {
         throw new CommandException(
             "ERR exactly one of BYRADIUS and BYBOX can be specified for " + arguments.text(0));
       }
@@ -349,7 +370,10 @@ final class GeoSearchCommands {
       }
     }
 
-    private GeoShape shape() {
+    private GeoArea shape() {
+      if (polygon != null) {
+        return polygon;
+      }
       if (!Double.isNaN(radius)) {
         return new GeoShape.Circle(longitude, latitude, radius * unit.meters);
       }
@@ -363,7 +387,7 @@ final class GeoSearchCommands {
       GeoMatches matches = new GeoMatches(meter, order, count == 0 ? Long.MAX_VALUE : count, any);
       if (set != null) {
         meter.worked(COVER_STEPS);
-        GeoShape shape = shape();
+        GeoArea shape = shape();
         for (GeoCell cell : shape.cover()) {
           collect(meter, set, cell, shape, matches);
         }
@@ -373,12 +397,15 @@ final class GeoSearchCommands {
 
     /** Adds the members of a cell that are within the shape, until there are enough. */
     private void collect(
-        Meter meter, SortedSetValue members, GeoCell cell, GeoShape shape, GeoMatches matches) {
+        Meter meter, SortedSetValue members, GeoCell cell, GeoArea shape, GeoMatches matches) {
       meter.worked(2 * SortedSetCosts.lookupSteps(members));
       long rank = members.membersBelow(cell.firstScore(), false);
       long end = members.membersBelow(cell.endScore(), false);
       while (rank < end && !matches.isFull()) {
         long batch = any ? StrictMath.min(BATCH_SIZE, end - rank) : end - rank;
+        if (shape.extraSteps() > 0) {
+          meter.work(Meter.product(batch, shape.extraSteps()));
+        }
         members.visitRange(
             rank,
             batch,
@@ -398,7 +425,7 @@ final class GeoSearchCommands {
 
   private static Reply search(ReadContext context, Arguments arguments, Variant variant) {
     SortedSetValue set = context.read(arguments.at(variant.source), DataType.SORTED_SET);
-    Query query = new Query(arguments, variant, set);
+    Query query = new Query(context, arguments, variant, set);
     List<Match> found = query.found(context.meter());
     if (query.storeIndex == NO_INDEX) {
       List<Reply> replies = new ArrayList<>();

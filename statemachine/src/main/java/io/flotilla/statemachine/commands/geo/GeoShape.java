@@ -14,7 +14,7 @@ import org.jspecify.annotations.Nullable;
  * <p>The step and bounding box estimates follow Redis; they determine the order in which members
  * are found.
  */
-sealed interface GeoShape {
+sealed interface GeoShape extends GeoArea {
   /** The longitude of the center. */
   double longitude();
 
@@ -29,9 +29,6 @@ sealed interface GeoShape {
 
   /** Distance from the center to the farthest point, in meters. */
   double maxDistance();
-
-  /** Returns a position's distance from the center in meters, or NaN if it is outside the shape. */
-  double distance(double longitude, double latitude);
 
   /** All positions within the radius. */
   record Circle(double longitude, double latitude, double radius) implements GeoShape {
@@ -107,7 +104,7 @@ sealed interface GeoShape {
   /** Latitude beyond which they are narrower still. */
   double FARTHEST_NORTH = 80;
 
-  /** The cells that cover the shape, in the order in which they are searched. */
+  @Override
   default List<GeoCell> cover() {
     Bounds bounds = Bounds.of(this);
     int step = step();

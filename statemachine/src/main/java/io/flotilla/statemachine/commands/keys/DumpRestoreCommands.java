@@ -148,7 +148,11 @@ final class DumpRestoreCommands {
         return Reply.OK;
       }
     }
-    context.put(key, value, expiresAtMillis, NotificationClass.GENERIC, "restore");
+    context.recreate(
+        key,
+        value,
+        expiresAtMillis,
+        () -> context.notifyEvent(NotificationClass.GENERIC, "restore", key));
     context.keyspace().setAccessStats(key, idle, (int) frequency);
     return Reply.OK;
   }

@@ -87,8 +87,14 @@ final class RenameCopyCommands {
     if (value == null) {
       throw new AssertionError("existing key has no value");
     }
-    context.notifyEvent(NotificationClass.GENERIC, "rename_from", from);
-    context.put(to, value, expiresAtMillis, NotificationClass.GENERIC, "rename_to");
+    context.recreate(
+        to,
+        value,
+        expiresAtMillis,
+        () -> {
+          context.notifyEvent(NotificationClass.GENERIC, "rename_from", from);
+          context.notifyEvent(NotificationClass.GENERIC, "rename_to", to);
+        });
   }
 
   private static Reply copy(WriteContext context, Arguments arguments) {
@@ -114,8 +120,11 @@ final class RenameCopyCommands {
       return Reply.ZERO;
     }
     context.meter().store(value.footprint());
-    context.put(
-        to, value.copy(), context.expiresAtMillis(from), NotificationClass.GENERIC, "copy_to");
+    context.recreate(
+        to,
+        value.copy(),
+        context.expiresAtMillis(from),
+        () -> context.notifyEvent(NotificationClass.GENERIC, "copy_to", to));
     return Reply.ONE;
   }
 

@@ -11,6 +11,7 @@ import static io.flotilla.statemachine.command.KeySpec.KeyFlag.UPDATE;
 import io.flotilla.statemachine.command.Arguments;
 import io.flotilla.statemachine.command.CommandException;
 import io.flotilla.statemachine.command.CommandSpec;
+import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.command.KeySpec;
 import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.command.ReadContext;
@@ -36,7 +37,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class SortedSetAggregateCommands {
   private static final String OPTIONS_SYNTAX =
-      " numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE <SUM | MIN | MAX>]";
+      " numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE <SUM | MIN | MAX | COUNT>]";
   private static final Reply.Error WRONG_TYPE =
       new Reply.Error("WRONGTYPE Operation against a key holding the wrong kind of value");
   private static final Reply.Error WEIGHT_NOT_A_FLOAT =
@@ -122,12 +123,19 @@ final class SortedSetAggregateCommands {
   private enum Aggregate {
     SUM,
     MIN,
-    MAX;
+    MAX,
+    /** Sums the weights of the inputs that have the member. */
+    COUNT;
+
+    /** The score with which a member enters the aggregate, before its weight applies. */
+    double input(double score) {
+      return this == COUNT ? 1 : score;
+    }
 
     double of(double one, double other) {
       double result =
           switch (this) {
-            case SUM -> one + other;
+            case SUM, COUNT -> one + other;
             case MIN -> other < one ? other : one;
             case MAX -> other > one ? other : one;
           };
@@ -178,7 +186,7 @@ final class SortedSetAggregateCommands {
           }
           i += 1 + count;
         } else if (allowed.weights && remaining >= 2 && arguments.is(i, "AGGREGATE")) {
-          aggregate = aggregate(arguments, i + 1);
+          aggregate = aggregate(arguments, i + 1, context.featureLevel());
           i += 2;
         } else if (allowed.scores && arguments.is(i, "WITHSCORES")) {
           withScores = true;
@@ -201,9 +209,10 @@ final class SortedSetAggregateCommands {
       return new Query(sources, aggregate, withScores, limit == 0 ? Long.MAX_VALUE : limit);
     }
 
-    private static Aggregate aggregate(Arguments arguments, int index) {
+    private static Aggregate aggregate(Arguments arguments, int index, int featureLevel) {
       for (Aggregate aggregate : Aggregate.values()) {
-        if (arguments.is(index, aggregate.name())) {
+        if (arguments.is(index, aggregate.name())
+            && (aggregate != Aggregate.COUNT || featureLevel >= FeatureLevel.REDIS_8)) {
           return aggregate;
         }
       }
@@ -301,7 +310,7 @@ final class SortedSetAggregateCommands {
     }
     for (AggregateInput source : query.smallestFirst()) {
       source.forEach((member, score) -> {
-        double weighted = source.weighted(score);
+        double weighted = source.weighted(query.aggregate.input(score));
         double existing = result.score(member);
         if (Double.isNaN(existing)) {
           add.visit(member, weighted);
@@ -326,7 +335,7 @@ final class SortedSetAggregateCommands {
     return (member, score) -> {
       long hashSteps = member.length / SortedSetCosts.HASHED_BYTES_PER_STEP;
       meter.worked(Meter.ELEMENT_STEPS / 2 + member.length / Meter.BYTES_PER_STEP);
-      double sum = smallest.weighted(score);
+      double sum = smallest.weighted(query.aggregate.input(score));
       for (int i = 1; i < sources.size(); i++) {
         AggregateInput source = sources.get(i);
         meter.worked(source.repeated() ? 0 : source.lookupSteps() + hashSteps);
@@ -334,7 +343,7 @@ final class SortedSetAggregateCommands {
         if (Double.isNaN(otherScore)) {
           return;
         }
-        sum = query.aggregate.of(sum, otherScore * source.weight());
+        sum = query.aggregate.of(sum, query.aggregate.input(otherScore) * source.weight());
       }
       visitor.visit(member, sum);
     };

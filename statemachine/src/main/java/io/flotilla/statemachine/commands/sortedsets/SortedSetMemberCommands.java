@@ -11,6 +11,7 @@ import io.flotilla.statemachine.bytes.Doubles;
 import io.flotilla.statemachine.command.Arguments;
 import io.flotilla.statemachine.command.CommandException;
 import io.flotilla.statemachine.command.CommandSpec;
+import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.command.ReadContext;
 import io.flotilla.statemachine.command.RedisErrors;
@@ -68,7 +69,9 @@ final class SortedSetMemberCommands {
             .complexity("O(M*log(N)) for M members to remove from a set of N")
             .flags(FAST)
             .keyFlags(RW, DELETE),
-        read("ZSCAN key cursor [MATCH pattern] [COUNT count]", SortedSetMemberCommands::zscan)
+        read(
+                "ZSCAN key cursor [MATCH pattern] [COUNT count] [NOSCORES]",
+                SortedSetMemberCommands::zscan)
             .summary("Pages through a sorted set with a cursor.")
             .since("2.8.0")
             .complexity("O(1) per call, O(N) for a full iteration over N members")
@@ -155,7 +158,13 @@ final class SortedSetMemberCommands {
             cursor,
             options.count(),
             (member, score) -> {
-              if (options.matches(member, meter)) {
+              if (!options.matches(member, meter)) {
+                return;
+              }
+              if (options.namesOnly()) {
+                meter.reply(1, member.length);
+                found.add(Reply.bulk(member));
+              } else {
                 meter.reply(2, (long) member.length + SCORE_BYTES);
                 meter.worked(SCORE_BYTES);
                 found.add(Reply.bulk(member));

@@ -12,6 +12,10 @@ enum ExpireOption {
   EXAT(true, false),
   PXAT(false, false);
 
+  /** The options in a syntax line. */
+  static final String SYNTAX =
+      "EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds";
+
   private final boolean inSeconds;
   private final boolean fromNow;
 

@@ -15,7 +15,9 @@ public final class StringCommands {
               StringSetCommands.specs(),
               StringGetCommands.specs(),
               MultiKeyStringCommands.specs(),
+              StringCompareCommands.specs(),
               StringIncrCommands.specs(),
+              IncrexCommand.specs(),
               SubstringCommands.specs(),
               LcsCommand.specs()));
 

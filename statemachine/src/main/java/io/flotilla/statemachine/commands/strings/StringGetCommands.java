@@ -43,10 +43,7 @@ final class StringGetCommands {
             .complexity("O(1)")
             .flags(FAST)
             .keyFlags(RW, ACCESS, DELETE),
-        write(
-                "GETEX key [EX seconds | PX milliseconds | EXAT unix-time-seconds |"
-                    + " PXAT unix-time-milliseconds | PERSIST]",
-                StringGetCommands::getex)
+        write("GETEX key [" + ExpireOption.SYNTAX + " | PERSIST]", StringGetCommands::getex)
             .summary("Reads a string and sets or clears its TTL.")
             .since("6.2.0")
             .complexity("O(1)")

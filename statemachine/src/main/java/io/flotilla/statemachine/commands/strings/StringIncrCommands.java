@@ -81,11 +81,7 @@ final class StringIncrCommands {
     if (old == null) {
       sum = increment;
     } else {
-      byte[] digits = digits(old);
-      if (!Integers.isStrict(digits)) {
-        throw new CommandException(RedisErrors.NOT_AN_INTEGER);
-      }
-      long before = Integers.parseStrict(digits);
+      long before = integer(old);
       sum = before + increment;
       if (((before ^ sum) & (increment ^ sum)) < 0) {
         throw new CommandException(RedisErrors.OVERFLOW);
@@ -108,10 +104,19 @@ final class StringIncrCommands {
     return Reply.bulk(digits);
   }
 
+  /** Parses a stored integer. */
+  static long integer(StringValue string) {
+    byte[] digits = digits(string);
+    if (!Integers.isStrict(digits)) {
+      throw new CommandException(RedisErrors.NOT_AN_INTEGER);
+    }
+    return Integers.parseStrict(digits);
+  }
+
   /**
    * Returns the string's bytes, or an empty (also invalid) array if it is too long for a number.
    */
-  private static byte[] digits(StringValue string) {
+  static byte[] digits(StringValue string) {
     return string.length() < LongDouble.MAX_LENGTH ? string.bytes() : string.range(0, 0);
   }
 

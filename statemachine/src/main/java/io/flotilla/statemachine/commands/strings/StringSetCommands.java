@@ -12,9 +12,9 @@ import static io.flotilla.statemachine.command.KeySpec.KeyFlag.VARIABLE_FLAGS;
 
 import io.flotilla.statemachine.command.Arguments;
 import io.flotilla.statemachine.command.CommandSpec;
+import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.command.WriteContext;
 import io.flotilla.statemachine.datatypes.StringValue;
-import io.flotilla.statemachine.expiry.Expirable;
 import io.flotilla.statemachine.keyspace.NotificationClass;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.List;
@@ -24,8 +24,10 @@ final class StringSetCommands {
   static List<CommandSpec> specs() {
     return List.of(
         write(
-                "SET key value [NX | XX] [GET] [EX seconds | PX milliseconds |"
-                    + " EXAT unix-time-seconds | PXAT unix-time-milliseconds | KEEPTTL]",
+                "SET key value [NX | XX | "
+                    + ValueCondition.SYNTAX
+                    + "] [GET] "
+                    + SetOptions.EXPIRATION_SYNTAX,
                 StringSetCommands::set)
             .summary("Writes a string, replacing any existing value.")
             .complexity("O(1)")
@@ -57,62 +59,30 @@ final class StringSetCommands {
 
   private StringSetCommands() {}
 
-  /** SET's precondition on the key. */
-  private enum Condition {
-    ALWAYS,
-    ABSENT,
-    PRESENT
-  }
-
   private static Reply set(WriteContext context, Arguments arguments) {
     if (arguments.count() == 3) { // the common case
       put(context, arguments.at(1), arguments.at(2));
       return Reply.OK;
     }
-    Condition condition = Condition.ALWAYS;
-    boolean returnsOld = false;
-    boolean keepTtl = false;
-    ExpireOption expire = null;
-    int amountIndex = 0;
-    for (int i = 3; i < arguments.count(); i++) {
-      ExpireOption option;
-      if (arguments.is(i, "NX") && condition != Condition.PRESENT) {
-        condition = Condition.ABSENT;
-      } else if (arguments.is(i, "XX") && condition != Condition.ABSENT) {
-        condition = Condition.PRESENT;
-      } else if (arguments.is(i, "GET")) {
-        returnsOld = true;
-      } else if (arguments.is(i, "KEEPTTL") && expire == null) {
-        keepTtl = true;
-      } else if ((option = ExpireOption.at(arguments, i)) != null
-          && !keepTtl
-          && (expire == null || expire == option)
-          && i + 1 < arguments.count()) {
-        expire = option;
-        amountIndex = ++i;
-      } else {
-        throw arguments.syntaxError();
-      }
-    }
-    long expiresAtMillis =
-        expire == null
-            ? Expirable.NEVER
-            : expire.expiresAtMillis(arguments.integer(amountIndex), context.nowMillis(), "set");
-
+    SetOptions options = SetOptions.ofSet(context, arguments);
     byte[] key = arguments.at(1);
-    Reply old = returnsOld ? StringGetCommands.value(context, key) : Reply.NIL;
-    if (condition != Condition.ALWAYS && context.exists(key) != (condition == Condition.PRESENT)) {
+    Reply old = options.returnsOld() ? StringGetCommands.value(context, key) : Reply.NIL;
+    if (!options.allows(key)) {
       return old;
     }
-    if (keepTtl) {
-      context.changed(key, StringValue.of(arguments.at(2)), NotificationClass.STRING, "set");
+    long expiresAtMillis = options.expiresAtMillis(key);
+    if (options.setsTtl()
+        && expiresAtMillis <= context.nowMillis()
+        && context.featureLevel() >= FeatureLevel.REDIS_8) {
+      context.remove(key);
     } else {
-      put(context, key, arguments.at(2));
+      StringValue value = StringValue.of(arguments.at(2));
+      context.put(key, value, expiresAtMillis, NotificationClass.STRING, "set");
+      if (options.setsTtl()) {
+        context.notifyEvent(NotificationClass.GENERIC, "expire", key);
+      }
     }
-    if (expire != null) {
-      context.expireAt(key, expiresAtMillis);
-    }
-    return returnsOld ? old : Reply.OK;
+    return options.returnsOld() ? old : Reply.OK;
   }
 
   private static Reply setnx(WriteContext context, Arguments arguments) {
