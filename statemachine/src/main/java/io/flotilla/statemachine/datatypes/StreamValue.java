@@ -232,7 +232,7 @@ public final class StreamValue implements Value {
   }
 
   /** The last block whose ID is at most this one, or else the first. There must be a block. */
-  private int floor(StreamId id) {
+  int floor(StreamId id) {
     return blocks.floor(key(id), block -> id.compareTo(StreamBlock.id(block)));
   }
 
@@ -302,7 +302,7 @@ public final class StreamValue implements Value {
   }
 
   /** Removes entries from a block, and the block itself if it becomes empty. */
-  private void remove(int position, int offset, int length, int count) {
+  void remove(int position, int offset, int length, int count) {
     newest = null;
     if (blocks.leaf(position).count == count) {
       blocks.remove(position);

@@ -194,6 +194,10 @@ final class Forms {
       XREVRANGE @@stream + - COUNT $million
       XDEL @@stream [ #-1 ]
       XTRIM @@stream MAXLEN,=,1|MINID,~,$future,LIMIT,0
+      XTRIM @@stream|@@groups MAXLEN,0|MINID,$future KEEPREF|DELREF|ACKED
+      XADD @@stream|@@groups KEEPREF|DELREF|ACKED MAXLEN 0 * f 1
+      XDELEX @@stream|@@groups KEEPREF|DELREF|ACKED IDS $n [ #-1 ]
+      XACKDEL @@stream|@@groups g KEEPREF|DELREF|ACKED IDS $n [ #-1 ]
       XSETID @tiny_groups $future ENTRIESADDED $million MAXDELETEDID 1-1
       XREAD COUNT $million STREAMS @@stream,0|[,@@stream,],[,0,]
       XREADGROUP GROUP g c STREAMS @@stream,0|[,@@stream,],[,0,]

@@ -13,6 +13,7 @@ public final class StreamCommands {
           AclCategory.STREAM,
           List.of(
               StreamWriteCommands.specs(),
+              StreamDeleteCommands.specs(),
               StreamRangeCommands.specs(),
               StreamReadCommands.specs(),
               StreamGroupCommands.specs(),

@@ -37,8 +37,13 @@ final class StreamIds {
 
   /** Parses the IDs from the given argument index to the end. */
   static List<StreamId> from(Arguments arguments, int index) {
+    return from(arguments, index, arguments.count() - index);
+  }
+
+  /** Parses this many IDs from the given argument index on. */
+  static List<StreamId> from(Arguments arguments, int index, int count) {
     List<StreamId> ids = new ArrayList<>();
-    for (int i = index; i < arguments.count(); i++) {
+    for (int i = index; i < index + count; i++) {
       ids.add(at(arguments, i));
     }
     return ids;

@@ -11,6 +11,7 @@ import io.flotilla.statemachine.command.Arguments;
 import io.flotilla.statemachine.command.BlockingCondition;
 import io.flotilla.statemachine.command.CommandException;
 import io.flotilla.statemachine.command.CommandSpec;
+import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.command.KeySpec;
 import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.command.ReadContext;
@@ -53,6 +54,11 @@ final class StreamReadCommands {
           "ERR The $ ID is meaningless in the context of XREADGROUP: you want to read the history"
               + " of this consumer by specifying a proper ID, or use the > ID to get new messages."
               + " The $ ID would just return an empty result set.");
+  private static final Reply.Error PLUS_OF_GROUP =
+      new Reply.Error(
+          "ERR The + ID is meaningless in the context of XREADGROUP: you want to read the history"
+              + " of this consumer by specifying a proper ID, or use the > ID to get new messages."
+              + " The + ID would just return an empty result set.");
   private static final Reply.Error NEW_OF_XREAD =
       new Reply.Error(
           "ERR The > ID can be specified only when calling XREADGROUP using the GROUP <group>"
@@ -113,9 +119,9 @@ final class StreamReadCommands {
           throw new CommandException(
               "ERR Unbalanced '"
                   + (isGroupRead ? "xreadgroup" : "xread")
-                  + "' list of streams: for each stream key an ID or '"
-                  + (isGroupRead ? ">" : "$")
-                  + "' must be specified.");
+                  + "' list of streams: for each stream key an ID"
+                  + (isGroupRead ? " or '>'" : isRedis8(context) ? ", '+', or '$'" : " or '$'")
+                  + " must be specified.");
         }
         if (isGroupRead && groupIndex == 0) {
           throw new CommandException(NO_GROUP);
@@ -138,6 +144,10 @@ final class StreamReadCommands {
       }
     }
     throw arguments.syntaxError();
+  }
+
+  private static boolean isRedis8(ReadContext context) {
+    return context.featureLevel() >= FeatureLevel.REDIS_8;
   }
 
   private static void checkTimeout(ReadContext context, Arguments arguments, int index) {
@@ -183,6 +193,9 @@ final class StreamReadCommands {
       String id = arguments.text(options.idIndex(i));
       if (id.equals("$")) {
         after.add(stream == null ? StreamId.MIN : stream.lastId());
+      } else if (id.equals("+") && isRedis8(context)) {
+        StreamId beforeLast = stream == null ? null : stream.lastEntryId().previous();
+        after.add(beforeLast == null ? StreamId.MIN : beforeLast);
       } else if (id.equals(">")) {
         throw new CommandException(NEW_OF_XREAD);
       } else {
@@ -232,7 +245,7 @@ final class StreamReadCommands {
             StreamGroupCommands.noKeyOrGroup(arguments, options.firstKey + i, options.groupIndex)
                 + " in XREADGROUP with GROUP option");
       }
-      StreamId after = historyAfter(arguments, options.idIndex(i));
+      StreamId after = historyAfter(context, arguments, options.idIndex(i));
       reads.add(new ConsumerGroupRead(key, stream, group, consumerName, after, !options.noack));
       served |= after != null || stream.lastEntryId().isAfter(group.lastId());
     }
@@ -246,10 +259,13 @@ final class StreamReadCommands {
   }
 
   /** Returns the ID after which to read the consumer's pending entries, or null for new entries. */
-  private static @Nullable StreamId historyAfter(Arguments arguments, int index) {
+  private static @Nullable StreamId historyAfter(ReadContext context, Arguments arguments, int index) {
     String id = arguments.text(index);
     if (id.equals("$")) {
       throw new CommandException(DOLLAR_OF_GROUP);
+    }
+    if (id.equals("+") && isRedis8(context)) {
+      throw new CommandException(PLUS_OF_GROUP);
     }
     if (id.equals(">")) {
       return null;

@@ -47,7 +47,8 @@ final class StreamWriteCommands {
   static List<CommandSpec> specs() {
     return List.of(
         write(
-                "XADD key [NOMKSTREAM] [<MAXLEN | MINID> [= | ~] threshold [LIMIT count]] <* | id>"
+                "XADD key [NOMKSTREAM] [KEEPREF | DELREF | ACKED]"
+                    + " [<MAXLEN | MINID> [= | ~] threshold [LIMIT count]] <* | id>"
                     + " field value [field value ...]",
                 StreamWriteCommands::xadd)
             .summary("Adds an entry to a stream and returns its ID.")
@@ -62,7 +63,7 @@ final class StreamWriteCommands {
             .flags(FAST)
             .keyFlags(RW, DELETE),
         write(
-                "XTRIM key <MAXLEN | MINID> [= | ~] threshold [LIMIT count]",
+                "XTRIM key <MAXLEN | MINID> [= | ~] threshold [LIMIT count] [KEEPREF | DELREF | ACKED]",
                 StreamWriteCommands::xtrim)
             .summary("Removes the oldest entries of a stream and returns how many.")
             .since("5.0.0")

@@ -2,10 +2,12 @@ package io.flotilla.statemachine.commands.streams;
 
 import io.flotilla.statemachine.command.Arguments;
 import io.flotilla.statemachine.command.CommandException;
+import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.command.ReadContext;
 import io.flotilla.statemachine.command.RedisErrors;
 import io.flotilla.statemachine.datatypes.StreamId;
+import io.flotilla.statemachine.datatypes.StreamTrimmer;
 import io.flotilla.statemachine.datatypes.StreamValue;
 import io.flotilla.statemachine.reply.Reply;
 import org.jspecify.annotations.Nullable;
@@ -18,6 +20,7 @@ import org.jspecify.annotations.Nullable;
  * @param minId for {@link Strategy#MINID}, the first ID to keep
  * @param approximate whether only whole blocks may be removed ({@code ~})
  * @param limit the maximum entries to remove with {@code ~}; 0 for no limit
+ * @param policy the policy for entries that groups refer to
  * @param createsStream whether XADD may create the stream
  * @param id XADD's ID argument; null for {@code *}
  * @param idIndex the argument index of the ID
@@ -28,6 +31,7 @@ record TrimOptions(
     StreamId minId,
     boolean approximate,
     long limit,
+    ReferencePolicy policy,
     boolean createsStream,
     StreamIds.@Nullable Pattern id,
     int idIndex) {
@@ -69,6 +73,8 @@ record TrimOptions(
     boolean approximate = false;
     boolean limited = false;
     long limit = 0;
+    boolean isRedis8 = context.featureLevel() >= FeatureLevel.REDIS_8;
+    ReferencePolicy policy = null;
     boolean createsStream = true;
     StreamIds.Pattern id = null;
     int index = 2;
@@ -77,7 +83,11 @@ record TrimOptions(
       if (isXadd && arguments.is(index, "*")) {
         break;
       }
-      if (more && (arguments.is(index, "MAXLEN") || arguments.is(index, "MINID"))) {
+      ReferencePolicy named =
+          isRedis8 && policy == null ? ReferencePolicy.at(arguments, index) : null;
+      if (named != null) {
+        policy = named;
+      } else if (more && (arguments.is(index, "MAXLEN") || arguments.is(index, "MINID"))) {
         if (strategy != Strategy.NONE) {
           throw new CommandException(TWO_STRATEGIES);
         }
@@ -114,7 +124,7 @@ record TrimOptions(
     if (approximate && !limited) {
       limit = defaultLimit(context.limits().streamNodeMaxEntries());
     }
-    return new TrimOptions(strategy, length, minId, approximate, limit, createsStream, id, index);
+    return new TrimOptions(strategy, length, minId, approximate, limit, policy == null ? ReferencePolicy.KEEPREF : policy, createsStream, id, index);
   }
 
   private static long notNegative(Arguments arguments, int index, Reply.Error error) {
@@ -133,6 +143,9 @@ record TrimOptions(
 
   /** Trims the stream. Returns the number of entries removed. */
   long apply(StreamValue stream, Meter meter) {
+    if (policy != ReferencePolicy.KEEPREF) {
+      return applyByEntry(stream, meter);
+    }
     long trimmed =
         switch (strategy) {
           case NONE -> 0;
@@ -141,5 +154,21 @@ record TrimOptions(
         };
     meter.worked(trimmed == 0 ? 0 : StreamCosts.LOOKUP_STEPS + trimmed);
     return trimmed;
+  }
+
+  /** As in Redis, {@code ~} only enables the limit here: the trim may end within a block. */
+  private long applyByEntry(StreamValue stream, Meter meter) {
+    boolean isNeeded =
+        switch (strategy) {
+          case NONE -> false;
+          case MAXLEN -> stream.size() > length;
+          case MINID -> minId.isAfter(stream.firstEntryId());
+        };
+    if (!isNeeded) {
+      return 0;
+    }
+    StreamId end = strategy == Strategy.MINID ? minId : null;
+    return new StreamTrimmer(stream, length, end, new GroupReferences(stream, policy, meter))
+        .run(limit);
   }
 }
