@@ -435,13 +435,13 @@ final class ImportTest {
     }
   }
 
-  /** Returns the XINFO fields of a stream, except those that describe its memory layout. */
+  /** Returns the XINFO fields of a stream, except those about its layout and those new in 8.6. */
   private static List<String> infoFields(Object reply) {
     List<String> infoFields = new ArrayList<>();
     List<?> cells = (List<?>) reply;
     for (int i = 0; i + 1 < cells.size(); i += 2) {
       String name = text(cells.get(i));
-      if (!name.startsWith("radix-tree")) {
+      if (!name.matches("(radix-tree|idmp|pids|iids)-.*")) {
         infoFields.add(name + "=" + text(cells.get(i + 1)));
       }
     }

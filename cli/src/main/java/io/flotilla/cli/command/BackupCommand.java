@@ -35,7 +35,8 @@ import picocli.CommandLine.Parameters;
       "Write a point-in-time backup of the running cluster to one RDB file.",
       "The backup contains every write acknowledged before that point. It can be read"
           + " by `flotilla restore`, RDB tools, and Redis 7.0 or later (7.4 if hash fields"
-          + " have TTLs). It also contains function libraries, and the cluster's settings"
+          + " have TTLs, 8.8 if streams use XNACK or idempotent XADD)."
+          + " It also contains function libraries, and the cluster's settings"
           + " and ACL users, which other readers ignore. Protect it as you would a password"
           + " file.",
       "An existing FILE is replaced only after the new backup is complete and on"

@@ -232,18 +232,25 @@ public final class ClusterBackup {
     long keys = 0;
     long keysWithTtl = 0;
     boolean hasFieldTtls = false;
+    boolean hasRedis8Streams = false;
     for (ClusterSnapshot.Part part : snapshot.parts()) {
       keys += part.count.getKeys();
       keysWithTtl += part.count.getKeysWithDeadline();
       hasFieldTtls |= part.count.getFieldDeadlines();
+      hasRedis8Streams |= part.count.getRedis8Streams();
     }
     int rdb = hasFieldTtls ? RdbFileWriter.VERSION_WITH_FIELD_TTLS : RdbFileWriter.VERSION;
+    String oldestRedis = hasFieldTtls ? "7.4" : "7.0";
+    if (hasRedis8Streams) {
+      rdb = RdbFileWriter.VERSION_WITH_REDIS_8_STREAMS;
+      oldestRedis = "8.8";
+    }
     BackupReport.Builder report =
         BackupReport.newBuilder()
             .setClusterId(metadata.getClusterId())
             .setCutMillis(snapshot.snapshotMillis())
             .setRdbVersion(rdb)
-            .setOldestRedis(hasFieldTtls ? "7.4" : "7.0")
+            .setOldestRedis(oldestRedis)
             .setKeys(keys)
             .setSettings(metadata.getSettingsCount())
             .setUsers(metadata.getUsersCount())
@@ -252,7 +259,7 @@ public final class ClusterBackup {
         new ChunkBuffer(bytes -> output.accept(BackupPart.newBuilder().setData(bytes).build()));
     RdbFileWriter file = new RdbFileWriter(chunks);
     file.begin(rdb);
-    writeAuxFields(file, metadata, snapshot, hasFieldTtls);
+    writeAuxFields(file, metadata, snapshot, oldestRedis);
     file.sizes(keys, keysWithTtl);
     long previousBytes = 0;
     for (ClusterSnapshot.Part part : snapshot.parts()) {
@@ -280,8 +287,8 @@ public final class ClusterBackup {
   }
 
   private void writeAuxFields(
-      RdbFileWriter file, MetadataState metadata, ClusterSnapshot snapshot, boolean hasFieldTtls) {
-    file.aux("redis-ver", Ascii.bytes(hasFieldTtls ? "7.4.0" : "7.0.0"));
+      RdbFileWriter file, MetadataState metadata, ClusterSnapshot snapshot, String oldestRedis) {
+    file.aux("redis-ver", Ascii.bytes(oldestRedis + ".0"));
     file.aux("redis-bits", Ascii.bytes("64"));
     file.aux("ctime", Ascii.bytes("" + snapshot.snapshotMillis() / 1000));
     file.aux(FORMAT, Ascii.bytes("1"));

@@ -7,6 +7,7 @@ import io.flotilla.proto.admin.SlotRange;
 import io.flotilla.proto.nodes.CutCount;
 import io.flotilla.proto.nodes.CutPiece;
 import io.flotilla.statemachine.datatypes.HashValue;
+import io.flotilla.statemachine.datatypes.StreamValue;
 import io.flotilla.statemachine.expiry.Expirable;
 import io.flotilla.statemachine.rdb.RdbKeyWriter;
 import java.io.IOException;
@@ -120,6 +121,9 @@ public final class LocalBackupSnapshots implements AutoCloseable {
               }
               if (value instanceof HashValue hash && hash.expiringFields() > 0) {
                 count.setFieldDeadlines(true);
+              }
+              if (value instanceof StreamValue stream && stream.hasRedis8State()) {
+                count.setRedis8Streams(true);
               }
               if (System.nanoTime() - lastReportNanos[0] > PROGRESS_INTERVAL.toNanos()) {
                 lastReportNanos[0] = System.nanoTime();

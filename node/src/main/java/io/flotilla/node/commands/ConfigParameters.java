@@ -14,6 +14,7 @@ import io.flotilla.statemachine.bytes.Doubles;
 import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.datatypes.EncodingLimits;
+import io.flotilla.statemachine.datatypes.StreamProducers;
 import io.flotilla.statemachine.keyspace.EvictionPolicy;
 import io.flotilla.statemachine.keyspace.NotificationConfig;
 import java.math.BigDecimal;
@@ -147,6 +148,8 @@ public final class ConfigParameters {
     shared("zset-max-listpack-value", "zset-max-ziplist-value", memory(0), "64");
     shared("stream-node-max-bytes", null, memory(0), "4096");
     shared("stream-node-max-entries", null, integer(0, Long.MAX_VALUE), "100");
+    shared("stream-idmp-duration", null, integer(1, StreamProducers.MAX_DURATION_SECONDS), "100");
+    shared("stream-idmp-maxsize", null, integer(1, StreamProducers.MAX_SIZE), "100");
     shared("hll-sparse-max-bytes", null, memory(0), "3000");
     shared(NotificationConfig.SETTING, null, ConfigParameters::notificationFlags, "");
     shared("maxmemory", null, memory(0), "0");

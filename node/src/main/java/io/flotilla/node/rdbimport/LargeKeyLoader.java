@@ -209,7 +209,10 @@ final class LargeKeyLoader {
       if (outcome.getVerdict() == LoadVerdict.LOAD_VERDICT_DONE) {
         if (!outcome.getError().isEmpty()
             && !outcome.getError().equals(Meter.OUT_OF_MEMORY.text())
-            && commands.stream().anyMatch(command -> Ascii.text(command[0]).equals("RESTORE"))) {
+            && commands.stream()
+                .anyMatch(command ->
+                    Ascii.text(command[0]).equals("RESTORE")
+                        && Ascii.text(command[4]).equals("APPEND"))) {
           throw new AppendRejected();
         }
         boolean executed = outcome.getNumbersCount() == all.size();

@@ -13,6 +13,7 @@ import io.flotilla.statemachine.datatypes.StreamConsumer;
 import io.flotilla.statemachine.datatypes.StreamEntry;
 import io.flotilla.statemachine.datatypes.StreamGroup;
 import io.flotilla.statemachine.datatypes.StreamId;
+import io.flotilla.statemachine.datatypes.StreamProducers;
 import io.flotilla.statemachine.datatypes.StreamValue;
 import io.flotilla.statemachine.datatypes.StringValue;
 import io.flotilla.statemachine.datatypes.Value;
@@ -278,6 +279,13 @@ final class LargeValueSplitter {
     for (StreamGroup group : stream.groups()) {
       skipped += group(stream, group);
     }
+    StreamProducers producers = stream.producers();
+    if (producers != null) {
+      byte[] restore = ImportBatch.arg("RESTORE");
+      ProducerPayloads.write(
+          producers,
+          payload -> add(restore, key, ImportBatch.arg(0), payload, ImportBatch.arg("IDMP")));
+    }
     return skipped;
   }
 
@@ -311,12 +319,14 @@ final class LargeValueSplitter {
     long skipped = 0;
     PendingEntry entry = group.pendingFrom(StreamId.MIN);
     while (entry != null) {
-      if (stream.contains(entry.id())) {
+      if (!stream.contains(entry.id())) {
+        skipped++;
+      } else if (!entry.isReleased()) {
         add(
             ImportBatch.arg("XCLAIM"),
             key,
             group.name(),
-            entry.consumer().name(),
+            entry.consumerName(),
             ImportBatch.arg(0),
             ImportBatch.arg(entry.id().toString()),
             ImportBatch.arg("TIME"),
@@ -325,11 +335,22 @@ final class LargeValueSplitter {
             ImportBatch.arg(entry.deliveries()),
             ImportBatch.arg("FORCE"),
             ImportBatch.arg("JUSTID"));
-      } else {
-        skipped++;
       }
       StreamId next = entry.id().next();
       entry = next == null ? null : group.pendingFrom(next);
+    }
+    for (PendingEntry released : group.released()) {
+      add(
+          ImportBatch.arg("XNACK"),
+          key,
+          group.name(),
+          ImportBatch.arg("FAIL"),
+          ImportBatch.arg("IDS"),
+          ImportBatch.arg(1),
+          ImportBatch.arg(released.id().toString()),
+          ImportBatch.arg("RETRYCOUNT"),
+          ImportBatch.arg(Math.max(0, released.deliveries())),
+          ImportBatch.arg("FORCE"));
     }
     return skipped;
   }

@@ -13,6 +13,7 @@ import io.flotilla.proto.admin.ImportProgress;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.ByteSource.CorruptException;
 import io.flotilla.statemachine.bytes.SipHash;
+import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.datatypes.EncodingLimits;
 import io.flotilla.statemachine.datatypes.StreamId;
 import io.flotilla.statemachine.datatypes.StreamValue;
@@ -104,6 +105,7 @@ public final class RdbImport {
 
   private final ImportBegin begin;
   private final ImportFilter filter;
+  private final Supplier<ClusterView> view;
   private final KeyBatchLoader smallKeys;
   private final LargeKeyLoader largeKeys;
   private final int maxCommandBytes;
@@ -147,6 +149,7 @@ public final class RdbImport {
     this.begin = begin;
     this.filter = new ImportFilter(begin);
     ConflictPolicy conflicts = new ConflictPolicy(begin.getExisting());
+    this.view = view;
     this.smallKeys = new KeyBatchLoader(leaders, view, conflicts, executor, this::reportWait);
     this.largeKeys = new LargeKeyLoader(leaders, view, conflicts, wallMillis, this::reportWait);
     this.maxCommandBytes = maxCommandBytes;
@@ -250,6 +253,9 @@ public final class RdbImport {
     public void key(long database, byte[] key, Value value, long fileExpiresAtMillis) {
       long expiresAtMillis = filter.adjustExpiry(fileExpiresAtMillis);
       filter.adjustFieldExpiries(value);
+      if (value instanceof StreamValue stream && view.get().featureLevel() < FeatureLevel.REDIS_8) {
+        stream.dropRedis8State();
+      }
       if (beginKey(database, key, expiresAtMillis)) {
         if (isTooLong(value)) {
           window.counters.tooLong(key);

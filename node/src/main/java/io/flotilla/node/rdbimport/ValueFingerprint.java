@@ -21,7 +21,7 @@ import java.security.NoSuchAlgorithmException;
  *
  * <p>Ordered elements are digested in order; for members and fields, whose order is irrelevant, the
  * individual digests are summed. The last-seen times of stream consumers are excluded, because
- * commands cannot set them when a stream is rebuilt.
+ * commands cannot set them when a stream is rebuilt. So are its producers, which expire.
  */
 final class ValueFingerprint {
   private final MessageDigest digest = sha256();
@@ -116,7 +116,7 @@ final class ValueFingerprint {
     PendingEntry entry = group.pendingFrom(StreamId.MIN);
     while (entry != null) {
       add(elementDigest, group.name());
-      add(elementDigest, entry.consumer().name());
+      add(elementDigest, entry.consumerName());
       add(elementDigest, entry.id());
       add(elementDigest, entry.deliveredMillis());
       add(elementDigest, entry.deliveries());

@@ -495,9 +495,11 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
   /** Removes expired keys. */
   private final class Removal extends ControlProposal {
     private final List<byte[]> keys;
+    private final int expired;
     private final boolean more;
 
-    Removal(List<byte[]> keys, boolean more) {
+    Removal(List<byte[]> keys, int expired, boolean more) {
+      this.expired = expired;
       this.keys = keys;
       this.more = more;
     }
@@ -509,7 +511,7 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
 
     @Override
     void applied(LogPosition position) {
-      counters.swept(keys.size());
+      counters.swept(expired);
       sweeping = false;
       if (more || machine.hasReadyKeys()) {
         maybeSweep();
@@ -555,10 +557,12 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
     }
     long now = clock.nowMillis();
     long first = machine.firstExpiresAtMillis();
-    if (first < 0 || first > now) {
+    List<byte[]> retried = machine.dueForRetry(now, settings.sweepKeys());
+    if (retried.isEmpty() && (first < 0 || first > now)) {
       return;
     }
-    List<byte[]> due = machine.due(now, settings.sweepKeys());
+    List<byte[]> due = new ArrayList<>(retried);
+    due.addAll(machine.due(now, settings.sweepKeys()));
     List<byte[]> keys = new ArrayList<>(due.size());
     long bytes = 0;
     for (byte[] key : due) {
@@ -570,7 +574,10 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
     }
     if (!keys.isEmpty()) {
       sweeping = true;
-      propose(new Removal(keys, due.size() == settings.sweepKeys() || keys.size() < due.size()));
+      int expired = Math.max(0, keys.size() - retried.size());
+      propose(
+          new Removal(
+              keys, expired, due.size() >= settings.sweepKeys() || keys.size() < due.size()));
     }
   }
 

@@ -115,6 +115,29 @@ final class LargeStreamImportTest {
     assertThat(shard.describe().getFirst()).isEqualTo(source.describe().getFirst());
   }
 
+  @Test
+  void producersAndReleasedEntriesAreImportedIfTheFeatureLevelHasThem() throws IOException {
+    Shard source = source();
+    source.call("XCFGSET s IDMP-MAXSIZE 2000");
+    for (int i = 0; i < 2000; i++) {
+      source.call("XADD s IDMP p" + i % 2 + " m" + i / 4 * 4 + i % 3 + " * f 1");
+    }
+    source.call("XDEL s " + source.machine.machine().replicatedTimeMillis() + "-0");
+    source.call("XNACK s group FATAL IDS 2 3-0 2-0");
+    Shard current = new Shard();
+    Shard previous = new Shard();
+    current.file = file(source);
+    previous.file = current.file;
+
+    current.load(FeatureLevel.REDIS_8);
+    previous.load(FeatureLevel.REDIS_8 - 1);
+
+    assertThat(current.count("XNACK")).isEqualTo(2);
+    assertThat(current.call("DUMP s")).isEqualTo(source.call("DUMP s"));
+    assertThat(previous.count("XNACK") + previous.count("RESTORE")).isZero();
+    assertThat(previous.count("XCLAIM")).isEqualTo(20);
+  }
+
   /** Entries with changing fields and sizes, one that is too large for a payload, and a group. */
   private static Shard source() {
     Shard source = new Shard();

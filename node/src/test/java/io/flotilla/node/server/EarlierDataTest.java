@@ -117,7 +117,12 @@ class EarlierDataTest {
     await("the journal").until(() -> Files.exists(journal));
     nodes.stop("n1");
     nodes.startAll();
-    assertReplies(nodes, recordedReplies(level));
+    // As in Redis 8, a group's lag no longer includes entries that were trimmed.
+    assertReplies(
+        nodes,
+        recordedReplies(level).stream()
+            .map(line -> line.replace("\"lag\", 146", "\"lag\", 120"))
+            .toList());
   }
 
   static void restore(NodesInProcess nodes, byte[] backup) throws Exception {

@@ -8,6 +8,7 @@ import io.flotilla.statemachine.bytes.HashSlot;
 import io.flotilla.statemachine.bytes.SlotSet;
 import io.flotilla.statemachine.command.BlockingCondition;
 import io.flotilla.statemachine.command.DeterministicRandom;
+import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.command.SharedStreamReplies;
 import io.flotilla.statemachine.datatypes.DataType;
 import io.flotilla.statemachine.keyspace.Databases;
@@ -91,6 +92,23 @@ final class BlockingService {
     }
   }
 
+  /** Keys of the waiters whose retry time has come, at most this many. */
+  List<byte[]> dueForRetry(long nowMillis, int limit) {
+    return waiters().retryTimes().due(nowMillis, limit, this::isServed);
+  }
+
+  /** From feature level 3, a sweep makes its keys ready even if they have not expired. */
+  void swept(byte[] key) {
+    if (state.featureLevel >= FeatureLevel.REDIS_8 && !waiters().isEmpty() && isServed(key)) {
+      waiters().touched(key);
+    }
+  }
+
+  /** The waiters of a frozen slot stay blocked until its move has ended. */
+  private boolean isServed(byte[] key) {
+    return state.ownership.owns(HashSlot.of(key));
+  }
+
   /** Serves the clients that wait for ready keys, until no key is ready. */
   void serve() {
     Waiters waiters = waiters();
@@ -142,7 +160,8 @@ final class BlockingService {
     }
     executor.observer().waiterEnded(name, reply);
     if (reply instanceof Reply.Waits) {
-      executor.blockingCondition(); // unchanged condition: the waiter keeps its position
+      // The waiter keeps its position, and only its retry time can have changed.
+      waiters().retryTimes().set(waiter, executor.blockingCondition().retryAtMillis());
     } else {
       waiters().remove(name);
       effects.add(new Effect.Served(name, reply));

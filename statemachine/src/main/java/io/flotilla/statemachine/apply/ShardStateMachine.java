@@ -157,7 +157,10 @@ public final class ShardStateMachine {
         return replies(batch.items(), listener);
       }
       case LogEntry.Advance advance -> {}
-      case LogEntry.Sweep sweep -> sweep.keys().forEach(keyspace::expire);
+      case LogEntry.Sweep sweep -> {
+        sweep.keys().forEach(keyspace::expire);
+        sweep.keys().forEach(blocking::swept);
+      }
       case LogEntry.Evict evict -> evict(evict.keys());
       case LogEntry.Genesis genesis -> {
         if (!state.isInitialized()) {
@@ -596,6 +599,14 @@ public final class ShardStateMachine {
     List<byte[]> keys = new ArrayList<>();
     keyspace.due(nowMillis, limit, keys::add);
     return keys;
+  }
+
+  /**
+   * Returns up to {@code limit} keys whose blocked clients may succeed at this time. A {@link
+   * LogEntry.Sweep} with these keys retries them.
+   */
+  public List<byte[]> dueForRetry(long nowMillis, int limit) {
+    return blocking.dueForRetry(nowMillis, limit);
   }
 
   // ---------------------------------------------------------------- memory

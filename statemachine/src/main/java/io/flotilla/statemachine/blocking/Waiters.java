@@ -38,6 +38,7 @@ public final class Waiters {
   /** The keys of {@link #queuesByKey}, by slot. */
   private final TreeMap<Integer, NavigableSet<byte[]>> keysBySlot = new TreeMap<>();
 
+  private final RetryTimes retryTimes = new RetryTimes();
   private final ArrayDeque<byte[]> ready = new ArrayDeque<>();
   private final TreeSet<byte[]> isReady = new TreeSet<>(Arrays::compareUnsigned);
 
@@ -69,9 +70,15 @@ public final class Waiters {
     return all.get(name);
   }
 
+  /** The waiters' retry times. */
+  public RetryTimes retryTimes() {
+    return retryTimes;
+  }
+
   /** Adds a waiter. */
   public void add(Waiter waiter) {
     all.put(waiter.name(), waiter);
+    retryTimes.set(waiter, waiter.condition().retryAtMillis());
     for (byte[] key : waiter.condition().keys()) {
       queue(key, waiter.condition()).names.add(waiter.name());
     }
@@ -95,6 +102,7 @@ public final class Waiters {
   public @Nullable Waiter remove(Name name) {
     Waiter waiter = all.remove(name);
     if (waiter != null) {
+      retryTimes.remove(name);
       for (byte[] key : waiter.condition().keys()) {
         removeFromKey(key, name);
       }

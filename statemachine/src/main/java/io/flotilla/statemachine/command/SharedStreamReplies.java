@@ -62,12 +62,25 @@ public final class SharedStreamReplies {
   private long builtBytes;
   private long builtBeforeReader;
   private boolean overBudget;
+  private boolean replyIsShared;
 
   /** Called before the next blocked client runs. */
   public void beginReader(boolean isOverBudget) {
     overBudget = isOverBudget;
     builtBeforeReader = builtBytes;
+    replyIsShared = true;
     parts.clear();
+  }
+
+  /**
+   * Called by a reader whose reply consists of more than its parts. Throws {@link #DEFER} if the
+   * budget is exhausted.
+   */
+  public void beginOwnReply() {
+    if (overBudget) {
+      throw new CommandException(DEFER);
+    }
+    replyIsShared = false;
   }
 
   /**
@@ -80,7 +93,7 @@ public final class SharedStreamReplies {
       }
       return reply;
     }
-    return parts.isEmpty()
+    return parts.isEmpty() || !replyIsShared
         ? reply
         : replies.computeIfAbsent(parts.stream().mapToLong(part -> part).toArray(), all -> reply);
   }

@@ -134,6 +134,11 @@ public final class WriteContext extends ReadContext {
     keyspace.changed(key, value);
   }
 
+  /** Retries the clients that are blocked on a key after {@link #changedSilently}. */
+  public void signalReady(byte[] key) {
+    keyspace.touched(key);
+  }
+
   /** Replaces any existing value and clears the TTL. */
   public void put(byte[] key, Value value, NotificationClass eventClass, String event) {
     keyspace.put(key, value, eventClass, event);

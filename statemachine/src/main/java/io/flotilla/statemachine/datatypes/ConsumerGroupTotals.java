@@ -10,4 +10,7 @@ final class ConsumerGroupTotals {
 
   /** The groups' part of {@link Value#weight}. */
   long weight;
+
+  /** The number of pending entries without an owner. */
+  long released;
 }

@@ -22,6 +22,8 @@ import java.util.Map;
  * @param zsetMaxListpackValue {@code zset-max-listpack-value}, bytes
  * @param streamNodeMaxBytes {@code stream-node-max-bytes}
  * @param streamNodeMaxEntries {@code stream-node-max-entries}
+ * @param streamIdmpDuration {@code stream-idmp-duration}, seconds
+ * @param streamIdmpMaxSize {@code stream-idmp-maxsize}
  * @param hllSparseMaxBytes {@code hll-sparse-max-bytes}
  */
 public record EncodingLimits(
@@ -36,10 +38,12 @@ public record EncodingLimits(
     int zsetMaxListpackValue,
     int streamNodeMaxBytes,
     int streamNodeMaxEntries,
+    int streamIdmpDuration,
+    int streamIdmpMaxSize,
     int hllSparseMaxBytes) {
   /** Redis 7.2's defaults. */
   public static final EncodingLimits DEFAULT =
-      new EncodingLimits(512, 64, -2, 0, 512, 128, 64, 128, 64, 4096, 100, 3000);
+      new EncodingLimits(512, 64, -2, 0, 512, 128, 64, 128, 64, 4096, 100, 100, 100, 3000);
 
   /** The default of {@code hash-max-listpack-entries}, which was lower than Redis's at level 1. */
   public static int defaultHashEntries(int featureLevel) {
@@ -60,6 +64,8 @@ public record EncodingLimits(
         number(settings, "zset-max-listpack-value", DEFAULT.zsetMaxListpackValue),
         number(settings, "stream-node-max-bytes", DEFAULT.streamNodeMaxBytes),
         number(settings, "stream-node-max-entries", DEFAULT.streamNodeMaxEntries),
+        number(settings, "stream-idmp-duration", DEFAULT.streamIdmpDuration),
+        number(settings, "stream-idmp-maxsize", DEFAULT.streamIdmpMaxSize),
         number(settings, "hll-sparse-max-bytes", DEFAULT.hllSparseMaxBytes));
   }
 

@@ -13,12 +13,20 @@ import java.util.function.Function;
  * <pre>
  *   blocks:varint, from the value's header
  *   element   lastId:2 varints  maxDeletedId:2 varints  entriesAdded:varint  groups:varint
+ *             [duration:varint maxSize:varint added:varint duplicates:varint producers:varint]
  *   element   a block, in its in-memory format                                 once per block
  *   per group, ordered by name:
  *     element   name:block lastId:2 varints entriesRead:signed consumers:varint pending:varint
+ *               [1:u8, if it has a claim order]
  *     element   name:block seen:signed active:signed           per consumer, ordered by name
  *     bytes     ms:u64 seq:u64 delivered:u64 deliveries:u64 rank of the consumer:u32   per pending
+ *   per producer, ordered by name:
+ *     element   name:block messages:varint
+ *     element   iid:block id:2 varints                         per message, oldest first
  * </pre>
+ *
+ * <p>The bracketed parts and released entries, whose rank is −1, exist only from feature level 3,
+ * and only in streams that use them.
  *
  * <p>A block's bytes are replicated state ({@link StreamValue}), so they are written verbatim. The
  * layout of pending entries is not: leaf boundaries and consumer numbers depend on history. Their
@@ -79,6 +87,26 @@ final class StreamChunkEncoder implements ElementChunks {
     }
   }
 
+  /** The messages of one producer, which are immutable. */
+  private record Messages(List<StreamProducers.Message> messages) implements Section {
+    @Override
+    public int count() {
+      return 1 + messages.size();
+    }
+
+    @Override
+    public void emit(int chunk, ElementVisitor visitor) {
+      ByteSink sink = new ByteSink(64);
+      if (chunk == 0) {
+        sink.block(messages.getFirst().producer()).varint(messages.size());
+      } else {
+        StreamProducers.Message message = messages.get(chunk - 1);
+        id(message.id(), sink.block(message.iid()));
+      }
+      visitor.element(sink.array(), 0, sink.size());
+    }
+  }
+
   private final List<Section> sections = new ArrayList<>();
   private final int count;
 
@@ -93,11 +121,20 @@ final class StreamChunkEncoder implements ElementChunks {
     id(stream.lastId(), header);
     id(stream.maxDeletedId(), header);
     header.varint(stream.entriesAdded()).varint(stream.groups().size());
+    StreamProducers producers = stream.producers();
+    if (producers != null) {
+      header.varint(producers.durationSeconds()).varint(producers.maxSize());
+      header.varint(producers.added()).varint(producers.duplicates());
+      header.varint(producers.stored().producers());
+    }
     sections.add(new Serialized(List.of(header.toByteArray())));
     sections.add(new Blocks(leavesOf.apply(stream.blocks)));
     for (StreamGroup group : stream.groups()) {
       sections.add(new Serialized(metadata(group)));
       sections.add(new Pending(leavesOf.apply(group.records().leaves()), group.ranks()));
+    }
+    if (producers != null) {
+      producers.forEachProducer(messages -> sections.add(new Messages(messages)));
     }
     int chunks = 0;
     for (Section each : sections) {
@@ -115,6 +152,9 @@ final class StreamChunkEncoder implements ElementChunks {
         .signed(group.entriesRead())
         .varint(group.consumers().size())
         .varint(group.pendingCount());
+    if (group.hasClaimOrder()) {
+      header.u8(1);
+    }
     elements.add(header.toByteArray());
     for (StreamConsumer consumer : group.consumers()) {
       ByteSink metadata = new ByteSink(32 + consumer.name.length);
@@ -137,7 +177,8 @@ final class StreamChunkEncoder implements ElementChunks {
         sink.u64(Long.reverseBytes(source.u64())); // little-endian in memory
       }
       source.u32();
-      sink.u32(ranks[StreamGroup.consumerNumber(leaf.array, at + IdRecords.ID_BYTES)]);
+      int number = StreamGroup.consumerNumber(leaf.array, at + IdRecords.ID_BYTES);
+      sink.u32(number == StreamGroup.RELEASED ? number : ranks[number]);
     }
     return sink.toByteArray();
   }
@@ -174,6 +215,13 @@ final class StreamChunkEncoder implements ElementChunks {
     StreamId maxDeletedId = readId(header);
     long entriesAdded = header.varint();
     int groups = (int) header.varint();
+    StreamProducers producers = null;
+    long producerCount = 0;
+    if (header.remaining() > 0) {
+      producers = new StreamProducers(header.varint(), header.varint());
+      producers.setCounters(header.varint(), header.varint());
+      producerCount = header.varint();
+    }
     header.end();
     StreamId newest = null;
     for (int i = 0; i < blocks; i++) {
@@ -188,7 +236,26 @@ final class StreamChunkEncoder implements ElementChunks {
     for (int i = 0; i < groups; i++) {
       readGroup(source, stream);
     }
+    if (producers != null) {
+      readProducers(source, producers, producerCount);
+      stream.setProducers(producers);
+    }
     return stream;
+  }
+
+  private static void readProducers(ByteSource source, StreamProducers producers, long count) {
+    long added = producers.added();
+    for (long i = 0; i < count; i++) {
+      ByteSource header = new ByteSource(source.block());
+      byte[] name = header.block();
+      for (long remaining = header.varint(); remaining > 0; remaining--) {
+        ByteSource message = new ByteSource(source.block());
+        producers.add(name, message.block(), readId(message));
+        message.end();
+      }
+      header.end();
+    }
+    producers.setCounters(added, producers.duplicates());
   }
 
   private static StreamId readId(ByteSource source) {
@@ -201,6 +268,9 @@ final class StreamChunkEncoder implements ElementChunks {
     StreamGroup group = stream.addGroup(name, readId(header), header.signed());
     int count = (int) header.varint();
     final long pending = header.varint();
+    if (header.remaining() > 0 && header.u8() == 1) {
+      group.keep(group.claimOrder());
+    }
     header.end();
     List<StreamConsumer> consumers = new ArrayList<>();
     for (int i = 0; i < count; i++) {
@@ -215,10 +285,11 @@ final class StreamChunkEncoder implements ElementChunks {
       long delivered = source.u64();
       long deliveries = source.u64();
       int rank = source.u32();
-      if (rank < 0 || rank >= count) {
+      boolean isReleased = rank == StreamGroup.RELEASED && group.hasClaimOrder();
+      if (!isReleased && (rank < 0 || rank >= count)) {
         throw new CorruptException("pending entry refers to consumer " + rank + " of " + count);
       }
-      group.putPending(id, delivered, deliveries, consumers.get(rank));
+      group.put(id, delivered, deliveries, isReleased ? rank : consumers.get(rank).number);
     }
   }
 }

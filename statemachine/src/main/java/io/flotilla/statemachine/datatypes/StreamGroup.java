@@ -1,5 +1,6 @@
 package io.flotilla.statemachine.datatypes;
 
+import io.flotilla.statemachine.bytes.Ascii;
 import java.lang.invoke.MethodHandles;
 import java.lang.invoke.VarHandle;
 import java.nio.ByteOrder;
@@ -8,6 +9,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collection;
 import java.util.List;
+import java.util.Objects;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
@@ -26,6 +28,9 @@ import org.jspecify.annotations.Nullable;
  * to one in four bytes. A deleted consumer's number is reused. Numbers are not observable:
  * snapshots identify consumers by their rank in name order.
  *
+ * <p>An entry that XNACK released has the consumer number {@link #RELEASED}, and its release number
+ * in place of the delivery time. A group with such entries has a {@link ClaimOrder}.
+ *
  * <p>Invariant: an ID is in the group's list with a consumer's number if and only if it is in that
  * consumer's list.
  */
@@ -40,6 +45,9 @@ public final class StreamGroup {
   public static final long PENDING_BYTES = 60;
 
   static final int PAYLOAD_BYTES = 20;
+
+  /** The consumer number, and the rank in snapshots, of an entry without an owner. */
+  static final int RELEASED = -1;
 
   private static final byte[] NO_PAYLOAD = {};
 
@@ -62,6 +70,7 @@ public final class StreamGroup {
   /** Numbers of deleted consumers, available for reuse. */
   private final ArrayDeque<Integer> free = new ArrayDeque<>();
 
+  private @Nullable ClaimOrder claimOrder;
   private StreamId lastId;
   private long entriesRead;
   private long consumerNameBytes;
@@ -91,7 +100,8 @@ public final class StreamGroup {
     long consumerBytes = CONSUMER_BYTES * consumers.size() + consumerNameBytes;
     long recordBytes = 2 * IdRecords.ID_BYTES + PAYLOAD_BYTES;
     totals.footprint +=
-        sign * (GROUP_BYTES + name.length + consumerBytes + PENDING_BYTES * pending.size());
+        sign * (GROUP_BYTES + name.length + consumerBytes + bytesPerPending() * pending.size());
+    totals.released += sign * releasedCount();
     totals.bytes += sign * (consumerNameBytes + recordBytes * pending.size());
     totals.weight += sign * (1 + consumers.size() + pending.size());
   }
@@ -151,7 +161,11 @@ public final class StreamGroup {
     addToTotals(-1);
     IdRecords ids = consumer.pending;
     for (long at = ids.first(); at != IdRecords.NO_LOCATION; at = ids.next(at)) {
-      pending.remove(ids.id(at));
+      StreamId id = ids.id(at);
+      if (claimOrder != null) {
+        claimOrder.remove(claimKey(pending.find(id)));
+      }
+      pending.remove(id);
     }
     consumers.remove(consumer.name);
     byNumber.set(consumer.number, null);
@@ -197,43 +211,137 @@ public final class StreamGroup {
     }
     Leaf leaf = pending.leaf(location);
     int payload = pending.payloadAt(leaf, location);
+    int number = consumerNumber(leaf.array, payload);
     return new PendingEntry(
         pending.id(location),
-        (long) LONG.get(leaf.array, payload),
+        number == RELEASED ? 0 : (long) LONG.get(leaf.array, payload),
         (long) LONG.get(leaf.array, payload + 8),
-        numbered((int) INT.get(leaf.array, payload + 16)));
+        number == RELEASED ? null : numbered(number));
   }
 
   /** Makes an entry pending for this consumer, replacing any previous owner. */
   public void putPending(
       StreamId id, long deliveredMillis, long deliveries, StreamConsumer consumer) {
-    PendingEntry before = pending(id);
-    if (before == null || before.consumer().number != consumer.number) {
-      if (before != null) {
-        before.consumer().pending.remove(id);
+    put(id, deliveredMillis, deliveries, consumer.number);
+  }
+
+  /** Makes an entry pending without an owner, as the last of the released entries. */
+  public void release(StreamId id, long deliveries) {
+    ClaimOrder order = claimOrder();
+    keep(order);
+    put(id, order.nextReleaseNumber(), deliveries, RELEASED);
+  }
+
+  /** Writes an entry's record, with a delivery time or a release number as its rank. */
+  void put(StreamId id, long rank, long deliveries, int number) {
+    addToTotals(-1);
+    long before = pending.find(id);
+    int numberBefore = before == IdRecords.NO_LOCATION ? RELEASED : numberAt(before);
+    if (numberBefore != number && numberBefore != RELEASED) {
+      numbered(numberBefore).pending.remove(id);
+    }
+    if (numberBefore != number && number != RELEASED) {
+      numbered(number).pending.put(id, NO_PAYLOAD);
+    }
+    if (claimOrder != null) {
+      if (before != IdRecords.NO_LOCATION) {
+        claimOrder.remove(claimKey(before));
       }
-      consumer.pending.put(id, NO_PAYLOAD);
+      claimOrder.add(new ClaimOrder.Key(number == RELEASED, rank, id.ms(), id.seq()));
     }
     byte[] payload = new byte[PAYLOAD_BYTES];
-    LONG.set(payload, 0, deliveredMillis);
+    LONG.set(payload, 0, rank);
     LONG.set(payload, 8, deliveries);
-    INT.set(payload, 16, consumer.number);
-    addToTotals(-1);
+    INT.set(payload, 16, number);
     pending.put(id, payload);
     addToTotals(1);
   }
 
   /** Removes an entry from the pending lists. Returns whether it was pending. */
   public boolean removePending(StreamId id) {
-    PendingEntry before = pending(id);
-    if (before == null) {
+    long location = pending.find(id);
+    if (location == IdRecords.NO_LOCATION) {
       return false;
     }
-    before.consumer().pending.remove(id);
     addToTotals(-1);
+    int number = numberAt(location);
+    if (number != RELEASED) {
+      numbered(number).pending.remove(id);
+    }
+    if (claimOrder != null) {
+      claimOrder.remove(claimKey(location));
+    }
     pending.remove(id);
     addToTotals(1);
     return true;
+  }
+
+  private int numberAt(long location) {
+    Leaf leaf = pending.leaf(location);
+    return consumerNumber(leaf.array, pending.payloadAt(leaf, location));
+  }
+
+  // ---------------------------------------------------------------- claim order
+
+  /** Whether the group maintains a {@link ClaimOrder}. This is replicated state. */
+  public boolean hasClaimOrder() {
+    return claimOrder != null;
+  }
+
+  /** The memory that each pending entry takes in this group. */
+  public long bytesPerPending() {
+    return PENDING_BYTES + (claimOrder == null ? 0 : ClaimOrder.ENTRY_BYTES);
+  }
+
+  /** The group's claim order. If it has none, builds one without changing the group. */
+  public ClaimOrder claimOrder() {
+    if (claimOrder != null) {
+      return claimOrder;
+    }
+    ClaimOrder built = new ClaimOrder();
+    for (long at = pending.first(); at != IdRecords.NO_LOCATION; at = pending.next(at)) {
+      built.add(claimKey(at));
+    }
+    return built;
+  }
+
+  /** Maintains the result of {@link #claimOrder} from now on. No entry may have changed since. */
+  public void keep(ClaimOrder order) {
+    addToTotals(-1);
+    claimOrder = order;
+    addToTotals(1);
+  }
+
+  private ClaimOrder.Key claimKey(long location) {
+    Leaf leaf = pending.leaf(location);
+    long rank = (long) LONG.get(leaf.array, pending.payloadAt(leaf, location));
+    StreamId id = pending.id(location);
+    return new ClaimOrder.Key(numberAt(location) == RELEASED, rank, id.ms(), id.seq());
+  }
+
+  /** The number of pending entries without an owner. */
+  public long releasedCount() {
+    return claimOrder == null ? 0 : claimOrder.releasedCount();
+  }
+
+  /** The pending entries without an owner, in the order of their release. */
+  public List<PendingEntry> released() {
+    List<PendingEntry> released = new ArrayList<>();
+    if (releasedCount() > 0) {
+      claimOrder()
+          .visit(id -> {
+            released.add(Objects.requireNonNull(pending(id)));
+            return released.size() < releasedCount();
+          });
+    }
+    return released;
+  }
+
+  /** The consumer that receives entries which need an owner: the first, or else a new one. */
+  public StreamConsumer fallbackOwner() {
+    return consumers.isEmpty()
+        ? addConsumer(Ascii.bytes("released"), 0)
+        : consumers.firstEntry().getValue();
   }
 
   // ---------------------------------------------------------------- as part of a stream
@@ -268,6 +376,7 @@ public final class StreamGroup {
       }
     }
     copy.free.addAll(free);
+    copy.claimOrder = claimOrder == null ? null : claimOrder.copy();
     copy.consumerNameBytes = consumerNameBytes;
     copy.addToTotals(1);
     return copy;
@@ -287,10 +396,12 @@ public final class StreamGroup {
       for (long at = ids.first(); at != IdRecords.NO_LOCATION; at = ids.next(at)) {
         PendingEntry entry = pending(ids.id(at));
         LeafSequence.check(
-            entry != null && entry.consumer().equals(consumer),
+            entry != null && consumer.equals(entry.consumer()),
             "consumer lists an ID that it does not own");
       }
     }
-    LeafSequence.check(owned == pending.size(), "pending ID has no consumer");
+    LeafSequence.check(owned + releasedCount() == pending.size(), "pending ID has no consumer");
+    LeafSequence.check(
+        claimOrder == null || claimOrder.size() == pending.size(), "claim order is out of date");
   }
 }

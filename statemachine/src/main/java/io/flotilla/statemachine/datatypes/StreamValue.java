@@ -31,6 +31,8 @@ import org.jspecify.annotations.Nullable;
  * IDs must exceed; the total number of entries ever added; and the highest ID deleted by XDEL. The
  * last two give a group's lag ({@link #lagOf}) unless a deletion makes it indeterminate.
  *
+ * <p>A stream that uses idempotent XADD also has {@link StreamProducers}.
+ *
  * <p>A stream with no entries still exists.
  */
 public final class StreamValue implements Value {
@@ -40,6 +42,7 @@ public final class StreamValue implements Value {
   final LeafSequence blocks;
   final TreeMap<byte[], StreamGroup> groups = new TreeMap<>(Arrays::compareUnsigned);
   private final ConsumerGroupTotals groupTotals = new ConsumerGroupTotals();
+  private @Nullable StreamProducers producers;
   private StreamId lastId = StreamId.MIN;
   private StreamId maxDeletedId = StreamId.MIN;
   private long entriesAdded;
@@ -416,13 +419,26 @@ public final class StreamValue implements Value {
     group.addToTotals(-1);
   }
 
-  /** Records the delivery of an entry to a group, advancing its read position if the ID is new. */
+  /** Records a delivery as Redis 7.2 does. */
   public void recordDelivery(StreamGroup group, StreamId id) {
+    recordDelivery(group, id, false);
+  }
+
+  /**
+   * Records the delivery of an entry to a group, advancing its read position if the ID is new.
+   *
+   * @param isRedis8 whether the counter also allows for entries removed before the group read them
+   */
+  public void recordDelivery(StreamGroup group, StreamId id, boolean isRedis8) {
     if (!id.isAfter(group.lastId())) {
       return;
     }
     long entriesRead = group.entriesRead();
-    if (entriesRead != StreamGroup.UNKNOWN && !hasTombstoneFrom(id)) {
+    boolean isNext =
+        isRedis8
+            ? !firstEntryId().isAfter(group.lastId()) && !hasTombstoneFrom(group.lastId())
+            : !hasTombstoneFrom(id);
+    if (entriesRead != StreamGroup.UNKNOWN && isNext) {
       entriesRead++;
     } else if (entriesAdded != 0) {
       entriesRead = countUpTo(id);
@@ -433,10 +449,16 @@ public final class StreamValue implements Value {
   /**
    * Returns the number of entries that the group has yet to read, if known. Negative if XGROUP
    * SETID set entries-read above the number of entries added.
+   *
+   * @param isRedis8 whether entries that were trimmed before the group read them are left out
    */
-  public OptionalLong lagOf(StreamGroup group) {
-    if (entriesAdded == 0) {
+  public OptionalLong lagOf(StreamGroup group, boolean isRedis8) {
+    if (entriesAdded == 0 || (isRedis8 && size() == 0)) {
       return OptionalLong.of(0);
+    }
+    StreamId first = firstEntryId();
+    if (isRedis8 && first.isAfter(group.lastId()) && first.isAfter(maxDeletedId)) {
+      return OptionalLong.of(size());
     }
     long entriesRead =
         group.entriesRead() != StreamGroup.UNKNOWN && !hasTombstoneFrom(group.lastId())
@@ -479,6 +501,33 @@ public final class StreamValue implements Value {
     return StreamGroup.UNKNOWN;
   }
 
+  // ---------------------------------------------------------------- state of Redis 8
+
+  /** The state of idempotent XADD; null if the stream has never used or configured it. */
+  public @Nullable StreamProducers producers() {
+    return producers;
+  }
+
+  /** Sets the state of idempotent XADD. */
+  public void setProducers(StreamProducers state) {
+    producers = state;
+  }
+
+  /** Whether it has producers or released entries, which the RDB types of Redis 7 cannot hold. */
+  public boolean hasRedis8State() {
+    return producers != null || groupTotals.released > 0;
+  }
+
+  /** Forgets the producers and gives released entries an owner, so that they stay pending. */
+  public void dropRedis8State() {
+    producers = null;
+    for (StreamGroup group : groups.values()) {
+      for (PendingEntry entry : group.released()) {
+        group.putPending(entry.id(), 0, entry.deliveries(), group.fallbackOwner());
+      }
+    }
+  }
+
   // ---------------------------------------------------------------- Value methods
 
   @Override
@@ -493,12 +542,16 @@ public final class StreamValue implements Value {
 
   @Override
   public long footprint() {
-    return blocks.footprint() + groupTotals.footprint;
+    return blocks.footprint()
+        + groupTotals.footprint
+        + (producers == null ? 0 : producers.footprint());
   }
 
   @Override
   public long bytesUpTo(long limit) {
-    return blocks.bytesUpTo(limit) + groupTotals.bytes;
+    return blocks.bytesUpTo(limit)
+        + groupTotals.bytes
+        + (producers == null ? 0 : producers.bytes());
   }
 
   @Override
@@ -516,6 +569,7 @@ public final class StreamValue implements Value {
     StreamValue copy = new StreamValue(blocks.copy());
     copy.setMetadata(lastId, entriesAdded, maxDeletedId);
     groups.forEach((name, group) -> copy.groups.put(name, group.copy(copy.groupTotals)));
+    copy.producers = producers == null ? null : producers.copy();
     return copy;
   }
 
@@ -526,7 +580,7 @@ public final class StreamValue implements Value {
 
   @Override
   public long weight() {
-    return size() + groupTotals.weight;
+    return size() + groupTotals.weight + (producers == null ? 0 : producers.weight());
   }
 
   /** Bytes of the blocks' arrays. */

@@ -169,7 +169,8 @@ public final class Keyspace {
     changeListener = listener;
   }
 
-  private void touched(byte[] key) {
+  /** Reports a key to the change listener, which wakes blocked clients. */
+  public void touched(byte[] key) {
     if (changeListener != null) {
       changeListener.touched(key);
     }

@@ -1,7 +1,7 @@
 package io.flotilla.statemachine.rdb;
 
-import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.ByteSource.CorruptException;
+import io.flotilla.statemachine.datatypes.ClaimOrder;
 import io.flotilla.statemachine.datatypes.EncodingLimits;
 import io.flotilla.statemachine.datatypes.PackedElement;
 import io.flotilla.statemachine.datatypes.PackedElements;
@@ -9,6 +9,7 @@ import io.flotilla.statemachine.datatypes.StreamBuilder;
 import io.flotilla.statemachine.datatypes.StreamConsumer;
 import io.flotilla.statemachine.datatypes.StreamGroup;
 import io.flotilla.statemachine.datatypes.StreamId;
+import io.flotilla.statemachine.datatypes.StreamProducers;
 import io.flotilla.statemachine.datatypes.StreamValue;
 import java.nio.ByteBuffer;
 import java.util.Map;
@@ -102,19 +103,25 @@ final class RdbStream {
     return stream;
   }
 
-  /** Skips Redis's producer deduplication state, for which Flotilla has no commands. */
+  /** Redis writes this for every stream. It is kept only if the stream has made use of it. */
   private void producers() {
-    source.length();
-    source.length();
-    for (long producers = source.count(); producers > 0; producers--) {
-      source.string();
-      for (long entries = source.count(); entries > 0; entries--) {
-        source.string();
-        id();
+    StreamProducers producers = new StreamProducers(source.length(), source.length());
+    for (long remaining = source.count(); remaining > 0; remaining--) {
+      byte[] producer = source.string();
+      for (long messages = source.count(); messages > 0; messages--) {
+        source.meter.stored(StreamProducers.OVERHEAD_BYTES);
+        source.meter.repeated(producer.length, false);
+        producers.add(producer, source.string(), id());
       }
     }
-    source.length();
-    source.length();
+    producers.setCounters(source.length(), source.length());
+    if (producers.stored().messages() > 0
+        || producers.added() != 0
+        || producers.duplicates() != 0
+        || producers.durationSeconds() != StreamProducers.DEFAULT_LIMIT
+        || producers.maxSize() != StreamProducers.DEFAULT_LIMIT) {
+      stream.setProducers(producers);
+    }
   }
 
   private StreamId id() {
@@ -255,7 +262,15 @@ final class RdbStream {
     }
     if (type >= RdbType.STREAM_5) {
       for (long released = source.count(); released > 0; released--) {
-        rawId(); // these are the entries still in the pending map
+        StreamId id = rawId();
+        Delivered delivered = pending.remove(id);
+        if (delivered == null) {
+          errors.raise("released entry is missing from its group or has a consumer");
+        } else {
+          source.meter.stored(
+              group.hasClaimOrder() ? 0 : group.pendingCount() * ClaimOrder.ENTRY_BYTES);
+          group.release(id, delivered.deliveries);
+        }
       }
     }
     if (!pending.isEmpty()) {
@@ -269,10 +284,7 @@ final class RdbStream {
    * be claimed.
    */
   private static void assignUnowned(StreamGroup group, Map<StreamId, Delivered> pending) {
-    StreamConsumer consumer =
-        group.consumers().isEmpty()
-            ? group.addConsumer(Ascii.bytes("released"), 0)
-            : group.consumers().iterator().next();
+    StreamConsumer consumer = group.fallbackOwner();
     pending.forEach(
         (id, delivered) -> group.putPending(id, delivered.millis, delivered.deliveries, consumer));
   }

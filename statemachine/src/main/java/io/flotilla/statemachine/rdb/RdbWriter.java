@@ -12,6 +12,7 @@ import io.flotilla.statemachine.datatypes.SortedSetValue;
 import io.flotilla.statemachine.datatypes.StreamConsumer;
 import io.flotilla.statemachine.datatypes.StreamGroup;
 import io.flotilla.statemachine.datatypes.StreamId;
+import io.flotilla.statemachine.datatypes.StreamProducers;
 import io.flotilla.statemachine.datatypes.StreamValue;
 import io.flotilla.statemachine.datatypes.StringValue;
 import io.flotilla.statemachine.datatypes.Value;
@@ -22,7 +23,8 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>The output targets Redis 7.0, so that both 7.0 and 7.2 can read it. A small set is written as
  * a plain set, because the packed type was added in 7.2, and Redis packs it again on load. A stream
- * consumer's active time is omitted. Only a hash with field TTLs requires Redis 7.4.
+ * consumer's active time is omitted. Only a hash with field TTLs requires Redis 7.4, and only a
+ * stream with producers or released entries requires Redis 8.8.
  *
  * <p>With an {@link RdbSink}, the buffer is flushed between elements, so a value of any size needs
  * little extra memory.
@@ -83,7 +85,7 @@ final class RdbWriter {
       case ListValue list -> RdbType.LIST_QUICKLIST_2;
       case SetValue set -> set.form() == SetValue.Form.INTEGERS ? RdbType.SET_INTSET : RdbType.SET;
       case SortedSetValue set -> set.isLarge() ? RdbType.SORTED_SET_2 : RdbType.SORTED_SET_LISTPACK;
-      case StreamValue stream -> RdbType.STREAM_2;
+      case StreamValue stream -> stream.hasRedis8State() ? RdbType.STREAM_5 : RdbType.STREAM_2;
       case HashValue hash when hash.expiringFields() > 0 -> RdbType.HASH_TTLS;
       case HashValue hash -> hash.isLarge() ? RdbType.HASH : RdbType.HASH_LISTPACK;
     };
@@ -252,7 +254,30 @@ final class RdbWriter {
     id(stream.maxDeletedId());
     length(stream.entriesAdded());
     length(stream.groups().size());
-    stream.groups().forEach(this::group);
+    boolean isRedis8 = stream.hasRedis8State();
+    stream.groups().forEach(group -> group(group, isRedis8));
+    if (isRedis8) {
+      StreamProducers producers = stream.producers();
+      int limit = StreamProducers.DEFAULT_LIMIT;
+      producers(producers == null ? new StreamProducers(limit, limit) : producers);
+    }
+  }
+
+  private void producers(StreamProducers producers) {
+    length(producers.durationSeconds());
+    length(producers.maxSize());
+    length(producers.stored().producers());
+    producers.forEachProducer(messages -> {
+      string(messages.getFirst().producer());
+      length(messages.size());
+      for (StreamProducers.Message message : messages) {
+        string(message.iid());
+        id(message.id());
+        spill();
+      }
+    });
+    length(producers.added());
+    length(producers.duplicates());
   }
 
   private long nodes(StreamValue stream) {
@@ -277,7 +302,7 @@ final class RdbWriter {
     sink.u64(id.ms()).u64(id.seq());
   }
 
-  private void group(StreamGroup group) {
+  private void group(StreamGroup group, boolean isRedis8) {
     string(group.name());
     id(group.lastId());
     length(group.entriesRead());
@@ -294,12 +319,22 @@ final class RdbWriter {
     for (StreamConsumer consumer : group.consumers()) {
       string(consumer.name());
       littleEndian(consumer.seenMillis(), Long.BYTES);
+      if (isRedis8) {
+        littleEndian(consumer.activeMillis(), Long.BYTES);
+      }
       length(consumer.pendingCount());
       for (StreamId id = consumer.pendingFrom(StreamId.MIN); id != null; ) {
         rawId(id);
         spill();
         StreamId next = id.next();
         id = next == null ? null : consumer.pendingFrom(next);
+      }
+    }
+    if (isRedis8) {
+      length(group.releasedCount());
+      for (PendingEntry entry : group.released()) {
+        rawId(entry.id());
+        spill();
       }
     }
   }

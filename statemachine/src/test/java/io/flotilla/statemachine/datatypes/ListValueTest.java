@@ -31,7 +31,7 @@ class ListValueTest {
 
   private static EncodingLimits limits(int listMaxListpackSize) {
     return new EncodingLimits(
-        128, 64, listMaxListpackSize, 0, 512, 128, 64, 128, 64, 4096, 100, 3000);
+        128, 64, listMaxListpackSize, 0, 512, 128, 64, 128, 64, 4096, 100, 100, 100, 3000);
   }
 
   @Property(tries = 300)

@@ -29,7 +29,7 @@ class StreamValueTest {
 
   private static EncodingLimits limits(int nodeMaxBytes, int nodeMaxEntries) {
     return new EncodingLimits(
-        128, 64, -2, 0, 512, 128, 64, 128, 64, nodeMaxBytes, nodeMaxEntries, 3000);
+        128, 64, -2, 0, 512, 128, 64, 128, 64, nodeMaxBytes, nodeMaxEntries, 100, 100, 3000);
   }
 
   private static byte[][] fields(String... texts) {
@@ -225,7 +225,7 @@ class StreamValueTest {
         : entry.id()
             + "="
             + new Pending(
-                entry.deliveredMillis(), entry.deliveries(), Ascii.text(entry.consumer().name()));
+                entry.deliveredMillis(), entry.deliveries(), Ascii.text(entry.consumerName()));
   }
 
   private static byte[] bytes(StreamValue stream, ElementChunks chunks) {

@@ -245,6 +245,12 @@ final class CommandFilter {
           || (name.equals("XSETID") && oracle.isBefore("7.2"))) {
         return false;
       }
+      // short idle times depend on the clocks, and so does the order of entries claimed after them
+      if (name.equals("XREADGROUP")
+          && line.upperArg(i - 1).equals("CLAIM")
+          && line.text(i).matches("[0-9]{1,8}")) {
+        return false;
+      }
       // we start a new stream node when entries are more than 62 bits of milliseconds apart; Redis
       // does not
       if (name.equals("XADD") && line.text(i).matches("[0-9]{19,}(-.*)?")) {

@@ -82,6 +82,9 @@ final class KnownDifferences {
               || (isText(ours, "int") && isText(theirs, "embstr"))
               // PFADD and PFDEBUG unshare a short value even if they change nothing
               || (isText(ours, "embstr") && isText(theirs, "raw"));
+      case "XREADGROUP" ->
+          hasOption(line, "CLAIM")
+              && withoutClaimTimes(normalize(ours, protocol)).equals(withoutClaimTimes(theirs));
       case "XPENDING", "XINFO" ->
           Notation.format(comparable(line, normalize(ours, protocol)))
               .equals(Notation.format(comparable(line, theirs)));
@@ -210,6 +213,11 @@ final class KnownDifferences {
 
   private static Reply comparable(FuzzCommand line, Reply reply) {
     return line.name().equals("XPENDING") ? withoutIdleTimes(reply) : withoutTimes(reply);
+  }
+
+  /** The text of a reply without the idle times that CLAIM adds, because the clocks differ. */
+  private static String withoutClaimTimes(Reply reply) {
+    return Notation.inline(reply).replaceAll("\\], [0-9]+, ([0-9]+)\\]", "], $1]");
   }
 
   /** Pending entries without their idle times, because the clocks differ. */

@@ -162,7 +162,7 @@ class DumpPayloadTest {
             "pending of %s %s: %s %s %s"
                 .formatted(
                     name,
-                    Ascii.text(pending.consumer().name()),
+                    Ascii.text(pending.consumerName()),
                     pending.id(),
                     pending.deliveredMillis(),
                     pending.deliveries()));

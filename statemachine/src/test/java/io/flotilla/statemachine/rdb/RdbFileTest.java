@@ -304,8 +304,8 @@ class RdbFileTest {
     assertThat(recorded.contents).containsOnlyKeys("0:s", "0:t", "0:a");
     assertThat(recorded.contents.get("0:s")).contains("5-0 5-0 3", "group g 5-0 3");
     assertThat(recorded.contents.get("0:t"))
-        .as("an entry released by its consumer stays pending with the first consumer")
-        .contains("pending of g c: 4-0 1 2");
+        .as("an entry released by its consumer stays pending without an owner")
+        .contains("pending of g : 4-0 0 2");
   }
 
   /** Redis 8.10 writes the field names shared by many hashes only once. */

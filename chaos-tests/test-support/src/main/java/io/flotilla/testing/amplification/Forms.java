@@ -198,6 +198,14 @@ final class Forms {
       XADD @@stream|@@groups KEEPREF|DELREF|ACKED MAXLEN 0 * f 1
       XDELEX @@stream|@@groups KEEPREF|DELREF|ACKED IDS $n [ #-1 ]
       XACKDEL @@stream|@@groups g KEEPREF|DELREF|ACKED IDS $n [ #-1 ]
+      XADD $new|@tiny_groups IDMP,$huge,$huge|IDMPAUTO,p * f,1|[,f#,1,]
+      XADD $new IDMPAUTO $huge * f $huge
+      XIDMPRECORD @tiny_stream $huge $huge 1-1
+      XCFGSET @tiny_groups IDMP-DURATION 86400 IDMP-MAXSIZE 10000
+      XNACK @@stream g SILENT|FAIL|FATAL IDS $n [ #-1 ]
+      XNACK @@stream new FAIL IDS $n [ #-1 ] RETRYCOUNT 1 FORCE
+      XREADGROUP GROUP g|new d CLAIM 0 STREAMS @@stream >
+      XREADGROUP GROUP g d CLAIM $future STREAMS [ @@stream ] [ > ]
       XSETID @tiny_groups $future ENTRIESADDED $million MAXDELETEDID 1-1
       XREAD COUNT $million STREAMS @@stream,0|[,@@stream,],[,0,]
       XREADGROUP GROUP g c STREAMS @@stream,0|[,@@stream,],[,0,]

@@ -18,6 +18,9 @@ import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.command.ReadContext;
 import io.flotilla.statemachine.command.WriteContext;
+import io.flotilla.statemachine.datatypes.DataType;
+import io.flotilla.statemachine.datatypes.StreamProducers;
+import io.flotilla.statemachine.datatypes.StreamValue;
 import io.flotilla.statemachine.datatypes.Value;
 import io.flotilla.statemachine.expiry.Expirable;
 import io.flotilla.statemachine.keyspace.NotificationClass;
@@ -82,6 +85,30 @@ final class DumpRestoreCommands {
 
   private DumpRestoreCommands() {}
 
+  /**
+   * {@code RESTORE key 0 payload IDMP}, which Redis does not have: adds the producers of a stream
+   * payload to a stream. Unlike XIDMPRECORD, it restores counters, and messages of deleted entries.
+   */
+  private static Reply addProducers(WriteContext context, Arguments arguments) {
+    byte[] key = arguments.at(1);
+    StreamValue stream = context.modify(key, DataType.STREAM);
+    if (stream == null
+        || arguments.integer(2) != 0
+        || !(value(context, key, arguments.at(3)) instanceof StreamValue source)) {
+      throw new CommandException(
+          "ERR IDMP needs an existing stream, a ttl of 0 and the payload of a stream");
+    }
+    StreamProducers more = source.producers();
+    StreamProducers existing = stream.producers();
+    if (more != null && existing != null) {
+      existing.addAll(more);
+    } else if (more != null) {
+      stream.setProducers(more);
+    }
+    context.changedSilently(key, stream);
+    return Reply.OK;
+  }
+
   private static Reply dump(ReadContext context, Arguments arguments) {
     Value value = context.readAny(arguments.at(1));
     if (value == null) {
@@ -106,6 +133,11 @@ final class DumpRestoreCommands {
         && arguments.is(4, "APPEND")
         && context.featureLevel() >= FeatureLevel.RESTORE_APPEND) {
       return StreamAppend.run(context, arguments);
+    }
+    if (arguments.count() == 5
+        && arguments.is(4, "IDMP")
+        && context.featureLevel() >= FeatureLevel.REDIS_8) {
+      return addProducers(context, arguments);
     }
     boolean replace = false;
     boolean absolute = false;

@@ -1,8 +1,11 @@
 package io.flotilla.statemachine.commands.streams;
 
+import io.flotilla.statemachine.command.BlockingCondition;
+import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.command.SharedStreamReplies;
 import io.flotilla.statemachine.command.WriteContext;
+import io.flotilla.statemachine.datatypes.ClaimOrder;
 import io.flotilla.statemachine.datatypes.PendingEntry;
 import io.flotilla.statemachine.datatypes.StreamConsumer;
 import io.flotilla.statemachine.datatypes.StreamGroup;
@@ -14,6 +17,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -21,6 +25,9 @@ import org.jspecify.annotations.Nullable;
  * the reply and may be rejected.
  */
 final class ConsumerGroupRead {
+  /** The minimum idle time of a read without CLAIM. */
+  static final long NO_CLAIM = -1;
+
   private final byte[] key;
   private final StreamValue stream;
   private final StreamGroup group;
@@ -34,6 +41,7 @@ final class ConsumerGroupRead {
 
   private final List<StreamId> redelivered = new ArrayList<>();
   private EntryReplies.@Nullable Page delivered;
+  private @Nullable IdleEntryClaims claims;
 
   ConsumerGroupRead(
       byte[] key,
@@ -50,8 +58,19 @@ final class ConsumerGroupRead {
     this.addsPending = addsPending;
   }
 
-  /** Reads at most {@code count} entries from each stream; returns alternating keys and entries. */
-  static List<Reply> run(WriteContext context, List<ConsumerGroupRead> reads, long count) {
+  /**
+   * Reads at most {@code count} entries from each stream; returns alternating keys and entries.
+   *
+   * @param minIdleMillis the argument of CLAIM, or {@link #NO_CLAIM}
+   */
+  static List<Reply> run(
+      WriteContext context, List<ConsumerGroupRead> reads, long count, long minIdleMillis) {
+    SharedStreamReplies fanOut = context.sharedStreamReplies();
+    if (fanOut != null && minIdleMillis != NO_CLAIM) {
+      fanOut.beginOwnReply();
+    }
+    // A repeated stream claims only once.
+    TreeSet<byte[]> claimedKeys = new TreeSet<>(Arrays::compareUnsigned);
     List<Reply> found = new ArrayList<>();
     // A repeated stream continues after the entries already planned for it.
     Map<byte[], StreamId> lastIds = new TreeMap<>(Arrays::compareUnsigned);
@@ -61,10 +80,17 @@ final class ConsumerGroupRead {
         StreamGroupCommands.reserveConsumer(context, read.group, read.consumerName);
         lastId = read.group.lastId();
       }
-      Reply entries =
-          read.historyAfter == null
-              ? read.planNew(context, lastId, count)
-              : read.planHistory(context.meter(), read.historyAfter, lastId, count);
+      Reply entries;
+      if (read.historyAfter != null) {
+        entries = read.planHistory(context.meter(), read.historyAfter, lastId, count);
+      } else if (minIdleMillis == NO_CLAIM) {
+        entries = read.planNew(context, lastId, count);
+      } else {
+        if (claimedKeys.add(read.key)) {
+          read.claims = new IdleEntryClaims(context, read.stream, read.group, minIdleMillis, count);
+        }
+        entries = read.planAfterClaims(context, lastId, count);
+      }
       lastIds.put(read.key, read.delivered == null ? lastId : read.delivered.lastId());
       context.meter().worked(2 * StreamCosts.LOOKUP_STEPS);
       if (entries != null) {
@@ -73,8 +99,39 @@ final class ConsumerGroupRead {
         found.add(entries);
       }
     }
+    for (ConsumerGroupRead read : reads) {
+      if (read.claims != null) {
+        read.claims.keepOrder();
+      }
+    }
     reads.forEach(read -> read.apply(context));
     return found;
+  }
+
+  /** After reads that found nothing, the earliest time at which one of them may claim an entry. */
+  static long nextIdleAtMillis(List<ConsumerGroupRead> reads) {
+    long earliest = BlockingCondition.NEVER;
+    for (ConsumerGroupRead read : reads) {
+      if (read.claims != null) {
+        earliest = Math.min(earliest, read.claims.nextIdleAtMillis());
+      }
+    }
+    return earliest;
+  }
+
+  /** The claimed entries, followed by new ones up to the count; null if there are neither. */
+  private @Nullable Reply planAfterClaims(WriteContext context, StreamId lastId, long count) {
+    List<Reply> entries = new ArrayList<>(claims == null ? List.of() : claims.replies());
+    if (entries.size() < count
+        && planNew(context, lastId, count - entries.size()) instanceof Reply.Array fresh) {
+      if (addsPending && !group.hasClaimOrder()) {
+        context.meter().store(fresh.elements().size() * ClaimOrder.ENTRY_BYTES);
+      }
+      for (Reply entry : fresh.elements()) {
+        entries.add(EntryReplies.withDelivery(context.meter(), entry, 0, 0));
+      }
+    }
+    return entries.isEmpty() ? null : Reply.array(entries);
   }
 
   private @Nullable Reply planNew(WriteContext context, StreamId lastId, long count) {
@@ -86,7 +143,7 @@ final class ConsumerGroupRead {
     if (fanOut != null) {
       fanOut.deliver(page.count());
     }
-    context.meter().store(addsPending ? page.count() * StreamGroup.PENDING_BYTES : 0);
+    context.meter().store(addsPending ? page.count() * group.bytesPerPending() : 0);
     long steps = addsPending ? StreamCosts.PENDING_STEPS : Meter.ELEMENT_STEPS;
     context.meter().worked(page.count() * steps);
     delivered = page;
@@ -131,9 +188,13 @@ final class ConsumerGroupRead {
   private void apply(WriteContext context) {
     long now = context.nowMillis();
     StreamConsumer consumer = StreamGroupCommands.touchConsumer(context, key, group, consumerName);
+    if (claims != null) {
+      claims.apply(context, consumer);
+    }
+    boolean isRedis8 = context.featureLevel() >= FeatureLevel.REDIS_8;
     for (int i = 0; delivered != null && i < delivered.count(); i++) {
       StreamId id = delivered.run().id(i);
-      stream.recordDelivery(group, id);
+      stream.recordDelivery(group, id, isRedis8);
       if (addsPending) {
         group.putPending(id, now, 1, consumer);
         consumer.markActive(now);
@@ -144,7 +205,8 @@ final class ConsumerGroupRead {
       if (before == null) {
         throw new AssertionError("entry " + id + " was planned as pending, but is not");
       }
-      group.putPending(id, now, before.deliveries() + 1, consumer);
+      group.putPending(
+          id, now, StreamGroupCommands.nextDelivery(context, before.deliveries()), consumer);
     }
     context.changedSilently(key, stream);
   }

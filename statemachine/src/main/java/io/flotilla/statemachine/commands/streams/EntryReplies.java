@@ -69,6 +69,19 @@ final class EntryReplies {
     return found[0];
   }
 
+  /** Extends an entry's reply by the idle time and the delivery count that CLAIM reports. */
+  static Reply withDelivery(Meter meter, Reply entry, long idleMillis, long deliveries) {
+    meter.reply(2, 0);
+    if (!(entry instanceof Reply.Array parts)) {
+      return entry; // the placeholder for a reply that no client reads
+    }
+    return Reply.array(
+        parts.elements().get(0),
+        parts.elements().get(1),
+        Reply.integer(idleMillis),
+        Reply.integer(deliveries));
+  }
+
   /** An id alone. */
   static Reply id(Meter meter, StreamId id) {
     meter.reply(1, ID_BYTES);

@@ -166,7 +166,7 @@ final class StreamClaimCommands {
       if (!stream.contains(id)) {
         deleted.add(id);
       } else if (pending == null ? options.force : isIdle(pending, now, minIdle)) {
-        meter.store(pending == null ? StreamGroup.PENDING_BYTES : 0);
+        meter.store(pending == null ? group.bytesPerPending() : 0);
         claims.add(new Claim(id, claimReply(meter, stream, id, options.justIds)));
       }
     }
@@ -186,7 +186,7 @@ final class StreamClaimCommands {
         if (options.retryCount >= 0) {
           deliveries = options.retryCount;
         } else if (!options.justIds) {
-          deliveries++;
+          deliveries = StreamGroupCommands.nextDelivery(context, deliveries);
         }
         group.putPending(claim.id, options.deliveredMillis, deliveries, consumer);
         consumer.markActive(now);
@@ -194,6 +194,9 @@ final class StreamClaimCommands {
       }
     }
     context.changedSilently(key, stream);
+    if (group.hasClaimOrder() && (options.force || options.deliveredMillis < now)) {
+      context.signalReady(key); // a reader that is blocked with CLAIM may have to wake earlier
+    }
     return Reply.array(claimed);
   }
 
@@ -208,7 +211,9 @@ final class StreamClaimCommands {
   }
 
   private static boolean isIdle(PendingEntry pending, long nowMillis, long minIdleMillis) {
-    return minIdleMillis == 0 || nowMillis - pending.deliveredMillis() >= minIdleMillis;
+    return minIdleMillis == 0
+        || pending.isReleased()
+        || nowMillis - pending.deliveredMillis() >= minIdleMillis;
   }
 
   // ---------------------------------------------------------------- XAUTOCLAIM
@@ -264,7 +269,11 @@ final class StreamClaimCommands {
         StreamGroupCommands.touchConsumer(context, key, group, arguments.at(3));
     deletedIds.forEach(group::removePending);
     for (PendingEntry claim : claims) {
-      group.putPending(claim.id(), now, claim.deliveries() + (justIds ? 0 : 1), consumer);
+      long deliveries =
+          justIds
+              ? claim.deliveries()
+              : StreamGroupCommands.nextDelivery(context, claim.deliveries());
+      group.putPending(claim.id(), now, deliveries, consumer);
       consumer.markActive(now);
     }
     context.changedSilently(key, stream);

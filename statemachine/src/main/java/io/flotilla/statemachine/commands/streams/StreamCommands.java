@@ -18,6 +18,8 @@ public final class StreamCommands {
               StreamReadCommands.specs(),
               StreamGroupCommands.specs(),
               StreamClaimCommands.specs(),
+              StreamReleaseCommand.specs(),
+              StreamProducerCommands.specs(),
               StreamInfoCommands.specs()));
 
   private StreamCommands() {}

@@ -16,5 +16,8 @@ final class StreamCosts {
   /** Appending an entry, excluding the cost of its arguments. */
   static final int APPEND_STEPS = 32;
 
+  /** Adding or removing a producer's message, which is in three trees. */
+  static final int MESSAGE_STEPS = 80;
+
   private StreamCosts() {}
 }

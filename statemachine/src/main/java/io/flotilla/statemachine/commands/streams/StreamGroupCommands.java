@@ -13,8 +13,12 @@ import static io.flotilla.statemachine.command.KeySpec.KeyFlag.RW;
 import io.flotilla.statemachine.command.Arguments;
 import io.flotilla.statemachine.command.CommandException;
 import io.flotilla.statemachine.command.CommandSpec;
+import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.command.Help;
+import io.flotilla.statemachine.command.Meter;
+import io.flotilla.statemachine.command.ReadContext;
 import io.flotilla.statemachine.command.WriteContext;
+import io.flotilla.statemachine.datatypes.ClaimOrder;
 import io.flotilla.statemachine.datatypes.DataType;
 import io.flotilla.statemachine.datatypes.StreamConsumer;
 import io.flotilla.statemachine.datatypes.StreamGroup;
@@ -146,6 +150,20 @@ final class StreamGroupCommands {
     }
   }
 
+  /** Reserves what building the group's claim order takes, if it has none yet. */
+  static void reserveClaimOrder(Meter meter, StreamGroup group) {
+    if (!group.hasClaimOrder()) {
+      meter.store(group.pendingCount() * ClaimOrder.ENTRY_BYTES);
+      meter.worked(group.pendingCount() * StreamCosts.PENDING_STEPS);
+    }
+  }
+
+  /** The delivery count after one more delivery. In Redis 8, the maximum stays the maximum. */
+  static long nextDelivery(ReadContext context, long deliveries) {
+    boolean saturates = context.featureLevel() >= FeatureLevel.REDIS_8;
+    return saturates && deliveries == Long.MAX_VALUE ? deliveries : deliveries + 1;
+  }
+
   /** Returns the named consumer, creating it if needed, and updates its seen time. */
   static StreamConsumer touchConsumer(
       WriteContext context, byte[] key, StreamGroup group, byte[] name) {
@@ -196,6 +214,14 @@ final class StreamGroupCommands {
       }
       return new Options(createsStream, entriesRead);
     }
+
+    /** In Redis 8, a group cannot be set to have read more entries than were added. */
+    long entriesReadOf(ReadContext context, StreamValue stream) {
+      boolean isCapped = context.featureLevel() >= FeatureLevel.REDIS_8;
+      return isCapped && stream.entriesAdded() >= 0
+          ? Math.min(entriesRead, stream.entriesAdded())
+          : entriesRead;
+    }
   }
 
   private static Reply create(WriteContext context, Arguments arguments) {
@@ -216,7 +242,7 @@ final class StreamGroupCommands {
       throw new CommandException(BUSY);
     }
     context.meter().worked(2 * StreamCosts.LOOKUP_STEPS);
-    stream.addGroup(arguments.at(3), last, options.entriesRead);
+    stream.addGroup(arguments.at(3), last, options.entriesReadOf(context, stream));
     context.changed(key, stream, NotificationClass.STREAM, "xgroup-create");
     return Reply.OK;
   }
@@ -234,7 +260,7 @@ final class StreamGroupCommands {
     }
     StreamId last =
         arguments.text(4).equals("$") ? stream.lastId() : StreamIds.idOrMinMaxAt(arguments, 4);
-    group.setReadPosition(last, options.entriesRead);
+    group.setReadPosition(last, options.entriesReadOf(context, stream));
     context.changed(arguments.at(2), stream, NotificationClass.STREAM, "xgroup-setid");
     return Reply.OK;
   }

@@ -19,6 +19,7 @@ import io.flotilla.statemachine.datatypes.PendingEntry;
 import io.flotilla.statemachine.datatypes.StreamConsumer;
 import io.flotilla.statemachine.datatypes.StreamGroup;
 import io.flotilla.statemachine.datatypes.StreamId;
+import io.flotilla.statemachine.datatypes.StreamProducers;
 import io.flotilla.statemachine.datatypes.StreamValue;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.ArrayList;
@@ -115,13 +116,13 @@ final class StreamInfoCommands {
         break;
       }
       long idle = context.nowMillis() - pending.deliveredMillis();
-      if (minIdle == 0 || idle >= minIdle) {
-        meter.reply(5, EntryReplies.ID_BYTES + (long) pending.consumer().name().length);
+      if (minIdle == 0 || pending.isReleased() || idle >= minIdle) {
+        meter.reply(5, EntryReplies.ID_BYTES + (long) pending.consumerName().length);
         replies.add(
             Reply.array(
                 StreamIds.reply(pending.id()),
-                Reply.bulk(pending.consumer().name()),
-                Reply.integer(Math.max(0, idle)),
+                Reply.bulk(pending.consumerName()),
+                Reply.integer(pending.isReleased() ? -1 : Math.max(0, idle)),
                 Reply.integer(pending.deliveries())));
       }
       next = pending.id().next();
@@ -222,8 +223,12 @@ final class StreamInfoCommands {
     return count == StreamGroup.UNKNOWN ? Reply.NIL : Reply.integer(count);
   }
 
-  private static Reply lag(StreamValue stream, StreamGroup group) {
-    OptionalLong lag = stream.lagOf(group);
+  private static boolean isRedis8(ReadContext context) {
+    return context.featureLevel() >= FeatureLevel.REDIS_8;
+  }
+
+  private static Reply lag(ReadContext context, StreamValue stream, StreamGroup group) {
+    OptionalLong lag = stream.lagOf(group, isRedis8(context));
     return lag.isPresent() ? Reply.integer(lag.getAsLong()) : Reply.NIL;
   }
 
@@ -258,7 +263,7 @@ final class StreamInfoCommands {
               .add("pending", group.pendingCount())
               .add("last-delivered-id", group.lastId())
               .add("entries-read", countOrNil(group.entriesRead()))
-              .add("lag", lag(stream, group))
+              .add("lag", lag(context, stream, group))
               .reply());
     }
     return Reply.array(replies);
@@ -290,12 +295,15 @@ final class StreamInfoCommands {
             .add("max-deleted-entry-id", stream.maxDeletedId())
             .add("entries-added", stream.entriesAdded())
             .add("recorded-first-entry-id", stream.firstEntryId());
+    if (isRedis8(context)) {
+      addProducers(context, stream, fields);
+    }
     if (full) {
       fields.add(
           "entries", EntryReplies.range(meter, stream, StreamId.MIN, StreamId.MAX, count, false));
       List<Reply> replies = new ArrayList<>();
       for (StreamGroup group : stream.groups()) {
-        replies.add(full(meter, stream, group, count));
+        replies.add(full(context, stream, group, count));
       }
       return fields.add("groups", Reply.array(replies)).reply();
     }
@@ -306,11 +314,27 @@ final class StreamInfoCommands {
         .reply();
   }
 
+  private static void addProducers(ReadContext context, StreamValue stream, Fields fields) {
+    StreamProducers producers = StreamProducerCommands.producersOf(context, stream);
+    StreamProducers.Counts live = producers.live(context.nowMillis());
+    long expired = producers.stored().messages() - live.messages();
+    context.meter().worked(expired * StreamCosts.LOOKUP_STEPS);
+    fields
+        .add("idmp-duration", producers.durationSeconds())
+        .add("idmp-maxsize", producers.maxSize())
+        .add("pids-tracked", live.producers())
+        .add("iids-tracked", live.messages())
+        .add("iids-added", producers.added())
+        .add("iids-duplicates", producers.duplicates());
+  }
+
   private static Reply orNil(@Nullable Reply reply) {
     return reply == null ? Reply.NIL : reply;
   }
 
-  private static Reply full(Meter meter, StreamValue stream, StreamGroup group, long count) {
+  private static Reply full(
+      ReadContext context, StreamValue stream, StreamGroup group, long count) {
+    Meter meter = context.meter();
     List<Reply> consumers = new ArrayList<>();
     for (StreamConsumer consumer : group.consumers()) {
       consumers.add(
@@ -322,12 +346,17 @@ final class StreamInfoCommands {
               .add("pending", pending(meter, group, consumer, count))
               .reply());
     }
-    return new Fields(meter)
-        .name(group.name())
-        .add("last-delivered-id", group.lastId())
-        .add("entries-read", countOrNil(group.entriesRead()))
-        .add("lag", lag(stream, group))
-        .add("pel-count", group.pendingCount())
+    Fields fields =
+        new Fields(meter)
+            .name(group.name())
+            .add("last-delivered-id", group.lastId())
+            .add("entries-read", countOrNil(group.entriesRead()))
+            .add("lag", lag(context, stream, group))
+            .add("pel-count", group.pendingCount());
+    if (isRedis8(context)) {
+      fields.add("nacked-count", group.releasedCount());
+    }
+    return fields
         .add("pending", pending(meter, group, null, count))
         .add("consumers", Reply.array(consumers))
         .reply();
@@ -343,12 +372,12 @@ final class StreamInfoCommands {
       if (pending == null) {
         break;
       }
-      long nameBytes = consumer == null ? pending.consumer().name().length : 0;
+      long nameBytes = consumer == null ? pending.consumerName().length : 0;
       meter.reply(5, EntryReplies.ID_BYTES + nameBytes);
       List<Reply> details = new ArrayList<>();
       details.add(StreamIds.reply(pending.id()));
       if (consumer == null) {
-        details.add(Reply.bulk(pending.consumer().name()));
+        details.add(Reply.bulk(pending.consumerName()));
       }
       details.add(Reply.integer(pending.deliveredMillis()));
       details.add(Reply.integer(pending.deliveries()));

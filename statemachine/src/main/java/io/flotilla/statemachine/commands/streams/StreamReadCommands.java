@@ -30,7 +30,8 @@ import org.jspecify.annotations.Nullable;
  * ID.
  *
  * <p>With BLOCK, the client blocks if there are no entries. A blocked group consumer is also woken,
- * with an error, if the stream or the group is deleted.
+ * with an error, if the stream or the group is deleted. With CLAIM, it is also woken when a pending
+ * entry is released or has been idle long enough.
  */
 final class StreamReadCommands {
   /** The feature level that enables blocking. */
@@ -47,6 +48,13 @@ final class StreamReadCommands {
   private static final Reply.Error NOACK_OF_XREAD =
       new Reply.Error(
           "ERR The NOACK option is only supported by XREADGROUP. You called XREAD instead.");
+  private static final Reply.Error CLAIM_OF_XREAD =
+      new Reply.Error(
+          "ERR The CLAIM option is only supported by XREADGROUP. You called XREAD instead.");
+  private static final Reply.Error IDLE_NO_INTEGER =
+      new Reply.Error("ERR min-idle-time is not an integer or out of range");
+  private static final Reply.Error IDLE_NEGATIVE =
+      new Reply.Error("ERR min-idle-time must be a positive integer");
   private static final Reply.Error NO_GROUP =
       new Reply.Error("ERR Missing GROUP option for XREADGROUP");
   private static final Reply.Error DOLLAR_OF_GROUP =
@@ -75,8 +83,8 @@ final class StreamReadCommands {
             .flags(BLOCKING)
             .keys(KeySpec.halfAfterKeyword("STREAMS", 1, RO, ACCESS)),
         write(
-                "XREADGROUP GROUP group consumer [COUNT count] [BLOCK milliseconds] [NOACK] STREAMS"
-                    + " key [key ...] id [id ...]",
+                "XREADGROUP GROUP group consumer [COUNT count] [BLOCK milliseconds]"
+                    + " [CLAIM min-idle-time] [NOACK] STREAMS key [key ...] id [id ...]",
                 StreamReadCommands::xreadgroup)
             .nameOf(1)
             .summary(
@@ -91,7 +99,13 @@ final class StreamReadCommands {
 
   /** Parsed arguments. The keys start at {@code firstKey} and are followed by one ID per key. */
   private record ReadOptions(
-      int firstKey, int streams, long count, boolean blocks, int groupIndex, boolean noack) {
+      int firstKey,
+      int streams,
+      long count,
+      boolean blocks,
+      int groupIndex,
+      boolean noack,
+      long minIdleMillis) {
     byte[] key(Arguments arguments, int stream) {
       return arguments.at(firstKey + stream);
     }
@@ -106,6 +120,7 @@ final class StreamReadCommands {
     boolean blocks = false;
     boolean noack = false;
     long count = 0;
+    long minIdle = ConsumerGroupRead.NO_CLAIM;
     int groupIndex = 0;
     for (int i = 1; i < arguments.count(); i++) {
       int more = arguments.count() - i - 1;
@@ -127,13 +142,27 @@ final class StreamReadCommands {
           throw new CommandException(NO_GROUP);
         }
         return new ReadOptions(
-            i + 1, more / 2, count == 0 ? Long.MAX_VALUE : count, blocks, groupIndex, noack);
+            i + 1,
+            more / 2,
+            count == 0 ? Long.MAX_VALUE : count,
+            blocks,
+            groupIndex,
+            noack,
+            minIdle);
       } else if (arguments.is(i, "GROUP") && more >= 2) {
         if (!isGroupRead) {
           throw new CommandException(GROUP_OF_XREAD);
         }
         groupIndex = i + 1;
         i += 2;
+      } else if (arguments.is(i, "CLAIM") && more > 0 && isRedis8(context)) {
+        if (!isGroupRead) {
+          throw new CommandException(CLAIM_OF_XREAD);
+        }
+        minIdle = arguments.integer(++i, IDLE_NO_INTEGER);
+        if (minIdle < 0) {
+          throw new CommandException(IDLE_NEGATIVE);
+        }
       } else if (arguments.is(i, "NOACK")) {
         if (!isGroupRead) {
           throw new CommandException(NOACK_OF_XREAD);
@@ -166,7 +195,8 @@ final class StreamReadCommands {
       Arguments arguments,
       ReadOptions options,
       boolean isGroupRead,
-      byte[][] retryArgv) {
+      byte[][] retryArgv,
+      long retryAtMillis) {
     if (!options.blocks || context.isInTransaction()) {
       return Reply.NIL_ARRAY;
     }
@@ -179,7 +209,8 @@ final class StreamReadCommands {
     }
     List<byte[]> keys = List.of(arguments.all()).subList(options.firstKey, options.idIndex(0));
     return context.await(
-        new BlockingCondition(DataType.STREAM, isGroupRead, keys, retryArgv, Reply.NIL_ARRAY));
+        new BlockingCondition(
+            DataType.STREAM, isGroupRead, keys, retryArgv, Reply.NIL_ARRAY, retryAtMillis));
   }
 
   // ---------------------------------------------------------------- XREAD
@@ -221,7 +252,7 @@ final class StreamReadCommands {
       for (int i = 0; i < options.streams; i++) {
         retryArgv[options.idIndex(i)] = Ascii.bytes(after.get(i).toString());
       }
-      return nilOrBlock(context, arguments, options, false, retryArgv);
+      return nilOrBlock(context, arguments, options, false, retryArgv, BlockingCondition.NEVER);
     }
     return new Reply.MapOfPairs(found);
   }
@@ -250,16 +281,25 @@ final class StreamReadCommands {
       served |= after != null || stream.lastEntryId().isAfter(group.lastId());
     }
     if (!served && options.blocks && context.featureLevel() < BLOCKING_LEVEL) {
-      return nilOrBlock(context, arguments, options, true, arguments.all()); // before any change
+      // before any change
+      return nilOrBlock(
+          context, arguments, options, true, arguments.all(), BlockingCondition.NEVER);
     }
-    List<Reply> found = ConsumerGroupRead.run(context, reads, options.count);
+    List<Reply> found = ConsumerGroupRead.run(context, reads, options.count, options.minIdleMillis);
     return found.isEmpty()
-        ? nilOrBlock(context, arguments, options, true, arguments.all())
+        ? nilOrBlock(
+            context,
+            arguments,
+            options,
+            true,
+            arguments.all(),
+            ConsumerGroupRead.nextIdleAtMillis(reads))
         : new Reply.MapOfPairs(found);
   }
 
   /** Returns the ID after which to read the consumer's pending entries, or null for new entries. */
-  private static @Nullable StreamId historyAfter(ReadContext context, Arguments arguments, int index) {
+  private static @Nullable StreamId historyAfter(
+      ReadContext context, Arguments arguments, int index) {
     String id = arguments.text(index);
     if (id.equals("$")) {
       throw new CommandException(DOLLAR_OF_GROUP);

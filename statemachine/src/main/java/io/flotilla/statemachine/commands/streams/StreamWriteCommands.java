@@ -47,7 +47,7 @@ final class StreamWriteCommands {
   static List<CommandSpec> specs() {
     return List.of(
         write(
-                "XADD key [NOMKSTREAM] [KEEPREF | DELREF | ACKED]"
+                "XADD key [NOMKSTREAM] [KEEPREF | DELREF | ACKED] [IDMPAUTO pid | IDMP pid iid]"
                     + " [<MAXLEN | MINID> [= | ~] threshold [LIMIT count]] <* | id>"
                     + " field value [field value ...]",
                 StreamWriteCommands::xadd)
@@ -99,6 +99,19 @@ final class StreamWriteCommands {
       }
       stream = StreamValue.empty();
     }
+    byte[][] all = arguments.all();
+    byte[][] fieldsAndValues = Arrays.copyOfRange(all, trim.idIndex() + 1, all.length);
+    IdempotentMessage message = trim.message();
+    byte[] iid = message == null ? null : message.iidFor(fieldsAndValues, context.meter());
+    if (message != null && iid != null) {
+      StreamId original = StreamProducerCommands.find(context, stream, message.producer(), iid);
+      if (original != null) {
+        StreamProducerCommands.producersOf(context, stream).countDuplicate();
+        context.changedSilently(key, stream);
+        return StreamIds.reply(original);
+      }
+      StreamProducerCommands.reserveMessage(context.meter());
+    }
     if (stream.lastId().equals(StreamId.MAX)) {
       throw new CommandException(EXHAUSTED);
     }
@@ -107,8 +120,11 @@ final class StreamWriteCommands {
       throw new CommandException(ID_TOO_SMALL);
     }
     context.meter().worked(StreamCosts.APPEND_STEPS);
-    byte[][] all = arguments.all();
-    stream.add(id, Arrays.copyOfRange(all, trim.idIndex() + 1, all.length), context.limits());
+    stream.add(id, fieldsAndValues, context.limits());
+    StreamProducerCommands.removeExpired(context, stream);
+    if (message != null && iid != null) {
+      StreamProducerCommands.record(context, stream, message.producer(), iid, id);
+    }
     context.changed(key, stream, NotificationClass.STREAM, "xadd");
     if (trim.apply(stream, context.meter()) > 0) {
       context.changed(key, stream, NotificationClass.STREAM, "xtrim");

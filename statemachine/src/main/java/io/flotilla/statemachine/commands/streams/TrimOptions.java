@@ -21,6 +21,7 @@ import org.jspecify.annotations.Nullable;
  * @param approximate whether only whole blocks may be removed ({@code ~})
  * @param limit the maximum entries to remove with {@code ~}; 0 for no limit
  * @param policy the policy for entries that groups refer to
+ * @param message the identity from XADD's IDMP or IDMPAUTO, if any
  * @param createsStream whether XADD may create the stream
  * @param id XADD's ID argument; null for {@code *}
  * @param idIndex the argument index of the ID
@@ -32,6 +33,7 @@ record TrimOptions(
     boolean approximate,
     long limit,
     ReferencePolicy policy,
+    @Nullable IdempotentMessage message,
     boolean createsStream,
     StreamIds.@Nullable Pattern id,
     int idIndex) {
@@ -47,6 +49,10 @@ record TrimOptions(
           "ERR syntax error, LIMIT cannot be used without specifying a trimming strategy");
   private static final Reply.Error LIMIT_EXACT =
       new Reply.Error("ERR syntax error, LIMIT cannot be used without the special ~ option");
+  private static final Reply.Error TWO_IDENTITIES =
+      new Reply.Error("ERR syntax error, IDMP/IDMPAUTO specified multiple times");
+  private static final Reply.Error IDENTITY_WITH_ID =
+      new Reply.Error("ERR syntax error, IDMP/IDMPAUTO can be used only with auto-generated IDs");
   private static final Reply.Error NO_STRATEGY =
       new Reply.Error("ERR syntax error, XTRIM must be called with a trimming strategy");
 
@@ -75,6 +81,7 @@ record TrimOptions(
     long limit = 0;
     boolean isRedis8 = context.featureLevel() >= FeatureLevel.REDIS_8;
     ReferencePolicy policy = null;
+    IdempotentMessage message = null;
     boolean createsStream = true;
     StreamIds.Pattern id = null;
     int index = 2;
@@ -105,8 +112,17 @@ record TrimOptions(
         limited = true;
       } else if (isXadd && arguments.is(index, "NOMKSTREAM")) {
         createsStream = false;
+      } else if (isXadd && isRedis8 && IdempotentMessage.isAt(arguments, index)) {
+        if (message != null) {
+          throw new CommandException(TWO_IDENTITIES);
+        }
+        message = IdempotentMessage.at(arguments, index);
+        index += message.valueCount();
       } else if (isXadd) {
         id = StreamIds.patternAt(arguments, index);
+        if (message != null) {
+          throw new CommandException(IDENTITY_WITH_ID);
+        }
         break;
       } else {
         throw arguments.syntaxError();
@@ -124,7 +140,17 @@ record TrimOptions(
     if (approximate && !limited) {
       limit = defaultLimit(context.limits().streamNodeMaxEntries());
     }
-    return new TrimOptions(strategy, length, minId, approximate, limit, policy == null ? ReferencePolicy.KEEPREF : policy, createsStream, id, index);
+    return new TrimOptions(
+        strategy,
+        length,
+        minId,
+        approximate,
+        limit,
+        policy == null ? ReferencePolicy.KEEPREF : policy,
+        message,
+        createsStream,
+        id,
+        index);
   }
 
   private static long notNegative(Arguments arguments, int index, Reply.Error error) {
