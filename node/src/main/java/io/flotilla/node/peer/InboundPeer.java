@@ -21,11 +21,17 @@ final class InboundPeer extends FrameChannel {
   private @Nullable Challenged challenged;
   private boolean authenticated;
   private @Nullable NodeId peer;
+  private volatile @Nullable InboundLink link;
   private String remoteAddress = "an unknown address";
 
   InboundPeer(PeerMesh mesh, String remoteAddress) {
     super(mesh);
     this.remoteAddress = remoteAddress;
+  }
+
+  /** Null until the handshake has completed. Thread-safe. */
+  @Nullable InboundLink link() {
+    return link;
   }
 
   @Override
@@ -82,6 +88,7 @@ final class InboundPeer extends FrameChannel {
       return;
     }
     peer = Objects.requireNonNull(result.peer());
+    link = new InboundLink(peer, System.currentTimeMillis());
     handshakeCompleted();
     mesh().setEntryLimit(peer, result.maxEntryBytes());
     write(FrameKind.WELCOME, mesh().handshake().welcome(result.version(), ownProof));

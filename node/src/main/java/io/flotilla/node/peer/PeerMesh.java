@@ -17,7 +17,6 @@ import java.net.InetSocketAddress;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.HashMap;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -31,6 +30,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.function.IntConsumer;
 import java.util.function.Supplier;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -89,7 +89,7 @@ public final class PeerMesh implements AutoCloseable {
   /** Backs {@link #links}; written on the event loop, read from any thread. */
   private final Map<NodeId, LinkStatus> statuses = new ConcurrentHashMap<>();
 
-  private final Set<InboundPeer> inbound = new HashSet<>();
+  private final Set<InboundPeer> inbound = ConcurrentHashMap.newKeySet();
 
   /** The log entry size limit of each peer that advertised one; event loop only. */
   private final Map<NodeId, Integer> entryLimits = new HashMap<>();
@@ -311,6 +311,11 @@ public final class PeerMesh implements AutoCloseable {
     List<LinkStatus> all = new ArrayList<>(statuses.values());
     all.sort((x, y) -> x.node().compareTo(y.node()));
     return all;
+  }
+
+  /** The connections that peers have opened. Thread-safe. */
+  public List<InboundLink> inboundLinks() {
+    return inbound.stream().flatMap(peer -> Stream.ofNullable(peer.link())).toList();
   }
 
   /** The status of the link to a node; null if it is not a peer. Thread-safe. */

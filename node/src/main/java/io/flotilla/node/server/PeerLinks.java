@@ -30,6 +30,7 @@ import io.flotilla.statemachine.ids.NodeId;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.time.Duration;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -40,6 +41,7 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.ToLongFunction;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -340,13 +342,19 @@ final class PeerLinks {
     return link == null ? 0 : link.lastReceivedMillis();
   }
 
+  /** The open connections by node, the outbound one first. */
   List<NodeInfo.Link> up() {
     PeerMesh peerMesh = mesh;
-    return peerMesh == null
-        ? List.of()
-        : peerMesh.links().stream()
-            .filter(link -> link.state() == LinkStatus.State.UP)
-            .map(link -> new NodeInfo.Link(link.node(), true, link.sinceMillis(), 0))
-            .toList();
+    if (peerMesh == null) {
+      return List.of();
+    }
+    return Stream.concat(
+            peerMesh.links().stream()
+                .filter(link -> link.state() == LinkStatus.State.UP)
+                .map(link -> new NodeInfo.Link(link.node(), true, link.sinceMillis(), 0)),
+            peerMesh.inboundLinks().stream()
+                .map(link -> new NodeInfo.Link(link.node(), false, link.sinceMillis(), 0)))
+        .sorted(Comparator.comparing(NodeInfo.Link::node))
+        .toList();
   }
 }

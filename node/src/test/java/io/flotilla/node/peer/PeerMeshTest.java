@@ -136,6 +136,8 @@ final class PeerMeshTest {
       assertThat(each).isEqualTo(node(1).hex() + " " + expected++);
     }
     assertThat(b.links()).as("responses need no outbound link from b").isEmpty();
+    assertThat(b.inboundLinks()).extracting(InboundLink::node).containsExactly(node(1));
+    assertThat(a.inboundLinks()).isEmpty();
   }
 
   /**
