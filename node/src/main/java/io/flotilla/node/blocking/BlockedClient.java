@@ -27,6 +27,7 @@ final class BlockedClient implements SessionFeature {
       Reply.error("UNBLOCKED client unblocked via CLIENT UNBLOCK");
 
   private final Session session;
+  private final BlockingStats stats;
   private final List<Consumer<Boolean>> unblockers = new ArrayList<>(1);
   private @Nullable Runnable endWait;
   private long deadlineNanos = TimeoutPosition.FOREVER;
@@ -40,12 +41,13 @@ final class BlockedClient implements SessionFeature {
 
   private volatile boolean blocked;
 
-  private BlockedClient(Session session) {
+  private BlockedClient(Session session, BlockingStats stats) {
     this.session = session;
+    this.stats = stats;
   }
 
-  static BlockedClient of(Session session) {
-    return session.feature(BlockedClient.class, BlockedClient::new);
+  static BlockedClient of(Session session, BlockingStats stats) {
+    return session.feature(BlockedClient.class, owner -> new BlockedClient(owner, stats));
   }
 
   /** Runs a command that may block for up to the given timeout. */
@@ -58,12 +60,21 @@ final class BlockedClient implements SessionFeature {
         timeoutNanos == TimeoutPosition.FOREVER
             ? TimeoutPosition.FOREVER
             : session.context().nanoTime() + timeoutNanos;
+    count(1);
     endWait = session.submitBlocking(request, this::end);
     if (blocked) { // it may have been rejected immediately
       setTimer();
     }
     if (session.hasInputEnded()) {
       inputEnded();
+    }
+  }
+
+  private void count(int change) {
+    ClientRequest request = blockedRequest;
+    if (request != null) {
+      boolean hasTimeout = deadlineNanos != TimeoutPosition.FOREVER;
+      stats.count(request.entry().command(), request.arguments(), hasTimeout, change);
     }
   }
 
@@ -111,6 +122,7 @@ final class BlockedClient implements SessionFeature {
 
   /** Ends the wait and returns the reply for the client. */
   private Reply end(Reply reply) {
+    count(-1);
     blocked = false;
     endWait = null;
     deadlineNanos = TimeoutPosition.FOREVER;

@@ -44,6 +44,7 @@ public final class BlockingCommands implements CommandFeature {
               + " client.waiting-mebibytes");
 
   private final long maxWaitingBytes;
+  private final BlockingStats stats = new BlockingStats();
 
   /**
    * Creates the feature.
@@ -58,6 +59,7 @@ public final class BlockingCommands implements CommandFeature {
   public void bind(Bindings bindings) {
     COMMANDS.forEach((name, timeoutPosition) -> bindings.run(name, new Runner(timeoutPosition)));
     bindings.inOrder("client|unblock", (NodeCommand.Async) BlockingCommands::unblock);
+    stats.bind(bindings);
   }
 
   private final class Runner implements CommandRunner {
@@ -75,7 +77,7 @@ public final class BlockingCommands implements CommandFeature {
       } else if (session.blockedBytes(request) + Waiter.bytes(argv) > maxWaitingBytes) {
         request.complete(TOO_MANY_BLOCKED);
       } else {
-        BlockedClient.of(session).block(request, timeoutPosition.nanos(argv));
+        BlockedClient.of(session, stats).block(request, timeoutPosition.nanos(argv));
       }
     }
 

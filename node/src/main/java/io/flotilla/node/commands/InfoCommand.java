@@ -204,7 +204,12 @@ final class InfoCommand {
     field(
         out, "blocked_clients", context.clients().blockedCount() + context.clients().pausedCount());
     field(out, "tracking_clients", context.registry().gauge("tracking_clients"));
-    field(out, "clients_in_timeout_table", 0);
+    field(out, "clients_in_timeout_table", context.registry().gauge("clients_in_timeout_table"));
+    field(out, "total_blocking_keys", context.registry().gauge("total_blocking_keys"));
+    field(
+        out,
+        "total_blocking_keys_on_nokey",
+        context.registry().gauge("total_blocking_keys_on_nokey"));
     field(out, "requests_in_flight_bytes", context.requestMemory().heldBytes());
   }
 

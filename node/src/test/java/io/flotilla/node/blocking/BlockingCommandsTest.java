@@ -53,6 +53,28 @@ final class BlockingCommandsTest {
   }
 
   @Test
+  void infoCountsBlockingKeysAndTimeouts() {
+    try (RespClient admin = node.connect()) {
+      admin.expect("XGROUP CREATE s g $ MKSTREAM", "OK");
+      try (RespClient popper = node.connect();
+          RespClient mover = node.connect();
+          RespClient reader = node.connect()) {
+        popper.pipeline("BLPOP {t}a {t}b {t}a 1000");
+        mover.pipeline("BLMOVE {t}a {t}c LEFT LEFT 0");
+        reader.pipeline("XREADGROUP GROUP g c BLOCK 0 STREAMS s >");
+        awaitBlocked(3);
+        assertThat(admin.call("INFO clients"))
+            .contains("total_blocking_keys:3", "keys_on_nokey:1", "clients_in_timeout_table:1");
+      }
+      await()
+          .untilAsserted(() ->
+              assertThat(admin.call("INFO clients"))
+                  .contains(
+                      "total_blocking_keys:0", "keys_on_nokey:0", "clients_in_timeout_table:0"));
+    }
+  }
+
+  @Test
   void timeoutUnblocksClientButNotEarly() {
     try (RespClient worker = node.connect()) {
       worker.pipeline("BLPOP jobs 1000", "PING");
@@ -64,7 +86,11 @@ final class BlockingCommandsTest {
     try (RespClient worker = node.connect()) {
       worker
           .expect("BLPOP jobs 0.02", "nil array")
-          .expect("BLMOVE {t}a {t}b LEFT LEFT 0.02", "nil");
+          .expect("BLMOVE {t}a {t}b LEFT LEFT 0.02", "nil array")
+          .expect("BRPOPLPUSH {t}a {t}b 0.02", "nil array")
+          .expect("MULTI", "OK")
+          .expect("BRPOPLPUSH {t}a {t}b 0", "QUEUED")
+          .expect("EXEC", "[nil]");
       worker.expect("XREAD BLOCK 20 STREAMS s $", "nil array").expect("PING", "PONG");
     }
   }

@@ -12,6 +12,7 @@ import io.flotilla.statemachine.blocking.Timeouts;
 import io.flotilla.statemachine.command.Arguments;
 import io.flotilla.statemachine.command.BlockingCondition;
 import io.flotilla.statemachine.command.CommandSpec;
+import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.command.KeySpec;
 import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.command.WriteContext;
@@ -67,16 +68,22 @@ final class ListMoveCommands {
 
   private ListMoveCommands() {}
 
-  /** Runs the move, or blocks the client if the source does not exist. */
+  /**
+   * Runs the move, or blocks the client if the source does not exist. As in Redis, a timeout is a
+   * null array, while a call that may not block returns a null string.
+   */
   private static Reply moveOrBlock(
       WriteContext context, Arguments arguments, int timeoutIndex, WriteFunction move) {
     Timeouts.millis(arguments, timeoutIndex, context.nowMillis());
     Reply reply = move.execute(context, arguments);
-    return reply.equals(Reply.NIL)
-        ? context.await(
-            new BlockingCondition(
-                DataType.LIST, false, List.of(arguments.at(1)), arguments.all(), Reply.NIL))
-        : reply;
+    if (!reply.equals(Reply.NIL) || context.isInTransaction()) {
+      return reply;
+    }
+    Reply timeoutReply =
+        context.featureLevel() >= FeatureLevel.REDIS_8 ? Reply.NIL_ARRAY : Reply.NIL;
+    return context.await(
+        new BlockingCondition(
+            DataType.LIST, false, List.of(arguments.at(1)), arguments.all(), timeoutReply));
   }
 
   private static Reply lmove(WriteContext context, Arguments arguments) {
