@@ -21,6 +21,7 @@ import org.jspecify.annotations.Nullable;
  *   file    := "RaftLog1" record* zeros
  *   record  := length:varint body crc:u32        body: Ratis' LogEntryProto, term = 1, index = 2, ours in 3.1
  *   ours    := 0x01 batch | 0x02 ControlEntry | 0x03 budget:varint[4] batch
+ *            | 0x04 subscribers:block budget:varint[4] batch
  *   batch   := node[20] incarnation:u64 number:varint stamp:varint count:varint item*
  *   item    := argc&lt;&lt;1:varint argument*
  *            | commands&lt;&lt;1|1:varint watched:varint (block version:zigzag)* (argc argument*)*
@@ -34,6 +35,7 @@ public final class LogRecords {
   private static final int BATCH = 1;
   private static final int CONTROL = 2;
   private static final int BATCH_WITH_BUDGET = 3;
+  private static final int BATCH_WITH_SUBSCRIBERS = 4;
   private static final int BUDGET_FIELDS = 4;
   private static final int NODE_AND_INCARNATION_BYTES = 20 + 8;
 
@@ -147,8 +149,12 @@ public final class LogRecords {
   private static Data data(byte[] bytes) throws IOException {
     return switch (bytes[0]) {
       case BATCH -> batch(ByteBuffer.wrap(bytes, 1, bytes.length - 1));
-      case BATCH_WITH_BUDGET -> {
+      case BATCH_WITH_BUDGET, BATCH_WITH_SUBSCRIBERS -> {
         ByteBuffer in = ByteBuffer.wrap(bytes, 1, bytes.length - 1);
+        if (bytes[0] == BATCH_WITH_SUBSCRIBERS) {
+          int length = (int) varint(in);
+          in.position(in.position() + length);
+        }
         for (int i = 0; i < BUDGET_FIELDS; i++) {
           varint(in);
         }

@@ -15,7 +15,6 @@ import io.flotilla.statemachine.command.CommandTable;
 import io.flotilla.statemachine.command.KeySpec;
 import io.flotilla.statemachine.command.KeySpec.Begin;
 import io.flotilla.statemachine.command.KeySpec.Find;
-import io.flotilla.statemachine.command.KeySpec.KeyFlag;
 import io.flotilla.statemachine.command.KeyUses;
 import io.flotilla.statemachine.command.RedisErrors;
 import io.flotilla.statemachine.reply.Reply;
@@ -25,7 +24,6 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
-import java.util.Set;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
@@ -155,17 +153,6 @@ final class CommandCommands {
     return new Reply.Set(texts.stream().map(Reply::bulk).toList());
   }
 
-  private static Reply flags(Set<KeyFlag> flags) {
-    List<String> names = new ArrayList<>();
-    for (KeyFlag flag : KeyFlag.values()) {
-      if (flags.contains(flag)) {
-        boolean upperCase = flag.name().length() == 2; // Redis writes RW RO OW RM in capitals
-        names.add(upperCase ? flag.name() : flag.name().toLowerCase(Locale.ROOT));
-      }
-    }
-    return simpleStrings(names);
-  }
-
   private static Reply keySpec(KeySpec keySpec) {
     Reply begin =
         switch (keySpec.begin()) {
@@ -199,7 +186,7 @@ final class CommandCommands {
         };
     return new Reply.Map(
         List.of(
-            Reply.bulk("flags"), flags(keySpec.flags()),
+            Reply.bulk("flags"), KeyUses.flagNames(keySpec.flags()),
             Reply.bulk("begin_search"), begin,
             Reply.bulk("find_keys"), find));
   }
@@ -260,32 +247,7 @@ final class CommandCommands {
 
   private Reply keys(byte[][] argv, boolean withFlags) {
     byte[][] commandArgv = java.util.Arrays.copyOfRange(argv, 2, argv.length);
-    Command command = table.find(commandArgv);
-    if (command == null) {
-      return Reply.error("ERR Invalid command specified");
-    }
-    if (command.keySpecs().isEmpty()) {
-      return Reply.error("ERR The command has no key arguments");
-    }
-    if (!command.acceptsCount(commandArgv.length)) {
-      return Reply.error("ERR Invalid number of arguments specified for command");
-    }
-    List<KeyUses.Use> uses = KeyUses.of(command, commandArgv);
-    if (uses == null) {
-      return Reply.error("ERR Invalid arguments specified for command");
-    }
-    List<Reply> keys = new ArrayList<>();
-    Map<Set<KeyFlag>, Reply> flagLists = new HashMap<>();
-    for (KeyUses.Use use : uses) {
-      Reply key = Reply.bulk(commandArgv[use.argIndex()]);
-      keys.add(
-          withFlags
-              ? Reply.array(key, flagLists.computeIfAbsent(use.flags(), CommandCommands::flags))
-              : key);
-    }
-    return keys.isEmpty() && !command.has(CommandFlag.NO_MANDATORY_KEYS)
-        ? Reply.error("ERR The command has no key arguments")
-        : Reply.array(keys);
+    return KeyUses.reply(table.find(commandArgv), commandArgv, withFlags);
   }
 
   private Reply list(Session session, byte[][] argv) {

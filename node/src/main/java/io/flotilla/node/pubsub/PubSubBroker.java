@@ -9,6 +9,7 @@ import io.flotilla.statemachine.command.CommandException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 
 /**
@@ -143,6 +144,11 @@ public final class PubSubBroker {
   /** The names that have subscribers. The arrays are shared and must not be modified. */
   List<byte[]> names(Topic topic) {
     return of(topic).values().stream().map(Subscription::name).toList();
+  }
+
+  /** A live view of the names that have subscribers. It must not be modified. */
+  Set<String> subscribedNames(Topic topic) {
+    return of(topic).keySet();
   }
 
   /** Returns the number of names that have subscribers. */

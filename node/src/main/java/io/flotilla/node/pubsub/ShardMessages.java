@@ -4,7 +4,9 @@ import io.flotilla.node.shard.hooks.PubSubListener;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.keyspace.NotificationConfig;
 import io.flotilla.statemachine.keyspace.SubkeyChannel;
+import io.flotilla.statemachine.log.SubscriberCounts;
 import java.util.List;
+import java.util.Set;
 import java.util.stream.Collectors;
 
 /**
@@ -85,5 +87,23 @@ public final class ShardMessages implements PubSubListener {
       peers.publish(channel, payload);
       broker.publish(channel, payload);
     }
+  }
+
+  @Override
+  public Set<String> subscribedNames(SubscriberCounts.Kind kind) {
+    return broker.subscribedNames(topic(kind));
+  }
+
+  @Override
+  public int subscribers(SubscriberCounts.Kind kind, String name) {
+    return broker.subscribers(topic(kind), name);
+  }
+
+  private static Topic topic(SubscriberCounts.Kind kind) {
+    return switch (kind) {
+      case CHANNEL -> Topic.CHANNEL;
+      case SHARD_CHANNEL -> Topic.SHARD_CHANNEL;
+      case PATTERN -> Topic.PATTERN;
+    };
   }
 }

@@ -15,6 +15,7 @@ import io.flotilla.statemachine.command.CommandFlag;
 import io.flotilla.statemachine.keyspace.NotificationClass;
 import io.flotilla.statemachine.keyspace.NotificationConfig;
 import io.flotilla.statemachine.keyspace.SubkeyChannel;
+import io.flotilla.statemachine.log.SubscriberCounts;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.ArrayList;
 import java.util.List;
@@ -65,6 +66,9 @@ final class ShardEventPublisher implements StateMachineObserver {
   private final Function<Waiter.Name, @Nullable Request> waiters;
   private @Nullable ScriptCallListener scriptCallListener;
 
+  /** Counts subscribers for this replica's proposals. Thread-safe. */
+  final SubscriberCounter subscriberCounter;
+
   /** Replicated clock time of the last FLUSHALL that this replica has seen. */
   long flushedMillis;
 
@@ -101,6 +105,7 @@ final class ShardEventPublisher implements StateMachineObserver {
     this.shard = shard;
     this.machine = machine;
     this.subscribers = subscribers;
+    this.subscriberCounter = new SubscriberCounter(subscribers);
     this.caches = caches;
     this.waiters = waiters;
   }
@@ -299,6 +304,23 @@ final class ShardEventPublisher implements StateMachineObserver {
     if (own) {
       messages.add(() -> subscribers.publish(channel, text, inShard));
     }
+  }
+
+  @Override
+  public void scriptStarted(String sha1, byte[] source) {
+    if (own) {
+      subscriberCounter.remember(sha1, source);
+    }
+  }
+
+  @Override
+  public int subscribers(SubscriberCounts.Kind kind, String name) {
+    return subscribers.subscribers(kind, name);
+  }
+
+  @Override
+  public int patternCount() {
+    return subscribers.subscribedNames(SubscriberCounts.Kind.PATTERN).size();
   }
 
   @Override

@@ -262,7 +262,11 @@ final class ShardProposer {
             log.propose(control);
           }
         } else if (batch != null) {
-          batch.seal(shard.clock.nowMillis(), shard.hasBudgets() ? shard.budget() : null);
+          batch.seal(
+              shard.clock.nowMillis(),
+              shard.hasBudgets() ? shard.budget() : null,
+              shard.events.subscriberCounter,
+              entryBytesMax.getAsInt());
           counters.batch(batch.count, batch.entry().remaining());
           log.propose(batch);
         }

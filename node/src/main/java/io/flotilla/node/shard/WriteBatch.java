@@ -10,6 +10,7 @@ import io.flotilla.statemachine.log.BatchItem;
 import io.flotilla.statemachine.log.EntryBudget;
 import io.flotilla.statemachine.log.EntryCodec;
 import io.flotilla.statemachine.log.LogEntry;
+import io.flotilla.statemachine.log.SubscriberCounts;
 import io.flotilla.statemachine.reply.Reply;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
@@ -161,8 +162,12 @@ final class WriteBatch implements Proposal {
     id = batchId;
   }
 
-  /** Builds the entry, which has a budget from feature level 3 on. */
-  void seal(long timestampMillis, @Nullable EntryBudget budget) {
+  /** Builds the entry, which has a budget and subscriber counts from feature level 3 on. */
+  void seal(
+      long timestampMillis,
+      @Nullable EntryBudget budget,
+      SubscriberCounter counter,
+      int maxEntryBytes) {
     if (hasReads) {
       markReads(budget != null);
     }
@@ -173,12 +178,29 @@ final class WriteBatch implements Proposal {
         items[at++] = slice.requests[i].item();
       }
     }
+    SubscriberCounts subscribers =
+        budget != null && counter.hasSubscribers()
+            ? counter.count(possibleScripts(), maxEntryBytes - entryBytes)
+            : SubscriberCounts.NONE;
     LogEntry.Batch sealed =
-        new LogEntry.Batch(requireNonNull(id), timestampMillis, Arrays.asList(items), budget);
+        new LogEntry.Batch(
+            requireNonNull(id), timestampMillis, Arrays.asList(items), budget, subscribers);
     ByteSink sink = new ByteSink((int) Math.min(Integer.MAX_VALUE / 2, HEADER_BYTES + entryBytes));
     EntryCodec.encode(sealed, sink);
     entry = sealed;
     encoded = ByteBuffer.wrap(sink.array(), 0, sink.size()).asReadOnlyBuffer();
+  }
+
+  /** The items that may run a script, unpacked if they were sent in chunks. Scripts are slow. */
+  private List<BatchItem> possibleScripts() {
+    List<BatchItem> items = new ArrayList<>();
+    for (BatchSlice slice : slices) {
+      for (int i = 0; slice.mayBeSlow && i < slice.count; i++) {
+        Request request = slice.requests[i];
+        items.add(request.chunkedId == 0 ? request.item() : request.unpackedItem());
+      }
+    }
+    return items;
   }
 
   long number() {

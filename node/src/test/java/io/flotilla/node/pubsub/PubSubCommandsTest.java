@@ -154,6 +154,16 @@ final class PubSubCommandsTest {
     }
   }
 
+  /** As in Redis 8.8. Redis 7.2 and Valkey reply CROSSSLOT. */
+  @Test
+  void sunsubscribeAcceptsChannelsOfDifferentSlots() {
+    try (RespClient listener = node.connect()) {
+      listener
+          .expect("SUNSUBSCRIBE foo bar", "[\"sunsubscribe\", \"foo\", 0]")
+          .expectNext("[\"sunsubscribe\", \"bar\", 0]");
+    }
+  }
+
   @Test
   void shardSubscriptionEndsWhenLeaderMoves() {
     try (RespClient listener = node.connect();

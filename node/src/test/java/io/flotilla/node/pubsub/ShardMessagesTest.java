@@ -155,6 +155,44 @@ final class ShardMessagesTest {
     expectMessage("news", "2");
   }
 
+  @Test
+  void scriptCountsReceiversLikePlainPublish() {
+    listener.call("SUBSCRIBE news");
+    listener.call("PSUBSCRIBE n*");
+    writer
+        .expect("PUBLISH news x", "2")
+        .expect("EVAL return(redis.call('publish','ne'..'ws','x')) 1 a", "2")
+        .expect("EVAL return(redis.call(ARGV[1],ARGV[2],'x')) 1 a PUBLISH now", "1")
+        .expect("EVAL return(redis.call('publish','other','x')) 1 a", "0");
+    for (String eval : new String[] {"EVAL", "EVAL_RO"}) {
+      writer
+          .expect(
+              eval + " return(redis.call('pubsub','numsub','news','b')) 1 a",
+              "[\"news\", 1, \"b\", 0]")
+          .expect(eval + " return(redis.call('pubsub','shardnumsub','news')) 1 a", "[\"news\", 0]")
+          .expect(eval + " return(redis.call('pubsub','numpat')) 1 a", "1");
+    }
+  }
+
+  @Test
+  void onlyArgumentsAreCountedAmongManyChannels() {
+    for (int i = 0; i < 600; i++) {
+      listener.call("SUBSCRIBE c" + i);
+    }
+    writer
+        .expect("EVAL return(redis.call('publish',ARGV[1],'x')) 1 a c7", "1")
+        .expect("EVAL return(redis.call('pubsub','numsub',KEYS[1])) 1 a", "[\"a\", 0]")
+        .expect("EVAL return(redis.call('publish','c8','x')) 1 a", "0");
+    assertThat(writer.call("EVAL return(redis.call('pubsub','numsub','c8')) 1 a"))
+        .contains("were not counted");
+    listener.expectNext("[\"message\", \"c7\", \"x\"]").expectNext("[\"message\", \"c8\", \"x\"]");
+  }
+
+  @Test
+  void scriptCanFindTheSlotOfAShardChannel() {
+    writer.expect("EVAL return(redis.call('cluster','keyslot',KEYS[1])) 1 a", "15495");
+  }
+
   /** The events are buffered in memory until the script ends. */
   @Test
   void subscribersAreClosedWhenAScriptCausesTooManyEvents() {
@@ -172,7 +210,7 @@ final class ShardMessagesTest {
     assertThat(writer.call("EVAL redis.call('spublish','a',1) 1 b")).contains("non local key");
     assertThat(writer.call("EVAL_RO redis.call('spublish','a',2) 1 a"))
         .contains("read-only scripts");
-    writer.expect("EVAL return(redis.call('spublish','a',3)) 1 a", "0");
+    writer.expect("EVAL return(redis.call('spublish','a',3)) 1 a", "1");
     listener.expectNext("[\"smessage\", \"a\", \"3\"]");
   }
 

@@ -14,9 +14,11 @@ import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.commands.CommandGroups;
 import io.flotilla.statemachine.keyspace.NotificationConfig;
 import io.flotilla.statemachine.log.LogEntry;
+import io.flotilla.statemachine.log.SubscriberCounts;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -149,6 +151,16 @@ final class ApplyCostTest {
     @Override
     public boolean hasSubscribers() {
       return subscribed;
+    }
+
+    @Override
+    public Set<String> subscribedNames(SubscriberCounts.Kind kind) {
+      return Set.of();
+    }
+
+    @Override
+    public int subscribers(SubscriberCounts.Kind kind, String name) {
+      return 0;
     }
 
     @Override

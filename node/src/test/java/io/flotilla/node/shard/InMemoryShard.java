@@ -18,7 +18,9 @@ import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.statemachine.log.BatchId;
 import io.flotilla.statemachine.log.BatchItem;
+import io.flotilla.statemachine.log.EntryBudget;
 import io.flotilla.statemachine.log.LogEntry;
+import io.flotilla.statemachine.log.SubscriberCounts;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -262,7 +264,13 @@ public final class InMemoryShard implements LocalShard {
       return reply == null ? Reply.error("ERR a deadline lies ahead") : reply;
     }
     BatchId id = new BatchId(new NodeId("a".repeat(40)), 1, index);
-    return machine.apply(1, ++index, new LogEntry.Batch(id, nowMillis, List.of(item)))[0];
+    SubscriberCounts counts =
+        events.subscriberCounter.hasSubscribers()
+            ? events.subscriberCounter.count(List.of(item), Long.MAX_VALUE)
+            : SubscriberCounts.NONE;
+    LogEntry entry =
+        new LogEntry.Batch(id, nowMillis, List.of(item), EntryBudget.UNLIMITED, counts);
+    return machine.apply(1, ++index, entry)[0];
   }
 
   @Override

@@ -23,6 +23,7 @@ import io.flotilla.statemachine.keyspace.Keyspace;
 import io.flotilla.statemachine.keyspace.WrongTypeException;
 import io.flotilla.statemachine.log.BatchItem;
 import io.flotilla.statemachine.log.EntryBudget;
+import io.flotilla.statemachine.log.SubscriberCounts;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.snapshot.MoveRecords;
 import java.util.ArrayList;
@@ -68,6 +69,7 @@ final class CommandExecutor {
   private long publishedBytes;
   private boolean repliesNeeded = true;
   private Permissions caller = Permissions.ALL;
+  private SubscriberCounts subscribers = SubscriberCounts.NONE;
   private WriteCallListener writeCallListener = WriteCallListener.NONE;
   private StateMachineObserver observer = StateMachineObserver.NONE;
 
@@ -216,6 +218,15 @@ final class CommandExecutor {
 
   Permissions caller() {
     return caller;
+  }
+
+  /** Sets the subscriber counts of the batch that is applied next. */
+  void subscribers(SubscriberCounts counts) {
+    subscribers = counts;
+  }
+
+  SubscriberCounts subscribers() {
+    return subscribers;
   }
 
   /** Adds to the bytes published by the item's scripts and returns the total. */
@@ -399,16 +410,9 @@ final class CommandExecutor {
     };
   }
 
-  /**
-   * Executes a script's PUBLISH or SPUBLISH. Always replies 0, because the subscriber count differs
-   * between replicas.
-   */
-  Reply publish(byte[] channel, byte[] text, boolean inShard) {
-    if (inShard && !state.ownership.owns(keyspace.slotOf(channel))) {
-      return new Reply.Elsewhere(keyspace.slotOf(channel));
-    }
-    observer.published(channel, text, inShard);
-    return Reply.ZERO;
+  /** Whether this shard serves the slot of a shard channel. */
+  boolean servesChannel(byte[] channel) {
+    return state.ownership.owns(keyspace.slotOf(channel));
   }
 
   /** Executes a read that is not in the log. */

@@ -6,8 +6,10 @@ import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.command.Command.Body;
 import io.flotilla.statemachine.command.CommandFlag;
 import io.flotilla.statemachine.command.DeterministicRandom;
+import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.command.ReadContext;
+import io.flotilla.statemachine.command.ScriptRunner;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.scripting.interpreter.Host;
 import io.flotilla.statemachine.scripting.values.Budget;
@@ -24,6 +26,9 @@ import org.jspecify.annotations.Nullable;
 final class ScriptCalls implements Host {
   private static final int RULE_BYTES_PER_STEP = 16;
 
+  /** Argument bytes that a node-level command hashes or compares per step. */
+  private static final int HASHED_BYTES_PER_STEP = 4;
+
   private static final Reply.Error NOT_ALLOWED =
       new Reply.Error("ERR This Redis command is not allowed from script");
 
@@ -32,20 +37,22 @@ final class ScriptCalls implements Host {
   private final Budget budget;
   private final boolean mayWrite;
   private final ScriptBudget scriptBudget;
+  private final ScriptPubSub pubSub;
   private boolean mayAdd;
 
   ScriptCalls(
       CommandExecutor executor,
-      ReadContext context,
+      ScriptRunner.Call call,
       ScriptBudget scriptBudget,
       boolean mayWrite,
       boolean mayAdd) {
     this.executor = executor;
-    this.context = context;
+    this.context = call.context();
     this.budget = scriptBudget.budget();
     this.mayWrite = mayWrite;
     this.mayAdd = mayAdd;
     this.scriptBudget = scriptBudget;
+    this.pubSub = new ScriptPubSub(executor, call, scriptBudget);
   }
 
   @Override
@@ -68,11 +75,17 @@ final class ScriptCalls implements Host {
       executor.observer().denied(denial);
       return new Reply.Error("ERR ACL failure in script: " + denial.message());
     }
-    if (command == null || command.body() instanceof Body.Node) {
+    // A table without the node's commands resolves CLUSTER KEYSLOT to its container.
+    if (command == null
+        || command.body() instanceof Body.Node
+        || command.body() instanceof Body.Container) {
       Reply nodeReply =
-          ScriptMessages.isPublish(argv)
-              ? ScriptMessages.publish(executor, scriptBudget, mayWrite, argv)
+          ScriptPubSub.isPublish(argv)
+              ? pubSub.publish(argv, mayWrite)
               : NodeCommandReplies.reply(context, argv);
+      if (nodeReply == null && context.featureLevel() >= FeatureLevel.REDIS_8) {
+        nodeReply = replyFromLevel3(argv);
+      }
       if (nodeReply != null) {
         if (command != null) {
           executor.observer().scriptCalled(command, argv, nodeReply);
@@ -104,6 +117,15 @@ final class ScriptCalls implements Host {
     return reply instanceof Reply.Elsewhere
         ? new Reply.Error("ERR Script attempted to access a non local key in a cluster node")
         : reply;
+  }
+
+  /** Returns null if the node-level command is not available to scripts. */
+  private @Nullable Reply replyFromLevel3(byte[][] argv) {
+    for (byte[] argument : argv) {
+      budget.chargeSteps(Meter.ELEMENT_STEPS + (long) argument.length / HASHED_BYTES_PER_STEP);
+    }
+    Reply reply = pubSub.introspect(argv);
+    return reply != null ? reply : NodeCommandReplies.replyFromLevel3(executor, context, argv);
   }
 
   /**

@@ -126,6 +126,7 @@ final class ScriptService implements ScriptRunner {
     if (call.mayWrite()) {
       cache.use(script, compiled);
     }
+    executor.observer().scriptStarted(script.sha1(), script.text());
     return run(
         script.sha1(),
         compiled.flags(),
@@ -178,8 +179,7 @@ final class ScriptService implements ScriptRunner {
     context.meter().beginScript();
     try {
       return program.run(
-          scriptBudget.budget(),
-          new ScriptCalls(executor, context, scriptBudget, mayWrite, mayAdd));
+          scriptBudget.budget(), new ScriptCalls(executor, call, scriptBudget, mayWrite, mayAdd));
     } catch (LuaError error) {
       return failure(name, error);
     } catch (BudgetExceeded overrun) {

@@ -154,6 +154,7 @@ public final class ShardStateMachine {
   private Reply[] run(LogEntry entry, BatchItemListener listener) {
     switch (entry) {
       case LogEntry.Batch batch -> {
+        executor.subscribers(batch.subscribers());
         return replies(batch.items(), listener);
       }
       case LogEntry.Advance advance -> {}

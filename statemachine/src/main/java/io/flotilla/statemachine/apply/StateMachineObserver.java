@@ -4,6 +4,7 @@ import io.flotilla.statemachine.acl.Denial;
 import io.flotilla.statemachine.blocking.Waiter;
 import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.keyspace.KeyspaceEventListener;
+import io.flotilla.statemachine.log.SubscriberCounts;
 import io.flotilla.statemachine.reply.Reply;
 
 /**
@@ -24,11 +25,24 @@ public interface StateMachineObserver extends KeyspaceEventListener {
   /** Called after that command has run. */
   default void readEnded() {}
 
+  /** Called before a script that is not a function runs. */
+  default void scriptStarted(String sha1, byte[] source) {}
+
   /** Called after a command invoked by a script has run. */
   default void scriptCalled(Command command, byte[][] argv, Reply reply) {}
 
   /** Called when a script calls PUBLISH or SPUBLISH. */
   default void published(byte[] channel, byte[] text, boolean inShard) {}
+
+  /** The number of subscribers of a name on this node. Only for scripts outside the log. */
+  default int subscribers(SubscriberCounts.Kind kind, String name) {
+    return 0;
+  }
+
+  /** The number of patterns with subscribers on this node. Only for scripts outside the log. */
+  default int patternCount() {
+    return 0;
+  }
 
   /** Called when the caller's ACL permissions deny a script's command. */
   default void denied(Denial denial) {}

@@ -2,10 +2,15 @@ package io.flotilla.statemachine.command;
 
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.command.KeySpec.KeyFlag;
+import io.flotilla.statemachine.reply.Reply;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Comparator;
 import java.util.List;
+import java.util.Locale;
+import java.util.Map;
 import java.util.Set;
+import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -50,6 +55,55 @@ public final class KeyUses {
       uses.add(new Use(argIndex, flags(command, argv, specs.get(spec))));
     }
     return uses;
+  }
+
+  /** The reply to COMMAND GETKEYS or GETKEYSANDFLAGS; an unknown command is null. */
+  public static Reply reply(@Nullable Command command, byte[][] argv, boolean withFlags) {
+    if (command == null) {
+      return Reply.error("ERR Invalid command specified");
+    }
+    if (command.keySpecs().isEmpty()) {
+      return Reply.error("ERR The command has no key arguments");
+    }
+    if (!command.acceptsCount(argv.length)) {
+      return Reply.error("ERR Invalid number of arguments specified for command");
+    }
+    List<Use> uses = of(command, argv);
+    if (uses == null) {
+      return Reply.error("ERR Invalid arguments specified for command");
+    }
+    List<Reply> keys = new ArrayList<>();
+    Map<Set<KeyFlag>, Reply> flagLists = new TreeMap<>(Comparator.comparingInt(KeyUses::bits));
+    for (Use use : uses) {
+      Reply key = Reply.bulk(argv[use.argIndex()]);
+      keys.add(
+          withFlags
+              ? Reply.array(key, flagLists.computeIfAbsent(use.flags(), KeyUses::flagNames))
+              : key);
+    }
+    return keys.isEmpty() && !command.has(CommandFlag.NO_MANDATORY_KEYS)
+        ? Reply.error("ERR The command has no key arguments")
+        : Reply.array(keys);
+  }
+
+  private static int bits(Set<KeyFlag> flags) {
+    int bits = 0;
+    for (KeyFlag flag : KeyFlag.values()) {
+      bits = bits << 1 | (flags.contains(flag) ? 1 : 0);
+    }
+    return bits;
+  }
+
+  /** The flags as COMMAND lists them. */
+  public static Reply flagNames(Set<KeyFlag> flags) {
+    List<String> names = new ArrayList<>();
+    for (KeyFlag flag : KeyFlag.values()) {
+      if (flags.contains(flag)) {
+        boolean upperCase = flag.name().length() == 2; // Redis writes RW RO OW RM in capitals
+        names.add(upperCase ? flag.name() : flag.name().toLowerCase(Locale.ROOT));
+      }
+    }
+    return new Reply.Set(names.stream().map(Reply.Simple::new).toList());
   }
 
   /** For some commands the flags depend on the options. */

@@ -158,6 +158,11 @@ public sealed class ReadContext permits WriteContext {
     inScript = on;
   }
 
+  /** Whether a script called the command. */
+  public final boolean isInScript() {
+    return inScript;
+  }
+
   /**
    * Whether the command is part of a transaction or a script, where blocking commands do not block.
    */

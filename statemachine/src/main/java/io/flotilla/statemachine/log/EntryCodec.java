@@ -42,6 +42,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <pre>
  *   entry   := 0x01 batch | 0x02 ControlEntry (protobuf) | 0x03 budget batch             0x03 from feature level 3 on
+ *            | 0x04 SubscriberCounts (a block) budget batch                      from feature level 3 on
  *   budget  := free:varint growth:varint reply:varint steps:varint
  *   batch   := node[20] incarnation:u64 number:varint stamp:varint count:varint item*
  *   item    := argc&lt;&lt;1:varint argument*                                               a command
@@ -58,6 +59,7 @@ public final class EntryCodec {
   private static final int BATCH = 1;
   private static final int CONTROL = 2;
   private static final int BATCH_WITH_BUDGET = 3;
+  private static final int BATCH_WITH_SUBSCRIBERS = 4;
   private static final int FACTS = 0;
   private static final int NODE_BYTES = 20;
   private static final int UNCOPIED_BYTES = 64 * 1024;
@@ -91,14 +93,19 @@ public final class EntryCodec {
     ByteSource source = new ByteSource(bytes);
     int kind = source.u8();
     return switch (kind) {
-      case BATCH -> decodeBatch(source, null);
-      case BATCH_WITH_BUDGET ->
-          decodeBatch(
-              source,
-              new EntryBudget(source.varint(), source.varint(), source.varint(), source.varint()));
+      case BATCH -> decodeBatch(source, null, SubscriberCounts.NONE);
+      case BATCH_WITH_BUDGET -> decodeBatch(source, budget(source), SubscriberCounts.NONE);
+      case BATCH_WITH_SUBSCRIBERS -> {
+        SubscriberCounts subscribers = SubscriberCounts.decode(source.block());
+        yield decodeBatch(source, budget(source), subscribers);
+      }
       case CONTROL -> decodeControl(source.raw(source.remaining()));
       default -> throw new CorruptException("log entry has unknown kind " + kind);
     };
+  }
+
+  private static EntryBudget budget(ByteSource source) {
+    return new EntryBudget(source.varint(), source.varint(), source.varint(), source.varint());
   }
 
   private static void encodeBatch(LogEntry.Batch batch, ByteSink sink) {
@@ -106,7 +113,12 @@ public final class EntryCodec {
     if (budget == null) {
       sink.u8(BATCH);
     } else {
-      sink.u8(BATCH_WITH_BUDGET).varint(budget.freeBytes()).varint(budget.growthBytes());
+      if (batch.subscribers().equals(SubscriberCounts.NONE)) {
+        sink.u8(BATCH_WITH_BUDGET);
+      } else {
+        sink.u8(BATCH_WITH_SUBSCRIBERS).block(batch.subscribers().encode());
+      }
+      sink.varint(budget.freeBytes()).varint(budget.growthBytes());
       sink.varint(budget.replyBytes()).varint(budget.steps());
     }
     sink.raw(HexFormat.of().parseHex(batch.id().node().hex()), 0, NODE_BYTES);
@@ -182,7 +194,8 @@ public final class EntryCodec {
     return decodeItem(ByteSource.of(chunked), Permissions.ALL);
   }
 
-  private static LogEntry.Batch decodeBatch(ByteSource source, @Nullable EntryBudget budget) {
+  private static LogEntry.Batch decodeBatch(
+      ByteSource source, @Nullable EntryBudget budget, SubscriberCounts subscribers) {
     NodeId node = new NodeId(HexFormat.of().formatHex(source.raw(NODE_BYTES)));
     BatchId id = new BatchId(node, source.u64(), source.varint());
     long timestamp = source.varint();
@@ -195,7 +208,7 @@ public final class EntryCodec {
       items.add(item);
     }
     source.end();
-    return new LogEntry.Batch(id, timestamp, items, budget);
+    return new LogEntry.Batch(id, timestamp, items, budget, subscribers);
   }
 
   private static BatchItem decodeItem(ByteSource source, Permissions previousCaller) {

@@ -19,10 +19,20 @@ public sealed interface LogEntry {
   /** The leader's time when it created the entry, in Unix milliseconds. */
   long timestampMillis();
 
-  /** Commands from many connections, in order. */
+  /** Commands from many connections, in order. Only a batch with a budget counts subscribers. */
   record Batch(
-      BatchId id, long timestampMillis, List<BatchItem> items, @Nullable EntryBudget budget)
+      BatchId id,
+      long timestampMillis,
+      List<BatchItem> items,
+      @Nullable EntryBudget budget,
+      SubscriberCounts subscribers)
       implements LogEntry {
+    /** A batch from a node without subscribers. */
+    public Batch(
+        BatchId id, long timestampMillis, List<BatchItem> items, @Nullable EntryBudget budget) {
+      this(id, timestampMillis, items, budget, SubscriberCounts.NONE);
+    }
+
     /** A batch without a budget, as below feature level 3. */
     public Batch(BatchId id, long timestampMillis, List<BatchItem> items) {
       this(id, timestampMillis, items, null);

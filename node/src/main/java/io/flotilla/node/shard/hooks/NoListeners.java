@@ -2,7 +2,9 @@ package io.flotilla.node.shard.hooks;
 
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.statemachine.keyspace.NotificationConfig;
+import io.flotilla.statemachine.log.SubscriberCounts;
 import java.util.List;
+import java.util.Set;
 
 /** No-op listeners for shards that have no subscribers or tracking clients. */
 public enum NoListeners implements PubSubListener, ClientTrackingListener {
@@ -25,6 +27,16 @@ public enum NoListeners implements PubSubListener, ClientTrackingListener {
 
   @Override
   public void publish(byte[] channel, byte[] text, boolean inShard) {}
+
+  @Override
+  public Set<String> subscribedNames(SubscriberCounts.Kind kind) {
+    return Set.of();
+  }
+
+  @Override
+  public int subscribers(SubscriberCounts.Kind kind, String name) {
+    return 0;
+  }
 
   @Override
   public boolean hasTrackingClients() {

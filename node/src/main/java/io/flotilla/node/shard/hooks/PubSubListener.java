@@ -1,7 +1,9 @@
 package io.flotilla.node.shard.hooks;
 
 import io.flotilla.statemachine.keyspace.NotificationConfig;
+import io.flotilla.statemachine.log.SubscriberCounts;
 import java.util.List;
+import java.util.Set;
 
 /**
  * The shards' interface to this node's pub/sub subscribers. Called on any shard loop; never blocks.
@@ -24,4 +26,10 @@ public interface PubSubListener {
 
   /** Publishes a message from a script. */
   void publish(byte[] channel, byte[] text, boolean inShard);
+
+  /** A live view of the names that have subscribers on this node. Callable from any thread. */
+  Set<String> subscribedNames(SubscriberCounts.Kind kind);
+
+  /** The number of subscribers of a name on this node. Callable from any thread. */
+  int subscribers(SubscriberCounts.Kind kind, String name);
 }

@@ -180,12 +180,13 @@ final class SortCommand {
     boolean replies = query.store == NO_INDEX;
     boolean alpha = query.alpha;
     if (!query.ordered) {
-      if (source.hasOrder() || replies) {
+      boolean inScript = context.isInScript() && context.featureLevel() >= FeatureLevel.REDIS_8;
+      if (source.hasOrder() || (replies && !inScript)) {
         return query.descending && source.hasOrder()
             ? reversed(source.elements(size - to, size - from, meter, replies))
             : source.elements(from, to, meter, replies);
       }
-      alpha = true; // a stored result needs a defined order
+      alpha = true; // as in Redis, a stored result and a script's result have a defined order
     }
     boolean repliesAll = replies && to - from == size;
     List<byte[]> elements = source.elements(0, size, meter, repliesAll);

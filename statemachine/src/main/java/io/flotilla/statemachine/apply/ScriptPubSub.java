@@ -1,0 +1,147 @@
+package io.flotilla.statemachine.apply;
+
+import io.flotilla.statemachine.bytes.Ascii;
+import io.flotilla.statemachine.bytes.Glob;
+import io.flotilla.statemachine.command.Meter;
+import io.flotilla.statemachine.command.ScriptRunner;
+import io.flotilla.statemachine.log.SubscriberCounts;
+import io.flotilla.statemachine.log.SubscriberCounts.Kind;
+import io.flotilla.statemachine.log.SubscriberCounts.Listing;
+import io.flotilla.statemachine.reply.Reply;
+import io.flotilla.statemachine.scripting.values.Budget;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * PUBLISH, SPUBLISH and PUBSUB in one script call. Every replica executes a logged script, but only
+ * the proposer delivers its messages, and all replicas reply from the entry's {@link
+ * SubscriberCounts}. A script outside the log reads its own node's subscriptions.
+ *
+ * <p>If the entry does not have a count, PUBLISH omits those subscribers from its reply: the
+ * message is still delivered, and a client that awaits one acknowledgment per receiver does not
+ * wait in vain. PUBSUB fails instead, because the count is its only purpose.
+ */
+final class ScriptPubSub {
+  private static final Reply.Error NOT_COUNTED =
+      new Reply.Error(
+          "ERR The subscribers were not counted for this script. Write 'PUBSUB' literally in its"
+              + " source and pass the channel in KEYS or ARGV, or call PUBSUB outside the script");
+
+  private final CommandExecutor executor;
+  private final ScriptRunner.Call call;
+  private final ScriptBudget scriptBudget;
+
+  ScriptPubSub(CommandExecutor executor, ScriptRunner.Call call, ScriptBudget scriptBudget) {
+    this.executor = executor;
+    this.call = call;
+    this.scriptBudget = scriptBudget;
+  }
+
+  static boolean isPublish(byte[][] argv) {
+    return argv.length == 3
+        && (Ascii.equalsIgnoreCase(argv[0], "PUBLISH")
+            || Ascii.equalsIgnoreCase(argv[0], "SPUBLISH"));
+  }
+
+  /** Below feature level 3 entries have no counts, so the reply is 0 and costs no further steps. */
+  Reply publish(byte[][] argv, boolean mayWrite) {
+    if (!mayWrite) {
+      return new Reply.Error("ERR Write commands are not allowed from read-only scripts.");
+    }
+    byte[] channel = argv[1];
+    Reply rejection = scriptBudget.chargeMessage((long) channel.length + argv[2].length);
+    if (rejection != null) {
+      return rejection;
+    }
+    boolean inShard = Ascii.equalsIgnoreCase(argv[0], "SPUBLISH");
+    if (inShard && !executor.servesChannel(channel)) {
+      return new Reply.Error("ERR Script attempted to access a non local key in a cluster node");
+    }
+    Listing listing = executor.subscribers().of(inShard ? Kind.SHARD_CHANNEL : Kind.CHANNEL);
+    long receivers = listing.subscribers().getOrDefault(Ascii.text(channel), 0);
+    if (!inShard) {
+      receivers += patternSubscribers(channel);
+    }
+    executor.observer().published(channel, argv[2], inShard);
+    return Reply.integer(receivers);
+  }
+
+  private long patternSubscribers(byte[] channel) {
+    Budget budget = scriptBudget.budget();
+    long subscribers = 0;
+    for (Map.Entry<String, Integer> each :
+        executor.subscribers().patterns().subscribers().entrySet()) {
+      budget.chargeSteps(Meter.ELEMENT_STEPS);
+      budget.chargeStepsForBytes(each.getKey().length());
+      if (new Glob(Ascii.bytes(each.getKey())).matches(channel, budget::chargeSteps)) {
+        subscribers += each.getValue();
+      }
+    }
+    return subscribers;
+  }
+
+  /** Replies to PUBSUB NUMSUB, SHARDNUMSUB and NUMPAT. Returns null for any other command. */
+  @Nullable Reply introspect(byte[][] argv) {
+    if (argv.length < 2 || !Ascii.equalsIgnoreCase(argv[0], "PUBSUB")) {
+      return null;
+    }
+    if (Ascii.equalsIgnoreCase(argv[1], "NUMSUB")) {
+      return counts(Kind.CHANNEL, argv);
+    }
+    if (Ascii.equalsIgnoreCase(argv[1], "SHARDNUMSUB")) {
+      return counts(Kind.SHARD_CHANNEL, argv);
+    }
+    if (Ascii.equalsIgnoreCase(argv[1], "NUMPAT") && argv.length == 2) {
+      int patterns =
+          call.context().isLogged()
+              ? executor.subscribers().patternCount()
+              : executor.observer().patternCount();
+      return patterns < 0 ? NOT_COUNTED : Reply.integer(patterns);
+    }
+    return null;
+  }
+
+  private Reply counts(Kind kind, byte[][] argv) {
+    List<Reply> counts = new ArrayList<>();
+    for (int i = 2; i < argv.length; i++) {
+      Integer subscribers = subscribers(kind, argv[i]);
+      if (subscribers == null) {
+        return NOT_COUNTED;
+      }
+      counts.add(Reply.bulk(argv[i]));
+      counts.add(Reply.integer(subscribers));
+    }
+    return Reply.array(counts);
+  }
+
+  /** Returns null if the entry does not determine the count. */
+  private @Nullable Integer subscribers(Kind kind, byte[] channel) {
+    if (!call.context().isLogged()) {
+      return executor.observer().subscribers(kind, Ascii.text(channel));
+    }
+    Listing listing = executor.subscribers().of(kind);
+    Integer listed = listing.subscribers().get(Ascii.text(channel));
+    return listed != null || !covers(listing, channel) ? listed : Integer.valueOf(0);
+  }
+
+  /** Whether the listing would contain this channel if it had subscribers. */
+  private boolean covers(Listing listing, byte[] channel) {
+    return switch (listing.coverage()) {
+      case ALL -> true;
+      case ARGUMENTS ->
+          channel.length <= SubscriberCounts.MAX_ARGUMENT_BYTES
+              && (contains(call.keys(), channel) || contains(call.arguments(), channel));
+      case SOME -> false;
+    };
+  }
+
+  private boolean contains(List<byte[]> arguments, byte[] channel) {
+    scriptBudget
+        .budget()
+        .chargeSteps(arguments.size() * (1L + channel.length / Budget.BYTES_PER_STEP));
+    return arguments.stream().anyMatch(argument -> Arrays.equals(argument, channel));
+  }
+}
