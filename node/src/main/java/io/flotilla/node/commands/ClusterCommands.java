@@ -40,8 +40,7 @@ import org.jspecify.annotations.Nullable;
 final class ClusterCommands {
   static final List<CommandSpec> SPECS =
       List.of(
-          spec("CLUSTER HELP", "5.0.0", "Returns helpful text about the different subcommands.")
-              .flags(LOADING),
+          spec("CLUSTER HELP", "5.0.0", "Returns helpful text about the different subcommands."),
           spec("CLUSTER INFO", "3.0.0", "Returns information about the state of a node.")
               .tips("nondeterministic_output"),
           spec("CLUSTER KEYSLOT key", "3.0.0", "Returns the hash slot for a key.").keys(),
@@ -59,10 +58,8 @@ final class ClusterCommands {
               .flags(ADMIN)
               .tips("nondeterministic_output"),
           spec("CLUSTER SHARDS", "7.0.0", "Returns the mapping of cluster slots to shards.")
-              .flags(LOADING)
               .tips("nondeterministic_output"),
           spec("CLUSTER SLOTS", "3.0.0", "Returns the mapping of cluster slots to nodes.")
-              .flags(LOADING)
               .tips("nondeterministic_output"));
 
   private final NodeInfo nodeInfo;
@@ -76,7 +73,7 @@ final class ClusterCommands {
         .since(since)
         .summary(summary)
         .complexity("O(N) where N is the number of nodes")
-        .flags(STALE);
+        .flags(LOADING, STALE);
   }
 
   void bind(Bindings bindings) {

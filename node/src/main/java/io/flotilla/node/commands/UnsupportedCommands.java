@@ -45,6 +45,22 @@ public final class UnsupportedCommands implements SessionContext.Unsupported {
         "cluster|delslots",
         "cluster|delslotsrange",
         "cluster|flushslots");
+    register(
+        "slots move through the shards' logs; see CLUSTER MIGRATESLOTS and 'flotilla slots move'",
+        "cluster|migration",
+        "cluster|syncslots");
+    register("a shard deletes the keys of a slot when the slot moves away", "trimslots");
+    register(
+        "delete the keys that CLUSTER GETKEYSINSLOT returns, or use FLUSHALL", "cluster|flushslot");
+    register("to load the keys of another server, see 'flotilla import'", "client|import-source");
+    register(
+        "set an LFU maxmemory-policy and run 'redis-cli --hotkeys'",
+        "hotkeys",
+        "hotkeys|get",
+        "hotkeys|help",
+        "hotkeys|reset",
+        "hotkeys|start",
+        "hotkeys|stop");
     register("the metadata group manages epochs", "cluster|bumpepoch", "cluster|set-config-epoch");
     register(
         "the metadata group persists the cluster state; there is nothing to save",

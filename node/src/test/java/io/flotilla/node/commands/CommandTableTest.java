@@ -9,14 +9,22 @@ import io.flotilla.statemachine.commands.CommandFacts;
 import io.flotilla.statemachine.commands.CommandGroups;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.regex.Pattern;
 import org.junit.jupiter.api.Test;
 
 /**
- * Compares the command table that clients see with that of Redis 7.2. The data command groups are
+ * Compares the command table that clients see with that of Redis 8.8. The data command groups are
  * checked in their own module; the node commands are checked here.
  */
 final class CommandTableTest {
   private static final CommandTable TABLE = NodeCommands.table(CommandGroups.ALL);
+
+  /** Commands that may still be unknown. */
+  private static final Pattern PLANNED =
+      Pattern.compile(
+          "delex|delifeq|digest|increx|msetex|hgetdel|hgetex|hsetex|xackdel|xcfgset|xdelex"
+              + "|xidmprecord|xnack|client.capa|clusterscan|cluster.slot-stats|commandlog.*"
+              + "|script.show");
 
   @Test
   void commandMetadataMatchesRedis() {
@@ -41,8 +49,9 @@ final class CommandTableTest {
     List<String> unclear = new ArrayList<>();
     try (TestNode node = TestNode.leading(1);
         var client = node.connect()) {
-      for (String name : CommandFacts.redis72().keySet()) {
-        if (TABLE.all().stream().noneMatch(command -> command.fullName().equals(name))) {
+      for (String name : CommandFacts.all().keySet()) {
+        if (TABLE.all().stream().noneMatch(command -> command.fullName().equals(name))
+            && !PLANNED.matcher(name).matches()) {
           String reply = client.call(name.replace('|', ' '));
           if (!reply.contains("is not supported on Flotilla: ")
               && !reply.contains("this version of Flotilla does not have ")) {

@@ -13,10 +13,10 @@ import java.util.TreeMap;
 import java.util.function.UnaryOperator;
 
 /**
- * Generates the reference page that describes Flotilla's support for every Redis 7.2 command and
- * for the hash field expiration of 7.4. It combines Redis's command metadata, our command table and
- * handwritten notes on differences. Commands that return an error are sent to a node, so the page
- * quotes the actual reply.
+ * Generates the reference page that describes Flotilla's support for every core command of Redis
+ * 8.8 and Valkey 9.1. It combines their command metadata, our command table and handwritten notes
+ * on differences. Commands that return an error are sent to a node, so the page quotes the actual
+ * reply.
  */
 final class CommandsPage {
   private enum Support {
@@ -35,7 +35,7 @@ final class CommandsPage {
 
   private record Line(String name, Support support, String text) {}
 
-  private final Map<String, String> facts = CommandFacts.redis72();
+  private final Map<String, String> facts = CommandFacts.all();
   private final Map<String, Command> ours = new HashMap<>();
   private final Map<String, Note> notes = new TreeMap<>();
   private final List<String> general = new ArrayList<>();
@@ -130,17 +130,24 @@ final class CommandsPage {
     StringBuilder page = new StringBuilder();
     page.append("# Commands\n\n");
     page.append(
-            "Every command of Redis 7.2, plus hash field expiration from 7.4. Generated from the")
-        .append(" command table and from [notes](commands-notes.txt) by a test\n")
-        .append(
-            "(`CommandsPageTest`), which fails when this page is stale or a command has no row;")
-        .append(" the quoted errors are actual replies from a node.\n\n");
-    page.append("| Commands | Status |\n|---:|---|\n");
+        """
+        Every command of Redis 8.8's core, and the commands that Valkey 9.1 adds to it. Arrays, vector sets, JSON, search, time series and the
+        probabilistic types (Bloom and cuckoo filters, count-min sketch, top-k, t-digest) are not supported: their commands are unknown and have no
+        row. Commands and options newer than Redis 7.2, except hash field expiration, need [feature level 3](../upgrading.md#level-3).
+
+        Generated from the command table and from [notes](commands-notes.txt) by a test (`CommandsPageTest`), which fails when this page is stale or
+        a command has no row; the quoted errors are actual replies from a node.
+
+        | Redis 8.8 | Only in Valkey 9.1 | Status |
+        |---:|---:|---|
+        """);
     for (Support support : Support.values()) {
-      page.append("| ").append(count(groups, support)).append(" | ");
+      page.append("| ").append(count(groups, support, false));
+      page.append(" | ").append(count(groups, support, true)).append(" | ");
       page.append(
           switch (support) {
-            case SAME -> "**as Redis**: replies, errors and effects match Redis 7.2";
+            case SAME ->
+                "**as Redis**: replies, errors and effects match Redis 8.8, or Valkey 9.1 for its own commands";
             case DIFFERS -> "**differs**: supported, with the differences noted in its row";
             case ERROR -> "**an error**: returns the quoted error";
           });
@@ -155,7 +162,10 @@ final class CommandsPage {
         page.append("| ")
             .append(line.name().toUpperCase(Locale.ROOT).replace('|', ' '))
             .append(" | ")
-            .append(line.support().shown)
+            .append(
+                line.support() == Support.SAME && CommandFacts.isValkeyOnly(line.name())
+                    ? "as Valkey"
+                    : line.support().shown)
             .append(" | ")
             .append(line.text().replace("|", "\\|"))
             .append(line.text().isEmpty() ? "|\n" : " |\n");
@@ -164,10 +174,12 @@ final class CommandsPage {
     return page.toString();
   }
 
-  private static long count(SortedMap<String, List<Line>> groups, Support support) {
+  private static long count(
+      SortedMap<String, List<Line>> groups, Support support, boolean valkeyOnly) {
     return groups.values().stream()
         .flatMap(List::stream)
         .filter(line -> line.support() == support)
+        .filter(line -> CommandFacts.isValkeyOnly(line.name()) == valkeyOnly)
         .count();
   }
 }

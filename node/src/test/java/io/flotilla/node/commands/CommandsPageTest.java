@@ -14,6 +14,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Locale;
+import java.util.Set;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -43,10 +44,10 @@ final class CommandsPageTest {
   @Test
   void everyCommandHasOneRow() throws IOException {
     String page = page();
-    for (String name : CommandFacts.redis72().keySet()) {
+    Set<String> names = CommandFacts.all().keySet();
+    for (String name : names) {
       String row = "\n| " + name.toUpperCase(Locale.ROOT).replace('|', ' ') + " | ";
-      boolean isContainer =
-          CommandFacts.redis72().keySet().stream().anyMatch(each -> each.startsWith(name + "|"));
+      boolean isContainer = names.stream().anyMatch(each -> each.startsWith(name + "|"));
       int rows = page.split(java.util.regex.Pattern.quote(row), -1).length - 1;
       assertThat(rows).as(name).isEqualTo(isContainer && !name.equals("command") ? 0 : 1);
     }

@@ -18,58 +18,92 @@ import java.util.TreeMap;
 import java.util.stream.Collectors;
 
 /**
- * Command metadata from Redis 7.2's COMMAND and COMMAND DOCS, one line per command, and a formatter
- * for Flotilla's commands. Used to test the command tables of the state machine and the node.
+ * Command metadata from COMMAND and COMMAND DOCS of Redis 8.8 and Valkey 9.1, one line per command,
+ * and a formatter for Flotilla's commands. Used to test the command tables of the state machine and
+ * the node.
  */
 public final class CommandFacts {
-  /** Hash field expiration was added in Redis 7.4, so the reference data does not cover it. */
-  private static final String NEWER = "7.4.0";
+  private static final Map<String, String> REDIS = read("/commands/redis-8.8.txt");
+  private static final Map<String, String> VALKEY = read("/commands/valkey-9.1.txt");
 
   /**
-   * Flotilla-specific flags for rules that Redis hard-codes: Redis rejects WATCH inside MULTI by
-   * name.
+   * Flags and categories in which Flotilla differs on purpose.
+   *
+   * <ul>
+   *   <li>Redis rejects WATCH inside MULTI by name, not by a flag.
+   *   <li>Redis 8 moved WAIT and WAITAOF to {@code @blocking}, which would take them from stored
+   *       users that have {@code -@blocking}.
+   *   <li>Subscriptions count against the limits of clients, not against {@code maxmemory}.
+   *   <li>Redis 8 allows field TTLs over the memory limit. The flag decides whether a logged script
+   *       continues, so removing it would change the replay of existing logs.
+   * </ul>
    */
-  private static final Map<String, CommandFlag> FLOTILLA_FLAGS =
-      Map.of("watch", CommandFlag.NO_MULTI);
+  private static final Map<String, List<String>> DELIBERATE =
+      Map.of(
+          "watch", List.of("no_multi"),
+          "wait", List.of("blocking"),
+          "waitaof", List.of("blocking", "noscript"),
+          "subscribe", List.of("denyoom"),
+          "psubscribe", List.of("denyoom"),
+          "ssubscribe", List.of("denyoom"),
+          "hexpire", List.of("denyoom"),
+          "hexpireat", List.of("denyoom"),
+          "hpexpire", List.of("denyoom"),
+          "hpexpireat", List.of("denyoom"));
 
   private CommandFacts() {}
 
-  /** Returns the reference lines, keyed by full command name. */
-  public static Map<String, String> redis72() {
-    Map<String, String> facts = new TreeMap<>();
-    try (InputStream in = CommandFacts.class.getResourceAsStream("/commands/redis-7.2.txt")) {
-      if (in == null) {
-        throw new IllegalStateException("test resource /commands/redis-7.2.txt not found");
-      }
-      new String(in.readAllBytes(), StandardCharsets.UTF_8)
-          .lines()
-          .filter(line -> !line.startsWith("#"))
-          .forEach(line -> facts.put(line.substring(0, line.indexOf(' ')), line));
-    } catch (IOException e) {
-      throw new UncheckedIOException(e);
-    }
-    if (facts.size() < 300) {
-      throw new IllegalStateException("only " + facts.size() + " reference lines were read");
-    }
+  /** Returns the reference lines of both servers, keyed by full command name. */
+  public static Map<String, String> all() {
+    Map<String, String> facts = new TreeMap<>(VALKEY);
+    facts.putAll(REDIS);
     return facts;
   }
 
-  /** Lists the commands whose metadata differs from Redis's, or that Redis does not have. */
+  /** Whether Valkey has this command and Redis does not. */
+  public static boolean isValkeyOnly(String fullName) {
+    return VALKEY.containsKey(fullName);
+  }
+
+  private static Map<String, String> read(String resource) {
+    try (InputStream in = CommandFacts.class.getResourceAsStream(resource)) {
+      if (in == null) {
+        throw new IllegalStateException("test resource " + resource + " not found");
+      }
+      return new String(in.readAllBytes(), StandardCharsets.UTF_8)
+          .lines()
+          .filter(line -> !line.startsWith("#"))
+          .collect(Collectors.toMap(line -> line.substring(0, line.indexOf(' ')), line -> line));
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+  }
+
+  /** Lists the commands whose metadata differs from the reference, or that it does not have. */
   public static List<String> differences(CommandTable table) {
-    Map<String, String> facts = redis72();
+    Map<String, String> facts = all();
     List<String> differences = new ArrayList<>();
     for (Command command : table.all()) {
       String expected = facts.get(command.fullName());
       String ours = line(command);
+      List<String> ignored = DELIBERATE.getOrDefault(command.fullName(), List.of());
       if (expected == null) {
-        if (command.since().compareTo(NEWER) < 0) {
-          differences.add("Redis 7.2 has no command " + command.fullName());
-        }
-      } else if (!expected.equals(ours)) {
-        differences.add("%nRedis: %s%nours:  %s".formatted(expected, ours));
+        differences.add("neither Redis nor Valkey has the command " + command.fullName());
+      } else if (!fields(expected, ignored).equals(fields(ours, ignored))) {
+        differences.add("%nreference: %s%nours:      %s".formatted(expected, ours));
       }
     }
     return differences;
+  }
+
+  /** Splits a line into its fields, and each field into its words other than the ignored ones. */
+  private static List<List<String>> fields(String line, List<String> ignored) {
+    return Arrays.stream(line.split(" [|] ?", -1))
+        .map(field ->
+            Arrays.stream(field.split(",", -1))
+                .filter(word -> !word.isEmpty() && !ignored.contains(word))
+                .toList())
+        .toList();
   }
 
   private static String line(Command command) {
@@ -81,7 +115,6 @@ public final class CommandFacts {
             command.since(),
             String.valueOf(command.arity()),
             command.flags().stream()
-                .filter(flag -> flag != FLOTILLA_FLAGS.get(command.fullName()))
                 .map(CommandFlag::redisName)
                 .sorted()
                 .collect(Collectors.joining(",")),

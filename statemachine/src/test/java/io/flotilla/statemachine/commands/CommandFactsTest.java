@@ -7,7 +7,7 @@ import io.flotilla.statemachine.command.CommandTable;
 import org.junit.jupiter.api.Test;
 
 /**
- * Compares the command table with Redis 7.2. Clients route by arity, flags and key specs, and ACL
+ * Compares the command table with Redis 8.8. Clients route by arity, flags and key specs, and ACL
  * rules use categories, so a mistake here sends a command to the wrong node or lets the wrong user
  * run it. A test in the node module checks the node's own commands in the same way.
  */

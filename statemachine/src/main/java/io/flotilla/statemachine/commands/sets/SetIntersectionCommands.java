@@ -4,8 +4,8 @@ import static io.flotilla.statemachine.command.CommandFlag.DENYOOM;
 import static io.flotilla.statemachine.command.CommandSpec.read;
 import static io.flotilla.statemachine.command.CommandSpec.write;
 import static io.flotilla.statemachine.command.KeySpec.KeyFlag.ACCESS;
+import static io.flotilla.statemachine.command.KeySpec.KeyFlag.OW;
 import static io.flotilla.statemachine.command.KeySpec.KeyFlag.RO;
-import static io.flotilla.statemachine.command.KeySpec.KeyFlag.RW;
 import static io.flotilla.statemachine.command.KeySpec.KeyFlag.UPDATE;
 
 import io.flotilla.statemachine.bytes.Integers;
@@ -49,7 +49,7 @@ final class SetIntersectionCommands {
             .summary("Stores the members common to all the given sets.")
             .complexity("O(N*M) for M sets, where the smallest has N members")
             .flags(DENYOOM)
-            .keys(KeySpec.at(1, RW, UPDATE), KeySpec.range(2, -1, 1, RO, ACCESS)));
+            .keys(KeySpec.at(1, OW, UPDATE), KeySpec.range(2, -1, 1, RO, ACCESS)));
   }
 
   private SetIntersectionCommands() {}
