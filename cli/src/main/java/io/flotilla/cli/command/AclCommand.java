@@ -8,6 +8,7 @@ import io.flotilla.cli.client.ExitCode;
 import io.flotilla.cli.output.TerminalText;
 import io.flotilla.proto.admin.ImportUsersRequest;
 import io.flotilla.proto.admin.ImportUsersResponse;
+import io.flotilla.proto.admin.UnmatchedRules;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Files;
@@ -47,18 +48,29 @@ public final class AclCommand {
           ImportUsersRequest.newBuilder().setFile(ByteString.copyFrom(read())).build();
       try (AdminSession session = connection.open(context, TIMEOUT)) {
         ImportUsersResponse response = session.change(s -> s.importUsers(request));
-        ViewCommands.show(
-            context,
-            output,
-            response,
-            p ->
-                response.getUsersCount() == 0
-                    ? "No users found in the file.\n"
-                    : "Users imported and active on all nodes: "
-                        + TerminalText.line(String.join(", ", response.getUsersList()))
-                        + ".\n");
+        ViewCommands.show(context, output, response, p -> summary(response));
         return ExitCode.OK.number();
       }
+    }
+
+    static String summary(ImportUsersResponse response) {
+      if (response.getUsersCount() == 0) {
+        return "No users found in the file.\n";
+      }
+      StringBuilder text = new StringBuilder("Users imported and active on all nodes: ");
+      text.append(TerminalText.line(String.join(", ", response.getUsersList()))).append(".\n");
+      if (response.getUnmatchedRulesCount() > 0) {
+        text.append(
+            """
+            These rules name commands or categories that Flotilla does not have. They are stored,
+            but have no effect. Check them for misspellings:
+            """);
+      }
+      for (UnmatchedRules each : response.getUnmatchedRulesList()) {
+        String line = each.getUser() + ": " + String.join(" ", each.getRulesList());
+        text.append("  ").append(TerminalText.line(line)).append('\n');
+      }
+      return text.toString();
     }
 
     private byte[] read() {

@@ -20,6 +20,7 @@ final class AclUserEdit {
   private final Predicate<String> isCommand;
   private final Set<String> hashes = new LinkedHashSet<>();
   private final List<Selector> selectors = new ArrayList<>();
+  private final DatabaseRules databases = new DatabaseRules();
   private boolean enabled;
   private boolean noPassword;
   private boolean sanitizes;
@@ -46,6 +47,7 @@ final class AclUserEdit {
             "ERR Error in ACL SETUSER modifier '" + rule + "': " + e.getMessage());
       }
     }
+    edit.databases.check();
     return new AclUser(
         edit.enabled,
         edit.noPassword,
@@ -95,8 +97,15 @@ final class AclUserEdit {
         noPassword = rule.equalsIgnoreCase("nopass");
       }
       case "clearselectors" -> selectors.subList(1, selectors.size()).clear();
-      case "reset" -> copyFrom(AclUser.newUser(""));
-      default -> applyPrefixedRule(rule, rule.substring(1));
+      case "reset" -> {
+        copyFrom(AclUser.newUser(""));
+        databases.apply("alldbs");
+      }
+      default -> {
+        if (!databases.apply(rule)) {
+          applyPrefixedRule(rule, rule.substring(1));
+        }
+      }
     }
   }
 
@@ -106,9 +115,21 @@ final class AclUserEdit {
       case '#' -> add(validateHash(rest));
       case '<' -> remove(AclUser.hash(Ascii.bytes(rest)));
       case '!' -> remove(validateHash(rest));
-      case '(' -> addSelector(Selector.of(rest.substring(0, rest.length() - 1), isCommand));
+      case '(' -> addSelector(parseSelector(rest.substring(0, rest.length() - 1)));
       default -> selectors.getFirst().addRule(rule, isCommand);
     }
+  }
+
+  private Selector parseSelector(String rules) {
+    Selector selector = new Selector();
+    DatabaseRules ownDatabases = new DatabaseRules();
+    for (String rule : rules.split(" ", -1)) {
+      if (!rule.isEmpty() && !ownDatabases.apply(rule)) {
+        selector.addRule(rule, isCommand);
+      }
+    }
+    ownDatabases.check();
+    return selector;
   }
 
   /**

@@ -5,6 +5,7 @@ import io.flotilla.node.clusterwide.MetadataEditor;
 import io.flotilla.node.clusterwide.MetadataEditor.AttemptOutcome;
 import io.flotilla.node.clusterwide.MultiStepChange;
 import io.flotilla.node.metadata.RetryBudget;
+import io.flotilla.proto.admin.ImportUsersResponse;
 import io.flotilla.proto.metadata.MetadataEntry;
 import io.flotilla.proto.metadata.MetadataState;
 import io.flotilla.proto.metadata.Node;
@@ -42,7 +43,7 @@ public final class ClusterUsers {
 
   private final ClusterAccess cluster;
   private final MetadataEditor editor;
-  private final Predicate<String> isCommand;
+  private final AbsentNames absent;
   private final Supplier<String> nodePassword;
   private final Duration timeout;
 
@@ -59,7 +60,7 @@ public final class ClusterUsers {
       Duration timeout) {
     this.cluster = cluster;
     this.editor = new MetadataEditor(cluster);
-    this.isCommand = isCommand;
+    this.absent = new AbsentNames(isCommand);
     this.nodePassword = nodePassword;
     this.timeout = timeout;
   }
@@ -77,7 +78,9 @@ public final class ClusterUsers {
     boolean changesPasswords =
         rules.stream().anyMatch(rule -> rule.matches("(?is)[<>#!].*|nopass|resetpass|reset"));
     return AclUserEdit.apply(
-        changesPasswords ? before.withNodePassword(nodePassword.get()) : before, rules, isCommand);
+        changesPasswords ? before.withNodePassword(nodePassword.get()) : before,
+        rules,
+        absent::isValidInCommand);
   }
 
   /** The rules for the default user that are equivalent to setting {@code requirepass}. */
@@ -133,9 +136,9 @@ public final class ClusterUsers {
    * Validates every line of a Redis ACL file, then creates or replaces the users it defines. Other
    * users are unchanged.
    *
-   * @return the names of the users in the file
+   * @return the users in the file, and their rules that match nothing here
    */
-  public List<String> load(String file) {
+  public ImportUsersResponse load(String file) {
     Map<String, AclUser> users = new LinkedHashMap<>();
     List<String> lines =
         Ascii.text(file.getBytes(StandardCharsets.UTF_8))
@@ -161,7 +164,15 @@ public final class ClusterUsers {
         .sorted(Comparator.comparing(user -> user.name().equals(AclUser.DEFAULT_NAME)))
         .forEachOrdered(user -> puts.change(() -> put(user.name(), stored -> Optional.of(user))));
     awaitAllNodes();
-    return users.keySet().stream().map(ClusterUsers::decode).toList();
+    ImportUsersResponse.Builder response = ImportUsersResponse.newBuilder();
+    users.forEach((name, user) -> {
+      response.addUsers(decode(name));
+      List<String> rules = absent.rulesOf(user);
+      if (!rules.isEmpty()) {
+        response.addUnmatchedRulesBuilder().setUser(decode(name)).addAllRules(rules);
+      }
+    });
+    return response.build();
   }
 
   /** Decodes a string in which each char represents one byte of UTF-8. */
@@ -175,7 +186,8 @@ public final class ClusterUsers {
     }
     String name = tokens.get(1);
     AclUser user =
-        AclUserEdit.apply(AclUser.newUser(name), tokens.subList(2, tokens.size()), isCommand);
+        AclUserEdit.apply(
+            AclUser.newUser(name), tokens.subList(2, tokens.size()), absent::isValidInFile);
     if (name.getBytes(StandardCharsets.UTF_8).length > MetadataLimits.MAX_NAME_BYTES
         || user.withCreationVersion(Long.MAX_VALUE).serialize().size()
             > MetadataLimits.MAX_VALUE_BYTES) {

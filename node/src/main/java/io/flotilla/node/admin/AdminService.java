@@ -330,9 +330,7 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
 
   private ImportUsersResponse users(ImportUsersRequest request) {
     try {
-      return ImportUsersResponse.newBuilder()
-          .addAllUsers(node.imports().importUsers(TextFile.text(request.getFile().toByteArray())))
-          .build();
+      return node.imports().importUsers(TextFile.text(request.getFile().toByteArray()));
     } catch (CharacterCodingException e) {
       throw new AdminException(Kind.INVALID, "bad-users", String.valueOf(e.getMessage()));
     } catch (CommandException e) {

@@ -1,6 +1,7 @@
 package io.flotilla.node.commands;
 
 import static io.flotilla.statemachine.command.CommandFlag.ADMIN;
+import static io.flotilla.statemachine.command.CommandFlag.ALLOW_BUSY;
 import static io.flotilla.statemachine.command.CommandFlag.LOADING;
 import static io.flotilla.statemachine.command.CommandFlag.NOSCRIPT;
 import static io.flotilla.statemachine.command.CommandFlag.STALE;
@@ -10,8 +11,10 @@ import io.flotilla.node.session.CommandRegistry.Bindings;
 import io.flotilla.node.session.Session;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.command.CommandSpec;
+import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.command.RedisErrors;
 import io.flotilla.statemachine.reply.Reply;
+import java.util.Arrays;
 import java.util.List;
 
 /** The CLIENT subcommands, which inspect and control connections. */
@@ -29,6 +32,12 @@ final class ClientCommands {
               "CLIENT CACHING <YES | NO>",
               "6.0.0",
               "Instructs the server whether to track the keys in the next request."),
+          spec(
+                  "CLIENT CAPA capability [capability ...]",
+                  "8.0.0",
+                  "Declares capabilities of the client.")
+              .level(FeatureLevel.REDIS_8)
+              .flags(ALLOW_BUSY),
           spec("CLIENT GETNAME", "2.6.9", "Returns the name of the connection."),
           spec(
               "CLIENT GETREDIR",
@@ -99,6 +108,7 @@ final class ClientCommands {
 
   static void bind(Bindings bindings) {
     bindings
+        .inOrder("client|capa", CommandUtils.prompt(ClientCommands::capabilities))
         .inOrder(
             "client|getname",
             CommandUtils.prompt((session, argv) ->
@@ -122,6 +132,14 @@ final class ClientCommands {
               session.context().clients().unpause();
               return Reply.OK;
             }));
+  }
+
+  /** As in Valkey, unknown capabilities are ignored. */
+  private static Reply capabilities(Session session, byte[][] argv) {
+    if (Arrays.stream(argv).skip(2).anyMatch(each -> Ascii.equalsIgnoreCase(each, "REDIRECT"))) {
+      session.client().declareRedirectCapability();
+    }
+    return Reply.OK;
   }
 
   private static Reply onOff(byte[] arg, java.util.function.Consumer<Boolean> setting) {

@@ -89,12 +89,21 @@ final class ClientSelector {
       case "LIB-NAME" -> each -> each.client().libraryName().equals(text);
       case "LIB-VER" -> each -> each.client().libraryVersion().equals(text);
       case "FLAGS" -> flags(text);
+      case "CAPA" -> {
+        if (!text.matches("r+")) {
+          throw new CommandException("ERR Unknown capa found in the provided filter: " + text);
+        }
+        yield each -> each.client().hasRedirectCapability();
+      }
       case "TYPE" -> {
         ClientType type = type(value);
         yield each -> each.client().type() == type;
       }
       case "MAXAGE" -> {
-        long seconds = positive(value, "ERR maxage should be greater than 0");
+        long seconds = number(value, "ERR maxage is not an integer or out of range");
+        if (seconds < 1) {
+          throw new CommandException("ERR maxage should be greater than 0");
+        }
         yield each -> each.client().ageSeconds() >= seconds;
       }
       case "IDLE" -> {

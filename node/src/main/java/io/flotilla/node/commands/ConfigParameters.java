@@ -9,6 +9,7 @@ import io.flotilla.node.session.GlobMatchBudget;
 import io.flotilla.node.session.OutputLimit;
 import io.flotilla.node.session.SessionContext;
 import io.flotilla.node.session.SessionSettings;
+import io.flotilla.node.session.SizeLogSettings;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.Doubles;
 import io.flotilla.statemachine.command.FeatureLevel;
@@ -204,6 +205,10 @@ public final class ConfigParameters {
         integer(0, INT_MAX),
         s -> "" + s.slowLogLength(),
         (s, v) -> s.withSlowLogLength((int) number(v)));
+    byName.put("commandlog-execution-slower-than", parameter("slowlog-log-slower-than"));
+    byName.put("commandlog-slow-execution-max-len", parameter("slowlog-max-len"));
+    sizeLog("request", SessionSettings::largeRequestLog, SessionSettings::withLargeRequestLog);
+    sizeLog("reply", SessionSettings::largeReplyLog, SessionSettings::withLargeReplyLog);
     local(
         "client-output-buffer-limit",
         ConfigParameters::outputLimits,
@@ -504,6 +509,23 @@ public final class ConfigParameters {
       Function<SessionSettings, String> read,
       BiFunction<SessionSettings, String, SessionSettings> write) {
     byName.put(name, new Parameter(type, new Kind.Local(read, write)));
+  }
+
+  private void sizeLog(
+      String subject,
+      Function<SessionSettings, SizeLogSettings> read,
+      BiFunction<SessionSettings, SizeLogSettings, SessionSettings> write) {
+    local(
+        "commandlog-" + subject + "-larger-than",
+        integer(-1, Long.MAX_VALUE),
+        s -> "" + read.apply(s).thresholdBytes(),
+        (s, v) -> write.apply(s, new SizeLogSettings(number(v), read.apply(s).maxLength())));
+    local(
+        "commandlog-large-" + subject + "-max-len",
+        integer(0, INT_MAX),
+        s -> "" + read.apply(s).maxLength(),
+        (s, v) ->
+            write.apply(s, new SizeLogSettings(read.apply(s).thresholdBytes(), (int) number(v))));
   }
 
   private void fixed(String name, String value) {

@@ -3,8 +3,10 @@ package io.flotilla.node.commands;
 import io.flotilla.node.acl.AclEnforcer;
 import io.flotilla.node.pubsub.PubSubCommands;
 import io.flotilla.node.scripts.ScriptCommands;
+import io.flotilla.node.session.ClusterScanCommand;
 import io.flotilla.node.session.CommandFeature;
 import io.flotilla.node.session.CommandRegistry;
+import io.flotilla.node.session.SlotStatsCommand;
 import io.flotilla.statemachine.command.AclCategory;
 import io.flotilla.statemachine.command.CommandGroup;
 import io.flotilla.statemachine.command.CommandTable;
@@ -36,6 +38,7 @@ public final class NodeCommands {
             "server",
             List.of(
                 ServerCommands.SPECS,
+                CommandLogCommands.SPECS,
                 LatencyCommands.SPECS,
                 DebugCommands.SPECS,
                 InfoCommand.SPECS,
@@ -45,7 +48,12 @@ public final class NodeCommands {
         CommandGroup.of("generic", AclCategory.KEYSPACE, List.of(MigrateCommand.SPECS)),
         CommandGroup.of(
             "cluster", AclCategory.CONNECTION, List.of(ConnectionCommands.CLUSTER_SPECS)),
-        CommandGroup.of("cluster", List.of(ClusterCommands.SPECS, SlotMoveCommands.SPECS)));
+        CommandGroup.of(
+            "cluster",
+            List.of(
+                ClusterCommands.SPECS,
+                SlotMoveCommands.SPECS,
+                List.of(SlotStatsCommand.SPEC, ClusterScanCommand.SPEC))));
   }
 
   /** Builds the full command table from the node's, the features' and the data command groups. */
@@ -75,11 +83,14 @@ public final class NodeCommands {
     new InfoCommand(nodeInfo, parameters, startupBytes).bind(bindings);
     new ConfigCommands(nodeInfo, parameters).bind(bindings);
     new ServerCommands(nodeInfo).bind(bindings);
+    CommandLogCommands.bind(bindings);
     LatencyCommands.bind(bindings);
     new DebugCommands(nodeInfo).bind(bindings);
     new MemoryCommands(nodeInfo, startupBytes).bind(bindings);
     WaitCommands.bind(bindings);
     new ClusterCommands(nodeInfo).bind(bindings);
+    bindings.run("cluster|slot-stats", new SlotStatsCommand());
+    bindings.run("clusterscan", new ClusterScanCommand());
     ContainerHelp.bind(bindings, table);
     features.forEach(feature -> feature.bind(bindings));
     return new CommandRegistry(table, bindings);

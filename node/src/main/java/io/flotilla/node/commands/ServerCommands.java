@@ -16,7 +16,6 @@ import io.flotilla.statemachine.command.AclCategory;
 import io.flotilla.statemachine.command.CommandSpec;
 import io.flotilla.statemachine.command.RedisErrors;
 import io.flotilla.statemachine.reply.Reply;
-import java.util.ArrayList;
 import java.util.List;
 
 /** Server commands: time, role, slow log and other operator commands. */
@@ -189,28 +188,11 @@ final class ServerCommands {
   }
 
   private static Reply slowLog(Session session, byte[][] argv) {
-    int count = DEFAULT_SLOWLOG_COUNT;
-    if (argv.length > 3) {
-      return RedisErrors.SYNTAX;
-    }
-    if (argv.length == 3) {
-      Long requested = CommandUtils.integer(argv[2]);
-      if (requested == null || requested < -1) {
-        return Reply.error("ERR count should be greater than or equal to -1");
-      }
-      count = requested == -1 ? Integer.MAX_VALUE : (int) Math.min(requested, Integer.MAX_VALUE);
-    }
-    List<Reply> entries = new ArrayList<>();
-    for (SlowLog.Entry entry : session.context().slowLog().latest(count)) {
-      entries.add(
-          Reply.array(
-              Reply.integer(entry.id()),
-              Reply.integer(entry.unixSeconds()),
-              Reply.integer(entry.micros()),
-              Reply.array(entry.arguments().stream().map(Reply::bulk).toList()),
-              Reply.bulk(entry.client()),
-              Reply.bulk(entry.name())));
-    }
-    return Reply.array(entries);
+    SlowLog log = session.context().slowLog();
+    return switch (argv.length) {
+      case 2 -> CommandLogCommands.entries(log, DEFAULT_SLOWLOG_COUNT);
+      case 3 -> CommandLogCommands.withCount(argv[2], count -> CommandLogCommands.entries(log, count));
+      default -> RedisErrors.SYNTAX;
+    };
   }
 }

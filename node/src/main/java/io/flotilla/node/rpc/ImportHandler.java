@@ -1,9 +1,9 @@
 package io.flotilla.node.rpc;
 
+import io.flotilla.proto.admin.ImportUsersResponse;
 import io.flotilla.proto.nodes.LoadRequest;
 import io.flotilla.proto.nodes.LoadResponse;
 import java.time.Duration;
-import java.util.List;
 
 /**
  * Executes imports and forwarded commands on this node. The node must belong to a cluster, except
@@ -24,8 +24,8 @@ public interface ImportHandler {
   }
 
   /**
-   * Creates the users of an ACL file and returns their names, or throws the error that a client
-   * would receive.
+   * Creates the users of an ACL file and reports on them, or throws the error that a client would
+   * receive.
    */
-  List<String> importUsers(String file);
+  ImportUsersResponse importUsers(String file);
 }

@@ -11,12 +11,12 @@ import io.flotilla.node.replicas.ReplicaRegistry;
 import io.flotilla.node.rpc.AdminException;
 import io.flotilla.node.rpc.AdminException.Kind;
 import io.flotilla.node.rpc.ImportHandler;
+import io.flotilla.proto.admin.ImportUsersResponse;
 import io.flotilla.proto.metadata.Node;
 import io.flotilla.proto.nodes.LoadRequest;
 import io.flotilla.proto.nodes.LoadResponse;
 import io.flotilla.statemachine.command.FeatureLevel;
 import java.time.Duration;
-import java.util.List;
 import java.util.function.Supplier;
 
 /** Executes imports and forwarded commands on the running node. */
@@ -89,7 +89,7 @@ final class LocalImportHandler implements ImportHandler {
   }
 
   @Override
-  public List<String> importUsers(String file) {
+  public ImportUsersResponse importUsers(String file) {
     return clientServer.get().users().load(file);
   }
 }

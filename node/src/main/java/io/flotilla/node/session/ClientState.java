@@ -19,6 +19,7 @@ public final class ClientState {
   private volatile String libraryVersion = "";
   private volatile boolean noEvict;
   private volatile boolean noTouch;
+  private volatile boolean redirectCapability;
   private volatile boolean readOnly;
   private volatile boolean monitoring;
   private volatile Protocol protocol = Protocol.RESP2;
@@ -76,6 +77,15 @@ public final class ClientState {
 
   public void noTouch(boolean value) {
     noTouch = value;
+  }
+
+  /** CLIENT CAPA redirect, which changes no reply in cluster mode. */
+  public boolean hasRedirectCapability() {
+    return redirectCapability;
+  }
+
+  public void declareRedirectCapability() {
+    redirectCapability = true;
   }
 
   /** Whether a replica may serve its reads; set by READONLY and READWRITE. */

@@ -90,7 +90,8 @@ final class CommandDispatcher {
       return command == null ? null : last;
     }
     if (!isKnown(command)) {
-      return null;
+      Command older = registry.table().find(argv, context.router().table().view().featureLevel());
+      return older == null ? null : registry.entry(older);
     }
     lastEntry = registry.entry(command);
     return lastEntry;

@@ -2,6 +2,7 @@ package io.flotilla.node.session;
 
 import io.flotilla.node.metrics.LatencyEvent;
 import io.flotilla.node.resp.Connection;
+import io.flotilla.node.session.stats.SlowLog;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.command.CommandFlag;
 import io.flotilla.statemachine.reply.Reply;
@@ -99,6 +100,9 @@ final class ReplyQueue {
     if (!request.isSilent()) {
       connection.reply(reply, client.protocol());
     }
+    if (request.hasRun()) {
+      recordSizes(request, reply);
+    }
     flow.written(request);
     connection.releaseRequest(request.cost());
     boolean failed = reply instanceof Reply.Error;
@@ -111,6 +115,22 @@ final class ReplyQueue {
       entry.recordCall(now - request.sinceNanos(), failed);
       recordTime(request);
     }
+  }
+
+  /** Reports a large request or reply to COMMANDLOG. Flow control has measured large replies. */
+  private void recordSizes(ClientRequest request, Reply reply) {
+    SessionSettings settings = context.settings();
+    if (settings.largeRequestLog().logs(request.cost())) {
+      recordSize(context.largeRequestLog(), settings.largeRequestLog(), request, request.cost());
+    }
+    long replyBytes = request.pendingBytes() > 0 ? request.pendingBytes() : ReplySize.of(reply);
+    if (settings.largeReplyLog().logs(replyBytes)) {
+      recordSize(context.largeReplyLog(), settings.largeReplyLog(), request, replyBytes);
+    }
+  }
+
+  private void recordSize(SlowLog log, SizeLogSettings limits, ClientRequest request, long bytes) {
+    addEntry(log, bytes, SecretRedaction.redacted(request), limits.maxLength());
   }
 
   /** Reports an executed request to SLOWLOG and LATENCY. */
@@ -148,15 +168,13 @@ final class ReplyQueue {
   }
 
   private void recordSlow(ClientRequest request, byte[][] shown) {
-    context
-        .slowLog()
-        .add(
-            context.wallMillis() / 1000,
-            request.executionNanos() / 1000,
-            shown,
-            connection.remote(),
-            Ascii.text(client.name()),
-            context.settings().slowLogLength());
+    long micros = request.executionNanos() / 1000;
+    addEntry(context.slowLog(), micros, shown, context.settings().slowLogLength());
+  }
+
+  private void addEntry(SlowLog log, long amount, byte[][] shown, int maxLength) {
+    String name = Ascii.text(client.name());
+    log.add(context.wallMillis() / 1000, amount, shown, connection.remote(), name, maxLength);
   }
 
   /** Sends a push, ordered as the class comment describes. */

@@ -52,11 +52,16 @@ record ScanStep(Shard shard, boolean allHeld, boolean ofReplica, int first, int 
     if (shard == null) {
       return null;
     }
+    return new ScanStep(shard, allHeld, ofReplica, first, lastAdjacent(shard, routes, first));
+  }
+
+  /** The last of the shard's consecutive slots that begin with this one. */
+  static int lastAdjacent(Shard shard, RouteTable routes, int first) {
     int last = first;
     while (last + 1 < HashSlot.COUNT && isOf(shard, routes, last + 1)) {
       last++;
     }
-    return new ScanStep(shard, allHeld, ofReplica, first, last);
+    return last;
   }
 
   private static ScanCursor cursor(byte[][] argv) {

@@ -52,6 +52,8 @@ public final class SessionContext implements RespServer.Sessions {
   private final ClientMemory clientMemory = new ClientMemory(this);
   private final SessionCounters counters = new SessionCounters();
   private final SlowLog slowLog = new SlowLog();
+  private final SlowLog largeRequestLog = new SlowLog();
+  private final SlowLog largeReplyLog = new SlowLog();
   private final SlotLoad slotLoad = new SlotLoad();
   private final LatencyEvents latency;
   private final CrossProtocolGuard crossProtocolGuard = new CrossProtocolGuard();
@@ -157,6 +159,16 @@ public final class SessionContext implements RespServer.Sessions {
   /** The slow log. */
   public SlowLog slowLog() {
     return slowLog;
+  }
+
+  /** COMMANDLOG's log of large requests. */
+  public SlowLog largeRequestLog() {
+    return largeRequestLog;
+  }
+
+  /** COMMANDLOG's log of large replies. */
+  public SlowLog largeReplyLog() {
+    return largeReplyLog;
   }
 
   /** Per-slot request statistics. */

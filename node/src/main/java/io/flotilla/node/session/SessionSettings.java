@@ -20,6 +20,8 @@ import java.util.concurrent.TimeUnit;
  * @param outputLimits Redis's client-output-buffer-limit, for each of its client classes
  * @param slowLogMicros Redis's slowlog-log-slower-than; negative disables the slow log
  * @param slowLogLength Redis's slowlog-max-len
+ * @param largeRequestLog the settings of COMMANDLOG's log of large requests
+ * @param largeReplyLog the settings of its log of large replies
  * @param denialLogLength Redis's acllog-max-len
  * @param linearizableReplicaReads whether reads on READONLY connections are as fresh as the
  *     leader's
@@ -38,6 +40,8 @@ public record SessionSettings(
     Map<ClientType, OutputLimit> outputLimits,
     long slowLogMicros,
     int slowLogLength,
+    SizeLogSettings largeRequestLog,
+    SizeLogSettings largeReplyLog,
     int denialLogLength,
     boolean linearizableReplicaReads,
     DebugAccess debugCommand,
@@ -54,6 +58,8 @@ public record SessionSettings(
           OutputLimit.DEFAULTS,
           10_000,
           128,
+          SizeLogSettings.DEFAULTS,
+          SizeLogSettings.DEFAULTS,
           128,
           false,
           DebugAccess.NO,

@@ -2,6 +2,7 @@ package io.flotilla.node.session;
 
 import io.flotilla.node.metadata.ClusterView.Shard;
 import io.flotilla.node.routing.RouteTable;
+import io.flotilla.statemachine.commands.scripts.ScriptingCommands;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -129,6 +130,21 @@ enum ShardCoverage {
     }
   },
 
+  /** All shards; takes the script from any that caches it. */
+  SCRIPT {
+    @Override
+    Reply fold(List<Reply> replies) {
+      Reply error = ScriptingCommands.NO_SCRIPT;
+      for (Reply reply : replies) {
+        if (!(reply instanceof Reply.Error)) {
+          return reply;
+        }
+        error = reply.equals(ScriptingCommands.NO_SCRIPT) ? error : reply;
+      }
+      return error;
+    }
+  },
+
   /** Any one shard, because the reply is the same on all. */
   ANY {
     @Override
@@ -145,7 +161,7 @@ enum ShardCoverage {
       case "dbsize" -> SUM;
       case "flushall", "flushdb" -> ALL;
       case "script|exists" -> MIN;
-
+      case "script|show" -> SCRIPT;
       case "keys" -> CONCATENATION;
       case "randomkey" -> CHOICE;
       case "scan" -> WALK;
@@ -171,7 +187,7 @@ enum ShardCoverage {
     List<Shard> led = routes.led();
     return switch (this) {
       case ANY -> led.isEmpty() ? led : led.subList(0, 1);
-      case SUM, ALL, CONCATENATION, CHOICE, MIN -> led;
+      case SUM, ALL, CONCATENATION, CHOICE, MIN, SCRIPT -> led;
       case WALK -> throw new IllegalStateException("SCAN queries one shard at a time");
     };
   }

@@ -76,7 +76,7 @@ final class ShardFanOut implements CommandRunner {
    * If slots have moved, a shard may have replied before they arrived or after they left, and their
    * keys would be missed.
    */
-  private static boolean haveSlotsMoved(Session session, RouteTable since) {
+  static boolean haveSlotsMoved(Session session, RouteTable since) {
     return session.context().router().table().view().slotsEpoch() != since.view().slotsEpoch();
   }
 

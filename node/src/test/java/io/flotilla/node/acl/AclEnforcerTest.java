@@ -222,7 +222,7 @@ final class AclEnforcerTest {
     assertThatThrownBy(() -> users(ClusterUsers.TIMEOUT).load(file + "user " + "b".repeat(129)))
         .hasMessageContaining("too long");
     assertThat(node.cluster.metadata().getUsersCount()).isZero();
-    assertThat(users(ClusterUsers.TIMEOUT).load(file)).containsExactly("ada");
+    assertThat(users(ClusterUsers.TIMEOUT).load(file).getUsersList()).containsExactly("ada");
     ada.expect("AUTH ada secret", "OK").expect("GET b", "nil").expect("SET b 1", NO_KEY);
   }
 
@@ -239,7 +239,7 @@ final class AclEnforcerTest {
          9) "user ada on nopass ~a\\"b\\\\\\\\ +@all"
         10) "user zo\\xc3\\xab off -@all"
         """;
-    assertThat(users(ClusterUsers.TIMEOUT).load(file)).containsExactly("ada", "zoë");
+    assertThat(users(ClusterUsers.TIMEOUT).load(file).getUsersList()).containsExactly("ada", "zoë");
     ada.expect("AUTH ada any", "OK").expect("GET a\"b\\", "nil").expect("GET ab", NO_KEY);
   }
 

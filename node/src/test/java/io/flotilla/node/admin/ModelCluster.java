@@ -22,6 +22,7 @@ import io.flotilla.node.rpc.StatusHandler;
 import io.flotilla.node.tls.ClusterSecret;
 import io.flotilla.node.tls.PortTls;
 import io.flotilla.proto.admin.Identity;
+import io.flotilla.proto.admin.ImportUsersResponse;
 import io.flotilla.proto.admin.NodePhase;
 import io.flotilla.proto.admin.ReplicaRole;
 import io.flotilla.proto.admin.ReplicaStatus;
@@ -520,7 +521,7 @@ final class ModelCluster implements AutoCloseable {
     }
 
     @Override
-    public List<String> importUsers(String file) {
+    public ImportUsersResponse importUsers(String file) {
       throw new UnsupportedOperationException();
     }
 

@@ -23,8 +23,7 @@ final class CommandTableTest {
   private static final Pattern PLANNED =
       Pattern.compile(
           "delex|delifeq|digest|increx|msetex|hgetdel|hgetex|hsetex|xackdel|xcfgset|xdelex"
-              + "|xidmprecord|xnack|client.capa|clusterscan|cluster.slot-stats|commandlog.*"
-              + "|script.show");
+              + "|xidmprecord|xnack");
 
   @Test
   void commandMetadataMatchesRedis() {

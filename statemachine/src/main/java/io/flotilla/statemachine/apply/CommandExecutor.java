@@ -141,8 +141,7 @@ final class CommandExecutor {
    * level.
    */
   @Nullable Command find(byte[][] argv) {
-    Command command = table.find(argv);
-    return command == null || command.isAvailableAt(state.featureLevel) ? command : null;
+    return table.find(argv, state.featureLevel);
   }
 
   /** Returns the blocking condition of the command that just returned {@link Reply.Waits}. */

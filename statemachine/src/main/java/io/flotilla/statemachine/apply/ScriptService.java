@@ -93,8 +93,9 @@ final class ScriptService implements ScriptRunner {
   }
 
   @Override
-  public boolean isCached(byte[] sha1) {
-    return find(sha1) != null;
+  public byte @Nullable [] source(byte[] sha1) {
+    Script script = find(sha1);
+    return script == null ? null : script.text();
   }
 
   private @Nullable Script find(byte[] sha1) {

@@ -96,6 +96,19 @@ public final class CommandTable {
     return subcommand == null ? command : subcommand;
   }
 
+  /**
+   * As {@link #find(byte[][])}, among the commands of this feature level. A subcommand from {@link
+   * FeatureLevel#REDIS_8} on yields its container below its level, as in releases that lack it.
+   */
+  public @Nullable Command find(byte[][] argv, int featureLevel) {
+    Command command = find(argv);
+    if (command == null || command.isAvailableAt(featureLevel)) {
+      return command;
+    }
+    Command container = command.isAvailableAt(FeatureLevel.REDIS_8 - 1) ? null : find(argv[0]);
+    return container != null && container.isAvailableAt(featureLevel) ? container : null;
+  }
+
   /** All top-level commands, sorted by name. Subcommands are reached through their containers. */
   public Collection<Command> commands() {
     return byName.values();

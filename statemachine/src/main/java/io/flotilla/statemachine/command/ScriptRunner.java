@@ -2,6 +2,7 @@ package io.flotilla.statemachine.command;
 
 import io.flotilla.statemachine.reply.Reply;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /** Runs and caches scripts on behalf of the scripting commands. */
 public interface ScriptRunner {
@@ -25,8 +26,8 @@ public interface ScriptRunner {
   /** Caches a script and replies with its SHA1. */
   Reply load(ReadContext context, byte[] text);
 
-  /** Whether the script with this SHA1 is cached. */
-  boolean isCached(byte[] sha1);
+  /** Returns the source of the cached script with this SHA1, or null. */
+  byte @Nullable [] source(byte[] sha1);
 
   /** Removes all cached scripts. */
   void flush();

@@ -237,6 +237,7 @@ final class Forms {
       FCALL|FCALL_RO +@library copies|copies|spin 1 $new 1|$huge 1|$n
       SCRIPT LOAD $copies|$long
       SCRIPT EXISTS +@script [ $sha ]
+      SCRIPT SHOW +@script $sha
       SCRIPT FLUSH +@script SYNC|ASYNC
       SCRIPT DEBUG YES|SYNC|NO
       SCRIPT KILL
@@ -267,6 +268,7 @@ final class Forms {
 
       CLIENT GETNAME|GETREDIR|ID|INFO|LIST|TRACKINGINFO|UNPAUSE|NO-EVICT,ON|NO-TOUCH,ON
       CLIENT REPLY ON|OFF|SKIP
+      CLIENT CAPA $huge|[,redirect,]
       CLIENT PAUSE 1 WRITE
       CLIENT KILL ID $max
       CLIENT UNBLOCK $max
@@ -281,6 +283,8 @@ final class Forms {
 
       CLUSTER INFO|LINKS|MYID|MYSHARDID|NODES|SHARDS|SLOTS|GETSLOTMIGRATIONS|CANCELSLOTMIGRATIONS
       CLUSTER KEYSLOT $huge
+      CLUSTER SLOT-STATS SLOTSRANGE,0,16383|ORDERBY,memory-bytes
+      CLUSTERSCAN +@string 0-{a}-0 COUNT $max MATCH *|$glob|$class
       CLUSTER REPLICAS|SLAVES $node
       COMMAND COUNT|DOCS|INFO|LIST
       COMMAND DOCS|INFO [ cluster ]
@@ -294,6 +298,7 @@ final class Forms {
       MEMORY DOCTOR|MALLOC-STATS|PURGE|STATS
       MODULE LIST
       SLOWLOG GET,-1|LEN|RESET
+      COMMANDLOG HELP|GET,-1,large-request|LEN,slow|RESET,large-reply
 
       SUBSCRIBE|PSUBSCRIBE|SSUBSCRIBE $hugekey|[,{a}#,]
       SUBSCRIBE [ {a}# ] ; UNSUBSCRIBE |[,{a}#,]

@@ -3,6 +3,7 @@ package io.flotilla.node.session.stats;
 import io.flotilla.statemachine.bytes.Ascii;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.Deque;
 import java.util.List;
 
@@ -12,6 +13,8 @@ import java.util.List;
  * clients see, including queuing and replication, is in the metrics and in LATENCY HISTOGRAM. A
  * command that cannot be slow (Redis flags it as fast, and it has few arguments) counts as zero.
  *
+ * <p>COMMANDLOG uses two more instances for large requests and large replies.
+ *
  * <p>Thread-safe; only slow commands take its lock. As in Redis, only the first arguments and the
  * first bytes of each are stored.
  */
@@ -19,17 +22,17 @@ public final class SlowLog {
   private static final int MAX_ARGUMENTS = 32;
   private static final int MAX_ARGUMENT_BYTES = 128;
 
-  /** A slow command. */
+  /** A command with its duration in microseconds, or its size in bytes in a log of sizes. */
   public record Entry(
-      long id, long unixSeconds, long micros, List<byte[]> arguments, String client, String name) {}
+      long id, long unixSeconds, long amount, List<byte[]> arguments, String client, String name) {}
 
   private final Deque<Entry> entries = new ArrayDeque<>();
   private long nextId;
 
   /** Adds a command, and drops the oldest entries beyond the maximum length. */
   public synchronized void add(
-      long unixSeconds, long micros, byte[][] argv, String client, String name, int maxLength) {
-    entries.addFirst(new Entry(nextId++, unixSeconds, micros, truncate(argv), client, name));
+      long unixSeconds, long amount, byte[][] argv, String client, String name, int maxLength) {
+    entries.addFirst(new Entry(nextId++, unixSeconds, amount, truncate(argv), client, name));
     while (entries.size() > maxLength) {
       entries.removeLast();
     }
@@ -62,7 +65,7 @@ public final class SlowLog {
       if (argument.length > MAX_ARGUMENT_BYTES) {
         arguments.add(
             Ascii.bytes(
-                Ascii.text(argument).substring(0, MAX_ARGUMENT_BYTES)
+                Ascii.text(Arrays.copyOf(argument, MAX_ARGUMENT_BYTES))
                     + "... ("
                     + (argument.length - MAX_ARGUMENT_BYTES)
                     + " more bytes)"));

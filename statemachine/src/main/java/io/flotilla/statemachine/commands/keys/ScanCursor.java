@@ -21,7 +21,7 @@ import io.flotilla.statemachine.command.ScanOptions;
  */
 public record ScanCursor(int slot, long prefix) {
   /** The bits of a hash that a cursor holds. */
-  static final int PREFIX_BITS = 39;
+  public static final int PREFIX_BITS = 39;
 
   /** The position after the last slot: the iteration is complete. */
   public static final ScanCursor END = new ScanCursor(HashSlot.COUNT, 0);

@@ -15,6 +15,7 @@ import io.flotilla.statemachine.command.Arguments;
 import io.flotilla.statemachine.command.CommandException;
 import io.flotilla.statemachine.command.CommandGroup;
 import io.flotilla.statemachine.command.CommandSpec;
+import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.command.Help;
 import io.flotilla.statemachine.command.KeySpec.KeyFlag;
 import io.flotilla.statemachine.command.ReadContext;
@@ -49,6 +50,9 @@ public final class ScriptingCommands {
                       .since("2.6.0")
                       .summary("Subcommands that manage the script cache.")
                       .complexity("Depends on the subcommand"))));
+
+  /** The reply of SCRIPT SHOW for a script that is not cached. */
+  public static final Reply NO_SCRIPT = new Reply.Error("NOSCRIPT No matching script.");
 
   private static final String COMPLEXITY = "Depends on the script or function";
 
@@ -137,6 +141,13 @@ public final class ScriptingCommands {
             .withoutFlags(READONLY)
             .flags(NOSCRIPT)
             .tips("request_policy:all_shards", "response_policy:agg_logical_and"),
+        CommandSpec.read("SCRIPT SHOW sha1", ScriptingCommands::show)
+            .summary("Returns the source of a cached script.")
+            .since("8.0.0")
+            .complexity("O(N) where N is the length in bytes of the script")
+            .level(FeatureLevel.REDIS_8)
+            .withoutFlags(READONLY)
+            .flags(NOSCRIPT, STALE),
         CommandSpec.write("SCRIPT FLUSH [ASYNC | SYNC]", ScriptingCommands::flush)
             .summary("Empties the script cache.")
             .since("2.6.0")
@@ -207,9 +218,18 @@ public final class ScriptingCommands {
   private static Reply exists(ReadContext context, Arguments arguments) {
     List<Reply> cached = new ArrayList<>();
     for (int i = 2; i < arguments.count(); i++) {
-      cached.add(Reply.yesNo(context.scripts().isCached(arguments.at(i))));
+      cached.add(Reply.yesNo(context.scripts().source(arguments.at(i)) != null));
     }
     return Reply.array(cached);
+  }
+
+  private static Reply show(ReadContext context, Arguments arguments) {
+    byte[] source = context.scripts().source(arguments.at(2));
+    if (source == null) {
+      return NO_SCRIPT;
+    }
+    context.meter().reply(1, source.length);
+    return Reply.bulk(source);
   }
 
   private static Reply flush(WriteContext context, Arguments arguments) {

@@ -1,0 +1,39 @@
+package io.flotilla.node.acl;
+
+import io.flotilla.statemachine.command.CommandException;
+import java.util.Arrays;
+import java.util.Locale;
+import java.util.regex.Pattern;
+
+/**
+ * Valkey's database rules in one selector: {@code alldbs}, {@code resetdbs} and {@code db=0,1}. A
+ * cluster has only database 0, so a selector that allows it needs no rule. One that does not is
+ * rejected, because ignoring its rule would grant access.
+ */
+final class DatabaseRules {
+  private static final Pattern LIST = Pattern.compile("db=[0-9][0-9,]*");
+
+  /** The rule in force; as in Valkey, each rule replaces the previous one. */
+  private String current = "alldbs";
+
+  /** Applies the rule and returns true if it is a database rule. */
+  boolean apply(String rule) {
+    String lower = rule.toLowerCase(Locale.ROOT);
+    if (!lower.equals("alldbs") && !lower.equals("resetdbs") && !LIST.matcher(lower).matches()) {
+      return false;
+    }
+    current = lower;
+    return true;
+  }
+
+  /** Throws a {@link CommandException} unless the rules allow database 0. */
+  void check() {
+    if (!current.equals("alldbs") && !Arrays.asList(current.split("[=,]", -1)).contains("0")) {
+      throw new CommandException(
+          "ERR Error in ACL SETUSER modifier '"
+              + current
+              + "': A cluster has only database 0. Allow it with 'alldbs', or remove the user or"
+              + " selector");
+    }
+  }
+}
