@@ -170,14 +170,7 @@ final class JedisTest {
     String queue = "{" + run + "}queue";
     String key = "{" + run + "}cached";
     Inbox inbox = new Inbox();
-    Cache cache =
-        new DefaultCache(100) {
-          // Otherwise Jedis requires the server to report version 7.4.
-          @Override
-          public boolean compatibilityMode() {
-            return true;
-          }
-        };
+    Cache cache = new DefaultCache(100) {}; // requires a reported version of 7.4 or later
 
     try (RedisClusterClient caching = builder(cluster, RedisProtocol.RESP3).cache(cache).build()) {
       jedis.set(key, "1");

@@ -1,8 +1,11 @@
 package io.flotilla.node.commands;
 
+import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.node.session.NodeCommand;
+import io.flotilla.node.session.SessionContext;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.Integers;
+import io.flotilla.statemachine.command.RedisVersion;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.Arrays;
 import java.util.Locale;
@@ -35,6 +38,13 @@ final class CommandUtils {
   /** Creates a verbatim text reply, as used by INFO and similar commands. */
   static Reply text(String text) {
     return new Reply.Verbatim("txt", text.getBytes(java.nio.charset.StandardCharsets.UTF_8));
+  }
+
+  /** Returns the Redis version that the cluster reports. */
+  static String redisVersion(SessionContext context) {
+    ClusterView view = context.router().table().view();
+    RedisVersion pinned = RedisVersion.pinnedBy(view.settings().values());
+    return RedisVersion.reported(view.featureLevel(), pinned).toString();
   }
 
   /** Gives a lambda the type of a command that replies immediately, for overload resolution. */

@@ -14,6 +14,7 @@ import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.Doubles;
 import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.command.Meter;
+import io.flotilla.statemachine.command.RedisVersion;
 import io.flotilla.statemachine.datatypes.EncodingLimits;
 import io.flotilla.statemachine.datatypes.StreamProducers;
 import io.flotilla.statemachine.keyspace.EvictionPolicy;
@@ -162,6 +163,7 @@ public final class ConfigParameters {
         null,
         integer(Meter.LOWEST_MAX_STEPS, Meter.HIGHEST_MAX_STEPS),
         Long.toString(Meter.DEFAULT_MAX_STEPS));
+    shared(RedisVersion.SETTING, null, ConfigParameters::redisVersion, RedisVersion.AUTO);
     shared("protected-mode", null, YES_NO, "no"); // set explicitly in new clusters
     shared(PlacementSetting.REBUILD_AFTER, integer(0, INT_MAX));
     shared(PlacementSetting.BALANCE_BY, choice("off", "slots", "keys", "bytes", "load"));
@@ -606,6 +608,14 @@ public final class ConfigParameters {
       throw new BadValue("Invalid event class character. Use 'Ag$lshzxeKEtmdnocaSTIV'.");
     }
     return choice.shown();
+  }
+
+  private static String redisVersion(String value) throws BadValue {
+    RedisVersion version = RedisVersion.parse(value);
+    if (version == null && !value.equalsIgnoreCase(RedisVersion.AUTO)) {
+      throw new BadValue("argument must be 'auto' or three numbers up to 255, such as 7.2.4");
+    }
+    return version == null ? RedisVersion.AUTO : version.toString();
   }
 
   private static String percentiles(String value) throws BadValue {

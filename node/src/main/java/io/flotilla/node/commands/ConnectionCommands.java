@@ -75,7 +75,6 @@ final class ConnectionCommands {
               .complexity("O(1)")
               .flags(FAST));
 
-  private static final String REDIS_VERSION = InfoCommand.REDIS_VERSION;
   private static final Reply WRONG_PASSWORD =
       Reply.error("WRONGPASS invalid username-password pair or user is disabled.");
   private static final Reply NO_PASSWORD =
@@ -194,7 +193,7 @@ final class ConnectionCommands {
     return new Reply.Map(
         List.of(
             Reply.bulk("server"), Reply.bulk("redis"),
-            Reply.bulk("version"), Reply.bulk(REDIS_VERSION),
+            Reply.bulk("version"), Reply.bulk(CommandUtils.redisVersion(session.context())),
             Reply.bulk("proto"), Reply.integer(protocol.version()),
             Reply.bulk("id"), Reply.integer(session.id()),
             Reply.bulk("mode"), Reply.bulk("cluster"),

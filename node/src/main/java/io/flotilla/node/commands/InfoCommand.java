@@ -39,9 +39,6 @@ import java.util.function.ToLongFunction;
  * {@link ConstantInfoFields}.
  */
 final class InfoCommand {
-  /** The Redis version whose commands and replies Flotilla implements. */
-  static final String REDIS_VERSION = "7.2.4";
-
   static final List<CommandSpec> SPECS =
       List.of(
           CommandSpec.node("INFO [section [section ...]]")
@@ -155,7 +152,7 @@ final class InfoCommand {
   private void server(SessionContext context, StringBuilder out) {
     Node self = context.router().table().view().node(nodeInfo.self());
     long uptime = Math.max(0, context.wallMillis() - nodeInfo.startedMillis()) / 1000;
-    field(out, "redis_version", REDIS_VERSION);
+    field(out, "redis_version", CommandUtils.redisVersion(context));
     field(out, "flotilla_version", nodeInfo.version());
     field(out, "flotilla_commit", System.getProperty("flotilla.commit", "")); // set by the launcher
     field(out, "redis_git_sha1", "00000000");

@@ -116,7 +116,7 @@ final class ServerCommands {
             "lastsave",
             CommandUtils.prompt(
                 (session, argv) -> Reply.integer(session.context().wallMillis() / 1000)))
-        .immediate("lolwut", CommandUtils.prompt((session, argv) -> lolwut()))
+        .immediate("lolwut", CommandUtils.prompt((session, argv) -> lolwut(session)))
         .inOrder("monitor", CommandUtils.prompt(ServerCommands::monitor))
         .inOrder("shutdown", CommandUtils.prompt(this::shutdown))
         .inOrder("slowlog|get", CommandUtils.prompt(ServerCommands::slowLog))
@@ -143,7 +143,7 @@ final class ServerCommands {
     return new ReplicationInfo(nodeInfo, session.context().router().table()).role();
   }
 
-  private Reply lolwut() {
+  private Reply lolwut(Session session) {
     String boats =
         """
               |\\         |\\         |\\
@@ -155,7 +155,7 @@ final class ServerCommands {
     return CommandUtils.text(
         boats
             + "\nRedis ver. "
-            + InfoCommand.REDIS_VERSION
+            + CommandUtils.redisVersion(session.context())
             + ", Flotilla ver. "
             + nodeInfo.version()
             + "\n");
@@ -191,7 +191,8 @@ final class ServerCommands {
     SlowLog log = session.context().slowLog();
     return switch (argv.length) {
       case 2 -> CommandLogCommands.entries(log, DEFAULT_SLOWLOG_COUNT);
-      case 3 -> CommandLogCommands.withCount(argv[2], count -> CommandLogCommands.entries(log, count));
+      case 3 ->
+          CommandLogCommands.withCount(argv[2], count -> CommandLogCommands.entries(log, count));
       default -> RedisErrors.SYNTAX;
     };
   }

@@ -56,6 +56,7 @@ import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.command.CommandTable;
 import io.flotilla.statemachine.command.Meter;
+import io.flotilla.statemachine.command.RedisVersion;
 import io.flotilla.statemachine.commands.CommandGroups;
 import io.flotilla.statemachine.reply.Reply;
 import java.io.IOException;
@@ -340,6 +341,9 @@ final class ClientServer {
       }
       if (name.equals(Meter.MAX_STEPS_SETTING)) {
         return "Maximum work for one command, script or transaction, in steps of about 10 ns.";
+      }
+      if (name.equals(RedisVersion.SETTING)) {
+        return "The Redis version that clients and scripts see from feature level 3 on, or auto.";
       }
       return Stream.of(PlacementSetting.values())
           .filter(own -> own.key.equals(name))

@@ -55,11 +55,11 @@ class NodeCommandsTest {
       client
           .expect(
               "HELLO",
-              "[\"server\", \"redis\", \"version\", \"7.2.4\", \"proto\", 2, \"id\", 1, \"mode\","
+              "[\"server\", \"redis\", \"version\", \"8.8.0\", \"proto\", 2, \"id\", 1, \"mode\","
                   + " \"cluster\", \"role\", \"master\", \"modules\", []]")
           .expect(
               "HELLO 3 SETNAME me",
-              "{\"server\": \"redis\", \"version\": \"7.2.4\", \"proto\": 3, \"id\": 1, \"mode\":"
+              "{\"server\": \"redis\", \"version\": \"8.8.0\", \"proto\": 3, \"id\": 1, \"mode\":"
                   + " \"cluster\", \"role\": \"master\", \"modules\": []}")
           .expect("CLIENT GETNAME", "\"me\"")
           .expect("GET a", "nil")
@@ -402,7 +402,7 @@ class NodeCommandsTest {
       String info = client.call("INFO");
       for (String field :
           List.of(
-              "# Server\r\nredis_version:7.2.4\r\nflotilla_version:0.1.0\r\n",
+              "# Server\r\nredis_version:8.8.0\r\nflotilla_version:0.1.0\r\n",
               "redis_mode:cluster",
               "loading:0",
               "connected_clients:1",

@@ -4,6 +4,7 @@ import io.flotilla.proto.snapshot.ShardHead;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.Integers;
 import io.flotilla.statemachine.command.Meter;
+import io.flotilla.statemachine.command.RedisVersion;
 import io.flotilla.statemachine.datatypes.EncodingLimits;
 import io.flotilla.statemachine.keyspace.MemorySettings;
 import io.flotilla.statemachine.keyspace.NotificationConfig;
@@ -18,6 +19,7 @@ final class ReplicatedSettings implements SnapshotHeaderSection {
 
   private NotificationConfig notificationConfig = NotificationConfig.NONE;
   private long maxSteps = Meter.DEFAULT_MAX_STEPS;
+  private @Nullable RedisVersion pinnedVersion;
 
   /** Derived from the values for {@link #limitsLevel}; null after they change. */
   private @Nullable EncodingLimits limits;
@@ -48,6 +50,10 @@ final class ReplicatedSettings implements SnapshotHeaderSection {
   /** The step limit of one command, script or transaction. */
   long maxSteps() {
     return maxSteps;
+  }
+
+  RedisVersion redisVersion(int featureLevel) {
+    return RedisVersion.reported(featureLevel, pinnedVersion);
   }
 
   NotificationConfig notificationConfig() {
@@ -81,6 +87,7 @@ final class ReplicatedSettings implements SnapshotHeaderSection {
     NotificationConfig parsed =
         NotificationConfig.maybeOf(values.getOrDefault(NotificationConfig.SETTING, ""));
     notificationConfig = parsed == null ? NotificationConfig.NONE : parsed;
+    pinnedVersion = RedisVersion.pinnedBy(values);
     maxSteps = parseMaxSteps(values.get(Meter.MAX_STEPS_SETTING));
   }
 

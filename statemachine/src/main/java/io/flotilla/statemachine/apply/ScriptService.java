@@ -7,10 +7,10 @@ import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.command.ReadContext;
 import io.flotilla.statemachine.command.ScriptRunner;
 import io.flotilla.statemachine.reply.Reply;
-import io.flotilla.statemachine.scripting.LuaEngine;
 import io.flotilla.statemachine.scripting.compiler.Compiler;
 import io.flotilla.statemachine.scripting.functions.LibrarySet;
 import io.flotilla.statemachine.scripting.functions.RegisteredFunction;
+import io.flotilla.statemachine.scripting.functions.ScriptEnvironment;
 import io.flotilla.statemachine.scripting.functions.ScriptFlag;
 import io.flotilla.statemachine.scripting.functions.Shebang;
 import io.flotilla.statemachine.scripting.interpreter.Call;
@@ -43,17 +43,23 @@ final class ScriptService implements ScriptRunner {
   private final CommandExecutor executor;
   private ScriptCache cache;
   private ShardLibraries libraries;
+  private ReplicatedSettings settings;
+
+  /** The environment of the last call, which is kept until the reported version changes. */
+  private ScriptEnvironment environment = ScriptEnvironment.REDIS_7;
 
   ScriptService(CommandExecutor executor, ShardState state) {
     this.executor = executor;
     this.cache = state.scripts;
     this.libraries = state.libraries;
+    this.settings = state.settings;
   }
 
   /** Switches to this state. */
   void rebind(ShardState state) {
     cache = state.scripts;
     libraries = state.libraries;
+    settings = state.settings;
   }
 
   // ---------------------------------------------------------------- script cache
@@ -133,7 +139,7 @@ final class ScriptService implements ScriptRunner {
         compiled.flags(),
         call,
         (budget, host) -> {
-          Interpreter lua = LuaEngine.REDIS.start(budget, host);
+          Interpreter lua = environment(call).engine().start(budget, host);
           lua.globals().put(Globals.KEYS, RedisLibrary.table(budget, call.keys()));
           lua.globals().put(Globals.ARGV, RedisLibrary.table(budget, call.arguments()));
           @Nullable Object[] results = lua.run(lua.load(compiled.code()));
@@ -153,7 +159,14 @@ final class ScriptService implements ScriptRunner {
         function.flags(),
         call,
         (budget, host) ->
-            found.library().call(function, budget, host, call.keys(), call.arguments()));
+            found
+                .library()
+                .call(function, environment(call), budget, host, call.keys(), call.arguments()));
+  }
+
+  private ScriptEnvironment environment(Call call) {
+    environment = environment.reporting(settings.redisVersion(call.context().featureLevel()));
+    return environment;
   }
 
   /** A script or function that is ready to run. */

@@ -1,5 +1,6 @@
 package io.flotilla.statemachine.scripting;
 
+import io.flotilla.statemachine.command.RedisVersion;
 import io.flotilla.statemachine.scripting.compiler.Compiler;
 import io.flotilla.statemachine.scripting.compiler.FunctionCode;
 import io.flotilla.statemachine.scripting.interpreter.Globals;
@@ -28,8 +29,9 @@ import java.util.List;
  * </pre>
  */
 public final class LuaEngine {
-  /** The engine with all libraries that Redis provides to scripts. */
-  public static final LuaEngine REDIS = new LuaEngine(RedisLibrary.allRedisLibraries());
+  /** The engine with all libraries that Redis provides to scripts, reporting Redis 7.2. */
+  public static final LuaEngine REDIS =
+      new LuaEngine(RedisLibrary.allRedisLibraries(RedisVersion.REDIS_7));
 
   private final Globals globals;
 

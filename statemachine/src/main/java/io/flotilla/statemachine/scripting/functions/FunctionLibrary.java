@@ -6,7 +6,6 @@ import io.flotilla.statemachine.command.DeterministicRandom;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.scripting.LuaEngine;
 import io.flotilla.statemachine.scripting.compiler.FunctionCode;
-import io.flotilla.statemachine.scripting.interpreter.Globals;
 import io.flotilla.statemachine.scripting.interpreter.Host;
 import io.flotilla.statemachine.scripting.interpreter.Interpreter;
 import io.flotilla.statemachine.scripting.libraries.RedisLibrary;
@@ -23,7 +22,9 @@ import org.jspecify.annotations.Nullable;
  * its closures, so a function can pass state to the next call through a local of the library. Here
  * that would make a replica diverge after it was restored from a snapshot or served an FCALL_RO.
  * Each invocation therefore reruns the top level. As in Redis, the top level can access only {@code
- * redis.register_function} and a few constants, so its outcome is always the same.
+ * redis.register_function} and a few constants, so its outcome depends only on the reported Redis
+ * version. Loading always reports 7.2.4, so that a stored library stays valid and keeps its list of
+ * functions when the reported version changes.
  */
 public final class FunctionLibrary {
   /**
@@ -33,12 +34,6 @@ public final class FunctionLibrary {
   private static final long MAX_STEPS = 1_000_000;
 
   private static final long MAX_BYTES = 16L << 20;
-
-  /** The globals visible to a library's top level. */
-  private static final Globals TOP_LEVEL =
-      LuaEngine.REDIS.restrictedTo(
-          RedisLibrary.withoutCommands()
-              .function("register_function", FunctionRegistrations::register));
 
   private static final Host UNREACHABLE =
       new Host() {
@@ -86,7 +81,8 @@ public final class FunctionLibrary {
     String errorPrefix = "ERR Error registering functions: ";
     Budget budget = new Budget(MAX_STEPS, MAX_BYTES);
     try {
-      return FunctionRegistrations.all(TOP_LEVEL.start(budget, UNREACHABLE), code);
+      return FunctionRegistrations.all(
+          ScriptEnvironment.REDIS_7.libraryTopLevel().start(budget, UNREACHABLE), code);
     } catch (LuaError error) {
       throw new CommandException(errorPrefix + RedisLibrary.errorMessage(error));
     } catch (BudgetExceeded overrun) {
@@ -125,13 +121,19 @@ public final class FunctionLibrary {
    */
   public Reply call(
       RegisteredFunction function,
+      ScriptEnvironment environment,
       Budget budget,
       Host host,
       List<byte[]> keys,
       List<byte[]> arguments) {
-    Interpreter lua = TOP_LEVEL.start(budget, host);
+    Interpreter lua = environment.libraryTopLevel().start(budget, host);
     Object callback = FunctionRegistrations.callback(lua, code, function);
-    LuaEngine.REDIS.exposeAllGlobals(lua);
+    if (callback == null) {
+      return new Reply.Error(
+          "ERR the library does not register this function under the reported Redis version;"
+              + " register it unconditionally and check the version inside it");
+    }
+    environment.engine().exposeAllGlobals(lua);
     @Nullable Object[] results =
         lua.run(callback, RedisLibrary.table(budget, keys), RedisLibrary.table(budget, arguments));
     return RedisLibrary.reply(lua, results.length == 0 ? null : results[0]);

@@ -1,5 +1,6 @@
 package io.flotilla.statemachine.scripting.functions;
 
+import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.scripting.compiler.FunctionCode;
 import io.flotilla.statemachine.scripting.interpreter.Call;
 import io.flotilla.statemachine.scripting.interpreter.Interpreter;
@@ -8,6 +9,7 @@ import io.flotilla.statemachine.scripting.values.LuaFunction;
 import io.flotilla.statemachine.scripting.values.LuaString;
 import io.flotilla.statemachine.scripting.values.LuaTable;
 import io.flotilla.statemachine.scripting.values.Values;
+import java.util.Arrays;
 import java.util.EnumSet;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -47,27 +49,32 @@ final class FunctionRegistrations {
   private long textBytes;
   private int count;
   private int targetIndex = NONE;
+  private byte[] targetName = {};
   private @Nullable Object targetCallback;
   private boolean finished;
 
   /** Runs a library's top level for the first time and returns its validated functions. */
   static List<RegisteredFunction> all(Interpreter lua, FunctionCode library) {
-    return List.copyOf(run(lua, library, NONE).functions.values());
+    return List.copyOf(run(lua, library, null).functions.values());
   }
 
   /**
-   * Reruns the top level and returns one function as a Lua value. Skips validation because the
-   * outcome is the same.
+   * Reruns the top level, without validation, and returns one function as a Lua value. Returns null
+   * if the top level no longer registers it, because it depends on the reported Redis version.
    */
-  static Object callback(Interpreter lua, FunctionCode library, RegisteredFunction function) {
-    return Objects.requireNonNull(
-        run(lua, library, function.index()).targetCallback, function.name());
+  static @Nullable Object callback(
+      Interpreter lua, FunctionCode library, RegisteredFunction function) {
+    return run(lua, library, function).targetCallback;
   }
 
-  private static FunctionRegistrations run(Interpreter lua, FunctionCode library, int targetIndex) {
+  private static FunctionRegistrations run(
+      Interpreter lua, FunctionCode library, @Nullable RegisteredFunction target) {
     FunctionRegistrations registrations =
         lua.state(FunctionRegistrations.class, FunctionRegistrations::new);
-    registrations.targetIndex = targetIndex;
+    if (target != null) {
+      registrations.targetIndex = target.index();
+      registrations.targetName = Ascii.bytes(target.name());
+    }
     lua.run(lua.load(library));
     registrations.finished = true;
     return registrations;
@@ -87,11 +94,22 @@ final class FunctionRegistrations {
           call.count() == 1
               ? registrations.fromNamedArguments(call)
               : registrations.fromPositionalArguments(call));
-    } else if (registrations.targetIndex == registrations.count) {
+    } else if (registrations.isTarget(call)) {
       registrations.targetCallback =
           call.count() == 1 ? call.table(1).get(CALLBACK) : call.value(2);
     }
     registrations.count++;
+  }
+
+  /** Compares names, because the order of the registrations may depend on the Redis version. */
+  private boolean isTarget(Call call) {
+    if (targetCallback != null || count >= MAX_FUNCTIONS) {
+      return false;
+    }
+    Object name = call.count() == 1 ? call.table(1).get(NAME) : call.value(1);
+    return name instanceof LuaString text
+        ? Arrays.equals(text.bytes(), targetName)
+        : count == targetIndex; // a number, which loading converted to a name
   }
 
   private void add(Call call, RegisteredFunction function) {

@@ -4,6 +4,7 @@ import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.Doubles;
 import io.flotilla.statemachine.bytes.Sha1;
 import io.flotilla.statemachine.command.FeatureLevel;
+import io.flotilla.statemachine.command.RedisVersion;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.scripting.interpreter.Call;
 import io.flotilla.statemachine.scripting.interpreter.Interpreter;
@@ -26,11 +27,6 @@ import org.jspecify.annotations.Nullable;
  * would log the message, and again on every replay.
  */
 public final class RedisLibrary {
-  /** The Redis version whose behavior and messages are reproduced. */
-  private static final String VERSION = "7.2.4";
-
-  private static final int VERSION_NUMBER = 0x070204;
-
   private static final int LOG_WARNING = 3;
   private static final int REPL_ALL = 3;
 
@@ -48,17 +44,17 @@ public final class RedisLibrary {
   private RedisLibrary() {}
 
   /** All libraries that Redis adds to the standard ones. */
-  public static List<Library> allRedisLibraries() {
+  public static List<Library> allRedisLibraries(RedisVersion version) {
     return List.of(
-        library(),
+        library(version),
         BitLibrary.library(),
         JsonLibrary.library(),
         MessagePackLibrary.library(),
         StructLibrary.library());
   }
 
-  private static Library library() {
-    return withoutCommands()
+  private static Library library(RedisVersion version) {
+    return withoutCommands(version)
         .function("call", call -> run(call, true))
         .function("pcall", call -> run(call, false))
         .function("acl_check_cmd", RedisLibrary::aclCheckCmd)
@@ -78,15 +74,15 @@ public final class RedisLibrary {
   }
 
   /** The subset of {@code redis} that is also available while a function library is loading. */
-  public static Library withoutCommands() {
+  public static Library withoutCommands(RedisVersion version) {
     return Library.named("redis")
         .function("log", RedisLibrary::log)
         .value("LOG_DEBUG", 0)
         .value("LOG_VERBOSE", 1)
         .value("LOG_NOTICE", 2)
         .value("LOG_WARNING", LOG_WARNING)
-        .value("REDIS_VERSION", LuaString.constant(VERSION))
-        .value("REDIS_VERSION_NUM", VERSION_NUMBER);
+        .value("REDIS_VERSION", LuaString.constant(version.toString()))
+        .value("REDIS_VERSION_NUM", version.number());
   }
 
   // ---------------------------------------------------------------- commands
