@@ -9,7 +9,6 @@ import io.flotilla.statemachine.commands.CommandFacts;
 import io.flotilla.statemachine.commands.CommandGroups;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.regex.Pattern;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -18,12 +17,6 @@ import org.junit.jupiter.api.Test;
  */
 final class CommandTableTest {
   private static final CommandTable TABLE = NodeCommands.table(CommandGroups.ALL);
-
-  /** Commands that may still be unknown. */
-  private static final Pattern PLANNED =
-      Pattern.compile(
-          "delex|delifeq|digest|increx|msetex|hgetdel|hgetex|hsetex|xackdel|xcfgset|xdelex"
-              + "|xidmprecord|xnack");
 
   @Test
   void commandMetadataMatchesRedis() {
@@ -49,8 +42,7 @@ final class CommandTableTest {
     try (TestNode node = TestNode.leading(1);
         var client = node.connect()) {
       for (String name : CommandFacts.all().keySet()) {
-        if (TABLE.all().stream().noneMatch(command -> command.fullName().equals(name))
-            && !PLANNED.matcher(name).matches()) {
+        if (TABLE.all().stream().noneMatch(command -> command.fullName().equals(name))) {
           String reply = client.call(name.replace('|', ' '));
           if (!reply.contains("is not supported on Flotilla: ")
               && !reply.contains("this version of Flotilla does not have ")) {

@@ -80,6 +80,10 @@ final class SubscriberCounterTest {
 
   private final class Subscriptions implements PubSubListener {
     @Override
+    public void notifyFieldEvent(
+        NotificationConfig config, String event, byte[] key, List<byte[]> fields) {}
+
+    @Override
     public boolean hasSubscribers() {
       return true;
     }

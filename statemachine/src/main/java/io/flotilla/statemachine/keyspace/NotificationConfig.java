@@ -64,7 +64,8 @@ public record NotificationConfig(String letters) {
 
   /** Whether it has a letter that versions below feature level 3 cannot parse. */
   public boolean needsRedis8() {
-    return hasSubkeyChannels() || OF_REDIS_8.chars().anyMatch(letter -> letters.indexOf(letter) >= 0);
+    return hasSubkeyChannels()
+        || OF_REDIS_8.chars().anyMatch(letter -> letters.indexOf(letter) >= 0);
   }
 
   /** The value as CONFIG GET shows it. */

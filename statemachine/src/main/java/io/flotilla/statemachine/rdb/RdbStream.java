@@ -98,13 +98,13 @@ final class RdbStream {
       group(stream);
     }
     if (type >= RdbType.STREAM_4) {
-      producers();
+      producers(stream);
     }
     return stream;
   }
 
   /** Redis writes this for every stream. It is kept only if the stream has made use of it. */
-  private void producers() {
+  private void producers(StreamValue stream) {
     StreamProducers producers = new StreamProducers(source.length(), source.length());
     for (long remaining = source.count(); remaining > 0; remaining--) {
       byte[] producer = source.string();
