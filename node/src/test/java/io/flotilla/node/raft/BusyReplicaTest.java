@@ -8,11 +8,8 @@ import io.flotilla.node.consensus.LogPosition;
 import io.flotilla.node.raft.storage.SnapshotFiles;
 import io.flotilla.node.raft.transport.RaftLinks.Subject;
 import io.flotilla.statemachine.ids.NodeId;
-import java.lang.management.LockInfo;
-import java.lang.management.ManagementFactory;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
@@ -52,7 +49,7 @@ class BusyReplicaTest {
       SnapshotFiles files = cluster.snapshots(node, catchingUp);
       synchronized (files) { // Installing a snapshot takes this monitor while holding Ratis's lock.
         begins.complete(null);
-        await("the snapshot arrives").until(() -> hasBlockedThread(files));
+        await("the snapshot arrives").until(() -> !BlockedThreads.on(files).isEmpty());
         assertGroupServes(cluster, other, node);
       }
       cluster.awaitApplied(node, catchingUp, last.index());
@@ -189,15 +186,5 @@ class BusyReplicaTest {
     long last = cluster.write(group, "last").index();
     cluster.others(leader).forEach(follower -> cluster.awaitApplied(follower, group, last));
     assertThat(cluster.log(leader, group).currentTerm()).isEqualTo(term);
-  }
-
-  private static boolean hasBlockedThread(Object lock) {
-    return Arrays.stream(ManagementFactory.getThreadMXBean().dumpAllThreads(false, false))
-        .anyMatch(thread -> {
-          LockInfo waits = thread.getLockInfo();
-          return thread.getThreadState() == Thread.State.BLOCKED
-              && waits != null
-              && waits.getIdentityHashCode() == System.identityHashCode(lock);
-        });
   }
 }

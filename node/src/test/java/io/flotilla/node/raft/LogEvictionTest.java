@@ -8,6 +8,8 @@ import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.testing.TestTimeouts;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.lang.reflect.Field;
+import java.lang.reflect.Method;
 import java.nio.file.Path;
 import java.util.List;
 import org.apache.ratis.server.RaftServer;
@@ -42,6 +44,45 @@ final class LogEvictionTest {
       assertThat(cluster.host(leader).evictConsumedSegments()).isZero();
       assertThat(cluster.division(leader, group).getRaftLog().get(1).getIndex()).isEqualTo(1);
     }
+  }
+
+  /** A new leader has evicted entries that it did not need as a follower. */
+  @Test
+  void appenderThreadLoadsEvictedEntriesForSlightlyLaggingFollower(@TempDir Path directory)
+      throws Exception {
+    try (RaftCluster cluster = RaftCluster.ofJournals(directory, 3, RaftCluster.stable())) {
+      GroupId group = cluster.createGroup();
+      long first = cluster.write(group, "first").index();
+      NodeId lagging = cluster.others(cluster.leader(group)).getFirst();
+      NodeId successor = cluster.others(cluster.leader(group)).getLast();
+      cluster.awaitApplied(lagging, group, first);
+      cluster.stop(lagging);
+      long last = 0;
+      for (int i = 0; i < 10; i++) { // one and a half segments
+        last = cluster.write(group, "x".repeat(40_000)).index();
+      }
+      await().until(() -> cluster.host(successor).evictConsumedSegments() == 1);
+      cluster.transferLeadership(group, successor);
+
+      Object segment = segmentOf(cluster.division(successor, group), first);
+      synchronized (segment) { // Loading a segment takes its monitor.
+        cluster.start(lagging);
+        List<String> loading =
+            await("a load").until(() -> BlockedThreads.on(segment), names -> !names.isEmpty());
+
+        assertThat(loading).singleElement().asString().contains("LogAppenderDaemon");
+      }
+      cluster.awaitApplied(lagging, group, last);
+    }
+  }
+
+  private static Object segmentOf(RaftServer.Division replica, long index)
+      throws ReflectiveOperationException {
+    Field cache = replica.getRaftLog().getClass().getDeclaredField("cache");
+    cache.setAccessible(true);
+    Method getSegment = cache.getType().getDeclaredMethod("getSegment", long.class);
+    getSegment.setAccessible(true);
+    return getSegment.invoke(cache.get(replica.getRaftLog()), index);
   }
 
   /** Closing a log joins its cache eviction thread, which may need the log's write lock. */

@@ -28,6 +28,7 @@ import org.apache.ratis.server.leader.LeaderState;
 import org.apache.ratis.server.leader.LogAppenderBase;
 import org.apache.ratis.server.raftlog.RaftLog;
 import org.apache.ratis.server.raftlog.RaftLogIOException;
+import org.apache.ratis.server.raftlog.segmented.SegmentedRaftLog;
 import org.apache.ratis.statemachine.SnapshotInfo;
 import org.apache.ratis.thirdparty.com.google.protobuf.InvalidProtocolBufferException;
 import org.apache.ratis.util.Timestamp;
@@ -77,7 +78,7 @@ public final class LinkedAppender extends LogAppenderBase {
   private static final long MAX_IN_FLIGHT_BYTES = 8L << 20;
 
   /**
-   * The appending thread sends directly to a follower that lags by at most this many entries, since
+   * The appending thread sends directly to a follower that lags by at most this many entries, if
    * they are in memory.
    */
   private static final long MAX_DIRECT_SEND_LAG = MAX_IN_FLIGHT + 4;
@@ -190,16 +191,12 @@ public final class LinkedAppender extends LogAppenderBase {
       if (isHeldBack()) {
         return;
       }
-      if (!isNearlyCaughtUp()) {
-        super.notifyLogAppender();
-        return;
-      }
       if (!buildLock.tryLock()) {
         super.notifyLogAppender();
         return;
       }
       try {
-        sendEntries();
+        sendEntries(false);
       } catch (RaftLogIOException | RuntimeException e) {
         // The appender thread will hit the same error, and Ratis then creates a new appender.
         super.notifyLogAppender();
@@ -237,20 +234,28 @@ public final class LinkedAppender extends LogAppenderBase {
     }
   }
 
-  /**
-   * Whether all entries that the follower lacks are certainly in memory, and it needs no snapshot.
-   */
+  /** Whether the follower lacks only a few entries, all in memory, and needs no snapshot. */
   private boolean isNearlyCaughtUp() {
     RaftLog raftLog = getRaftLog();
     long next = getFollower().getNextIndex();
     return raftLog.getNextIndex() - next <= MAX_DIRECT_SEND_LAG
         && next > raftLog.getStartIndex()
-        && !getLeaderState().isFollowerBootstrapping(getFollower());
+        && !getLeaderState().isFollowerBootstrapping(getFollower())
+        && ((SegmentedRaftLog) raftLog).isCachedFrom(next);
   }
 
-  /** Builds and sends appends while there are entries to send. Requires {@link #buildLock}. */
-  private void sendEntries() throws RaftLogIOException {
+  /**
+   * Builds and sends appends while there are entries to send. Requires {@link #buildLock}.
+   *
+   * @param mayBlock if false, entries that may have to be read from disk are left to the appender
+   *     thread
+   */
+  private void sendEntries(boolean mayBlock) throws RaftLogIOException {
     while (hasAppendEntries() && !isHeldBack()) {
+      if (!mayBlock && !isNearlyCaughtUp()) {
+        super.notifyLogAppender();
+        return;
+      }
       long currentGeneration;
       long call;
       synchronized (lock) {
@@ -517,7 +522,7 @@ public final class LinkedAppender extends LogAppenderBase {
         } else {
           buildLock.lock();
           try {
-            sendEntries();
+            sendEntries(true);
           } finally {
             buildLock.unlock();
           }
