@@ -255,7 +255,11 @@ final class LargeValueSplitter {
   }
 
   private long stream(StreamValue stream) {
-    if (packsEntries) {
+    if (stream.size() == 0) { // XSETID needs the key, and overwrites what this XADD leaves behind
+      VariadicCommand create = new VariadicCommand("XADD", "MAXLEN", "0", "0-1");
+      create.add(ImportBatch.arg("f"), ImportBatch.arg("v"));
+      create.end();
+    } else if (packsEntries) {
       StreamBlockSequence.write(stream, PAYLOAD_BYTES, this::append, this::xadd);
     } else {
       stream.visit(

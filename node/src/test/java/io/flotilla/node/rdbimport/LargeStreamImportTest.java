@@ -138,6 +138,22 @@ final class LargeStreamImportTest {
     assertThat(previous.count("XCLAIM")).isEqualTo(20);
   }
 
+  @Test
+  void emptyStreamWithLargeProducerStateIsImported() throws IOException {
+    Shard source = new Shard();
+    for (int i = 0; i < 100; i++) {
+      source.call("XADD s MAXLEN 0 IDMP p " + "m".repeat(20_000) + i + " * f 1");
+    }
+    source.call("XGROUP CREATE s group 0");
+    Shard shard = new Shard();
+    shard.file = file(source);
+
+    shard.load(FeatureLevel.REDIS_8);
+
+    assertThat(shard.count("XSETID")).as("the stream was split").isEqualTo(1);
+    assertThat(file(shard)).as("the dump").isEqualTo(shard.file);
+  }
+
   /** Entries with changing fields and sizes, one that is too large for a payload, and a group. */
   private static Shard source() {
     Shard source = new Shard();
