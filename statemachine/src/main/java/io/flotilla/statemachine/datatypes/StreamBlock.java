@@ -35,7 +35,9 @@ import org.jspecify.annotations.Nullable;
  * <p>A block can only be read forward; reverse iteration first records the entry offsets. Blocks
  * are written to snapshots verbatim, so the golden snapshot bytes fix this format.
  *
- * <p>Invariant: IDs ascend and are between the block's ID and the newest ID, inclusive.
+ * <p>Invariant: IDs ascend and are between the block's ID and the newest ID, inclusive. The newest
+ * ID is only an upper bound: once that entry is removed, XSETID can lower the stream's last ID, and
+ * later blocks can then start below it.
  */
 final class StreamBlock {
   private static final VarHandle LONG =

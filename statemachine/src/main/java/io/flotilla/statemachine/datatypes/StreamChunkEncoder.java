@@ -229,7 +229,7 @@ final class StreamChunkEncoder implements ElementChunks {
       if (block == null || (newest != null && !StreamBlock.id(block).isAfter(newest))) {
         throw new CorruptException("stream block is malformed or out of order");
       }
-      newest = StreamBlock.newest(block);
+      newest = StreamValue.lastEntryId(block);
       stream.restore(block);
     }
     stream.setMetadata(lastId, entriesAdded, maxDeletedId);
@@ -248,11 +248,13 @@ final class StreamChunkEncoder implements ElementChunks {
     for (long i = 0; i < count; i++) {
       ByteSource header = new ByteSource(source.block());
       byte[] name = header.block();
+      List<StreamProducers.Message> messages = new ArrayList<>();
       for (long remaining = header.varint(); remaining > 0; remaining--) {
         ByteSource message = new ByteSource(source.block());
-        producers.add(name, message.block(), readId(message));
+        messages.add(new StreamProducers.Message(name, message.block(), readId(message)));
         message.end();
       }
+      producers.addOfOneProducer(messages);
       header.end();
     }
     producers.setCounters(added, producers.duplicates());

@@ -2,7 +2,9 @@ package io.flotilla.statemachine.datatypes;
 
 import java.util.Arrays;
 import java.util.Comparator;
+import java.util.IdentityHashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.TreeMap;
 import java.util.TreeSet;
@@ -18,6 +20,8 @@ import org.jspecify.annotations.Nullable;
  * writes ({@link #removeExpired}); until then they count as used memory.
  *
  * <p>Invariant: every producer has a message, and {@code all} holds the messages of all producers.
+ *
+ * <p>Names can be long and are metered once each, so no method looks one up for every message.
  */
 public final class StreamProducers {
   /** Redis's default for both limits. */
@@ -45,6 +49,8 @@ public final class StreamProducers {
   /** Numbers of producers and messages. */
   public record Counts(long producers, long messages) {}
 
+  private static final Comparator<byte[]> BY_BYTES = Arrays::compareUnsigned;
+
   private static final Comparator<Message> OLDEST_FIRST =
       Comparator.comparing(Message::id)
           .thenComparing(Message::producer, Arrays::compareUnsigned)
@@ -52,16 +58,24 @@ public final class StreamProducers {
 
   private static final class Producer {
     final byte[] name;
-    final TreeMap<byte[], Message> byIid = new TreeMap<>(Arrays::compareUnsigned);
-    final TreeSet<Message> oldestFirst = new TreeSet<>(OLDEST_FIRST);
+    final TreeMap<byte[], Message> byIid;
+    final TreeSet<Message> oldestFirst;
 
     Producer(byte[] name) {
       this.name = name;
+      byIid = new TreeMap<>(BY_BYTES);
+      oldestFirst = new TreeSet<>(OLDEST_FIRST);
+    }
+
+    Producer(Producer original) {
+      name = original.name;
+      byIid = new TreeMap<>(original.byIid);
+      oldestFirst = new TreeSet<>(original.oldestFirst);
     }
   }
 
-  private final TreeMap<byte[], Producer> producers = new TreeMap<>(Arrays::compareUnsigned);
-  private final TreeSet<Message> all = new TreeSet<>(OLDEST_FIRST);
+  private final TreeMap<byte[], Producer> producers = new TreeMap<>(BY_BYTES);
+  private final TreeMap<Message, Producer> all = new TreeMap<>(OLDEST_FIRST);
   private int durationSeconds;
   private int maxSize;
   private long added;
@@ -125,12 +139,10 @@ public final class StreamProducers {
 
   /** Adds a message in place of one with the same idempotent ID, or of a full producer's oldest. */
   public void add(byte[] producerName, byte[] iid, StreamId id) {
-    Producer producer = producers.get(producerName);
-    if (producer == null) {
-      producer = new Producer(producerName);
-      producers.put(producerName, producer);
-      nameBytes += producerName.length;
-    }
+    add(findOrCreate(producerName), iid, id);
+  }
+
+  private void add(Producer producer, byte[] iid, StreamId id) {
     Message replaced = producer.byIid.get(iid);
     if (replaced != null) {
       remove(producer, replaced);
@@ -140,9 +152,27 @@ public final class StreamProducers {
     Message message = new Message(producer.name, iid, id);
     producer.byIid.put(iid, message);
     producer.oldestFirst.add(message);
-    all.add(message);
+    all.put(message, producer);
     nameBytes += iid.length;
     added++;
+  }
+
+  /** Adds messages that all have the same producer. */
+  void addOfOneProducer(List<Message> messages) {
+    if (!messages.isEmpty()) {
+      Producer producer = findOrCreate(messages.getFirst().producer);
+      messages.forEach(message -> add(producer, message.iid, message.id));
+    }
+  }
+
+  private Producer findOrCreate(byte[] name) {
+    Producer producer = producers.get(name);
+    if (producer == null) {
+      producer = new Producer(name);
+      producers.put(name, producer);
+      nameBytes += name.length;
+    }
+    return producer;
   }
 
   private void remove(Producer producer, Message message) {
@@ -157,16 +187,15 @@ public final class StreamProducers {
     return latest >= 0 && Long.compareUnsigned(message.id.ms(), latest) <= 0;
   }
 
-  private Producer producerOf(Message message) {
-    return Objects.requireNonNull(producers.get(message.producer));
-  }
-
   /** Removes up to this many expired messages, and returns their number. */
   public int removeExpired(long nowMillis, int limit) {
     int removed = 0;
-    for (; removed < limit && !all.isEmpty() && isExpired(all.first(), nowMillis); removed++) {
-      Producer producer = producerOf(all.first());
-      remove(producer, all.first());
+    for (; removed < limit && !all.isEmpty() && isExpired(all.firstKey(), nowMillis); removed++) {
+      Map.Entry<Message, Producer> oldest = all.pollFirstEntry();
+      Producer producer = oldest.getValue();
+      producer.oldestFirst.removeFirst();
+      producer.byIid.remove(oldest.getKey().iid);
+      nameBytes -= oldest.getKey().iid.length;
       if (producer.byIid.isEmpty()) {
         producers.remove(producer.name);
         nameBytes -= producer.name.length;
@@ -184,12 +213,13 @@ public final class StreamProducers {
   public Counts live(long nowMillis) {
     long liveProducers = producers.size();
     long liveMessages = all.size();
-    for (Message message : all) {
+    for (Map.Entry<Message, Producer> entry : all.entrySet()) {
+      Message message = entry.getKey();
       if (!isExpired(message, nowMillis)) {
         break;
       }
       liveMessages--;
-      if (OLDEST_FIRST.compare(message, producerOf(message).oldestFirst.last()) == 0) {
+      if (OLDEST_FIRST.compare(message, entry.getValue().oldestFirst.last()) == 0) {
         liveProducers--;
       }
     }
@@ -206,13 +236,20 @@ public final class StreamProducers {
   /** Adds the messages of another state, and takes over its limits and counters. */
   public void addAll(StreamProducers other) {
     configure(other.durationSeconds, other.maxSize);
-    other.all.forEach(message -> add(message.producer, message.iid, message.id));
+    other.forEachProducer(this::addOfOneProducer);
     setCounters(other.added, other.duplicates);
   }
 
+  /** Compares nothing: an empty sorted collection takes over a sorted one in linear time. */
   StreamProducers copy() {
     StreamProducers copy = new StreamProducers(durationSeconds, maxSize);
-    copy.addAll(this);
+    IdentityHashMap<Producer, Producer> copies = new IdentityHashMap<>();
+    copy.producers.putAll(producers);
+    copy.producers.replaceAll((name, producer) -> copies.computeIfAbsent(producer, Producer::new));
+    copy.all.putAll(all);
+    copy.all.replaceAll((message, producer) -> Objects.requireNonNull(copies.get(producer)));
+    copy.nameBytes = nameBytes;
+    copy.setCounters(added, duplicates);
     return copy;
   }
 

@@ -145,7 +145,8 @@ public final class StreamValue implements Value {
     return cached;
   }
 
-  private static StreamId lastEntryId(Leaf block) {
+  /** The ID of the last entry that is still in the block. */
+  static StreamId lastEntryId(Leaf block) {
     if (StreamBlock.deletedCount(block) == 0) {
       return StreamBlock.newest(block);
     }
@@ -341,15 +342,21 @@ public final class StreamValue implements Value {
     return before - size();
   }
 
-  /** Removes the entries before this ID; otherwise like {@link #trimToLength}. */
-  public long trimBefore(StreamId id, boolean wholeBlocks, long limit) {
+  /**
+   * Removes the entries before this ID; otherwise like {@link #trimToLength}.
+   *
+   * @param checksNextBlock whether the trim continues past a block that once held a greater ID than
+   *     this one if the next block does not start after it, which XSETID makes possible
+   */
+  public long trimBefore(StreamId id, boolean wholeBlocks, long limit, boolean checksNextBlock) {
     long before = size();
     while (!blocks.isEmpty()) {
       Leaf block = blocks.leaf(blocks.first());
       if (limit > 0 && before - size() + block.count > limit) {
         break;
       }
-      if (id.isAfter(StreamBlock.newest(block))) {
+      if (id.isAfter(StreamBlock.newest(block))
+          || (checksNextBlock && floor(id) != blocks.first())) {
         removeFirstBlock();
         continue;
       }
@@ -596,7 +603,7 @@ public final class StreamValue implements Value {
       StreamBlock.validate(block);
       StreamId id = StreamBlock.id(block);
       LeafSequence.check(last == null || id.isAfter(last), "blocks are not in ascending order");
-      last = StreamBlock.newest(block);
+      last = lastEntryId(block);
     }
     LeafSequence.check(
         last == null || !last.isAfter(lastId), "entry ID is greater than the last ID");

@@ -123,7 +123,7 @@ class StreamValueTest {
             StreamId id = someId(random, model);
             int before = model.size();
             model.headMap(id).clear();
-            assertThat(stream.trimBefore(id, false, 0)).isEqualTo(before - model.size());
+            assertThat(stream.trimBefore(id, false, 0, true)).isEqualTo(before - model.size());
           }
         }
         case 3 -> {
@@ -353,8 +353,8 @@ class StreamValueTest {
       large.add(new StreamId(i, 0), fields("field", "v".repeat(1000)), LIMITS);
     }
     assertThat(large.blockCount()).as("four 1000-byte entries per block").isEqualTo(2);
-    assertThat(large.trimBefore(new StreamId(4, 0), true, 0)).isEqualTo(0);
-    assertThat(large.trimBefore(new StreamId(5, 0), true, 0)).isEqualTo(4);
+    assertThat(large.trimBefore(new StreamId(4, 0), true, 0, true)).isEqualTo(0);
+    assertThat(large.trimBefore(new StreamId(5, 0), true, 0, true)).isEqualTo(4);
     large.add(new StreamId(9, 0), fields("giant", "v".repeat(100_000)), LIMITS);
     assertThat(large.blockCount()).isEqualTo(2);
   }

@@ -126,7 +126,7 @@ final class StreamWriteCommands {
       StreamProducerCommands.record(context, stream, message.producer(), iid, id);
     }
     context.changed(key, stream, NotificationClass.STREAM, "xadd");
-    if (trim.apply(stream, context.meter()) > 0) {
+    if (trim.apply(stream, context.meter(), context.featureLevel()) > 0) {
       context.changed(key, stream, NotificationClass.STREAM, "xtrim");
     }
     return StreamIds.reply(id);
@@ -173,7 +173,7 @@ final class StreamWriteCommands {
     if (stream == null) {
       return Reply.ZERO;
     }
-    long trimmed = trim.apply(stream, context.meter());
+    long trimmed = trim.apply(stream, context.meter(), context.featureLevel());
     if (trimmed > 0) {
       context.changed(key, stream, NotificationClass.STREAM, "xtrim");
     }

@@ -168,7 +168,7 @@ record TrimOptions(
   }
 
   /** Trims the stream. Returns the number of entries removed. */
-  long apply(StreamValue stream, Meter meter) {
+  long apply(StreamValue stream, Meter meter, int featureLevel) {
     if (policy != ReferencePolicy.KEEPREF) {
       return applyByEntry(stream, meter);
     }
@@ -176,7 +176,8 @@ record TrimOptions(
         switch (strategy) {
           case NONE -> 0;
           case MAXLEN -> stream.trimToLength(length, approximate, limit);
-          case MINID -> stream.trimBefore(minId, approximate, limit);
+          case MINID ->
+              stream.trimBefore(minId, approximate, limit, featureLevel >= FeatureLevel.REDIS_8);
         };
     meter.worked(trimmed == 0 ? 0 : StreamCosts.LOOKUP_STEPS + trimmed);
     return trimmed;
