@@ -2,6 +2,7 @@ package io.flotilla.node.raft;
 
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.flotilla.node.consensus.GroupId;
 import java.lang.reflect.InvocationHandler;
@@ -21,7 +22,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A follower's reply can move its next index while another thread builds its next request. */
+/** The follower's next index and the log can change while a thread builds the next request. */
 @Tag("cluster")
 final class AppendRequestRaceTest {
   @Test
@@ -59,18 +60,53 @@ final class AppendRequestRaceTest {
     }
   }
 
+  /** A purge can end the reading of a batch after its first entries. */
+  @Test
+  void failedRequestLeavesNoEntriesForTheNext(@TempDir Path dir) throws Exception {
+    try (RaftCluster cluster = RaftCluster.ofJournals(dir, 1, RaftCluster.stable())) {
+      GroupId group = cluster.createGroup();
+      long first = cluster.write(group, "first").index();
+      cluster.write(group, "second");
+      FollowerInfo follower =
+          fake(
+              FollowerInfo.class,
+              (self, method, args) -> method.getName().equals("getName") ? "follower" : first);
+      LeaderState leader =
+          fake(
+              LeaderState.class,
+              (self, method, args) ->
+                  AppendEntriesRequestProto.newBuilder()
+                      .addEntries((LogEntryProto) ((List<?>) args[1]).getFirst())
+                      .build());
+      Appender appender =
+          new Appender(cluster.division(cluster.leader(group), group), leader, follower);
+      appender.callsUntilFailure = 3; // One call at the start, and one before each entry.
+      assertThatThrownBy(() -> appender.newAppendEntriesRequest(1, false)).hasMessage("injected");
+
+      AppendEntriesRequestProto request =
+          requireNonNull(appender.newAppendEntriesRequest(2, false));
+
+      assertThat(request.getEntries(0).getIndex()).isEqualTo(first);
+    }
+  }
+
   private static <T> T fake(Class<T> type, InvocationHandler handler) {
     return type.cast(Proxy.newProxyInstance(type.getClassLoader(), new Class<?>[] {type}, handler));
   }
 
   /** An appender that only builds requests, and never has a heartbeat due. */
   private static final class Appender extends LogAppenderBase {
+    int callsUntilFailure;
+
     Appender(RaftServer.Division server, LeaderState leader, FollowerInfo follower) {
       super(server, leader, follower);
     }
 
     @Override
     public long getHeartbeatWaitTimeMs() {
+      if (--callsUntilFailure == 0) {
+        throw new IllegalStateException("injected");
+      }
       return 1000;
     }
 

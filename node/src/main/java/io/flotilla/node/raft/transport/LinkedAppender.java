@@ -198,7 +198,7 @@ public final class LinkedAppender extends LogAppenderBase {
       try {
         sendEntries(false);
       } catch (RaftLogIOException | RuntimeException e) {
-        // The appender thread will hit the same error, and Ratis then creates a new appender.
+        // The appender thread will hit the same error, unless a snapshot resolves it.
         super.notifyLogAppender();
       } finally {
         buildLock.unlock();
@@ -523,6 +523,11 @@ public final class LinkedAppender extends LogAppenderBase {
           buildLock.lock();
           try {
             sendEntries(true);
+          } catch (RaftLogIOException e) {
+            if (!isNextEntryPurged()) {
+              throw e;
+            }
+            log.debug("{}: the log was purged while it was read, so a snapshot follows", this);
           } finally {
             buildLock.unlock();
           }
@@ -533,6 +538,11 @@ public final class LinkedAppender extends LogAppenderBase {
       getLeaderState().checkHealth(getFollower());
       getEventAwaitForSignal().await(pauseMillis(), TimeUnit.MILLISECONDS);
     }
+  }
+
+  private boolean isNextEntryPurged() {
+    long start = getRaftLog().getStartIndex();
+    return start == RaftLog.INVALID_LOG_INDEX || getFollower().getNextIndex() < start;
   }
 
   private void maybeSendHeartbeat() throws RaftLogIOException {
