@@ -16,6 +16,8 @@ final class SameAsRedisTest {
   void randomProgramsMatchRedis() {
     assumeTrue(RealRedis.isInstalled(), "redis-server is not installed");
 
-    assertThat(LuaFuzz.differences(1, PROGRAMS)).isEmpty();
+    try (RealRedis redis = RealRedis.start()) {
+      assertThat(LuaFuzz.compare(redis, 1, done -> done < PROGRAMS).differences()).isEmpty();
+    }
   }
 }
