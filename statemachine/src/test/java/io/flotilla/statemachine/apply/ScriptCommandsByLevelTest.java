@@ -25,6 +25,11 @@ final class ScriptCommandsByLevelTest {
           'command','getkeys','get' | -"ERR Invalid number of arguments specified for command"
           'sort','s','by','nosort' | ["10", "9", "a", "b", "c"]
           'sort_ro','s','by','nosort','desc','limit',1,2 | ["b", "a"]
+          'sort','s','alpha','get','#','limit',0,1 | ["10"]
+          'geopos','s'..redis.call('geoadd','s1',2,2,'a'),'a' | [["2.0000025629997253", "2.000000185646549"]]
+          'echo',type(rawget(_G,'os')) | "table"
+          'echo',cjson.encode(setmetatable({},{__is_cjson_array=true})) | "[]"
+          'echo',type(cjson.decode_array_with_array_mt) | "function"
           """)
   void repliesAsRedisFromLevel3Only(String call, String expected) {
     assertThat(run(FeatureLevel.REDIS_8, call)).isEqualTo(expected);

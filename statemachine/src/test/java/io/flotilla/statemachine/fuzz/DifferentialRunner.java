@@ -3,7 +3,6 @@ package io.flotilla.statemachine.fuzz;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.command.CommandTable;
 import io.flotilla.statemachine.fuzz.Step.Kind;
-import io.flotilla.statemachine.rdb.DumpPayload;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.transcripts.BareMachine;
 import io.flotilla.statemachine.transcripts.Notation;
@@ -474,8 +473,7 @@ final class DifferentialRunner {
     }
     boolean own =
         step.kind() == Kind.RESTORE_OWN_DUMP
-            ? KnownDifferences.canRestore(theirs.version(), ourPayload.bytes())
-            : !DumpPayload.hasValidFooter(theirPayload.bytes());
+            && KnownDifferences.canRestore(theirs.version(), ourPayload.bytes());
     FuzzCommand restore =
         step.lines().getLast().replaced(3, (own ? ourPayload : theirPayload).bytes());
     return compare(stepIndex, restore, our(restore), their(restore));

@@ -31,7 +31,7 @@ class FuzzerFindsFaultsTest {
   @ParameterizedTest
   @CsvSource({
     "MISCOUNT, REPLY ZCOUNT, 2",
-    "LOST_WRITE, REPLY, 4",
+    "LOST_WRITE, REPLY, 5",
     "DIFFERENT_MESSAGE, REPLY HSETNX, 2",
     "BROKEN, FAULT SINTERSTORE, 1"
   })

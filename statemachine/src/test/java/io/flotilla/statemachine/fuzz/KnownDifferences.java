@@ -80,7 +80,8 @@ final class KnownDifferences {
           (isCollectionEncoding(ours) && isCollectionEncoding(theirs))
               // INCRBYFLOAT stores an integer result as text, which only OBJECT ENCODING reveals
               || (isText(ours, "int") && isText(theirs, "embstr"))
-              // PFADD and PFDEBUG unshare a short value even if they change nothing
+              // PFADD and PFDEBUG unshare a short value even if they change nothing, and Redis 8
+              // counts the key toward the limit
               || (isText(ours, "embstr") && isText(theirs, "raw"));
       case "XREADGROUP" ->
           hasOption(line, "CLAIM")

@@ -30,7 +30,12 @@ public record ServerVersion(String redis, String valkey) {
 
   /** Whether the text is a requirement: a Redis version such as 8.8, or {@code valkey}. */
   public static boolean isRequirement(String text) {
-    return text.equals(VALKEY) || NUMBER.matcher(text).matches();
+    return text.equals(VALKEY) || isVersion(text);
+  }
+
+  /** Whether the text is a version such as 8.8. */
+  static boolean isVersion(String text) {
+    return NUMBER.matcher(text).matches();
   }
 
   /** Whether this server meets a {@linkplain #isRequirement requirement}. */

@@ -50,7 +50,8 @@ public final class Transcript {
       List<String> events,
       boolean sorted,
       String ours,
-      String since)
+      String since,
+      String before)
       implements Step {
     byte[][] argv() {
       return command.toArray(byte[][]::new);
@@ -105,6 +106,7 @@ public final class Transcript {
     private boolean sorted;
     private String ours = "";
     private String since = "";
+    private String before = "";
 
     Reader(Path file, List<String> lines) {
       this.file = file;
@@ -162,6 +164,13 @@ public final class Transcript {
           since = rest;
           annotations.add(line);
         }
+        case "@before" -> {
+          if (!ServerVersion.isVersion(rest)) {
+            throw syntaxError("expected a Redis version such as @before 8.0");
+          }
+          before = rest;
+          annotations.add(line);
+        }
         default -> throw syntaxError("unknown directive " + tokens[0]);
       }
     }
@@ -194,11 +203,13 @@ public final class Transcript {
         throw syntaxError("missing command");
       }
       steps.add(
-          new Exchange(raw, line, List.of(argv), expected.toString(), events, sorted, ours, since));
+          new Exchange(
+              raw, line, List.of(argv), expected.toString(), events, sorted, ours, since, before));
       annotations = new ArrayList<>();
       sorted = false;
       ours = "";
       since = "";
+      before = "";
     }
 
     private static boolean endsReply(String line) {
@@ -252,7 +263,9 @@ public final class Transcript {
     static CheckFilter realRedis(ServerVersion version) {
       return exchange ->
           exchange.ours().isEmpty()
-              && (exchange.since().isEmpty() || version.meets(exchange.since()));
+              && (exchange.since().isEmpty() || version.meets(exchange.since()))
+              && (exchange.before().isEmpty()
+                  || (!version.isValkey() && version.isBefore(exchange.before())));
     }
   }
 

@@ -9,6 +9,7 @@ import io.flotilla.statemachine.bytes.LongDouble;
 import io.flotilla.statemachine.command.Arguments;
 import io.flotilla.statemachine.command.CommandException;
 import io.flotilla.statemachine.command.CommandSpec;
+import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.command.ReadContext;
 import io.flotilla.statemachine.command.SortedSetCosts;
@@ -157,22 +158,28 @@ final class GeoMemberCommands {
     for (int i = 2; i < arguments.count(); i++) {
       GeoCell cell = cell(context.meter(), set, arguments.at(i));
       context.meter().reply(1, 0);
-      replies.add(cell == null ? Reply.NIL_ARRAY : coordinates(context.meter(), cell));
+      replies.add(cell == null ? Reply.NIL_ARRAY : coordinates(context, cell));
     }
     return Reply.array(replies);
   }
 
-  /** Returns longitude and latitude with up to 17 decimals, without trailing zeros. */
-  static Reply coordinates(Meter meter, GeoCell cell) {
+  /**
+   * Returns longitude and latitude in their shortest form; below feature level 3, with up to 17
+   * decimals.
+   */
+  static Reply coordinates(ReadContext context, GeoCell cell) {
+    Meter meter = context.meter();
     meter.reply(2, COORDINATES_BYTES);
     meter.worked(COORDINATES_STEPS);
     if (!meter.isReplyNeeded()) {
       return Reply.NIL;
     }
-    return Reply.array(coordinate(cell.longitude()), coordinate(cell.latitude()));
+    return context.featureLevel() >= FeatureLevel.REDIS_8
+        ? Reply.array(new Reply.Double(cell.longitude()), new Reply.Double(cell.latitude()))
+        : Reply.array(withAllDecimals(cell.longitude()), withAllDecimals(cell.latitude()));
   }
 
-  private static Reply coordinate(double degrees) {
+  private static Reply withAllDecimals(double degrees) {
     return Reply.Double.written(degrees, Ascii.text(LongDouble.of(degrees).format()));
   }
 

@@ -430,14 +430,15 @@ final class GeoSearchCommands {
     if (query.storeIndex == NO_INDEX) {
       List<Reply> replies = new ArrayList<>();
       for (Match each : found) {
-        replies.add(toReply(context.meter(), each, query));
+        replies.add(toReply(context, each, query));
       }
       return Reply.array(replies);
     }
     return store((WriteContext) context, arguments.at(query.storeIndex), found, query);
   }
 
-  private static Reply toReply(Meter meter, Match found, Query query) {
+  private static Reply toReply(ReadContext context, Match found, Query query) {
+    Meter meter = context.meter();
     int options =
         (query.withDistance ? 1 : 0) + (query.withHash ? 1 : 0) + (query.withCoord ? 1 : 0);
     meter.reply(
@@ -452,7 +453,7 @@ final class GeoSearchCommands {
       parts.add(Reply.integer((long) found.score()));
     }
     if (query.withCoord) {
-      parts.add(GeoMemberCommands.coordinates(meter, GeoCell.ofScore(found.score())));
+      parts.add(GeoMemberCommands.coordinates(context, GeoCell.ofScore(found.score())));
     }
     return parts.size() == 1 ? parts.get(0) : Reply.array(parts);
   }

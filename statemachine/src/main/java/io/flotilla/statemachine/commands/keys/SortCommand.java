@@ -27,6 +27,7 @@ import io.flotilla.statemachine.datatypes.ListValue;
 import io.flotilla.statemachine.expiry.Expirable;
 import io.flotilla.statemachine.keyspace.NotificationClass;
 import io.flotilla.statemachine.reply.Reply;
+import io.flotilla.statemachine.reply.ReplySize;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collections;
@@ -36,9 +37,10 @@ import java.util.List;
 /**
  * SORT: sorts the elements of a collection and optionally stores them as a list.
  *
- * <p>As in Redis Cluster, references to other keys (BY with a pattern, GET) are rejected, because
- * those keys may be in other slots. BY without a {@code *}, which disables sorting, is allowed.
- * Ties are broken by byte order, so every replica produces the same result.
+ * <p>As in Redis Cluster 7.2, references to other keys (BY or GET with a pattern) are rejected. BY
+ * without a {@code *}, which disables sorting, is allowed, and so is {@code GET #}, the element
+ * itself, from feature level 3. Ties are broken by byte order, so every replica produces the same
+ * result.
  */
 final class SortCommand {
   private static final String OPTIONS =
@@ -97,13 +99,23 @@ final class SortCommand {
     return true;
   }
 
-  /** The parsed options. */
+  /**
+   * The parsed options.
+   *
+   * @param gets the number of {@code GET #} options, each of which outputs the element once
+   */
   private record Query(
-      boolean ordered, boolean alpha, boolean descending, long offset, long count, int store) {}
+      boolean ordered,
+      boolean alpha,
+      boolean descending,
+      long offset,
+      long count,
+      int gets,
+      int store) {}
 
   private static Reply sort(WriteContext context, Arguments arguments) {
-    Query query = options(arguments, true);
-    List<byte[]> sorted = sorted(context, arguments, query);
+    Query query = options(context, arguments, true);
+    List<byte[]> sorted = output(context, arguments, query);
     if (query.store == NO_INDEX) {
       return bulks(context, sorted);
     }
@@ -123,7 +135,7 @@ final class SortCommand {
   }
 
   private static Reply sortRo(ReadContext context, Arguments arguments) {
-    return bulks(context, sorted(context, arguments, options(arguments, false)));
+    return bulks(context, output(context, arguments, options(context, arguments, false)));
   }
 
   private static Reply bulks(ReadContext context, List<byte[]> elements) {
@@ -136,12 +148,13 @@ final class SortCommand {
     return elements.stream().mapToLong(element -> element.length).sum();
   }
 
-  private static Query options(Arguments arguments, boolean mayStore) {
+  private static Query options(ReadContext context, Arguments arguments, boolean mayStore) {
     boolean ordered = true;
     boolean alpha = false;
     boolean descending = false;
     long offset = 0;
     long count = -1;
+    int gets = 0;
     int store = NO_INDEX;
     for (int i = 2; i < arguments.count(); i++) {
       int remaining = arguments.count() - i - 1;
@@ -162,12 +175,33 @@ final class SortCommand {
         }
         ordered = false;
       } else if (arguments.is(i, "GET") && remaining >= 1) {
-        throw new CommandException("ERR GET option of SORT denied in Cluster mode.");
+        if (!arguments.is(++i, "#") || context.featureLevel() < FeatureLevel.REDIS_8) {
+          throw new CommandException("ERR GET option of SORT denied in Cluster mode.");
+        }
+        gets++;
       } else {
         throw arguments.syntaxError();
       }
     }
-    return new Query(ordered, alpha, descending, offset, count, store);
+    return new Query(ordered, alpha, descending, offset, count, gets, store);
+  }
+
+  /** The sorted elements, each repeated for every {@code GET #}. */
+  private static List<byte[]> output(ReadContext context, Arguments arguments, Query query) {
+    List<byte[]> sorted = sorted(context, arguments, query);
+    if (query.gets <= 1) {
+      return sorted;
+    }
+    Meter meter = context.meter();
+    long size = Meter.product(sorted.size(), query.gets);
+    meter.scratch(Meter.product(size, ReplySize.ELEMENT_BYTES));
+    meter.work(Meter.product(size, Meter.ELEMENT_STEPS));
+    if (query.store == NO_INDEX) {
+      meter.reply(size - sorted.size(), Meter.product(bytes(sorted), query.gets - 1));
+    }
+    List<byte[]> repeated = new ArrayList<>();
+    sorted.forEach(element -> repeated.addAll(Collections.nCopies(query.gets, element)));
+    return repeated;
   }
 
   /** The result, which is reserved as the reply unless it is to be stored. */

@@ -21,6 +21,9 @@ public final class JsonLibrary {
   private static final List<String> OFF_ON = List.of("off", "on");
   private static final List<String> OFF_ON_NULL = List.of("off", "on", "null");
 
+  /** The metatable field that makes a table encode as an array, even if it is empty. */
+  static final LuaString ARRAY_MARK = LuaString.constant("__is_cjson_array");
+
   /** The configurable settings, in the form that the library's functions report. */
   static final class Settings {
     int convertsSparse;
@@ -35,6 +38,16 @@ public final class JsonLibrary {
     int encodesInvalid;
 
     int decodesInvalid = 1;
+
+    /** Whether decoded arrays get a metatable with {@link JsonLibrary#ARRAY_MARK}. */
+    int marksArrays;
+
+    /** Whether this version of the library knows {@link JsonLibrary#ARRAY_MARK}. */
+    final boolean hasArrayMarks;
+
+    Settings(boolean hasArrayMarks) {
+      this.hasArrayMarks = hasArrayMarks;
+    }
   }
 
   /** A library function that uses the settings. */
@@ -98,29 +111,47 @@ public final class JsonLibrary {
           checkMaxArguments(call, 1);
           option(call, OFF_ON, settings.decodesInvalid, value -> settings.decodesInvalid = value);
         });
-    FUNCTIONS.put("new", (call, settings) -> newInstance(call));
+    FUNCTIONS.put("new", (call, settings) -> newInstance(call, settings.hasArrayMarks));
   }
 
   private JsonLibrary() {}
 
-  /** Creates the library. */
-  static Library library() {
+  private static Map<String, Function> functions(boolean hasArrayMarks) {
+    Map<String, Function> functions = new LinkedHashMap<>(FUNCTIONS);
+    if (hasArrayMarks) {
+      functions.put(
+          "decode_array_with_array_mt",
+          (call, settings) -> {
+            checkMaxArguments(call, 1);
+            option(call, OFF_ON, settings.marksArrays, value -> settings.marksArrays = value);
+          });
+    }
+    return functions;
+  }
+
+  /** Creates the library, with or without Redis 8's {@link #ARRAY_MARK}. */
+  static Library library(boolean hasArrayMarks) {
     Library library =
         Library.named("cjson")
             .value("null", LightUserdata.NULL)
             .value("_NAME", LuaString.constant("cjson"))
             .value("_VERSION", LuaString.constant("2.1.0"));
-    FUNCTIONS.forEach((name, function) ->
-        library.function(
-            name, call -> function.run(call, call.state(Settings.class, Settings::new))));
+    functions(hasArrayMarks)
+        .forEach((name, function) ->
+            library.function(
+                name,
+                call ->
+                    function.run(
+                        call, call.state(Settings.class, () -> new Settings(hasArrayMarks)))));
     return library;
   }
 
   /** Implements {@code cjson.new}: the same functions with separate settings. */
-  private static void newInstance(Call call) {
-    Settings settings = new Settings();
-    LuaTable table = call.newTable(0, FUNCTIONS.size() + 1);
-    FUNCTIONS.forEach((name, function) ->
+  private static void newInstance(Call call, boolean hasArrayMarks) {
+    Settings settings = new Settings(hasArrayMarks);
+    Map<String, Function> functions = functions(hasArrayMarks);
+    LuaTable table = call.newTable(0, functions.size() + 1);
+    functions.forEach((name, function) ->
         table.put(
             LuaString.of(name),
             new LibraryFunction(name, call.budget(), each -> function.run(each, settings))));

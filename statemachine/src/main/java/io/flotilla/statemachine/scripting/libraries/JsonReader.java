@@ -160,6 +160,11 @@ final class JsonReader {
     call.chargeBytes(LEVEL_BYTES);
     Token end = token == Token.T_ARR_BEGIN ? Token.T_ARR_END : Token.T_OBJ_END;
     Level level = new Level(call.newTable(0, 0), end);
+    if (level.isArray() && settings.marksArrays == 1) {
+      LuaTable metatable = call.newTable(0, 1);
+      metatable.put(JsonLibrary.ARRAY_MARK, true);
+      level.table.metatable(metatable.readOnly(true));
+    }
     open.add(level);
     return level;
   }

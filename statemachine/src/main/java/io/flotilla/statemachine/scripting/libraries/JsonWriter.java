@@ -78,12 +78,26 @@ final class JsonWriter {
           throw call.error("Cannot serialise, excessive nesting (" + depth + ")");
         }
         call.chargeBytes(LEVEL_BYTES);
-        int length = arrayLength(table);
-        buffer.add(length > 0 ? '[' : '{');
-        open.add(new Level(table, length));
+        boolean marked = isMarkedAsArray(table);
+        int length = marked ? table.length() : arrayLength(table);
+        if (marked && length == 0) {
+          buffer.add("[]");
+        } else {
+          buffer.add(length > 0 ? '[' : '{');
+          open.add(new Level(table, length));
+        }
       }
       default -> throw call.error(JsonLibrary.serializeError(value, "type not supported"));
     }
+  }
+
+  private boolean isMarkedAsArray(LuaTable table) {
+    LuaTable metatable = table.metatable();
+    if (!settings.hasArrayMarks || metatable == null) {
+      return false;
+    }
+    Object mark = metatable.get(JsonLibrary.ARRAY_MARK);
+    return mark != null && !mark.equals(false);
   }
 
   private void element(Level level) {

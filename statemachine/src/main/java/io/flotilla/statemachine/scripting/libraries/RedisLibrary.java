@@ -15,6 +15,7 @@ import io.flotilla.statemachine.scripting.values.LuaError;
 import io.flotilla.statemachine.scripting.values.LuaString;
 import io.flotilla.statemachine.scripting.values.LuaTable;
 import io.flotilla.statemachine.scripting.values.Values;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
@@ -45,12 +46,19 @@ public final class RedisLibrary {
 
   /** All libraries that Redis adds to the standard ones. */
   public static List<Library> allRedisLibraries(RedisVersion version) {
-    return List.of(
-        library(version),
-        BitLibrary.library(),
-        JsonLibrary.library(),
-        MessagePackLibrary.library(),
-        StructLibrary.library());
+    boolean isRedis8 = version.major() >= RedisVersion.REDIS_8.major();
+    List<Library> libraries =
+        new ArrayList<>(
+            List.of(
+                library(version),
+                BitLibrary.library(),
+                JsonLibrary.library(isRedis8),
+                MessagePackLibrary.library(),
+                StructLibrary.library()));
+    if (isRedis8) {
+      libraries.add(OsLibrary.library());
+    }
+    return libraries;
   }
 
   private static Library library(RedisVersion version) {
@@ -126,7 +134,7 @@ public final class RedisLibrary {
 
   /** Formats a number with the fewest digits that parse back to it. Zero has no sign. */
   private static byte[] formatNumber(Call call, double number) {
-    if (call.host().featureLevel() < FeatureLevel.REDIS_8) {
+    if (!followsRedis8(call)) {
       return formatWith17Digits(call, number);
     }
     if (number != (long) number) {
@@ -243,6 +251,10 @@ public final class RedisLibrary {
     return Values.toNumber(value);
   }
 
+  private static boolean followsRedis8(Call call) {
+    return call.host().featureLevel() >= FeatureLevel.REDIS_8;
+  }
+
   private static void log(Call call) {
     if (call.count() < 2) {
       throw redisError(call, "redis.log() requires two arguments or more.");
@@ -252,7 +264,7 @@ public final class RedisLibrary {
       throw redisError(call, "First argument must be a number (log level).");
     }
     if (level < 0 || level > LOG_WARNING) {
-      throw redisError(call, "Invalid debug level.");
+      throw redisError(call, followsRedis8(call) ? "Invalid log level." : "Invalid debug level.");
     }
   }
 
@@ -269,7 +281,8 @@ public final class RedisLibrary {
 
   private static void setRepl(Call call) {
     if (call.count() != 1) {
-      throw redisError(call, "redis.set_repl() requires two arguments.");
+      String expected = followsRedis8(call) ? "one argument" : "two arguments";
+      throw redisError(call, "redis.set_repl() requires " + expected + ".");
     }
     Double flags = firstAsNumber(call);
     if (flags != null && (flags.longValue() & ~REPL_ALL) != 0) {
