@@ -56,7 +56,9 @@ public final class StreamTrimmer {
       }
       int next = stream.blocks.next(position);
       StreamId nextId = next == LeafSequence.NONE ? null : StreamBlock.id(stream.blocks.leaf(next));
-      if (!trimBlock(position) || nextId == null) {
+      // as in Redis, entries kept in the block that reaches the length are not made up for
+      boolean reachesLength = stream.size() - block.count < length;
+      if (!trimBlock(position) || reachesLength || nextId == null) {
         break;
       }
       position = stream.floor(nextId); // removing a block moves the others

@@ -260,6 +260,10 @@ final class CommandFilter {
       if (name.equals("BITFIELD") && saturates && number(line.argv()[i]) < MIN_SATURATING_VALUE) {
         return false;
       }
+      // Redis 8.8 truncates the index to 32 bits, and so overwrites another element
+      if (name.equals("LSET") && i == 2 && !fitsInt(number(line.argv()[i]))) {
+        return false;
+      }
       // Redis 8 accepts patterns that stay in the slot, and has another error for the rest
       if (name.startsWith("SORT")
           && oracle.featureLevel() >= FeatureLevel.REDIS_8
@@ -293,6 +297,10 @@ final class CommandFilter {
       }
     }
     return true;
+  }
+
+  private static boolean fitsInt(long number) {
+    return number == (int) number;
   }
 
   private static boolean isSortPattern(FuzzCommand line, int index) {
