@@ -47,6 +47,9 @@ final class ReplicaAgreementSimulationTest {
   private static final SlotSet SLOTS = SlotSet.of(IntStream.of(HashSlot.of(Ascii.bytes("k"))));
   private static final int MOVES = 4;
 
+  /** Some events are rare, so the runs continue until all have occurred. */
+  private static final int MAX_RUNS = 200;
+
   /** Events that the runs must have exercised. */
   private enum Event {
     CLIENT_SERVED,
@@ -68,17 +71,18 @@ final class ReplicaAgreementSimulationTest {
   @CsvSource({"2, 2", "2, 3", "3, 3"})
   void replicasAgreeAfterEveryEntry(int firstLevel, int lastLevel) {
     Set<Event> seen = EnumSet.noneOf(Event.class);
-    long first = TestSeed.get();
-    for (long seed = first; seed < first + Integer.getInteger("agreement.seeds", 15); seed++) {
+    Set<Event> expected = EnumSet.allOf(Event.class);
+    if (firstLevel < FeatureLevel.ENTRY_BUDGET) {
+      expected.removeAll(Set.of(Event.CLIENT_DEFERRED, Event.COMMAND_DEFERRED));
+    }
+    int runs = Integer.getInteger("agreement.seeds", 15);
+    for (int run = 0; run < runs || (run < MAX_RUNS && !seen.containsAll(expected)); run++) {
+      long seed = TestSeed.get() + run;
       try {
         new Run(seed, seen).run(firstLevel, lastLevel);
       } catch (IOException | RuntimeException | AssertionError e) {
         throw new AssertionError("-Dtests.seed=" + seed + ": " + e, e);
       }
-    }
-    Set<Event> expected = EnumSet.allOf(Event.class);
-    if (firstLevel < FeatureLevel.ENTRY_BUDGET) {
-      expected.removeAll(Set.of(Event.CLIENT_DEFERRED, Event.COMMAND_DEFERRED));
     }
     assertThat(seen).containsAll(expected);
   }
