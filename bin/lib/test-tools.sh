@@ -8,6 +8,15 @@ require_redis() {
   apt_install redis-server redis-tools
 }
 
+# newest_redis DIR: installs Redis 8.8 from conda-forge into DIR, once, and prints the path of its server. Needs micromamba.
+newest_redis() {
+  if [ ! -x "$1/bin/redis-server" ]; then
+    command -v micromamba >/dev/null || return 1
+    micromamba create -q -y -p "$1" -c conda-forge 'redis-server=8.8' >&2 || return 1
+  fi
+  printf '%s\n' "$1/bin/redis-server"
+}
+
 # porcupine_data DIR: downloads Porcupine's recorded histories into DIR, once, and prints their directory.
 porcupine_data() {
   local repository=https://github.com/anishathalye/porcupine commit=55508eb201b314c218d7e8412c3ea4b9499a5f53
