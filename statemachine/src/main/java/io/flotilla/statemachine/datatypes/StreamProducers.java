@@ -2,7 +2,6 @@ package io.flotilla.statemachine.datatypes;
 
 import java.util.Arrays;
 import java.util.Comparator;
-import java.util.IdentityHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -57,17 +56,22 @@ public final class StreamProducers {
           .thenComparing(Message::iid, Arrays::compareUnsigned);
 
   private static final class Producer {
+    /** Unique in the stream, and cheaper to compare than the name. */
+    final long number;
+
     final byte[] name;
     final TreeMap<byte[], Message> byIid;
     final TreeSet<Message> oldestFirst;
 
-    Producer(byte[] name) {
+    Producer(long number, byte[] name) {
+      this.number = number;
       this.name = name;
       byIid = new TreeMap<>(BY_BYTES);
       oldestFirst = new TreeSet<>(OLDEST_FIRST);
     }
 
     Producer(Producer original) {
+      number = original.number;
       name = original.name;
       byIid = new TreeMap<>(original.byIid);
       oldestFirst = new TreeSet<>(original.oldestFirst);
@@ -81,6 +85,7 @@ public final class StreamProducers {
   private long added;
   private long duplicates;
   private long nameBytes;
+  private long nextProducerNumber;
 
   /** Creates the state without messages. Limits outside their ranges are clamped. */
   public StreamProducers(long durationSeconds, long maxSize) {
@@ -168,7 +173,7 @@ public final class StreamProducers {
   private Producer findOrCreate(byte[] name) {
     Producer producer = producers.get(name);
     if (producer == null) {
-      producer = new Producer(name);
+      producer = new Producer(nextProducerNumber++, name);
       producers.put(name, producer);
       nameBytes += name.length;
     }
@@ -240,14 +245,16 @@ public final class StreamProducers {
     setCounters(other.added, other.duplicates);
   }
 
-  /** Compares nothing: an empty sorted collection takes over a sorted one in linear time. */
+  /** Compares no names: an empty sorted collection takes over a sorted one in linear time. */
   StreamProducers copy() {
     StreamProducers copy = new StreamProducers(durationSeconds, maxSize);
-    IdentityHashMap<Producer, Producer> copies = new IdentityHashMap<>();
     copy.producers.putAll(producers);
-    copy.producers.replaceAll((name, producer) -> copies.computeIfAbsent(producer, Producer::new));
+    copy.producers.replaceAll((name, producer) -> new Producer(producer));
+    TreeMap<Long, Producer> copies = new TreeMap<>();
+    copy.producers.values().forEach(producer -> copies.put(producer.number, producer));
     copy.all.putAll(all);
-    copy.all.replaceAll((message, producer) -> Objects.requireNonNull(copies.get(producer)));
+    copy.all.replaceAll((message, producer) -> Objects.requireNonNull(copies.get(producer.number)));
+    copy.nextProducerNumber = nextProducerNumber;
     copy.nameBytes = nameBytes;
     copy.setCounters(added, duplicates);
     return copy;
