@@ -10,6 +10,7 @@ import static io.flotilla.statemachine.command.KeySpec.KeyFlag.RW;
 import io.flotilla.statemachine.command.Arguments;
 import io.flotilla.statemachine.command.CommandException;
 import io.flotilla.statemachine.command.CommandSpec;
+import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.command.ReadContext;
 import io.flotilla.statemachine.command.ReplyElements;
@@ -156,7 +157,10 @@ final class ListElementCommands {
   }
 
   private static Reply lrem(WriteContext context, Arguments arguments) {
-    long count = arguments.integer(2);
+    long count =
+        context.featureLevel() >= FeatureLevel.REDIS_8
+            ? arguments.integer(2, -Long.MAX_VALUE, Long.MAX_VALUE)
+            : arguments.integer(2);
     byte[] key = arguments.at(1);
     ListValue list = context.modify(key, DataType.LIST);
     if (list == null) {
