@@ -274,7 +274,15 @@ final class CommandFilter {
       if (name.equals("HSETEX") && line.upperArg(i).matches("NX|XX")) {
         return false;
       }
+      // Redis checks the slot of the first destination, although it stores into the last one
+      if (name.startsWith("GEORADIUS") && isOverriddenDestinationInOtherSlot(line, i)) {
+        return false;
+      }
       char kind = kind(line, i);
+      // only under its own kind of key is a stream left out of DUMP and RESTORE
+      if (kind == 'r' && i == 1 && COPY_RENAME_COMMANDS.contains(name) && kind(line, 2) != 'r') {
+        return false;
+      }
       if (lexicographic && kind != 'x' && i == (name.equals("ZRANGESTORE") ? 2 : 1)) {
         return false;
       }
@@ -297,6 +305,14 @@ final class CommandFilter {
       }
     }
     return true;
+  }
+
+  private static boolean isOverriddenDestinationInOtherSlot(FuzzCommand line, int index) {
+    boolean overridden = false;
+    for (int i = index + 1; i < line.size(); i++) {
+      overridden |= line.upperArg(i).startsWith("STORE");
+    }
+    return overridden && line.upperArg(index - 1).startsWith("STORE") && kind(line, index) == ' ';
   }
 
   private static boolean fitsInt(long number) {
@@ -343,7 +359,7 @@ final class CommandFilter {
             case "PEXPIRE", "PSETEX", "RESTORE", "HPEXPIRE" -> i != 2 || isSafeTtl(number, 1000);
             case "EXPIREAT", "HEXPIREAT" -> i != 2 || isOutsideRunTime(number, 1);
             case "PEXPIREAT", "HPEXPIREAT" -> i != 2 || isOutsideRunTime(number, 1000);
-            case "HGETEX", "HSETEX", "SET", "GETEX" ->
+            case "HGETEX", "HSETEX", "SET", "GETEX", "MSETEX", "INCREX" ->
                 switch (previous) {
                   case "EX" -> isSafeTtl(number, 1);
                   case "PX" -> isSafeTtl(number, 1000);
