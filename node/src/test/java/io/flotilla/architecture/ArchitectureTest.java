@@ -49,6 +49,7 @@ final class ArchitectureTest {
           "consensus",
           "consistency",
           "diagnostics",
+          "forwarding",
           "guards",
           "logging",
           "metadata",
@@ -149,6 +150,7 @@ final class ArchitectureTest {
         ForbiddenDependencies.of("backup", root + ".session..", root + ".admin.."),
         ForbiddenDependencies.of("consistency", root + ".admin.."),
         ForbiddenDependencies.of("rpc", root + ".admin.."),
+        ForbiddenDependencies.of("forwarding", root + ".session..", root + ".raft.."),
         ForbiddenDependencies.of("guards", root + ".session..", root + ".raft.."),
         ForbiddenDependencies.of("replicas", root + ".session.."),
         ForbiddenDependencies.of("peer", machine + "keyspace.."));

@@ -62,6 +62,15 @@ public final class BlockingCommands implements CommandFeature {
     stats.bind(bindings);
   }
 
+  /**
+   * The error for a command that may block; null if it may proceed.
+   *
+   * @param blockedBytes the memory that its shard's blocked clients already use
+   */
+  public @Nullable Reply rejection(byte[][] argv, long blockedBytes) {
+    return blockedBytes + Waiter.bytes(argv) > maxWaitingBytes ? TOO_MANY_BLOCKED : null;
+  }
+
   private final class Runner implements CommandRunner {
     private final TimeoutPosition timeoutPosition;
 
@@ -74,7 +83,7 @@ public final class BlockingCommands implements CommandFeature {
       byte[][] argv = request.arguments();
       if (request.route() == null || !timeoutPosition.mayBlock(argv)) {
         session.runOnShard(request);
-      } else if (session.blockedBytes(request) + Waiter.bytes(argv) > maxWaitingBytes) {
+      } else if (rejection(argv, session.blockedBytes(request)) != null) {
         request.complete(TOO_MANY_BLOCKED);
       } else {
         BlockedClient.of(session, stats).block(request, timeoutPosition.nanos(argv));

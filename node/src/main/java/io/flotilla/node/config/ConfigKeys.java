@@ -96,6 +96,14 @@ public final class ConfigKeys {
               "Listen address for Redis clients.",
               "Redis's standard port. Bound to loopback because no password is set by default."));
 
+  public static final ConfigKey<List<HostPort>> LISTEN_PLAIN =
+      key(
+          ConfigKey.optionalEndpoint(
+              "listen.plain",
+              "Listen address for clients that expect one standalone Redis. It has the users, TLS"
+                  + " settings and limits of the client port.",
+              "Off by default, because an upgrade must not open a port."));
+
   public static final ConfigKey<HostPort> LISTEN_RAFT =
       key(
           ConfigKey.endpoint(
@@ -365,6 +373,18 @@ public final class ConfigKeys {
                   + " caching. Above the limit, the oldest keys are invalidated and new prefixes"
                   + " are rejected.",
               "Enough for about 200,000 short keys."));
+
+  public static final ConfigKey<Integer> PLAIN_KEPT_REPLY_MEBIBYTES =
+      key(
+          ConfigKey.integer(
+              "plain.kept-reply-mebibytes",
+              64,
+              1,
+              4_096,
+              "Memory limit of each replica for the replies to plain clients that are kept in case"
+                  + " the leader fails. If a reply is missing after a failover, the client gets"
+                  + " TIMEOUT.",
+              "A reply is normally released by the next write, so this is rarely in use."));
 
   // Writes
 

@@ -30,6 +30,9 @@ public final class ClusterView {
   /** Redis Cluster's number of slots. */
   public static final int SLOTS = 16384;
 
+  /** The setting that gives plain clients the one-slot rule in database 0, even on one shard. */
+  public static final String PLAIN_SPLIT_SETTING = "flotilla-plain-split";
+
   /** In the slot map: no shard owns the slot. */
   private static final short UNASSIGNED = -1;
 
@@ -47,6 +50,8 @@ public final class ClusterView {
   private final short[] owners;
   private final long slotsEpoch;
   private final Settings settings;
+  private final List<Shard> shardsWithSlots;
+  private final boolean split;
 
   private ClusterView(Builder b) {
     this.clusterId = b.clusterId;
@@ -59,6 +64,9 @@ public final class ClusterView {
     List<Shard> ordered = new ArrayList<>(b.shards);
     ordered.sort((x, y) -> Integer.compare(x.number(), y.number()));
     this.shards = List.copyOf(ordered);
+    this.shardsWithSlots = shards.stream().filter(shard -> !shard.slots().isEmpty()).toList();
+    this.split =
+        shardsWithSlots.size() > 1 || "yes".equals(settings.values().get(PLAIN_SPLIT_SETTING));
     this.shardsByGroup = new HashMap<>();
     this.shardsById = new HashMap<>();
     this.owners = new short[SLOTS];
@@ -112,6 +120,16 @@ public final class ClusterView {
   /** All shards, by number. */
   public List<Shard> shards() {
     return shards;
+  }
+
+  /** The shards that own at least one slot, by number. */
+  public List<Shard> shardsWithSlots() {
+    return shardsWithSlots;
+  }
+
+  /** Whether plain clients' commands in database 0 are limited to one slot. */
+  public boolean isSplit() {
+    return split;
   }
 
   /** The shard that owns the slot; null if none does. */

@@ -1,5 +1,7 @@
 package io.flotilla.node.peer;
 
+import java.util.ArrayList;
+
 import io.flotilla.node.tls.HandshakeFailures;
 import io.flotilla.node.tls.HandshakeTimeout;
 import io.netty.buffer.ByteBuf;
@@ -33,7 +35,7 @@ import org.slf4j.LoggerFactory;
  *
  * <p>Threads: the mesh's event loop only.
  */
-abstract class FrameChannel extends ByteToMessageDecoder implements FrameHandler.Responder {
+abstract class FrameChannel extends ByteToMessageDecoder implements FrameHandler.Responder, PeerConnection {
   private static final Logger log = LoggerFactory.getLogger(FrameChannel.class);
 
   private static final int HEADER_BYTES = Integer.BYTES + 1;
@@ -42,6 +44,7 @@ abstract class FrameChannel extends ByteToMessageDecoder implements FrameHandler
   static final int MAX_UNFLUSHED_BYTES = 64 << 10;
 
   private final PeerMesh mesh;
+  private final List<Runnable> closeListeners = new ArrayList<>(0);
   private @Nullable Channel channel;
   private boolean reading;
   private boolean flushPosted;
@@ -103,6 +106,47 @@ abstract class FrameChannel extends ByteToMessageDecoder implements FrameHandler
       mesh.counters().dropped();
       return false;
     }
+    var unused = to.write(frame(to, kind, bytes, body), to.voidPromise());
+    unflushedBytes += HEADER_BYTES + bytes;
+    return true;
+  }
+
+  @Override
+  public final void sendReliably(
+      FrameKind kind, int bytes, Consumer<ByteBuffer> body, Runnable onWritten) {
+    Channel to = channel;
+    if (to != null) {
+      var unused =
+          to.write(frame(to, kind, bytes, body))
+              .addListener(
+                  write -> {
+                    if (write.isSuccess()) {
+                      onWritten.run();
+                    } else {
+                      closeChannel();
+                    }
+                  });
+      unflushedBytes += HEADER_BYTES + bytes;
+      flush();
+    }
+  }
+
+  @Override
+  public final PeerConnection connection() {
+    return this;
+  }
+
+  @Override
+  public final void onClose(Runnable listener) {
+    closeListeners.add(listener);
+  }
+
+  @Override
+  public final void close() {
+    closeChannel();
+  }
+
+  private static ByteBuf frame(Channel to, FrameKind kind, int bytes, Consumer<ByteBuffer> body) {
     ByteBuf out = to.alloc().ioBuffer(HEADER_BYTES + bytes);
     try {
       out.writeInt(1 + bytes).writeByte(kind.number());
@@ -116,10 +160,7 @@ abstract class FrameChannel extends ByteToMessageDecoder implements FrameHandler
       out.release();
       throw e;
     }
-    out.writerIndex(HEADER_BYTES + bytes);
-    var unused = to.write(out, to.voidPromise());
-    unflushedBytes += HEADER_BYTES + bytes;
-    return true;
+    return out.writerIndex(HEADER_BYTES + bytes);
   }
 
   /** Flushes the queued frames. */
@@ -232,6 +273,7 @@ abstract class FrameChannel extends ByteToMessageDecoder implements FrameHandler
   public final void channelInactive(ChannelHandlerContext ctx) throws Exception {
     super.channelInactive(ctx);
     channel = null;
+    closeListeners.forEach(Runnable::run);
     closed();
   }
 

@@ -24,5 +24,8 @@ public interface FrameHandler {
      * connection is closed or congested.
      */
     void send(FrameKind kind, byte[] body);
+
+    /** The same connection, for frames that must not be dropped. */
+    PeerConnection connection();
   }
 }

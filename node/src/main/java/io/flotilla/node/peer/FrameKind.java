@@ -62,6 +62,12 @@ public record FrameKind(int number, String name) {
   /** Acknowledges published messages. */
   public static final FrameKind PUBLISH_ACK = new FrameKind(51, "PUBLISH_ACK");
 
+  /** Small messages between a plain client's node and a shard's leader. */
+  public static final FrameKind FORWARD = new FrameKind(64, "FORWARD");
+
+  /** Part of a large message between a plain client's node and a shard's leader. */
+  public static final FrameKind FORWARD_PIECE = new FrameKind(65, "FORWARD_PIECE");
+
   public FrameKind {
     if (number < 1 || number > 255) {
       throw new IllegalArgumentException("frame kind must be 1 to 255, not " + number);

@@ -6,7 +6,8 @@ package io.flotilla.node.peer;
 public final class MalformedFrameException extends RuntimeException {
   private static final long serialVersionUID = 1;
 
-  MalformedFrameException(String message) {
+  /** Creates the exception with this message. */
+  public MalformedFrameException(String message) {
     super(message);
   }
 }

@@ -103,6 +103,10 @@ final class OutboundPeer {
     }
   }
 
+  @Nullable PeerConnection connection() {
+    return isUp() ? link : null;
+  }
+
   boolean isUp() {
     return state == State.UP;
   }

@@ -323,6 +323,12 @@ public final class PeerMesh implements AutoCloseable {
     return statuses.get(node);
   }
 
+  /** The established connection to a node, or null. Call on the mesh's event loop. */
+  public @Nullable PeerConnection connection(NodeId node) {
+    OutboundPeer peer = peers.get(node);
+    return peer == null ? null : peer.connection();
+  }
+
   /** Traffic counters. */
   public PeerCounters counters() {
     return counters;

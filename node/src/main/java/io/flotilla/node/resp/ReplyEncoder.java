@@ -111,6 +111,8 @@ final class ReplyEncoder {
               "slot "
                   + elsewhere.slot()
                   + " is not owned here: the session must convert this to a redirect");
+      case Reply.Forwarding forwarding ->
+          throw new IllegalArgumentException("not a reply for a client: " + forwarding);
       case Reply.Deferred deferred ->
           throw new IllegalArgumentException("a deferred request has no reply yet");
       case Reply.Waits waits ->

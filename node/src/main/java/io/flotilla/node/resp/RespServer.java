@@ -136,6 +136,17 @@ public final class RespServer implements AutoCloseable {
     return start(options, SocketTransport.preferred(), sessions);
   }
 
+  /** Starts listening on the loops of another server, which keeps owning them. */
+  public static RespServer start(Options options, EventLoops loops, Sessions sessions)
+      throws IOException {
+    return new RespServer(options, loops, false, sessions);
+  }
+
+  /** Stops accepting connections. The open ones are still served. */
+  public void stopListening() {
+    listener.close().awaitUninterruptibly();
+  }
+
   /** The loops that serve the connections, for work that should share their threads. */
   public EventLoops loops() {
     return loops;

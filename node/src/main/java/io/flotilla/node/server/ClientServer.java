@@ -1,5 +1,9 @@
 package io.flotilla.node.server;
 
+import io.flotilla.node.forwarding.Admission;
+import io.flotilla.node.forwarding.Receiver;
+import io.flotilla.node.forwarding.TrackingRelay;
+
 import io.flotilla.node.acl.AclEnforcer;
 import io.flotilla.node.acl.ClusterUsers;
 import io.flotilla.node.acl.LocalAclUsers;
@@ -81,6 +85,9 @@ final class ClientServer {
   private final PubSubBroker broker;
   private final MessageSender messages;
   private final TrackingTable tracked;
+  private final TrackingTable plainTracked;
+  private final BlockingCommands blocking;
+  private final WriteAdmission admission;
   private final NodeConfig config;
   private final ClusterViews views;
   private final AclEnforcer access;
@@ -120,7 +127,15 @@ final class ClientServer {
     broker = new PubSubBroker(bytes(config, ConfigKeys.CLIENT_SUBSCRIPTION_MEBIBYTES));
     messages = new MessageSender();
     tracked = new TrackingTable(bytes(config, ConfigKeys.CLIENT_TRACKING_MEBIBYTES));
-    parameters.subscribe("tracking-table-max-keys", tracked::maxKeys);
+    plainTracked = new TrackingTable(bytes(config, ConfigKeys.CLIENT_TRACKING_MEBIBYTES));
+    blocking = new BlockingCommands(bytes(config, ConfigKeys.CLIENT_WAITING_MEBIBYTES));
+    admission = new ResourceAdmission(memory, disk, requestMemory);
+    parameters.subscribe(
+        "tracking-table-max-keys",
+        keys -> {
+          tracked.maxKeys(keys);
+          plainTracked.maxKeys(keys);
+        });
     parameters.subscribe("tcp-keepalive", sockets::setKeepAliveSeconds);
     parameters.subscribe("client-query-buffer-limit", sockets::setQueryBufferBytes);
     users =
@@ -136,11 +151,11 @@ final class ClientServer {
                 table,
                 nodeInfo,
                 parameters,
-                features(config, access, clusterAccess, migrationRpc, broker, messages, tracked)),
+                features(clusterAccess, migrationRpc)),
             new Router(views, hints, nodeInfo.self()),
             hints,
             node::replicaOf,
-            new ResourceAdmission(memory, disk, requestMemory),
+            admission,
             new UnsupportedCommands(),
             requestMemory,
             SessionSettings.DEFAULTS
@@ -162,41 +177,48 @@ final class ClientServer {
    * @return the listener, which the caller must close
    */
   RespServer listen(NodeTls tls, DataDirectory directory) throws IOException {
-    HostPort listen = config.of(ConfigKeys.LISTEN_CLIENT);
     RespServer started =
         RespServer.start(
-            new RespServer.Options(
-                listen.bindAddress(),
-                eventLoopCount(),
-                limits,
-                sessionContext.requestMemory(),
-                sessionContext.replyMemory(),
-                !hasPasswordFile,
-                sockets,
-                tls.clients()),
-            new ProtectedMode(
-                sessionContext,
-                () -> !access.isOpen(sessionContext) || tls.requiresClientCertificates(),
-                () -> isProtected(config, directory, views.get())));
+            options(config.of(ConfigKeys.LISTEN_CLIENT), tls),
+            protect(sessionContext, tls, directory));
     server = started;
     return started;
   }
 
+  /** Starts listening for plain clients, on the loops of the client port. */
+  RespServer listenPlain(HostPort listen, NodeTls tls, DataDirectory directory) throws IOException {
+    return RespServer.start(
+        options(listen, tls), loops(), protect(sessionContext::openPlain, tls, directory));
+  }
+
+  /** The options of a port for Redis clients. */
+  RespServer.Options options(HostPort listen, NodeTls tls) {
+    return new RespServer.Options(
+        listen.bindAddress(),
+        eventLoopCount(),
+        limits,
+        sessionContext.requestMemory(),
+        sessionContext.replyMemory(),
+        !hasPasswordFile,
+        sockets,
+        tls.clients());
+  }
+
+  private ProtectedMode protect(RespServer.Sessions sessions, NodeTls tls, DataDirectory directory) {
+    return new ProtectedMode(
+        sessions,
+        () -> !access.isOpen(sessionContext) || tls.requiresClientCertificates(),
+        () -> isProtected(config, directory, views.get()));
+  }
+
   /** Creates the features that have their own packages, passing each its dependencies. */
-  private static List<CommandFeature> features(
-      NodeConfig config,
-      AclEnforcer access,
-      ClusterAccess clusterAccess,
-      MigrationRpc migrationRpc,
-      PubSubBroker broker,
-      PubSubPeers pubSubPeers,
-      TrackingTable tracked) {
+  private List<CommandFeature> features(ClusterAccess clusterAccess, MigrationRpc migrationRpc) {
     return List.of(
         access,
         new ScriptCommands(clusterAccess, ScriptCommands.TIMEOUT),
-        new BlockingCommands(bytes(config, ConfigKeys.CLIENT_WAITING_MEBIBYTES)),
-        new PubSubCommands(broker, pubSubPeers),
-        new TrackingCommands(tracked),
+        blocking,
+        new PubSubCommands(broker, messages),
+        new TrackingCommands(tracked, plainTracked),
         new SlotMoveCommands(new SlotOperations(migrationRpc, System::currentTimeMillis)));
   }
 
@@ -216,14 +238,37 @@ final class ClientServer {
   }
 
   /**
-   * Forwards events of these shards to subscribers and client-side caches. No shard may be open
-   * yet.
-   */
-  void listenTo(LocalShards shards) {
-    shards.setListeners(new ShardMessages(broker, messages), tracked);
+   * Forwards events of these shards to subscribers and client-side caches. No shard may be open yet.
+ *
+ * @return the receiver of forwarded commands for these shards
+ */
+  Receiver listenTo(LocalShards shards) {
+    TrackingRelay relay = new TrackingRelay(loops().home(), tracked);
+    shards.setListeners(new ShardMessages(broker, messages), relay);
     shards.onSlotsChanged(sessionContext.router()::refresh);
     shards.setScriptCallListener(new ScriptCallReporter(sessionContext));
     sessionContext.limitRepliesBy(shards::readBytes);
+    return new Receiver(
+        loops().home(), shards::shard, table, new ForwardedAdmission(admission, blocking), relay);
+  }
+
+  /** Applies the limits for this node's own clients to forwarded commands. */
+  private record ForwardedAdmission(WriteAdmission writes, BlockingCommands blocking)
+      implements Admission {
+    @Override
+    public @Nullable Reply growthRejection(Command command, GroupId shard) {
+      return writes.rejection(command, shard);
+    }
+
+    @Override
+    public @Nullable Reply blockingRejection(byte[][] argv, long blockedBytes) {
+      return blocking.rejection(argv, blockedBytes);
+    }
+  }
+
+  /** Returns the client-side caches of this node's plain clients. */
+  TrackingTable plainTracked() {
+    return plainTracked;
   }
 
   /** Whether this node rejects remote clients while it has no password. */

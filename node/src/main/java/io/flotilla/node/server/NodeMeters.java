@@ -1,5 +1,8 @@
 package io.flotilla.node.server;
 
+import io.flotilla.node.forwarding.Forwarder;
+import io.flotilla.node.session.SessionContext;
+
 import io.flotilla.node.commands.NodeInfo;
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.consistency.ConsistencyCheckStats;
@@ -108,6 +111,7 @@ final class NodeMeters implements AutoCloseable {
         "Memory used by requests and unread replies.",
         clientServer.sessionContext()::clientBytes);
     leaderWaits(clientServer);
+    forwarding(clientServer.sessionContext());
     Map<String, ToLongFunction<String>> commandGroups = new TreeMap<>();
     for (BoundCommand entry : clientServer.sessionContext().registry().entries()) {
       commandGroups.put(entry.command().group(), f -> 0);
@@ -144,6 +148,17 @@ final class NodeMeters implements AutoCloseable {
             + " inside transactions and scripts.",
         "family",
         durations);
+  }
+
+  private void forwarding(SessionContext sessions) {
+    metrics.counter(
+        "flotilla.forwarded.commands",
+        "Commands and transactions of plain clients that were sent to a leader.",
+        () -> sessions.forwarder() instanceof Forwarder forwarder ? forwarder.forwardedCalls() : 0);
+    metrics.counter(
+        "flotilla.forwarded.resends",
+        "Groups of forwarded commands that were sent again because their outcome was unknown.",
+        () -> sessions.forwarder() instanceof Forwarder forwarder ? forwarder.resentRuns() : 0);
   }
 
   /** Registers the metrics of commands that wait for a leader. Call once. */

@@ -96,6 +96,11 @@ final class PeerLinks {
     probe = new MembershipProbe(self, nodeClient, this::onProbeResponse);
   }
 
+  /** Keeps a further mesh connected to the other nodes. Call before {@link #connect}. */
+  void follow(PeerMesh secondary) {
+    addressBook.onMove(() -> secondary.peers(this::peerAddresses));
+  }
+
   /** Connects both meshes to the other nodes and keeps them connected when addresses change. */
   void connect(PeerMesh peerMesh, PeerMesh messageLinks, Membership membership, Router router) {
     AddressGossipFrames unused = new AddressGossipFrames(peerMesh, addressBook);
@@ -109,7 +114,7 @@ final class PeerLinks {
             });
     views.subscribe(addressBook::fromMetadata);
     addressBook.onMove(() -> peerMesh.peers(this::peerAddresses));
-    addressBook.onMove(() -> messageLinks.peers(this::peerAddresses));
+    follow(messageLinks);
     addressBook.addPersisted(membership.getKnownNodesList());
     mesh = peerMesh;
   }

@@ -52,26 +52,19 @@ final class ResourceStack {
 
   /** Fails early if a port that will be bound later is in use. */
   void probe(ConfigKey<HostPort> key) throws StartupException {
-    AutoCloseable free =
-        onPort(
-            key,
-            () -> {
-              ServerSocket socket = new ServerSocket();
-              try {
-                socket.setReuseAddress(true); // A port that is only in TIME_WAIT counts as free.
-                socket.bind(config.of(key).bindAddress());
-                return socket;
-              } catch (IOException e) {
-                socket.close();
-                throw e;
-              }
-            });
-    opened.remove(free);
-    try {
-      free.close();
-    } catch (Exception e) {
+    probe(key, config.of(key));
+  }
+
+  /** Like {@link #probe(ConfigKey)}, for this address of a setting. */
+  void probe(ConfigKey<?> key, HostPort address) throws StartupException {
+    try (ServerSocket socket = new ServerSocket()) {
+      socket.setReuseAddress(true); // A port that is only in TIME_WAIT counts as free.
+      socket.bind(address.bindAddress());
+    } catch (IOException | RuntimeException e) {
       throw new StartupException(
-          NodeExitCode.PORT_UNAVAILABLE, "cannot release " + config.of(key) + " (" + key + ")", e);
+          NodeExitCode.PORT_UNAVAILABLE,
+          "cannot listen on " + address + " (" + key + "): " + rootOf(e).getMessage(),
+          e);
     }
   }
 

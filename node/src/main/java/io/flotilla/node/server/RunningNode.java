@@ -1,5 +1,9 @@
 package io.flotilla.node.server;
 
+import io.flotilla.node.forwarding.ForwardingLinks;
+import io.flotilla.node.forwarding.Receiver;
+import java.util.List;
+
 import static io.flotilla.node.raft.transport.Causes.rootOf;
 
 import io.flotilla.node.acl.LocalAclUsers;
@@ -132,6 +136,7 @@ public final class RunningNode implements AutoCloseable {
   private final NodeMemory memory;
   private final NodeMeters meters;
   private final ClientServer clientServer;
+  private final @Nullable PlainPort plainPort;
   private volatile boolean closing;
 
   /** Starts a node and returns once it serves clients; throws if startup fails. */
@@ -187,6 +192,10 @@ public final class RunningNode implements AutoCloseable {
       // anything starts.
       resources.probe(ConfigKeys.LISTEN_RAFT);
       resources.probe(ConfigKeys.LISTEN_PEER);
+      List<HostPort> plain = config.of(ConfigKeys.LISTEN_PLAIN);
+      for (HostPort address : plain) {
+        resources.probe(ConfigKeys.LISTEN_PLAIN, address);
+      }
       tls = new NodeTls(config);
       secret = ClusterSecret.of(config);
       String token = secret.exists() ? secret.tokens().getFirst() : null;
@@ -287,6 +296,10 @@ public final class RunningNode implements AutoCloseable {
       moversRef.set(movers);
       clientServer = newClientServer(diskAdmission);
       clientsRef.set(clientServer);
+      plainPort =
+          plain.isEmpty()
+              ? null
+              : new PlainPort(config, plain.getFirst(), clientServer, tls, directory, views);
 
       adminServer =
           new AdminServer(
@@ -464,6 +477,9 @@ public final class RunningNode implements AutoCloseable {
         scheduler);
     PeriodicTasks.startMemoryChecks(memory, scheduler);
     awaitReady(newMember);
+    if (plainPort != null) {
+      resources.push(plainPort).open(shutdown);
+    }
     state.markStarted();
     log.info(
         "node serves clients on {}: node={} id={} startupMillis={}",
@@ -501,7 +517,8 @@ public final class RunningNode implements AutoCloseable {
                 Clocks.SYSTEM));
     frames.serve(shards);
     ProgressFrames.serve(peerMesh, shards.progress(), peer -> views.get().runsFirstLevel(peer));
-    clientServer.listenTo(shards);
+    startForwarding(peerMesh, clientServer.listenTo(shards));
+    shards.setMaxKeptReplyBytes((long) config.of(ConfigKeys.PLAIN_KEPT_REPLY_MEBIBYTES) << 20);
     memory.reportTo(new MemoryReportFrames(peerMesh, memory::received)::broadcast);
     shards.setMemoryQuotas(memory.dataLimit());
     shards.setBudgets(memory.budgets());
@@ -514,6 +531,19 @@ public final class RunningNode implements AutoCloseable {
     clientServer.startPubSubForwarding(peerMesh, messageLinks, incarnation);
     peers.connect(peerMesh, messageLinks, membership, clientServer.sessionContext().router());
     return shards;
+  }
+
+  /** Serves other nodes' plain clients and, if this node has a plain port, forwards its own. */
+  private void startForwarding(PeerMesh peerMesh, Receiver receiver) {
+    ExecutorService codec = Executors.newVirtualThreadPerTaskExecutor();
+    resources.<AutoCloseable>push(codec::shutdownNow);
+    ForwardingLinks links = new ForwardingLinks(clientServer.loops().home(), codec);
+    links.serve(peerMesh, receiver);
+    if (plainPort != null) {
+      PeerMesh mesh = resources.push(peerMesh.secondary("forwarding link"));
+      resources.push(plainPort.startForwarding(incarnation, hints, receiver, links, mesh));
+      peers.follow(mesh);
+    }
   }
 
   private RaftHost openRaft(Membership membership, StateMachineFactory machineFactory)
@@ -671,6 +701,9 @@ public final class RunningNode implements AutoCloseable {
     shutdown.markClosing();
     ClusterMember m = state.member();
     if (m != null) {
+      if (plainPort != null) {
+        plainPort.drain(Duration.ofMillis(config.of(ConfigKeys.STOP_DRAIN_MILLIS)));
+      }
       int transferred = evacuation.evacuate(m);
       log.info(
           "transferred leaderships before stopping: node={} count={}", self.getName(), transferred);

@@ -24,6 +24,7 @@ public final class ClientRequest implements ReplyCallback {
   private final byte[][] arguments;
   private final long cost;
   private final long sinceNanos;
+  private final int database;
   private boolean muted;
 
   /**
@@ -72,6 +73,7 @@ public final class ClientRequest implements ReplyCallback {
     this.cost = cost;
     this.muted = muted;
     this.sinceNanos = sinceNanos;
+    this.database = session.client().database();
   }
 
   // ------------------------------------------------------------------ request
@@ -100,6 +102,11 @@ public final class ClientRequest implements ReplyCallback {
   /** The command's name and its arguments; never changed. */
   public byte[][] arguments() {
     return arguments;
+  }
+
+  /** The database that was selected when it arrived. */
+  int database() {
+    return database;
   }
 
   /** The slot of its keys; negative if it has none. */

@@ -21,6 +21,7 @@ public final class ClientState {
   private volatile boolean noTouch;
   private volatile boolean redirectCapability;
   private volatile boolean readOnly;
+  private volatile int database;
   private volatile boolean monitoring;
   private volatile Protocol protocol = Protocol.RESP2;
   private volatile ClientType type = ClientType.NORMAL;
@@ -95,6 +96,15 @@ public final class ClientState {
 
   public void readOnly(boolean value) {
     readOnly = value;
+  }
+
+  /** The selected database; always 0 at the cluster port. */
+  public int database() {
+    return database;
+  }
+
+  public void database(int value) {
+    database = value;
   }
 
   /** The protocol of its replies. */
@@ -175,6 +185,7 @@ public final class ClientState {
     noEvict(false);
     noTouch(false);
     readOnly(false);
+    database(0);
     protocol(Protocol.RESP2);
   }
 }

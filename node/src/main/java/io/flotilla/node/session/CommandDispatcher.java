@@ -1,5 +1,7 @@
 package io.flotilla.node.session;
 
+import io.flotilla.statemachine.command.Meter;
+
 import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.node.routing.Route;
 import io.flotilla.node.routing.RouteTable;
@@ -123,7 +125,7 @@ final class CommandDispatcher {
     BoundCommand entry = request.entry();
     client.lastCommand(entry.command().fullName());
     if ((entry.target() == Target.KEYS || entry.target() == Target.SLOT)
-        && !findShard(request, entry)) {
+        && !(session.isPlain() ? findPlainShard(request, entry) : findShard(request, entry))) {
       return;
     }
     rejection = entry.denyOom() ? growthRejection(request) : null;
@@ -155,8 +157,14 @@ final class CommandDispatcher {
    * a queue must run even when memory is short.
    */
   private @Nullable Reply growthRejection(ClientRequest request) {
+    if (session.isPlain() && !transactions.isOpen()) {
+      return null; // The shard's leader checks it.
+    }
     Command command = request.entry().command();
     Reply rejection = context.admission().rejection(command, request.group());
+    if (session.isPlain()) { // Redis rejects a command for lack of memory when it is queued.
+      return Meter.OUT_OF_MEMORY.equals(rejection) ? rejection : null;
+    }
     if (rejection instanceof Reply.Error error
         && error.code().equals("OOM")
         && command.runsScriptThatWrites()
@@ -246,7 +254,25 @@ final class CommandDispatcher {
   }
 
   /**
-   * A script without keys runs on any shard. A node that leads none redirects it to the leader of
+   * Like {@link #findShard}, for a plain client. A transaction is routed as a whole by EXEC, and a
+   * shard channel needs no shard.
+   */
+  private boolean findPlainShard(ClientRequest request, BoundCommand entry) {
+    if (transactions.isOpen() || !entry.isShardCommand()) {
+      return true;
+    }
+    ClusterView view = context.router().table().view();
+    int slot = PlainRouting.slotOfKeys(view, request.database(), entry, request.arguments());
+    ClusterView.Shard shard = view.shardOf(Math.max(0, slot));
+    if (slot == KeySlot.CROSS_SLOT || shard == null) {
+      reject(request, shard == null ? ErrorReplies.NOT_SERVED : PlainRouting.CROSS_SLOT);
+      return false;
+    }
+    request.setRoute(Math.max(0, slot), new Route.Local(shard, true));
+    return true;
+  }
+
+  /** A script without keys runs on any shard. A node that leads none redirects it to the leader of
    * the first slot; in a transaction the other commands determine the shard.
    */
   private boolean routesToAnyShard(ClientRequest request) {

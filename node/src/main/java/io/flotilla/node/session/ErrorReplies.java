@@ -44,6 +44,11 @@ final class ErrorReplies {
       new Reply.Error("ERR the keys for this cursor have moved to other nodes; restart the scan");
   static final Reply.Error TOO_MANY_CLIENTS = new Reply.Error("ERR max number of clients reached");
 
+  static final Reply.Error PLAIN_NEEDS_UPGRADE =
+      new Reply.Error(
+          "ERR the plain port needs feature level 3; upgrade all nodes, then run"
+              + " 'flotilla upgrade finalize'");
+
   /** Redis echoes at most this many bytes of an unknown command. */
   private static final int SHOWN_BYTES = 128;
 

@@ -1,5 +1,7 @@
 package io.flotilla.node.session;
 
+import java.util.function.IntPredicate;
+
 import io.flotilla.node.metadata.ClusterView.Shard;
 import io.flotilla.node.routing.Route;
 import io.flotilla.node.routing.RouteTable;
@@ -55,6 +57,15 @@ record ScanStep(Shard shard, boolean allHeld, boolean ofReplica, int first, int 
     return new ScanStep(shard, allHeld, ofReplica, first, lastAdjacent(shard, routes, first));
   }
 
+  /** The step of a plain client, whose walk covers all shards; null at the end. */
+  static @Nullable ScanStep ofCluster(RouteTable routes, byte[][] argv) {
+    int first = cursor(argv).slot();
+    Shard shard = first >= HashSlot.COUNT ? null : routes.view().shardOf(first);
+    return shard == null
+        ? null
+        : new ScanStep(shard, false, false, first, lastAdjacent(shard, routes, first));
+  }
+
   /** The last of the shard's consecutive slots that begin with this one. */
   static int lastAdjacent(Shard shard, RouteTable routes, int first) {
     int last = first;
@@ -86,6 +97,17 @@ record ScanStep(Shard shard, boolean allHeld, boolean ofReplica, int first, int 
 
   /** The shard's reply, with its cursor advanced to the next slots that this node scans. */
   Reply next(RouteTable routes, Reply reply) {
+    return continuedAt(
+        reply,
+        slot -> isWalked(routes, allHeld, slot) || (ofReplica && isOf(shard, routes, slot)));
+  }
+
+  /** The shard's reply, with its cursor advanced to the next slots of any shard. */
+  Reply nextInCluster(Reply reply) {
+    return continuedAt(reply, slot -> true);
+  }
+
+  private Reply continuedAt(Reply reply, IntPredicate isScanned) {
     if (!(reply instanceof Reply.Array array)
         || array.elements().size() != 2
         || !(array.elements().get(0) instanceof Reply.Bulk cursor)
@@ -94,9 +116,7 @@ record ScanStep(Shard shard, boolean allHeld, boolean ofReplica, int first, int 
       return reply;
     }
     int slot = last + 1;
-    while (slot < HashSlot.COUNT
-        && !isWalked(routes, allHeld, slot)
-        && !(ofReplica && isOf(shard, routes, slot))) {
+    while (slot < HashSlot.COUNT && !isScanned.test(slot)) {
       slot++;
     }
     long number = ScanCursor.of(slot).number();

@@ -1,5 +1,10 @@
 package io.flotilla.node.session;
 
+import io.flotilla.node.forwarding.ClientIds;
+import io.flotilla.node.forwarding.ReplicaCounts;
+import java.util.concurrent.CompletableFuture;
+import static java.util.Objects.requireNonNull;
+
 import io.flotilla.node.resp.Connection;
 import io.flotilla.node.resp.ConnectionHandler;
 import io.flotilla.node.resp.Protocol;
@@ -37,6 +42,7 @@ public final class Session implements ConnectionHandler, ConnectionListener {
   private final SessionContext context;
   private final Connection connection;
   private final long id;
+  private final boolean plain;
   private final ClientState client;
   private final ReplyFlowControl flow;
   private final ReplyQueue replyQueue;
@@ -54,6 +60,7 @@ public final class Session implements ConnectionHandler, ConnectionListener {
   private boolean inputEnded;
   private boolean blockedInShard;
   private boolean closed;
+  private @Nullable CompletableFuture<Boolean> drained;
 
   /** Arrival time of the requests in the current pass over the socket; 0 until it is needed. */
   private long passNanos;
@@ -66,10 +73,11 @@ public final class Session implements ConnectionHandler, ConnectionListener {
   private long reportedReads;
   private long reportedOut;
 
-  Session(SessionContext context, Connection connection) {
+  Session(SessionContext context, Connection connection, boolean plain) {
     this.context = context;
     this.connection = connection;
-    this.id = context.clients().nextId();
+    this.plain = plain;
+    this.id = context.clients().nextId() + (plain ? ClientIds.baseOf(context.router().table().self()) : 0);
     this.client = new ClientState(context);
     this.flow = new ReplyFlowControl(this);
     this.replyQueue = new ReplyQueue(context, connection, client, flow);
@@ -230,6 +238,7 @@ public final class Session implements ConnectionHandler, ConnectionListener {
     features.forEach(SessionFeature::closed);
     context.clients().unregister(this);
     flow.close();
+    notifyDrained();
   }
 
   private void reportTraffic() {
@@ -286,6 +295,7 @@ public final class Session implements ConnectionHandler, ConnectionListener {
   private boolean continueAfterDrain() {
     if (waits.has(Reason.CLOSING)) {
       connection.closeAfterReplies();
+      notifyDrained();
       return false;
     }
     return dispatcher.dispatchInOrder();
@@ -347,6 +357,11 @@ public final class Session implements ConnectionHandler, ConnectionListener {
   /** The client ID, which is never reused. Thread-safe. */
   public long id() {
     return id;
+  }
+
+  /** Whether the client is connected to the plain port. Thread-safe. */
+  public boolean isPlain() {
+    return plain;
   }
 
   /** The client's attributes and current activity. May be read from any thread. */
@@ -520,12 +535,17 @@ public final class Session implements ConnectionHandler, ConnectionListener {
    * shards it wrote to or, if there are none, those that this node leads.
    */
   public int replicasPersisted() {
-    return shards.minReplicas(LocalShard::replicasPersisted);
+    return plain ? shards.forwarded().minReplicas(ReplicaCounts::persisted) : shards.minReplicas(LocalShard::replicasPersisted);
   }
 
   /** Like {@link #replicasPersisted}, counting only replicas that have also applied the writes. */
   public int replicasApplied() {
-    return shards.minReplicas(LocalShard::replicasApplied);
+    return plain ? shards.forwarded().minReplicas(ReplicaCounts::applied) : shards.minReplicas(LocalShard::replicasApplied);
+  }
+
+  /** Asks the shards' leaders to report changed keys, because this plain client tracks keys. */
+  public void trackAtLeaders() {
+    requireNonNull(context.forwarder(), "the node does not forward commands").startTracking();
   }
 
   /** Sets whether replicas may serve this connection's reads (READONLY and READWRITE). */
@@ -600,6 +620,34 @@ public final class Session implements ConnectionHandler, ConnectionListener {
   public void closeWithoutReply(ClientRequest request) {
     request.muted(true);
     closeAfterReply();
+  }
+
+  /**
+   * Stops reading, ends a blocking command, and closes after the pending replies. Thread-safe.
+   *
+   * @return completes when those replies have been written, or the connection has closed
+   */
+  public CompletableFuture<Boolean> drainAndClose() {
+    CompletableFuture<Boolean> done = new CompletableFuture<>();
+    connection
+        .loop()
+        .execute(
+            () -> {
+              drained = done;
+              if (closed) {
+                done.complete(true);
+              } else {
+                inputEnded();
+                closeAfterReply();
+              }
+            });
+    return done;
+  }
+
+  private void notifyDrained() {
+    if (drained != null) {
+      drained.complete(true);
+    }
   }
 
   /** Closes the connection immediately. Thread-safe. */

@@ -1,5 +1,8 @@
 package io.flotilla.node.session;
 
+import io.flotilla.node.forwarding.Forwarder;
+import io.flotilla.statemachine.command.FeatureLevel;
+
 import io.flotilla.node.metadata.LeaderHints;
 import io.flotilla.node.metrics.LatencyEvents;
 import io.flotilla.node.resp.Connection;
@@ -63,6 +66,7 @@ public final class SessionContext implements RespServer.Sessions {
   private final AtomicInteger parked = new AtomicInteger();
   private volatile LongSupplier readBytes = () -> MAX_OUTPUT_BYTES;
   private volatile SessionSettings settings;
+  private volatile @Nullable Forwarder forwarder;
 
   /**
    * Creates the context.
@@ -97,13 +101,40 @@ public final class SessionContext implements RespServer.Sessions {
 
   @Override
   public ConnectionHandler open(Connection connection) {
+    return open(connection, false);
+  }
+
+  /** Returns the handler for a connection to the plain port. */
+  public ConnectionHandler openPlain(Connection connection) {
+    return open(connection, true);
+  }
+
+  private ConnectionHandler open(Connection connection, boolean plain) {
     counters.connections.increment();
-    Session session = new Session(this, connection);
+    Session session = new Session(this, connection, plain);
     if (!clients.register(session, settings.maxClients())) {
       counters.rejectedConnections.increment();
       session.reject(ErrorReplies.TOO_MANY_CLIENTS);
+    } else if (plain && router.table().view().featureLevel() < FeatureLevel.PLAIN_CLIENTS) {
+      counters.rejectedConnections.increment();
+      session.reject(ErrorReplies.PLAIN_NEEDS_UPGRADE);
     }
     return session;
+  }
+
+  /** Sets the forwarder of plain clients' commands. Call before the plain port opens. */
+  public void forwardWith(Forwarder value) {
+    forwarder = value;
+  }
+
+  /** The forwarder; null unless the node has a plain port and has joined its cluster. */
+  public @Nullable Forwarder forwarder() {
+    return forwarder;
+  }
+
+  /** Whether clients have so many unread replies that further large ones should wait. */
+  public boolean areRepliesFull() {
+    return pendingReplies.isFull(true);
   }
 
   /** The command registry. */

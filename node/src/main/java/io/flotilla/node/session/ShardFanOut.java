@@ -1,5 +1,9 @@
 package io.flotilla.node.session;
 
+import io.flotilla.node.metadata.ClusterView;
+import io.flotilla.node.routing.Route;
+import java.util.List;
+
 import io.flotilla.node.metadata.ClusterView.Shard;
 import io.flotilla.node.routing.RouteTable;
 import io.flotilla.node.shard.Request.Kind;
@@ -36,6 +40,9 @@ final class ShardFanOut implements CommandRunner {
   public void run(Session session, ClientRequest request) {
     RouteTable routes = session.context().router().table();
     ShardRequests shards = session.shards();
+    if (session.isPlain() && runsOnOneShard(session, request, routes.view())) {
+      return;
+    }
     boolean useReplicas = coverage.readsKeys() && shards.coversReplicas(routes);
     if (useReplicas && routes.held().stream().anyMatch(shards::isCatchingUp)) {
       request.complete(ErrorReplies.LOADING);
@@ -62,7 +69,8 @@ final class ShardFanOut implements CommandRunner {
             });
     Command command = request.entry().command();
     Kind kind = command.body() instanceof Body.Write ? Kind.WRITE : read;
-    for (Shard shard : useReplicas ? routes.held() : coverage.shards(routes)) {
+    List<Shard> covered = useReplicas ? routes.held() : coverage.shards(routes);
+    for (Shard shard : session.isPlain() ? routes.view().shardsWithSlots() : covered) {
       group.add(shard, ShardRequest.NO_SLOT, kind, command, request.arguments());
       if (coverage == ShardCoverage.CHOICE) {
         Command size = session.context().registry().command(DBSIZE);
@@ -72,8 +80,20 @@ final class ShardFanOut implements CommandRunner {
     group.begin();
   }
 
-  /**
-   * If slots have moved, a shard may have replied before they arrived or after they left, and their
+  /** Submits a plain client's command if one shard has all of its keys, as it usually does. */
+  private static boolean runsOnOneShard(Session session, ClientRequest request, ClusterView view) {
+    int slot =
+        PlainRouting.slotOfKeyless(view, request.database(), request.entry(), request.arguments());
+    Shard shard = slot == ShardRequest.NO_SLOT ? null : view.shardOf(slot);
+    if (shard != null) {
+      Route.Local route = new Route.Local(shard, true);
+      request.setRoute(slot, route);
+      session.shards().submit(request, route, null);
+    }
+    return shard != null;
+  }
+
+  /** If slots have moved, a shard may have replied before they arrived or after they left, and their
    * keys would be missed.
    */
   static boolean haveSlotsMoved(Session session, RouteTable since) {
@@ -84,32 +104,36 @@ final class ShardFanOut implements CommandRunner {
     byte[][] argv = request.arguments();
     ScanStep step;
     try {
-      step = ScanStep.from(routes, read != Kind.READ, argv);
+      step =
+          session.isPlain()
+              ? ScanStep.ofCluster(routes, argv)
+              : ScanStep.from(routes, read != Kind.READ, argv);
     } catch (CommandException e) {
       request.complete(e.reply());
       return;
     }
     if (step == null) {
       request.complete(ScanStep.EMPTY_REPLY);
-    } else {
-      session
-          .shards()
-          .submit(
-              new SubRequest(
-                  session,
-                  step.shard(),
-                  ShardRequest.NO_SLOT,
-                  step.ofReplica() ? Kind.REPLICA_READ : read,
-                  step.command(),
-                  argv,
-                  request,
-                  reply -> {
-                    if (haveSlotsMoved(session, routes)) {
-                      walk(session, request, session.context().router().table(), read);
-                    } else {
-                      request.complete(step.next(routes, reply));
-                    }
-                  }));
+      return;
     }
+    SubRequest scan =
+        new SubRequest(
+            session,
+            step.shard(),
+            ShardRequest.NO_SLOT,
+            step.ofReplica() ? Kind.REPLICA_READ : read,
+            step.command(),
+            argv,
+            request,
+            reply -> {
+              if (haveSlotsMoved(session, routes)) {
+                walk(session, request, session.context().router().table(), read);
+              } else {
+                request.complete(
+                    session.isPlain() ? step.nextInCluster(reply) : step.next(routes, reply));
+              }
+            });
+    scan.scanSlots = new ClusterView.SlotRange(step.first(), step.last());
+    session.shards().submit(scan);
   }
 }

@@ -1,5 +1,7 @@
 package io.flotilla.node.session;
 
+import io.flotilla.node.metadata.ClusterView;
+
 import io.flotilla.node.consensus.Failure;
 import io.flotilla.node.metadata.ClusterView.Shard;
 import io.flotilla.node.shard.Request;
@@ -31,6 +33,9 @@ abstract class ShardRequest extends Request {
 
   /** Whether it is a blocking command. */
   boolean blocking;
+
+  /** The slots to which a SCAN is restricted; null for other requests. */
+  ClusterView.@Nullable SlotRange scanSlots;
 
   private final boolean usesKeys;
 

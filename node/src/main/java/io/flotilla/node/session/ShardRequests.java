@@ -1,5 +1,8 @@
 package io.flotilla.node.session;
 
+import io.flotilla.node.forwarding.ForwardingStrand;
+import static java.util.Objects.requireNonNull;
+
 import io.flotilla.node.consensus.Failure;
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.consensus.ShardLog.LeaderHint;
@@ -24,7 +27,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>A request that was submitted to the log is never resubmitted. One that definitely had no
  * effect gets a reply based on the known leader, or waits until a leader is known. See {@link
- * ParkedRequests}, and {@link ErrorReplies} for the error texts.
+ * ParkedRequests}, and {@link ErrorReplies} for the error texts. A plain client's requests all go through one {@link ForwardingStrand} instead, which handles their failures itself.
  */
 final class ShardRequests {
   private final Session session;
@@ -38,6 +41,9 @@ final class ShardRequests {
   private record OpenStrand(LocalShard shard, Strand strand) {}
 
   private final ParkedRequests parked;
+
+  /** Replaces all other strands for a plain client; created on first use. */
+  private @Nullable ForwardingStrand forwarded;
 
   /**
    * Caches the last shard looked up, from one view, and its replica. Cleared when a request fails,
@@ -75,6 +81,9 @@ final class ShardRequests {
         new SingleShardRequest(session, shard, Kind.WRITE, request, replyMapper);
     shardRequest.blocking = true;
     submit(shardRequest);
+    if (session.isPlain()) {
+      return forwarded()::withdrawBlocking;
+    }
     return () -> {
       LocalShard local = context.shards().local(shardRequest.shard.group());
       if (local != null) {
@@ -108,7 +117,23 @@ final class ShardRequests {
     return context.settings().linearizableReplicaReads() ? Kind.REPLICA_READ : Kind.STALE_READ;
   }
 
+  /** The strand of a plain client. */
+  ForwardingStrand forwarded() {
+    if (forwarded == null) {
+      forwarded =
+          requireNonNull(context.forwarder(), "the node does not forward commands")
+              .strand(session.connection().loop(), session, session.id());
+    }
+    return forwarded;
+  }
+
   void submit(ShardRequest request) {
+    if (session.isPlain()) {
+      if (!forwarded().submit(new PlainRequest(request))) {
+        session.waits().begin(Reason.BACKPRESSURE);
+      }
+      return;
+    }
     context.slotLoad().count(request.slot);
     LocalShard local = replicaOf(request.shard);
     if (local == null) {

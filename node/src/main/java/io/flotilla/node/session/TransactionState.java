@@ -64,6 +64,9 @@ final class TransactionState {
    */
   private record Watch(BatchItem.Watched condition, ShardId shard) {}
 
+  /** Identifies a watched key. */
+  private record WatchedKey(int database, ByteBuffer name) {}
+
   private final Session session;
   private final SessionContext context;
 
@@ -76,7 +79,7 @@ final class TransactionState {
   /** Whether EXEC will abort. */
   private boolean dirty;
 
-  private Map<ByteBuffer, Watch> watched = new LinkedHashMap<>();
+  private Map<WatchedKey, Watch> watched = new LinkedHashMap<>();
   private long watchedBytes;
   private int pendingWatches;
   private boolean inExec;
@@ -209,7 +212,7 @@ final class TransactionState {
     if (context.requestMemory().isFull() && bytes > ALWAYS_ACCEPTED_BYTES) {
       return ErrorReplies.OVERLOADED;
     }
-    return multiShardRejection(request.entry(), context.router().table());
+    return session.isPlain() ? null : multiShardRejection(request.entry(), context.router().table());
   }
 
   /** Checked again at EXEC, because the node may have become the leader of another shard. */
@@ -292,7 +295,7 @@ final class TransactionState {
           for (int i = 1; i < argv.length; i++) {
             if (versions.elements().get(i - 1) instanceof Reply.Int version) {
               remember(
-                  argv[i], version.value(), Objects.requireNonNull(request.route()).shard().id());
+                  new BatchItem.Watched(argv[i], version.value(), request.database()), Objects.requireNonNull(request.route()).shard().id());
             }
           }
           session.connection().retain(watchedBytes - before);
@@ -301,10 +304,10 @@ final class TransactionState {
   }
 
   /** An already watched key keeps its first version, so that changes since then are detected. */
-  private void remember(byte[] key, long version, ShardId shard) {
-    Watch watch = new Watch(new BatchItem.Watched(key, version), shard);
-    if (watched.putIfAbsent(ByteBuffer.wrap(key), watch) == null) {
-      watchedBytes += key.length + ClientMemory.NAME_OVERHEAD_BYTES;
+  private void remember(BatchItem.Watched condition, ShardId shard) {
+    WatchedKey key = new WatchedKey(condition.database(), ByteBuffer.wrap(condition.key()));
+    if (watched.putIfAbsent(key, new Watch(condition, shard)) == null) {
+      watchedBytes += condition.key().length + ClientMemory.NAME_OVERHEAD_BYTES;
     }
   }
 
@@ -330,13 +333,19 @@ final class TransactionState {
           commands == null ? ErrorReplies.EXEC_WITHOUT_MULTI : ErrorReplies.EXEC_ABORTED);
       return;
     }
-    List<BatchItem.Watched> conditions = watched.values().stream().map(Watch::condition).toList();
     TransactionAccess access =
         context.registry().authenticator().checkTransaction(session, commands);
-    List<byte[][]> onShard = new ArrayList<>();
+    if (session.isPlain()) {
+      routePlain(request, commands, access);
+    } else {
+      route(request, commands, access);
+    }
+  }
+
+  private void route(ClientRequest request, List<ClientRequest> commands, TransactionAccess access) {
     int slot = KeySlot.NO_KEYS;
     boolean oneSlot = true;
-    boolean scripts = false;
+    boolean needsShard = false;
     for (int i = 0; i < commands.size(); i++) {
       ClientRequest each = commands.get(i);
       if (!each.entry().isShardCommand()) {
@@ -346,10 +355,7 @@ final class TransactionState {
       int keySlot = KeySlot.of(each.entry(), each.arguments());
       oneSlot &= keySlot < 0 || slot < 0 || keySlot == slot;
       slot = keySlot >= 0 ? keySlot : slot;
-      if (access.rejection(i) == null) {
-        onShard.add(each.arguments());
-        scripts |= each.entry().command().runsScript();
-      }
+      needsShard |= access.rejection(i) == null;
     }
     RouteTable routes = context.router().table();
     for (ClientRequest each : commands) {
@@ -360,8 +366,8 @@ final class TransactionState {
       }
     }
     Shard shard = slot >= 0 ? routes.view().shardOf(slot) : null;
-    for (BatchItem.Watched each : conditions) {
-      int keySlot = HashSlot.of(each.key());
+    for (Watch each : watched.values()) {
+      int keySlot = HashSlot.of(each.condition().key());
       Shard owner = routes.view().shardOf(keySlot);
       oneSlot &= shard == null || (owner != null && owner.id().equals(shard.id()));
       shard = shard == null ? owner : shard;
@@ -375,7 +381,7 @@ final class TransactionState {
       session.dispatcher().reject(request, ErrorReplies.CROSS_SLOT);
       return;
     }
-    if (slot < 0 && !onShard.isEmpty()) {
+    if (slot < 0 && needsShard) {
       shard = routes.led().isEmpty() ? null : routes.led().get(0);
       if (shard == null) {
         session.dispatcher().reject(request, ErrorReplies.CLUSTER_DOWN);
@@ -398,44 +404,94 @@ final class TransactionState {
       ofReplica = !local.leader();
       request.setSlot(slot);
     }
+    submit(request, commands, access, shard, ofReplica);
+  }
+
+  private void routePlain(
+      ClientRequest request, List<ClientRequest> commands, TransactionAccess access) {
+    RouteTable routes = context.router().table();
+    if (hasWatchedMoved(routes)) {
+      abort(request);
+      return;
+    }
+    PlainTransactionRoute route = new PlainTransactionRoute(routes.view(), request.database());
+    watched.values().forEach(each -> route.addWatched(each.condition()));
+    for (int i = 0; i < commands.size(); i++) {
+      ClientRequest each = commands.get(i);
+      if (runsOnShard(each)) {
+        route.addCommand(each.entry(), each.arguments(), access.rejection(i) == null);
+      }
+    }
+    Shard shard = route.slot() < 0 ? null : routes.view().shardOf(route.slot());
+    Reply rejection =
+        route.slot() >= 0 && shard == null ? ErrorReplies.NOT_SERVED : route.rejection();
+    if (rejection != null) {
+      session.dispatcher().reject(request, rejection);
+      return;
+    }
+    request.setSlot(route.slot());
+    submit(request, commands, access, shard, false);
+  }
+
+  private boolean runsOnShard(ClientRequest queued) {
+    return session.isPlain()
+        ? PlainTransactionRoute.runsOnShard(queued.entry())
+        : queued.entry().isShardCommand();
+  }
+
+  /** Ends MULTI and runs its commands, on the shard unless that is null. */
+  private void submit(
+      ClientRequest request,
+      List<ClientRequest> commands,
+      TransactionAccess access,
+      @Nullable Shard shard,
+      boolean ofReplica) {
     Reply full = growthRejection(commands);
     if (full != null) {
       session.dispatcher().reject(request, full);
       return;
     }
+    List<BatchItem.Watched> conditions = watched.values().stream().map(Watch::condition).toList();
+    List<byte[][]> onShard = new ArrayList<>();
+    boolean scripts = false;
+    boolean selects = false;
+    for (int i = 0; i < commands.size(); i++) {
+      ClientRequest each = commands.get(i);
+      if (runsOnShard(each) && access.rejection(i) == null) {
+        onShard.add(each.arguments());
+        scripts |= each.entry().command().runsScript();
+        selects |= PlainTransactionRoute.isSelect(each.entry());
+      }
+    }
     commands.forEach(each -> Monitor.feed(session, each));
     Monitor.feed(session, request);
     end();
     session.replyQueue().add(request);
-    PendingExec pendingExec = new PendingExec(request, commands, access);
-    if (access.changesAccess()) {
-      session.waits().begin(SessionPauseReasons.Reason.CHANGING_ACCESS);
-    }
+    PendingExec pendingExec = new PendingExec(request, commands, access, selects);
     if (shard == null) {
       pendingExec.begin(List.of());
-      return;
-    }
-    if (ofReplica) {
+    } else if (ofReplica) {
       new ReplicaTransaction(request, conditions, onShard)
-          .begin(session, shard, slot, pendingExec::onShardReply);
-      return;
+          .begin(session, shard, request.slot(), pendingExec::onShardReply);
+    } else {
+      session
+          .shards()
+          .submit(
+              new SubRequest(
+                  session,
+                  shard,
+                  request.slot() >= 0 ? request.slot() : ShardRequest.NO_SLOT,
+                  new BatchItem.Transaction(
+                      conditions, onShard, scripts ? access.scriptPermissions() : Permissions.ALL),
+                  request,
+                  pendingExec::onShardReply));
     }
-    session
-        .shards()
-        .submit(
-            new SubRequest(
-                session,
-                shard,
-                slot >= 0 ? slot : ShardRequest.NO_SLOT,
-                new BatchItem.Transaction(
-                    conditions, onShard, scripts ? access.scriptPermissions() : Permissions.ALL),
-                request,
-                pendingExec::onShardReply));
   }
 
   private boolean hasWatchedMoved(RouteTable routes) {
     for (Watch each : watched.values()) {
-      Shard owner = routes.view().shardOf(HashSlot.of(each.condition().key()));
+      BatchItem.Watched key = each.condition();
+      Shard owner = routes.view().shardOf(PlainRouting.slotOf(key.key(), key.database()));
       if (owner != null && !owner.id().equals(each.shard())) {
         return true;
       }
@@ -461,7 +517,7 @@ final class TransactionState {
     }
     for (ClientRequest each : commands) {
       Reply full =
-          each.entry().denyOom()
+          each.entry().denyOom() && !session.isPlain() // The leader checks forwarded commands.
               ? context.admission().rejection(each.entry().command(), each.group())
               : null;
       if (full instanceof Reply.Error error) {
@@ -509,6 +565,10 @@ final class TransactionState {
     private final List<ClientRequest> commands;
     private final TransactionAccess access;
     private final Reply[] replies;
+
+    /** Whether later requests wait for its reply, because it may change how they are handled. */
+    private final boolean changesSession;
+
     private int missing;
     private long nodeReplyBytes;
     private List<? extends Reply> shardReplies = List.of();
@@ -527,12 +587,16 @@ final class TransactionState {
     /** The bytes added to the node's request memory while it waits for another pass. */
     private long heldBytes;
 
-    PendingExec(ClientRequest exec, List<ClientRequest> commands, TransactionAccess access) {
+    PendingExec(ClientRequest exec, List<ClientRequest> commands, TransactionAccess access, boolean selects) {
       this.exec = exec;
       this.commands = commands;
       this.access = access;
       this.replies = new Reply[commands.size()];
       this.missing = replies.length + 1;
+      this.changesSession = selects || access.changesAccess();
+      if (changesSession) {
+        session.waits().begin(SessionPauseReasons.Reason.CHANGING_SESSION);
+      }
     }
 
     /** Receives the shard's replies, or a single reply that replaces them all. */
@@ -574,8 +638,12 @@ final class TransactionState {
         if (rejection != null) {
           each.entry().recordRejection();
           put(i, rejection);
-        } else if (each.entry().isShardCommand()) {
-          onReply(i, shardReplies.get(nextShardReply++));
+        } else if (runsOnShard(each)) {
+          Reply reply = shardReplies.get(nextShardReply++);
+          if (PlainTransactionRoute.isSelect(each.entry()) && !(reply instanceof Reply.Error)) {
+            session.client().database(PlainRouting.databaseOf(each.arguments()[1]));
+          }
+          onReply(i, reply);
         } else if (session.isClosed()
             && NEED_OPEN_CONNECTION.contains(each.entry().command().fullName())) {
           put(i, Reply.NIL);
@@ -665,12 +733,12 @@ final class TransactionState {
 
     private void finish(Reply reply) {
       exec.complete(reply);
-      if (access.changesAccess()) {
+      if (changesSession) {
         session
             .connection()
             .loop()
             .execute(() -> {
-              session.waits().end(SessionPauseReasons.Reason.CHANGING_ACCESS);
+              session.waits().end(SessionPauseReasons.Reason.CHANGING_SESSION);
               session.waits().resume();
             });
       }

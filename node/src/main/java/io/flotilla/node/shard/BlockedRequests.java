@@ -83,6 +83,7 @@ final class BlockedRequests {
     blocked.put(name, request);
     request.waiter = name;
     bytes.addAndGet(Waiter.bytes(request.argv()));
+    request.onBlocked();
     if (request.withdrawn) {
       withdraw(name);
     }

@@ -72,6 +72,7 @@ public final class LocalShards implements AutoCloseable {
   volatile boolean sweepsPaused;
 
   volatile int commandBytesMax;
+  volatile long keptReplyBytesMax = 64 << 20;
   volatile Runnable slotsChanged = () -> {};
   volatile ShardMemoryQuotas memoryQuotas = ShardMemoryQuotas.UNDIVIDED;
   volatile EntryBudgets budgets = EntryBudgets.UNLIMITED;
@@ -168,6 +169,11 @@ public final class LocalShards implements AutoCloseable {
   /** The total memory that one read on each shard may use. */
   public long readBytes() {
     return Meter.product(budgets.readBytes(), Math.max(1, shards.size()));
+  }
+
+  /** Sets the memory for the kept replies of each shard that is opened from now on. */
+  public void setMaxKeptReplyBytes(long bytes) {
+    keptReplyBytesMax = bytes;
   }
 
   /** Sets the maximum command size. Commands too large for one entry are chunked. */

@@ -1,5 +1,7 @@
 package io.flotilla.node.shard;
 
+import org.openjdk.jmh.annotations.Scope;
+
 import io.flotilla.node.consensus.Failure;
 import io.flotilla.node.shard.hooks.ClientTrackingListener;
 import io.flotilla.node.shard.hooks.ReplyCapacity;
@@ -45,6 +47,9 @@ public abstract class Request {
   private static final int ITEM_BYTES = 10;
 
   private static final int ARGUMENT_BYTES = 5;
+
+  /** Maximum size of the sender and the numbers that precede a forwarded item. */
+  private static final int FORWARDED_BYTES = 44;
 
   /**
    * Cap on the bytes that one request counts toward a shard's queue; the node's request memory
@@ -142,18 +147,46 @@ public abstract class Request {
     this.mayBeSlow = true;
     this.logged = transaction;
     this.caller = transaction.caller();
-    int size = ITEM_BYTES + sizeOf(caller);
+    this.logBytes = sizeOf(transaction);
+    this.bytes = queuedBytes(transaction.commands().size(), logBytes);
+  }
+
+  /**
+   * Creates a request for a forwarded command or transaction, which is logged even if it only
+   * reads.
+   *
+   * @param command the command of a single-command item; null if there is none
+   */
+  protected Request(BatchItem.Forwarded forwarded, @Nullable Command command) {
+    this.kind = Kind.WRITE;
+    this.command = command;
+    this.logged = forwarded;
+    this.caller = forwarded.caller();
+    if (forwarded.item() instanceof BatchItem.Transaction transaction) {
+      this.argv = new byte[0][];
+      this.logBytes = FORWARDED_BYTES + sizeOf(transaction);
+      this.bytes = queuedBytes(transaction.commands().size(), logBytes);
+    } else {
+      this.argv = ((BatchItem.Single) forwarded.item()).argv();
+      this.logBytes = FORWARDED_BYTES + ITEM_BYTES + sizeOf(argv) + sizeOf(caller);
+      this.bytes = queuedBytes(0, logBytes);
+    }
+    this.mayBeSlow = command == null || command.mayBeSlow(argv.length);
+  }
+
+  private static int queuedBytes(int transactionCommands, int logBytes) {
+    return (int) Math.min(OVERHEAD_BYTES * (1L + transactionCommands) + logBytes, MAX_QUEUED_BYTES);
+  }
+
+  private static int sizeOf(BatchItem.Transaction transaction) {
+    int size = ITEM_BYTES + sizeOf(transaction.caller());
     for (BatchItem.Watched watched : transaction.watched()) {
       size += watched.key().length + ARGUMENT_BYTES + ITEM_BYTES;
     }
     for (byte[][] each : transaction.commands()) {
       size += ITEM_BYTES + sizeOf(each);
     }
-    this.logBytes = size;
-    this.bytes =
-        (int)
-            Math.min(
-                OVERHEAD_BYTES * (1L + transaction.commands().size()) + size, MAX_QUEUED_BYTES);
+    return size;
   }
 
   private static int sizeOf(Permissions caller) {
@@ -278,6 +311,24 @@ public abstract class Request {
   /** Whether this read must see the same state as the previous one, and shares its limits. */
   protected boolean continuesTransaction() {
     return false;
+  }
+
+  /** Called on the shard loop when its client has blocked. */
+  protected void onBlocked() {}
+
+  /** The database and rules of a read. Called on the shard loop. */
+  protected Scope scope() {
+    return Scope.CLUSTER;
+  }
+
+  /** The request as a command or transaction for another node; a read is a command too. */
+  public final BatchItem itemToForward() {
+    return logged != null ? logged : new BatchItem.Single(argv, false, caller);
+  }
+
+  /** Whether it must go through the log. */
+  public final boolean isWrite() {
+    return kind == Kind.WRITE;
   }
 
   /** Its client's ID. Called on the shard loop. */

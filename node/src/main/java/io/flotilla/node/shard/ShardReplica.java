@@ -1,5 +1,8 @@
 package io.flotilla.node.shard;
 
+import io.flotilla.statemachine.ids.NodeId;
+import java.time.Duration;
+
 import io.flotilla.node.consensus.Failure;
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.consensus.LogPosition;
@@ -65,6 +68,9 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
    */
   private static final long AFTER_FLUSH_MILLIS = 1000;
 
+  /** How often the replies kept for forwarded commands are aged. */
+  private static final Duration AGING_INTERVAL = Duration.ofSeconds(1);
+
   final ConnectionLoop home;
   final LeaderClock clock;
   final ShardEventPublisher events;
@@ -96,6 +102,8 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
   private long ledUntilNanos;
   private long lastCheck;
   private long sweptNanos;
+  private long agedNanos; // home loop only
+  private volatile boolean keepsReplies;
   private volatile boolean sweeping;
   private volatile ServedSlots slots = ServedSlots.NONE;
   private volatile boolean supportsChunking;
@@ -161,6 +169,8 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
         new ShardEventPublisher(log.group(), machine, node.subscribers, node.caches, blocked::find);
     events.setScriptCallListener(node.scriptCallListener);
     machine.observer(events);
+    machine.keptReplies().limit(node.keptReplyBytesMax);
+    this.agedNanos = node.clocks.nanoTime().getAsLong();
     this.reader = new ShardReader(this, loop, machine, node);
     this.queue = new ReadIndexCoordinator.Queue(log, reader, settings);
     this.replicaReads =
@@ -225,6 +235,20 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
                         && now.replicatedTimeMillis() - events.flushedMillis < AFTER_FLUSH_MILLIS
                     ? MoveStanding.getDefaultInstance()
                     : now.moves().status(step.getNumber())));
+  }
+
+  /**
+   * Registers a node's process as a sender of forwarded commands and returns its ID, which is 0 if
+   * the shard's feature level is too low. Thread-safe; fails like {@link #propose}.
+   */
+  public CompletableFuture<Long> openSender(NodeId sender, long incarnation) {
+    return onLoop(ShardStateMachine::featureLevel)
+        .thenCompose(
+            level ->
+                level < FeatureLevel.PLAIN_CLIENTS
+                    ? CompletableFuture.completedFuture(0L)
+                    : propose(timestamp -> new LogEntry.OpenSender(timestamp, sender, incarnation))
+                        .thenCompose(applied -> onLoop(now -> now.senderId(sender, incarnation))));
   }
 
   /** Publishes the state machine's served slots and feature level to other threads. */
@@ -604,6 +628,9 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
       }
     }
     events.end();
+    if (!keepsReplies && machine.keptReplies().bytes() > 0) {
+      keepsReplies = true;
+    }
     machine.effects().release();
     List<Request> woken = blocked.takeDeferred();
     if (!woken.isEmpty()) {
@@ -806,6 +833,10 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
       sweptNanos = nowNanos;
       executeIfOpen(this::maybeSweep);
     }
+    if (keepsReplies && nowNanos - agedNanos >= AGING_INTERVAL.toNanos()) {
+      agedNanos = nowNanos;
+      executeIfOpen(this::ageKeptReplies);
+    }
     if (evictor.canEvict() && log.isLeader()) {
       executeIfOpen(
           evictor::checkMemory); // other shards may need the memory that this one borrowed
@@ -818,8 +849,12 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
     }
   }
 
-  /**
-   * A partitioned leader never sees the new term that releases its blocked clients, so it fails
+  private void ageKeptReplies() {
+    machine.keptReplies().age(AGING_INTERVAL.toMillis());
+    keepsReplies = machine.keptReplies().bytes() > 0;
+  }
+
+  /** A partitioned leader never sees the new term that releases its blocked clients, so it fails
    * them after a timeout.
    */
   private void maybeFailBlockedClients(long nowNanos) {

@@ -97,7 +97,8 @@ final class SubscriberCounter {
 
   private static List<byte[][]> scriptsOf(List<BatchItem> items) {
     List<byte[][]> scripts = new ArrayList<>();
-    for (BatchItem item : items) {
+    for (BatchItem each : items) {
+      BatchItem item = each instanceof BatchItem.Forwarded forwarded ? forwarded.item() : each;
       if (item instanceof BatchItem.Single single && isScript(single.argv())) {
         scripts.add(single.argv());
       } else if (item instanceof BatchItem.Transaction transaction) {

@@ -57,6 +57,9 @@ final class TrackingClient implements SessionFeature {
       return Reply.error(
           "ERR too many tracked prefixes on this node; raise client.tracking-mebibytes");
     }
+    if (session.isPlain()) {
+      session.trackAtLeaders();
+    }
     if (session.isInTransaction()) {
       queue.invalidateAll(); // the transaction's reads have already run, untracked
     }

@@ -14,10 +14,17 @@ import org.jspecify.annotations.Nullable;
 /** Binds CLIENT TRACKING and related subcommands to the {@link TrackingTable}. */
 public final class TrackingCommands implements CommandFeature {
   private final TrackingTable table;
+  private final TrackingTable plainTable;
 
-  /** Creates the feature for this node's table. */
-  public TrackingCommands(TrackingTable table) {
+  /**
+   * Creates the feature.
+   *
+   * @param table for cluster clients, which learn of changes from this node's replicas
+   * @param plainTable for plain clients, which learn of changes from the shards' leaders
+   */
+  public TrackingCommands(TrackingTable table, TrackingTable plainTable) {
     this.table = table;
+    this.plainTable = plainTable;
   }
 
   @Override
@@ -31,15 +38,15 @@ public final class TrackingCommands implements CommandFeature {
             "client|getredir",
             (NodeCommand.Sync) (session, argv) -> Reply.integer(of(session).redirect()))
         .inOrder("client|trackinginfo", (NodeCommand.Sync) (session, argv) -> of(session).info())
-        .gauge("tracking_clients", table::clients)
-        .gauge("tracking_total_keys", table::keys)
-        .gauge("tracking_total_items", table::items)
-        .gauge("tracking_total_prefixes", table::prefixes)
+        .gauge("tracking_clients", () -> table.clients() + plainTable.clients())
+        .gauge("tracking_total_keys", () -> table.keys() + plainTable.keys())
+        .gauge("tracking_total_items", () -> table.items() + plainTable.items())
+        .gauge("tracking_total_prefixes", () -> table.prefixes() + plainTable.prefixes())
         .gate(new MarkingGate());
   }
 
   private TrackingClient of(Session session) {
-    return session.feature(TrackingClient.class, each -> new TrackingClient(each, table));
+    return session.feature(TrackingClient.class, each -> new TrackingClient(each, each.isPlain() ? plainTable : table));
   }
 
   private Reply tracking(Session session, byte[][] argv) {

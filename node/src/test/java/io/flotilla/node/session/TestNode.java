@@ -147,7 +147,7 @@ public final class TestNode implements AutoCloseable, NodeInfo {
         new ScriptCommands(cluster, ScriptCommands.TIMEOUT),
         new BlockingCommands(MAX_WAITING_BYTES),
         new PubSubCommands(broker, new ToOthers()),
-        new TrackingCommands(tracked),
+        new TrackingCommands(tracked, new TrackingTable(1 << 20)),
         new SlotMoveCommands(new SlotOperations(moves, () -> 0)));
   }
 

@@ -41,13 +41,15 @@ import java.util.List;
 final class BlockingService {
   private final CommandExecutor executor;
   private final BlockedClientEffects effects;
+  private final Deduplicator deduplicator;
   private final long seed;
   private ShardState state;
 
   BlockingService(
-      CommandExecutor executor, BlockedClientEffects effects, long seed, ShardState state) {
+      CommandExecutor executor, BlockedClientEffects effects, Deduplicator deduplicator, long seed, ShardState state) {
     this.executor = executor;
     this.effects = effects;
+    this.deduplicator = deduplicator;
     this.seed = seed;
     this.state = state;
   }
@@ -148,6 +150,7 @@ final class BlockingService {
     Reply reply = SharedStreamReplies.DEFER;
     if (!overBudget || mayShare(waiter.condition())) {
       sharedReplies.beginReader(overBudget);
+      executor.keepsReplies(state.senders.isForwarded(name));
       executor.begin(false, DeterministicRandom.seed(seed, name.index(), name.position()));
       byte[][] retryArgv = waiter.condition().retryArgv();
       reply = sharedReplies.endReader(executor.call(executor.find(retryArgv), retryArgv));
@@ -155,7 +158,7 @@ final class BlockingService {
     }
     if (SharedStreamReplies.DEFER.equals(reply)) {
       waiters().remove(name);
-      effects.add(new Effect.Deferred(waiter));
+      ended(waiter, new Effect.Deferred(waiter));
       return;
     }
     executor.observer().waiterEnded(name, reply);
@@ -164,7 +167,7 @@ final class BlockingService {
       waiters().retryTimes().set(waiter, executor.blockingCondition().retryAtMillis());
     } else {
       waiters().remove(name);
-      effects.add(new Effect.Served(name, reply));
+      ended(waiter, new Effect.Served(name, reply));
     }
   }
 
@@ -176,11 +179,15 @@ final class BlockingService {
         && condition.keys().size() <= SharedStreamReplies.MAX_CHEAP_COUNT;
   }
 
+  private void ended(Waiter waiter, Effect effect) {
+    effects.add(deduplicator.waitEnded(waiter, effect));
+  }
+
   /** Unblocks a client if it is still blocked. */
   void withdraw(Name name) {
     Waiter waiter = waiters().remove(name);
     if (waiter != null) {
-      effects.add(new Effect.Withdrawn(name, waiter.condition().timeoutReply()));
+      ended(waiter, new Effect.Withdrawn(name, waiter.condition().timeoutReply()));
       if (waiters().isEmpty()) {
         updateListener();
       }
@@ -193,7 +200,7 @@ final class BlockingService {
       int slot = HashSlot.of(waiter.condition().keys().getFirst());
       if (slots.has(slot)) {
         waiters().remove(waiter.name());
-        effects.add(new Effect.Redirected(waiter, slot));
+        ended(waiter, new Effect.Redirected(waiter, slot));
       }
     }
     updateListener();
@@ -204,7 +211,7 @@ final class BlockingService {
     List<Waiter> all = new ArrayList<>(waiters().all());
     for (Waiter waiter : all) {
       waiters().remove(waiter.name());
-      effects.add(new Effect.Dropped(waiter.name()));
+      ended(waiter, new Effect.Dropped(waiter.name()));
     }
     if (!all.isEmpty()) {
       updateListener();

@@ -1,5 +1,7 @@
 package io.flotilla.statemachine.apply;
 
+import org.openjdk.jmh.annotations.Scope;
+
 import io.flotilla.statemachine.acl.Permissions;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.SlotSet;
@@ -68,6 +70,8 @@ final class CommandExecutor {
   private boolean withinScript;
   private long publishedBytes;
   private boolean repliesNeeded = true;
+  private boolean keepsReplies;
+  private Scope scope = Scope.CLUSTER;
   private Permissions caller = Permissions.ALL;
   private SubscriberCounts subscribers = SubscriberCounts.NONE;
   private WriteCallListener writeCallListener = WriteCallListener.NONE;
@@ -191,6 +195,25 @@ final class CommandExecutor {
     repliesNeeded = needed;
   }
 
+  /** Sets whether the next item is forwarded, so that every replica builds its reply. */
+  void keepsReplies(boolean value) {
+    keepsReplies = value;
+  }
+
+  /** The metered size of the last item's reply. */
+  long lastReplyBytes() {
+    return context.meter().usedReplyBytes();
+  }
+
+  /** Sets the client's database and rules for the next item or read. */
+  void scope(Scope value) {
+    scope = value;
+  }
+
+  Scope scope() {
+    return scope;
+  }
+
   /** Charges the item that has run to its entry. */
   void end() {
     entryUsage.charge(context.meter());
@@ -198,7 +221,7 @@ final class CommandExecutor {
 
   /** Starts an item and seeds the PRNG for its commands. */
   void begin(boolean transaction, long randomSeed) {
-    context.meter().beginItem(entryUsage.itemLimits(), repliesNeeded);
+    context.meter().beginItem(entryUsage.itemLimits(), repliesNeeded || keepsReplies);
     context.begin(transaction);
     overLimit = false;
     publishedBytes = 0;
@@ -267,7 +290,7 @@ final class CommandExecutor {
     List<Reply> replies = new ArrayList<>(transaction.commands().size());
     for (byte[][] argv : transaction.commands()) {
       Reply reply = call(find(argv), argv);
-      replies.add(repliesNeeded ? reply : Reply.NIL);
+      replies.add(repliesNeeded || keepsReplies ? reply : Reply.NIL);
     }
     return Reply.array(replies);
   }

@@ -95,6 +95,8 @@ public final class CostEstimate {
           case BatchItem.Transaction transaction -> transaction.commands();
           case BatchItem.LocalRead read -> List.of();
           case BatchItem.Chunked chunk -> List.of();
+          case BatchItem.Forwarded forwarded ->
+              throw new IllegalArgumentException("forwarded commands always have a budget");
         };
     meter.beginItem(usage.itemLimits(), false);
     try {

@@ -31,10 +31,11 @@ final class ShardState {
   final ShardLibraries libraries = new ShardLibraries();
   final MovingSlots moving = new MovingSlots();
   final ChunkedCommands chunkedCommands = new ChunkedCommands();
+  final Senders senders = new Senders();
 
   /** Register new header sections here. */
   private final List<SnapshotHeaderSection> sections =
-      List.of(ownership, settings, blocked, scripts, libraries, moving, chunkedCommands);
+      List.of(ownership, settings, blocked, scripts, libraries, moving, chunkedCommands, senders);
 
   private @Nullable SipHash hash;
   private Databases databases = new Databases(new SipHash(0, 0));

@@ -1,5 +1,8 @@
 package io.flotilla.statemachine.apply;
 
+import io.flotilla.statemachine.ids.NodeId;
+import org.openjdk.jmh.annotations.Scope;
+
 import static java.util.Objects.requireNonNull;
 
 import com.google.protobuf.ByteString;
@@ -58,6 +61,9 @@ public final class ShardStateMachine {
    */
   public static final int PREFETCH_WINDOW = 32;
 
+  /** A forwarded command runs only if its number is less than this far above its sender's floor. */
+  public static final int SENDER_WINDOW = 1 << 18;
+
   private static final Reply[] NO_REPLIES = {};
 
   /** Reply to a chunked command with missing chunks. The command was not run. */
@@ -68,6 +74,7 @@ public final class ShardStateMachine {
   private final long seed;
   private final CommandExecutor executor;
   private final WatchedVersions watchedVersions;
+  private final Deduplicator deduplicator;
   private final BlockingService blocking;
   private final PointInTimeScans scans;
   private final SlotMoves moves;
@@ -96,7 +103,8 @@ public final class ShardStateMachine {
     this.seed = groupSeed;
     this.executor = new CommandExecutor(table, state);
     this.watchedVersions = new WatchedVersions(executor);
-    this.blocking = new BlockingService(executor, effects, groupSeed, state);
+    this.deduplicator = new Deduplicator(state);
+    this.blocking = new BlockingService(executor, effects, deduplicator, groupSeed, state);
     this.scans = new PointInTimeScans(checks);
     this.moves = new SlotMoves(executor, blocking, state);
   }
@@ -187,6 +195,8 @@ public final class ShardStateMachine {
           return run(EntryCodec.decode(data.asReadOnlyByteBuffer()), listener);
         }
       }
+      case LogEntry.OpenSender open ->
+          state.senders.open(open.node(), open.incarnation(), state.index);
       case LogEntry.Raise raise -> raise(raise.featureLevel());
       case LogEntry.Withdraw withdraw -> blocking.withdraw(withdraw.waiter());
     }
@@ -240,6 +250,7 @@ public final class ShardStateMachine {
     keyspace.events(executor.observer());
     keyspace.accessStats().settings(state.settings.memory(state.featureLevel));
     executor.rebind(state);
+    deduplicator.rebind(state);
     blocking.rebind(state);
     moves.rebind(state);
   }
@@ -265,32 +276,22 @@ public final class ShardStateMachine {
       if (item instanceof BatchItem.Chunked chunked) {
         ByteString packed = state.chunkedCommands.take(chunked.chunkedId());
         item = packed.isEmpty() ? chunked : EntryCodec.unpack(packed);
-        upcoming[offset] =
-            item instanceof BatchItem.Single single ? executor.find(single.argv()) : null;
+        upcoming[offset] = addPrefetchHint(item);
+        prefetch();
       }
       executor.caller(item.caller());
       trackAccess(executor.observer().usesKeys(i));
-      switch (item) {
-        case BatchItem.Chunked lost -> {
-          logged++;
-          replies[i] = CHUNKS_LOST;
-        }
-        case BatchItem.Single single -> {
-          executor.begin(false, DeterministicRandom.seed(seed, state.index, logged++));
-          executor.overLimit(single.overLimit());
-          replies[i] = executor.call(upcoming[offset], single.argv());
-          executor.end();
-          if (replies[i] instanceof Reply.Waits) {
-            blocking.add(new Waiter.Name(state.index, logged - 1), executor.blockingCondition());
-            newWaiters++;
-          }
-        }
-        case BatchItem.Transaction transaction -> {
-          executor.begin(true, DeterministicRandom.seed(seed, state.index, logged++));
-          replies[i] = executor.call(transaction);
-          executor.end();
-        }
-        case BatchItem.LocalRead read -> replies[i] = readInBatch(items, i, read);
+      if (item instanceof BatchItem.Forwarded forwarded) {
+        executor.scope(forwarded.scope());
+        executor.keepsReplies(true);
+        replies[i] = runForwarded(forwarded, upcoming[offset], logged++);
+      } else {
+        executor.scope(Scope.CLUSTER);
+        executor.keepsReplies(false);
+        replies[i] =
+            item instanceof BatchItem.LocalRead read
+                ? readInBatch(items, i, read)
+                : runLogged(item, upcoming[offset], logged++);
       }
       lastLoggedPosition = item instanceof BatchItem.LocalRead ? lastLoggedPosition : i;
       executor.observer().itemEnded(i, replies[i]);
@@ -298,6 +299,44 @@ public final class ShardStateMachine {
       listener.itemCompleted();
     }
     return replies;
+  }
+
+  /**
+   * Runs a command or a transaction.
+   *
+   * @param command the command of a single-command item, if it is known
+   * @param position the item's position among the entry's logged items
+   */
+  private Reply runLogged(BatchItem item, @Nullable Command command, int position) {
+    long randomSeed = DeterministicRandom.seed(seed, state.index, position);
+    if (item instanceof BatchItem.Transaction transaction) {
+      executor.begin(true, randomSeed);
+      Reply reply = executor.call(transaction);
+      executor.end();
+      return reply;
+    }
+    if (!(item instanceof BatchItem.Single single)) {
+      return CHUNKS_LOST;
+    }
+    executor.begin(false, randomSeed);
+    executor.overLimit(single.overLimit());
+    Reply reply = executor.call(command, single.argv());
+    executor.end();
+    if (reply instanceof Reply.Waits) {
+      blocking.add(new Waiter.Name(state.index, position), executor.blockingCondition());
+      newWaiters++;
+    }
+    return reply;
+  }
+
+  private Reply runForwarded(BatchItem.Forwarded item, @Nullable Command command, int position) {
+    Reply known = deduplicator.replyWithoutRunning(item, blocking::withdraw);
+    if (known != null) {
+      return known;
+    }
+    Reply reply = runLogged(item.item(), command, position);
+    return deduplicator.record(
+        item, reply, executor.lastReplyBytes(), new Waiter.Name(state.index, position));
   }
 
   private Reply readInBatch(List<BatchItem> items, int position, BatchItem.LocalRead read) {
@@ -371,6 +410,7 @@ public final class ShardStateMachine {
       }
       case BatchItem.Transaction transaction -> null;
       case BatchItem.Chunked chunked -> null;
+      case BatchItem.Forwarded forwarded -> addPrefetchHint(forwarded.item());
     };
   }
 
@@ -395,6 +435,16 @@ public final class ShardStateMachine {
   /** The effects of applied entries on blocked clients. */
   public BlockedClientEffects effects() {
     return effects;
+  }
+
+  /** The ID of this process as a sender of forwarded commands; 0 if it is not registered. */
+  public long senderId(NodeId node, long incarnation) {
+    return state.senders.idOf(node, incarnation);
+  }
+
+  /** The replies that this replica keeps for senders. */
+  public KeptReplies keptReplies() {
+    return deduplicator.keptReplies();
   }
 
   /** Sets the observer. */
@@ -452,6 +502,18 @@ public final class ShardStateMachine {
   /** Executes a read whose scripts are restricted to the caller's permissions. */
   public @Nullable Reply read(
       Command command, byte[][] argv, Permissions caller, long nowMillis, long randomSeed) {
+    return read(command, argv, caller, Scope.CLUSTER, nowMillis, randomSeed);
+  }
+
+  /** Executes a read in the given database. */
+  public @Nullable Reply read(
+      Command command,
+      byte[][] argv,
+      Permissions caller,
+      Scope scope,
+      long nowMillis,
+      long randomSeed) {
+    executor.scope(scope);
     executor.caller(caller);
     return executor.read(command, argv, nowMillis, randomSeed, reads.limitBytes());
   }

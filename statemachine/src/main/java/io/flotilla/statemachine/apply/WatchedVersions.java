@@ -83,6 +83,7 @@ final class WatchedVersions {
       case BatchItem.Single single -> indexKeys(single.argv(), position);
       case BatchItem.Transaction transaction ->
           transaction.commands().forEach(argv -> indexKeys(argv, position));
+      case BatchItem.Forwarded forwarded -> indexKeys(forwarded.item(), position);
       case BatchItem.LocalRead read -> {}
       case BatchItem.Chunked chunked -> lastTouchingAll = position;
     }

@@ -44,6 +44,9 @@ public final class FeatureLevel {
   /** From this level on, the commands, options and replies are those of Redis 8 and Valkey 9. */
   public static final int REDIS_8 = 3;
 
+  /** From this level on, nodes forward plain clients' commands, and there are 16 databases. */
+  public static final int PLAIN_CLIENTS = 3;
+
   /** The newest level that this version supports. */
   public static final int NEWEST = 3;
 

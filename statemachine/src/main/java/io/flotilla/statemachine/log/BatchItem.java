@@ -1,5 +1,7 @@
 package io.flotilla.statemachine.log;
 
+import org.openjdk.jmh.annotations.Scope;
+
 import io.flotilla.statemachine.acl.Permissions;
 import io.flotilla.statemachine.command.Command;
 import java.util.List;
@@ -51,9 +53,47 @@ public sealed interface BatchItem {
    *
    * @param key the key
    * @param version the result of {@code Keyspace.versionOf} when it was watched
+   * @param database the key's database; in a transaction, not 0 only if it is {@link Forwarded}
    */
   @SuppressWarnings("ArrayRecordComponent")
-  record Watched(byte[] key, long version) {}
+  record Watched(byte[] key, long version, int database) {
+    /** A key of database 0. */
+    public Watched(byte[] key, long version) {
+      this(key, version, 0);
+    }
+  }
+
+  /**
+   * A plain client's command or transaction, which may be in the log several times and runs at most
+   * once. From feature level 3 on.
+   *
+   * @param sender the ID that {@link LogEntry.OpenSender} gave the client's node
+   * @param number identifies the command among those of the sender; from 1
+   * @param floor the lowest number that the sender still allows to run
+   * @param continuesRun whether it may run only after the command with the previous number
+   * @param released the number of a blocking command whose reply the sender has received, or 0
+   * @param item a {@link Single} or a {@link Transaction}
+   */
+  record Forwarded(
+      long sender,
+      long number,
+      long floor,
+      boolean continuesRun,
+      long released,
+      Scope scope,
+      BatchItem item)
+      implements BatchItem {
+    public Forwarded {
+      if (!(item instanceof Single || item instanceof Transaction)) {
+        throw new IllegalArgumentException("only a command or a transaction can be forwarded");
+      }
+    }
+
+    @Override
+    public Permissions caller() {
+      return item.caller();
+    }
+  }
 
   /**
    * Reference to a command or transaction that was sent ahead in chunks. From feature level 2 on.

@@ -1,5 +1,7 @@
 package io.flotilla.statemachine.log;
 
+import org.openjdk.jmh.annotations.Scope;
+
 import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.UnsafeByteOperations;
@@ -10,6 +12,7 @@ import io.flotilla.proto.log.Evict;
 import io.flotilla.proto.log.Genesis;
 import io.flotilla.proto.log.ItemFacts;
 import io.flotilla.proto.log.Libraries;
+import io.flotilla.proto.log.OpenSender;
 import io.flotilla.proto.log.Own;
 import io.flotilla.proto.log.Piece;
 import io.flotilla.proto.log.Raise;
@@ -48,6 +51,9 @@ import org.jspecify.annotations.Nullable;
  *   item    := argc&lt;&lt;1:varint argument*                                               a command
  *            | commands&lt;&lt;1|1:varint watched:varint (block version:signed)* (argc argument*)*   a transaction
  *            | 0x00 ItemFacts (protobuf, a block) item                    before a command; from feature level 2 on
+ *            | 0x00 0x00 forwarded item database:u8*      one database per watched key; from feature level 3 on
+ *   forwarded := flags:u8 database:u8 sender:varint number:varint number-floor:signed released:varint
+ *                flags: 1 continues the run, 2 database 0 is split
  *   argument := block := length:varint byte*
  * </pre>
  *
@@ -61,6 +67,8 @@ public final class EntryCodec {
   private static final int BATCH_WITH_BUDGET = 3;
   private static final int BATCH_WITH_SUBSCRIBERS = 4;
   private static final int FACTS = 0;
+  private static final int CONTINUES_RUN = 1;
+  private static final int SPLIT = 2;
   private static final int NODE_BYTES = 20;
   private static final int UNCOPIED_BYTES = 64 * 1024;
 
@@ -158,8 +166,78 @@ public final class EntryCodec {
       case BatchItem.Chunked chunked ->
           sink.varint(FACTS)
               .block(ItemFacts.newBuilder().setParcel(chunked.chunkedId()).build().toByteArray());
+      case BatchItem.Forwarded forwarded -> encodeForwarded(forwarded, sink, blocks);
       case BatchItem.LocalRead read -> {}
     }
+  }
+
+  private static void encodeForwarded(
+      BatchItem.Forwarded forwarded, ByteSink sink, Consumer<byte[]> blocks) {
+    Scope scope = forwarded.scope();
+    int flags =
+        (forwarded.continuesRun() ? CONTINUES_RUN : 0)
+            | (scope.mode() == Scope.Mode.PLAIN_SPLIT ? SPLIT : 0);
+    sink.varint(FACTS).varint(0).u8(flags).u8(scope.database());
+    sink.varint(forwarded.sender()).varint(forwarded.number());
+    sink.signed(forwarded.number() - forwarded.floor()).varint(forwarded.released());
+    encodeWithDatabases(forwarded.item(), sink, blocks);
+  }
+
+  /**
+   * Writes a command, or a transaction with the databases of its watched keys.
+   *
+   * @param blocks writes an argument with its length, like {@link ByteSink#block}
+   */
+  public static void encodeWithDatabases(BatchItem item, ByteSink sink, Consumer<byte[]> blocks) {
+    encodeItem(item, sink, blocks);
+    if (item instanceof BatchItem.Transaction transaction) {
+      transaction.watched().forEach(watched -> sink.u8(watched.database()));
+    }
+  }
+
+  private static BatchItem decodeForwarded(ByteSource source, Permissions previousCaller) {
+    int flags = source.u8();
+    if ((flags & ~(CONTINUES_RUN | SPLIT)) != 0) {
+      throw new CorruptException("forwarded item has unknown flags " + flags);
+    }
+    Scope scope =
+        new Scope(
+            database(source), (flags & SPLIT) != 0 ? Scope.Mode.PLAIN_SPLIT : Scope.Mode.PLAIN);
+    long sender = source.varint();
+    long number = source.varint();
+    long floor = number - source.signed();
+    long released = source.varint();
+    BatchItem item = decodeWithDatabases(source, previousCaller);
+    return new BatchItem.Forwarded(
+        sender, number, floor, (flags & CONTINUES_RUN) != 0, released, scope, item);
+  }
+
+  /**
+   * Reads what {@link #encodeWithDatabases} wrote.
+   *
+   * @param previousCaller parsed permissions to reuse if the item has the same
+   */
+  public static BatchItem decodeWithDatabases(ByteSource source, Permissions previousCaller) {
+    BatchItem item = decodeItem(source, previousCaller, false);
+    if (item instanceof BatchItem.Single) {
+      return item;
+    }
+    if (!(item instanceof BatchItem.Transaction transaction)) {
+      throw new CorruptException("a forwarded item is neither a command nor a transaction");
+    }
+    List<BatchItem.Watched> watched = new ArrayList<>(transaction.watched().size());
+    for (BatchItem.Watched each : transaction.watched()) {
+      watched.add(new BatchItem.Watched(each.key(), each.version(), database(source)));
+    }
+    return new BatchItem.Transaction(watched, transaction.commands(), transaction.caller());
+  }
+
+  private static int database(ByteSource source) {
+    int database = source.u8();
+    if (database >= Scope.DATABASES) {
+      throw new CorruptException("invalid database " + database);
+    }
+    return database;
   }
 
   private static void arguments(byte[][] argv, Consumer<byte[]> blocks) {
@@ -191,7 +269,7 @@ public final class EntryCodec {
 
   /** Decodes an item from its reassembled chunks. */
   public static BatchItem unpack(ByteString chunked) {
-    return decodeItem(ByteSource.of(chunked), Permissions.ALL);
+    return decodeItem(ByteSource.of(chunked), Permissions.ALL, true);
   }
 
   private static LogEntry.Batch decodeBatch(
@@ -203,7 +281,7 @@ public final class EntryCodec {
     List<BatchItem> items = new ArrayList<>(count);
     Permissions previousCaller = Permissions.ALL;
     for (int i = 0; i < count; i++) {
-      BatchItem item = decodeItem(source, previousCaller);
+      BatchItem item = decodeItem(source, previousCaller, true);
       previousCaller = item.caller();
       items.add(item);
     }
@@ -211,12 +289,17 @@ public final class EntryCodec {
     return new LogEntry.Batch(id, timestamp, items, budget, subscribers);
   }
 
-  private static BatchItem decodeItem(ByteSource source, Permissions previousCaller) {
+  private static BatchItem decodeItem(
+      ByteSource source, Permissions previousCaller, boolean mayBeForwarded) {
     long tag = source.varint();
     boolean overLimit = false;
     Permissions caller = Permissions.ALL;
     if (tag == FACTS) {
-      ItemFacts facts = facts(source.block());
+      byte[] encodedFacts = source.block();
+      if (encodedFacts.length == 0 && mayBeForwarded) {
+        return decodeForwarded(source, previousCaller);
+      }
+      ItemFacts facts = facts(encodedFacts);
       if (facts.getParcel() != 0) {
         return new BatchItem.Chunked(facts.getParcel());
       }
@@ -343,6 +426,9 @@ public final class EntryCodec {
                   .setContent(chunk.content()));
       case LogEntry.Unpack unpack ->
           control.setUnpack(Unpack.newBuilder().setParcel(unpack.chunkedId()));
+      case LogEntry.OpenSender open ->
+          control.setOpenSender(
+              OpenSender.newBuilder().setNode(open.node().hex()).setIncarnation(open.incarnation()));
       case LogEntry.Raise raise ->
           control.setRaise(Raise.newBuilder().setFeatureLevel(raise.featureLevel()));
     }
@@ -395,9 +481,18 @@ public final class EntryCodec {
               control.getPiece().getContent());
       case UNPACK -> new LogEntry.Unpack(timestamp, control.getUnpack().getParcel());
       case RAISE -> new LogEntry.Raise(timestamp, control.getRaise().getFeatureLevel());
+      case OPEN_SENDER -> openSender(timestamp, control.getOpenSender());
       case KIND_NOT_SET ->
           throw new CorruptException("control entry kind is not supported by this version");
     };
+  }
+
+  private static LogEntry openSender(long timestamp, OpenSender open) {
+    try {
+      return new LogEntry.OpenSender(timestamp, new NodeId(open.getNode()), open.getIncarnation());
+    } catch (IllegalArgumentException e) {
+      throw new CorruptException("invalid sender: " + e.getMessage());
+    }
   }
 
   private static List<BatchItem.Watched> victims(Evict evict) {

@@ -1,5 +1,7 @@
 package io.flotilla.statemachine.log;
 
+import io.flotilla.statemachine.ids.NodeId;
+
 import com.google.protobuf.ByteString;
 import io.flotilla.proto.log.MoveStep;
 import io.flotilla.statemachine.blocking.Waiter;
@@ -98,7 +100,12 @@ public sealed interface LogEntry {
   record Raise(long timestampMillis, int featureLevel) implements LogEntry {}
 
   /**
-   * Slots from {@code first} to {@code last}, inclusive, owned under an epoch of the metadata
+   * Registers a node's process as a sender of {@link BatchItem.Forwarded} items, in place of the
+   * node's earlier process. From feature level 3 on.
+   */
+  record OpenSender(long timestampMillis, NodeId node, long incarnation) implements LogEntry {}
+
+  /** Slots from {@code first} to {@code last}, inclusive, owned under an epoch of the metadata
    * group.
    */
   record SlotRange(int first, int last, long epoch) {}

@@ -161,6 +161,30 @@ public sealed interface Reply {
    */
   record Deferred() implements Reply {}
 
+  /** An outcome of a forwarded command that its sender handles; it never reaches an encoder. */
+  sealed interface Forwarding extends Reply {}
+
+  /** The reason why a forwarded command has no reply. */
+  enum NoReply implements Forwarding {
+    /** Neither this command nor a later one of its run has run or will run under its number. */
+    SKIPPED,
+    /** This copy did not run, because the previous command of its run has not been applied. */
+    OUT_OF_ORDER,
+    /** This copy did not run, because its sender is not registered. */
+    UNKNOWN_SENDER,
+    /** An earlier copy may have run, and this replica does not have its reply. */
+    LOST
+  }
+
+  /**
+   * A forwarded command blocked, and its wait ended without any effect.
+   *
+   * @param retryArgv the command that continues the wait
+   * @param timeoutReply the reply for a client that no longer waits
+   */
+  @SuppressWarnings("ArrayRecordComponent")
+  record Unblocked(byte[][] retryArgv, Reply timeoutReply) implements Forwarding {}
+
   /** An integer reply. Common values are shared. */
   static Int integer(long value) {
     return value == 0 ? ZERO : value == 1 ? ONE : new Int(value);

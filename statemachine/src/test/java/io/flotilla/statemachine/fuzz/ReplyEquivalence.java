@@ -51,6 +51,7 @@ final class ReplyEquivalence {
       case Reply.Elsewhere elsewhere -> false;
       case Reply.Waits waits -> false;
       case Reply.Deferred deferred -> false;
+      case Reply.Forwarding forwarding -> false;
     };
   }
 

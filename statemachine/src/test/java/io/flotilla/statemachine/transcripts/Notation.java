@@ -118,6 +118,7 @@ public final class Notation {
       case Reply.Elsewhere elsewhere -> "elsewhere " + elsewhere.slot();
       case Reply.Waits waits -> "waits";
       case Reply.Deferred deferred -> "deferred";
+      case Reply.Forwarding forwarding -> forwarding.toString();
     };
   }
 
@@ -200,6 +201,7 @@ public final class Notation {
       case Reply.Elsewhere elsewhere -> elsewhere;
       case Reply.Waits waits -> waits;
       case Reply.Deferred deferred -> deferred;
+      case Reply.Forwarding forwarding -> forwarding;
     };
   }
 
@@ -243,6 +245,7 @@ public final class Notation {
       case Reply.Elsewhere elsewhere -> elsewhere;
       case Reply.Waits waits -> waits;
       case Reply.Deferred deferred -> deferred;
+      case Reply.Forwarding forwarding -> forwarding;
     };
   }
 

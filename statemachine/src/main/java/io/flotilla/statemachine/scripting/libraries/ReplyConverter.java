@@ -96,6 +96,8 @@ final class ReplyConverter {
       }
       case Reply.Elsewhere elsewhere -> throw new IllegalStateException("no reply for a script");
       case Reply.Deferred deferred -> throw new IllegalStateException("a script was deferred");
+      case Reply.Forwarding forwarding ->
+          throw new IllegalStateException("a script does not forward commands");
       case Reply.Waits waits -> throw new IllegalStateException("a script cannot wait");
     };
   }

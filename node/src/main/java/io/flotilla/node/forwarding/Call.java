@@ -1,0 +1,54 @@
+package io.flotilla.node.forwarding;
+
+import io.flotilla.node.metadata.ClusterView;
+import io.flotilla.statemachine.log.BatchItem;
+import org.jspecify.annotations.Nullable;
+import org.openjdk.jmh.annotations.Scope;
+
+/**
+ * A command or transaction as it is forwarded.
+ *
+ * @param item a {@link BatchItem.Single} or a {@link BatchItem.Transaction}
+ * @param usesKeys whether it counts as an access to its keys
+ * @param cached whether its client caches what it reads
+ * @param scanSlots the slots to which a SCAN is restricted; null for all other commands
+ */
+public record Call(
+    BatchItem item,
+    Scope scope,
+    boolean usesKeys,
+    boolean cached,
+    ClusterView.@Nullable SlotRange scanSlots) {
+  /** Upper bound on the encoding overhead of an argument. */
+  private static final int ARGUMENT_BYTES = 8;
+
+  /** This call with other arguments. */
+  Call withArguments(byte[][] argv) {
+    return new Call(
+        new BatchItem.Single(argv, false, item.caller()), scope, usesKeys, cached, scanSlots);
+  }
+
+  /** Its approximate encoded size. */
+  long bytes() {
+    long bytes = item.caller().allowsAll() ? 0 : item.caller().text().length();
+    if (item instanceof BatchItem.Single single) {
+      bytes += bytesOf(single.argv());
+    } else if (item instanceof BatchItem.Transaction transaction) {
+      for (byte[][] argv : transaction.commands()) {
+        bytes += bytesOf(argv);
+      }
+      for (BatchItem.Watched watched : transaction.watched()) {
+        bytes += 2 * ARGUMENT_BYTES + watched.key().length;
+      }
+    }
+    return bytes;
+  }
+
+  private static long bytesOf(byte[][] argv) {
+    long bytes = 0;
+    for (byte[] argument : argv) {
+      bytes += ARGUMENT_BYTES + argument.length;
+    }
+    return bytes;
+  }
+}

@@ -1,0 +1,56 @@
+package io.flotilla.node.forwarding;
+
+import io.flotilla.node.consensus.Failure;
+import io.flotilla.node.consensus.GroupId;
+import io.flotilla.node.shard.hooks.ReplyCapacity;
+import io.flotilla.statemachine.acl.Denial;
+import io.flotilla.statemachine.reply.Reply;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A plain client's request for a shard, as its session submits it to a {@link ForwardingStrand}.
+ *
+ * <p>Exactly one of {@link #onReply} and {@link #failed} is called, once. All methods are called on
+ * the connection's loop.
+ */
+public interface ForwardedRequest {
+  /** How a request may be combined with others in a run. */
+  enum Kind {
+    /** A read, which is logged if its run contains a write. */
+    READ,
+    /** A read that must run between entries, such as WATCH. */
+    UNLOGGED_READ,
+    WRITE,
+    /** A command that may block; it is alone in its run. */
+    BLOCKING
+  }
+
+  Kind kind();
+
+  Call call();
+
+  /** The shard that it belongs to now; null if its slot has no owner. */
+  @Nullable GroupId route();
+
+  /** Its reply if it can no longer run, as when a watched key has moved; otherwise null. */
+  @Nullable Reply replyWithoutRunning();
+
+  /** The capacity that its connection has for the reply. */
+  ReplyCapacity replyCapacity();
+
+  /** Runs the task once the connection has capacity for the reply, or has closed. */
+  void whenCapacityAvailable(Runnable task);
+
+  /**
+   * Called before a request that does not block is sent. From then on, pushes to its client must
+   * follow its reply, because they may be newer.
+   */
+  void orderPushesAfterReply();
+
+  /** Called with the state machine's reply, which may be an error. */
+  void onReply(Reply reply, long executionNanos, List<Denial> denials);
+
+  /** Called if there is no reply. Only {@link Failure.Unknown} means that it may have run. */
+  void failed(Failure failure);
+}

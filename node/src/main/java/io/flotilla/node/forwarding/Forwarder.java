@@ -1,0 +1,259 @@
+package io.flotilla.node.forwarding;
+
+import io.flotilla.node.consensus.GroupId;
+import io.flotilla.node.consensus.ShardLog;
+import io.flotilla.node.metadata.LeaderHints;
+import io.flotilla.node.shard.hooks.ClientTrackingListener;
+import io.flotilla.node.shard.hooks.ConnectionListener;
+import io.flotilla.node.shard.hooks.ConnectionLoop;
+import io.flotilla.statemachine.ids.NodeId;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.LongAdder;
+import java.util.function.BooleanSupplier;
+import java.util.function.LongSupplier;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The origin's side of forwarding: a {@link Sender} for each shard, and the links to the other
+ * nodes. It also detects when this node reaches no leader.
+ *
+ * <p>Confined to the home loop, except for the public methods and those that strands call.
+ */
+public final class Forwarder implements AutoCloseable {
+  /** The largest forwarded reply, which is on the heap twice while it is decoded. */
+  static final long MAX_REPLY_BYTES =
+      Math.clamp(Runtime.getRuntime().maxMemory() / 8, 64 << 20, 1 << 30);
+
+  /** Leaders are probed when none has responded for this long. */
+  private static final long PROBE_NANOS = TimeUnit.MILLISECONDS.toNanos(250);
+
+  private static final long PROBE_INDEX = -1;
+
+  /** Each connection in WAIT needs one count per shard. */
+  private static final int MAX_COUNTS = 16_384;
+
+  /** An entry in a shard's log. */
+  private record Position(GroupId group, long index) {}
+
+  final ConnectionLoop home;
+  final long incarnation;
+  final LongAdder resentRuns = new LongAdder();
+  private final Supplier<List<GroupId>> groups;
+  private final LeaderHints hints;
+  private final ClientTrackingListener caches;
+  private final LongSupplier nanoTime;
+  private final long deadlineNanos;
+  private final LongAdder calls = new LongAdder();
+  private final Map<NodeId, Link> links = new HashMap<>();
+
+  /** Never removed, because a new sender would use its numbers again. */
+  private final Map<GroupId, Sender> senders = new HashMap<>();
+  private final Map<Position, ReplicaCounts> counts = new ConcurrentHashMap<>();
+  private boolean tracking;
+  private volatile long contactNanos;
+  private volatile boolean closed;
+
+  /**
+   * Creates a forwarder without links.
+   *
+   * @param incarnation identifies this process of the node
+   * @param groups the shards that own slots; thread-safe
+   * @param caches the client-side caches of this node's plain clients
+   * @param deadline how long a command waits for a leader
+   */
+  public Forwarder(
+      ConnectionLoop home,
+      long incarnation,
+      Supplier<List<GroupId>> groups,
+      LeaderHints hints,
+      ClientTrackingListener caches,
+      Duration deadline,
+      LongSupplier nanoTime) {
+    this.home = home;
+    this.incarnation = incarnation;
+    this.groups = groups;
+    this.hints = hints;
+    this.caches = caches;
+    this.deadlineNanos = deadline.toNanos();
+    this.nanoTime = nanoTime;
+    this.contactNanos = nanoTime.getAsLong() - deadlineNanos;
+  }
+
+  /**
+   * Starts following the leaders.
+   *
+   * @param local executes the runs for the shards that this node leads
+   * @param repliesAreFull whether this node's clients have too many unread replies; thread-safe
+   */
+  public void start(NodeId self, Receiver local, BooleanSupplier repliesAreFull) {
+    hints.subscribe((group, hint) -> home.execute(this::refreshSenders));
+    home.execute(
+        () -> {
+          linkUp(self, new LocalLink(self, this, local, repliesAreFull));
+          probe();
+        });
+  }
+
+  /** Creates the strand of a plain connection. */
+  public ForwardingStrand strand(ConnectionLoop loop, ConnectionListener listener, long client) {
+    return new ForwardingStrand(this, loop, listener, client);
+  }
+
+  /** Whether the leader of some shard has responded within the deadline. */
+  public boolean reachesLeader() {
+    return nanoTime() - contactNanos < deadlineNanos;
+  }
+
+  /** Asks all leaders for invalidations. Call when a plain client has enabled tracking. */
+  public void startTracking() {
+    onHome(() -> track(true));
+  }
+
+  /** The number of commands and transactions submitted for forwarding, including retries. */
+  public long forwardedCalls() {
+    return calls.sum();
+  }
+
+  /** The number of runs that were sent again because their outcome was unknown. */
+  public long resentRuns() {
+    return resentRuns.sum();
+  }
+
+  /** Stops probing. */
+  @Override
+  public void close() {
+    closed = true;
+  }
+
+  // ------------------------------------------------------------------------------ strands
+
+  long nanoTime() {
+    return nanoTime.getAsLong();
+  }
+
+  long deadlineNanos() {
+    return deadlineNanos;
+  }
+
+  List<GroupId> groups() {
+    return groups.get();
+  }
+
+  void submit(Run run) {
+    calls.add(run.calls.size());
+    if (home.isOnLoop()) {
+      senderOf(run.group).submit(run);
+    } else {
+      home.execute(() -> senderOf(run.group).submit(run));
+    }
+  }
+
+  void withdraw(Run run) {
+    onHome(() -> senderOf(run.group).withdraw(run));
+  }
+
+  /** Returns the last known counts for an entry, and asks its leader for newer ones. */
+  ReplicaCounts replicas(GroupId group, long index) {
+    onHome(() -> senderOf(group).send(new Message.CountReplicas(group, index)));
+    return counts.getOrDefault(new Position(group, index), ReplicaCounts.NONE);
+  }
+
+  private void onHome(Runnable task) {
+    if (home.isOnLoop()) {
+      task.run();
+    } else {
+      home.execute(task);
+    }
+  }
+
+  private Sender senderOf(GroupId group) {
+    Sender sender = senders.get(group);
+    if (sender == null) {
+      sender = new Sender(this, group);
+      senders.put(group, sender);
+    }
+    return sender;
+  }
+
+  // ------------------------------------------------------------------------------ links
+
+  void linkUp(NodeId node, Link link) {
+    links.put(node, link);
+    if (tracking) {
+      link.send(new Message.Track(true));
+    }
+    refreshSenders();
+  }
+
+  void linkDown(NodeId node) {
+    links.remove(node);
+    refreshSenders();
+  }
+
+  /** The link to the shard's presumed leader. While none is known, an open link stays in use. */
+  @Nullable Link linkToLeader(GroupId group, @Nullable Link current) {
+    ShardLog.LeaderHint leader = hints.leader(group);
+    if (leader != null) {
+      return links.get(leader.node());
+    }
+    return current != null && current.isOpen() ? current : null;
+  }
+
+  private void refreshSenders() {
+    List.copyOf(senders.values()).forEach(Sender::refresh);
+  }
+
+  void invalidateCaches(GroupId group) {
+    caches.invalidateAll(group, true);
+  }
+
+  /** Handles a leader's message. */
+  void onMessage(Message.ToOrigin message, Link from) {
+    switch (message) {
+      case Message.Result result -> senderOf(result.group()).onResult(result);
+      case Message.Blocked blocked -> senderOf(blocked.group()).onBlocked(blocked.attempt(), from);
+      case Message.SenderOpened opened -> senderOf(opened.group()).onOpened(opened.sender());
+      case Message.ReplicasCounted counted -> onCounted(counted);
+      case Message.KeysAccessed keys ->
+          caches.keysAccessed(keys.group(), true, keys.client(), keys.uses());
+      case Message.InvalidateAll all -> invalidateCaches(all.group());
+    }
+  }
+
+  private void onCounted(Message.ReplicasCounted counted) {
+    contactNanos = nanoTime();
+    if (counted.index() != PROBE_INDEX) {
+      if (counts.size() >= MAX_COUNTS) {
+        counts.clear();
+      }
+      counts.put(new Position(counted.group(), counted.index()), counted.counts());
+    }
+  }
+
+  private void track(boolean on) {
+    if (tracking != on) {
+      tracking = on;
+      links.values().forEach(link -> link.send(new Message.Track(on)));
+    }
+  }
+
+  /** Probes one leader, or all of them if the last probe got no response. */
+  private void probe() {
+    if (closed) {
+      return;
+    }
+    List<GroupId> all = groups();
+    boolean silent = nanoTime() - contactNanos > 2 * PROBE_NANOS;
+    for (GroupId group : silent || all.isEmpty() ? all : all.subList(0, 1)) {
+      senderOf(group).send(new Message.CountReplicas(group, PROBE_INDEX));
+    }
+    track(caches.hasTrackingClients());
+    home.schedule(this::probe, PROBE_NANOS);
+  }
+}

@@ -1,0 +1,309 @@
+package io.flotilla.node.forwarding;
+
+import io.flotilla.node.consensus.Failure;
+import io.flotilla.node.consensus.GroupId;
+import io.flotilla.node.shard.hooks.ConnectionListener;
+import io.flotilla.node.shard.hooks.ConnectionLoop;
+import io.flotilla.node.shard.hooks.ReplyCapacity;
+import io.flotilla.statemachine.reply.Reply;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.Iterator;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.TimeUnit;
+import java.util.function.ToIntFunction;
+import org.jspecify.annotations.Nullable;
+import static java.util.Objects.requireNonNull;
+
+import io.flotilla.node.forwarding.ForwardedRequest.Kind;
+import io.flotilla.node.forwarding.Message.Outcome;
+
+/**
+ * One plain connection's ordered sequence of requests, across all shards. It groups them into runs
+ * and has one run in flight, while the next one gathers.
+ *
+ * <p>Commands that definitely did not run are routed again and become a new run. They fail once the
+ * connection has made no progress for the write deadline. While a run may have run, it stays with
+ * its {@link Sender}.
+ *
+ * <p>Confined to the connection's loop.
+ */
+public final class ForwardingStrand {
+  /** Bounds the replies that a run can produce before its client's capacity is checked again. */
+  static final int MAX_RUN_CALLS = 256;
+
+  /** A run takes further commands up to this size. */
+  private static final long MAX_RUN_BYTES = 256 << 10;
+
+  /** With more requests queued, the connection is not read. */
+  private static final int MAX_QUEUED = 4 * MAX_RUN_CALLS;
+
+  /** A new leader is ready within milliseconds; a slot's cutover can take longer. */
+  private static final long MIN_RETRY_NANOS = TimeUnit.MILLISECONDS.toNanos(5);
+
+  private static final long MAX_RETRY_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
+
+  private static final Failure REPLY_LOST =
+      new Failure.Unknown("the command may have run, but the shard's leader has no reply to it");
+
+  /** A queued request. */
+  private static final class Pending {
+    final ForwardedRequest request;
+    Call call;
+    boolean withdrawn;
+
+    /** Set once a blocking command has waited without effect. */
+    @Nullable Reply timeoutReply;
+
+    Pending(ForwardedRequest request) {
+      this.request = request;
+      this.call = request.call();
+    }
+
+    /** A withdrawn command that has not waited yet still takes available data for its client. */
+    @Nullable Reply replyWithoutRunning() {
+      if (withdrawn && timeoutReply != null) {
+        return timeoutReply;
+      }
+      return withdrawn && request.replyCapacity() == ReplyCapacity.CLOSED
+          ? Reply.NIL_ARRAY
+          : request.replyWithoutRunning();
+    }
+  }
+
+  final ConnectionLoop loop;
+  final long client;
+  private final Forwarder forwarder;
+  private final ConnectionListener listener;
+  private final Runnable sendTask = this::continueSending;
+
+  /** The requests without a reply; the first ones are those of the run in flight. */
+  private final ArrayDeque<Pending> queue = new ArrayDeque<>();
+
+  /** For each shard, the index of the last entry that contains a command of this connection. */
+  private final Map<GroupId, Long> lastIndexes = new HashMap<>(2);
+
+  private @Nullable Run inFlight;
+
+  /** Whether {@link #sendTask} is posted, or waits for a timer or for capacity. */
+  private boolean scheduled;
+
+  private boolean stopped;
+  private long progressNanos;
+  private long retryNanos = MIN_RETRY_NANOS;
+
+  /** Shrinks when a run is cut short, so that its rest is not sent many times. */
+  private int maxCalls = MAX_RUN_CALLS;
+
+  ForwardingStrand(
+      Forwarder forwarder, ConnectionLoop loop, ConnectionListener listener, long client) {
+    this.forwarder = forwarder;
+    this.loop = loop;
+    this.listener = listener;
+    this.client = client;
+  }
+
+  /**
+   * Submits a request, which completes later.
+   *
+   * @return false if the connection should stop reading its socket until {@link
+   *     ConnectionListener#onBackpressureReleased}
+   */
+  public boolean submit(ForwardedRequest request) {
+    if (queue.isEmpty()) {
+      progressNanos = forwarder.nanoTime();
+    }
+    queue.add(new Pending(request));
+    if (inFlight == null && !scheduled) {
+      scheduled = true;
+      loop.execute(sendTask); // after the rest of the pipeline has been read
+    }
+    stopped |= queue.size() >= MAX_QUEUED;
+    return !stopped;
+  }
+
+  /**
+   * Ends the wait of the blocking request, which is the last one because its session is stalled. It
+   * gets its timeout reply unless it was served first.
+   */
+  public void withdrawBlocking() {
+    Pending last = queue.peekLast();
+    if (last != null && last.request.kind() == Kind.BLOCKING) {
+      last.withdrawn = true;
+      if (inFlight != null && inFlight.blocking) {
+        forwarder.withdraw(inFlight);
+      }
+    }
+  }
+
+  /**
+   * The minimum of a replica count over the shards that this connection has written to, or over all
+   * shards if there are none. Asks their leaders, so that a later call is more accurate.
+   */
+  public int minReplicas(ToIntFunction<ReplicaCounts> count) {
+    List<GroupId> all = forwarder.groups();
+    lastIndexes.keySet().retainAll(all);
+    return all.stream()
+        .filter(group -> lastIndexes.isEmpty() || lastIndexes.containsKey(group))
+        .map(group -> forwarder.replicas(group, lastIndexes.getOrDefault(group, 0L)))
+        .mapToInt(count)
+        .min()
+        .orElse(0);
+  }
+
+  // ------------------------------------------------------------------------------ sending
+
+  private void continueSending() {
+    scheduled = false;
+    sendNext();
+  }
+
+  private void sendNext() {
+    Pending first = queue.peek();
+    if (first == null || inFlight != null || scheduled) {
+      return;
+    }
+    Reply known = first.replyWithoutRunning();
+    GroupId group = first.request.route();
+    if (known != null) {
+      queue.remove().request.onReply(known, 0, List.of());
+      continueAfter(0);
+    } else if (group == null) {
+      continueAfter(retryOrFail(1, new Failure.NotOwned(-1)));
+    } else {
+      send(first, group);
+    }
+  }
+
+  private void send(Pending first, GroupId group) {
+    List<Call> calls = new ArrayList<>(Math.min(queue.size(), maxCalls));
+    long bytes = 0;
+    boolean writes = false;
+    boolean reads = false;
+    boolean unlogged = false;
+    boolean blocking = first.request.kind() == Kind.BLOCKING;
+    for (Pending next : queue) {
+      Kind kind = next.request.kind();
+      long nextBytes = next.call.bytes();
+      if (!calls.isEmpty()
+          && (calls.size() == maxCalls
+              || bytes + nextBytes > MAX_RUN_BYTES
+              || kind == Kind.BLOCKING
+              || (kind == Kind.UNLOGGED_READ && writes)
+              || (kind == Kind.WRITE && unlogged)
+              || !group.equals(next.request.route())
+              || next.replyWithoutRunning() != null)) {
+        break;
+      }
+      calls.add(next.call);
+      bytes += nextBytes;
+      writes |= kind == Kind.WRITE || kind == Kind.BLOCKING;
+      reads |= kind == Kind.READ || kind == Kind.UNLOGGED_READ;
+      unlogged |= kind == Kind.UNLOGGED_READ;
+    }
+    // Writes with small replies go on, because a client may send all of them before it reads.
+    if ((reads || maxCalls < MAX_RUN_CALLS) && first.request.replyCapacity() == ReplyCapacity.NONE) {
+      awaitCapacity(first);
+      return;
+    }
+    Iterator<Pending> sent = queue.iterator();
+    for (int i = 0; i < calls.size() && !blocking; i++) {
+      sent.next().request.orderPushesAfterReply();
+    }
+    Run run = new Run(this, group, calls, bytes, writes, blocking, deadlineNanos());
+    run.withdrawn = first.withdrawn;
+    inFlight = run;
+    forwarder.submit(run);
+  }
+
+  private void awaitCapacity(Pending first) {
+    scheduled = true;
+    first.request.whenCapacityAvailable(
+        () -> {
+          progressNanos = forwarder.nanoTime();
+          loop.execute(sendTask);
+        });
+  }
+
+  private long deadlineNanos() {
+    return progressNanos + forwarder.deadlineNanos();
+  }
+
+  // ------------------------------------------------------------------------------ outcomes
+
+  /** Completes the requests of a run that its sender has returned. */
+  void finished(Run run) {
+    inFlight = null;
+    if (run.index > 0) {
+      lastIndexes.merge(run.group, run.index, Math::max);
+    }
+    run.outcomes.forEach(this::complete);
+    int done = run.outcomes.size();
+    int rest = run.calls.size() - done;
+    if (done > 0) {
+      progressNanos = queue.isEmpty() ? progressNanos : forwarder.nanoTime();
+      retryNanos = MIN_RETRY_NANOS;
+      maxCalls = rest > 0 ? done : Math.min(2 * maxCalls, MAX_RUN_CALLS);
+    }
+    long delayNanos = 0;
+    if (rest > 0) {
+      Failure failure = requireNonNull(run.failure);
+      if (!failure.definitelyNotApplied()) {
+        fail(rest, failure);
+      } else if (failure instanceof Failure.TooLarge) {
+        fail(1, failure);
+      } else if (done == 0) {
+        delayNanos = retryOrFail(rest, failure);
+      }
+    }
+    continueAfter(delayNanos);
+  }
+
+  private void complete(Outcome outcome) {
+    if (outcome.reply() instanceof Reply.Unblocked unblocked) {
+      Pending waiting = queue.element();
+      waiting.call = waiting.call.withArguments(unblocked.retryArgv());
+      waiting.timeoutReply = unblocked.timeoutReply();
+    } else if (outcome.reply() == Reply.NoReply.LOST) {
+      fail(1, REPLY_LOST);
+    } else {
+      queue.remove().request.onReply(outcome.reply(), outcome.executionNanos(), outcome.denials());
+    }
+  }
+
+  /** Handles requests that did not run, and returns how long to wait before the next run. */
+  private long retryOrFail(int count, Failure failure) {
+    if (forwarder.nanoTime() - deadlineNanos() >= 0) {
+      fail(count, failure);
+      return 0;
+    }
+    long delayNanos = retryNanos;
+    retryNanos = Math.min(2 * retryNanos, MAX_RETRY_NANOS);
+    return delayNanos;
+  }
+
+  private void fail(int count, Failure failure) {
+    for (int i = 0; i < count; i++) {
+      queue.remove().request.failed(failure);
+    }
+  }
+
+  /** Notifies the connection, and sends the next run after the delay. */
+  private void continueAfter(long delayNanos) {
+    if (!queue.isEmpty() && !scheduled) {
+      scheduled = true;
+      if (delayNanos > 0) {
+        loop.schedule(sendTask, delayNanos);
+      } else {
+        loop.execute(sendTask);
+      }
+    }
+    listener.onRequestsCompleted();
+    if (stopped && queue.size() < MAX_QUEUED / 2) {
+      stopped = false;
+      listener.onBackpressureReleased();
+    }
+  }
+}

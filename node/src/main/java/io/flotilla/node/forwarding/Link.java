@@ -1,0 +1,16 @@
+package io.flotilla.node.forwarding;
+
+/**
+ * One direction of a connection between an origin and a leader. A message is delivered once, or the
+ * link closes. A large message may be overtaken by later ones; all others stay in order.
+ */
+interface Link {
+  /** Sends a message. Called on the home loop; never calls back before it returns. */
+  void send(Message message);
+
+  /** Whether the link has not closed yet. Thread-safe. */
+  boolean isOpen();
+
+  /** Whether the other end is so far behind that large replies should wait. Thread-safe. */
+  boolean isCongested();
+}

@@ -1,0 +1,303 @@
+package io.flotilla.node.forwarding;
+
+import java.util.UUID;
+import io.flotilla.node.consensus.GroupId;
+import io.flotilla.node.metadata.ClusterView;
+import io.flotilla.statemachine.acl.Denial;
+import io.flotilla.statemachine.acl.Permissions;
+import io.flotilla.statemachine.blocking.Waiter;
+import io.flotilla.statemachine.bytes.Ascii;
+import io.flotilla.statemachine.bytes.ByteSink;
+import io.flotilla.statemachine.bytes.ByteSource;
+import io.flotilla.statemachine.bytes.HashSlot;
+import io.flotilla.statemachine.log.EntryCodec;
+import io.flotilla.statemachine.reply.Reply;
+import io.flotilla.statemachine.reply.ReplySize;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.Consumer;
+import java.util.function.Supplier;
+import org.openjdk.jmh.annotations.Scope;
+
+import io.flotilla.node.forwarding.Message.Outcome;
+import io.flotilla.node.shard.hooks.ClientTrackingListener.KeyUse;
+import io.flotilla.node.shard.hooks.ClientTrackingListener.Use;
+import io.flotilla.statemachine.bytes.ByteSource.CorruptException;
+
+/**
+ * Encodes and decodes {@link Message}s. Numbers are varints unless a size is given.
+ *
+ * <pre>
+ *   1 execute   group:16 attempt client flags:u8 max_reply [sender first floor released] count call*
+ *               flags: 1 logged, 2 resent, 4 blocking
+ *     call      flags:u8 database:u8 [first_slot last_slot] item (see EntryCodec)
+ *               flags: 1 database 0 is split, 2 uses keys, 4 cached, 8 restricted SCAN
+ *   2 result    group:16 attempt index end:u8 reason:block count (reply nanos count denial*)*
+ *     denial    user:block reason:u8 object:block argument:signed
+ *   3 blocked   group:16 attempt              4 withdraw  group:16 attempt
+ *   5 open      group:16 incarnation:u64      6 opened    group:16 sender
+ *   7 count     group:16 index:signed         8 counted   group:16 index:signed persisted applied
+ *   9 track     on:u8                        10 keys      group:16 client count (use:u8 key:block)*
+ *  11 invalidate all  group:16
+ * </pre>
+ *
+ * <p>Golden tests pin the encoding, because two releases communicate during a rolling upgrade.
+ */
+final class MessageCodec {
+  private static final int EXECUTE = 1;
+  private static final int RESULT = 2;
+  private static final int BLOCKED = 3;
+  private static final int WITHDRAW = 4;
+  private static final int OPEN_SENDER = 5;
+  private static final int SENDER_OPENED = 6;
+  private static final int COUNT_REPLICAS = 7;
+  private static final int REPLICAS_COUNTED = 8;
+  private static final int TRACK = 9;
+  private static final int KEYS_ACCESSED = 10;
+  private static final int INVALIDATE_ALL = 11;
+
+  private static final int LOGGED = 1;
+  private static final int RESENT = 2;
+  private static final int BLOCKING = 4;
+
+  private static final int SPLIT = 1;
+  private static final int USES_KEYS = 2;
+  private static final int CACHED = 4;
+  private static final int SCAN_SLOTS = 8;
+
+  /** Upper bound on the fixed fields of a message, or of one of its elements. */
+  private static final int FIXED_BYTES = 32;
+
+  private static final List<Message.End> ENDS = List.of(Message.End.values());
+  private static final List<Use> USES = List.of(Use.READ, Use.WRITTEN, Use.EXPIRED);
+  private static final List<Denial.Reason> REASONS =
+      List.of(Denial.Reason.COMMAND, Denial.Reason.KEY, Denial.Reason.AUTH, Denial.Reason.CHANNEL);
+
+  private MessageCodec() {}
+
+  /** The approximate encoded size of a message. */
+  static long estimateBytes(Message message) {
+    long bytes = FIXED_BYTES;
+    if (message instanceof Message.Execute execute) {
+      for (Call call : execute.calls()) {
+        bytes += call.bytes();
+      }
+    } else if (message instanceof Message.Result result) {
+      for (Outcome outcome : result.outcomes()) {
+        bytes +=
+            outcome.reply() instanceof Reply.Unblocked unblocked
+                ? Waiter.bytes(unblocked.retryArgv())
+                : ReplySize.of(outcome.reply());
+        for (Denial denial : outcome.denials()) {
+          bytes += FIXED_BYTES + denial.user().length() + denial.object().length();
+        }
+      }
+    } else if (message instanceof Message.KeysAccessed keys) {
+      for (KeyUse each : keys.uses()) {
+        bytes += FIXED_BYTES + each.key().length;
+      }
+    }
+    return bytes;
+  }
+
+  /**
+   * Writes a message.
+   *
+   * @param blocks writes bytes with their length, like {@link ByteSink#block}
+   */
+  static void encode(Message message, ByteSink sink, Consumer<byte[]> blocks) {
+    switch (message) {
+      case Message.Execute execute -> encodeExecute(execute, sink, blocks);
+      case Message.Result result -> encodeResult(result, sink, blocks);
+      case Message.Blocked m -> begin(BLOCKED, m.group(), sink).varint(m.attempt());
+      case Message.Withdraw m -> begin(WITHDRAW, m.group(), sink).varint(m.attempt());
+      case Message.OpenSender m -> begin(OPEN_SENDER, m.group(), sink).u64(m.incarnation());
+      case Message.SenderOpened m -> begin(SENDER_OPENED, m.group(), sink).varint(m.sender());
+      case Message.CountReplicas m -> begin(COUNT_REPLICAS, m.group(), sink).signed(m.index());
+      case Message.ReplicasCounted m ->
+          begin(REPLICAS_COUNTED, m.group(), sink)
+              .signed(m.index())
+              .varint(m.counts().persisted())
+              .varint(m.counts().applied());
+      case Message.Track m -> sink.u8(TRACK).u8(m.on() ? 1 : 0);
+      case Message.KeysAccessed m -> {
+        begin(KEYS_ACCESSED, m.group(), sink).varint(m.client()).varint(m.uses().size());
+        m.uses().forEach(each -> sink.u8(USES.indexOf(each.use())).block(each.key()));
+      }
+      case Message.InvalidateAll m -> begin(INVALIDATE_ALL, m.group(), sink);
+    }
+  }
+
+  private static ByteSink begin(int type, GroupId group, ByteSink sink) {
+    UUID id = group.uuid();
+    return sink.u8(type).u64(id.getMostSignificantBits()).u64(id.getLeastSignificantBits());
+  }
+
+  private static void encodeExecute(
+      Message.Execute execute, ByteSink sink, Consumer<byte[]> blocks) {
+    Message.Numbers numbers = execute.numbers();
+    int flags =
+        (numbers == null ? 0 : LOGGED | (numbers.resent() ? RESENT : 0))
+            | (execute.blocking() ? BLOCKING : 0);
+    begin(EXECUTE, execute.group(), sink).varint(execute.attempt()).varint(execute.client());
+    sink.u8(flags).varint(execute.maxReplyBytes());
+    if (numbers != null) {
+      sink.varint(numbers.sender()).varint(numbers.first());
+      sink.varint(numbers.floor()).varint(numbers.released());
+    }
+    sink.varint(execute.calls().size());
+    for (Call call : execute.calls()) {
+      ClusterView.SlotRange slots = call.scanSlots();
+      sink.u8(
+          (call.scope().mode() == Scope.Mode.PLAIN_SPLIT ? SPLIT : 0)
+              | (call.usesKeys() ? USES_KEYS : 0)
+              | (call.cached() ? CACHED : 0)
+              | (slots == null ? 0 : SCAN_SLOTS));
+      sink.u8(call.scope().database());
+      if (slots != null) {
+        sink.varint(slots.first()).varint(slots.last());
+      }
+      EntryCodec.encodeWithDatabases(call.item(), sink, blocks);
+    }
+  }
+
+  private static void encodeResult(Message.Result result, ByteSink sink, Consumer<byte[]> blocks) {
+    begin(RESULT, result.group(), sink).varint(result.attempt()).varint(result.index());
+    sink.u8(ENDS.indexOf(result.end())).block(Ascii.bytes(result.reason()));
+    sink.varint(result.outcomes().size());
+    for (Outcome outcome : result.outcomes()) {
+      ReplyCodec.encode(outcome.reply(), sink, blocks);
+      sink.varint(outcome.executionNanos()).varint(outcome.denials().size());
+      for (Denial denial : outcome.denials()) {
+        sink.block(Ascii.bytes(denial.user())).u8(REASONS.indexOf(denial.reason()));
+        sink.block(Ascii.bytes(denial.object())).signed(denial.argIndex());
+      }
+    }
+  }
+
+  /**
+   * Reads a message.
+   *
+   * @throws CorruptException if the bytes are not a valid message
+   */
+  static Message decode(ByteSource source) {
+    int type = source.u8();
+    return switch (type) {
+      case EXECUTE -> decodeExecute(source);
+      case RESULT -> decodeResult(source);
+      case BLOCKED -> new Message.Blocked(group(source), source.varint());
+      case WITHDRAW -> new Message.Withdraw(group(source), source.varint());
+      case OPEN_SENDER -> new Message.OpenSender(group(source), source.u64());
+      case SENDER_OPENED -> new Message.SenderOpened(group(source), source.varint());
+      case COUNT_REPLICAS -> new Message.CountReplicas(group(source), source.signed());
+      case REPLICAS_COUNTED ->
+          new Message.ReplicasCounted(
+              group(source),
+              source.signed(),
+              new ReplicaCounts((int) source.varint(), (int) source.varint()));
+      case TRACK -> new Message.Track(source.u8() != 0);
+      case KEYS_ACCESSED ->
+          new Message.KeysAccessed(
+              group(source),
+              source.varint(),
+              list(source, () -> new KeyUse(oneOf(USES, source), source.block())));
+      case INVALIDATE_ALL -> new Message.InvalidateAll(group(source));
+      default -> throw new CorruptException("message has unknown type " + type);
+    };
+  }
+
+  private static Message decodeExecute(ByteSource source) {
+    GroupId group = group(source);
+    long attempt = source.varint();
+    long client = source.varint();
+    int flags = source.u8();
+    long maxReplyBytes = source.varint();
+    Message.Numbers numbers =
+        (flags & LOGGED) == 0
+            ? null
+            : new Message.Numbers(
+                source.varint(),
+                source.varint(),
+                source.varint(),
+                source.varint(),
+                (flags & RESENT) != 0);
+    int count = source.count(1);
+    boolean blocking = (flags & BLOCKING) != 0;
+    if (count == 0
+        || count > (blocking ? 1 : ForwardingStrand.MAX_RUN_CALLS)
+        || (numbers != null && (numbers.first() <= 0 || numbers.floor() < 0))) {
+      throw new CorruptException("invalid run of " + count + " commands with " + numbers);
+    }
+    List<Call> calls = new ArrayList<>(count);
+    for (int i = 0; i < count; i++) {
+      calls.add(decodeCall(source, i == 0 ? Permissions.ALL : calls.getLast().item().caller()));
+    }
+    return new Message.Execute(group, attempt, client, numbers, blocking, maxReplyBytes, calls);
+  }
+
+  private static Call decodeCall(ByteSource source, Permissions previousCaller) {
+    int flags = source.u8();
+    int database = below(Scope.DATABASES, source.u8());
+    ClusterView.SlotRange slots =
+        (flags & SCAN_SLOTS) == 0
+            ? null
+            : new ClusterView.SlotRange(
+                below(HashSlot.COUNT, source.varint()), below(HashSlot.COUNT, source.varint()));
+    return new Call(
+        EntryCodec.decodeWithDatabases(source, previousCaller),
+        new Scope(database, (flags & SPLIT) != 0 ? Scope.Mode.PLAIN_SPLIT : Scope.Mode.PLAIN),
+        (flags & USES_KEYS) != 0,
+        (flags & CACHED) != 0,
+        slots);
+  }
+
+  private static Message decodeResult(ByteSource source) {
+    GroupId group = group(source);
+    long attempt = source.varint();
+    long index = source.varint();
+    Message.End end = oneOf(ENDS, source);
+    String reason = Ascii.text(source.block());
+    List<Outcome> outcomes =
+        list(
+            source,
+            () ->
+                new Outcome(
+                    ReplyCodec.decode(source), source.varint(), list(source, () -> denial(source))));
+    return new Message.Result(group, attempt, index, outcomes, end, reason);
+  }
+
+  private static Denial denial(ByteSource source) {
+    return new Denial(
+        Ascii.text(source.block()),
+        oneOf(REASONS, source),
+        Ascii.text(source.block()),
+        (int) source.signed());
+  }
+
+  private static GroupId group(ByteSource source) {
+    return new GroupId(new UUID(source.u64(), source.u64()));
+  }
+
+  private static <T> List<T> list(ByteSource source, Supplier<T> element) {
+    int count = source.count(1);
+    if (count == 0) {
+      return List.of();
+    }
+    List<T> elements = new ArrayList<>(count);
+    for (int i = 0; i < count; i++) {
+      elements.add(element.get());
+    }
+    return elements;
+  }
+
+  private static <T> T oneOf(List<T> values, ByteSource source) {
+    return values.get(below(values.size(), source.u8()));
+  }
+
+  private static int below(int limit, long value) {
+    if (value < 0 || value >= limit) {
+      throw new CorruptException("value " + value + " is not below " + limit);
+    }
+    return (int) value;
+  }
+}

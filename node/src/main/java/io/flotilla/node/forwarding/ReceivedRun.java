@@ -1,0 +1,346 @@
+package io.flotilla.node.forwarding;
+
+import io.flotilla.node.consensus.Failure;
+import io.flotilla.node.metadata.ClusterView;
+import io.flotilla.node.shard.Request;
+import io.flotilla.node.shard.ShardReplica;
+import io.flotilla.node.shard.Strand;
+import io.flotilla.node.shard.hooks.ConnectionListener;
+import io.flotilla.node.shard.hooks.ReplyCapacity;
+import io.flotilla.statemachine.acl.Denial;
+import io.flotilla.statemachine.command.Command;
+import io.flotilla.statemachine.command.CommandFlag;
+import io.flotilla.statemachine.command.RedisErrors;
+import io.flotilla.statemachine.commands.keys.ScanCommand;
+import io.flotilla.statemachine.log.BatchItem;
+import io.flotilla.statemachine.reply.Reply;
+import io.flotilla.statemachine.reply.ReplySize;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+import org.openjdk.jmh.annotations.Scope;
+import static java.util.Objects.requireNonNull;
+
+import io.flotilla.node.forwarding.Message.End;
+import io.flotilla.node.forwarding.Message.Outcome;
+
+/**
+ * One attempt of a run at the leader. It submits each command as an ordinary request to a strand of
+ * its own, so that batching, budgets and chunking work as they do for a local client, and sends one
+ * result when all have completed.
+ *
+ * <p>Only a first attempt is checked against the node's limits. Rejecting a later one could
+ * contradict an earlier copy that has run; the origin's window bounds what is admitted this way.
+ *
+ * <p>Confined to the home loop, except where {@link Request} calls its parts on the shard loop.
+ */
+final class ReceivedRun implements ConnectionListener {
+  /** After this many bytes of replies, the remaining reads return to their origin. */
+  private static final long MAX_READ_REPLY_BYTES = 1 << 20;
+
+  /** How often work that waits for a congested link checks it. */
+  private static final long CONGESTION_POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(5);
+
+  private static final Reply NOT_A_READ = Reply.error("ERR the leader does not know this command");
+
+  private final Receiver receiver;
+  private final Receiver.Origin origin;
+  private final ShardReplica shard;
+  private final Message.Execute execute;
+  private final Strand strand;
+  private final List<Part> parts;
+
+  /** The errors of the commands that follow the parts. */
+  private List<Outcome> rejections = List.of();
+
+  private long term;
+  private int missing;
+  private boolean resultSent;
+
+  /** The size of the reads' replies so far. Written on the shard loop. */
+  private volatile long readBytes;
+
+  ReceivedRun(
+      Receiver receiver, Receiver.Origin origin, ShardReplica shard, Message.Execute execute) {
+    this.receiver = receiver;
+    this.origin = origin;
+    this.shard = shard;
+    this.execute = execute;
+    this.strand = shard.strand(receiver.home, this);
+    this.parts = new ArrayList<>(execute.calls().size());
+  }
+
+  /** Submits the commands up to the first that is rejected. */
+  void start() {
+    term = shard.term();
+    Message.Numbers numbers = execute.numbers();
+    for (Call call : execute.calls()) {
+      Command command =
+          call.item() instanceof BatchItem.Single single ? receiver.table.find(single.argv()) : null;
+      Reply rejection = rejection(call.item(), command, numbers);
+      boolean overLimit = command != null && isScriptOverLimit(command, rejection);
+      if (rejection != null && !overLimit) {
+        rejections = rejections.isEmpty() ? new ArrayList<>() : rejections;
+        rejections.add(Outcome.of(rejection));
+      } else if (!rejections.isEmpty()) {
+        break;
+      } else if (numbers == null) {
+        parts.add(new Part(call, readCommand(call, requireNonNull(command))));
+      } else {
+        parts.add(new Part(call, logged(call, numbers, overLimit), command));
+      }
+    }
+    missing = parts.size();
+    for (Part part : parts) {
+      var unused = strand.submit(part); // The origin's window applies the backpressure.
+    }
+    onRequestsCompleted();
+  }
+
+  private static Command readCommand(Call call, Command command) {
+    ClusterView.SlotRange slots = call.scanSlots();
+    return slots == null ? command : ScanCommand.within(slots.first(), slots.last());
+  }
+
+  private BatchItem.Forwarded logged(Call call, Message.Numbers numbers, boolean overLimit) {
+    int position = parts.size();
+    return new BatchItem.Forwarded(
+        numbers.sender(),
+        numbers.first() + position,
+        numbers.floor(),
+        position > 0,
+        position == 0 ? numbers.released() : 0,
+        call.scope(),
+        overLimit && call.item() instanceof BatchItem.Single script
+            ? new BatchItem.Single(script.argv(), true, script.caller())
+            : call.item());
+  }
+
+  // ------------------------------------------------------------------------------ admission
+
+  private @Nullable Reply rejection(
+      BatchItem item, @Nullable Command command, Message.@Nullable Numbers numbers) {
+    if (numbers == null) {
+      return item instanceof BatchItem.Single read
+              && command != null
+              && command.acceptsCount(read.argv().length)
+          ? null
+          : NOT_A_READ;
+    }
+    if (numbers.resent()) {
+      return null;
+    }
+    if (item instanceof BatchItem.Transaction transaction) {
+      for (byte[][] argv : transaction.commands()) {
+        if (growthRejection(receiver.table.find(argv)) instanceof Reply.Error error) {
+          return RedisErrors.execAbort(error);
+        }
+      }
+      return null;
+    }
+    Reply rejection = growthRejection(command);
+    return rejection == null && execute.blocking() && item instanceof BatchItem.Single single
+        ? receiver.admission.blockingRejection(single.argv(), shard.blockedBytes())
+        : rejection;
+  }
+
+  private @Nullable Reply growthRejection(@Nullable Command command) {
+    return command != null && (command.has(CommandFlag.DENYOOM) || command.runsScriptThatWrites())
+        ? receiver.admission.growthRejection(command, execute.group())
+        : null;
+  }
+
+  /** Only the state machine can determine whether a script adds data. */
+  private static boolean isScriptOverLimit(Command command, @Nullable Reply rejection) {
+    return rejection instanceof Reply.Error error
+        && error.code().equals("OOM")
+        && command.runsScriptThatWrites();
+  }
+
+  // ------------------------------------------------------------------------------ outcomes
+
+  /** Ends the wait of its blocking command. */
+  void withdraw() {
+    parts.forEach(strand::withdraw);
+  }
+
+  @Override
+  public void onRequestsCompleted() {
+    if (missing > 0 || resultSent) {
+      return;
+    }
+    resultSent = true;
+    origin.sendResult(execute, result());
+    // A read that outlived the leadership must not stay in a client's cache.
+    if (hasCachedCall() && (!shard.isLeading() || shard.term() != term)) {
+      origin.link.send(new Message.InvalidateAll(execute.group()));
+    }
+  }
+
+  private boolean hasCachedCall() {
+    for (Call call : execute.calls()) {
+      if (call.cached()) {
+        return true;
+      }
+    }
+    return false;
+  }
+
+  private Message.Result result() {
+    List<Outcome> outcomes = new ArrayList<>(execute.calls().size());
+    long bytes = 0;
+    for (Part part : parts) {
+      if (bytes > MAX_READ_REPLY_BYTES) {
+        return result(outcomes, End.SKIPPED, "the replies are large");
+      }
+      if (part.failure != null) {
+        return failedResult(outcomes, part.failure);
+      }
+      Reply reply = requireNonNull(part.reply);
+      if (reply instanceof Reply.NoReply reason && reason != Reply.NoReply.LOST) {
+        return switch (reason) {
+          case SKIPPED -> result(outcomes, End.SKIPPED, "the slot is being moved");
+          case UNKNOWN_SENDER -> result(outcomes, End.UNKNOWN_SENDER, "this node is not registered");
+          case OUT_OF_ORDER, LOST -> result(outcomes, End.REJECTED, "an earlier command is missing");
+        };
+      }
+      outcomes.add(part.outcome(reply));
+      bytes += part.replyBytes;
+    }
+    outcomes.addAll(rejections);
+    return outcomes.size() == execute.calls().size()
+        ? result(outcomes, End.COMPLETE, "")
+        : result(outcomes, End.SKIPPED, "an earlier command was rejected");
+  }
+
+  private Message.Result failedResult(List<Outcome> outcomes, Failure failure) {
+    return switch (failure) {
+      case Failure.Unknown unknown -> result(outcomes, End.UNKNOWN, unknown.reason());
+      case Failure.TooLarge tooLarge -> result(outcomes, End.TOO_LARGE, tooLarge.reason());
+      case Failure.NotLeader notLeader -> result(outcomes, End.REJECTED, "the leader has changed");
+      case Failure.NotOwned notOwned -> result(outcomes, End.REJECTED, "the slot is being moved");
+      case Failure.NotReady notReady -> result(outcomes, End.REJECTED, notReady.reason());
+      case Failure.Overloaded overloaded -> result(outcomes, End.REJECTED, overloaded.reason());
+      case Failure.Unconfirmed unconfirmed -> result(outcomes, End.REJECTED, unconfirmed.reason());
+    };
+  }
+
+  private Message.Result result(List<Outcome> outcomes, End end, String reason) {
+    return new Message.Result(
+        execute.group(), execute.attempt(), strand.lastIndex(), outcomes, end, reason);
+  }
+
+  // ------------------------------------------------------------------------------ flow control
+
+  @Override
+  public void onBackpressureReleased() {}
+
+  @Override
+  public void whenDrained(Runnable task) {
+    if (origin.link.isOpen() && origin.link.isCongested()) {
+      receiver.home.schedule(() -> whenDrained(task), CONGESTION_POLL_NANOS);
+    } else {
+      task.run();
+    }
+  }
+
+  /** One command of the run. */
+  private final class Part extends Request {
+    private final Call call;
+    private List<Denial> denials = List.of();
+    private @Nullable Reply reply;
+    private @Nullable Failure failure;
+
+    /** The size of a read's reply. */
+    private long replyBytes;
+
+    /** Creates a read. */
+    Part(Call call, Command command) {
+      super(Kind.READ, command, ((BatchItem.Single) call.item()).argv(), call.item().caller());
+      this.call = call;
+    }
+
+    /** Creates a logged command or transaction. */
+    Part(Call call, BatchItem.Forwarded item, @Nullable Command command) {
+      super(item, command);
+      this.call = call;
+    }
+
+    Outcome outcome(Reply value) {
+      long size = replyBytes > 0 ? replyBytes : ReplySize.of(value);
+      Reply sent =
+          size <= execute.maxReplyBytes()
+              ? value
+              : Reply.error(
+                  "ERR the command ran, but its reply of "
+                      + size
+                      + " bytes is larger than an eighth of the heap and cannot be forwarded");
+      return new Outcome(sent, executionTimeNanos(), denials);
+    }
+
+    @Override
+    protected void onReply(Reply value) {
+      reply = value;
+      missing--;
+    }
+
+    @Override
+    protected void failed(Failure cause) {
+      failure = cause;
+      missing--;
+    }
+
+    @Override
+    protected void onBlocked() {
+      receiver.home.execute(
+          () -> origin.link.send(new Message.Blocked(execute.group(), execute.attempt())));
+    }
+
+    /** A read beyond the run's limit does not run, and {@link #result} leaves it out. */
+    @Override
+    protected ReplyCapacity replyCapacity() {
+      if (!origin.link.isOpen() || readBytes > MAX_READ_REPLY_BYTES) {
+        return ReplyCapacity.CLOSED;
+      }
+      return origin.link.isCongested() ? ReplyCapacity.SMALL : ReplyCapacity.ANY;
+    }
+
+    @Override
+    protected void whenCapacityAvailable(Runnable task) {
+      whenDrained(task);
+    }
+
+    @Override
+    @SuppressWarnings("NonAtomicVolatileUpdate") // written only on the shard loop
+    protected void onReplyBuilt(long bytes) {
+      replyBytes = bytes;
+      readBytes += bytes;
+    }
+
+    @Override
+    protected Scope scope() {
+      return call.scope();
+    }
+
+    @Override
+    protected long clientId() {
+      return execute.client();
+    }
+
+    @Override
+    protected boolean usesKeys() {
+      return call.usesKeys();
+    }
+
+    @Override
+    protected boolean isCached() {
+      return call.cached();
+    }
+
+    @Override
+    protected void denied(List<Denial> inScripts) {
+      denials = inScripts;
+    }
+  }
+}

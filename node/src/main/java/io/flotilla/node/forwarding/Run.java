@@ -1,0 +1,94 @@
+package io.flotilla.node.forwarding;
+
+import io.flotilla.node.consensus.Failure;
+import io.flotilla.node.consensus.GroupId;
+import java.util.ArrayList;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+import io.flotilla.node.forwarding.Message.Outcome;
+
+/**
+ * A connection's consecutive commands for one shard, at their origin.
+ *
+ * <p>Its strand creates it, the shard's {@link Sender} owns it on the home loop, and it returns to
+ * the strand's loop as a task.
+ */
+final class Run implements Runnable {
+  final ForwardingStrand strand;
+  final GroupId group;
+  final List<Call> calls;
+  final long bytes;
+  final boolean logged;
+  final boolean blocking;
+
+  /** When it fails unless a leader is working on it. */
+  long deadlineNanos;
+
+  /** When it started to wait for being sent. */
+  long waitingSinceNanos;
+
+  /** It is not sent again before this time. */
+  long notBeforeNanos;
+
+  /** Its sender ID and the number of its first command; 0 until a logged run is first sent. */
+  long sender;
+
+  long firstNumber;
+  long attempt;
+
+  /** Whether an earlier attempt may have run commands whose outcomes are missing. */
+  boolean mayHaveRun;
+
+  boolean blocked;
+
+  /** Whether its client should stop blocking. */
+  boolean withdrawn;
+
+  /** The outcomes of its first commands. */
+  List<Outcome> outcomes = List.of();
+
+  /** The highest log index reported for it. */
+  long index;
+
+  /** Why the other commands have no outcome; null while there is no reason. */
+  @Nullable Failure failure;
+
+  Run(
+      ForwardingStrand strand,
+      GroupId group,
+      List<Call> calls,
+      long bytes,
+      boolean logged,
+      boolean blocking,
+      long deadlineNanos) {
+    this.strand = strand;
+    this.group = group;
+    this.calls = calls;
+    this.bytes = bytes;
+    this.logged = logged;
+    this.blocking = blocking;
+    this.deadlineNanos = deadlineNanos;
+  }
+
+  /** Adds the outcomes that earlier attempts did not return. */
+  void addOutcomes(List<Outcome> all, long atIndex) {
+    index = Math.max(index, atIndex);
+    if (outcomes.isEmpty()) {
+      outcomes = all;
+    } else if (all.size() > outcomes.size()) {
+      List<Outcome> merged = new ArrayList<>(outcomes);
+      merged.addAll(all.subList(outcomes.size(), all.size()));
+      outcomes = merged;
+    }
+  }
+
+  boolean isComplete() {
+    return outcomes.size() == calls.size();
+  }
+
+  @Override
+  public void run() {
+    strand.finished(this);
+  }
+}

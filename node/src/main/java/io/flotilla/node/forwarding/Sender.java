@@ -1,0 +1,301 @@
+package io.flotilla.node.forwarding;
+
+import java.util.SequencedSet;
+import io.flotilla.node.consensus.Failure;
+import io.flotilla.node.consensus.GroupId;
+import io.flotilla.node.peer.MalformedFrameException;
+import io.flotilla.statemachine.apply.ShardStateMachine;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+
+import io.flotilla.node.forwarding.Message.End;
+
+/**
+ * Sends an origin's runs to the leader of one shard, and sends them again until their outcome is
+ * known.
+ *
+ * <pre>
+ *   waiting ─▶ sent ─┬─ outcomes, or definitely not run ────────────▶ back to its strand
+ *      ▲             ├─ blocked ─▶ its outcome ─────────────────────▶ back to its strand
+ *      └─────────────┴─ new leader, lost link or unknown outcome
+ *      └─ the deadline passes ─▶ back to its strand: unknown if it may have run
+ * </pre>
+ *
+ * <p>A logged run keeps its numbers in every attempt. The <i>floor</i> is the first number of the
+ * oldest run whose outcome is open. Once it has passed a run that was given up, no late copy of
+ * that run can execute behind a later command. A blocked run does not hold the floor back, because
+ * its only command has already been applied.
+ *
+ * <p>A sent run has no deadline here: a link either delivers or closes, and a leader responds
+ * within its own deadlines.
+ *
+ * <p>Confined to the home loop.
+ */
+final class Sender {
+  /** The bytes of sent runs at which further runs wait. */
+  private static final long WINDOW_BYTES = 8 << 20;
+
+  /** The pause before an attempt that follows a failed one, and the interval of deadline checks. */
+  private static final long RETRY_NANOS = TimeUnit.MILLISECONDS.toNanos(10);
+
+  /** A run that finds no leader for this long is routed again, because its slot may have moved. */
+  private static final long REROUTE_NANOS = TimeUnit.MILLISECONDS.toNanos(500);
+
+  /** Beyond this, the replies of earlier blocking commands are left to expire. */
+  private static final int MAX_UNRELEASED = 1 << 16;
+
+  private final Forwarder forwarder;
+  private final GroupId group;
+  private final ArrayDeque<Run> waiting = new ArrayDeque<>();
+
+  /** The runs that were sent over {@link #link}, by attempt, in order. */
+  private final Map<Long, Run> sent = new LinkedHashMap<>();
+
+  /** The runs that hold the floor back, in the order of their numbers. */
+  private final SequencedSet<Run> numbered = new LinkedHashSet<>();
+
+  /** The numbers of blocking commands whose kept replies are no longer needed. */
+  private final ArrayDeque<Long> unreleased = new ArrayDeque<>();
+
+  private @Nullable Link link;
+  private long senderId;
+  private boolean opening;
+  private long nextNumber = 1;
+  private long lastAttempt;
+  private long sentBytes;
+  private boolean ticking;
+
+  Sender(Forwarder forwarder, GroupId group) {
+    this.forwarder = forwarder;
+    this.group = group;
+    this.link = forwarder.linkToLeader(group, null);
+  }
+
+  void submit(Run run) {
+    long now = forwarder.nanoTime();
+    run.waitingSinceNanos = now;
+    run.notBeforeNanos = now;
+    waiting.add(run);
+    sendWaiting(now);
+  }
+
+  /** Ends the wait of a blocking run, now or as soon as it has blocked. */
+  void withdraw(Run run) {
+    run.withdrawn = true;
+    if (run.blocked && sent.containsKey(run.attempt)) {
+      send(new Message.Withdraw(group, run.attempt));
+    }
+  }
+
+  /** Sends a message to the presumed leader, if there is a link to it. */
+  void send(Message.ToLeader message) {
+    if (link != null) {
+      link.send(message);
+    }
+  }
+
+  /** Follows a change of the shard's leader or of the links. */
+  void refresh() {
+    Link current = forwarder.linkToLeader(group, link);
+    if (Objects.equals(current, link)) {
+      return;
+    }
+    long now = forwarder.nanoTime();
+    if (link != null) {
+      forwarder.invalidateCaches(group); // The next leader does not know what was read.
+    }
+    link = current;
+    opening = false;
+    for (Run run : List.copyOf(sent.values()).reversed()) {
+      if (!run.mayHaveRun) {
+        run.deadlineNanos = now + forwarder.deadlineNanos();
+      }
+      run.mayHaveRun = run.logged;
+      putBack(run, now, now);
+    }
+    sent.clear();
+    sentBytes = 0;
+    sendWaiting(now);
+  }
+
+  private void putBack(Run run, long nowNanos, long notBeforeNanos) {
+    if (run.blocked) {
+      run.blocked = false;
+      run.deadlineNanos = nowNanos + forwarder.deadlineNanos();
+    }
+    run.waitingSinceNanos = nowNanos;
+    run.notBeforeNanos = notBeforeNanos;
+    waiting.addFirst(run);
+  }
+
+  private void sendWaiting(long nowNanos) {
+    for (Run run = waiting.peek(); run != null && maySend(run, nowNanos); run = waiting.peek()) {
+      waiting.remove();
+      run.attempt = ++lastAttempt;
+      sent.put(run.attempt, run);
+      sentBytes += run.bytes;
+      send(
+          new Message.Execute(
+              group,
+              run.attempt,
+              run.strand.client,
+              run.logged ? numbersOf(run) : null,
+              run.blocking,
+              Forwarder.MAX_REPLY_BYTES,
+              run.calls));
+    }
+    if (!waiting.isEmpty() && !ticking) {
+      ticking = true;
+      forwarder.home.schedule(this::tick, RETRY_NANOS);
+    }
+  }
+
+  /** Whether the run can be sent now. Registers this sender if the run needs that. */
+  private boolean maySend(Run run, long nowNanos) {
+    if (link == null
+        || nowNanos - run.notBeforeNanos < 0
+        || (sentBytes > 0 && sentBytes + run.bytes > WINDOW_BYTES)) {
+      return false;
+    }
+    if (!run.logged || run.firstNumber != 0) {
+      return true;
+    }
+    if (senderId == 0) {
+      if (!opening) {
+        opening = true;
+        send(new Message.OpenSender(group, forwarder.incarnation));
+      }
+      return false;
+    }
+    return nextNumber + run.calls.size() - floor() <= ShardStateMachine.SENDER_WINDOW;
+  }
+
+  private Message.Numbers numbersOf(Run run) {
+    if (run.firstNumber == 0) {
+      run.sender = senderId;
+      run.firstNumber = nextNumber;
+      nextNumber += run.calls.size();
+      numbered.add(run);
+    } else {
+      forwarder.resentRuns.increment();
+    }
+    long released = unreleased.isEmpty() ? 0 : unreleased.remove();
+    return new Message.Numbers(run.sender, run.firstNumber, floor(), released, run.mayHaveRun);
+  }
+
+  private long floor() {
+    return numbered.isEmpty() ? nextNumber : numbered.getFirst().firstNumber;
+  }
+
+  // ------------------------------------------------------------------------------ responses
+
+  void onOpened(long id) {
+    opening = false;
+    if (id != 0) { // Otherwise the next tick asks again.
+      senderId = id;
+      sendWaiting(forwarder.nanoTime());
+    }
+  }
+
+  void onBlocked(long attempt, Link from) {
+    Run run = sent.get(attempt);
+    if (run == null || run.withdrawn) {
+      from.send(new Message.Withdraw(group, attempt));
+    }
+    if (run != null && !run.blocked) {
+      run.blocked = true;
+      sentBytes -= run.bytes;
+      numbered.remove(run);
+      sendWaiting(forwarder.nanoTime());
+    }
+  }
+
+  /** Handles a result. One for an attempt that was superseded says nothing about the run. */
+  void onResult(Message.Result result) {
+    Run run = sent.get(result.attempt());
+    if (run == null) {
+      return;
+    }
+    if (result.outcomes().size() > run.calls.size()) {
+      throw new MalformedFrameException("a result has more outcomes than its run has commands");
+    }
+    sent.remove(run.attempt);
+    sentBytes -= run.blocked ? 0 : run.bytes;
+    run.addOutcomes(result.outcomes(), result.index());
+    run.mayHaveRun |= run.blocked || result.end() == End.UNKNOWN;
+    if (result.end() == End.UNKNOWN_SENDER && run.sender == senderId) {
+      senderId = 0;
+    }
+    if (run.isComplete()) {
+      finish(run, null);
+    } else if (result.end() == End.SKIPPED || !run.mayHaveRun) {
+      finish(
+          run,
+          result.end() == End.TOO_LARGE
+              ? new Failure.TooLarge(result.reason())
+              : new Failure.NotReady(result.reason()));
+    } else if (result.end() == End.UNKNOWN_SENDER) {
+      finish(run, new Failure.Unknown(result.reason()));
+    } else {
+      long now = forwarder.nanoTime();
+      putBack(run, now, now + RETRY_NANOS);
+      if (now - run.deadlineNanos >= 0) {
+        waiting.remove();
+        finish(run, new Failure.Unknown(result.reason()));
+      }
+    }
+    if (!waiting.isEmpty()) {
+      sendWaiting(forwarder.nanoTime());
+    }
+  }
+
+  private void tick() {
+    ticking = false;
+    long now = forwarder.nanoTime();
+    List<Run> overdue = new ArrayList<>();
+    waiting.removeIf(run -> isOverdue(run, now) && overdue.add(run));
+    for (Run run : overdue) {
+      finish(run, failureOfOverdue(run));
+    }
+    sendWaiting(now);
+  }
+
+  private boolean isOverdue(Run run, long nowNanos) {
+    return nowNanos - run.deadlineNanos >= 0
+        || (!run.mayHaveRun
+            && (link == null || senderId == 0)
+            && nowNanos - run.waitingSinceNanos >= REROUTE_NANOS);
+  }
+
+  private Failure failureOfOverdue(Run run) {
+    if (run.mayHaveRun) {
+      return new Failure.Unknown("the shard had no leader in time");
+    }
+    return link == null || (run.logged && senderId == 0)
+        ? new Failure.NotLeader(null)
+        : new Failure.Overloaded("the shard's leader is behind");
+  }
+
+  private void finish(Run run, @Nullable Failure failure) {
+    run.failure = failure;
+    run.blocked = false;
+    if (run.logged) {
+      numbered.remove(run);
+    }
+    if (run.blocking && run.mayHaveRun && unreleased.size() < MAX_UNRELEASED) {
+      unreleased.add(run.firstNumber);
+    }
+    if (run.strand.loop.isOnLoop()) {
+      run.run();
+    } else {
+      run.strand.loop.execute(run);
+    }
+  }
+}

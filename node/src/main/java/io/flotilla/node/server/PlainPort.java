@@ -1,0 +1,183 @@
+package io.flotilla.node.server;
+
+import java.io.IOException;
+import io.flotilla.node.config.ConfigKeys;
+import io.flotilla.node.config.HostPort;
+import io.flotilla.node.config.NodeConfig;
+import io.flotilla.node.forwarding.Forwarder;
+import io.flotilla.node.forwarding.ForwardingLinks;
+import io.flotilla.node.forwarding.Receiver;
+import io.flotilla.node.metadata.ClusterView;
+import io.flotilla.node.metadata.ClusterViews;
+import io.flotilla.node.metadata.DataDirectory;
+import io.flotilla.node.metadata.LeaderHints;
+import io.flotilla.node.metrics.LogThrottle;
+import io.flotilla.node.peer.PeerMesh;
+import io.flotilla.node.resp.RespServer;
+import io.flotilla.node.session.Session;
+import io.flotilla.node.tls.NodeTls;
+import io.flotilla.statemachine.command.FeatureLevel;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executors;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.ReentrantLock;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * The port for clients that expect one standalone Redis, and the forwarding behind it.
+ *
+ * <p>It listens only while the node reaches the leader of some shard. A node that is cut off closes
+ * the port and its connections, so that a load balancer's TCP check removes the node and clients
+ * connect to another.
+ *
+ * <p>Thread-safe.
+ */
+final class PlainPort implements AutoCloseable {
+  private static final Logger log = LoggerFactory.getLogger(PlainPort.class);
+  private static final Duration CHECK_INTERVAL = Duration.ofMillis(100);
+
+  /** How long startup waits for a first leader before it leaves the port to the checks. */
+  private static final Duration FIRST_CONTACT_TIMEOUT = Duration.ofSeconds(2);
+
+  private final NodeConfig config;
+  private final HostPort address;
+  private final ClientServer clients;
+  private final NodeTls tls;
+  private final DataDirectory directory;
+  private final ClusterViews views;
+  private final LogThrottle failures = new LogThrottle(Duration.ofMinutes(1));
+  private final ScheduledExecutorService checks =
+      Executors.newSingleThreadScheduledExecutor(Thread.ofVirtual().factory());
+  private final ReentrantLock lock = new ReentrantLock();
+
+  // Guarded by the lock.
+  private @Nullable RespServer server;
+  private boolean stopping;
+
+  PlainPort(
+      NodeConfig config,
+      HostPort address,
+      ClientServer clients,
+      NodeTls tls,
+      DataDirectory directory,
+      ClusterViews views) {
+    this.config = config;
+    this.address = address;
+    this.clients = clients;
+    this.tls = tls;
+    this.directory = directory;
+    this.views = views;
+  }
+
+  /**
+   * Starts forwarding.
+   *
+   * @param mesh the connections that carry forwarded commands; has no peers yet
+   * @return the forwarder, which the caller must close
+   */
+  Forwarder startForwarding(
+      long incarnation, LeaderHints hints, Receiver receiver, ForwardingLinks links, PeerMesh mesh) {
+    Forwarder forwarder =
+        new Forwarder(
+            clients.loops().home(),
+            incarnation,
+            () -> views.get().shardsWithSlots().stream().map(ClusterView.Shard::group).toList(),
+            hints,
+            clients.plainTracked(),
+            Duration.ofMillis(config.of(ConfigKeys.WRITE_DEADLINE_MILLIS)),
+            System::nanoTime);
+    links.connect(mesh, forwarder);
+    forwarder.start(directory.nodeId(), receiver, clients.sessionContext()::areRepliesFull);
+    clients.sessionContext().forwardWith(forwarder);
+    return forwarder;
+  }
+
+  /** Opens the port once a leader responds, and keeps checking that one does. */
+  void open(NodeShutdown shutdown) throws InterruptedException {
+    long deadline = System.nanoTime() + FIRST_CONTACT_TIMEOUT.toNanos();
+    while (!shouldListen() && System.nanoTime() - deadline < 0) {
+      if (shutdown.awaitStopRequest(5)) {
+        return;
+      }
+    }
+    check();
+    long millis = CHECK_INTERVAL.toMillis();
+    var unused = checks.scheduleWithFixedDelay(this::check, millis, millis, TimeUnit.MILLISECONDS);
+  }
+
+  /** Below its feature level the port is open, so that clients get an error that says why. */
+  private boolean shouldListen() {
+    Forwarder forwarder = clients.sessionContext().forwarder();
+    ClusterView view = views.get();
+    return forwarder != null
+        && view.version() > 0
+        && (forwarder.reachesLeader() || view.featureLevel() < FeatureLevel.PLAIN_CLIENTS);
+  }
+
+  private void check() {
+    lock.lock();
+    try {
+      if (stopping || shouldListen() == (server != null)) {
+        return;
+      }
+      if (server == null) {
+        server = clients.listenPlain(address, tls, directory);
+      } else {
+        log.warn(
+            "closing the plain port until this node reaches the leader of a shard again: address={}",
+            address);
+        closeServer();
+      }
+    } catch (IOException e) {
+      if (failures.isDue(System.nanoTime())) {
+        log.error("cannot open the plain port, retrying: {}", e.getMessage());
+      }
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /** Stops accepting and reading, and waits until the connections have their replies. */
+  void drain(Duration timeout) {
+    lock.lock();
+    try {
+      stopping = true;
+      if (server != null) {
+        server.stopListening();
+      }
+    } finally {
+      lock.unlock();
+    }
+    List<Session> sessions =
+        clients.sessionContext().clients().all().stream().filter(Session::isPlain).toList();
+    CompletableFuture<?>[] drained =
+        sessions.stream().map(Session::drainAndClose).toArray(CompletableFuture<?>[]::new);
+    CompletableFuture.allOf(drained)
+        .completeOnTimeout(null, timeout.toNanos(), TimeUnit.NANOSECONDS)
+        .join();
+  }
+
+  private void closeServer() {
+    if (server != null) {
+      server.close();
+      server = null;
+    }
+  }
+
+  @Override
+  public void close() {
+    checks.shutdownNow();
+    lock.lock();
+    try {
+      stopping = true;
+      closeServer();
+    } finally {
+      lock.unlock();
+    }
+  }
+}

@@ -1,0 +1,98 @@
+package io.flotilla.node.session;
+
+import io.flotilla.node.consensus.Failure;
+import io.flotilla.node.consensus.GroupId;
+import io.flotilla.node.forwarding.Call;
+import io.flotilla.node.forwarding.ForwardedRequest;
+import io.flotilla.node.metadata.ClusterView;
+import io.flotilla.node.routing.Route;
+import io.flotilla.node.shard.hooks.ReplyCapacity;
+import io.flotilla.statemachine.acl.Denial;
+import io.flotilla.statemachine.reply.Reply;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/** A plain client's {@link ShardRequest}, as it is forwarded. It follows its slot to any shard. */
+final class PlainRequest implements ForwardedRequest {
+  private final ShardRequest request;
+
+  PlainRequest(ShardRequest request) {
+    this.request = request;
+  }
+
+  @Override
+  public Kind kind() {
+    if (request.blocking) {
+      return Kind.BLOCKING;
+    }
+    if (request.isWrite()) {
+      return Kind.WRITE;
+    }
+    return request.scanSlots != null || request.clientRequest().entry().isWatch()
+        ? Kind.UNLOGGED_READ
+        : Kind.READ;
+  }
+
+  @Override
+  public Call call() {
+    return new Call(
+        request.itemToForward(),
+        PlainRouting.scope(view(), request.clientRequest().database()),
+        request.usesKeys(),
+        request.isCached(),
+        request.scanSlots);
+  }
+
+  @Override
+  public @Nullable GroupId route() {
+    if (request.slot == ShardRequest.NO_SLOT || request.watches()) {
+      return request.shard.group();
+    }
+    ClusterView.Shard owner = view().shardOf(request.slot);
+    if (owner != null && !owner.id().equals(request.shard.id())) {
+      request.shard = owner;
+      request.clientRequest().setRoute(request.slot, new Route.Local(owner, true));
+    }
+    return owner == null ? null : owner.group();
+  }
+
+  /** A watched key that has moved counts as changed. */
+  @Override
+  public @Nullable Reply replyWithoutRunning() {
+    ClusterView.Shard owner = request.watches() ? view().shardOf(request.slot) : null;
+    return owner == null || owner.id().equals(request.shard.id()) ? null : Reply.NIL_ARRAY;
+  }
+
+  private ClusterView view() {
+    return request.session.context().router().table().view();
+  }
+
+  @Override
+  public ReplyCapacity replyCapacity() {
+    return request.replyCapacity();
+  }
+
+  @Override
+  public void whenCapacityAvailable(Runnable task) {
+    request.whenCapacityAvailable(task);
+  }
+
+  @Override
+  public void orderPushesAfterReply() {
+    request.orderPushesAfterReply();
+  }
+
+  @Override
+  public void onReply(Reply reply, long executionNanos, List<Denial> denials) {
+    request.clientRequest().addExecutionTime(executionNanos);
+    if (!denials.isEmpty()) {
+      request.denied(denials);
+    }
+    request.onReply(reply);
+  }
+
+  @Override
+  public void failed(Failure failure) {
+    request.complete(ErrorReplies.of(failure));
+  }
+}

@@ -1,0 +1,67 @@
+package io.flotilla.node.session;
+
+import io.flotilla.node.metadata.ClusterView;
+import io.flotilla.statemachine.bytes.HashSlot;
+import io.flotilla.statemachine.bytes.Integers;
+import io.flotilla.statemachine.reply.Reply;
+import org.openjdk.jmh.annotations.Scope;
+import static java.util.Objects.requireNonNull;
+
+/**
+ * Finds the slot whose owner runs a plain client's command.
+ *
+ * <p>A database other than 0 is stored whole by the owner of its anchor slot, so its commands may
+ * use any keys. So may those of database 0 while it is not split. Once it is, they are limited to
+ * one slot even if their keys share a shard, because success must not depend on placement.
+ */
+final class PlainRouting {
+  static final Reply.Error CROSS_SLOT =
+      new Reply.Error(
+          "CROSSSLOT Keys in request don't hash to the same slot. Database 0 is split by slot:"
+              + " use a hash tag, or select another database");
+
+  static final Reply.Error CROSS_SHARD =
+      new Reply.Error(
+          "CROSSSLOT The transaction uses databases or keys that are stored on different shards");
+
+  private PlainRouting() {}
+
+  static Scope scope(ClusterView view, int database) {
+    return new Scope(database, view.isSplit() ? Scope.Mode.PLAIN_SPLIT : Scope.Mode.PLAIN);
+  }
+
+  /** The slot whose owner stores this key. */
+  static int slotOf(byte[] key, int database) {
+    return database == 0 ? HashSlot.of(key) : Scope.anchorSlot(database);
+  }
+
+  /** The slot for a command's keys; {@link KeySlot#CROSS_SLOT}, or another negative if none. */
+  static int slotOfKeys(ClusterView view, int database, BoundCommand entry, byte[][] argv) {
+    if (database != 0) {
+      return Scope.anchorSlot(database);
+    }
+    int slot = KeySlot.of(entry, argv);
+    if (slot == KeySlot.CROSS_SLOT && !view.isSplit()) {
+      return HashSlot.of(argv[requireNonNull(entry.command().keyIndexes(argv))[0]]);
+    }
+    return slot;
+  }
+
+  /** The slot for a command without keys; {@link ShardRequest#NO_SLOT} if it needs all shards. */
+  static int slotOfKeyless(ClusterView view, int database, BoundCommand entry, byte[][] argv) {
+    boolean oneShard = view.shardsWithSlots().size() == 1;
+    return switch (entry.command().fullName()) {
+      case "flushall", "script|exists", "script|show" -> oneShard ? 0 : ShardRequest.NO_SLOT;
+      case "swapdb" -> Scope.anchorSlot(Math.max(0, databaseOf(argv[1])));
+      case "dbsize", "keys", "scan", "randomkey", "flushdb" ->
+          database != 0 || oneShard ? Scope.anchorSlot(database) : ShardRequest.NO_SLOT;
+      default -> Scope.anchorSlot(database);
+    };
+  }
+
+  /** The database that an argument names; −1 if it is not valid. */
+  static int databaseOf(byte[] argument) {
+    long number = Integers.isStrict(argument) ? Integers.parseStrict(argument) : -1;
+    return number >= 0 && number < Scope.DATABASES ? (int) number : -1;
+  }
+}

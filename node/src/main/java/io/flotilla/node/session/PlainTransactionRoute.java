@@ -1,0 +1,97 @@
+package io.flotilla.node.session;
+
+import io.flotilla.node.metadata.ClusterView;
+import io.flotilla.statemachine.command.RedisErrors;
+import io.flotilla.statemachine.log.BatchItem;
+import io.flotilla.statemachine.reply.Reply;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+import org.openjdk.jmh.annotations.Scope;
+
+/**
+ * Finds the one shard on which a plain client's transaction can run, following its SELECT commands.
+ */
+final class PlainTransactionRoute {
+  private final ClusterView view;
+  private int database;
+  private int slot = KeySlot.NO_KEYS;
+  private int slotInDatabase0 = KeySlot.NO_KEYS;
+  private boolean needsShard;
+  private Reply.@Nullable Error rejection;
+
+  /** Starts a transaction in this database. */
+  PlainTransactionRoute(ClusterView view, int database) {
+    this.view = view;
+    this.database = database;
+  }
+
+  /** Whether a queued command is part of the shard's transaction. SELECT is, for later commands. */
+  static boolean runsOnShard(BoundCommand entry) {
+    return entry.isShardCommand() || isSelect(entry);
+  }
+
+  static boolean isSelect(BoundCommand entry) {
+    return entry.command().fullName().equals("select");
+  }
+
+  void addWatched(BatchItem.Watched watched) {
+    needsShard = true;
+    addKeys(PlainRouting.slotOf(watched.key(), watched.database()), watched.database());
+  }
+
+  /**
+   * Adds a command that {@link #runsOnShard}.
+   *
+   * @param allowed whether the client's permissions let it run
+   */
+  void addCommand(BoundCommand entry, byte[][] argv, boolean allowed) {
+    needsShard = true;
+    if (isSelect(entry)) {
+      int selected = PlainRouting.databaseOf(argv[1]);
+      database = allowed && selected >= 0 ? selected : database;
+    } else if (entry.coversShards()) {
+      int keyless = PlainRouting.slotOfKeyless(view, database, entry, argv);
+      if (keyless == ShardRequest.NO_SLOT) {
+        rejection =
+            RedisErrors.execAbort(
+                new Reply.Error(
+                    "ERR '"
+                        + entry.command().fullName()
+                        + "' spans several shards, but a transaction is limited to one"));
+      } else {
+        addSlot(keyless);
+      }
+    } else {
+      addKeys(PlainRouting.slotOfKeys(view, database, entry, argv), database);
+    }
+  }
+
+  private void addKeys(int keySlot, int keyDatabase) {
+    boolean secondSlot =
+        keyDatabase == 0 && keySlot >= 0 && slotInDatabase0 >= 0 && keySlot != slotInDatabase0;
+    if (keySlot == KeySlot.CROSS_SLOT || (secondSlot && view.isSplit())) {
+      rejection = PlainRouting.CROSS_SLOT;
+    } else if (keySlot >= 0) {
+      slotInDatabase0 = keyDatabase == 0 ? keySlot : slotInDatabase0;
+      addSlot(keySlot);
+    }
+  }
+
+  private void addSlot(int added) {
+    if (slot < 0) {
+      slot = added;
+    } else if (rejection == null && !Objects.equals(view.shardOf(slot), view.shardOf(added))) {
+      rejection = PlainRouting.CROSS_SHARD;
+    }
+  }
+
+  /** The error for EXEC; null if the transaction can run. */
+  Reply.@Nullable Error rejection() {
+    return rejection;
+  }
+
+  /** The slot whose owner runs it; negative if it needs no shard. */
+  int slot() {
+    return slot < 0 && needsShard ? Scope.anchorSlot(database) : slot;
+  }
+}

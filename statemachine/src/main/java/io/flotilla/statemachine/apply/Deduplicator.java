@@ -1,0 +1,134 @@
+package io.flotilla.statemachine.apply;
+
+import io.flotilla.statemachine.blocking.Waiter;
+import io.flotilla.statemachine.log.BatchItem;
+import io.flotilla.statemachine.reply.Reply;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+import static java.util.Objects.requireNonNull;
+
+import io.flotilla.statemachine.apply.SenderWindow.Outcome;
+import io.flotilla.statemachine.apply.Senders.CommandId;
+import io.flotilla.statemachine.apply.Senders.Sender;
+
+/**
+ * Runs each forwarded command at most once, and the commands of a run in order. A <i>run</i> is a
+ * sequence of one connection's commands with consecutive numbers.
+ *
+ * <pre>
+ *   the sender is not registered                    UNKNOWN_SENDER
+ *   the number is below the floor, or has run       the kept reply, or LOST
+ *   the number was skipped                          SKIPPED
+ *   the previous command of the run is missing      OUT_OF_ORDER; a later copy may run
+ *   the previous command was skipped or ended it    SKIPPED, which is final
+ *   otherwise                                       it runs; SKIPPED if its slot is not served
+ * </pre>
+ *
+ * <p>A sender never puts its floor inside a run, so the previous command's outcome is known.
+ *
+ * <p>Confined to the shard loop.
+ */
+final class Deduplicator {
+  /** A larger reply ends its run, so that the sender can wait for its client to read it. */
+  private static final long MAX_REPLY_BYTES_WITHIN_RUN = 64 << 10;
+
+  private final KeptReplies kept = new KeptReplies();
+  private ShardState state;
+
+  Deduplicator(ShardState state) {
+    this.state = state;
+  }
+
+  /** Switches to this state. */
+  void rebind(ShardState newState) {
+    state = newState;
+  }
+
+  KeptReplies keptReplies() {
+    return kept;
+  }
+
+  /**
+   * Applies an item's floor and decides whether it runs.
+   *
+   * @param unblock ends the wait of an earlier copy, whose sender no longer listens for its outcome
+   * @return null if it must run now, followed by {@link #record}; otherwise its reply
+   */
+  @Nullable Reply replyWithoutRunning(BatchItem.Forwarded item, Consumer<Waiter.Name> unblock) {
+    Sender sender = state.senders.find(item.sender());
+    if (sender == null) {
+      return Reply.NoReply.UNKNOWN_SENDER;
+    }
+    sender.lastUsedIndex = state.index;
+    SenderWindow window = sender.window;
+    if (item.floor() > window.floor()) {
+      window.raiseFloor(item.floor());
+      kept.releaseBelow(sender.id, item.floor());
+    }
+    if (item.released() != 0) {
+      kept.releaseAfterWait(sender.id, item.released());
+    }
+    long number = item.number();
+    Outcome outcome = window.get(number);
+    if (outcome == Outcome.SKIPPED) {
+      return Reply.NoReply.SKIPPED;
+    }
+    if (outcome != Outcome.NOT_APPLIED || number < window.floor()) {
+      Waiter.Name waiter = state.senders.waiterOf(new CommandId(sender.id, number));
+      if (waiter != null) {
+        unblock.accept(waiter);
+      }
+      return kept.find(sender.id, number);
+    }
+    Outcome previous = item.continuesRun() ? window.get(number - 1) : Outcome.RAN;
+    if (previous == Outcome.NOT_APPLIED || !window.covers(number)) {
+      return Reply.NoReply.OUT_OF_ORDER;
+    }
+    if (previous != Outcome.RAN) {
+      window.set(number, Outcome.SKIPPED);
+      return Reply.NoReply.SKIPPED;
+    }
+    return null;
+  }
+
+  /**
+   * Records the outcome of an item that was allowed to run, and returns the reply for its sender.
+   *
+   * @param replyBytes the metered size of the reply, which is the same on all replicas
+   * @param waiter the name of its client if it blocked
+   */
+  Reply record(BatchItem.Forwarded item, Reply reply, long replyBytes, Waiter.Name waiter) {
+    SenderWindow window = requireNonNull(state.senders.find(item.sender())).window;
+    if (reply instanceof Reply.Elsewhere) {
+      window.set(item.number(), Outcome.SKIPPED);
+      return Reply.NoReply.SKIPPED;
+    }
+    boolean blocked = reply instanceof Reply.Waits;
+    boolean endsRun = blocked || replyBytes > MAX_REPLY_BYTES_WITHIN_RUN;
+    window.set(item.number(), endsRun ? Outcome.ENDED_RUN : Outcome.RAN);
+    if (blocked) {
+      state.senders.addWaiter(waiter, new CommandId(item.sender(), item.number()));
+    } else {
+      kept.keep(item.sender(), item.number(), reply, false);
+    }
+    return reply;
+  }
+
+  /**
+   * Records the end of a wait, and returns the effect for the node. A forwarded command always gets
+   * a reply, because only its sender knows whether its client still waits.
+   */
+  BlockedClientEffects.Effect waitEnded(Waiter waiter, BlockedClientEffects.Effect effect) {
+    CommandId command = state.senders.removeWaiter(waiter.name());
+    if (command == null) {
+      return effect;
+    }
+    Reply reply =
+        effect instanceof BlockedClientEffects.Effect.Served served
+                && !(served.reply() instanceof Reply.Elsewhere)
+            ? served.reply()
+            : new Reply.Unblocked(waiter.condition().retryArgv(), waiter.condition().timeoutReply());
+    kept.keep(command.sender(), command.number(), reply, true);
+    return new BlockedClientEffects.Effect.Served(waiter.name(), reply);
+  }
+}
