@@ -38,6 +38,7 @@ import picocli.CommandLine.Mixin;
       ValuesBenchmark.class,
       LargeValuesBenchmark.class,
       TlsBenchmark.class,
+      PlainBenchmark.class,
       CacheBenchmark.class,
       JmhBenchmark.class
     })

@@ -33,7 +33,10 @@ public final class FlotillaTarget implements Target {
   private static final Duration TIMEOUT = Duration.ofMinutes(9);
   private static final Duration RPC_TIMEOUT = Duration.ofSeconds(15);
   private static final int ADMIN_OFFSET = 300;
-  private static final int[] OFFSETS = {0, 100, 200, 300, 400};
+  private static final int PLAIN_OFFSET = 500;
+
+  /** The port ranges of {@code flotilla up}, including those of {@code --plain}. */
+  private static final int[] OFFSETS = {0, 100, 200, 300, 400, PLAIN_OFFSET, 600};
 
   private final String name;
   private final Path launcher;
@@ -103,6 +106,14 @@ public final class FlotillaTarget implements Target {
       Workspace workspace, int shards, String name, Map<String, String> variables) {
     FlotillaTarget target = prepare(workspace, name, launcher(), 3, shards, variables);
     target.up();
+    return target;
+  }
+
+  /** Starts a three-node cluster with one shard and plain ports. */
+  public static FlotillaTarget startPlain(Workspace workspace) {
+    FlotillaTarget target = prepare(workspace, 1);
+    target.flotilla(
+        "up", "--plain", "--port", "" + target.firstPort, "--timeout", TIMEOUT.toSeconds() + "s");
     return target;
   }
 
@@ -176,7 +187,7 @@ public final class FlotillaTarget implements Target {
     node.environment().put("FLOTILLA_SET_NODE_NAME", "n" + (nodes + 1));
     node.environment().put("FLOTILLA_SET_NODE_DIRECTORY", directory.resolve("spare").toString());
     List<String> listeners = List.of("CLIENT", "RAFT", "PEER", "ADMIN", "HTTP");
-    for (int i = 0; i < OFFSETS.length; i++) {
+    for (int i = 0; i < listeners.size(); i++) {
       node.environment()
           .put(
               "FLOTILLA_SET_LISTEN_" + listeners.get(i),
@@ -294,6 +305,10 @@ public final class FlotillaTarget implements Target {
 
   public int clientPort(int node) {
     return firstPort + node;
+  }
+
+  public int plainPort(int node) {
+    return firstPort + PLAIN_OFFSET + node;
   }
 
   public int nodes() {

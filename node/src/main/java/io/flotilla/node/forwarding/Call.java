@@ -3,7 +3,7 @@ package io.flotilla.node.forwarding;
 import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.statemachine.log.BatchItem;
 import org.jspecify.annotations.Nullable;
-import org.openjdk.jmh.annotations.Scope;
+import io.flotilla.statemachine.command.Scope;
 
 /**
  * A command or transaction as it is forwarded.

@@ -17,7 +17,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
-import org.openjdk.jmh.annotations.Scope;
+import io.flotilla.statemachine.command.Scope;
 
 import io.flotilla.node.forwarding.Message.Outcome;
 import io.flotilla.node.shard.hooks.ClientTrackingListener.KeyUse;

@@ -19,7 +19,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
-import org.openjdk.jmh.annotations.Scope;
+import io.flotilla.statemachine.command.Scope;
 import static java.util.Objects.requireNonNull;
 
 import io.flotilla.node.forwarding.Message.End;

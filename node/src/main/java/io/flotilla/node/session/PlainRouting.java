@@ -4,7 +4,7 @@ import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.statemachine.bytes.HashSlot;
 import io.flotilla.statemachine.bytes.Integers;
 import io.flotilla.statemachine.reply.Reply;
-import org.openjdk.jmh.annotations.Scope;
+import io.flotilla.statemachine.command.Scope;
 import static java.util.Objects.requireNonNull;
 
 /**

@@ -6,7 +6,7 @@ import io.flotilla.statemachine.log.BatchItem;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
-import org.openjdk.jmh.annotations.Scope;
+import io.flotilla.statemachine.command.Scope;
 
 /**
  * Finds the one shard on which a plain client's transaction can run, following its SELECT commands.

@@ -1,6 +1,6 @@
 package io.flotilla.node.shard;
 
-import org.openjdk.jmh.annotations.Scope;
+import io.flotilla.statemachine.command.Scope;
 
 import io.flotilla.node.consensus.Failure;
 import io.flotilla.node.shard.hooks.ClientTrackingListener;

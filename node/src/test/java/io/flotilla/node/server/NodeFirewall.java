@@ -71,6 +71,13 @@ final class NodeFirewall implements AutoCloseable {
     }
   }
 
+  /** Holds back only the peer frames from one node to the other; Raft messages still pass. */
+  void holdPeerFrames(String source, String target) {
+    synchronized (lock) {
+      blocked.add(new Link(source, target));
+    }
+  }
+
   /** Blocks traffic between a node and all others in both directions. */
   void isolate(String name) {
     for (String other : nodes.names()) {

@@ -107,6 +107,11 @@ final class SimulatedShard {
   boolean sending = true;
 
   SimulatedShard(Tape tape, SimulatedBug bug) {
+    this(tape, bug, FeatureLevel.FIRST);
+  }
+
+  /** Creates a shard at a random feature level, which is at least the given one. */
+  SimulatedShard(Tape tape, SimulatedBug bug, int minLevel) {
     this.random = tape;
     this.bug = bug;
     this.jumps = random.nextInt(3) == 0 ? 1 + random.nextInt(10) : 0;
@@ -114,7 +119,7 @@ final class SimulatedShard {
     int size = 3 + random.nextInt(2) * random.nextInt(3);
     this.model = new RaftModel(RaftModel.GROUP, size, 3, random, null);
     this.metadata = new RaftModel(METADATA, size, 3, random, model);
-    this.plan = plan(model, 1 + random.nextInt(FeatureLevel.NEWEST));
+    this.plan = plan(model, Math.max(minLevel, 1 + random.nextInt(FeatureLevel.NEWEST)));
     this.budgets = random.nextInt(4) == 0 ? EntryBudgets.UNLIMITED : tinyBudgets(random);
     ProposalSettings settings =
         new ProposalSettings(

@@ -1,7 +1,7 @@
 package io.flotilla.statemachine.apply;
 
 import io.flotilla.statemachine.ids.NodeId;
-import org.openjdk.jmh.annotations.Scope;
+import io.flotilla.statemachine.command.Scope;
 
 import static java.util.Objects.requireNonNull;
 

@@ -1,0 +1,353 @@
+package io.flotilla.node.forwarding;
+
+import io.flotilla.node.consensus.Failure;
+import io.flotilla.node.consensus.GroupId;
+import io.flotilla.node.shard.hooks.ConnectionListener;
+import io.flotilla.node.shard.hooks.ConnectionLoop;
+import io.flotilla.node.shard.hooks.ReplyCapacity;
+import io.flotilla.statemachine.acl.Denial;
+import io.flotilla.statemachine.bytes.Ascii;
+import io.flotilla.statemachine.log.BatchItem;
+import io.flotilla.statemachine.reply.Reply;
+import io.flotilla.testing.TestSeed;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Random;
+import java.util.function.UnaryOperator;
+import java.util.stream.LongStream;
+import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import io.flotilla.statemachine.command.Scope;
+import static java.util.Objects.requireNonNull;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.flotilla.node.forwarding.ForwardedRequest.Kind;
+
+/**
+ * Plain clients at all nodes pipeline commands through elections, partitions, broken links and late
+ * copies. They append unique tokens to one string, read its length, and push and pop unique jobs;
+ * the final string and list then show what ran, how often and in which order.
+ *
+ * <p>It runs {@code -Dsimulation.seeds} consecutive seeds, starting at {@code -Dtests.seed}.
+ */
+final class ForwardingSimulationTest {
+  private static final int FAULTY_STEPS = 6_000;
+  private static final int MAX_QUIET_STEPS = 200_000;
+  private static final int TOKEN_BYTES = 6;
+
+  @Test
+  void everyCommandRunsAtMostOnceAndInOrder() {
+    runAll(60);
+  }
+
+  @Test
+  @Tag("soak")
+  void everyCommandRunsAtMostOnceAndInOrderInTenThousandRuns() {
+    runAll(10_000);
+  }
+
+  @Test
+  void missingDeduplicationIsDetected() {
+    assertDetected(
+        execute ->
+            execute.numbers() instanceof Message.Numbers n && n.resent()
+                ? withNumbers(
+                    execute,
+                    new Message.Numbers(
+                        n.sender(), 100_000 + 256 * execute.attempt() % 100_000, n.floor(), 0, true))
+                : execute);
+  }
+
+  @Test
+  void floorThatPassesAnOpenRunIsDetected() {
+    assertDetected(
+        execute ->
+            execute.numbers() instanceof Message.Numbers n
+                ? withNumbers(execute, new Message.Numbers(n.sender(), n.first(), n.first(), 0, true))
+                : execute);
+  }
+
+  private static Message.Execute withNumbers(Message.Execute e, Message.Numbers numbers) {
+    return new Message.Execute(
+        e.group(), e.attempt(), e.client(), numbers, e.blocking(), e.maxReplyBytes(), e.calls());
+  }
+
+  private static void assertDetected(UnaryOperator<Message.Execute> bug) {
+    UnaryOperator<Message> tamper =
+        message -> message instanceof Message.Execute execute ? bug.apply(execute) : message;
+    assertThatThrownBy(() -> LongStream.range(1, 200).forEach(seed -> new History(seed, tamper).run()))
+        .isInstanceOf(AssertionError.class);
+  }
+
+  private static void runAll(int defaultSeeds) {
+    long first = TestSeed.get();
+    long seeds = Long.getLong("simulation.seeds", defaultSeeds);
+    long acknowledged = 0;
+    long resent = 0;
+    long jobs = 0;
+    for (long seed = first; seed < first + seeds; seed++) {
+      History history = new History(seed, message -> message);
+      try {
+        history.run();
+      } catch (AssertionError | RuntimeException e) {
+        throw new AssertionError("repeat with -Dtests.seed=" + seed, e);
+      }
+      acknowledged += history.all.stream().filter(op -> op.is("APPEND") && op.reply != null).count();
+      jobs += history.all.stream().filter(op -> op.reply instanceof Reply.Array).count();
+      resent += history.origins.nodes.stream().mapToLong(n -> n.forwarder().resentRuns()).sum();
+    }
+    if (seeds >= defaultSeeds) {
+      assertThat(acknowledged).as("acknowledged appends").isGreaterThan(10 * seeds);
+      assertThat(resent).as("resent runs").isGreaterThan(seeds);
+      assertThat(jobs).as("jobs delivered").isGreaterThan(seeds);
+    }
+  }
+
+  private static final class History {
+    final Random random;
+    final SimulatedOrigins origins;
+    final List<Client> clients = new ArrayList<>();
+    final List<Operation> all = new ArrayList<>();
+
+    /** The longest length of the string that any client has seen. */
+    long knownLength;
+
+    History(long seed, UnaryOperator<Message> tamper) {
+      random = new Random(seed);
+      origins = new SimulatedOrigins(seed, random, tamper);
+      for (int i = 0; i < 8; i++) {
+        clients.add(new Client(origins.anyNode()));
+      }
+    }
+
+    void run() {
+      callWithoutFaults(Kind.WRITE, "SET log ");
+      origins.faults(true);
+      for (int i = 0; i < FAULTY_STEPS; i++) {
+        origins.step();
+        if (random.nextInt(20) == 0) {
+          Client client = clients.get(random.nextInt(clients.size()));
+          client.loop.execute(client::act);
+        }
+      }
+      origins.faults(false);
+      settle();
+      String log = text(callWithoutFaults(Kind.READ, "GET log"));
+      Reply.Array queue = (Reply.Array) callWithoutFaults(Kind.READ, "LRANGE jobs 0 -1");
+      checkAppends(log);
+      checkJobs(queue.elements().stream().map(History::text).toList());
+      assertThat(all)
+          .as("replies lost, although no replica restored a snapshot")
+          .noneMatch(
+              op -> op.failure instanceof Failure.Unknown(String reason) && reason.contains("no reply"));
+    }
+
+    /** Ends all waits, and runs until every request has its outcome. */
+    void settle() {
+      for (int i = 0; i < 100 || clients.stream().anyMatch(client -> client.open > 0); i++) {
+        assertThat(i).as("steps until every request has an outcome").isLessThan(MAX_QUIET_STEPS);
+        if (i % 500 == 0) {
+          origins.replicas.campaignIfLeaderless();
+          clients.forEach(client -> client.loop.execute(client.strand::withdrawBlocking));
+        }
+        origins.step();
+      }
+    }
+
+    Reply callWithoutFaults(Kind kind, String line) {
+      for (int attempt = 0; attempt < 200; attempt++) {
+        Client client = new Client(origins.anyNode());
+        Operation op = new Operation(client, kind, line);
+        clients.add(client);
+        client.open++;
+        client.loop.execute(() -> client.strand.submit(op));
+        settle();
+        clients.remove(client);
+        if (op.reply != null && !(op.reply instanceof Reply.Error)) {
+          return op.reply;
+        }
+      }
+      throw new AssertionError("no reply to " + line + " without faults");
+    }
+
+    void checkAppends(String log) {
+      Map<String, Integer> ends = new HashMap<>();
+      for (int end = TOKEN_BYTES; end <= log.length(); end += TOKEN_BYTES) {
+        String token = log.substring(end - TOKEN_BYTES, end);
+        assertThat(ends.put(token, end)).as("%s ran twice", token).isNull();
+      }
+      Map<Client, Long> previous = new HashMap<>();
+      for (Operation op : all) {
+        Integer end = op.is("APPEND") ? ends.get(op.token()) : null;
+        if (op.failure != null && op.failure.definitelyNotApplied()) {
+          assertThat(end).as("%s was rejected, but ran", op).isNull();
+        }
+        if (op.is("APPEND") && op.reply != null) {
+          assertThat(end).as("%s was acknowledged, but is missing", op).isNotNull();
+          assertThat(op.reply).as("the reply to %s", op).isEqualTo(Reply.integer(requireNonNull(end)));
+        }
+        long before = Math.max(op.lengthAtStart, previous.getOrDefault(op.client, 0L));
+        if (end != null) {
+          assertThat((long) end).as("%s ran out of order", op).isGreaterThan(before);
+          previous.put(op.client, (long) end);
+        } else if (op.is("STRLEN") && op.reply instanceof Reply.Int length) {
+          assertThat(length.value()).as("%s is stale", op).isGreaterThanOrEqualTo(before);
+          previous.put(op.client, length.value());
+        }
+      }
+    }
+
+    void checkJobs(List<String> left) {
+      List<String> found = new ArrayList<>(left);
+      long unknownPops = 0;
+      for (Operation op : all) {
+        if (op.is("BLPOP") && op.reply instanceof Reply.Array popped) {
+          found.add(text(popped.elements().get(1)));
+        }
+        unknownPops += op.is("BLPOP") && op.failure instanceof Failure.Unknown ? 1 : 0;
+      }
+      assertThat(found).as("jobs delivered or left").doesNotHaveDuplicates();
+      assertThat(all.stream().filter(op -> op.is("RPUSH") && op.reply != null))
+          .filteredOn(op -> !found.contains(op.token()))
+          .as("lost jobs, which only a pop with an unknown outcome can explain")
+          .hasSizeLessThanOrEqualTo((int) unknownPops);
+    }
+
+    static String text(Reply reply) {
+      return Ascii.text(((Reply.Bulk) reply).bytes());
+    }
+
+    /** A plain connection. */
+    private final class Client implements ConnectionListener {
+      final ConnectionLoop loop;
+      final ForwardingStrand strand;
+      int open;
+      boolean blocked;
+
+      Client(SimulatedOrigins.Node node) {
+        loop = random.nextBoolean() ? node.host().home() : node.host().second();
+        strand = node.forwarder().strand(loop, this, 1);
+      }
+
+      void act() {
+        if (blocked && random.nextInt(4) == 0) {
+          strand.withdrawBlocking();
+        }
+        for (int n = random.nextInt(6); n > 0 && !blocked && open < 20; n--) {
+          String token = "%05d,".formatted(all.size());
+          Operation op =
+              switch (random.nextInt(12)) {
+                case 0 -> new Operation(this, Kind.BLOCKING, "BLPOP jobs 0");
+                case 1 -> new Operation(this, Kind.WRITE, "RPUSH jobs " + token);
+                case 2, 3, 4 -> new Operation(this, Kind.READ, "STRLEN log");
+                case 5 -> new Operation(this, Kind.UNLOGGED_READ, "STRLEN log");
+                default -> new Operation(this, Kind.WRITE, "APPEND log " + token);
+              };
+          all.add(op);
+          open++;
+          blocked = op.kind == Kind.BLOCKING;
+          var unused = strand.submit(op);
+        }
+      }
+
+      @Override
+      public void onRequestsCompleted() {}
+
+      @Override
+      public void onBackpressureReleased() {}
+    }
+
+    /** A command and its outcome. */
+    private final class Operation implements ForwardedRequest {
+      final Client client;
+      final Kind kind;
+      final String line;
+      final long lengthAtStart = knownLength;
+      @Nullable Reply reply;
+      @Nullable Failure failure;
+
+      Operation(Client client, Kind kind, String line) {
+        this.client = client;
+        this.kind = kind;
+        this.line = line;
+      }
+
+      boolean is(String command) {
+        return line.startsWith(command);
+      }
+
+      String token() {
+        return line.substring(line.length() - TOKEN_BYTES);
+      }
+
+      @Override
+      public Kind kind() {
+        return kind;
+      }
+
+      @Override
+      public Call call() {
+        byte[][] argv = Arrays.stream(line.split(" ", -1)).map(Ascii::bytes).toArray(byte[][]::new);
+        return new Call(new BatchItem.Single(argv), new Scope(0, Scope.Mode.PLAIN), true, false, null);
+      }
+
+      @Override
+      public GroupId route() {
+        return origins.replicas.group();
+      }
+
+      @Override
+      public @Nullable Reply replyWithoutRunning() {
+        return null;
+      }
+
+      @Override
+      public ReplyCapacity replyCapacity() {
+        return random.nextInt(20) == 0 ? ReplyCapacity.NONE : ReplyCapacity.ANY;
+      }
+
+      @Override
+      public void whenCapacityAvailable(Runnable task) {
+        client.loop.schedule(task, 100_000);
+      }
+
+      @Override
+      public void orderPushesAfterReply() {}
+
+      @Override
+      public void onReply(Reply value, long executionNanos, List<Denial> denials) {
+        complete();
+        if (value instanceof Reply.Error error) { // The simulated budgets are tiny.
+          failure = new Failure.TooLarge(error.text());
+          return;
+        }
+        reply = value;
+        if (line.contains(" log") && value instanceof Reply.Int length) {
+          knownLength = Math.max(knownLength, length.value());
+        }
+      }
+
+      @Override
+      public void failed(Failure cause) {
+        complete();
+        failure = cause;
+      }
+
+      private void complete() {
+        assertThat(reply == null && failure == null).as("%s completes once", this).isTrue();
+        client.open--;
+        client.blocked &= kind != Kind.BLOCKING;
+      }
+
+      @Override
+      public String toString() {
+        return line + " (" + (reply == null ? failure : reply) + ")";
+      }
+    }
+  }
+}

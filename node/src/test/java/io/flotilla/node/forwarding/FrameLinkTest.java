@@ -1,0 +1,245 @@
+package io.flotilla.node.forwarding;
+
+import io.flotilla.node.consensus.GroupId;
+import io.flotilla.node.metadata.ClusterView;
+import io.flotilla.node.peer.FrameKind;
+import io.flotilla.node.peer.MalformedFrameException;
+import io.flotilla.node.peer.PeerConnection;
+import io.flotilla.node.peer.PeerMesh;
+import io.flotilla.node.shard.hooks.ClientTrackingListener;
+import io.flotilla.node.shard.hooks.ConnectionLoop;
+import io.flotilla.statemachine.acl.Denial;
+import io.flotilla.statemachine.bytes.Ascii;
+import io.flotilla.statemachine.bytes.ByteSink;
+import io.flotilla.statemachine.log.BatchItem;
+import io.flotilla.statemachine.reply.Reply;
+import io.flotilla.testing.TestSeed;
+import java.nio.ByteBuffer;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.Queue;
+import java.util.Random;
+import java.util.UUID;
+import java.util.function.Consumer;
+import org.junit.jupiter.api.Test;
+import io.flotilla.statemachine.command.Scope;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+/** Tests the encoding of messages, and their transport in frames. */
+final class FrameLinkTest {
+  private static final GroupId GROUP = new GroupId(new UUID(1, 2));
+  private static final String GROUP_HEX = "00000000000000010000000000000002";
+
+  private record Frame(FrameKind kind, ByteBuffer body, Runnable onWritten) {}
+
+  private final Queue<Runnable> tasks = new ArrayDeque<>();
+  private final Queue<Frame> frames = new ArrayDeque<>();
+  private final List<Message> received = new ArrayList<>();
+  private boolean closed;
+  private final FrameLink sending = newLink();
+  private final FrameLink receiving = newLink();
+
+  @Test
+  void everyMessageArrivesUnchanged() {
+    List<Message> messages = samples();
+
+    messages.forEach(sending::send);
+    deliver();
+
+    assertThat(received.stream().map(FrameLinkTest::hex))
+        .containsExactlyElementsOf(messages.stream().map(FrameLinkTest::hex).toList());
+    assertThat(received).usingRecursiveComparison().isEqualTo(messages);
+  }
+
+  @Test
+  void formatIsStable() {
+    Message.Numbers numbers = new Message.Numbers(4, 300, 298, 9, true);
+    Message execute = new Message.Execute(GROUP, 5, 6, numbers, false, 127, List.of(call("a")));
+    Message result =
+        new Message.Result(
+            GROUP, 5, 7, List.of(Message.Outcome.of(Reply.ONE)), Message.End.SKIPPED, "x");
+
+    assertThat(hex(execute)).isEqualTo("01" + GROUP_HEX + "0506037f04ac02aa020901" + "0203020161");
+    assertThat(hex(result)).isEqualTo("02" + GROUP_HEX + "0507010178" + "0103020000");
+  }
+
+  @Test
+  void smallMessageOvertakesALargeOne() {
+    Message large = result(Reply.bulk(new byte[20 << 20]));
+
+    sending.send(large);
+    assertThat(sending.isCongested()).isTrue();
+    sending.send(new Message.Track(true));
+    deliver();
+
+    assertThat(received).hasSize(2).first().isEqualTo(new Message.Track(true));
+    assertThat(hex(received.getLast()).equals(hex(large))).isTrue();
+    assertThat(sending.isCongested()).isFalse();
+  }
+
+  @Test
+  void linkClosesWhenSmallMessagesPileUp() {
+    Message message = result(Reply.bulk(new byte[400 << 10]));
+
+    for (int i = 0; i < 200 && !closed; i++) {
+      sending.send(message);
+    }
+
+    assertThat(closed).isTrue();
+  }
+
+  @Test
+  void damagedFrameIsRejectedOrDecoded() {
+    Random random = new Random(TestSeed.get());
+    int rejected = 0;
+    for (int i = 0; i < 5_000; i++) {
+      List<Message> samples = samples();
+      byte[] bytes = HexFormat.of().parseHex(hex(samples.get(random.nextInt(samples.size()))));
+      bytes[random.nextInt(bytes.length)] = (byte) random.nextInt();
+      try {
+        receiving.onFrame(ByteBuffer.wrap(bytes, 0, bytes.length - random.nextInt(2)));
+      } catch (MalformedFrameException e) {
+        rejected++;
+      }
+    }
+    assertThat(rejected).isBetween(2_000, 4_999);
+  }
+
+  @Test
+  void pieceOutOfSequenceIsRejected() {
+    receiving.onPiece(ByteBuffer.allocate(14).putInt(0, 100));
+
+    assertThatThrownBy(() -> receiving.onPiece(ByteBuffer.allocate(14).putInt(0, 80)))
+        .isInstanceOf(MalformedFrameException.class);
+  }
+
+  private static List<Message> samples() {
+    BatchItem exec =
+        new BatchItem.Transaction(
+            List.of(new BatchItem.Watched(Ascii.bytes("k"), -1, 15)),
+            List.<byte[][]>of(new byte[][] {Ascii.bytes("PING")}));
+    Scope split = new Scope(0, Scope.Mode.PLAIN_SPLIT);
+    List<Call> calls =
+        List.of(call("GET"), new Call(exec, split, false, true, new ClusterView.SlotRange(1, 16383)));
+    List<Reply> two = List.of(Reply.bulk("a"), Reply.integer(-5));
+    Reply nested =
+        Reply.array(
+            Reply.OK,
+            Reply.PONG,
+            Reply.NIL,
+            Reply.NIL_ARRAY,
+            Reply.error("ERR \u00ff"),
+            new Reply.Map(two),
+            new Reply.Set(two),
+            new Reply.Pairs(two),
+            new Reply.MapOfPairs(two),
+            new Reply.Push(two),
+            new Reply.Double(-0.0),
+            new Reply.Double(1.5, "1.50"),
+            new Reply.Bool(true),
+            new Reply.BigNumber("123"),
+            new Reply.Verbatim("txt", Ascii.bytes("v")));
+    Denial denial = new Denial("ada", Denial.Reason.CHANNEL, "news", 1);
+    var use = new ClientTrackingListener.KeyUse(ClientTrackingListener.Use.EXPIRED, new byte[1]);
+    return List.of(
+        new Message.Execute(GROUP, 1, 2, null, false, 3, calls),
+        new Message.Execute(
+            GROUP, 1, 2, new Message.Numbers(4, 5, 6, 7, false), true, 3, List.of(call("BLPOP"))),
+        new Message.Result(
+            GROUP,
+            1,
+            2,
+            List.of(new Message.Outcome(nested, 99, List.of(denial))),
+            Message.End.UNKNOWN,
+            "why"),
+        result(Reply.NoReply.LOST),
+        result(new Reply.Unblocked(new byte[][] {Ascii.bytes("BLPOP")}, Reply.NIL_ARRAY)),
+        new Message.Blocked(GROUP, 1),
+        new Message.Withdraw(GROUP, 1),
+        new Message.OpenSender(GROUP, Long.MAX_VALUE),
+        new Message.SenderOpened(GROUP, 8),
+        new Message.CountReplicas(GROUP, -1),
+        new Message.ReplicasCounted(GROUP, 9, new ReplicaCounts(2, 1)),
+        new Message.Track(false),
+        new Message.KeysAccessed(GROUP, 1L << 52, List.of(use)),
+        new Message.InvalidateAll(GROUP));
+  }
+
+  private static Call call(String name) {
+    BatchItem item = new BatchItem.Single(new byte[][] {Ascii.bytes(name)});
+    return new Call(item, new Scope(3, Scope.Mode.PLAIN), true, false, null);
+  }
+
+  private static Message result(Reply reply) {
+    return new Message.Result(
+        GROUP, 1, 2, List.of(Message.Outcome.of(reply)), Message.End.COMPLETE, "");
+  }
+
+  private static String hex(Message message) {
+    ByteSink sink = new ByteSink(64);
+    MessageCodec.encode(message, sink, sink::block);
+    return HexFormat.of().formatHex(sink.toByteArray());
+  }
+
+  private void deliver() {
+    while (!tasks.isEmpty() || !frames.isEmpty()) {
+      while (!tasks.isEmpty()) {
+        tasks.remove().run();
+      }
+      Frame frame = frames.poll();
+      if (frame != null) {
+        if (frame.kind.equals(FrameKind.FORWARD)) {
+          receiving.onFrame(frame.body);
+        } else {
+          receiving.onPiece(frame.body);
+        }
+        frame.onWritten.run();
+      }
+    }
+  }
+
+  private FrameLink newLink() {
+    FrameLink link = new FrameLink(new FakeConnection(), new FakeLoop(), tasks::add);
+    link.onMessage(received::add);
+    return link;
+  }
+
+  private final class FakeConnection implements PeerConnection {
+    @Override
+    public void sendReliably(
+        FrameKind kind, int bytes, Consumer<ByteBuffer> body, Runnable onWritten) {
+      assertThat(bytes).isLessThan(PeerMesh.FRAME_BYTES_MAX);
+      ByteBuffer buffer = ByteBuffer.allocate(bytes);
+      body.accept(buffer);
+      frames.add(new Frame(kind, buffer.flip(), onWritten));
+    }
+
+    @Override
+    public void onClose(Runnable listener) {}
+
+    @Override
+    public void close() {
+      closed = true;
+    }
+  }
+
+  private final class FakeLoop implements ConnectionLoop {
+    @Override
+    public void execute(Runnable task) {
+      tasks.add(task);
+    }
+
+    @Override
+    public void schedule(Runnable task, long delayNanos) {
+      tasks.add(task);
+    }
+
+    @Override
+    public boolean isOnLoop() {
+      return true;
+    }
+  }
+}

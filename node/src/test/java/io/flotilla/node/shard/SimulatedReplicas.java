@@ -1,0 +1,69 @@
+package io.flotilla.node.shard;
+
+import io.flotilla.node.consensus.GroupId;
+import io.flotilla.node.consensus.ShardLog;
+import io.flotilla.node.shard.hooks.ConnectionLoop;
+import io.flotilla.statemachine.command.CommandTable;
+import io.flotilla.statemachine.command.FeatureLevel;
+import io.flotilla.statemachine.ids.NodeId;
+import java.util.List;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A {@link SimulatedShard} at the newest feature level, for simulations in other packages. Its own
+ * clients keep using the key {@code k}.
+ */
+public final class SimulatedReplicas {
+  /** The commands of the shard. */
+  public static final CommandTable TABLE = SimulatedShard.TABLE;
+
+  /** A node with its two event loops and the leader that its replica knows. */
+  public record Host(
+      NodeId id,
+      ConnectionLoop home,
+      ConnectionLoop second,
+      ShardReplica shard,
+      Supplier<ShardLog.@Nullable LeaderHint> leader) {}
+
+  private final SimulatedShard world;
+
+  /** Creates the shard for this seed. */
+  public SimulatedReplicas(long seed) {
+    world = new SimulatedShard(Tape.recording(seed), SimulatedBug.NONE, FeatureLevel.NEWEST);
+  }
+
+  public GroupId group() {
+    return world.model.group;
+  }
+
+  public List<Host> hosts() {
+    return world.order.stream()
+        .map(node -> new Host(node.member.id, node.home, node.second, node.shard, node.member::leader))
+        .toList();
+  }
+
+  public long nanos() {
+    return world.nanos;
+  }
+
+  public int elections() {
+    return world.model.elections;
+  }
+
+  /** Runs one step of Raft, or of a node's loops. */
+  public void step() {
+    world.step();
+  }
+
+  /** Starts or stops injecting faults. */
+  public void faultFree(boolean enabled) {
+    world.faultFree(enabled);
+  }
+
+  /** Starts an election in each group that has no leader. */
+  public void campaignIfLeaderless() {
+    world.model.campaignIfLeaderless();
+    world.metadata.campaignIfLeaderless();
+  }
+}
