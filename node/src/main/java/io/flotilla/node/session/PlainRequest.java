@@ -25,7 +25,7 @@ final class PlainRequest implements ForwardedRequest {
     if (request.blocking) {
       return Kind.BLOCKING;
     }
-    if (request.isWrite()) {
+    if (request.needsLog()) {
       return Kind.WRITE;
     }
     return request.scanSlots != null || request.clientRequest().entry().isWatch()

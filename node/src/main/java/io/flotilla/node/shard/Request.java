@@ -327,7 +327,7 @@ public abstract class Request {
   }
 
   /** Whether it must go through the log. */
-  public final boolean isWrite() {
+  public final boolean needsLog() {
     return kind == Kind.WRITE;
   }
 
