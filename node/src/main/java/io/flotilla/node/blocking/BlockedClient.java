@@ -32,6 +32,7 @@ final class BlockedClient implements SessionFeature {
   private @Nullable Runnable endWait;
   private long deadlineNanos = TimeoutPosition.FOREVER;
   private @Nullable ClientRequest blockedRequest;
+  private int database;
 
   /** The reply to send if the wait ends without an element; null to use the shard's reply. */
   private @Nullable Reply overrideReply;
@@ -54,6 +55,7 @@ final class BlockedClient implements SessionFeature {
   void block(ClientRequest request, long timeoutNanos) {
     blocked = true;
     blockedRequest = request;
+    database = session.client().database();
     session.context().clients().blocked(1);
     session.blockInShard();
     deadlineNanos =
@@ -74,7 +76,7 @@ final class BlockedClient implements SessionFeature {
     ClientRequest request = blockedRequest;
     if (request != null) {
       boolean hasTimeout = deadlineNanos != TimeoutPosition.FOREVER;
-      stats.count(request.entry().command(), request.arguments(), hasTimeout, change);
+      stats.count(request.entry().command(), request.arguments(), database, hasTimeout, change);
     }
   }
 

@@ -9,11 +9,13 @@ import java.util.concurrent.atomic.AtomicInteger;
 
 /** Counts the keys and timeouts of this node's blocked clients, for INFO. Thread-safe. */
 final class BlockingStats {
+  private record Key(int database, ByteBuffer name) {}
+
   /** The number of clients that are blocked on each key. */
-  private final Map<ByteBuffer, Integer> keys = new ConcurrentHashMap<>();
+  private final Map<Key, Integer> keys = new ConcurrentHashMap<>();
 
   /** The same for the clients that also wake when their key is deleted. */
-  private final Map<ByteBuffer, Integer> keysWakingOnDelete = new ConcurrentHashMap<>();
+  private final Map<Key, Integer> keysWakingOnDelete = new ConcurrentHashMap<>();
 
   private final AtomicInteger timeouts = new AtomicInteger();
 
@@ -25,7 +27,7 @@ final class BlockingStats {
   }
 
   /** Counts a client that starts ({@code change} is 1) or stops (−1) waiting in this command. */
-  void count(Command command, byte[][] argv, boolean hasTimeout, int change) {
+  void count(Command command, byte[][] argv, int database, boolean hasTimeout, int change) {
     if (hasTimeout) {
       timeouts.addAndGet(change);
     }
@@ -36,7 +38,7 @@ final class BlockingStats {
       return;
     }
     for (int index : keyIndexes) {
-      ByteBuffer key = ByteBuffer.wrap(argv[index]);
+      Key key = new Key(database, ByteBuffer.wrap(argv[index]));
       add(keys, key, change);
       if (name.equals("xreadgroup")) {
         add(keysWakingOnDelete, key, change);
@@ -44,7 +46,7 @@ final class BlockingStats {
     }
   }
 
-  private static void add(Map<ByteBuffer, Integer> clients, ByteBuffer key, int change) {
+  private static void add(Map<Key, Integer> clients, Key key, int change) {
     clients.merge(key, change, (before, more) -> before + more == 0 ? null : before + more);
   }
 }

@@ -98,7 +98,7 @@ public final class ClientList {
             .set("age", client.ageSeconds())
             .set("idle", client.idleSeconds())
             .set("flags", "")
-            .set("db", 0)
+            .set("db", client.database())
             .set("sub", 0)
             .set("psub", 0)
             .set("ssub", 0)

@@ -112,7 +112,7 @@ final class ClientSelector {
       }
       case "DB" -> {
         long database = number(value, "ERR DB is not an integer or out of range");
-        yield each -> database == 0;
+        yield each -> each.client().database() == database;
       }
       default -> throw new CommandException(RedisErrors.SYNTAX);
     };

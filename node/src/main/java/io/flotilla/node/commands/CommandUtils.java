@@ -1,5 +1,7 @@
 package io.flotilla.node.commands;
 
+import io.flotilla.node.session.Session;
+
 import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.node.session.NodeCommand;
 import io.flotilla.node.session.SessionContext;
@@ -45,6 +47,11 @@ final class CommandUtils {
     ClusterView view = context.router().table().view();
     RedisVersion pinned = RedisVersion.pinnedBy(view.settings().values());
     return RedisVersion.reported(view.featureLevel(), pinned).toString();
+  }
+
+  /** Returns the kind of Redis server that the client's port presents. */
+  static String redisMode(Session session) {
+    return session.isPlain() ? "standalone" : "cluster";
   }
 
   /** Gives a lambda the type of a command that replies immediately, for overload resolution. */

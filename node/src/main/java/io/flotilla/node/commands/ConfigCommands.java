@@ -104,7 +104,8 @@ final class ConfigCommands {
         .matching(session.context(), patterns, budget)
         .forEach((name, value) -> {
           pairs.add(Reply.bulk(name));
-          pairs.add(Reply.bulk(value));
+          String plainValue = PlainParameters.value(session, name);
+          pairs.add(Reply.bulk(plainValue == null ? value : plainValue));
         });
     return new Reply.Map(pairs);
   }
@@ -136,6 +137,14 @@ final class ConfigCommands {
     Map<String, String> shared = new LinkedHashMap<>();
     for (Map.Entry<String, String> change : changes.entrySet()) {
       String name = change.getKey();
+      String plainValue = PlainParameters.value(session, name);
+      if (plainValue != null) {
+        if (plainValue.equals(change.getValue())) {
+          continue;
+        }
+        later.complete(failed(name, PlainParameters.reasonForRejection(name)));
+        return;
+      }
       try {
         String value = parameters.check(context, name, change.getValue());
         String sharedName = parameters.sharedName(name);

@@ -16,6 +16,7 @@ import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.command.CommandException;
 import io.flotilla.statemachine.command.CommandSpec;
 import io.flotilla.statemachine.command.RedisErrors;
+import io.flotilla.statemachine.command.Scope;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.List;
 import java.util.Objects;
@@ -85,6 +86,9 @@ final class ConnectionCommands {
       Reply.error(
           "NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO <proto> AUTH <user> <pass>"
               + " option can be used to authenticate the client and select the RESP protocol version at the same time");
+  private static final Reply NO_SUCH_DATABASE = Reply.error("ERR DB index is out of range");
+  private static final Reply NOT_32_BITS =
+      Reply.error("ERR value is out of range, value must between -2147483648 and 2147483647");
   private static final Reply.Simple RESET = new Reply.Simple("RESET");
 
   private final NodeInfo nodeInfo;
@@ -128,7 +132,14 @@ final class ConnectionCommands {
     if (index == null) {
       return RedisErrors.NOT_AN_INTEGER;
     }
-    return index == 0 ? Reply.OK : Reply.error("ERR SELECT is not allowed in cluster mode");
+    if (!session.isPlain()) {
+      return index == 0 ? Reply.OK : Reply.error("ERR SELECT is not allowed in cluster mode");
+    }
+    if (index < 0 || index >= Scope.DATABASES) {
+      return index == index.intValue() ? NO_SUCH_DATABASE : NOT_32_BITS;
+    }
+    session.client().database(index.intValue());
+    return Reply.OK;
   }
 
   private static Reply quit(Session session, byte[][] argv) {
@@ -189,16 +200,19 @@ final class ConnectionCommands {
       session.client().name(name);
     }
     session.client().protocol(protocol);
-    boolean leads = !session.context().router().table().led().isEmpty();
+    boolean isMaster =
+        session.isPlain()
+            || !session.context().router().table().led().isEmpty()
+            || nodeInfo.replicas().isEmpty();
     return new Reply.Map(
         List.of(
             Reply.bulk("server"), Reply.bulk("redis"),
             Reply.bulk("version"), Reply.bulk(CommandUtils.redisVersion(session.context())),
             Reply.bulk("proto"), Reply.integer(protocol.version()),
             Reply.bulk("id"), Reply.integer(session.id()),
-            Reply.bulk("mode"), Reply.bulk("cluster"),
+            Reply.bulk("mode"), Reply.bulk(CommandUtils.redisMode(session)),
             Reply.bulk("role"),
-                Reply.bulk(leads || nodeInfo.replicas().isEmpty() ? "master" : "replica"),
+                Reply.bulk(isMaster ? "master" : "replica"),
             Reply.bulk("modules"), Reply.EMPTY_ARRAY));
   }
 }

@@ -74,8 +74,15 @@ final class InfoCommand {
   private final NodeInfo nodeInfo;
   private final ConfigParameters parameters;
   private final long startupBytes;
-  private final Map<String, BiConsumer<SessionContext, StringBuilder>> sections =
+  private final Map<String, BiConsumer<Report, StringBuilder>> sections =
       new LinkedHashMap<>();
+
+  /** The inputs of one reply. */
+  private record Report(Session session) {
+    SessionContext context() {
+      return session.context();
+    }
+  }
 
   InfoCommand(NodeInfo nodeInfo, ConfigParameters parameters, long startupBytes) {
     this.startupBytes = startupBytes;
@@ -88,12 +95,12 @@ final class InfoCommand {
     sections.put("stats", this::stats);
     sections.put("replication", this::replication);
     sections.put("cpu", InfoCommand::cpu);
-    sections.put("modules", (context, out) -> {});
-    sections.put("commandstats", CommandStatistics::commandStats);
-    sections.put("errorstats", CommandStatistics::errorStats);
+    sections.put("modules", (report, out) -> {});
+    sections.put("commandstats", (report, out) -> CommandStatistics.commandStats(report.context(), out));
+    sections.put("errorstats", (report, out) -> CommandStatistics.errorStats(report.context(), out));
     sections.put(
-        "latencystats", (context, out) -> CommandStatistics.latencyStats(context, parameters, out));
-    sections.put("cluster", (context, out) -> field(out, "cluster_enabled", 1));
+        "latencystats", (report, out) -> CommandStatistics.latencyStats(report.context(), parameters, out));
+    sections.put("cluster", (report, out) -> field(out, "cluster_enabled", report.session().isPlain() ? 0 : 1));
     sections.put("keyspace", this::keyspace);
     sections.put("raft", this::raft);
   }
@@ -132,11 +139,12 @@ final class InfoCommand {
     if (argv.length == 1) {
       requested.addAll(DEFAULT_SECTIONS);
     }
+    Report report = new Report(session);
     StringBuilder out = new StringBuilder();
     sections.forEach((name, section) -> {
       if (requested.contains(name)) {
         out.append(out.isEmpty() ? "" : "\r\n").append("# ").append(title(name)).append("\r\n");
-        section.accept(session.context(), out);
+        section.accept(report, out);
         out.append(ConstantInfoFields.of(name));
       }
     });
@@ -149,7 +157,8 @@ final class InfoCommand {
         : name.substring(0, 1).toUpperCase(Locale.ROOT) + name.substring(1);
   }
 
-  private void server(SessionContext context, StringBuilder out) {
+  private void server(Report report, StringBuilder out) {
+    SessionContext context = report.context();
     Node self = context.router().table().view().node(nodeInfo.self());
     long uptime = Math.max(0, context.wallMillis() - nodeInfo.startedMillis()) / 1000;
     field(out, "redis_version", CommandUtils.redisVersion(context));
@@ -158,7 +167,7 @@ final class InfoCommand {
     field(out, "redis_git_sha1", "00000000");
     field(out, "redis_git_dirty", 0);
     field(out, "redis_build_id", "flotilla");
-    field(out, "redis_mode", "cluster");
+    field(out, "redis_mode", CommandUtils.redisMode(report.session()));
     field(
         out,
         "os",
@@ -172,7 +181,11 @@ final class InfoCommand {
     field(out, "process_id", ProcessHandle.current().pid());
     field(out, "process_supervised", "no");
     field(out, "run_id", nodeInfo.self().hex());
-    field(out, "tcp_port", self == null ? 0 : self.client().port());
+    if (report.session().isPlain()) {
+      field(out, "tcp_port", PlainParameters.port(report.session()));
+    } else {
+      field(out, "tcp_port", self == null ? 0 : self.client().port());
+    }
     field(out, "server_time_usec", context.wallMillis() * 1000);
     field(out, "uptime_in_seconds", uptime);
     field(out, "uptime_in_days", uptime / 86_400);
@@ -183,7 +196,8 @@ final class InfoCommand {
     field(out, "io_threads_active", 0);
   }
 
-  private void clients(SessionContext context, StringBuilder out) {
+  private void clients(Report report, StringBuilder out) {
+    SessionContext context = report.context();
     field(out, "connected_clients", context.clients().count());
     field(out, "cluster_connections", nodeInfo.links().size());
     field(out, "maxclients", context.settings().maxClients());
@@ -210,7 +224,8 @@ final class InfoCommand {
     field(out, "requests_in_flight_bytes", context.requestMemory().heldBytes());
   }
 
-  private void memory(SessionContext context, StringBuilder out) {
+  private void memory(Report report, StringBuilder out) {
+    SessionContext context = report.context();
     NodeInfo.Memory memory = nodeInfo.memory();
     field(out, "used_memory", memory.used());
     field(out, "used_memory_human", human(memory.used()));
@@ -267,9 +282,12 @@ final class InfoCommand {
     field(out, "used_memory_scripts_human", human(lua.scriptBytes() + lua.libraryBytes()));
   }
 
-  private void persistence(SessionContext context, StringBuilder out) {
-    field(out, "loading", nodeInfo.isLoading() ? 1 : 0);
-    if (nodeInfo.isLoading()) {
+  private void persistence(Report report, StringBuilder out) {
+    SessionContext context = report.context();
+    // Clients wait while a server is loading, but plain clients do not need the local replicas.
+    boolean loading = nodeInfo.isLoading() && !report.session().isPlain();
+    field(out, "loading", loading ? 1 : 0);
+    if (loading) {
       field(out, "loading_eta_seconds", 1);
     }
     field(
@@ -286,7 +304,8 @@ final class InfoCommand {
     field(out, "aof_base_size", storage.snapshotBytes());
   }
 
-  private void stats(SessionContext context, StringBuilder out) {
+  private void stats(Report report, StringBuilder out) {
+    SessionContext context = report.context();
     SessionCounters counters = context.counters();
     field(out, "total_connections_received", counters.connections.sum());
     field(out, "total_commands_processed", context.registry().calls());
@@ -321,12 +340,13 @@ final class InfoCommand {
     }
   }
 
-  private void replication(SessionContext context, StringBuilder out) {
-    new ReplicationInfo(nodeInfo, context.router().table())
+  private void replication(Report report, StringBuilder out) {
+    SessionContext context = report.context();
+    new ReplicationInfo(nodeInfo, report.session())
         .info(context.wallMillis(), (name, value) -> field(out, name, value));
   }
 
-  private static void cpu(SessionContext context, StringBuilder out) {
+  private static void cpu(Report report, StringBuilder out) {
     ProcessUsage usage = ProcessUsage.now();
     field(out, "used_cpu_sys", String.format(Locale.ROOT, "%.6f", usage.systemSeconds()));
     field(out, "used_cpu_user", String.format(Locale.ROOT, "%.6f", usage.userSeconds()));
@@ -348,7 +368,8 @@ final class InfoCommand {
     return nodeInfo.replicas().stream().mapToLong(metric).sum();
   }
 
-  private void keyspace(SessionContext context, StringBuilder out) {
+  private void keyspace(Report report, StringBuilder out) {
+    SessionContext context = report.context();
     long keys = sumOfReplicas(NodeInfo.Replica::keys);
     long expires = sumOfReplicas(NodeInfo.Replica::keysWithTtl);
     if (keys > 0) {
@@ -371,7 +392,8 @@ final class InfoCommand {
     });
   }
 
-  private void raft(SessionContext context, StringBuilder out) {
+  private void raft(Report report, StringBuilder out) {
+    SessionContext context = report.context();
     RouteTable routes = context.router().table();
     field(out, "cluster_id", routes.view().clusterId());
     field(out, "node_id", nodeInfo.self().hex());

@@ -93,6 +93,7 @@ public final class NodeCommands {
     bindings.run("clusterscan", new ClusterScanCommand());
     ContainerHelp.bind(bindings, table);
     features.forEach(feature -> feature.bind(bindings));
+    bindings.gate(new PortGate());
     return new CommandRegistry(table, bindings);
   }
 

@@ -1,5 +1,7 @@
 package io.flotilla.node.commands;
 
+import io.flotilla.node.session.Session;
+
 import io.flotilla.node.commands.NodeInfo.Follower;
 import io.flotilla.node.commands.NodeInfo.Health;
 import io.flotilla.node.metadata.ClusterView.Endpoint;
@@ -17,7 +19,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Presents this node's current state as that of a Redis master or replica, for ROLE and INFO
- * replication. Offsets count Raft log entries, summed over a node's shards.
+ * replication. Offsets count Raft log entries, summed over a node's shards. To a plain client every node is a master without replicas.
  */
 final class ReplicationInfo {
   /** A connected follower of this node. */
@@ -26,10 +28,12 @@ final class ReplicationInfo {
   private final NodeInfo nodeInfo;
   private final RouteTable routes;
   private final long offset;
+  private final boolean plain;
 
-  ReplicationInfo(NodeInfo nodeInfo, RouteTable routes) {
+  ReplicationInfo(NodeInfo nodeInfo, Session session) {
     this.nodeInfo = nodeInfo;
-    this.routes = routes;
+    this.routes = session.context().router().table();
+    this.plain = session.isPlain();
     this.offset = nodeInfo.offset(nodeInfo.self());
   }
 
@@ -102,7 +106,7 @@ final class ReplicationInfo {
   }
 
   private boolean isMaster() {
-    return !routes.led().isEmpty() || routes.held().isEmpty();
+    return plain || !routes.led().isEmpty() || routes.held().isEmpty();
   }
 
   private boolean isCatchingUp() {
@@ -126,6 +130,9 @@ final class ReplicationInfo {
   }
 
   private List<Connected> connected() {
+    if (plain) {
+      return List.of();
+    }
     Map<NodeId, Follower> byNode = new TreeMap<>();
     for (Follower each : nodeInfo.followers()) {
       byNode.merge(

@@ -140,7 +140,7 @@ final class ServerCommands {
   }
 
   private Reply role(Session session, byte[][] argv) {
-    return new ReplicationInfo(nodeInfo, session.context().router().table()).role();
+    return new ReplicationInfo(nodeInfo, session).role();
   }
 
   private Reply lolwut(Session session) {

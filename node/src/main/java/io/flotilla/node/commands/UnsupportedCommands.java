@@ -76,6 +76,7 @@ public final class UnsupportedCommands implements SessionContext.Unsupported {
     register(
         "the logs are compacted automatically; to do it now, run 'flotilla snapshot'",
         "bgrewriteaof");
+    // Only at the cluster port: see PortGate.
     register("a cluster has one database", "swapdb");
   }
 
@@ -93,17 +94,19 @@ public final class UnsupportedCommands implements SessionContext.Unsupported {
     }
     String full =
         argv.length > 1 ? name + "|" + Ascii.text(argv[1]).toLowerCase(Locale.ROOT) : name;
-    String alternative =
-        ALTERNATIVES.containsKey(full) ? ALTERNATIVES.get(full) : ALTERNATIVES.get(name);
-    if (alternative != null) {
-      String shown = ALTERNATIVES.containsKey(full) ? full : name;
-      return Reply.error(
-          "ERR "
-              + shown.toUpperCase(Locale.ROOT).replace('|', ' ')
-              + " is not supported on Flotilla: "
-              + alternative);
-    }
-    return null;
+    return errorOf(has(full) ? full : name);
+  }
+
+  /** Returns the error for a command; null if it is not listed here. */
+  static @Nullable Reply errorOf(String fullName) {
+    String alternative = ALTERNATIVES.get(fullName);
+    return alternative == null
+        ? null
+        : Reply.error(
+            "ERR "
+                + fullName.toUpperCase(Locale.ROOT).replace('|', ' ')
+                + " is not supported on Flotilla: "
+                + alternative);
   }
 
   static boolean has(String fullName) {

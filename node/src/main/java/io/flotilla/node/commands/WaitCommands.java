@@ -119,7 +119,7 @@ final class WaitCommands {
   }
 
   private static boolean isReplica(Session session) {
-    return session.context().router().table().led().isEmpty();
+    return !session.isPlain() && session.context().router().table().led().isEmpty();
   }
 
   private static @Nullable Reply timeoutError(byte[] argument) {

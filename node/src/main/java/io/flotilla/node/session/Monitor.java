@@ -14,21 +14,36 @@ final class Monitor {
   /** Sends a command that is about to run to the monitors. */
   static void feed(Session source, ClientRequest request) {
     if (!source.context().clients().monitors().isEmpty() && request.entry().monitored()) {
-      feed(source.context(), source, SecretRedaction.redacted(request));
+      feed(source, databaseOf(source, request), SecretRedaction.redacted(request));
     }
   }
 
-  private static void feed(SessionContext context, Session source, byte[][] argv) {
-    Reply message = line(context.wallMillis(), source.connection().remote(), argv);
+  /** As in Redis, SELECT is shown with the database that it selects. */
+  private static int databaseOf(Session source, ClientRequest request) {
+    int selected =
+        source.isPlain() && PlainTransactionRoute.isSelect(request.entry())
+            ? PlainRouting.databaseOf(request.arguments()[1])
+            : -1;
+    return selected < 0 ? request.database() : selected;
+  }
+
+  private static void feed(Session source, int database, byte[][] argv) {
+    SessionContext context = source.context();
+    Reply message = line(context.wallMillis(), database, source.connection().remote(), argv);
     for (Session monitor : context.clients().monitors()) {
       monitor.connection().loop().execute(() -> monitor.push(message));
     }
   }
 
+  /** Formats a command whose database is not known, and shows it as 0. */
   static Reply line(long nowMillis, String source, byte[][] argv) {
+    return line(nowMillis, 0, source, argv);
+  }
+
+  private static Reply line(long nowMillis, int database, String source, byte[][] argv) {
     StringBuilder line = new StringBuilder();
     line.append(String.format(Locale.ROOT, "%d.%06d", nowMillis / 1000, nowMillis % 1000 * 1000));
-    line.append(" [0 ").append(source).append(']');
+    line.append(" [").append(database).append(' ').append(source).append(']');
     for (int i = 0; i < argv.length && line.length() < MAX_LINE_CHARS; i++) {
       line.append(' ');
       quote(line, argv[i]);

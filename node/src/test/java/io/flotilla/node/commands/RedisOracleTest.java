@@ -28,43 +28,14 @@ import org.junit.jupiter.api.io.TempDir;
  * not covered.
  */
 class RedisOracleTest {
-  private static final Path BINARY = Path.of("/usr/bin/redis-server");
-
   @TempDir static Path directory;
-  private static Process redis;
+  private static RealRedis redis;
   private static int port;
 
   @BeforeAll
   static void start() throws IOException {
-    Assumptions.assumeTrue(Files.isExecutable(BINARY), "redis-server is not installed");
-    port = TestPorts.one();
-    redis =
-        new ProcessBuilder(
-                BINARY.toString(),
-                "--port",
-                "" + port,
-                "--cluster-enabled",
-                "yes",
-                "--cluster-port",
-                "" + TestPorts.one(),
-                "--save",
-                "",
-                "--dir",
-                directory.toString(),
-                "--enable-debug-command",
-                "yes",
-                "--bind",
-                "127.0.0.1")
-            .redirectErrorStream(true)
-            .redirectOutput(directory.resolve("log").toFile())
-            .start();
-    await()
-        .ignoreExceptions()
-        .until(() -> {
-          try (RespClient client = new RespClient(port)) {
-            return client.call("PING").equals("PONG");
-          }
-        });
+    redis = RealRedis.start(directory, "--cluster-enabled", "yes", "--cluster-port", "" + TestPorts.one(), "--enable-debug-command", "yes");
+    port = redis.port();
     try (RespClient client = new RespClient(port)) {
       client.expect("CLUSTER ADDSLOTSRANGE 0 16383", "OK");
       await().until(() -> client.call("CLUSTER INFO").contains("cluster_state:ok"));
@@ -74,8 +45,7 @@ class RedisOracleTest {
   @AfterAll
   static void stop() throws InterruptedException {
     if (redis != null) {
-      redis.destroyForcibly();
-      redis.waitFor(TestTimeouts.WAIT.toSeconds(), TimeUnit.SECONDS);
+      redis.stop();
     }
   }
 

@@ -1,5 +1,6 @@
 package io.flotilla.node.session;
 
+
 import static org.awaitility.Awaitility.await;
 
 import io.flotilla.node.acl.AclEnforcer;
@@ -120,6 +121,8 @@ public final class TestNode implements AutoCloseable, NodeInfo {
   public final Router router;
   private final CommandTable table;
   private final RespServer server;
+  private final RespServer.Options options;
+  private @Nullable RespServer plainServer;
   private final Map<GroupId, LocalShard> local = new HashMap<>();
   private long version = 1;
   private volatile LongSupplier realNanos = System::nanoTime;
@@ -248,20 +251,18 @@ public final class TestNode implements AutoCloseable, NodeInfo {
             wallMillis::get);
     parameters.subscribe("latency-monitor-threshold", context.latency()::thresholdMillis);
     shards.forEach(shard -> shard.setScriptCallListener(new ScriptCallReporter(context)));
+    options =
+        new RespServer.Options(
+            new InetSocketAddress(InetAddress.getLoopbackAddress(), 0),
+            2,
+            RequestLimits.DEFAULTS,
+            requestMemory,
+            context.replyMemory(),
+            true,
+            sockets,
+            PortTls.PLAIN);
     try {
-      server =
-          RespServer.start(
-              new RespServer.Options(
-                  new InetSocketAddress(InetAddress.getLoopbackAddress(), 0),
-                  2,
-                  RequestLimits.DEFAULTS,
-                  requestMemory,
-                  context.replyMemory(),
-                  true,
-                  sockets,
-                  PortTls.PLAIN),
-              transport,
-              context);
+      server = RespServer.start(options, transport, context);
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
@@ -320,6 +321,23 @@ public final class TestNode implements AutoCloseable, NodeInfo {
     return new RespClient(port());
   }
 
+  /** A new connection to the plain port, which serves only node commands: nothing is forwarded. */
+  public RespClient connectPlain() {
+    return new RespClient(plainPort());
+  }
+
+  /** The plain port, which opens on first use. */
+  public int plainPort() {
+    if (plainServer == null) {
+      try {
+        plainServer = RespServer.start(options, server.loops(), context::openPlain);
+      } catch (IOException e) {
+        throw new UncheckedIOException(e);
+      }
+    }
+    return plainServer.address().getPort();
+  }
+
   /** The client port. */
   public int port() {
     return server.address().getPort();
@@ -365,6 +383,9 @@ public final class TestNode implements AutoCloseable, NodeInfo {
 
   @Override
   public void close() {
+    if (plainServer != null) {
+      plainServer.close();
+    }
     server.close();
   }
 

@@ -1,0 +1,37 @@
+package io.flotilla.node.commands;
+
+import io.flotilla.node.session.ClientRequest;
+import io.flotilla.node.session.RequestGate;
+import io.flotilla.node.session.Session;
+import io.flotilla.statemachine.reply.Reply;
+import org.jspecify.annotations.Nullable;
+
+import io.flotilla.statemachine.command.Command;
+/** Rejects the commands that exist at only one of the two client ports. */
+final class PortGate implements RequestGate {
+  private static final Reply CLUSTER_DISABLED =
+      Reply.error("ERR This instance has cluster support disabled");
+
+  /** At the cluster port, MIGRATE serves only slot migration tools. */
+  private static final Reply NO_MIGRATE =
+      Reply.error(
+          "ERR MIGRATE is not supported on Flotilla: neither server could guarantee a key in"
+              + " transit; copy it with DUMP and RESTORE, then remove it");
+
+  @Override
+  public Stage stage() {
+    return Stage.MODE;
+  }
+
+  @Override
+  public @Nullable Reply rejection(Session session, ClientRequest request) {
+    Command command = request.entry().command();
+    if (!session.isPlain()) {
+      return command.fullName().equals("swapdb") ? UnsupportedCommands.errorOf("swapdb") : null;
+    }
+    if (command.group().equals("cluster")) {
+      return CLUSTER_DISABLED;
+    }
+    return command.fullName().equals("migrate") ? NO_MIGRATE : null;
+  }
+}
