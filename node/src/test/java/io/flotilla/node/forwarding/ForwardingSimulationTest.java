@@ -54,6 +54,7 @@ final class ForwardingSimulationTest {
   @Test
   void missingDeduplicationIsDetected() {
     assertDetected(
+        "ran twice|duplicate",
         execute ->
             execute.numbers() instanceof Message.Numbers n && n.resent()
                 ? withNumbers(
@@ -66,6 +67,7 @@ final class ForwardingSimulationTest {
   @Test
   void floorThatPassesAnOpenRunIsDetected() {
     assertDetected(
+        "replies lost",
         execute ->
             execute.numbers() instanceof Message.Numbers n
                 ? withNumbers(execute, new Message.Numbers(n.sender(), n.first(), n.first(), 0, true))
@@ -77,11 +79,12 @@ final class ForwardingSimulationTest {
         e.group(), e.attempt(), e.client(), numbers, e.blocking(), e.maxReplyBytes(), e.calls());
   }
 
-  private static void assertDetected(UnaryOperator<Message.Execute> bug) {
+  private static void assertDetected(String symptom, UnaryOperator<Message.Execute> bug) {
     UnaryOperator<Message> tamper =
         message -> message instanceof Message.Execute execute ? bug.apply(execute) : message;
     assertThatThrownBy(() -> LongStream.range(1, 200).forEach(seed -> new History(seed, tamper).run()))
-        .isInstanceOf(AssertionError.class);
+        .isInstanceOf(AssertionError.class)
+        .hasMessageFindingMatch(symptom);
   }
 
   private static void runAll(int defaultSeeds) {
@@ -126,7 +129,7 @@ final class ForwardingSimulationTest {
     }
 
     void run() {
-      callWithoutFaults(Kind.WRITE, "SET log ");
+      writeWithoutFaults("DEL other");
       origins.faults(true);
       for (int i = 0; i < FAULTY_STEPS; i++) {
         origins.step();
@@ -137,9 +140,9 @@ final class ForwardingSimulationTest {
       }
       origins.faults(false);
       settle();
-      String log = text(callWithoutFaults(Kind.READ, "GET log"));
-      Reply.Array queue = (Reply.Array) callWithoutFaults(Kind.READ, "LRANGE jobs 0 -1");
-      checkAppends(log);
+      writeWithoutFaults("DEL other");
+      Reply.Array queue = (Reply.Array) origins.replicas.readLatest("LRANGE", "jobs", "0", "-1");
+      checkAppends(text(origins.replicas.readLatest("GETRANGE", "log", "0", "-1")));
       checkJobs(queue.elements().stream().map(History::text).toList());
       assertThat(all)
           .as("replies lost, although no replica restored a snapshot")
@@ -159,17 +162,17 @@ final class ForwardingSimulationTest {
       }
     }
 
-    Reply callWithoutFaults(Kind kind, String line) {
+    void writeWithoutFaults(String line) {
       for (int attempt = 0; attempt < 200; attempt++) {
         Client client = new Client(origins.anyNode());
-        Operation op = new Operation(client, kind, line);
+        Operation op = new Operation(client, Kind.WRITE, line);
         clients.add(client);
         client.open++;
         client.loop.execute(() -> client.strand.submit(op));
         settle();
         clients.remove(client);
-        if (op.reply != null && !(op.reply instanceof Reply.Error)) {
-          return op.reply;
+        if (op.reply != null) {
+          return;
         }
       }
       throw new AssertionError("no reply to " + line + " without faults");

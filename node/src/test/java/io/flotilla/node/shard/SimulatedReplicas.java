@@ -1,5 +1,11 @@
 package io.flotilla.node.shard;
 
+import io.flotilla.statemachine.apply.ShardStateMachine;
+import io.flotilla.statemachine.reply.Reply;
+import java.util.Collections;
+import java.util.Comparator;
+import static java.util.Objects.requireNonNull;
+
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.consensus.ShardLog;
 import io.flotilla.node.shard.hooks.ConnectionLoop;
@@ -49,6 +55,20 @@ public final class SimulatedReplicas {
 
   public int elections() {
     return world.model.elections;
+  }
+
+  /** Reads from the replica that has applied the most, without a limit on the reply. */
+  public Reply readLatest(String... words) {
+    byte[][] argv = SimulatedShard.argv(words);
+    SimulatedShard.Node latest =
+        Collections.max(
+            world.order,
+            Comparator.comparingLong(node -> node.<Long>query(ShardStateMachine::appliedIndex)));
+    return latest.query(
+        machine -> {
+          machine.limitReads(Long.MAX_VALUE);
+          return requireNonNull(machine.read(requireNonNull(TABLE.find(argv)), argv, 0, 1));
+        });
   }
 
   /** Runs one step of Raft, or of a node's loops. */
