@@ -1,5 +1,7 @@
 package io.flotilla.node.blocking;
 
+import io.flotilla.node.clusterwide.PeerQueries;
+
 import io.flotilla.node.session.ClientRequest;
 import io.flotilla.node.session.CommandFeature;
 import io.flotilla.node.session.CommandRegistry.Bindings;
@@ -44,6 +46,7 @@ public final class BlockingCommands implements CommandFeature {
               + " client.waiting-mebibytes");
 
   private final long maxWaitingBytes;
+  private final PeerQueries queries;
   private final BlockingStats stats = new BlockingStats();
 
   /**
@@ -51,14 +54,15 @@ public final class BlockingCommands implements CommandFeature {
    *
    * @param maxWaitingBytes the memory limit for a shard's blocked clients on each replica
    */
-  public BlockingCommands(long maxWaitingBytes) {
+  public BlockingCommands(long maxWaitingBytes, PeerQueries queries) {
+    this.queries = queries;
     this.maxWaitingBytes = maxWaitingBytes;
   }
 
   @Override
   public void bind(Bindings bindings) {
     COMMANDS.forEach((name, timeoutPosition) -> bindings.run(name, new Runner(timeoutPosition)));
-    bindings.inOrder("client|unblock", (NodeCommand.Async) BlockingCommands::unblock);
+    bindings.inOrder("client|unblock", new UnblockCommand(queries));
     stats.bind(bindings);
   }
 
@@ -99,44 +103,5 @@ public final class BlockingCommands implements CommandFeature {
     public Ordering ordering() {
       return Ordering.IMMEDIATE;
     }
-  }
-
-  private static void unblock(Session session, byte[][] argv, NodeCommand.ReplyCallback later) {
-    Reply error = null;
-    boolean asError = argv.length == 4 && isKeyword(argv[3], "ERROR");
-    if (argv.length > 4) {
-      error = RedisErrors.SYNTAX;
-    } else if (argv.length == 4 && !asError && !isKeyword(argv[3], "TIMEOUT")) {
-      error = Reply.error("ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR");
-    }
-    @Nullable Long id = TimeoutPosition.integer(argv[2]);
-    if (error == null && id == null) {
-      error = RedisErrors.NOT_AN_INTEGER;
-    }
-    if (error != null || id == null) {
-      later.complete(error == null ? RedisErrors.NOT_AN_INTEGER : error);
-      return;
-    }
-    Session other = session.context().clients().find(id);
-    BlockedClient blocked = other == null ? null : other.featureIfUsed(BlockedClient.class);
-    if (other == null || blocked == null) {
-      later.complete(Reply.ZERO);
-      return;
-    }
-    other
-        .connection()
-        .loop()
-        .execute(() ->
-            blocked.unblock(
-                asError,
-                unblocked ->
-                    session
-                        .connection()
-                        .loop()
-                        .execute(() -> later.complete(unblocked ? Reply.ONE : Reply.ZERO))));
-  }
-
-  private static boolean isKeyword(byte[] argument, String upperCase) {
-    return io.flotilla.statemachine.bytes.Ascii.text(argument).equalsIgnoreCase(upperCase);
   }
 }

@@ -1,5 +1,12 @@
 package io.flotilla.node.commands;
 
+import io.flotilla.node.clusterwide.PeerQueries;
+import java.io.ByteArrayOutputStream;
+
+import io.flotilla.node.clusterwide.PeerQueries.Query;
+import io.flotilla.node.clusterwide.PeerQueries.Request;
+import java.util.List;
+
 import io.flotilla.node.session.ClientDescription;
 import io.flotilla.node.session.ClientState;
 import io.flotilla.node.session.CommandRegistry.Bindings;
@@ -11,7 +18,7 @@ import java.nio.charset.StandardCharsets;
 import java.util.function.Predicate;
 
 /**
- * CLIENT LIST, CLIENT INFO and CLIENT KILL.
+ * CLIENT LIST, CLIENT INFO and CLIENT KILL. At the cluster port they cover all clients of this node, and at the plain port the plain clients of all nodes.
  *
  * <p>Features add their own fields through {@link io.flotilla.node.session.SessionFeature#describe}
  * and their own filters through {@link Bindings#clientFilter}.
@@ -21,32 +28,46 @@ public final class ClientList {
 
   private ClientList() {}
 
-  static void bind(Bindings bindings) {
+  static void bind(Bindings bindings, PeerQueries queries) {
+    queries.serveNow(Query.CLIENT_LIST, request -> List.of(list(request)));
+    queries.serveNow(Query.CLIENT_KILL, request -> List.of(PeerQueries.element(kill(request))));
     bindings
         .inOrder(
             "client|info",
             CommandUtils.prompt(
                 (session, argv) -> verbatim(line(session, requestBytes(argv)) + "\n")))
-        .inOrder("client|kill", CommandUtils.prompt(ClientList::kill))
-        .inOrder("client|list", CommandUtils.prompt(ClientList::list));
+        .inOrder("client|list", queries.command(Query.CLIENT_LIST, (argv, answers) -> joined(answers)))
+        .inOrder("client|kill", queries.command(Query.CLIENT_KILL, ClientList::killed));
+  }
+
+  /** Returns the clients of this node that a command covers. */
+  private static List<Session> covered(Request request) {
+    return request.context().clients().all().stream().filter(request::covers).toList();
+  }
+
+  private static boolean isCaller(Session client, Request request) {
+    Session caller = request.caller();
+    return caller != null && caller.id() == client.id();
   }
 
   // ------------------------------------------------------------------ LIST and INFO
 
-  private static Reply list(Session session, byte[][] argv) {
-    Predicate<Session> filter;
-    try {
-      filter = ClientSelector.forList(session, argv);
-    } catch (CommandException e) {
-      return e.reply();
-    }
+  private static byte[] list(Request request) {
+    Predicate<Session> filter = ClientSelector.forList(request);
     StringBuilder lines = new StringBuilder();
-    for (Session each : session.context().clients().all()) {
+    for (Session each : covered(request)) {
       if (filter.test(each)) {
-        lines.append(line(each, each.id() == session.id() ? requestBytes(argv) : 0)).append('\n');
+        long runningBytes = isCaller(each, request) ? requestBytes(request.argv()) : 0;
+        lines.append(line(each, runningBytes)).append('\n');
       }
     }
-    return verbatim(lines.toString());
+    return lines.toString().getBytes(StandardCharsets.ISO_8859_1);
+  }
+
+  private static Reply joined(List<List<byte[]>> answers) {
+    ByteArrayOutputStream lines = new ByteArrayOutputStream();
+    answers.forEach(each -> lines.writeBytes(each.getFirst()));
+    return new Reply.Verbatim("txt", lines.toByteArray());
   }
 
   /** Each char represents one byte, because user names are binary strings. */
@@ -139,38 +160,32 @@ public final class ClientList {
 
   // ------------------------------------------------------------------ KILL
 
-  private static Reply kill(Session session, byte[][] argv) {
-    if (argv.length == 3) {
-      String address = Ascii.text(argv[2]);
-      for (Session each : session.context().clients().all()) {
-        if (each.connection().remote().equals(address)) {
-          close(each, session);
-          return Reply.OK;
-        }
-      }
-      return NO_SUCH_CLIENT;
-    }
-    Predicate<Session> filter;
-    try {
-      filter = ClientSelector.forKill(session, argv);
-    } catch (CommandException e) {
-      return e.reply();
-    }
+  /** Closes the selected clients of this node and returns their number. */
+  private static int kill(Request request) {
+    byte[][] argv = request.argv();
+    Predicate<Session> filter =
+        argv.length == 3
+            ? each -> each.connection().remote().equals(Ascii.text(argv[2]))
+            : ClientSelector.forKill(request);
     int killed = 0;
-    for (Session each : session.context().clients().all()) {
+    for (Session each : covered(request)) {
       if (filter.test(each)) {
-        close(each, session);
+        if (isCaller(each, request)) {
+          each.closeAfterReply();
+        } else {
+          each.kill();
+        }
         killed++;
       }
     }
-    return Reply.integer(killed);
+    return killed;
   }
 
-  private static void close(Session target, Session caller) {
-    if (target.id() == caller.id()) {
-      caller.closeAfterReply();
-    } else {
-      target.kill();
+  private static Reply killed(byte[][] argv, List<List<byte[]>> answers) {
+    long killed = PeerQueries.sum(answers, 0);
+    if (argv.length == 3) {
+      return killed == 0 ? NO_SUCH_CLIENT : Reply.OK;
     }
+    return Reply.integer(killed);
   }
 }

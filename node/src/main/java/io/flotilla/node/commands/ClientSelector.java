@@ -1,5 +1,8 @@
 package io.flotilla.node.commands;
 
+import io.flotilla.node.clusterwide.PeerQueries;
+import io.flotilla.node.session.SessionContext;
+
 import io.flotilla.node.session.ClientDescription;
 import io.flotilla.node.session.ClientFilter;
 import io.flotilla.node.session.ClientType;
@@ -30,16 +33,18 @@ final class ClientSelector {
   /**
    * Parses the filters of CLIENT LIST. Throws a {@link CommandException} with Redis's error text.
    */
-  static Predicate<Session> forList(Session caller, byte[][] argv) {
-    return parse(caller, argv, false);
+  static Predicate<Session> forList(PeerQueries.Request request) {
+    return parse(request, false);
   }
 
   /** Parses the filters of CLIENT KILL, which skips the caller by default. */
-  static Predicate<Session> forKill(Session caller, byte[][] argv) {
-    return parse(caller, argv, true);
+  static Predicate<Session> forKill(PeerQueries.Request request) {
+    return parse(request, true);
   }
 
-  private static Predicate<Session> parse(Session caller, byte[][] argv, boolean isKill) {
+  private static Predicate<Session> parse(PeerQueries.Request request, boolean isKill) {
+    byte[][] argv = request.argv();
+    Session caller = request.caller();
     Predicate<Session> matches = each -> true;
     boolean skipMe = isKill;
     Deque<byte[]> args = new ArrayDeque<>(Arrays.asList(argv).subList(2, argv.length));
@@ -55,10 +60,10 @@ final class ClientSelector {
       boolean negated = arg.startsWith(NOT);
       String name = negated ? arg.substring(NOT.length()) : arg;
       Predicate<Session> predicate =
-          name.equals("ID") ? ids(args, isKill) : filter(caller, name, args.remove());
+          name.equals("ID") ? ids(args, isKill) : filter(request.context(), name, args.remove());
       matches = matches.and(negated ? predicate.negate() : predicate);
     }
-    return skipMe ? matches.and(each -> each.id() != caller.id()) : matches;
+    return skipMe && caller != null ? matches.and(each -> each.id() != caller.id()) : matches;
   }
 
   /** Consumes IDs up to the next filter. */
@@ -75,8 +80,8 @@ final class ClientSelector {
     return each -> ids.contains(each.id());
   }
 
-  private static Predicate<Session> filter(Session caller, String name, byte[] value) {
-    ClientFilter featureFilter = caller.context().registry().clientFilters().get(name);
+  private static Predicate<Session> filter(SessionContext context, String name, byte[] value) {
+    ClientFilter featureFilter = context.registry().clientFilters().get(name);
     if (featureFilter != null) {
       return featureFilter.choose(value);
     }

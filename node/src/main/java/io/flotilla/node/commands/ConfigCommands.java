@@ -1,5 +1,10 @@
 package io.flotilla.node.commands;
 
+import io.flotilla.node.clusterwide.PeerQueries;
+
+import io.flotilla.node.clusterwide.PeerQueries.Query;
+import java.util.concurrent.CompletionStage;
+
 import static io.flotilla.statemachine.command.CommandFlag.ADMIN;
 import static io.flotilla.statemachine.command.CommandFlag.LOADING;
 import static io.flotilla.statemachine.command.CommandFlag.NOSCRIPT;
@@ -58,8 +63,10 @@ final class ConfigCommands {
 
   private final NodeInfo nodeInfo;
   private final ConfigParameters parameters;
+  private final PeerQueries queries;
 
-  ConfigCommands(NodeInfo nodeInfo, ConfigParameters parameters) {
+  ConfigCommands(NodeInfo nodeInfo, ConfigParameters parameters, PeerQueries queries) {
+    this.queries = queries;
     this.nodeInfo = nodeInfo;
     this.parameters = parameters;
   }
@@ -73,6 +80,7 @@ final class ConfigCommands {
   }
 
   void bind(Bindings bindings) {
+    queries.serve(Query.RESET_STATS, request -> resetShardCounts());
     bindings
         .inOrder("config|get", CommandUtils.lookup(this::get))
         .inOrder("config|set", (NodeCommand.Async) this::set)
@@ -234,20 +242,25 @@ final class ConfigCommands {
         "ERR CONFIG SET failed (possibly related to argument '" + name + "') - " + reason);
   }
 
-  /** Each shard resets its counters on its own loop, so a busy shard resets them slightly later. */
+  /** A plain client's INFO has the leaders' shard counters, so all nodes reset those for it. */
   private void resetStat(Session session, byte[][] argv, NodeCommand.ReplyCallback later) {
-    CompletableFuture<?> unused =
-        nodeInfo
-            .resetCounts()
-            .completeOnTimeout(null, InfoCommand.REFRESH_TIMEOUT_MILLIS, TimeUnit.MILLISECONDS)
-            .whenComplete((done, failure) ->
-                session
-                    .connection()
-                    .loop()
-                    .execute(() -> {
-                      session.context().counters().reset();
-                      session.context().registry().resetCounters();
-                      later.complete(Reply.OK);
-                    }));
+    queries.askAll(
+        session,
+        Query.RESET_STATS,
+        argv,
+        answers -> {
+          session.context().counters().reset();
+          session.context().registry().resetCounters();
+          return Reply.OK;
+        },
+        later);
+  }
+
+  /** Each shard resets its counters on its own loop, so a busy shard resets them slightly later. */
+  private CompletionStage<List<byte[]>> resetShardCounts() {
+    return nodeInfo
+        .resetCounts()
+        .completeOnTimeout(null, InfoCommand.REFRESH_TIMEOUT_MILLIS, TimeUnit.MILLISECONDS)
+        .handle((done, failure) -> List.of());
   }
 }

@@ -1,5 +1,10 @@
 package io.flotilla.node.commands;
 
+import io.flotilla.node.clusterwide.PeerQueries;
+import io.flotilla.statemachine.command.CommandException;
+
+import io.flotilla.node.clusterwide.PeerQueries.Query;
+
 import static io.flotilla.statemachine.command.CommandFlag.ADMIN;
 import static io.flotilla.statemachine.command.CommandFlag.LOADING;
 import static io.flotilla.statemachine.command.CommandFlag.NOSCRIPT;
@@ -67,12 +72,15 @@ final class DebugCommands {
               .toList());
 
   private final NodeInfo nodeInfo;
+  private final PeerQueries queries;
 
-  DebugCommands(NodeInfo nodeInfo) {
+  DebugCommands(NodeInfo nodeInfo, PeerQueries queries) {
+    this.queries = queries;
     this.nodeInfo = nodeInfo;
   }
 
   void bind(Bindings bindings) {
+    queries.serveNow(Query.ACTIVE_EXPIRE, request -> activeExpire(request.argv()[2]));
     bindings.inOrder("debug", (NodeCommand.Async) this::debug);
   }
 
@@ -81,6 +89,8 @@ final class DebugCommands {
       later.complete(NOT_ALLOWED);
     } else if (argv.length == 3 && Ascii.equalsIgnoreCase(argv[1], "SLEEP")) {
       sleep(session, argv, later);
+    } else if (argv.length == 3 && Ascii.equalsIgnoreCase(argv[1], "SET-ACTIVE-EXPIRE")) {
+      queries.askAll(session, Query.ACTIVE_EXPIRE, argv, answers -> Reply.OK, later);
     } else {
       later.complete(execute(session, argv));
     }
@@ -110,7 +120,6 @@ final class DebugCommands {
       case "ERROR" -> Reply.error(Ascii.text(argv[2]));
       case "LOG" -> logText(argv[2]);
       case "PROTOCOL" -> protocol(session, argv);
-      case "SET-ACTIVE-EXPIRE" -> activeExpire(argv[2]);
       case "PAUSE-CRON", "QUICKLIST-PACKED-THRESHOLD" -> Reply.OK;
       default -> unknown(argv);
     };
@@ -141,13 +150,13 @@ final class DebugCommands {
     return Reply.OK;
   }
 
-  private Reply activeExpire(byte[] value) {
+  private List<byte[]> activeExpire(byte[] value) {
     Long on = CommandUtils.integer(value);
     if (on == null) {
-      return RedisErrors.SYNTAX;
+      throw new CommandException(RedisErrors.SYNTAX);
     }
     nodeInfo.pauseSweeps(on == 0);
-    return Reply.OK;
+    return List.of();
   }
 
   /** Returns a sample reply of the given type, for testing client libraries. */

@@ -1,5 +1,7 @@
 package io.flotilla.node.commands;
 
+import io.flotilla.node.clusterwide.PeerQueries;
+
 import io.flotilla.node.acl.AclEnforcer;
 import io.flotilla.node.pubsub.PubSubCommands;
 import io.flotilla.node.scripts.ScriptCommands;
@@ -73,19 +75,20 @@ public final class NodeCommands {
       CommandTable table,
       NodeInfo nodeInfo,
       ConfigParameters parameters,
+      PeerQueries queries,
       List<CommandFeature> features) {
     CommandRegistry.Bindings bindings = new CommandRegistry.Bindings();
     ConnectionCommands.bind(bindings, nodeInfo);
     ClientCommands.bind(bindings);
-    ClientList.bind(bindings);
+    ClientList.bind(bindings, queries);
     new CommandCommands(table).bind(bindings);
     long startupBytes = HeapStats.now().used(); // no shard is open yet
     new InfoCommand(nodeInfo, parameters, startupBytes).bind(bindings);
-    new ConfigCommands(nodeInfo, parameters).bind(bindings);
+    new ConfigCommands(nodeInfo, parameters, queries).bind(bindings);
     new ServerCommands(nodeInfo).bind(bindings);
     CommandLogCommands.bind(bindings);
     LatencyCommands.bind(bindings);
-    new DebugCommands(nodeInfo).bind(bindings);
+    new DebugCommands(nodeInfo, queries).bind(bindings);
     new MemoryCommands(nodeInfo, startupBytes).bind(bindings);
     WaitCommands.bind(bindings);
     new ClusterCommands(nodeInfo).bind(bindings);

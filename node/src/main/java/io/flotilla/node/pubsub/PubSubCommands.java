@@ -1,5 +1,7 @@
 package io.flotilla.node.pubsub;
 
+import io.flotilla.node.clusterwide.PeerQueries;
+
 import static io.flotilla.statemachine.command.CommandFlag.FAST;
 import static io.flotilla.statemachine.command.CommandFlag.LOADING;
 import static io.flotilla.statemachine.command.CommandFlag.NOSCRIPT;
@@ -100,9 +102,11 @@ public final class PubSubCommands implements CommandFeature {
 
   private final PubSubBroker broker;
   private final PubSubPeers peers;
+  private final PeerQueries queries;
 
   /** Creates the feature from this node's broker and its connection to the other nodes. */
-  public PubSubCommands(PubSubBroker broker, PubSubPeers peers) {
+  public PubSubCommands(PubSubBroker broker, PubSubPeers peers, PeerQueries queries) {
+    this.queries = queries;
     this.broker = broker;
     this.peers = peers;
   }
@@ -126,21 +130,11 @@ public final class PubSubCommands implements CommandFeature {
         .run("sunsubscribe", new UnsubscribeCommand(broker, Topic.SHARD_CHANNEL))
         .inOrder("publish", (NodeCommand.Async) this::publish)
         .run("spublish", new ShardPublishCommand(broker))
-        .inOrder("pubsub|channels", prompt((session, argv) -> names(Topic.CHANNEL, argv)))
-        .inOrder(
-            "pubsub|shardchannels", prompt((session, argv) -> names(Topic.SHARD_CHANNEL, argv)))
-        .inOrder("pubsub|numsub", prompt((session, argv) -> counts(Topic.CHANNEL, argv)))
-        .inOrder("pubsub|shardnumsub", prompt((session, argv) -> counts(Topic.SHARD_CHANNEL, argv)))
-        .inOrder(
-            "pubsub|numpat", prompt((session, argv) -> Reply.integer(broker.count(Topic.PATTERN))))
         .gauge("pubsub_channels", () -> broker.count(Topic.CHANNEL))
         .gauge("pubsub_patterns", () -> broker.count(Topic.PATTERN))
         .gauge("pubsubshard_channels", () -> broker.count(Topic.SHARD_CHANNEL))
         .gate(new SubscribedMode());
-  }
-
-  private static NodeCommand.Sync prompt(NodeCommand.Sync command) {
-    return command;
+    new PubSubIntrospection(broker, queries).bind(bindings);
   }
 
   /**
@@ -152,35 +146,5 @@ public final class PubSubCommands implements CommandFeature {
     Reply recipients = Reply.integer(broker.publish(argv[1], argv[2]));
     broker.whenBelowLimit(() ->
         peers.whenBelowLimit(() -> ShardPublishCommand.sendReply(session, later, recipients)));
-  }
-
-  private Reply names(Topic topic, byte[][] argv) {
-    return GlobMatchBudget.run(budget -> names(topic, argv, budget));
-  }
-
-  private Reply names(Topic topic, byte[][] argv, GlobMatchBudget budget) {
-    if (argv.length > 3) {
-      return Reply.error(
-          "ERR unknown subcommand or wrong number of arguments for '"
-              + Ascii.text(argv[1])
-              + "'. Try PUBSUB HELP.");
-    }
-    Glob pattern = new Glob(argv.length == 3 ? argv[2] : Ascii.bytes("*"));
-    List<Reply> names = new ArrayList<>();
-    for (byte[] name : broker.names(topic)) {
-      if (argv.length == 2 || budget.matches(pattern, name)) {
-        names.add(Reply.bulk(name));
-      }
-    }
-    return Reply.array(names);
-  }
-
-  private Reply counts(Topic topic, byte[][] argv) {
-    List<Reply> counts = new ArrayList<>();
-    for (int i = 2; i < argv.length; i++) {
-      counts.add(Reply.bulk(argv[i]));
-      counts.add(Reply.integer(broker.subscribers(topic, Ascii.text(argv[i]))));
-    }
-    return Reply.array(counts);
   }
 }

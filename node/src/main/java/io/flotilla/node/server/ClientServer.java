@@ -1,5 +1,8 @@
 package io.flotilla.node.server;
 
+import io.flotilla.node.clusterwide.PeerQueries;
+import io.flotilla.node.peer.PeerCalls;
+
 import io.flotilla.node.forwarding.Admission;
 import io.flotilla.node.forwarding.Receiver;
 import io.flotilla.node.forwarding.TrackingRelay;
@@ -84,6 +87,7 @@ final class ClientServer {
   private final SessionContext sessionContext;
   private final PubSubBroker broker;
   private final MessageSender messages;
+  private final PeerQueries queries;
   private final TrackingTable tracked;
   private final TrackingTable plainTracked;
   private final BlockingCommands blocking;
@@ -126,9 +130,10 @@ final class ClientServer {
     limits = SettingsMapping.requestLimits(config, requestMemory.maxBytes());
     broker = new PubSubBroker(bytes(config, ConfigKeys.CLIENT_SUBSCRIPTION_MEBIBYTES));
     messages = new MessageSender();
+    queries = new PeerQueries(Duration.ofMillis(config.of(ConfigKeys.READ_DEADLINE_MILLIS)));
     tracked = new TrackingTable(bytes(config, ConfigKeys.CLIENT_TRACKING_MEBIBYTES));
     plainTracked = new TrackingTable(bytes(config, ConfigKeys.CLIENT_TRACKING_MEBIBYTES));
-    blocking = new BlockingCommands(bytes(config, ConfigKeys.CLIENT_WAITING_MEBIBYTES));
+    blocking = new BlockingCommands(bytes(config, ConfigKeys.CLIENT_WAITING_MEBIBYTES), queries);
     admission = new ResourceAdmission(memory, disk, requestMemory);
     parameters.subscribe(
         "tracking-table-max-keys",
@@ -150,8 +155,7 @@ final class ClientServer {
             NodeCommands.registry(
                 table,
                 nodeInfo,
-                parameters,
-                features(clusterAccess, migrationRpc)),
+                parameters, queries, features(clusterAccess, migrationRpc)),
             new Router(views, hints, nodeInfo.self()),
             hints,
             node::replicaOf,
@@ -217,7 +221,7 @@ final class ClientServer {
         access,
         new ScriptCommands(clusterAccess, ScriptCommands.TIMEOUT),
         blocking,
-        new PubSubCommands(broker, messages),
+        new PubSubCommands(broker, messages, queries),
         new TrackingCommands(tracked, plainTracked),
         new SlotMoveCommands(new SlotOperations(migrationRpc, System::currentTimeMillis)));
   }
@@ -227,7 +231,7 @@ final class ClientServer {
   }
 
   /**
-   * Starts forwarding published messages between all nodes.
+   * Starts forwarding published messages and plain clients' queries between all nodes.
    *
    * @param peers mesh that receives messages; has no peers yet
    * @param links dedicated connections that send messages; have no peers yet
@@ -235,6 +239,8 @@ final class ClientServer {
   void startPubSubForwarding(PeerMesh peers, PeerMesh links, long incarnation) {
     MessageReceiver.serve(peers, broker);
     messages.connect(loops().home(), links, incarnation);
+    // Answers return over the dedicated connections, so a large one delays no ReadIndex round.
+    queries.connect(sessionContext, new PeerCalls(peers), new PeerCalls(links));
   }
 
   /**

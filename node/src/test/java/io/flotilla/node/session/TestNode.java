@@ -1,5 +1,8 @@
 package io.flotilla.node.session;
 
+import io.flotilla.node.clusterwide.PeerQueries;
+import io.flotilla.testing.TestTimeouts;
+
 
 import static org.awaitility.Awaitility.await;
 
@@ -109,6 +112,8 @@ public final class TestNode implements AutoCloseable, NodeInfo {
   /** The tracking table, sized for a few thousand keys. */
   private final TrackingTable tracked = new TrackingTable(1 << 20);
 
+  private final PeerQueries queries = new PeerQueries(TestTimeouts.WAIT);
+
   public volatile boolean shutDown;
 
   /** The nodes that are not online. */
@@ -148,8 +153,8 @@ public final class TestNode implements AutoCloseable, NodeInfo {
     return List.of(
         access(),
         new ScriptCommands(cluster, ScriptCommands.TIMEOUT),
-        new BlockingCommands(MAX_WAITING_BYTES),
-        new PubSubCommands(broker, new ToOthers()),
+        new BlockingCommands(MAX_WAITING_BYTES, queries),
+        new PubSubCommands(broker, new ToOthers(), queries),
         new TrackingCommands(tracked, new TrackingTable(1 << 20)),
         new SlotMoveCommands(new SlotOperations(moves, () -> 0)));
   }
@@ -239,7 +244,7 @@ public final class TestNode implements AutoCloseable, NodeInfo {
     RequestMemoryLimit requestMemory = new RequestMemoryLimit(1 << 24, 1 << 28);
     context =
         new SessionContext(
-            NodeCommands.registry(table, this, parameters, all),
+            NodeCommands.registry(table, this, parameters, queries, all),
             router,
             hints,
             local::get,
