@@ -26,6 +26,12 @@ import java.util.stream.IntStream;
  * </ul>
  */
 public final class TestPorts {
+  /** The distance from a node's client port to its plain port. */
+  public static final int PLAIN_OFFSET = 500;
+
+  /** The distance from a node's client port to its Sentinel port. */
+  public static final int SENTINEL_OFFSET = 600;
+
   private static final int LOWEST = 10_000;
 
   /** Exclusive. The build's AOT training run uses the ports from here to 32,000. */
@@ -50,6 +56,12 @@ public final class TestPorts {
   /** Reserves all ports of a cluster of this size and returns the value for {@code up --port}. */
   public static int cluster(int nodes) {
     return ranges(nodes, CLUSTER_OFFSETS);
+  }
+
+  /** Like {@link #cluster}, with the plain and Sentinel ports of {@code up --plain}. */
+  public static int plainCluster(int nodes) {
+    IntStream more = IntStream.of(PLAIN_OFFSET, SENTINEL_OFFSET);
+    return ranges(nodes, IntStream.concat(IntStream.of(CLUSTER_OFFSETS), more).toArray());
   }
 
   /** Reserves {@code length} consecutive ports at each offset from the returned port. */
