@@ -73,6 +73,11 @@ public interface Cluster extends AutoCloseable {
   /** Returns the nodes' client addresses. */
   List<InetSocketAddress> clients();
 
+  /** Returns the addresses of the nodes' plain ports. Requires plain ports. */
+  default List<InetSocketAddress> plainClients() {
+    throw new UnsupportedOperationException("this cluster has no plain ports");
+  }
+
   /** Returns the host directory with all files of a node. */
   Path home(int node);
 

@@ -71,6 +71,7 @@ public final class NodeProcesses implements Cluster {
   private final Map<Integer, Process> processes = new ConcurrentHashMap<>();
   private final AdminRpcClient admin;
   private final Map<String, String> settings;
+  private final boolean hasPlainPorts;
 
   /** Each node's advertised ports. */
   private final Map<Integer, AdvertisedPorts> advertised = new ConcurrentHashMap<>();
@@ -78,13 +79,14 @@ public final class NodeProcesses implements Cluster {
   private NodeProcesses(
       Path directory,
       int nodes,
-      int port,
+      boolean hasPlainPorts,
       Map<String, String> settings,
       Map<String, String> environment) {
     this.settings = settings;
     this.directory = directory;
     this.nodes = nodes;
-    this.port = port;
+    this.hasPlainPorts = hasPlainPorts;
+    this.port = hasPlainPorts ? TestPorts.plainCluster(nodes + 1) : TestPorts.cluster(nodes + 1);
     this.environment = environment;
     this.admin = new AdminRpcClient(node -> "127.0.0.1:" + (port + ADMIN + node), "");
   }
@@ -107,7 +109,7 @@ public final class NodeProcesses implements Cluster {
         new NodeProcesses(
             directory,
             nodes,
-            TestPorts.cluster(nodes + 1),
+            extras.contains(Extra.PLAIN_PORTS),
             new TreeMap<>(settings),
             Map.copyOf(environment));
     try {
@@ -146,7 +148,7 @@ public final class NodeProcesses implements Cluster {
         });
   }
 
-  /** Optional capabilities that need host support or an instrumented build. */
+  /** Optional capabilities, most of which need host support or an instrumented build. */
   public enum Extra {
     /** The nodes' data is on small disks that can be filled: {@link Cluster#fillDisk}. */
     SMALL_DISKS,
@@ -157,7 +159,9 @@ public final class NodeProcesses implements Cluster {
     /** The nodes run a build whose slot moves can be stopped at each step. */
     FAIL_POINTS,
     /** The nodes run a build that records its fsyncs: {@link #syncRecords}. */
-    POWER_LOSS
+    POWER_LOSS,
+    /** The nodes listen for plain clients: {@link #plainClients}. */
+    PLAIN_PORTS
   }
 
   private void prepare(Set<Extra> extras) throws IOException {
@@ -266,6 +270,9 @@ public final class NodeProcesses implements Cluster {
                       advertisedPorts(node).raft(),
                       advertisedPorts(node).peer(),
                       advertisedPorts(node).admin()));
+      if (hasPlainPorts) {
+        yaml.append("listen.plain: 127.0.0.1:").append(plainPort(node)).append('\n');
+      }
       if (node != spare()) {
         yaml.append("cluster.members: [").append(members).append("]\n");
       }
@@ -351,6 +358,20 @@ public final class NodeProcesses implements Cluster {
   @Override
   public List<InetSocketAddress> clients() {
     return IntStream.range(0, nodes).mapToObj(this::client).toList();
+  }
+
+  @Override
+  public List<InetSocketAddress> plainClients() {
+    if (!hasPlainPorts) {
+      return Cluster.super.plainClients();
+    }
+    return IntStream.range(0, nodes)
+        .mapToObj(node -> InetSocketAddress.createUnresolved("127.0.0.1", plainPort(node)))
+        .toList();
+  }
+
+  private int plainPort(int node) {
+    return port + TestPorts.PLAIN_OFFSET + node;
   }
 
   @Override

@@ -58,8 +58,23 @@ public final class Chaos implements Callable<Integer> {
       names = "--workloads",
       paramLabel = "LIST",
       split = ",",
-      description = "Workloads to run. Default: all.")
-  private List<String> workloads = List.copyOf(Workloads.all().keySet());
+      description = "Workloads to run. Default: all that apply.")
+  private List<String> workloads = List.of();
+
+  @Option(
+      names = "--plain",
+      description =
+          "Run the workloads at the plain ports, in several databases. The cluster has one"
+              + " shard unless --set cluster.shards=N is given.")
+  private boolean plain;
+
+  @Option(
+      names = "--leader-kills",
+      paramLabel = "N",
+      description =
+          "With --plain: kill the leader N times while clients of the other nodes increment"
+              + " counters, print errors, doubles, losses and pauses, and exit.")
+  private @Nullable Integer leaderKills;
 
   @Option(
       names = "--containers",
@@ -96,7 +111,8 @@ public final class Chaos implements Callable<Integer> {
       paramLabel = "NAMES",
       description =
           "Inject each seeded bug, or the named ones, into a copy of the product and"
-              + " verify that it is detected. Takes a few minutes per bug.")
+              + " verify that it is detected. Takes a few minutes per bug. With --plain, only the"
+              + " bugs in forwarding.")
   private List<String> selfTest = List.of();
 
   @Option(
@@ -138,6 +154,12 @@ public final class Chaos implements Callable<Integer> {
     if (!selfTest.isEmpty()) {
       return runSelfTest();
     }
+    if (leaderKills != null) {
+      return runLeaderKills(leaderKills);
+    }
+    if (workloads.isEmpty()) {
+      workloads = Plan.defaultWorkloads(plain, settings);
+    }
     if (faults.isEmpty()) {
       faults = Faults.defaults(containers);
     }
@@ -153,6 +175,7 @@ public final class Chaos implements Callable<Integer> {
       plan =
           new Plan(
               containers,
+              plain,
               nodes,
               Duration.ofSeconds(seconds),
               faults.equals(List.of("none")) ? List.of() : List.copyOf(faults),
@@ -194,10 +217,27 @@ public final class Chaos implements Callable<Integer> {
     return FAILED;
   }
 
+  private int runLeaderKills(int kills) throws IOException {
+    if (!plain || containers || kills < 1 || nodes < 3) {
+      System.out.println(
+          "--leader-kills needs a positive number, --plain and at least three node processes");
+      return USAGE;
+    }
+    Files.createDirectories(report);
+    Path directory = Files.createTempDirectory(report.toAbsolutePath(), "nodes-");
+    if (LeaderKills.run(directory, nodes, kills, settings, System.out)) {
+      Directories.remove(directory);
+      return 0;
+    }
+    System.out.println("node files kept in: " + directory);
+    return FAILED;
+  }
+
   private int runSelfTest() throws IOException {
     List<SeededFault> faults =
         SeededFault.all().stream()
             .filter(f -> selfTest.contains("all") || selfTest.contains(f.name()))
+            .filter(f -> !plain || f.plain())
             .toList();
     if (faults.isEmpty()) {
       System.out.println("unknown seeded fault (see --list): " + String.join(",", selfTest));

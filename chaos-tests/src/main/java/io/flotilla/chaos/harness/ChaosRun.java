@@ -1,5 +1,9 @@
 package io.flotilla.chaos.harness;
 
+import java.util.HashSet;
+import java.util.OptionalInt;
+import java.util.Set;
+
 import io.flotilla.chaos.cluster.Cluster;
 import io.flotilla.chaos.cluster.NodeContainers;
 import io.flotilla.chaos.cluster.NodeProcesses;
@@ -105,6 +109,9 @@ final class ChaosRun {
           "write.deadline-millis",
           "1500");
 
+  /** With plain ports, each workload uses one of these. Their anchors are on different shards. */
+  private static final List<Integer> DATABASES = List.of(0, 1, 0, 2, 0, 3, 15);
+
   private final Plan plan;
   private final PrintStream out;
   private final Path directory;
@@ -173,8 +180,11 @@ final class ChaosRun {
       return NodeContainers.start(directory, plan.nodes(), settings(), environment, smallDisks);
     }
     boolean relayed = plan.faults().stream().anyMatch(Faults::needsNetwork);
-    return NodeProcesses.start(
-        directory, plan.nodes(), settings(), relayed, environment, Faults.extras(plan.faults()));
+    Set<NodeProcesses.Extra> extras = new HashSet<>(Faults.extras(plan.faults()));
+    if (plan.plain()) {
+      extras.add(NodeProcesses.Extra.PLAIN_PORTS);
+    }
+    return NodeProcesses.start(directory, plan.nodes(), settings(), relayed, environment, extras);
   }
 
   private Result run(Cluster cluster, BooleanSupplier isDecided) {
@@ -226,6 +236,9 @@ final class ChaosRun {
       if (workload instanceof ExpiryWorkload expiry
           && Faults.extras(plan.faults()).contains(NodeProcesses.Extra.CLOCKS)) {
         expiry.allowClockJumps();
+      }
+      if (plan.allowsAnyKeys(databaseOf(workload))) {
+        workload.allowAnyKeys();
       }
       if (workload instanceof SlotsWorkload slots) {
         slots.setCluster(cluster);
@@ -287,14 +300,34 @@ final class ChaosRun {
     return false;
   }
 
-  private ClientWorker worker(Cluster cluster, int number, WorkloadStats stats, long seed) {
-    return worker(cluster, number, stats, seed, CLIENT_TIMEOUT);
+  /** Probes use database 0, because only its keys reach every shard. */
+  private int databaseOf(Workload workload) {
+    int position = plan.workloads().indexOf(workload.name());
+    return position < 0 ? 0 : DATABASES.get(Math.floorMod(plan.seed() + position, DATABASES.size()));
   }
 
   private ClientWorker worker(
-      Cluster cluster, int number, WorkloadStats stats, long seed, Duration timeout) {
+      Cluster cluster, Workload workload, int number, WorkloadStats stats, long seed) {
+    return worker(cluster, workload, number, stats, seed, CLIENT_TIMEOUT);
+  }
+
+  private ClientWorker worker(
+      Cluster cluster,
+      Workload workload,
+      int number,
+      WorkloadStats stats,
+      long seed,
+      Duration timeout) {
     Random random = new Random(seed);
-    RawClient client = new RawClient(cluster.clients(), timeout, random, transcript);
+    RawClient client =
+        plan.plain()
+            ? new RawClient(
+                cluster.plainClients(),
+                OptionalInt.of(databaseOf(workload)),
+                timeout,
+                random,
+                transcript)
+            : new RawClient(cluster.clients(), timeout, random, transcript);
     clients.add(client);
     return new ClientWorker(number, client, random, stats);
   }
@@ -302,10 +335,10 @@ final class ChaosRun {
   private void startWorkers(NemesisContext context, Random random) {
     Cluster cluster = context.cluster();
     workloadStats.forEach((workload, stats) -> {
-      workload.setUp(worker(cluster, 0, stats, random.nextLong()));
+      workload.setUp(worker(cluster, workload, 0, stats, random.nextLong()));
       for (int i = 0; i < workload.clients(plan.nodes()); i++) {
         Duration timeout = workload instanceof PinnedWorkload ? PINNED_TIMEOUT : CLIENT_TIMEOUT;
-        ClientWorker worker = worker(cluster, i, stats, random.nextLong(), timeout);
+        ClientWorker worker = worker(cluster, workload, i, stats, random.nextLong(), timeout);
         threads.add(
             Thread.ofPlatform()
                 .name(workload.name() + "-" + i)
@@ -493,7 +526,7 @@ final class ChaosRun {
     log("faults healed, workloads stopped; starting final reads");
     // The workloads finish one after another; the TTL workload waits longest.
     workloadStats.forEach((workload, stats) -> {
-      if (!workload.finish(worker(cluster, 0, stats, plan.seed()))) {
+      if (!workload.finish(worker(cluster, workload, 0, stats, plan.seed()))) {
         violation(workload.name() + ": final reads did not complete");
       }
     });

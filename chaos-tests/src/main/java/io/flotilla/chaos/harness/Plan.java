@@ -1,5 +1,7 @@
 package io.flotilla.chaos.harness;
 
+import java.util.ArrayList;
+
 import io.flotilla.chaos.nemesis.Faults;
 import io.flotilla.chaos.workload.Workloads;
 import java.time.Duration;
@@ -12,19 +14,29 @@ import java.util.stream.Collectors;
  * The parameters of a chaos run.
  *
  * @param containers whether the nodes run in containers rather than as processes
+ * @param plain whether the workloads use plain ports
  * @param seed determines the faults, their timing and targets, and the clients' operations, but not
  *     how threads and processes interleave
  * @param settings additional node settings, by configuration key
  */
 record Plan(
     boolean containers,
+    boolean plain,
     int nodes,
     Duration time,
     List<String> faults,
     List<String> workloads,
     long seed,
     Map<String, String> settings) {
+  /** The setting for the number of shards; by default there is one per node. */
+  static final String SHARDS = "cluster.shards";
+
   Plan {
+    if (plain) {
+      settings = new TreeMap<>(settings);
+      settings.putIfAbsent(SHARDS, "1");
+      checkPlain(containers, faults, workloads, hasOneShard(settings));
+    }
     for (String fault : faults) {
       if (!Faults.all().containsKey(fault)) {
         throw new IllegalArgumentException(
@@ -52,12 +64,47 @@ record Plan(
       List<String> workloads,
       long seed,
       Map<String, String> settings) {
-    this(false, nodes, time, faults, workloads, seed, settings);
+    this(false, false, nodes, time, faults, workloads, seed, settings);
   }
 
   static Plan withDefaults(Duration time, int nodes, long seed) {
     return new Plan(
         nodes, time, Faults.defaults(), List.copyOf(Workloads.all().keySet()), seed, Map.of());
+  }
+
+  /** Returns all workloads that apply to a run. */
+  static List<String> defaultWorkloads(boolean plain, Map<String, String> settings) {
+    List<String> all = new ArrayList<>(Workloads.all().keySet());
+    if (plain) {
+      all.remove("backup");
+      if (hasOneShard(settings)) {
+        all.remove("slots");
+      }
+    }
+    return all;
+  }
+
+  private static void checkPlain(
+      boolean containers, List<String> faults, List<String> workloads, boolean oneShard) {
+    if (containers) {
+      throw new IllegalArgumentException("--plain is only available without --containers");
+    }
+    if (workloads.contains("backup")) {
+      throw new IllegalArgumentException("backup is only available without --plain");
+    }
+    if (oneShard && (workloads.contains("slots") || faults.contains("reshape"))) {
+      throw new IllegalArgumentException(
+          "with --plain, slots and reshape need several shards: --set " + SHARDS + "=3");
+    }
+  }
+
+  private static boolean hasOneShard(Map<String, String> plainSettings) {
+    return plainSettings.getOrDefault(SHARDS, "1").equals("1");
+  }
+
+  /** Whether a transaction in this database may use keys of different slots. */
+  boolean allowsAnyKeys(int database) {
+    return plain && (database != 0 || hasOneShard(settings));
   }
 
   /** Returns the prefix of this run's keys. */
@@ -69,7 +116,7 @@ record Plan(
   String command() {
     return "bin/chaos%s --nodes %d --time %d --faults %s --workloads %s --seed %d%s"
         .formatted(
-            containers ? " --containers" : "",
+            containers ? " --containers" : plain ? " --plain" : "",
             nodes,
             time.toSeconds(),
             faults.isEmpty() ? "none" : String.join(",", faults),

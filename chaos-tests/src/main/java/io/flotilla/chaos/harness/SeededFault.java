@@ -2,6 +2,7 @@ package io.flotilla.chaos.harness;
 
 import io.flotilla.chaos.nemesis.LivenessCheck;
 import io.flotilla.chaos.nemesis.StalledTruncation;
+import io.flotilla.chaos.workload.PipelineWorkload;
 import java.util.List;
 
 /**
@@ -19,6 +20,7 @@ import java.util.List;
  * @param seconds the duration of one attempt
  * @param foundBy a violation proves detection only if it contains one of these strings, because a
  *     busy host can cause other violations
+ * @param plain whether the run uses plain ports
  */
 record SeededFault(
     String name,
@@ -27,7 +29,20 @@ record SeededFault(
     List<String> faults,
     List<String> workloads,
     int seconds,
-    List<String> foundBy) {
+    List<String> foundBy,
+    boolean plain) {
+  /** Creates a bug that a run with cluster clients detects. */
+  SeededFault(
+      String name,
+      String description,
+      List<Edit> edits,
+      List<String> faults,
+      List<String> workloads,
+      int seconds,
+      List<String> foundBy) {
+    this(name, description, edits, faults, workloads, seconds, foundBy, false);
+  }
+
   /**
    * One edit of one source file.
    *
@@ -402,7 +417,69 @@ rpc.step(shard(shardId), again.build(), CUT_OVER_STEP_TIMEOUT);
             List.of("kill", "transfer"),
             List.of("append", "queue"),
             45,
-            List.of(DIGESTS_DIFFER, "INCOMPATIBLE_ORDER: ", "was delivered")));
+            List.of(DIGESTS_DIFFER, "INCOMPATIBLE_ORDER: ", "was delivered")),
+        forwardingFault(
+            "no-deduplication",
+            "a forwarded command runs again when it is resent",
+            PipelineWorkload.WRONG_REPLY,
+            new Edit(
+                STATE_MACHINE + "apply/Deduplicator.java",
+                "if (outcome != Outcome.NOT_APPLIED || number < window.floor()) {",
+                "if (number < window.floor()) {")),
+        forwardingFault(
+            "gaps-accepted",
+            "a forwarded command runs although the previous command of its run is missing",
+            PipelineWorkload.WRONG_REPLY,
+            new Edit(
+                STATE_MACHINE + "apply/Deduplicator.java",
+                "item.continuesRun() ? window.get(number - 1) : Outcome.RAN;",
+                "Outcome.RAN;"),
+            // Gaps are too rare otherwise. A leader that only rejects commands is still correct.
+            new Edit(
+                NODE + "forwarding/ReceivedRun.java",
+                "var unused = strand.submit(part);",
+                """
+                if (numbers != null && parts.indexOf(part) == 0 && execute.attempt() % 64 == 0) {
+                  part.failed(new Failure.Overloaded("seeded gap"));
+                  continue;
+                }
+                var unused = strand.submit(part);\
+                """)),
+        forwardingFault(
+            "unlogged-reads",
+            "the reads of a run with a write are not logged, so a resent read sees a later write",
+            PipelineWorkload.WRONG_REPLY + " to GET",
+            new Edit(
+                NODE + "forwarding/ReceivedRun.java",
+                "} else if (numbers == null) {",
+                "} else if (numbers == null || isGet(call)) {"),
+            new Edit(
+                NODE + "forwarding/ReceivedRun.java",
+                "int position = parts.size();",
+                "int position = (int) parts.stream().filter(part -> !isGet(part.call)).count();"),
+            new Edit(
+                NODE + "forwarding/ReceivedRun.java",
+                "  void start() {",
+                """
+                private static boolean isGet(Call call) {
+                  return call.item() instanceof BatchItem.Single one && one.argv()[0][0] == 'G';
+                }
+                void start() {
+                """)));
+  }
+
+  /** Broken connections between nodes make them resend commands that have already run. */
+  private static SeededFault forwardingFault(
+      String name, String description, String foundBy, Edit... edits) {
+    return new SeededFault(
+        name,
+        description,
+        List.of(edits),
+        List.of("lossy"),
+        List.of("pipeline"),
+        15,
+        List.of(foundBy),
+        true);
   }
 
   private static SeededFault slotMoveFault(String name, String description, Edit... edits) {

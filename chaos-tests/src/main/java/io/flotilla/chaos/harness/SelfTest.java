@@ -69,6 +69,8 @@ final class SelfTest {
     for (int attempt = 1; attempt <= ATTEMPTS; attempt++) {
       Plan plan =
           new Plan(
+              false,
+              fault.plain(),
               NODES,
               Duration.ofSeconds(fault.seconds()),
               fault.faults(),

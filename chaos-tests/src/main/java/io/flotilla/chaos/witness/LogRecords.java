@@ -4,6 +4,7 @@ import com.google.protobuf.CodedInputStream;
 import com.google.protobuf.WireFormat;
 import io.flotilla.proto.log.ControlEntry;
 import io.flotilla.proto.log.MoveStep;
+import io.flotilla.proto.log.OpenSender;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
@@ -25,6 +26,8 @@ import org.jspecify.annotations.Nullable;
  *   batch   := node[20] incarnation:u64 number:varint stamp:varint count:varint item*
  *   item    := argc&lt;&lt;1:varint argument*
  *            | commands&lt;&lt;1|1:varint watched:varint (block version:zigzag)* (argc argument*)*
+ *            | 0x00 0x00 forwarded item database:u8*       one database per watched key
+ *   forwarded := flags:u8 database:u8 sender:varint number:varint number-floor:zigzag released:varint
  * </pre>
  *
  * <p>Budgets are skipped: the workloads are too cheap for an entry to defer a command.
@@ -39,6 +42,7 @@ public final class LogRecords {
   private static final int BUDGET_FIELDS = 4;
   private static final int NODE_AND_INCARNATION_BYTES = 20 + 8;
 
+  private static final int CONTINUES_RUN = 1;
   private static final int TERM = 1;
   private static final int INDEX = 2;
   private static final int STATE_MACHINE_ENTRY = 3;
@@ -52,9 +56,19 @@ public final class LogRecords {
    * @param timestampMillis the leader's timestamp; 0 if the entry has none
    * @param items the client requests, in order
    * @param move a slot migration step; usually empty
+   * @param opened the sender that the entry registers; usually empty
    */
   public record Entry(
-      long term, long index, long timestampMillis, List<Item> items, MoveStep move) {
+      long term,
+      long index,
+      long timestampMillis,
+      List<Item> items,
+      MoveStep move,
+      OpenSender opened) {
+    Entry(long term, long index, long timestampMillis, List<Item> items, MoveStep move) {
+      this(term, index, timestampMillis, items, move, OpenSender.getDefaultInstance());
+    }
+
     Entry(long term, long index, long timestampMillis, List<Item> items) {
       this(term, index, timestampMillis, items, MoveStep.getDefaultInstance());
     }
@@ -64,14 +78,42 @@ public final class LogRecords {
    * A client request: a command or a transaction.
    *
    * @param watched the watched keys and their expected versions
+   * @param forwarded null unless a plain client sent it
    */
   public record Item(
-      List<List<String>> commands, boolean isTransaction, Map<String, Long> watched) {
+      List<List<String>> commands,
+      boolean isTransaction,
+      Map<String, Long> watched,
+      @Nullable Forwarded forwarded) {
+    Item(List<List<String>> commands, boolean isTransaction, Map<String, Long> watched) {
+      this(commands, isTransaction, watched, null);
+    }
+
+    /** Returns the key that determines its slot. */
+    String firstKey() {
+      return CasScript.keyOf(commands.getFirst());
+    }
+
+    int database() {
+      return forwarded == null ? 0 : forwarded.database();
+    }
+
     /** Returns an item for a single command. */
     static Item of(List<String> command) {
       return new Item(List.of(command), false, Map.of());
     }
   }
+
+  /**
+   * The header of a forwarded item, which may be in the log several times.
+   *
+   * @param sender the index of the entry that registered the client's node
+   * @param number identifies the item among those of the sender
+   * @param floor the lowest number that the sender still allows to run
+   * @param continuesRun whether it may run only after the item with the previous number
+   */
+  public record Forwarded(
+      long sender, long number, long floor, boolean continuesRun, int database) {}
 
   /**
    * A complete record and its byte range in the file.
@@ -81,9 +123,9 @@ public final class LogRecords {
    */
   public record Location(Entry entry, int from, int to) {}
 
-  private record Data(long timestampMillis, List<Item> items, MoveStep move) {
+  private record Data(long timestampMillis, List<Item> items, MoveStep move, OpenSender opened) {
     Data(long timestampMillis, List<Item> items) {
-      this(timestampMillis, items, MoveStep.getDefaultInstance());
+      this(timestampMillis, items, MoveStep.getDefaultInstance(), OpenSender.getDefaultInstance());
     }
   }
 
@@ -131,7 +173,7 @@ public final class LogRecords {
         default -> in.skipField(tag);
       }
     }
-    return new Entry(term, index, data.timestampMillis, data.items, data.move);
+    return new Entry(term, index, data.timestampMillis, data.items, data.move, data.opened);
   }
 
   private static byte @Nullable [] logData(byte[] stateMachineEntry) throws IOException {
@@ -163,7 +205,7 @@ public final class LogRecords {
       case CONTROL -> {
         ControlEntry control = ControlEntry.parseFrom(ByteBuffer.wrap(bytes, 1, bytes.length - 1));
         yield new Data(
-            control.getStampMillis(), List.of(), control.getMove().toBuilder().clearCopy().build());
+            control.getStampMillis(), List.of(), control.getMove().toBuilder().clearCopy().build(), control.getOpenSender());
       }
       default -> new Data(0, List.of());
     };
@@ -176,27 +218,55 @@ public final class LogRecords {
     long count = varint(in);
     List<Item> items = new ArrayList<>();
     for (long i = 0; i < count; i++) {
-      long head = varint(in);
-      if ((head & 1) == 0) {
-        items.add(Item.of(arguments(in, head >>> 1)));
-        continue;
-      }
-      Map<String, Long> watched = new LinkedHashMap<>();
-      for (long w = varint(in); w > 0; w--) {
-        String key = block(in);
-        long zigzag = varint(in);
-        watched.put(key, zigzag >>> 1 ^ -(zigzag & 1));
-      }
-      List<List<String>> commands = new ArrayList<>();
-      for (long c = 0; c < head >>> 1; c++) {
-        commands.add(arguments(in, varint(in)));
-      }
-      items.add(new Item(List.copyOf(commands), true, watched));
+      items.add(item(in));
     }
     if (in.hasRemaining()) {
       throw new IOException(in.remaining() + " trailing bytes in a log entry");
     }
     return new Data(timestamp, items);
+  }
+
+  private static Item item(ByteBuffer in) throws IOException {
+    long head = varint(in);
+    if (head == 0) {
+      return forwardedItem(in);
+    }
+    if ((head & 1) == 0) {
+      return Item.of(arguments(in, head >>> 1));
+    }
+    Map<String, Long> watched = new LinkedHashMap<>();
+    for (long w = varint(in); w > 0; w--) {
+      watched.put(block(in), zigzag(in));
+    }
+    List<List<String>> commands = new ArrayList<>();
+    for (long c = 0; c < head >>> 1; c++) {
+      commands.add(arguments(in, varint(in)));
+    }
+    return new Item(List.copyOf(commands), true, watched);
+  }
+
+  private static Item forwardedItem(ByteBuffer in) throws IOException {
+    if (varint(in) != 0) {
+      throw new IOException("a log entry has item facts, which no workload causes");
+    }
+    boolean continuesRun = (in.get() & CONTINUES_RUN) != 0;
+    int database = in.get();
+    long sender = varint(in);
+    long number = varint(in);
+    long floor = number - zigzag(in);
+    varint(in); // the reply that may be released
+    Item item = item(in);
+    in.position(in.position() + item.watched().size()); // a workload stays in one database
+    return new Item(
+        item.commands(),
+        item.isTransaction(),
+        item.watched(),
+        new Forwarded(sender, number, floor, continuesRun, database));
+  }
+
+  private static long zigzag(ByteBuffer in) {
+    long encoded = varint(in);
+    return encoded >>> 1 ^ -(encoded & 1);
   }
 
   private static List<String> arguments(ByteBuffer in, long count) {

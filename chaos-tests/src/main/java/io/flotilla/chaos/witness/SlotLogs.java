@@ -18,11 +18,18 @@ import java.util.stream.Stream;
  * same migration path get their own log, built from the ranges in which each group served them.
  * Commands outside those ranges must have been rejected. Copied data is not read, so anything that
  * a migration loses or adds shows up as a mismatch with the model.
+ *
+ * <p>The logs contain only those {@linkplain ForwardedItems forwarded items} that run. The keys of a
+ * database other than 0 belong to its anchor slot.
  */
 final class SlotLogs {
   private static final int SLOTS = 16_384;
 
-  private final Map<String, List<Entry>> groups;
+  private final Map<String, List<Entry>> groups = new TreeMap<>();
+
+  /** The database of each key in the logs. No workload uses a key in two databases. */
+  private final Map<String, Integer> databases = new HashMap<>();
+
   private final NavigableMap<Long, Migration> migrations = new TreeMap<>();
 
   /** One group's side of a migration: the log range from its freeze or open step to its finish. */
@@ -39,9 +46,45 @@ final class SlotLogs {
     boolean committed;
   }
 
-  SlotLogs(Map<String, List<Entry>> groups) {
-    this.groups = groups;
-    groups.forEach(this::findSteps);
+  SlotLogs(Map<String, List<Entry>> committed) {
+    committed.forEach(this::findSteps);
+    committed.forEach((group, log) -> {
+      log.stream()
+          .flatMap(entry -> entry.items().stream())
+          .filter(item -> item.database() != 0)
+          .forEach(item -> databases.put(item.firstKey(), item.database()));
+      groups.put(
+          group,
+          ForwardedItems.deduplicate(
+              log, (entry, item) -> serves(group, entry.index(), slotOf(item))));
+    });
+  }
+
+  private static int slotOf(Item item) {
+    return slotOf(item.firstKey(), item.database());
+  }
+
+  /** An anchor slot is the database's number with its 14 bits reversed. */
+  private static int slotOf(String key, int database) {
+    return database == 0
+        ? SlotClient.slotOf(key)
+        : Integer.reverse(database) >>> Integer.numberOfLeadingZeros(SLOTS - 1);
+  }
+
+  /** Whether a group serves a slot at this index of its log. */
+  private boolean serves(String group, long index, int slot) {
+    List<Migration> path = pathOf(slot);
+    String owner = path.isEmpty() ? group : path.getFirst().source.group;
+    long from = 0;
+    for (Migration migration : path) {
+      if (owner.equals(group) && from <= index && index <= migration.source.startIndex) {
+        return true;
+      }
+      Side next = migration.committed ? migration.destination : migration.source;
+      owner = next.group;
+      from = next.endIndex;
+    }
+    return owner.equals(group) && from <= index;
   }
 
   private void findSteps(String group, List<Entry> log) {
@@ -71,7 +114,7 @@ final class SlotLogs {
 
   /** Whether the key's slot was ever frozen. */
   boolean wasFrozen(String key) {
-    return !pathOf(SlotClient.slotOf(key)).isEmpty();
+    return !pathOf(slotOf(key, databases.getOrDefault(key, 0))).isEmpty();
   }
 
   private List<Migration> pathOf(int slot) {
@@ -141,7 +184,7 @@ final class SlotLogs {
               ? List.of()
               : entry.items().stream()
                   .filter(item ->
-                      slots.get(SlotClient.slotOf(CasScript.keyOf(item.commands().getFirst()))))
+                      slots.get(slotOf(item)))
                   .toList();
       if (!items.isEmpty()) {
         slice.add(new Entry(entry.term(), entry.index(), time, items));

@@ -15,7 +15,7 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.IntStream;
 
 /**
- * Bank workload: transfers between accounts in one slot using MULTI. Every read of all accounts
+ * Bank workload: transfers between accounts using MULTI. Every read of all accounts
  * must have the same total, so no transaction is partially applied. Each transfer also writes a
  * unique number that identifies it in the log.
  */
@@ -30,6 +30,7 @@ public final class BankWorkload implements Workload {
   private final String run;
   private final AtomicLong transfers = new AtomicLong();
   private final History<Action, List<Long>> history;
+  private boolean anyKeys;
 
   public BankWorkload(String run, AtomicInteger processes) {
     this.run = run;
@@ -41,8 +42,14 @@ public final class BankWorkload implements Workload {
     return "bank";
   }
 
+  @Override
+  public void allowAnyKeys() {
+    anyKeys = true;
+  }
+
   private String bank(int number) {
-    return "{" + run + ":bank:" + number + "}";
+    String name = run + ":bank:" + number;
+    return anyKeys ? name : "{" + name + "}";
   }
 
   private static String account(String bank, int number) {

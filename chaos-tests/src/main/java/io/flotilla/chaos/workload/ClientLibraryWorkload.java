@@ -1,5 +1,7 @@
 package io.flotilla.chaos.workload;
 
+import java.util.OptionalInt;
+
 import io.flotilla.chaos.check.GrowingSet;
 import io.flotilla.chaos.check.GrowingSet.Members;
 import io.flotilla.chaos.check.SetDurability;
@@ -12,7 +14,9 @@ import io.lettuce.core.RedisException;
 import io.lettuce.core.RedisURI;
 import io.lettuce.core.cluster.ClusterClientOptions;
 import io.lettuce.core.cluster.ClusterTopologyRefreshOptions;
-import io.lettuce.core.cluster.api.StatefulRedisClusterConnection;
+import io.lettuce.core.AbstractRedisClient;
+import io.lettuce.core.api.sync.RedisSetCommands;
+import redis.clients.jedis.UnifiedJedis;
 import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -34,7 +38,8 @@ import redis.clients.jedis.exceptions.JedisException;
 /**
  * Like {@link SetWorkload}, but through a real client library that follows redirects and retries
  * commands. An add may therefore run twice, so its reply is ignored. An acknowledged element must
- * still be in every later read, and an exception makes the operation indeterminate.
+ * still be in every later read, and an exception makes the operation indeterminate. At plain ports
+ * the libraries' standalone clients are used, and each stays with one node.
  */
 public final class ClientLibraryWorkload implements Workload {
   private static final int ACTIVE_KEYS = 2;
@@ -60,7 +65,7 @@ public final class ClientLibraryWorkload implements Workload {
 
   /** Creates a client; fails if no node responds. */
   interface Connector {
-    Library connect(List<InetSocketAddress> nodes);
+    Library connect(ClientWorker worker);
   }
 
   private final String name;
@@ -81,12 +86,12 @@ public final class ClientLibraryWorkload implements Workload {
 
   /** Creates the workload for Jedis. */
   public static ClientLibraryWorkload jedis(String run, AtomicInteger processes) {
-    return new ClientLibraryWorkload("jedis", JedisLibrary::new, run, processes);
+    return new ClientLibraryWorkload("jedis", JedisLibrary::connect, run, processes);
   }
 
   /** Creates the workload for Lettuce. */
   public static ClientLibraryWorkload lettuce(String run, AtomicInteger processes) {
-    return new ClientLibraryWorkload("lettuce", LettuceLibrary::new, run, processes);
+    return new ClientLibraryWorkload("lettuce", LettuceLibrary::connect, run, processes);
   }
 
   @Override
@@ -150,7 +155,7 @@ public final class ClientLibraryWorkload implements Workload {
     try {
       Library library = open.get(worker.number());
       if (library == null) {
-        library = connector.connect(worker.client().nodes());
+        library = connector.connect(worker);
         open.put(worker.number(), library);
       }
       completion = new Completion.Ok<>(call.run(library));
@@ -186,22 +191,37 @@ public final class ClientLibraryWorkload implements Workload {
     return history.operations();
   }
 
-  private static final class JedisLibrary implements Library {
-    private final redis.clients.jedis.RedisClusterClient client;
+  private static InetSocketAddress ownNode(ClientWorker worker) {
+    List<InetSocketAddress> nodes = worker.client().nodes();
+    return nodes.get(worker.number() % nodes.size());
+  }
 
-    private JedisLibrary(List<InetSocketAddress> nodes) {
-      client =
+  private record JedisLibrary(UnifiedJedis client) implements Library {
+    static Library connect(ClientWorker worker) {
+      DefaultJedisClientConfig.Builder config =
+          DefaultJedisClientConfig.builder()
+              .socketTimeoutMillis(Math.toIntExact(TIMEOUT.toMillis()))
+              .connectionTimeoutMillis(Math.toIntExact(TIMEOUT.toMillis()));
+      OptionalInt database = worker.client().plainDatabase();
+      if (database.isPresent()) {
+        return new JedisLibrary(
+            redis.clients.jedis.RedisClient.builder()
+                .hostAndPort(hostAndPort(ownNode(worker)))
+                .clientConfig(config.database(database.getAsInt()).build())
+                .build());
+      }
+      return new JedisLibrary(
           redis.clients.jedis.RedisClusterClient.builder()
               .nodes(
-                  nodes.stream()
-                      .map(a -> new HostAndPort(a.getHostString(), a.getPort()))
+                  worker.client().nodes().stream()
+                      .map(JedisLibrary::hostAndPort)
                       .collect(Collectors.toSet()))
-              .clientConfig(
-                  DefaultJedisClientConfig.builder()
-                      .socketTimeoutMillis(Math.toIntExact(TIMEOUT.toMillis()))
-                      .connectionTimeoutMillis(Math.toIntExact(TIMEOUT.toMillis()))
-                      .build())
-              .build();
+              .clientConfig(config.build())
+              .build());
+    }
+
+    private static HostAndPort hostAndPort(InetSocketAddress node) {
+      return new HostAndPort(node.getHostString(), node.getPort());
     }
 
     @Override
@@ -220,21 +240,19 @@ public final class ClientLibraryWorkload implements Workload {
     }
   }
 
-  private static final class LettuceLibrary implements Library {
-    private final io.lettuce.core.cluster.RedisClusterClient client;
-    private final StatefulRedisClusterConnection<String, String> connection;
-
-    private LettuceLibrary(List<InetSocketAddress> nodes) {
-      client =
+  private record LettuceLibrary(
+      AbstractRedisClient client, RedisSetCommands<String, String> commands) implements Library {
+    static Library connect(ClientWorker worker) {
+      OptionalInt database = worker.client().plainDatabase();
+      if (database.isPresent()) {
+        io.lettuce.core.RedisClient client =
+            io.lettuce.core.RedisClient.create(
+                uri(ownNode(worker)).withDatabase(database.getAsInt()).build());
+        return open(client, () -> client.connect().sync());
+      }
+      io.lettuce.core.cluster.RedisClusterClient client =
           io.lettuce.core.cluster.RedisClusterClient.create(
-              nodes.stream()
-                  .map(a ->
-                      RedisURI.builder()
-                          .withHost(a.getHostString())
-                          .withPort(a.getPort())
-                          .withTimeout(TIMEOUT)
-                          .build())
-                  .toList());
+              worker.client().nodes().stream().map(node -> uri(node).build()).toList());
       client.setOptions(
           ClusterClientOptions.builder()
               .topologyRefreshOptions(
@@ -243,8 +261,20 @@ public final class ClientLibraryWorkload implements Workload {
                       .enablePeriodicRefresh(Duration.ofSeconds(2))
                       .build())
               .build());
+      return open(client, () -> client.connect().sync());
+    }
+
+    private static RedisURI.Builder uri(InetSocketAddress node) {
+      return RedisURI.builder()
+          .withHost(node.getHostString())
+          .withPort(node.getPort())
+          .withTimeout(TIMEOUT);
+    }
+
+    private static Library open(
+        AbstractRedisClient client, Supplier<RedisSetCommands<String, String>> connect) {
       try {
-        connection = client.connect();
+        return new LettuceLibrary(client, connect.get());
       } catch (RedisException e) {
         client.shutdown(Duration.ZERO, TIMEOUT);
         throw e;
@@ -253,17 +283,16 @@ public final class ClientLibraryWorkload implements Workload {
 
     @Override
     public long add(String key, String member) {
-      return connection.sync().sadd(key, member);
+      return commands.sadd(key, member);
     }
 
     @Override
     public Set<String> members(String key) {
-      return connection.sync().smembers(key);
+      return commands.smembers(key);
     }
 
     @Override
     public void close() {
-      connection.close();
       client.shutdown(Duration.ZERO, TIMEOUT);
     }
   }

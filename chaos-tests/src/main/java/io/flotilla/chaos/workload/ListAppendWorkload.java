@@ -20,12 +20,12 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 
 /**
- * List-append workload: transactions of RPUSH and LRANGE on lists in one slot, checked for strict
+ * List-append workload: transactions of RPUSH and LRANGE on a group of lists, checked for strict
  * serializability.
  *
  * <p>As in Jepsen's Redis-Raft test, a transaction has one to four steps and uses MULTI and EXEC if
  * it has more than one, and a list is retired after about a hundred appends. The lists of a group
- * share a hash tag; the groups are spread over several shards.
+ * share a hash tag unless any keys are allowed; the groups are spread over several shards.
  */
 public final class ListAppendWorkload implements Workload {
   private static final int GROUPS = 4;
@@ -39,6 +39,7 @@ public final class ListAppendWorkload implements Workload {
   private final Map<String, AtomicInteger> appends = new ConcurrentHashMap<>();
   private final Map<String, AtomicInteger> generations = new ConcurrentHashMap<>();
   private final Set<String> used = ConcurrentHashMap.newKeySet();
+  private boolean anyKeys;
 
   public ListAppendWorkload(String run, AtomicInteger processes) {
     this.run = run;
@@ -55,8 +56,14 @@ public final class ListAppendWorkload implements Workload {
     return 4;
   }
 
-  private String list(Random random) {
-    return "{" + run + ":append:" + random.nextInt(GROUPS) + "}:" + random.nextInt(LISTS_PER_GROUP);
+  @Override
+  public void allowAnyKeys() {
+    anyKeys = true;
+  }
+
+  private String group(Random random) {
+    String name = run + ":append:" + random.nextInt(GROUPS);
+    return anyKeys ? name : "{" + name + "}";
   }
 
   /** Returns the key of the current generation of this list. */
@@ -77,8 +84,7 @@ public final class ListAppendWorkload implements Workload {
   @Override
   public void step(ClientWorker worker) {
     Random random = worker.random();
-    String first = list(random);
-    String group = first.substring(0, first.indexOf('}') + 1);
+    String group = group(random);
     boolean readOnly = worker.isReadOnly();
     List<Transaction.Step> steps = new ArrayList<>();
     for (int i = random.nextInt(MAX_STEPS); i >= 0; i--) {

@@ -1,5 +1,9 @@
 package io.flotilla.chaos.workload;
 
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.OptionalInt;
+
 import io.flotilla.chaos.history.Completion;
 import io.flotilla.chaos.ledger.ErrorCategory;
 import io.flotilla.chaos.ledger.SlotClient;
@@ -24,9 +28,13 @@ import org.jspecify.annotations.Nullable;
  * <p>Completions follow the architecture's table: an error reply that guarantees that the command
  * was not executed is a {@link Completion.Fail}; any failure to get a reply after the first byte
  * was written is an {@link Completion.Info}, whatever the cause.
+ *
+ * <p>A plain client sends each slot's commands to a random node until one of them fails. A redirect
+ * throws an {@link AssertionError}, because a plain port must never send one.
  */
 public final class RawClient implements Closeable {
   private final List<InetSocketAddress> nodes;
+  private final OptionalInt plainDatabase;
   private final Duration timeout;
   private final Random random;
   private final Transcript transcript;
@@ -40,6 +48,21 @@ public final class RawClient implements Closeable {
    */
   public RawClient(
       List<InetSocketAddress> nodes, Duration timeout, Random random, Transcript transcript) {
+    this(nodes, OptionalInt.empty(), timeout, random, transcript);
+  }
+
+  /**
+   * Creates a client of either kind.
+   *
+   * @param plainDatabase the database to select if the nodes' addresses are those of plain ports
+   */
+  public RawClient(
+      List<InetSocketAddress> nodes,
+      OptionalInt plainDatabase,
+      Duration timeout,
+      Random random,
+      Transcript transcript) {
+    this.plainDatabase = plainDatabase;
     this.nodes = List.copyOf(nodes);
     this.timeout = timeout;
     this.random = random;
@@ -55,7 +78,12 @@ public final class RawClient implements Closeable {
    * Returns another client for the same nodes, for commands that the log checker does not model.
    */
   RawClient unrecorded() {
-    return new RawClient(nodes, timeout, random, new Transcript());
+    return new RawClient(nodes, plainDatabase, timeout, random, new Transcript());
+  }
+
+  /** The database of a plain client; empty for a cluster client. */
+  OptionalInt plainDatabase() {
+    return plainDatabase;
   }
 
   Transcript transcript() {
@@ -91,6 +119,32 @@ public final class RawClient implements Closeable {
     return exchange(key, lists(commands), true, connection -> transaction(connection, commands));
   }
 
+  /** Sends commands for one key in a single write, and returns the completion of each. */
+  List<Completion<RespValue>> pipeline(String key, List<String[]> commands) {
+    int slot = SlotClient.slotOf(key);
+    List<Completion<RespValue>> completions = new ArrayList<>();
+    long invoked = System.nanoTime();
+    Completion<RespValue> last =
+        execute(
+            presumedOwner(slot),
+            connection -> {
+              for (String[] command : commands) {
+                connection.write(command);
+              }
+              connection.flush();
+              while (completions.size() < commands.size() - 1) {
+                completions.add(classify(connection.read()));
+              }
+              return connection.read();
+            });
+    completions.addAll(Collections.nCopies(commands.size() - completions.size(), last));
+    for (int i = 0; i < commands.size(); i++) {
+      recordRequest(List.of(List.of(commands.get(i))), false, completions.get(i), invoked);
+    }
+    updateOwner(slot, last);
+    return completions;
+  }
+
   static List<List<String>> lists(List<String[]> commands) {
     return commands.stream().map(List::of).toList();
   }
@@ -104,11 +158,19 @@ public final class RawClient implements Closeable {
   Completion<RespValue> exchange(
       String key, List<List<String>> commands, boolean isTransaction, Exchange exchange) {
     int slot = SlotClient.slotOf(key);
-    InetSocketAddress node =
-        owners.computeIfAbsent(slot, s -> nodes.get(random.nextInt(nodes.size())));
+    InetSocketAddress node = presumedOwner(slot);
     long invoked = System.nanoTime();
     Completion<RespValue> completion = execute(node, exchange);
     recordRequest(commands, isTransaction, completion, invoked);
+    updateOwner(slot, completion);
+    return completion;
+  }
+
+  private InetSocketAddress presumedOwner(int slot) {
+    return owners.computeIfAbsent(slot, s -> nodes.get(random.nextInt(nodes.size())));
+  }
+
+  private void updateOwner(int slot, Completion<RespValue> completion) {
     String reason =
         switch (completion) {
           case Completion.Ok<RespValue> ok -> "";
@@ -120,7 +182,6 @@ public final class RawClient implements Closeable {
     } else if (!(completion instanceof Completion.Ok<RespValue>)) {
       owners.remove(slot);
     }
-    return completion;
   }
 
   private void recordRequest(
@@ -147,8 +208,16 @@ public final class RawClient implements Closeable {
       close(node);
       return new Completion.Info<>(node + ": " + e);
     }
+    return classify(reply);
+  }
+
+  private Completion<RespValue> classify(RespValue reply) {
     if (!(reply instanceof RespValue.Failure failure)) {
       return new Completion.Ok<>(reply);
+    }
+    if (plainDatabase.isPresent()
+        && (failure.text().startsWith("MOVED ") || failure.text().startsWith("ASK "))) {
+      throw new AssertionError("a plain port sent a redirect: " + failure.text());
     }
     return switch (ErrorCategory.of(failure.text())) {
       case MOVED, RETRYABLE -> new Completion.Fail<>(failure.text());
@@ -185,8 +254,23 @@ public final class RawClient implements Closeable {
     if (open == null) {
       open = RespConnection.open(node.getHostString(), node.getPort(), timeout);
       connections.put(node, open);
+      if (plainDatabase.orElse(0) != 0) {
+        select(node, open);
+      }
     }
     return open;
+  }
+
+  private void select(InetSocketAddress node, RespConnection connection) throws IOException {
+    try {
+      RespValue reply = connection.call("SELECT", Integer.toString(plainDatabase.orElseThrow()));
+      if (reply instanceof RespValue.Failure failure) {
+        throw new IOException("SELECT failed: " + failure.text());
+      }
+    } catch (IOException e) {
+      close(node);
+      throw e;
+    }
   }
 
   private void close(InetSocketAddress node) {

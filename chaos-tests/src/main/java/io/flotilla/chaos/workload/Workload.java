@@ -19,6 +19,9 @@ public interface Workload {
     return 2;
   }
 
+  /** Lets one transaction use keys of different slots. Call before the run. */
+  default void allowAnyKeys() {}
+
   /** Creates the initial state before the run, retrying until it succeeds. */
   default void setUp(ClientWorker worker) {}
 

@@ -16,6 +16,7 @@ public final class Workloads {
     all.put("register", RegisterWorkload::registers);
     all.put("watch", RegisterWorkload::watches);
     all.put("counter", CounterWorkload::new);
+    all.put("pipeline", PipelineWorkload::new);
     all.put("set", SetWorkload::new);
     all.put("queue", QueueWorkload::queues);
     all.put("blpop", QueueWorkload::blocking);

@@ -33,6 +33,7 @@ final class ContainerChaosTest {
     Plan plan =
         new Plan(
             true,
+            false,
             3,
             TIME,
             Faults.defaults(true),

@@ -54,7 +54,7 @@ final class SeededFaultTest {
 
   @Test
   void everyEditMatchesSourceExactlyOnce() throws IOException {
-    assertThat(SeededFault.all()).hasSize(21);
+    assertThat(SeededFault.all()).hasSize(24);
     List<SeededFault.Edit> edits =
         new ArrayList<>(InstrumentedBuilds.edits(EnumSet.allOf(Extra.class)));
     SeededFault.all().forEach(fault -> edits.addAll(fault.edits()));

@@ -199,7 +199,7 @@ final class CommittedLogCheckerTest {
     ByteArrayOutputStream batch = new ByteArrayOutputStream();
     batch.write(1);
     batch.write(new byte[28]);
-    batch.write(new byte[] {7, 9, 2}); // number, timestamp, two items
+    batch.write(new byte[] {7, 9, 3}); // number, timestamp, three items
     batch.write(new byte[] {3 << 1});
     block(batch, "RPUSH");
     block(batch, "x");
@@ -209,6 +209,12 @@ final class CommittedLogCheckerTest {
     batch.write(new byte[] {5, 2});
     block(batch, "INCR");
     block(batch, "n");
+    batch.write(new byte[] {0, 0, 1, 2, 40, 6, 4, 0, 1 << 1 | 1, 1}); // the same, forwarded
+    block(batch, "w");
+    batch.write(new byte[] {5, 2});
+    block(batch, "INCR");
+    block(batch, "n");
+    batch.write(2); // the watched key's database
     byte[] machine = field(1, batch.toByteArray());
     ByteArrayOutputStream body = new ByteArrayOutputStream();
     body.write(new byte[] {1 << 3, 2, 2 << 3, 77});
@@ -227,7 +233,8 @@ final class CommittedLogCheckerTest {
                 9,
                 List.of(
                     item("RPUSH x 1"),
-                    new LogRecords.Item(split("INCR n"), true, Map.of("w", -3L)))),
+                    new LogRecords.Item(split("INCR n"), true, Map.of("w", -3L)),
+ new LogRecords.Item(split("INCR n"), true, Map.of("w", -3L), new LogRecords.Forwarded(40, 6, 4, true, 2)))),
             new LogRecords.Entry(2, 78, 0, List.of()));
   }
 

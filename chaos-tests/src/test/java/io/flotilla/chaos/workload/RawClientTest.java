@@ -1,6 +1,9 @@
 package io.flotilla.chaos.workload;
 
+import java.util.OptionalInt;
+
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.flotilla.chaos.history.Completion;
 import io.flotilla.chaos.resp.RespValue;
@@ -99,6 +102,29 @@ final class RawClientTest {
       assertThat(send(server("-" + rejection + "\r\n", false)))
           .as(rejection)
           .isEqualTo(new Completion.Fail<RespValue>(rejection));
+    }
+  }
+
+  @Test
+  void redirectFromPlainPortIsViolation() throws IOException {
+    for (String redirect : List.of("MOVED 1 127.0.0.1:1", "ASK 1 127.0.0.1:1")) {
+      List<InetSocketAddress> node = List.of(server("-" + redirect + "\r\n", false));
+      try (RawClient client =
+          new RawClient(
+              node, OptionalInt.of(0), TestTimeouts.WAIT, new Random(1), new Transcript())) {
+        assertThatThrownBy(() -> client.send("GET", "k")).hasMessageContaining(redirect);
+      }
+    }
+  }
+
+  @Test
+  void eachPipelinedCommandHasItsOwnCompletion() throws IOException {
+    List<InetSocketAddress> node = List.of(server(":1\r\n-TRYAGAIN later\r\n", false));
+    String[] command = {"INCRBY", "k", "1"};
+    try (RawClient client = new RawClient(node, TestTimeouts.WAIT, new Random(1), new Transcript())) {
+      assertThat(client.pipeline("k", List.of(command, command)))
+          .containsExactly(
+              new Completion.Ok<>(new RespValue.Number(1)), new Completion.Fail<>("TRYAGAIN later"));
     }
   }
 

@@ -1,0 +1,88 @@
+package io.flotilla.chaos.witness;
+
+import io.flotilla.chaos.witness.LogRecords.Entry;
+import io.flotilla.chaos.witness.LogRecords.Forwarded;
+import io.flotilla.chaos.witness.LogRecords.Item;
+import io.flotilla.proto.log.OpenSender;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.function.BiPredicate;
+
+/**
+ * Removes the forwarded items that must not run from one group's log, without using product code.
+ *
+ * <p>An item runs if its sender is registered, its number is new and not below the sender's floor,
+ * the previous item of its run has run, and the group serves its slot. If the previous item is
+ * missing, a later copy may still run; every other outcome is final.
+ */
+final class ForwardedItems {
+  /** One process of a node. */
+  private static final class Sender {
+    final OpenSender process;
+
+    /** Whether each number with a final outcome has run. */
+    final Map<Long, Boolean> ran = new HashMap<>();
+
+    long floor;
+
+    Sender(OpenSender process) {
+      this.process = process;
+    }
+  }
+
+  private final Map<Long, Sender> senders = new HashMap<>();
+
+  private ForwardedItems() {}
+
+  /**
+   * Returns the log with only the items that run.
+   *
+   * @param isServed whether the group serves an item's slot when it applies an entry
+   */
+  static List<Entry> deduplicate(List<Entry> log, BiPredicate<Entry, Item> isServed) {
+    ForwardedItems state = new ForwardedItems();
+    List<Entry> result = new ArrayList<>();
+    for (Entry entry : log) {
+      state.register(entry);
+      List<Item> items = new ArrayList<>();
+      for (Item item : entry.items()) {
+        Forwarded header = item.forwarded();
+        if (header == null || state.runs(header, isServed.test(entry, item))) {
+          items.add(item);
+        }
+      }
+      result.add(
+          new Entry(entry.term(), entry.index(), entry.timestampMillis(), items, entry.move()));
+    }
+    return result;
+  }
+
+  private void register(Entry entry) {
+    OpenSender opened = entry.opened();
+    if (!opened.getNode().isEmpty()
+        && senders.values().stream().noneMatch(sender -> sender.process.equals(opened))) {
+      senders.values().removeIf(sender -> sender.process.getNode().equals(opened.getNode()));
+      senders.put(entry.index(), new Sender(opened));
+    }
+  }
+
+  private boolean runs(Forwarded header, boolean isServed) {
+    Sender sender = senders.get(header.sender());
+    if (sender == null) {
+      return false;
+    }
+    sender.floor = Math.max(sender.floor, header.floor());
+    long number = header.number();
+    if (number < sender.floor
+        || sender.ran.containsKey(number)
+        || (header.continuesRun() && !sender.ran.containsKey(number - 1))) {
+      return false;
+    }
+    boolean runs =
+        isServed && (!header.continuesRun() || sender.ran.getOrDefault(number - 1, false));
+    sender.ran.put(number, runs);
+    return runs;
+  }
+}

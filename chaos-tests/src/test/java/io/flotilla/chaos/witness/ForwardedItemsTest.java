@@ -1,0 +1,87 @@
+package io.flotilla.chaos.witness;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.flotilla.chaos.witness.LogRecords.Entry;
+import io.flotilla.chaos.witness.LogRecords.Forwarded;
+import io.flotilla.chaos.witness.LogRecords.Item;
+import io.flotilla.proto.log.MoveStep;
+import io.flotilla.proto.log.OpenSender;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.Test;
+
+/** Tests which copies of forwarded items the log checker expects to run. */
+final class ForwardedItemsTest {
+  private static final String UNSERVED = "unserved";
+
+  private final List<Entry> log = new ArrayList<>();
+
+  private long open(String node, long incarnation) {
+    OpenSender opened = OpenSender.newBuilder().setNode(node).setIncarnation(incarnation).build();
+    long index = log.size() + 1L;
+    log.add(new Entry(1, index, 0, List.of(), MoveStep.getDefaultInstance(), opened));
+    return index;
+  }
+
+  private void append(String key, long sender, long number, long floor, boolean continuesRun) {
+    Forwarded header = new Forwarded(sender, number, floor, continuesRun, 0);
+    Item item = new Item(List.of(List.of("RPOP", key)), false, Map.of(), header);
+    log.add(new Entry(1, log.size() + 1L, 0, List.of(item)));
+  }
+
+  private List<String> keysThatRun() {
+    return ForwardedItems.deduplicate(log, (entry, item) -> !item.firstKey().equals(UNSERVED))
+        .stream()
+        .flatMap(entry -> entry.items().stream())
+        .map(Item::firstKey)
+        .toList();
+  }
+
+  @Test
+  void onlyFirstCopyRunsAndNoneBelowFloor() {
+    long sender = open("a", 1);
+    append("first", sender, 1, 1, false);
+    append("copy", sender, 1, 1, false);
+    append("third", sender, 3, 3, false);
+    append("abandoned", sender, 2, 1, false);
+
+    assertThat(keysThatRun()).containsExactly("first", "third");
+  }
+
+  @Test
+  void itemAfterGapWaitsForLaterCopy() {
+    long sender = open("a", 1);
+    append("early", sender, 2, 1, true);
+    append("first", sender, 1, 1, false);
+    append("second", sender, 2, 1, true);
+
+    assertThat(keysThatRun()).containsExactly("first", "second");
+  }
+
+  @Test
+  void unservedSlotSkipsRestOfRunForGood() {
+    long sender = open("a", 1);
+    append(UNSERVED, sender, 1, 1, false);
+    append("rest", sender, 2, 1, true);
+    append("copy", sender, 1, 1, false);
+    append("next run", sender, 3, 1, false);
+
+    assertThat(keysThatRun()).containsExactly("next run");
+  }
+
+  @Test
+  void newProcessReplacesOnlyItsOwnNode() {
+    long old = open("a", 1);
+    long other = open("b", 1);
+    long repeated = open("b", 1);
+    long current = open("a", 2);
+    append("old", old, 1, 1, false);
+    append("other", other, 1, 1, false);
+    append("repeated", repeated, 2, 1, false);
+    append("current", current, 1, 1, false);
+
+    assertThat(keysThatRun()).containsExactly("other", "current");
+  }
+}
