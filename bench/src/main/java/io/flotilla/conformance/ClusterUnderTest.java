@@ -17,7 +17,8 @@ import java.util.stream.Stream;
  *
  * <p>The suite's client does not follow MOVED, so with one shard it connects to the leader. With
  * several shards it is patched to follow redirects and starts at any leader. Leaders must not
- * change, so the election timeout is longer than a busy host can stall a leader.
+ * change, so the election timeout is longer than a busy host can stall a leader. In plain mode the
+ * suite connects to a follower, so that every command is forwarded.
  */
 final class ClusterUnderTest implements ServerUnderTest {
 
@@ -34,25 +35,27 @@ final class ClusterUnderTest implements ServerUnderTest {
           "raft.election-max-millis=5000");
 
   private final Path directory;
+  private final Mode mode;
   private final int nodes;
   private final int firstPort;
 
   /** Shutdown hook that stops the nodes, which would otherwise outlive this process. */
   private final Thread shutdownHook = new Thread(this::stop, "stop-cluster");
 
-  private ClusterUnderTest(Path directory, int nodes, int firstPort) {
+  private ClusterUnderTest(Path directory, Mode mode, int nodes) {
     this.directory = directory;
     this.nodes = nodes;
-    this.firstPort = firstPort;
+    this.mode = mode;
+    this.firstPort = mode == Mode.PLAIN ? TestPorts.plainCluster(nodes) : TestPorts.cluster(nodes);
     Runtime.getRuntime().addShutdownHook(shutdownHook);
   }
 
-  static ClusterUnderTest start(Path work, int nodes, int shards) {
+  static ClusterUnderTest start(Path work, Mode mode, int nodes, int shards) {
     try {
       Files.createDirectories(work);
       ClusterUnderTest cluster =
           new ClusterUnderTest(
-              Files.createTempDirectory(work, "cluster-"), nodes, TestPorts.cluster(nodes));
+              Files.createTempDirectory(work, "cluster-"), mode, nodes);
       cluster.up(shards);
       return cluster;
     } catch (IOException e) {
@@ -65,6 +68,9 @@ final class ClusterUnderTest implements ServerUnderTest {
     args.addAll(List.of("--nodes", Integer.toString(nodes)));
     args.addAll(List.of("--port", Integer.toString(firstPort)));
     args.addAll(List.of("--timeout", TIMEOUT.toSeconds() + "s"));
+    if (mode == Mode.PLAIN) {
+      args.add("--plain");
+    }
     for (String setting : SETTINGS) {
       args.addAll(List.of("--set", setting));
     }
@@ -110,12 +116,21 @@ final class ClusterUnderTest implements ServerUnderTest {
     }
   }
 
+  @Override
+  public Endpoint endpoint() {
+    Endpoint leader = leader();
+    if (mode == Mode.CLUSTER) {
+      return leader;
+    }
+    int follower = (leader.port() - firstPort + 1) % nodes;
+    return new Endpoint(leader.host(), firstPort + TestPorts.PLAIN_OFFSET + follower);
+  }
+
   /**
    * Returns the leader for the key of the suite's pipelining test, which bypasses the suite's
    * client and so cannot follow redirects.
    */
-  @Override
-  public Endpoint leader() {
+  private Endpoint leader() {
     List<String> replies = new ArrayList<>();
     for (int node = 0; node < nodes; node++) {
       Endpoint endpoint = new Endpoint("127.0.0.1", firstPort + node);

@@ -86,6 +86,13 @@ public final class Main implements Callable<Integer> {
   private int shards;
 
   @Option(
+      names = "--plain",
+      description =
+          "Run the suite without cluster mode at a follower's plain port, and compare with a"
+              + " standalone Redis.")
+  private boolean plain;
+
+  @Option(
       names = "--server",
       paramLabel = "HOST:PORT",
       description = "Test a server that is already running, such as Redis in cluster mode.")
@@ -162,7 +169,10 @@ public final class Main implements Callable<Integer> {
 
   @Override
   public Integer call() {
-    Path logs = work.resolve("logs").toAbsolutePath();
+    if (plain && shards != 1) {
+      throw new ConformanceException("--plain runs on one shard; omit --shards");
+    }
+    Path logs = work.resolve("logs" + mode().suffix()).toAbsolutePath();
     Suite suite =
         new Suite(
             suiteDirectory.toAbsolutePath(),
@@ -174,12 +184,14 @@ public final class Main implements Callable<Integer> {
       runAgainstRedis(suite);
       return 0;
     }
-    SkipList always = SkipList.read(lists.resolve("skips.txt"));
+    SkipList always =
+        SkipList.read(lists.resolve("skips.txt"))
+            .and(SkipList.read(lists.resolve(mode().skipsFile())));
     SkipList skips =
         shards == 1 ? always : always.and(SkipList.read(lists.resolve("skips-several-shards.txt")));
     Path passingFile =
         lists.resolve(
-            "passing-" + version + (shards == 1 ? "" : "-" + shards + "-shards") + ".json");
+            "passing-" + version + (shards == 1 ? mode().suffix() : "-" + shards + "-shards") + ".json");
     NamesByUnit before = NamesByUnit.readOrNone(passingFile);
     SkipList timed = SkipList.read(lists.resolve("timing.txt"));
     SkipList inconclusive = fast ? timed : SkipList.NONE;
@@ -201,7 +213,7 @@ public final class Main implements Callable<Integer> {
       writeScore(score, version);
     }
     System.out.println(
-        "Exclusions in " + lists.resolve("skips.txt") + ": " + always.lines().size() + " lines");
+        "Exclusions in " + lists + ": " + always.lines().size() + " lines");
     if (before.size() == 0) {
       System.out.println("Cannot check for regressions: " + passingFile + " does not exist.");
     } else {
@@ -217,6 +229,10 @@ public final class Main implements Callable<Integer> {
     return regressions > 0 && !update ? 1 : 0;
   }
 
+  private Mode mode() {
+    return plain ? Mode.PLAIN : Mode.CLUSTER;
+  }
+
   private List<String> chooseUnits(SkipList timed) {
     if (!units.isEmpty()) {
       return units;
@@ -230,19 +246,19 @@ public final class Main implements Callable<Integer> {
   private ServerUnderTest startServer() {
     String address = server;
     return address == null
-        ? ClusterUnderTest.start(work, nodes, shards)
+        ? ClusterUnderTest.start(work, mode(), nodes, shards)
         : () -> Endpoint.parse(address);
   }
 
   /** Returns the committed list of tests that pass on real Redis. */
   private Path referenceFile(String version) {
-    return lists.resolve("redis-" + version + ".json");
+    return lists.resolve("redis-" + version + mode().suffix() + ".json");
   }
 
   private void runAgainstRedis(Suite suite) {
     Path file = referenceFile(suite.version());
     for (String unit : units.isEmpty() ? Units.ALL : units) {
-      try (Servers servers = new Servers(() -> RedisUnderTest.start(work))) {
+      try (Servers servers = new Servers(() -> RedisUnderTest.start(work, mode()))) {
         NamesByUnit before = NamesByUnit.readOrNone(file);
         UnitResult result = suite.runUnit(unit, servers, List.of());
         report(result, before, SkipList.NONE);
@@ -274,9 +290,13 @@ public final class Main implements Callable<Integer> {
   }
 
   private List<String> suiteCommand() {
+    if (plain) {
+      return List.of("./runtest");
+    }
+    String followMoved = lists.resolve("follow-moved.tcl").toAbsolutePath().toString();
     return shards == 1
-        ? List.of("./runtest")
-        : List.of("tclsh", lists.resolve("follow-moved.tcl").toAbsolutePath().toString());
+        ? List.of("./runtest", "--cluster-mode")
+        : List.of("tclsh", followMoved, "--cluster-mode");
   }
 
   private static int total(
@@ -378,12 +398,18 @@ public final class Main implements Callable<Integer> {
 
   /** Saves the score and regenerates the reference page and the README summary. */
   private void writeScore(Score score, String version) {
-    Path file = lists.resolve("score-" + version + ".json");
+    Path file = lists.resolve("score-" + version + mode().suffix() + ".json");
     Scores scores =
         (Files.exists(file) ? Scores.read(file) : new Scores(version, new TreeMap<>()))
             .with(shards, score);
     scores.write(file);
-    Path page = lists.resolve("../../docs/reference/conformance.md").normalize();
+    Path page =
+        lists.resolve("../../docs/reference/conformance" + mode().suffix() + ".md").normalize();
+    if (plain) {
+      scores.writePlainPage(page);
+      System.out.println("Updated " + file + " and " + page);
+      return;
+    }
     scores.writePages(page, lists.resolve("../../README.md").normalize());
     System.out.println("Updated " + file + ", " + page + " and the README");
   }
@@ -417,7 +443,7 @@ public final class Main implements Callable<Integer> {
     root.put("failed", total(unitResults, UnitResult::failedCount));
     root.put("skipped", total(unitResults, UnitResult::skippedCount));
     try {
-      Path results = work.resolve("results.json");
+      Path results = work.resolve("results" + mode().suffix() + ".json");
       Files.writeString(results, root.toPrettyString() + "\n", StandardCharsets.UTF_8);
       System.out.println("\nResults written to " + results);
     } catch (IOException e) {

@@ -7,8 +7,8 @@ import java.nio.file.Path;
 import java.time.Duration;
 
 /**
- * A real redis-server running as a single-node cluster. It is the baseline for which tests can
- * pass.
+ * A real redis-server, standalone or as a single-node cluster. It is the baseline for which tests
+ * can pass.
  */
 final class RedisUnderTest implements ServerUnderTest {
   /** A new master starts serving after two seconds. */
@@ -25,7 +25,7 @@ final class RedisUnderTest implements ServerUnderTest {
     Runtime.getRuntime().addShutdownHook(new Thread(this::close, "stop-redis"));
   }
 
-  static RedisUnderTest start(Path work) {
+  static RedisUnderTest start(Path work, Mode mode) {
     Endpoint endpoint = new Endpoint("127.0.0.1", TestPorts.one());
     try {
       Path directory = Files.createTempDirectory(Files.createDirectories(work), "redis-");
@@ -34,12 +34,12 @@ final class RedisUnderTest implements ServerUnderTest {
           """
           bind 127.0.0.1
           port %s
-          cluster-enabled yes
+          cluster-enabled %s
           cluster-port %s
           enable-debug-command yes
           save ""
           """
-              .formatted(endpoint.port(), TestPorts.one()));
+              .formatted(endpoint.port(), mode == Mode.CLUSTER ? "yes" : "no", TestPorts.one()));
       Path log = directory.resolve("redis.log");
       RedisUnderTest redis =
           new RedisUnderTest(
@@ -54,7 +54,9 @@ final class RedisUnderTest implements ServerUnderTest {
         if (System.nanoTime() - startNanos > TIMEOUT.toNanos()) {
           throw new ConformanceException("redis-server did not become ready; see " + log);
         }
-        String unused = endpoint.call("CLUSTER ADDSLOTSRANGE 0 16383");
+        if (mode == Mode.CLUSTER) {
+          String unused = endpoint.call("CLUSTER ADDSLOTSRANGE 0 16383");
+        }
         Thread.sleep(PAUSE);
       }
       return redis;
@@ -67,7 +69,7 @@ final class RedisUnderTest implements ServerUnderTest {
   }
 
   @Override
-  public Endpoint leader() {
+  public Endpoint endpoint() {
     return endpoint;
   }
 

@@ -27,7 +27,7 @@ final class Servers implements AutoCloseable {
     }
     if (shared == null) {
       shared = start.get();
-      sharedEndpoint = shared.leader();
+      sharedEndpoint = shared.endpoint();
     }
     Endpoint endpoint = Objects.requireNonNull(sharedEndpoint);
     return () -> endpoint;

@@ -27,10 +27,9 @@ import java.util.regex.Pattern;
  * #MAX_RUNS} times.
  */
 final class Suite {
-  /** Suite options that select the tests applicable to an external server in cluster mode. */
+  /** Suite options that select the tests applicable to an external server. */
   private static final List<String> OPTIONS =
       List.of(
-          "--cluster-mode",
           "--ignore-encoding",
           "--ignore-digest",
           "--durable",
@@ -96,7 +95,7 @@ final class Suite {
       long startNanos = System.nanoTime();
       SuiteOutput output;
       try (ServerUnderTest server = servers.forRunOf(result.unit())) {
-        output = SuiteOutput.of(runOnce(result.unit(), server.leader(), names, runs));
+        output = SuiteOutput.of(runOnce(result.unit(), server.endpoint(), names, runs));
       }
       result.add(output, excluded, (System.nanoTime() - startNanos) / 1e9);
       String culprit = culprit(output);
