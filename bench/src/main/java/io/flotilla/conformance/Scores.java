@@ -169,8 +169,7 @@ record Scores(String version, SortedMap<Integer, Score> byShards) {
             "as a single-node cluster. Both runs use the tags that apply to an external server.")
         .append(" A test that is not reached counts as failed. Exclusion reasons come from\n")
         .append("[skips.txt](../../bench/conformance/skips.txt) and")
-        .append(" [skips-cluster.txt](../../bench/conformance/skips-cluster.txt).\n")
-        .append("The plain port has [its own results](conformance-plain.md).\n");
+        .append(" [skips-cluster.txt](../../bench/conformance/skips-cluster.txt).\n");
     byShards.forEach((shards, score) -> addScore(page, shards, score));
     return page.toString();
   }
