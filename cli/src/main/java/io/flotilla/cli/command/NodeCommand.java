@@ -112,6 +112,8 @@ public final class NodeCommand {
           .row("version", identity.getVersion())
           .row("feature level", identity.getFeatureLevel())
           .row("client", CellFormat.endpoint(identity.hasClient(), identity.getClient()))
+          .row("plain", CellFormat.endpoint(identity.hasPlain(), identity.getPlain()))
+          .row("sentinel", CellFormat.endpoint(identity.hasSentinel(), identity.getSentinel()))
           .row("raft", CellFormat.endpoint(identity.hasRaft(), identity.getRaft()))
           .row("peer", CellFormat.endpoint(identity.hasPeer(), identity.getPeer()))
           .row("admin", CellFormat.endpoint(identity.hasAdmin(), identity.getAdmin()))

@@ -1,5 +1,10 @@
 package io.flotilla.cli.command;
 
+import io.flotilla.cli.client.HostPort;
+import io.flotilla.cli.local.PlainUrls;
+import io.flotilla.proto.admin.GetConfigRequest;
+import io.flotilla.proto.admin.NodeStatus;
+
 import io.flotilla.cli.client.AdminSession;
 import io.flotilla.cli.client.CliContext;
 import io.flotilla.cli.client.CliException;
@@ -54,7 +59,8 @@ import tools.jackson.databind.node.ObjectNode;
       "Run it again to start stopped nodes with their existing data, or with a larger"
           + " --nodes to add nodes.",
       "Node i (from 0) listens on P+i for clients, P+100+i for Raft, P+200+i for"
-          + " peers, P+300+i for admin and P+400+i for HTTP."
+          + " peers, P+300+i for admin and P+400+i for HTTP. With --plain, it also listens"
+ + " on P+500+i for plain clients and P+600+i for Sentinel clients."
     })
 public final class UpCommand implements Callable<Integer> {
   private static final Duration DEFAULT_TIMEOUT = Duration.ofSeconds(60);
@@ -74,6 +80,12 @@ public final class UpCommand implements Callable<Integer> {
    */
   private static final Duration UNJOINED_TIMEOUT = Duration.ofSeconds(5);
 
+  /** How long a node may take to stop when it is restarted; well above its own drain timeouts. */
+  private static final Duration STOP_TIMEOUT = Duration.ofSeconds(30);
+
+  /** The feature level from which plain clients are served. */
+  private static final int PLAIN_CLIENTS_LEVEL = 3;
+
   private static final int TAIL_LINES = 15;
 
   /** A node that is retired or crashes at startup logs that within this many final lines. */
@@ -90,7 +102,7 @@ public final class UpCommand implements Callable<Integer> {
   @Option(
       names = "--shards",
       paramLabel = "M",
-      description = "Number of shards. Default: one per node.")
+      description = "Number of shards. Default: one per node, or one with --plain.")
   private @Nullable Integer shards;
 
   @Option(
@@ -105,6 +117,13 @@ public final class UpCommand implements Callable<Integer> {
       description =
           "Client port of the first node. Default: " + LocalClusterPlan.DEFAULT_PORT + ".")
   private @Nullable Integer port;
+
+  @Option(
+      names = "--plain",
+      description =
+          "Give every node a port that behaves like one standalone Redis, and a Sentinel port. In an"
+              + " existing cluster, running nodes are restarted one at a time. Later runs keep the ports.")
+  private boolean plain;
 
   @Option(
       names = "--dir",
@@ -152,6 +171,9 @@ public final class UpCommand implements Callable<Integer> {
       LocalClusterPlan saved = cluster.read();
       boolean fresh = saved == null;
       LocalClusterPlan plan = saved == null ? newPlan() : checkNoConflicts(saved, cluster);
+      if (plain && !plan.hasPlainPorts()) {
+        plan = addPlainPorts(cluster, plan);
+      }
       List<Running> running = startMissing(launcher, cluster, plan, fresh);
       List<Running> exited = new ArrayList<>(awaitServing(cluster, running, fresh));
       if (running.removeAll(exited.stream().filter(r -> wasRemoved(cluster, r.node)).toList())) {
@@ -160,6 +182,12 @@ public final class UpCommand implements Callable<Integer> {
             new LocalClusterPlan(
                 running.stream().map(Running::node).toList(), plan.shards(), plan.replicas());
         cluster.change(plan, List.of());
+      }
+      for (int i = 0; plain && i < running.size() && exited.isEmpty(); i++) {
+        if (!statusOf(running.get(i).node).hasSentinel()) {
+          running.set(i, restart(launcher, cluster, running.get(i)));
+          exited = awaitServing(cluster, running, false);
+        }
       }
       if (nodes != null && nodes > running.size() && exited.isEmpty()) {
         plan = grown(cluster, plan, nodes);
@@ -204,6 +232,45 @@ public final class UpCommand implements Callable<Integer> {
               : new Running(node, process, false));
     }
     return running;
+  }
+
+  /** Adds the ports of {@code --plain} to the files of an existing cluster. */
+  private static LocalClusterPlan addPlainPorts(LocalCluster cluster, LocalClusterPlan existing) {
+    LocalClusterPlan plan;
+    try {
+      plan = existing.withPlainPorts();
+    } catch (IllegalArgumentException e) {
+      throw new CliException(ExitCode.USAGE, "bad-plan", e.getMessage() + ".", e);
+    }
+    rejectTakenPorts(Ports.plainPortsInUse(plan.nodes()), "Stop that process, or omit --plain.");
+    cluster.addPlainPorts(plan);
+    return plan;
+  }
+
+  /** Stops a node gracefully and starts it again, so that it reads its configuration. */
+  private Running restart(Path launcher, LocalCluster cluster, Running old) throws InterruptedException {
+    old.process.destroy();
+    long deadline = System.nanoTime() + STOP_TIMEOUT.toNanos();
+    while (NodeProcess.isRunning(old.process, cluster.configurationOf(old.node))) {
+      if (System.nanoTime() - deadline > 0) {
+        throw new CliException(
+            ExitCode.LOCAL_FAILURE,
+            "not-stopped",
+            old.node.name() + " did not stop for its restart. See " + cluster.logOf(old.node)
+                + ", then run this command again.");
+      }
+      TimeUnit.NANOSECONDS.sleep(POLL.toNanos());
+    }
+    rejectTakenPorts(Ports.inUseAfterWait(List.of(old.node)), "Stop that process, then run this command again.");
+    return new Running(old.node, start(launcher, cluster, old.node), true);
+  }
+
+  /** Returns the node's last known status, which is empty if it is not a member. */
+  private NodeStatus statusOf(NodePlan node) {
+    return lastStatus.getNodesList().stream()
+        .filter(each -> each.getName().equals(node.name()))
+        .findAny()
+        .orElse(NodeStatus.getDefaultInstance());
   }
 
   private boolean isMember(NodePlan node) {
@@ -274,12 +341,12 @@ public final class UpCommand implements Callable<Integer> {
       LocalClusterPlan plan =
           LocalClusterPlan.of(
               nodes == null ? LocalClusterPlan.DEFAULT_NODES : nodes,
-              shards == null ? 0 : shards,
+              shards != null ? shards : plain ? 1 : 0,
               replicas == null ? 0 : replicas,
               port == null ? LocalClusterPlan.DEFAULT_PORT : port);
       // Validate --set before anything is written.
       plan.configurationOf(plan.nodes().getFirst(), Path.of("data"), settings);
-      return plan;
+      return plain ? plan.withPlainPorts() : plan;
     } catch (IllegalArgumentException e) {
       throw new CliException(ExitCode.USAGE, "bad-plan", e.getMessage() + ".", e);
     }
@@ -326,17 +393,19 @@ public final class UpCommand implements Callable<Integer> {
   private static void requireFreePorts(List<NodePlan> nodes, LocalClusterPlan plan, boolean fresh)
       throws InterruptedException {
     // An existing cluster's own nodes may still be exiting.
-    List<String> taken = fresh ? Ports.inUse(nodes) : Ports.inUseAfterWait(nodes);
+    rejectTakenPorts(
+        fresh ? Ports.inUse(nodes) : Ports.inUseAfterWait(nodes),
+        fresh
+            ? "Choose a different base port with --port (currently " + plan.port() + ")."
+            : "Stop that process; this cluster's ports are recorded in its data directory.");
+  }
+
+  private static void rejectTakenPorts(List<String> taken, String remedy) {
     if (!taken.isEmpty()) {
       throw new CliException(
           ExitCode.LOCAL_FAILURE,
           "port-in-use",
-          "Already in use by another process: "
-              + String.join(", ", taken)
-              + ". "
-              + (fresh
-                  ? "Choose a different base port with --port (currently " + plan.port() + ")."
-                  : "Stop that process; this cluster's ports are recorded in its data directory."));
+          "Already in use by another process: " + String.join(", ", taken) + ". " + remedy);
     }
   }
 
@@ -486,7 +555,8 @@ public final class UpCommand implements Callable<Integer> {
         if (firstServing == null) {
           firstServing = status;
         }
-        return Readiness.replaying(status, firstServing, names);
+        List<String> replaying = Readiness.replaying(status, firstServing, names);
+        return replaying.isEmpty() ? closedPlainPorts(alive) : replaying;
       } catch (CliException e) {
         if (e.reason().equals("unauthenticated")) {
           throw e;
@@ -494,6 +564,21 @@ public final class UpCommand implements Callable<Integer> {
         close();
         return List.of(e.userMessage());
       }
+    }
+
+    /** These ports open last. Only those that a node has at its planned address are checked. */
+    private List<String> closedPlainPorts(List<Running> alive) {
+      return alive.stream()
+          .map(Running::node)
+          .filter(node ->
+              isClosed(node, node.plain(), statusOf(node).getPlain().getPort())
+                  || isClosed(node, node.sentinel(), statusOf(node).getSentinel().getPort()))
+          .map(node -> node.name() + " is not listening for plain or Sentinel clients yet")
+          .toList();
+    }
+
+    private static boolean isClosed(NodePlan node, int plannedPort, int actualPort) {
+      return plannedPort != 0 && plannedPort == actualPort && !Ports.isOpen(new HostPort(node.host(), plannedPort));
     }
 
     private boolean isUnjoined(NodePlan node) {
@@ -555,12 +640,15 @@ public final class UpCommand implements Callable<Integer> {
       List<Running> exited,
       long tookMillis) {
     int shards = lastStatus.getShardsCount() > 0 ? lastStatus.getShardsCount() : plan.shards();
+    PlainUrls urls = plainUrls(running.stream().filter(r -> !exited.contains(r)).toList());
     if (output.json()) {
       ObjectNode root = JsonNodeFactory.instance.objectNode();
       root.put("directory", cluster.directory().toString());
       root.put("shards", shards);
       root.put("replicas", plan.replicas());
       root.put("took_millis", tookMillis);
+      root.put("plain_url", urls.plain().isEmpty() ? null : urls.plain());
+      root.put("sentinel_url", urls.sentinel().isEmpty() ? null : urls.sentinel());
       ArrayNode nodes = root.putArray("nodes");
       for (Running r : running) {
         ObjectNode node = nodes.addObject();
@@ -571,6 +659,9 @@ public final class UpCommand implements Callable<Integer> {
         node.put("client", r.node.clientEndpoint().toString());
         node.put("admin", r.node.adminEndpoint().toString());
         node.put("http", r.node.httpEndpoint().toString());
+        NodeStatus status = statusOf(r.node);
+        node.put("plain", status.hasPlain() ? HostPort.of(status.getPlain()).toString() : null);
+        node.put("sentinel", status.hasSentinel() ? HostPort.of(status.getSentinel()).toString() : null);
         node.put("log", cluster.logOf(r.node).toString());
       }
       output.print(context, root);
@@ -602,8 +693,38 @@ public final class UpCommand implements Callable<Integer> {
     context
         .out()
         .printf(
-            "%nCluster ready: %d nodes, %d shards (%.1f s). Connect with: redis-cli -c -p %d%n",
-            running.size() - exited.size(), shards, tookMillis / 1000.0, plan.port());
+            "%nCluster ready: %d nodes, %d %s (%.1f s). Connect with: redis-cli -c -p %d%n",
+            running.size() - exited.size(), shards, shards == 1 ? "shard" : "shards", tookMillis / 1000.0, plan.port());
+    printPlainUrls(urls, shards);
     context.out().flush();
+  }
+
+  private PlainUrls plainUrls(List<Running> alive) {
+    String masterName = "";
+    List<NodePlan> sentinels =
+        alive.stream().map(Running::node).filter(node -> statusOf(node).hasSentinel()).toList();
+    if (!sentinels.isEmpty()) {
+      GetConfigRequest request = GetConfigRequest.newBuilder().setPattern("sentinel.names").build();
+      try (AdminSession session = open(sentinels, ReadinessProbe.RPC_TIMEOUT)) {
+        masterName = session.query(s -> s.getConfig(request)).getSettings(0).getValue().split(",", -1)[0];
+      }
+    }
+    return PlainUrls.of(lastStatus.getNodesList(), masterName);
+  }
+
+  private void printPlainUrls(PlainUrls urls, int shards) {
+    if (urls.plain().isEmpty()) {
+      return;
+    }
+    context.out().println("Plain clients:    " + urls.plain());
+    if (!urls.sentinel().isEmpty()) {
+      context.out().println("Sentinel clients: " + urls.sentinel());
+    }
+    if (lastStatus.getFeatureLevel() < PLAIN_CLIENTS_LEVEL) {
+      context.out().println("These ports serve no commands until you run `flotilla upgrade finalize`.");
+    } else if (lastStatus.getShardsList().stream().filter(shard -> shard.getSlotCount() > 0).count() > 1) {
+      context.out().println("With " + shards + " shards, keys used together in database 0 must share a hash slot."
+          + " Databases 1 to 15 have no such rule.");
+    }
   }
 }

@@ -1,5 +1,7 @@
 package io.flotilla.cli.local;
 
+import java.util.regex.Pattern;
+
 import io.flotilla.cli.client.HostPort;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -11,7 +13,7 @@ import java.util.function.Predicate;
  * side effects and does not inspect the host.
  *
  * <p>Node i (from 0) listens on P + i for clients, P + 100 + i for Raft, P + 200 + i for peers, P +
- * 300 + i for admin calls and P + 400 + i for HTTP. With the default of 7000, all ports stay below
+ * 300 + i for admin calls and P + 400 + i for HTTP; with {@code --plain} also on P + 500 + i for plain clients and P + 600 + i for Sentinel clients. With the default of 7000, all ports stay below
  * 32768, where Linux's ephemeral range starts and a port might already be taken.
  */
 public record LocalClusterPlan(List<NodePlan> nodes, int shards, int replicas) {
@@ -57,14 +59,7 @@ public record LocalClusterPlan(List<NodePlan> nodes, int shards, int replicas) {
               + ": each replica of a shard needs its own node");
     }
     int highest = port + (NodePlan.portNames().size() - 1) * PORT_STRIDE + nodes - 1;
-    if (port < 1 || highest > 65_535) {
-      throw new IllegalArgumentException(
-          "--port "
-              + port
-              + " requires ports up to "
-              + highest
-              + ", but ports must be between 1 and 65535");
-    }
+    requireValidPorts(port, highest);
     List<NodePlan> list = new ArrayList<>();
     for (int i = 0; i < nodes; i++) {
       int first = port + i;
@@ -82,6 +77,45 @@ public record LocalClusterPlan(List<NodePlan> nodes, int shards, int replicas) {
         list, shards == 0 ? nodes : shards, replicas == 0 ? Math.min(3, nodes) : replicas);
   }
 
+  private static void requireValidPorts(int port, int highest) {
+    if (port < 1 || highest > 65_535) {
+      throw new IllegalArgumentException(
+          "--port " + port + " requires ports up to " + highest + ", but ports must be between 1 and 65535");
+    }
+  }
+
+  /** Whether the nodes have plain ports and Sentinel ports. */
+  public boolean hasPlainPorts() {
+    return nodes.getFirst().plain() != 0;
+  }
+
+  /** Returns the plan with a plain port and a Sentinel port on every node. */
+  public LocalClusterPlan withPlainPorts() {
+    List<NodePlan> all =
+        nodes.stream()
+            .map(node ->
+                new NodePlan(
+                    node.name(), node.host(), node.client(), node.raft(), node.peer(), node.admin(), node.http(),
+                    node.client() + 5 * PORT_STRIDE,
+                    node.client() + 6 * PORT_STRIDE))
+            .toList();
+    requireValidPorts(port(), all.stream().mapToInt(NodePlan::sentinel).max().orElseThrow());
+    return new LocalClusterPlan(all, shards, replicas);
+  }
+
+  /** Appends the node's plain and Sentinel ports to a configuration, unless it sets them already. */
+  static String configurationWithPlainPorts(String yaml, NodePlan node) {
+    StringBuilder result = new StringBuilder(yaml.endsWith("\n") ? yaml : yaml + "\n");
+    node.plainPorts()
+        .forEach((listener, port) -> {
+          if (!Pattern.compile("(?m)^(listen\\.|[ \\t]+|listen:.*\\b)" + listener + ":").matcher(yaml).find()) {
+            String address = new HostPort(node.host(), port).toString();
+            result.append("listen.").append(listener).append(": ").append(quoted(address)).append('\n');
+          }
+        });
+    return result.toString();
+  }
+
   /** Returns the plan extended to {@code count} nodes. New nodes get the next unused names. */
   public LocalClusterPlan grownTo(int count, Predicate<NodePlan> taken) {
     List<NodePlan> all = new ArrayList<>(nodes);
@@ -92,7 +126,8 @@ public record LocalClusterPlan(List<NodePlan> nodes, int shards, int replicas) {
         all.add(next);
       }
     }
-    return new LocalClusterPlan(all, shards, replicas);
+    LocalClusterPlan grown = new LocalClusterPlan(all, shards, replicas);
+    return hasPlainPorts() ? grown.withPlainPorts() : grown;
   }
 
   /**

@@ -1,5 +1,8 @@
 package io.flotilla.cli.local;
 
+import java.util.Map;
+import java.util.function.Function;
+
 import io.flotilla.cli.client.HostPort;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -33,9 +36,13 @@ public final class Ports {
 
   /** Describes each port of these nodes that is already in use. */
   public static List<String> inUse(List<NodePlan> nodes) {
+    return inUse(nodes, NodePlan::ports);
+  }
+
+  private static List<String> inUse(List<NodePlan> nodes, Function<NodePlan, Map<String, Integer>> ports) {
     List<String> problems = new ArrayList<>();
     for (NodePlan node : nodes) {
-      node.ports()
+      ports.apply(node)
           .forEach((listener, port) -> {
             if (!isFree(node.host(), port)) {
               problems.add("port " + port + " (" + listener + " of " + node.name() + ")");
@@ -60,6 +67,11 @@ public final class Ports {
       inUse = inUse(nodes);
     }
     return inUse;
+  }
+
+  /** Describes each plain or Sentinel port of these nodes that is already in use. */
+  public static List<String> plainPortsInUse(List<NodePlan> nodes) {
+    return inUse(nodes, NodePlan::plainPorts);
   }
 
   private static boolean isFree(String host, int port) {

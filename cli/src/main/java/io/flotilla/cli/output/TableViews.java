@@ -110,6 +110,14 @@ public final class TableViews {
     if (zones) {
       table.column("ZONE", 4);
     }
+    boolean plainPorts = nodes.stream().anyMatch(NodeStatus::hasPlain);
+    if (plainPorts) {
+      table.column("PLAIN", 1);
+    }
+    boolean sentinels = nodes.stream().anyMatch(NodeStatus::hasSentinel);
+    if (sentinels) {
+      table.column("SENTINEL", 5);
+    }
     for (NodeStatus node : nodes.stream().sorted(BY_NAME).toList()) {
       boolean known = node.getReachable();
       List<Object> cells =
@@ -134,6 +142,12 @@ public final class TableViews {
                   CellFormat.orDash(node.getVersion())));
       if (zones) {
         cells.add(CellFormat.orDash(node.getZone()));
+      }
+      if (plainPorts) {
+        cells.add(CellFormat.endpoint(node.hasPlain(), node.getPlain()));
+      }
+      if (sentinels) {
+        cells.add(CellFormat.endpoint(node.hasSentinel(), node.getSentinel()));
       }
       table.row(cells.toArray());
     }

@@ -100,4 +100,14 @@ final class LocalClusterPlanTest {
         .endsWith("7403'\nadmin:\n  token-file: '/t'\n")
         .doesNotContain("members", "/old");
   }
+
+  @Test
+  void addedNodesGetPlainPortsToo() {
+    LocalClusterPlan grown = LocalClusterPlan.of(2, 1, 0, 7000).withPlainPorts().grownTo(3, node -> false);
+
+    assertThat(grown.nodes().getLast())
+        .isEqualTo(new NodePlan("n3", "127.0.0.1", 7002, 7102, 7202, 7302, 7402, 7502, 7602));
+    assertThatThrownBy(() -> LocalClusterPlan.of(3, 0, 0, 65_000).withPlainPorts())
+        .hasMessageContaining("requires ports up to 65602");
+  }
 }

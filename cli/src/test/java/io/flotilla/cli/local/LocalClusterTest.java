@@ -59,4 +59,22 @@ final class LocalClusterTest {
     }
     cluster.lock().close();
   }
+
+  @Test
+  void plainPortsAreAddedOnceAndKeepEditedSettings() throws IOException {
+    LocalClusterPlan plan = LocalClusterPlan.of(2, 0, 0, 7000);
+    LocalCluster cluster = LocalCluster.at(directory);
+    cluster.create(plan, List.of("sentinel.names=cache"));
+    Path edited = cluster.configurationOf(plan.nodes().getLast());
+    Files.writeString(edited, Files.readString(edited) + "listen.plain: 127.0.0.1:6380");
+
+    cluster.addPlainPorts(plan.withPlainPorts());
+    cluster.addPlainPorts(plan.withPlainPorts());
+
+    assertThat(cluster.read()).isEqualTo(plan.withPlainPorts());
+    assertThat(cluster.configurationOf(plan.nodes().getFirst()))
+        .content()
+        .endsWith("'cache'\nlisten.plain: '127.0.0.1:7500'\nlisten.sentinel: '127.0.0.1:7600'\n");
+    assertThat(edited).content().endsWith("listen.plain: 127.0.0.1:6380\nlisten.sentinel: '127.0.0.1:7601'\n");
+  }
 }

@@ -218,6 +218,13 @@ final class ClusterStatuses {
         .setMetadataVoter(node.getMetadataVoter())
         .clearLeads()
         .clearReplicaOf();
+    // A node reports these two ports itself, because the metadata has them only from level 3 on.
+    if (response == null && node.hasPlain()) {
+      b.setPlain(endpoint(node.getPlain()));
+    }
+    if (response == null && node.hasSentinel()) {
+      b.setSentinel(endpoint(node.getSentinel()));
+    }
     for (Shard shard : state.getShardsList()) {
       if (shard.getReplicasList().contains(node.getId())) {
         b.addReplicaOf(shard.getNumber());

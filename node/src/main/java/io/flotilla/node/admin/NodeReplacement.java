@@ -1,5 +1,7 @@
 package io.flotilla.node.admin;
 
+import io.flotilla.node.metadata.NodeRecords;
+
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.consensus.ShardLog.LeaderHint;
 import io.flotilla.node.metadata.ClusterView;
@@ -213,7 +215,7 @@ final class NodeReplacement {
               + " is already a member: use 'flotilla node remove' to move a node's replicas to"
               + " the others");
     }
-    register(greeting.getNode(), oldId);
+    register(NodeRecords.atLevel(greeting.getNode(), state.get().getFeatureLevel()), oldId);
     report(
         ReplaceNodeState.REPLACE_NODE_STATE_REGISTERED, newId, -1, "the new node's id is " + newId);
     adopt(admin, newId);

@@ -1,5 +1,7 @@
 package io.flotilla.node.admin;
 
+import io.flotilla.node.metadata.NodeRecords;
+
 import io.flotilla.node.config.ConfigKeys;
 import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.node.metadata.MetadataRpc;
@@ -165,6 +167,6 @@ final class TopologyChangeHandler {
               + greeting.getClusterId()
               + ": start it with an empty directory and without cluster.members");
     }
-    return greeting.getNode();
+    return NodeRecords.atLevel(greeting.getNode(), state.getFeatureLevel());
   }
 }

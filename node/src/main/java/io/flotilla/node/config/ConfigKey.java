@@ -62,6 +62,11 @@ public final class ConfigKey<T> {
         name, List.of(alias), type, defaultValue, description, rationale, list, parser);
   }
 
+  /** Returns the same setting with another default, written as in an environment variable. */
+  ConfigKey<T> withDefault(String text) {
+    return new ConfigKey<>(name, aliases, type, text, description, rationale, list, parser);
+  }
+
   /** Describes the allowed values for the reference page, such as "1 to 8" or "links or grpc". */
   public String type() {
     return type;

@@ -104,6 +104,15 @@ public final class ConfigKeys {
                   + " settings and limits of the client port.",
               "Off by default, because an upgrade must not open a port."));
 
+  public static final ConfigKey<List<HostPort>> LISTEN_SENTINEL =
+      key(
+          ConfigKey.optionalEndpoint(
+              "listen.sentinel",
+              "Listen address for clients that ask Redis Sentinel for their server. It names a"
+                  + " node's plain port as the master, and requires `listen.plain`.",
+              "Off by default. Sentinel's standard port, 26379, is the default of `listen.peer`,"
+                  + " so the examples use 26380."));
+
   public static final ConfigKey<HostPort> LISTEN_RAFT =
       key(
           ConfigKey.endpoint(
@@ -141,6 +150,10 @@ public final class ConfigKeys {
 
   public static final ConfigKey<List<HostPort>> ADVERTISE_CLIENT =
       key(advertised("client", "Redis clients"));
+  public static final ConfigKey<List<HostPort>> ADVERTISE_PLAIN =
+      key(advertised("plain", "plain clients"));
+  public static final ConfigKey<List<HostPort>> ADVERTISE_SENTINEL =
+      key(advertised("sentinel", "Sentinel clients"));
   public static final ConfigKey<List<HostPort>> ADVERTISE_RAFT =
       key(advertised("raft", "other nodes"));
   public static final ConfigKey<List<HostPort>> ADVERTISE_PEER =
@@ -173,6 +186,16 @@ public final class ConfigKeys {
                   + " `CONFIG SET requirepass` or `ACL SETUSER` has set one for the cluster.",
               "The password is kept in a separate file because configuration files get"
                   + " printed, diffed and committed to repositories."));
+
+  public static final ConfigKey<String> SENTINEL_PASSWORD_FILE =
+      key(
+          ConfigKey.text(
+              "sentinel.password-file",
+              "",
+              "File whose first line is the password of this node's Sentinel port. Without one,"
+                  + " protected mode applies to that port.",
+              "As in Redis, Sentinel has a password of its own and knows none of the cluster's"
+                  + " users."));
 
   public static final ConfigKey<DebugAccess> CLIENT_DEBUG_COMMAND =
       key(
@@ -385,6 +408,26 @@ public final class ConfigKeys {
                   + " the leader fails. If a reply is missing after a failover, the client gets"
                   + " TIMEOUT.",
               "A reply is normally released by the next write, so this is rarely in use."));
+
+  public static final ConfigKey<List<String>> SENTINEL_NAMES =
+      key(
+          ConfigKey.list(
+                  "sentinel.names",
+                  "names",
+                  "Master names that this node's Sentinel port knows. All of them mean this cluster.",
+                  "Some clients look for their name in `SENTINEL MASTERS`, so a Sentinel cannot"
+                      + " simply accept every name.",
+                  ConfigKeys::masterName)
+              .withDefault("mymaster"));
+
+  /** Sentinel's messages separate their fields with spaces, and its INFO with commas. */
+  private static String masterName(String text) {
+    if (!text.matches("[!-~&&[^,]]{1,128}")) {
+      throw new IllegalArgumentException(
+          "a master name must have 1 to 128 printable ASCII characters, without spaces or commas");
+    }
+    return text;
+  }
 
   // Writes
 

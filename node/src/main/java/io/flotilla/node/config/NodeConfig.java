@@ -1,5 +1,7 @@
 package io.flotilla.node.config;
 
+import java.util.Optional;
+
 import java.io.IOException;
 import java.nio.charset.CharacterCodingException;
 import java.nio.file.NoSuchFileException;
@@ -305,6 +307,30 @@ public final class NodeConfig {
     return configured.isEmpty() ? of(listen) : configured.getFirst();
   }
 
+  /** Like {@link #advertised}, for a port that can be off; empty if it is. */
+  public Optional<HostPort> advertisedIfOn(
+      ConfigKey<List<HostPort>> listen, ConfigKey<List<HostPort>> advertise) {
+    return Stream.concat(of(advertise).stream(), of(listen).stream()).findFirst();
+  }
+
+  /** Returns the address of every port that the node listens on, by its setting. */
+  public Map<ConfigKey<?>, HostPort> listeners() {
+    Map<ConfigKey<?>, HostPort> listeners = new LinkedHashMap<>();
+    for (ConfigKey<HostPort> key :
+        List.of(
+            ConfigKeys.LISTEN_CLIENT,
+            ConfigKeys.LISTEN_RAFT,
+            ConfigKeys.LISTEN_PEER,
+            ConfigKeys.LISTEN_ADMIN,
+            ConfigKeys.LISTEN_HTTP)) {
+      listeners.put(key, of(key));
+    }
+    for (ConfigKey<List<HostPort>> key : List.of(ConfigKeys.LISTEN_PLAIN, ConfigKeys.LISTEN_SENTINEL)) {
+      of(key).forEach(address -> listeners.put(key, address));
+    }
+    return listeners;
+  }
+
   private void validate(List<String> problems) {
     if (of(ConfigKeys.NODE_NAME).isBlank()) {
       problems.add(ConfigKeys.NODE_NAME + " is blank");
@@ -315,20 +341,15 @@ public final class NodeConfig {
     validateEndpoint(ConfigKeys.LISTEN_ADMIN, ConfigKeys.ADVERTISE_ADMIN, problems);
     validateEndpoint(ConfigKeys.LISTEN_HTTP, ConfigKeys.ADVERTISE_HTTP, problems);
 
-    List<ConfigKey<HostPort>> listeners =
-        List.of(
-            ConfigKeys.LISTEN_CLIENT,
-            ConfigKeys.LISTEN_RAFT,
-            ConfigKeys.LISTEN_PEER,
-            ConfigKeys.LISTEN_ADMIN,
-            ConfigKeys.LISTEN_HTTP);
-    Map<Integer, ConfigKey<HostPort>> ports = new HashMap<>();
-    for (ConfigKey<HostPort> key : listeners) {
-      ConfigKey<HostPort> other = ports.putIfAbsent(of(key).port(), key);
-      if (other != null) {
-        problems.add(other + " and " + key + " have the same port " + of(key).port());
-      }
-    }
+    validatePlainPorts(problems);
+    Map<Integer, ConfigKey<?>> ports = new HashMap<>();
+    listeners()
+        .forEach((key, address) -> {
+          ConfigKey<?> other = ports.putIfAbsent(address.port(), key);
+          if (other != null) {
+            problems.add(other + " and " + key + " have the same port " + address.port());
+          }
+        });
     if (of(ConfigKeys.DISK_REFUSE_WRITES_PERCENT)
         > of(ConfigKeys.DISK_GIVE_UP_LEADERSHIP_PERCENT)) {
       problems.add(
@@ -471,12 +492,38 @@ public final class NodeConfig {
     return Normalizer.normalize(name, Normalizer.Form.NFC);
   }
 
+  private void validatePlainPorts(List<String> problems) {
+    validateOptionalEndpoint(ConfigKeys.LISTEN_PLAIN, ConfigKeys.ADVERTISE_PLAIN, problems);
+    validateOptionalEndpoint(ConfigKeys.LISTEN_SENTINEL, ConfigKeys.ADVERTISE_SENTINEL, problems);
+    if (!of(ConfigKeys.LISTEN_SENTINEL).isEmpty() && of(ConfigKeys.LISTEN_PLAIN).isEmpty()) {
+      problems.add(ConfigKeys.LISTEN_SENTINEL + " needs " + ConfigKeys.LISTEN_PLAIN);
+    }
+    List<String> names = of(ConfigKeys.SENTINEL_NAMES);
+    if (new HashSet<>(names).size() < names.size()) {
+      problems.add(ConfigKeys.SENTINEL_NAMES + " lists a name twice");
+    }
+  }
+
+  private void validateOptionalEndpoint(
+      ConfigKey<List<HostPort>> listen, ConfigKey<List<HostPort>> advertise, List<String> problems) {
+    if (!of(listen).isEmpty()) {
+      validateEndpoint(listen, of(listen).getFirst(), advertise, problems);
+    } else if (!of(advertise).isEmpty()) {
+      problems.add(advertise + " needs " + listen);
+    }
+  }
+
   private void validateEndpoint(
       ConfigKey<HostPort> listen, ConfigKey<List<HostPort>> advertise, List<String> problems) {
+    validateEndpoint(listen, of(listen), advertise, problems);
+  }
+
+  private void validateEndpoint(
+      ConfigKey<?> listen, HostPort address, ConfigKey<List<HostPort>> advertise, List<String> problems) {
     List<HostPort> configured = of(advertise);
-    if (configured.isEmpty() && of(listen).isWildcard()) {
+    if (configured.isEmpty() && address.isWildcard()) {
       problems.add(
-          listen + " " + of(listen) + " is a wildcard address, so " + advertise + " must be set");
+          listen + " " + address + " is a wildcard address, so " + advertise + " must be set");
     } else if (!configured.isEmpty() && configured.getFirst().isWildcard()) {
       problems.add(advertise + " " + configured.getFirst() + " must not be a wildcard address");
     }

@@ -52,6 +52,7 @@ public final class ClusterView {
   private final Settings settings;
   private final List<Shard> shardsWithSlots;
   private final boolean split;
+  private final boolean plainPorts;
 
   private ClusterView(Builder b) {
     this.clusterId = b.clusterId;
@@ -67,6 +68,7 @@ public final class ClusterView {
     this.shardsWithSlots = shards.stream().filter(shard -> !shard.slots().isEmpty()).toList();
     this.split =
         shardsWithSlots.size() > 1 || "yes".equals(settings.values().get(PLAIN_SPLIT_SETTING));
+    this.plainPorts = nodes.values().stream().anyMatch(node -> node.plain() != null);
     this.shardsByGroup = new HashMap<>();
     this.shardsById = new HashMap<>();
     this.owners = new short[SLOTS];
@@ -132,6 +134,11 @@ public final class ClusterView {
     return split;
   }
 
+  /** Whether any node has a plain port. Always false below the feature level of plain clients. */
+  public boolean hasPlainPorts() {
+    return plainPorts;
+  }
+
   /** The shard that owns the slot; null if none does. */
   public @Nullable Shard shardOf(int slot) {
     short at = owners[slot];
@@ -190,6 +197,8 @@ public final class ClusterView {
    * @param http metrics and health
    * @param featureLevel the highest level that the node's version supports
    * @param metadataVoter whether it votes in the metadata group; all other nodes are listeners
+   * @param plain where plain clients connect; null if the node has no such port
+   * @param sentinel where Sentinel clients connect; null if the node has no such port
    */
   public record Node(
       NodeId id,
@@ -200,7 +209,15 @@ public final class ClusterView {
       Endpoint admin,
       Endpoint http,
       int featureLevel,
-      boolean metadataVoter) {}
+      boolean metadataVoter,
+      @Nullable Endpoint plain,
+      @Nullable Endpoint sentinel) {
+    /** Creates a node without a plain port or a Sentinel port. */
+    public Node(
+        NodeId id, String name, Endpoint client, Endpoint raft, Endpoint peer, Endpoint admin, Endpoint http, int featureLevel, boolean metadataVoter) {
+      this(id, name, client, raft, peer, admin, http, featureLevel, metadataVoter, null, null);
+    }
+  }
 
   /** Slots from first to last, both inclusive. */
   public record SlotRange(int first, int last) {}

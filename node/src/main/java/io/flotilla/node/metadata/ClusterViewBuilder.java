@@ -85,7 +85,9 @@ public final class ClusterViewBuilder {
         endpoint(n.getAdmin()),
         endpoint(n.getHttp()),
         n.getFeatureLevel(),
-        n.getMetadataVoter());
+        n.getMetadataVoter(),
+        n.hasPlain() ? endpoint(n.getPlain()) : null,
+        n.hasSentinel() ? endpoint(n.getSentinel()) : null);
   }
 
   /** A shard's Raft group. */

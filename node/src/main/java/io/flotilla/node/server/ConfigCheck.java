@@ -1,5 +1,7 @@
 package io.flotilla.node.server;
 
+import java.util.Map;
+
 import io.flotilla.node.config.ConfigException;
 import io.flotilla.node.config.ConfigKey;
 import io.flotilla.node.config.ConfigKeys;
@@ -35,6 +37,7 @@ public final class ConfigCheck {
         List.of(
             () -> nodeName(config),
             () -> config.secret(ConfigKeys.CLIENT_PASSWORD_FILE) != null,
+            () -> config.secret(ConfigKeys.SENTINEL_PASSWORD_FILE) != null,
             () -> ClusterSecret.of(config),
             () -> new NodeTls(config));
     for (Loader loader : loaders) {
@@ -93,21 +96,15 @@ public final class ConfigCheck {
 
   /** Binds an ephemeral port, because the running node may hold the configured one. */
   private static void checkListenHosts(NodeConfig config, List<String> problems) {
-    for (ConfigKey<HostPort> key :
-        List.of(
-            ConfigKeys.LISTEN_CLIENT,
-            ConfigKeys.LISTEN_RAFT,
-            ConfigKeys.LISTEN_PEER,
-            ConfigKeys.LISTEN_ADMIN,
-            ConfigKeys.LISTEN_HTTP)) {
-      InetSocketAddress address = config.of(key).bindAddress();
+    for (Map.Entry<ConfigKey<?>, HostPort> listener : config.listeners().entrySet()) {
+      InetSocketAddress address = listener.getValue().bindAddress();
       try (Socket socket = new Socket()) {
         socket.bind(
             address.isUnresolved() ? address : new InetSocketAddress(address.getAddress(), 0));
       } catch (IOException e) {
         problems.add(
             "%s %s cannot be used: %s. Give an address of this host"
-                .formatted(key, config.of(key), e.getMessage()));
+                .formatted(listener.getKey(), listener.getValue(), e.getMessage()));
       }
     }
   }

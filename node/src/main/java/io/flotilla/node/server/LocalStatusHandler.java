@@ -67,7 +67,14 @@ final class LocalStatusHandler implements StatusHandler {
   public Identity identity() {
     ClusterMember member = state.member();
     Membership membership = directory.membership();
-    return Identity.newBuilder()
+    Identity.Builder identity = Identity.newBuilder();
+    if (self.hasPlain()) {
+      identity.setPlain(endpoint(self.getPlain()));
+    }
+    if (self.hasSentinel()) {
+      identity.setSentinel(endpoint(self.getSentinel()));
+    }
+    return identity
         .setNodeId(self.getId())
         .setName(self.getName())
         .setClusterId(membership == null ? "" : membership.getClusterId())
@@ -112,6 +119,12 @@ final class LocalStatusHandler implements StatusHandler {
             .setEventLoops(clientServer.get().eventLoopCount())
             .setPid(ProcessHandle.current().pid());
     config.of(ConfigKeys.RAFT_SKIP_ENTRIES).forEach(e -> node.addPassEntries(e.toString()));
+    if (self.hasPlain()) {
+      node.setPlain(endpoint(self.getPlain()));
+    }
+    if (self.hasSentinel()) {
+      node.setSentinel(endpoint(self.getSentinel()));
+    }
     b.setNode(node);
     List<GroupId> groups = new ArrayList<>(member.groups().visible());
     List<@Nullable CompletableFuture<ShardStats>> statsFutures = new ArrayList<>();

@@ -1,5 +1,7 @@
 package io.flotilla.node.server;
 
+import io.flotilla.node.metadata.NodeRecords;
+
 import io.flotilla.node.metadata.MetadataClient;
 import io.flotilla.proto.metadata.MetadataEntry;
 import io.flotilla.proto.metadata.MetadataState;
@@ -35,7 +37,7 @@ final class NodeRegistration {
     for (Node known : state.getNodesList()) {
       if (known.getId().equals(self.getId())) {
         Node wanted =
-            self.toBuilder()
+            NodeRecords.atLevel(self, state.getFeatureLevel()).toBuilder()
                 .setName(known.getName())
                 .setMetadataVoter(known.getMetadataVoter())
                 .setReplaces(known.getReplaces())

@@ -154,7 +154,14 @@ public final class SettingsMapping {
   }
 
   static Node self(NodeConfig config, NodeId id) {
-    return Node.newBuilder()
+    Node.Builder node = Node.newBuilder();
+    config
+        .advertisedIfOn(ConfigKeys.LISTEN_PLAIN, ConfigKeys.ADVERTISE_PLAIN)
+        .ifPresent(address -> node.setPlain(endpoint(address)));
+    config
+        .advertisedIfOn(ConfigKeys.LISTEN_SENTINEL, ConfigKeys.ADVERTISE_SENTINEL)
+        .ifPresent(address -> node.setSentinel(endpoint(address)));
+    return node
         .setId(id.hex())
         .setName(config.of(ConfigKeys.NODE_NAME))
         .setZone(config.of(ConfigKeys.NODE_ZONE))

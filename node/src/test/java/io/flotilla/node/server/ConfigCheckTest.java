@@ -81,4 +81,18 @@ final class ConfigCheckTest {
     assertThatThrownBy(() -> ConfigCheck.run(config(yaml + "203.0.113.1:8080")))
         .hasMessageContaining("listen.http 203.0.113.1:8080 cannot be used");
   }
+
+  @Test
+  void checksPlainAddressAndSentinelPassword() throws ConfigException {
+    // No host has this address (RFC 5737), and binding sends nothing.
+    NodeConfig config =
+        config(
+            """
+            node: {name: n1, directory: ROOT}
+            listen: {plain: 203.0.113.1:6380, sentinel: 127.0.0.1:26380}
+            sentinel.password-file: ROOT/missing
+            """);
+    assertThatThrownBy(() -> ConfigCheck.run(config))
+        .hasMessageContainingAll("listen.plain 203.0.113.1:6380 cannot be used", "sentinel.password-file");
+  }
 }

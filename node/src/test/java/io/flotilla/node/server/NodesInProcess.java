@@ -80,6 +80,12 @@ final class NodesInProcess implements AutoCloseable {
         .with("raft.election-max-millis", "5000");
   }
 
+  /** Gives every node added so far the listeners {@code plain} and {@code sentinel}. */
+  NodesInProcess withPlainPorts() {
+    names.forEach(name -> move(name, "plain", "sentinel"));
+    return this;
+  }
+
   /** Sets how this node connects to its peers, effective at its next start. */
   void dial(String name, PeerLinks.Dialer dial) {
     dialers.put(name, dial);
@@ -96,10 +102,9 @@ final class NodesInProcess implements AutoCloseable {
 
   /** Assigns new ports to these listeners of a stopped node, effective at its next start. */
   void move(String name, String... listeners) {
-    Map<String, Integer> free = freePorts();
     Map<String, Integer> next = new LinkedHashMap<>(portsOf(name));
     for (String listener : listeners) {
-      next.put(listener, Objects.requireNonNull(free.get(listener), listener));
+      next.put(listener, TestPorts.one());
     }
     ports.put(name, next);
   }

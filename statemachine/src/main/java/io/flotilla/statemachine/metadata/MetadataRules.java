@@ -1,6 +1,10 @@
 package io.flotilla.statemachine.metadata;
 
+import io.flotilla.statemachine.command.FeatureLevel;
+import java.util.ArrayList;
+
 import com.google.protobuf.ByteString;
+import io.flotilla.proto.metadata.Endpoint;
 import io.flotilla.proto.metadata.FormCluster;
 import io.flotilla.proto.metadata.Library;
 import io.flotilla.proto.metadata.Node;
@@ -41,7 +45,7 @@ final class MetadataRules {
     Set<String> names = new LinkedHashSet<>();
     int voters = 0;
     for (Node node : request.getNodesList()) {
-      String error = validateNode(node);
+      String error = validateNode(node, request.getFeatureLevel());
       if (error != null) {
         return error;
       }
@@ -95,16 +99,23 @@ final class MetadataRules {
     return null;
   }
 
-  static @Nullable String validateNode(Node node) {
+  static @Nullable String validateNode(Node node, int featureLevel) {
     if (!isId(node.getId())) {
       return "a node id is 40 lower-case hexadecimal digits";
     }
     if (isInvalidName(node.getName())) {
       return "a node's name has 1 to " + MetadataLimits.MAX_NAME_BYTES + " bytes";
     }
-    for (var e :
-        Arrays.asList(
-            node.getClient(), node.getRaft(), node.getPeer(), node.getAdmin(), node.getHttp())) {
+    List<Endpoint> endpoints =
+        new ArrayList<>(
+            List.of(node.getClient(), node.getRaft(), node.getPeer(), node.getAdmin(), node.getHttp()));
+    if (featureLevel >= FeatureLevel.PLAIN_CLIENTS && node.hasPlain()) {
+      endpoints.add(node.getPlain());
+    }
+    if (featureLevel >= FeatureLevel.PLAIN_CLIENTS && node.hasSentinel()) {
+      endpoints.add(node.getSentinel());
+    }
+    for (Endpoint e : endpoints) {
       if (e.getHost().isEmpty()
           || bytes(e.getHost()) > 255
           || e.getPort() < 1

@@ -42,7 +42,7 @@ final class NodeRegistry {
 
   ApplyResult register(long index, RegisterNode request, int featureLevel) {
     Node node = request.getNode().toBuilder().setMetadataVoter(false).build();
-    String error = MetadataRules.validateNode(node);
+    String error = MetadataRules.validateNode(node, featureLevel);
     if (error != null) {
       return results.invalid(error);
     }
@@ -94,7 +94,7 @@ final class NodeRegistry {
 
   ApplyResult update(long index, UpdateNode request, int featureLevel) {
     Node node = request.getNode();
-    String error = MetadataRules.validateNode(node);
+    String error = MetadataRules.validateNode(node, featureLevel);
     if (error != null) {
       return results.invalid(error);
     }

@@ -1,0 +1,17 @@
+package io.flotilla.node.metadata;
+
+import io.flotilla.statemachine.command.FeatureLevel;
+
+import io.flotilla.proto.metadata.Node;
+
+/** Adapts a node's description of itself to what the metadata may contain. */
+public final class NodeRecords {
+  private NodeRecords() {}
+
+  /** Returns the record without the fields that a cluster at this feature level must not store. */
+  public static Node atLevel(Node node, int featureLevel) {
+    return featureLevel >= FeatureLevel.PLAIN_CLIENTS
+        ? node
+        : node.toBuilder().clearPlain().clearSentinel().build();
+  }
+}
