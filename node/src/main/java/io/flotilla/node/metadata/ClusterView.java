@@ -1,5 +1,7 @@
 package io.flotilla.node.metadata;
 
+import io.flotilla.statemachine.metadata.PlainSplit;
+
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.statemachine.ids.ShardId;
@@ -31,7 +33,7 @@ public final class ClusterView {
   public static final int SLOTS = 16384;
 
   /** The setting that gives plain clients the one-slot rule in database 0, even on one shard. */
-  public static final String PLAIN_SPLIT_SETTING = "flotilla-plain-split";
+  public static final String PLAIN_SPLIT_SETTING = PlainSplit.SETTING;
 
   /** In the slot map: no shard owns the slot. */
   private static final short UNASSIGNED = -1;

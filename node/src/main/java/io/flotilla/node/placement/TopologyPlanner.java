@@ -1,5 +1,7 @@
 package io.flotilla.node.placement;
 
+import io.flotilla.statemachine.metadata.PlainSplit;
+
 import io.flotilla.node.metadata.BootstrapPlan;
 import io.flotilla.node.migration.MoveException;
 import io.flotilla.proto.admin.Measure;
@@ -40,8 +42,7 @@ public final class TopologyPlanner {
   }
 
   /**
-   * Plans adding nodes. They get their share of replicas, and one new shard each if there was a
-   * shard for every existing node.
+   * Plans adding nodes. They get their share of replicas, and one new shard each if there was a shard for every existing node, unless plain clients keep the cluster on one shard.
    */
   public Reshaping addNodes(List<Node> nodes, boolean empty) {
     for (Node node : nodes) {
@@ -52,7 +53,7 @@ public final class TopologyPlanner {
     if (!empty) {
       requireAllReachable(", or add with --empty");
       int shards =
-          state.getShardsCount() >= layout.nodes().size() - nodes.size()
+          state.getShardsCount() >= layout.nodes().size() - nodes.size() && !PlainSplit.requiresOneShard(state, layout.nodes())
               ? layout.nodes().size()
               : 0;
       List<Integer> added =
@@ -331,6 +332,10 @@ public final class TopologyPlanner {
   }
 
   private Reshaping plan(String description) {
+    String blocker = PlainSplit.blocker(state, layout.steps());
+    if (blocker != null) {
+      throw new MoveException("plain-split", blocker);
+    }
     return Reshaping.newBuilder()
         .setWhat(description)
         .addAllSteps(StepDurationEstimator.estimate(layout.steps(), state))

@@ -1,5 +1,9 @@
 package io.flotilla.node.placement;
 
+import io.flotilla.proto.metadata.MetadataEntry;
+import io.flotilla.proto.metadata.PutSetting;
+import io.flotilla.statemachine.metadata.PlainSplit;
+
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -192,5 +196,21 @@ final class TopologyPlannerTest {
 
     cluster.run(cluster.planner().addNodes(List.of(fourth), false));
     assertThat(cluster.planner().isMember(fourth)).isTrue();
+  }
+
+  @Test
+  void clusterWithPlainPortsGrowsWithoutASecondShardUntilItIsSplit() {
+    PlacedCluster cluster = new PlacedCluster(1, "a", 1, 1);
+    Node second = cluster.start("a");
+    cluster.run(cluster.planner().addNodes(List.of(second.toBuilder().setPlain(second.getClient()).build()), false));
+    assertThat(slotCounts(cluster)).containsExactly(16384);
+
+    assertThatThrownBy(() -> cluster.planner().addShard(cluster.metadata().getShardsList()))
+        .hasMessageContaining("flotilla config set flotilla-plain-split yes");
+
+    cluster.change(
+        MetadataEntry.newBuilder().setPutSetting(PutSetting.newBuilder().setName(PlainSplit.SETTING).setValue("yes")).build());
+    cluster.run(cluster.planner().addShard(cluster.metadata().getShardsList()));
+    assertThat(slotCounts(cluster)).containsExactly(8192, 8192);
   }
 }

@@ -1,5 +1,7 @@
 package io.flotilla.statemachine.metadata;
 
+import java.util.List;
+
 import com.google.protobuf.InvalidProtocolBufferException;
 import io.flotilla.proto.metadata.BeginOperation;
 import io.flotilla.proto.metadata.FormCluster;
@@ -248,7 +250,9 @@ public final class MetadataStateMachine {
       return results.conflict("shard " + move.getToShard() + " not found");
     }
     SlotSet requested = SlotRanges.slots(move.getSlotsList());
-    String blocker = operations.blocker(Step.newBuilder().setMoveSlots(move).build());
+    Step step = Step.newBuilder().setMoveSlots(move).build();
+    String blocker = operations.blocker(step);
+    blocker = blocker == null ? PlainSplit.blocker(state(), List.of(step)) : blocker;
     if (blocker != null) {
       return results.conflict(blocker);
     }

@@ -45,6 +45,9 @@ final class TopologyChanges {
       blocker = blocker == null ? operations.blocker(step) : blocker;
     }
     if (blocker == null) {
+      blocker = PlainSplit.blocker(machine.state(), request.getReshaping().getStepsList());
+    }
+    if (blocker == null) {
       advance(operations.begin(request).setReshaping(request.getReshaping()));
     }
     return blocker;
@@ -91,6 +94,10 @@ final class TopologyChanges {
     Shard to = shards.find(move.getToShard());
     if (to == null) {
       return "no shard " + move.getToShard();
+    }
+    String blocker = PlainSplit.blocker(machine.state(), List.of(Step.newBuilder().setMoveSlots(move).build()));
+    if (blocker != null) {
+      return blocker;
     }
     SlotSet left =
         SlotRanges.slots(move.getSlotsList())

@@ -137,4 +137,15 @@ final class Clusters {
   static MetadataEntry end(String id) {
     return MetadataEntry.newBuilder().setEndMigration(EndMigration.newBuilder().setId(id)).build();
   }
+
+  /** Three nodes with plain ports, and two shards of which the first owns all slots. */
+  static MetadataEntry formPlain(int featureLevel) {
+    FormCluster.Builder cluster = FormCluster.newBuilder().setClusterId(CLUSTER).setFeatureLevel(featureLevel);
+    for (int n = 1; n <= 3; n++) {
+      cluster.addNodes(node(n, true).toBuilder().setFeatureLevel(3).setPlain(endpoint(7500 + n)));
+    }
+    cluster.addShards(shard(0, 1)).addShards(shard(1, 2));
+    cluster.addSlots(OwnedSlots.newBuilder().setRange(range(0, MetadataLimits.SLOTS - 1)));
+    return MetadataEntry.newBuilder().setFormCluster(cluster).build();
+  }
 }

@@ -1,0 +1,65 @@
+package io.flotilla.statemachine.metadata;
+
+import io.flotilla.proto.metadata.MetadataState;
+import io.flotilla.proto.metadata.OwnedSlots;
+import io.flotilla.statemachine.command.FeatureLevel;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+import io.flotilla.proto.metadata.Node;
+import io.flotilla.proto.metadata.Step;
+
+/**
+ * The rule that keeps all slots on one shard while plain clients may rely on that.
+ *
+ * <p>On one shard, plain clients can use any keys of database 0 together. A second owner of slots
+ * ends this, so an operator must first set {@link #SETTING}. The setting has the same effect on
+ * clients but moves no data, and can be reverted if an application fails.
+ */
+public final class PlainSplit {
+  /** The cluster setting that gives database 0 the one-slot rule, even on one shard. */
+  public static final String SETTING = "flotilla-plain-split";
+
+  /** A failed topology change stores this text in the replicated state, so it must not change. */
+  public static final String REJECTION =
+      "this would spread database 0 over several shards, where plain clients can use keys together"
+          + " only if they share a hash slot. Run 'flotilla config set " + SETTING + " yes' first, which"
+          + " applies that rule without moving data, and check that your applications still work";
+
+  private PlainSplit() {}
+
+  /**
+   * Whether all slots must stay on the one shard that owns them.
+   *
+   * @param nodes the members, including those that a plan adds
+   */
+  public static boolean requiresOneShard(MetadataState state, Collection<Node> nodes) {
+    return state.getFeatureLevel() >= FeatureLevel.PLAIN_CLIENTS
+        && nodes.stream().anyMatch(Node::hasPlain)
+        && state.getSlotsList().stream().map(OwnedSlots::getShardNumber).distinct().count() == 1
+        && state.getSettingsList().stream()
+            .noneMatch(each -> each.getName().equals(SETTING) && each.getValue().equals("yes"));
+  }
+
+  /** Returns the reason why these steps must not run, or null if they may. */
+  public static @Nullable String blocker(MetadataState state, List<Step> steps) {
+    List<Node> nodes = new ArrayList<>(state.getNodesList());
+    steps.stream().filter(Step::hasJoin).map(Step::getJoin).forEach(nodes::add);
+    if (!requiresOneShard(state, nodes)) {
+      return null;
+    }
+    String owner =
+        state.getShardsList().stream()
+            .filter(shard -> shard.getNumber() == state.getSlots(0).getShardNumber())
+            .findAny()
+            .orElseThrow()
+            .getId();
+    boolean splits =
+        steps.stream()
+            .map(Step::getMoveSlots)
+            .anyMatch(move -> move.getSlotsCount() > 0 && !move.getToShard().equals(owner));
+    return splits ? REJECTION : null;
+  }
+}
