@@ -1,5 +1,7 @@
 package io.flotilla.node.commands;
 
+import io.flotilla.node.metadata.ClusterView;
+
 import io.flotilla.node.config.LogLevel;
 import io.flotilla.node.logging.LogOutput;
 import io.flotilla.node.placement.PlacementSetting;
@@ -165,6 +167,7 @@ public final class ConfigParameters {
         Long.toString(Meter.DEFAULT_MAX_STEPS));
     shared(RedisVersion.SETTING, null, ConfigParameters::redisVersion, RedisVersion.AUTO);
     shared("protected-mode", null, YES_NO, "no"); // set explicitly in new clusters
+    shared(ClusterView.PLAIN_SPLIT_SETTING, null, YES_NO, "no");
     shared(PlacementSetting.REBUILD_AFTER, integer(0, INT_MAX));
     shared(PlacementSetting.BALANCE_BY, choice("off", "slots", "keys", "bytes", "load"));
     shared(PlacementSetting.BALANCE_BUDGET, memory(0));
@@ -423,6 +426,9 @@ public final class ConfigParameters {
     if (name.equals(NotificationConfig.SETTING)) {
       NotificationConfig config = NotificationConfig.maybeOf(value);
       return config != null && config.needsRedis8() ? FeatureLevel.REDIS_8 : FeatureLevel.FIRST;
+    }
+    if (name.equals(ClusterView.PLAIN_SPLIT_SETTING)) {
+      return FeatureLevel.PLAIN_CLIENTS;
     }
     return name.equals(Meter.MAX_STEPS_SETTING) ? FeatureLevel.ENTRY_BUDGET : FeatureLevel.FIRST;
   }

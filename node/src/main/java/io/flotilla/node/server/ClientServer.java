@@ -396,6 +396,9 @@ final class ClientServer {
       if (name.equals(RedisVersion.SETTING)) {
         return "The Redis version that clients and scripts see from feature level 3 on, or auto.";
       }
+      if (name.equals(ClusterView.PLAIN_SPLIT_SETTING)) {
+        return "Whether plain clients have the one-slot rule in database 0, even on one shard.";
+      }
       return Stream.of(PlacementSetting.values())
           .filter(own -> own.key.equals(name))
           .map(own -> own.description)
