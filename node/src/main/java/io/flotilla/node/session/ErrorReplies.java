@@ -15,7 +15,7 @@ import java.util.Set;
  * CLUSTERDOWN, LOADING, READONLY, MASTERDOWN or NOREPLICAS, so those codes are used only for
  * commands that definitely had no effect. An unknown outcome is always {@code TIMEOUT}.
  */
-final class ErrorReplies {
+public final class ErrorReplies {
   /** Reply from a replica that has not caught up, to a command with no key by which to redirect. */
   static final Reply LOADING = Reply.error("LOADING Redis is loading the dataset in memory");
 
@@ -103,7 +103,7 @@ final class ErrorReplies {
     return reply instanceof Reply.Error error && CODES.contains(error.code());
   }
 
-  static Reply unknownCommand(byte[][] argv) {
+  public static Reply unknownCommand(byte[][] argv) {
     StringBuilder text =
         new StringBuilder("ERR unknown command '")
             .append(shown(argv[0], SHOWN_BYTES))
@@ -117,7 +117,7 @@ final class ErrorReplies {
     return Reply.error(text.toString());
   }
 
-  static Reply unknownSubcommand(byte[][] argv) {
+  public static Reply unknownSubcommand(byte[][] argv) {
     return Reply.error(
         "ERR unknown subcommand '"
             + shown(argv[1], SHOWN_BYTES)
