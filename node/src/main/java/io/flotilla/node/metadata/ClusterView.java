@@ -55,6 +55,8 @@ public final class ClusterView {
   private final List<Shard> shardsWithSlots;
   private final boolean split;
   private final boolean plainPorts;
+  private final @Nullable NodeId namedMaster;
+  private final long namedMasterEpoch;
 
   private ClusterView(Builder b) {
     this.clusterId = b.clusterId;
@@ -71,6 +73,8 @@ public final class ClusterView {
     this.split =
         shardsWithSlots.size() > 1 || "yes".equals(settings.values().get(PLAIN_SPLIT_SETTING));
     this.plainPorts = nodes.values().stream().anyMatch(node -> node.plain() != null);
+    this.namedMaster = b.namedMaster;
+    this.namedMasterEpoch = b.namedMasterEpoch;
     this.shardsByGroup = new HashMap<>();
     this.shardsById = new HashMap<>();
     this.owners = new short[SLOTS];
@@ -139,6 +143,16 @@ public final class ClusterView {
   /** Whether any node has a plain port. Always false below the feature level of plain clients. */
   public boolean hasPlainPorts() {
     return plainPorts;
+  }
+
+  /** The node recorded as the master for Sentinel clients; null if there is none or it has left. */
+  public @Nullable Node namedMaster() {
+    return namedMaster == null ? null : nodes.get(namedMaster);
+  }
+
+  /** The number of times that a master has been named. */
+  public long namedMasterEpoch() {
+    return namedMasterEpoch;
   }
 
   /** The shard that owns the slot; null if none does. */
@@ -261,6 +275,8 @@ public final class ClusterView {
     private final List<Shard> shards = new ArrayList<>();
     private long slotsEpoch;
     private Settings settings = Settings.NONE;
+    private @Nullable NodeId namedMaster;
+    private long namedMasterEpoch;
 
     public Builder clusterId(String value) {
       clusterId = value;
@@ -299,6 +315,12 @@ public final class ClusterView {
 
     public Builder settings(Settings value) {
       settings = value;
+      return this;
+    }
+
+    public Builder namedMaster(@Nullable NodeId node, long masterEpoch) {
+      namedMaster = node;
+      namedMasterEpoch = masterEpoch;
       return this;
     }
 

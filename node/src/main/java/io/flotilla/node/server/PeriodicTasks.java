@@ -1,5 +1,7 @@
 package io.flotilla.node.server;
 
+import io.flotilla.node.sentinel.MasterMonitor;
+
 import io.flotilla.node.acl.LocalAclUsers;
 import io.flotilla.node.backup.LocalBackupSnapshots;
 import io.flotilla.node.guards.HeapTrimmer;
@@ -90,6 +92,11 @@ final class PeriodicTasks {
   /** Starts reloading changed TLS certificates. Runs from before the ports open. */
   static void startCertificateReload(NodeTls tls, ScheduledExecutorService executor) {
     every(executor, HOUSEKEEPING_PERIOD, "reading certificates", tls::reloadIfChanged);
+  }
+
+  /** Starts watching the master that Sentinel clients are sent to. */
+  static void startMasterMonitor(MasterMonitor monitor, ScheduledExecutorService scheduler) {
+    every(scheduler, MasterMonitor.PERIOD, "watching the named master", () -> monitor.tick(System.nanoTime()));
   }
 
   /** Starts checking the memory. Call once, after the node has joined a cluster. */

@@ -1,5 +1,8 @@
 package io.flotilla.node.server;
 
+import io.flotilla.node.config.ConfigKey;
+import io.flotilla.node.config.ConfigKeys;
+
 import io.flotilla.node.config.HostPort;
 import io.flotilla.node.metrics.LogThrottle;
 import io.flotilla.node.resp.Connection;
@@ -63,6 +66,8 @@ final class ProtectedMode implements RespServer.Sessions {
   private final RespServer.Sessions sessions;
   private final BooleanSupplier hasPassword;
   private final BooleanSupplier isOn;
+  private final ConfigKey<String> passwordSetting;
+  private final Reply.Error denial;
 
   /** Keeps a client that retries repeatedly from flooding the log. */
   private final LogThrottle logThrottle = new LogThrottle(Duration.ofMinutes(1));
@@ -74,6 +79,13 @@ final class ProtectedMode implements RespServer.Sessions {
    *     only logged
    */
   ProtectedMode(RespServer.Sessions sessions, BooleanSupplier hasPassword, BooleanSupplier isOn) {
+    this(sessions, hasPassword, isOn, ConfigKeys.CLIENT_PASSWORD_FILE, DENIED);
+  }
+
+  /** Wraps the sessions of a port that has its own password, and its own error for remote clients. */
+  ProtectedMode(RespServer.Sessions sessions, BooleanSupplier hasPassword, BooleanSupplier isOn, ConfigKey<String> passwordSetting, Reply.Error denial) {
+    this.passwordSetting = passwordSetting;
+    this.denial = denial;
     this.sessions = sessions;
     this.hasPassword = hasPassword;
     this.isOn = isOn;
@@ -89,20 +101,20 @@ final class ProtectedMode implements RespServer.Sessions {
       if (rejected) {
         log.warn(
             "rejected a remote client because protected mode is on and no password is set:"
-                + " client={}. Set client.password-file",
-            connection.remote());
+                + " client={}. Set {}",
+            connection.remote(), passwordSetting);
       } else {
         log.warn(
             "serving a remote client without a password, so anyone who can reach this port"
-                + " can read, write and stop this node: client={}. Set client.password-file, or"
+                + " can run all of its commands: client={}. Set {}, or"
                 + " run `flotilla config set protected-mode yes`",
-            connection.remote());
+            connection.remote(), passwordSetting);
       }
     }
     if (!rejected) {
       return sessions.open(connection);
     }
-    connection.reply(DENIED, Protocol.RESP2);
+    connection.reply(denial, Protocol.RESP2);
     connection.closeAfterReplies();
     return NO_OP_HANDLER;
   }

@@ -1,5 +1,8 @@
 package io.flotilla.node.server;
 
+import io.flotilla.node.sentinel.MasterMonitor;
+import java.util.concurrent.locks.LockSupport;
+
 import io.flotilla.node.forwarding.ForwardingLinks;
 import io.flotilla.node.forwarding.Receiver;
 import java.util.List;
@@ -108,6 +111,9 @@ public final class RunningNode implements AutoCloseable {
    */
   private static final Duration FIRST_REPLICAS_TIMEOUT = Duration.ofSeconds(5);
 
+  /** How long a stopping node waits until Sentinel clients are sent to another node. */
+  private static final Duration MASTER_HANDOVER_TIMEOUT = Duration.ofSeconds(1);
+
   private final NodeConfig config;
   private final Halt halt;
   private final ClusterViews views = new ClusterViews();
@@ -137,6 +143,8 @@ public final class RunningNode implements AutoCloseable {
   private final NodeMeters meters;
   private final ClientServer clientServer;
   private final @Nullable PlainPort plainPort;
+  private final @Nullable SentinelPort sentinelPort;
+  private volatile @Nullable MasterMonitor masterMonitor;
   private volatile boolean closing;
 
   /** Starts a node and returns once it serves clients; throws if startup fails. */
@@ -195,6 +203,10 @@ public final class RunningNode implements AutoCloseable {
       List<HostPort> plain = config.of(ConfigKeys.LISTEN_PLAIN);
       for (HostPort address : plain) {
         resources.probe(ConfigKeys.LISTEN_PLAIN, address);
+      }
+      List<HostPort> sentinel = config.of(ConfigKeys.LISTEN_SENTINEL);
+      for (HostPort address : sentinel) {
+        resources.probe(ConfigKeys.LISTEN_SENTINEL, address);
       }
       tls = new NodeTls(config);
       secret = ClusterSecret.of(config);
@@ -301,6 +313,10 @@ public final class RunningNode implements AutoCloseable {
               ? null
               : new PlainPort(config, plain.getFirst(), clientServer, tls, directory, views);
 
+      sentinelPort =
+          sentinel.isEmpty()
+              ? null
+              : new SentinelPort(config, sentinel.getFirst(), clientServer, tls, this::isProtected);
       adminServer =
           new AdminServer(
               config.of(ConfigKeys.LISTEN_ADMIN).bindAddress(),
@@ -369,6 +385,10 @@ public final class RunningNode implements AutoCloseable {
                 hints,
                 admin.clusterAccess(),
                 admin.migrationRpc()));
+  }
+
+  private boolean isProtected() {
+    return ClientServer.isProtected(config, directory, views.get());
   }
 
   private RunningNodeInfo newNodeInfo() {
@@ -480,6 +500,7 @@ public final class RunningNode implements AutoCloseable {
     if (plainPort != null) {
       resources.push(plainPort).open(shutdown);
     }
+    startSentinel(newMember, scheduler);
     state.markStarted();
     log.info(
         "node serves clients on {}: node={} id={} startupMillis={}",
@@ -487,6 +508,17 @@ public final class RunningNode implements AutoCloseable {
         self.getName(),
         self.getId(),
         System.currentTimeMillis() - state.startedMillis());
+  }
+
+  /** Every node watches the named master, because any may come to lead the metadata group. */
+  private void startSentinel(ClusterMember member, ScheduledExecutorService scheduler) {
+    MasterMonitor monitor =
+        new MasterMonitor(directory.nodeId(), new NamedMasterHost(member, views, hints, peers, health), System.nanoTime());
+    if (sentinelPort != null) {
+      resources.push(sentinelPort).start(monitor);
+    }
+    PeriodicTasks.startMasterMonitor(monitor, scheduler);
+    masterMonitor = monitor;
   }
 
   /** Below the journal's level, the previous version must be able to open the directory. */
@@ -701,6 +733,7 @@ public final class RunningNode implements AutoCloseable {
     shutdown.markClosing();
     ClusterMember m = state.member();
     if (m != null) {
+      awaitMasterHandover();
       if (plainPort != null) {
         plainPort.drain(Duration.ofMillis(config.of(ConfigKeys.STOP_DRAIN_MILLIS)));
       }
@@ -712,6 +745,15 @@ public final class RunningNode implements AutoCloseable {
     resources.close();
     if (m != null) {
       log.info("node has stopped: node={}", self.getName());
+    }
+  }
+
+  /** Keeps the plain port open until the Sentinels name another node, if they name this one. */
+  private void awaitMasterHandover() {
+    MasterMonitor monitor = masterMonitor;
+    long deadline = System.nanoTime() + MASTER_HANDOVER_TIMEOUT.toNanos();
+    while (monitor != null && monitor.awaitsSuccessor() && System.nanoTime() - deadline < 0 && !Thread.currentThread().isInterrupted()) {
+      LockSupport.parkNanos(MasterMonitor.PERIOD.dividedBy(4).toNanos());
     }
   }
 }

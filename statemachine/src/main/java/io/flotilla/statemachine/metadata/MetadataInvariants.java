@@ -62,6 +62,11 @@ public final class MetadataInvariants {
     require(
         voters >= 1 && voters <= MetadataLimits.MAX_METADATA_VOTERS, voters + " metadata voters");
 
+    String master = state.getNamedMaster().getNode();
+    require(
+        !state.hasNamedMaster() || nodes.contains(master) || retired.contains(master),
+        "the named master is an unknown node");
+
     Map<Integer, Shard> shards = new LinkedHashMap<>();
     Map<String, Shard> shardsById = new LinkedHashMap<>();
     Set<String> groups = new LinkedHashSet<>();
@@ -143,6 +148,10 @@ public final class MetadataInvariants {
         after.equals(before) == (after.getVersion() == before.getVersion()),
         "the version must change exactly when the state changes");
     require(after.getEpoch() >= before.getEpoch(), "the epoch decreased");
+    require(
+        after.getNamedMaster().equals(before.getNamedMaster())
+            || after.getNamedMaster().getEpoch() > before.getNamedMaster().getEpoch(),
+        "the named master changed within its epoch");
     require(after.getFeatureLevel() >= before.getFeatureLevel(), "the feature level decreased");
     require(
         before.getClusterId().isEmpty() || before.getClusterId().equals(after.getClusterId()),

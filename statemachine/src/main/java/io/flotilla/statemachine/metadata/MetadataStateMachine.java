@@ -36,7 +36,7 @@ import java.util.NavigableMap;
  *   shards           number → id, group, replicas, preferred and recorded leader, epoch
  *   owner[16384]     slot → shard number               ownerEpoch[16384]: epoch of the assignment
  *   migrations       id → slots, from, to, COPY | COMMITTED | ABORTED
- *   operations, settings, users, libraries
+ *   operations, settings, users, libraries, the named master
  * </pre>
  *
  * <p>This class dispatches entries and owns the cluster's identity and feature level. Every other
@@ -157,6 +157,7 @@ public final class MetadataStateMachine {
       case PUT_LIBRARY -> formed() ? libraries.put(index, entry.getPutLibrary()) : unformed();
       case REPLACE_LIBRARIES ->
           formed() ? libraries.replaceAll(index, entry.getReplaceLibraries()) : unformed();
+      case NAME_MASTER -> nodes.nameMaster(index, entry.getNameMaster(), featureLevel);
       case CHANGE_NOT_SET ->
           throw new IllegalStateException(
               "metadata entry "

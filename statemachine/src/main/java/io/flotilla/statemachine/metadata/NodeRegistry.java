@@ -1,8 +1,12 @@
 package io.flotilla.statemachine.metadata;
 
+import io.flotilla.statemachine.command.FeatureLevel;
+
 import io.flotilla.proto.metadata.ChangeMetadataVoter;
 import io.flotilla.proto.metadata.FormCluster;
 import io.flotilla.proto.metadata.MetadataState;
+import io.flotilla.proto.metadata.NameMaster;
+import io.flotilla.proto.metadata.NamedMaster;
 import io.flotilla.proto.metadata.Node;
 import io.flotilla.proto.metadata.Operation;
 import io.flotilla.proto.metadata.RegisterNode;
@@ -19,7 +23,7 @@ import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The nodes in the metadata, and the ids of retired nodes, which are never reused.
+ * The nodes in the metadata, the ids of retired nodes, which are never reused, and the node that Sentinel clients are sent to.
  *
  * <p>The rejection messages of {@link #register} must not change: a failed topology change stores
  * them in the replicated state.
@@ -29,6 +33,7 @@ final class NodeRegistry {
   private final Operations operations;
   private final NavigableMap<String, Node> nodes = new TreeMap<>();
   private final SortedSet<String> retiredNodes = new TreeSet<>();
+  private NamedMaster namedMaster = NamedMaster.getDefaultInstance();
 
   NodeRegistry(ApplyResultFactory results, Operations operations) {
     this.results = results;
@@ -172,17 +177,39 @@ final class NodeRegistry {
     return results.applied(index);
   }
 
+  ApplyResult nameMaster(long index, NameMaster request, int featureLevel) {
+    if (featureLevel < FeatureLevel.PLAIN_CLIENTS) {
+      return results.conflict("a named master requires feature level " + FeatureLevel.PLAIN_CLIENTS);
+    }
+    Node node = nodes.get(request.getNode());
+    if (node == null || !node.hasPlain()) {
+      return results.conflict("node " + request.getNode() + " is not a member with a plain port");
+    }
+    if (namedMaster.getNode().equals(node.getId())) {
+      return results.already();
+    }
+    if (request.getIfEpoch() != namedMaster.getEpoch()) {
+      return results.conflict("the named master has changed since epoch " + request.getIfEpoch());
+    }
+    namedMaster = NamedMaster.newBuilder().setNode(node.getId()).setEpoch(namedMaster.getEpoch() + 1).build();
+    return results.applied(index);
+  }
+
   NavigableMap<String, Node> byId() {
     return Collections.unmodifiableNavigableMap(nodes);
   }
 
   void save(MetadataState.Builder state) {
     state.addAllNodes(nodes.values()).addAllRetiredNodes(retiredNodes);
+    if (namedMaster.getEpoch() > 0) {
+      state.setNamedMaster(namedMaster);
+    }
   }
 
   void restore(MetadataState state) {
     state.getNodesList().forEach(n -> nodes.put(n.getId(), n));
     retiredNodes.addAll(state.getRetiredNodesList());
+    namedMaster = state.getNamedMaster();
   }
 
   private Node requireNode(String id) {

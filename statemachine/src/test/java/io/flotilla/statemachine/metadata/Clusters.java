@@ -6,6 +6,7 @@ import io.flotilla.proto.metadata.EndMigration;
 import io.flotilla.proto.metadata.Endpoint;
 import io.flotilla.proto.metadata.FormCluster;
 import io.flotilla.proto.metadata.MetadataEntry;
+import io.flotilla.proto.metadata.NameMaster;
 import io.flotilla.proto.metadata.Node;
 import io.flotilla.proto.metadata.OwnedSlots;
 import io.flotilla.proto.metadata.RecordLeader;
@@ -147,5 +148,9 @@ final class Clusters {
     cluster.addShards(shard(0, 1)).addShards(shard(1, 2));
     cluster.addSlots(OwnedSlots.newBuilder().setRange(range(0, MetadataLimits.SLOTS - 1)));
     return MetadataEntry.newBuilder().setFormCluster(cluster).build();
+  }
+
+  static MetadataEntry nameMaster(int node, long ifEpoch) {
+    return MetadataEntry.newBuilder().setNameMaster(NameMaster.newBuilder().setNode(nodeId(node)).setIfEpoch(ifEpoch)).build();
   }
 }

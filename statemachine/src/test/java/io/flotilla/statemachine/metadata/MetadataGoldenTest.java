@@ -13,6 +13,7 @@ import io.flotilla.proto.metadata.Library;
 import io.flotilla.proto.metadata.MetadataEntry;
 import io.flotilla.proto.metadata.MetadataEntry.ChangeCase;
 import io.flotilla.proto.metadata.MoveSlots;
+import io.flotilla.proto.metadata.Node;
 import io.flotilla.proto.metadata.PreferLeaders;
 import io.flotilla.proto.metadata.PutLibrary;
 import io.flotilla.proto.metadata.PutSetting;
@@ -170,6 +171,19 @@ final class MetadataGoldenTest {
                 .build());
       }
     }
+    if (level >= 3) {
+      for (int n = 1; n <= 4; n++) {
+        Node.Builder node =
+            Clusters.node(n, false).toBuilder()
+                .setFeatureLevel(3)
+                .setPlain(Clusters.endpoint(7500 + n))
+                .setSentinel(Clusters.endpoint(7600 + n));
+        h.add(MetadataEntry.newBuilder().setUpdateNode(UpdateNode.newBuilder().setNode(node)).build());
+      }
+      h.add(MetadataEntry.newBuilder().setRaiseFeatureLevel(RaiseFeatureLevel.newBuilder().setLevel(3)).build());
+      h.add(Clusters.nameMaster(1, 0));
+      h.add(Clusters.nameMaster(2, 1));
+    }
     return h;
   }
 
@@ -183,7 +197,7 @@ final class MetadataGoldenTest {
   }
 
   @ParameterizedTest
-  @ValueSource(ints = {1, 2})
+  @ValueSource(ints = {1, 2, 3})
   void entriesAndSnapshotMatchGoldenBytes(int level) throws IOException {
     MetadataStateMachine machine = new MetadataStateMachine();
     List<String> lines = new ArrayList<>();
@@ -202,7 +216,7 @@ final class MetadataGoldenTest {
   }
 
   @ParameterizedTest
-  @ValueSource(ints = {1, 2})
+  @ValueSource(ints = {1, 2, 3})
   void goldenBytesAreStillReadable(int level) throws Exception {
     List<String> lines = golden(level);
     MetadataStateMachine machine = new MetadataStateMachine();

@@ -1,0 +1,89 @@
+package io.flotilla.node.sentinel;
+
+import io.flotilla.node.resp.ConnectionHandler;
+import io.flotilla.node.resp.RequestLimits;
+import io.flotilla.node.resp.RespServer;
+import io.flotilla.statemachine.reply.Reply;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicLong;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+import io.flotilla.node.metadata.ClusterView.Endpoint;
+import io.flotilla.node.metadata.ClusterView.Node;
+import io.flotilla.node.resp.Connection;
+
+/**
+ * One node's Sentinel: its clients, and the announcements of a new master to them. Its channels are
+ * separate from those of the application. Thread-safe.
+ */
+public final class Sentinel implements RespServer.Sessions {
+  private static final Logger log = LoggerFactory.getLogger(Sentinel.class);
+
+  /** The longest arguments are passwords and client names, so clients need little memory. */
+  public static final RequestLimits REQUEST_LIMITS = new RequestLimits(4 << 10, 64 << 10);
+
+  private static final String SWITCH_MASTER = "+switch-master";
+
+  /**
+   * The settings of a Sentinel.
+   *
+   * @param names the master names, all of which mean this cluster
+   * @param password null if clients need none
+   * @param port the port that it listens on
+   */
+  public record Settings(List<String> names, @Nullable String password, int maxClients, int port) {}
+
+  private final Settings settings;
+  private final SentinelCommands commands;
+  private final Set<SentinelSession> sessions = ConcurrentHashMap.newKeySet();
+  private final AtomicLong lastClientId = new AtomicLong();
+
+  /** The address that clients were last told. Accessed only under the monitor's lock. */
+  private @Nullable Endpoint announced;
+
+  private Sentinel(Settings settings, MasterMonitor monitor) {
+    this.settings = settings;
+    this.commands = new SentinelCommands(settings, monitor, sessions::size);
+  }
+
+  /** Creates a Sentinel that follows the monitor. Call before the monitor's first tick. */
+  public static Sentinel following(MasterMonitor monitor, Settings settings) {
+    Sentinel sentinel = new Sentinel(settings, monitor);
+    monitor.subscribe(sentinel::announce);
+    return sentinel;
+  }
+
+  @Override
+  public ConnectionHandler open(Connection connection) {
+    SentinelSession session =
+        new SentinelSession(connection, lastClientId.incrementAndGet(), settings.password(), commands, sessions::remove);
+    if (!admit(session)) {
+      session.closeWith(Reply.error("ERR max number of clients reached"));
+    }
+    return session;
+  }
+
+  private synchronized boolean admit(SentinelSession session) {
+    return sessions.size() < settings.maxClients() && sessions.add(session);
+  }
+
+  private void announce(SentinelView view) {
+    Node master = view.master();
+    Endpoint next = master == null ? null : master.plain();
+    Endpoint previous = announced;
+    if (master == null || next == null || next.equals(previous)) {
+      return;
+    }
+    announced = next;
+    log.info("Sentinel names a new master: node={} address={}", master.name(), next);
+    if (previous != null) {
+      String addresses = " " + previous.host() + " " + previous.port() + " " + next.host() + " " + next.port();
+      List<String> messages = settings.names().stream().map(name -> name + addresses).toList();
+      sessions.forEach(session -> session.publish(SWITCH_MASTER, messages));
+    }
+  }
+}
