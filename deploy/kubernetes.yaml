@@ -9,7 +9,7 @@ spec:
   publishNotReadyAddresses: true
   selector: { app.kubernetes.io/name: flotilla }
 ---
-# Seed address for clients, which then discover the addresses of the individual nodes.
+# Cluster and Sentinel clients discover the addresses of the individual nodes through this address. Plain clients stay connected to it.
 apiVersion: v1
 kind: Service
 metadata:
@@ -18,6 +18,8 @@ spec:
   selector: { app.kubernetes.io/name: flotilla }
   ports:
     - { name: client, port: 6379 }
+    - { name: plain, port: 6380 }
+    - { name: sentinel, port: 26380 }
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
@@ -85,8 +87,13 @@ spec:
               valueFrom: { fieldRef: { fieldPath: "metadata.labels['topology.kubernetes.io/zone']" } }
             - { name: FLOTILLA_SET_ADMIN_TOKEN_FILE, value: /etc/flotilla/secrets/token }
             - { name: FLOTILLA_SET_CLIENT_PASSWORD_FILE, value: /etc/flotilla/secrets/password }
+            - { name: FLOTILLA_SET_LISTEN_PLAIN, value: "0.0.0.0:6380" }
+            - { name: FLOTILLA_SET_LISTEN_SENTINEL, value: "0.0.0.0:26380" }
+            - { name: FLOTILLA_SET_SENTINEL_PASSWORD_FILE, value: /etc/flotilla/secrets/password }
           ports:
             - { name: client, containerPort: 6379 }
+            - { name: plain, containerPort: 6380 }
+            - { name: sentinel, containerPort: 26380 }
             - { name: raft, containerPort: 16379 }
             - { name: peer, containerPort: 26379 }
             - { name: admin, containerPort: 36379 }
