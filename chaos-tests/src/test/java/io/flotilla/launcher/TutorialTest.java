@@ -30,8 +30,8 @@ final class TutorialTest {
   private static final int NODES = 4;
   private static final int FIRST_PORT = 7000;
 
-  /** The client, Raft, peer, admin and HTTP ports of the tutorial's four nodes. */
-  private static final Pattern PORT = Pattern.compile("\\b7[0-4]0[0-3]\\b");
+  /** All ports of the tutorial's four nodes. */
+  private static final Pattern PORT = Pattern.compile("\\b7[0-6]0[0-3]\\b");
 
   private static final Pattern CONSOLE_BLOCK = Pattern.compile("(?ms)^```console\n(.*?)^```$");
   private static final String PROMPT = "$ ";
@@ -58,14 +58,14 @@ final class TutorialTest {
     assumeTrue(bash("type -P redis-cli").exitCode() == 0, "redis-cli is not installed");
     Files.createSymbolicLink(
         Files.createDirectory(scratch.resolve("bin")).resolve("flotilla"), LAUNCHER);
-    int port = TestPorts.cluster(NODES);
+    int port = TestPorts.plainCluster(NODES);
     String page = Files.readString(Script.ROOT.resolve("docs/tutorial.md"));
     List<Step> steps = parse(withPorts(page, port));
 
     assertThat(steps).isNotEmpty();
     assertThat(steps.getFirst().command())
         .as("the cluster must start on the reserved ports, not on the default ones")
-        .isEqualTo("bin/flotilla up --port " + port);
+        .isEqualTo("bin/flotilla up --plain --shards 3 --port " + port);
     for (Step step : steps) {
       Script result = bash(step.command());
       String transcript = PROMPT + step.command() + "\n" + result.out() + result.err();
