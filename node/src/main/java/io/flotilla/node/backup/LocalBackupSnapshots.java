@@ -1,5 +1,7 @@
 package io.flotilla.node.backup;
 
+import io.flotilla.statemachine.keyspace.Databases;
+
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.raft.ScheduledSnapshot;
 import io.flotilla.node.raft.storage.PinnedSnapshot;
@@ -114,7 +116,7 @@ public final class LocalBackupSnapshots implements AutoCloseable {
     SnapshotKeyReader keys =
         SnapshotKeyReader.of(
             slots,
-            (key, value, expiresAtMillis) -> {
+            (database, key, value, expiresAtMillis) -> {
               count.setKeys(count.getKeys() + 1);
               if (expiresAtMillis != Expirable.NEVER) {
                 count.setKeysWithDeadline(count.getKeysWithDeadline() + 1);
@@ -163,8 +165,12 @@ public final class LocalBackupSnapshots implements AutoCloseable {
                       .setReadBytes(readerRef[0].readBytes())
                       .build()));
       RdbKeyWriter writer = new RdbKeyWriter(chunks);
-      readerRef[0] = SnapshotKeyReader.of(slots, writer::key);
+      readerRef[0] = SnapshotKeyReader.of(slots, (database, key, value, expiresAtMillis) -> {
+        writer.select(database);
+        writer.key(key, value, expiresAtMillis);
+      });
       readerRef[0].read(snapshot);
+      writer.select(Databases.FIRST); // where the next shard's keys start
       writer.flush();
       chunks.flush();
     } finally {

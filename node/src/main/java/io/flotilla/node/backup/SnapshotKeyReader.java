@@ -1,5 +1,7 @@
 package io.flotilla.node.backup;
 
+import io.flotilla.statemachine.keyspace.Databases;
+
 import com.google.protobuf.InvalidProtocolBufferException;
 import io.flotilla.node.raft.storage.PinnedSnapshot;
 import io.flotilla.node.rdbimport.RdbImport;
@@ -23,7 +25,7 @@ import java.util.List;
  *
  * <p>Skips data that clients cannot see: keys and fields already expired at the snapshot time (a
  * restore that drops TTLs would revive them), keys in slots that the shard does not own, and
- * partial values of an unfinished import.
+ * partial values of an unfinished import. A database other than 0 belongs to its anchor slot.
  */
 final class SnapshotKeyReader implements ChunkReader.KeyConsumer {
   /** Values are only passed through, so any hash key works. */
@@ -31,7 +33,7 @@ final class SnapshotKeyReader implements ChunkReader.KeyConsumer {
 
   /** Receives the keys. */
   interface KeyConsumer {
-    void key(byte[] key, Value value, long expiresAtMillis);
+    void key(int database, byte[] key, Value value, long expiresAtMillis);
   }
 
   private final BitSet requestedSlots;
@@ -91,8 +93,8 @@ final class SnapshotKeyReader implements ChunkReader.KeyConsumer {
   }
 
   @Override
-  public void key(byte[] key, Value value, long expiresAtMillis, long version) {
-    int slot = HashSlot.of(key);
+  public void key(int database, byte[] key, Value value, long expiresAtMillis, long version) {
+    int slot = Databases.owningSlot(database, key);
     if (!owned.get(slot) || !requestedSlots.get(slot) || isExpired(expiresAtMillis)) {
       return;
     }
@@ -104,7 +106,7 @@ final class SnapshotKeyReader implements ChunkReader.KeyConsumer {
       hash.removeExpired(snapshotMillis, Long.MAX_VALUE);
     }
     if (!value.isEmpty()) {
-      consumer.key(key, value, expiresAtMillis);
+      consumer.key(database, key, value, expiresAtMillis);
     }
   }
 

@@ -170,8 +170,8 @@ final class ShardEventPublisher implements StateMachineObserver {
   // ------------------------------------------------------------------ calls from the state machine
 
   @Override
-  public void onEvent(NotificationClass eventClass, String event, byte[] key) {
-    announce(eventClass, event, key);
+  public void onEvent(int database, NotificationClass eventClass, String event, byte[] key) {
+    announce(database, eventClass, event, key);
     if (anyCache && !eventClass.isSupplementary()) {
       boolean byServer =
           eventClass == NotificationClass.EXPIRED
@@ -182,7 +182,7 @@ final class ShardEventPublisher implements StateMachineObserver {
   }
 
   @Override
-  public void onFieldEvent(String event, byte[] key, List<byte[]> fields) {
+  public void onFieldEvent(int database, String event, byte[] key, List<byte[]> fields) {
     if (!anyEvents || eventsLost) {
       return;
     }
@@ -210,7 +210,7 @@ final class ShardEventPublisher implements StateMachineObserver {
     useBytes += EVENT_OVERHEAD_BYTES + key.length;
   }
 
-  private void announce(NotificationClass eventClass, String event, byte[] key) {
+  private void announce(int database, NotificationClass eventClass, String event, byte[] key) {
     if (anyEvents && !eventsLost && machine.notificationConfig().has(eventClass)) {
       eventBytes += EVENT_OVERHEAD_BYTES + key.length;
       messages.add(() -> subscribers.notifyKeyspaceEvent(machine.notificationConfig(), event, key));
@@ -219,10 +219,10 @@ final class ShardEventPublisher implements StateMachineObserver {
 
   @Override
   @SuppressWarnings("ReferenceEquality") // a command may look up the same argument twice
-  public void missed(byte[] key) {
+  public void missed(int database, byte[] key) {
     if (reading && key != lastMissed) {
       lastMissed = key;
-      announce(NotificationClass.MISSED, "keymiss", key);
+      announce(database, NotificationClass.MISSED, "keymiss", key);
     }
   }
 

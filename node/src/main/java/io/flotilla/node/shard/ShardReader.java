@@ -310,7 +310,8 @@ final class ShardReader {
   private void prefetch(BatchSlice slice, int from) {
     int to = Math.min(from + ShardStateMachine.PREFETCH_WINDOW, slice.count);
     for (int i = from; i < to; i++) {
-      machine.addPrefetchHint(slice.requests[i].command(), slice.requests[i].argv());
+      Request read = slice.requests[i];
+      machine.addPrefetchHint(read.scope().database(), read.command(), read.argv());
     }
     machine.prefetch();
   }

@@ -1,5 +1,7 @@
 package io.flotilla.node.shard;
 
+import io.flotilla.statemachine.command.DatabaseKey;
+
 import io.flotilla.statemachine.ids.NodeId;
 import java.time.Duration;
 
@@ -518,11 +520,11 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
 
   /** Removes expired keys. */
   private final class Removal extends ControlProposal {
-    private final List<byte[]> keys;
+    private final List<DatabaseKey> keys;
     private final int expired;
     private final boolean more;
 
-    Removal(List<byte[]> keys, int expired, boolean more) {
+    Removal(List<DatabaseKey> keys, int expired, boolean more) {
       this.expired = expired;
       this.keys = keys;
       this.more = more;
@@ -581,16 +583,16 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
     }
     long now = clock.nowMillis();
     long first = machine.firstExpiresAtMillis();
-    List<byte[]> retried = machine.dueForRetry(now, settings.sweepKeys());
+    List<DatabaseKey> retried = machine.dueForRetry(now, settings.sweepKeys());
     if (retried.isEmpty() && (first < 0 || first > now)) {
       return;
     }
-    List<byte[]> due = new ArrayList<>(retried);
+    List<DatabaseKey> due = new ArrayList<>(retried);
     due.addAll(machine.due(now, settings.sweepKeys()));
-    List<byte[]> keys = new ArrayList<>(due.size());
+    List<DatabaseKey> keys = new ArrayList<>(due.size());
     long bytes = 0;
-    for (byte[] key : due) {
-      bytes += key.length;
+    for (DatabaseKey key : due) {
+      bytes += key.key().length;
       if (!keys.isEmpty() && bytes > settings.entryBytes()) {
         break;
       }

@@ -286,7 +286,7 @@ final class LargeStreamImportTest {
                 }
 
                 @Override
-                public void key(byte[] key, Value value, long expiresAtMillis, long version) {
+                public void key(int database, byte[] key, Value value, long expiresAtMillis, long version) {
                   digest.key(key, value, expiresAtMillis, 0);
                 }
               });

@@ -1,7 +1,11 @@
 package io.flotilla.statemachine.apply;
 
+import io.flotilla.statemachine.keyspace.Databases;
+import io.flotilla.statemachine.command.Scope;
+
 import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
+import io.flotilla.proto.snapshot.PlainScope;
 import io.flotilla.proto.snapshot.ShardHead;
 import io.flotilla.statemachine.blocking.Waiter;
 import io.flotilla.statemachine.blocking.Waiter.Name;
@@ -35,6 +39,13 @@ final class BlockedClientsSection implements SnapshotHeaderSection {
       for (byte[] argument : condition.retryArgv()) {
         saved.addArguments(UnsafeByteOperations.unsafeWrap(argument));
       }
+      Scope scope = waiter.scope();
+      if (scope.isPlain()) {
+        saved.setPlain(
+            PlainScope.newBuilder()
+                .setDatabase(scope.database())
+                .setSplit(scope.mode() == Scope.Mode.PLAIN_SPLIT));
+      }
       header.addWaiters(saved);
     }
   }
@@ -57,8 +68,15 @@ final class BlockedClientsSection implements SnapshotHeaderSection {
                   saved.getArgumentsList().stream()
                       .map(ByteString::toByteArray)
                       .toArray(byte[][]::new),
-                  saved.getNilArray() ? Reply.NIL_ARRAY : Reply.NIL)));
+                  saved.getNilArray() ? Reply.NIL_ARRAY : Reply.NIL),
+              saved.hasPlain() ? scope(saved.getPlain()) : Scope.CLUSTER));
     }
+  }
+
+  private static Scope scope(PlainScope saved) {
+    return new Scope(
+        ShardState.database(saved.getDatabase()),
+        saved.getSplit() ? Scope.Mode.PLAIN_SPLIT : Scope.Mode.PLAIN);
   }
 
   /**
@@ -69,11 +87,11 @@ final class BlockedClientsSection implements SnapshotHeaderSection {
    *
    * @param restored the snapshot's keys, at a time before all expiration times
    */
-  void recoverReadyKeys(Keyspace restored) {
+  void recoverReadyKeys(Databases restored) {
     for (Waiter waiter : waiters.all()) {
       if (waiter.condition().wakeOnDelete()) {
-        waiter.condition().keys().stream()
-            .filter(key -> !restored.exists(key))
+        waiter.keys().stream()
+            .filter(each -> !restored.at(each.database()).exists(each.key()))
             .forEach(waiters::touched);
       }
     }

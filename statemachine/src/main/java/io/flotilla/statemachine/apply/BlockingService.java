@@ -1,5 +1,9 @@
 package io.flotilla.statemachine.apply;
 
+import io.flotilla.statemachine.command.DatabaseKey;
+import io.flotilla.statemachine.datatypes.Value;
+import java.util.OptionalInt;
+
 import io.flotilla.statemachine.apply.BlockedClientEffects.Effect;
 import io.flotilla.statemachine.blocking.Waiter;
 import io.flotilla.statemachine.blocking.Waiter.Name;
@@ -64,51 +68,52 @@ final class BlockingService {
     return state.blocked.waiters;
   }
 
-  private Keyspace keyspace() {
-    return state.databases().at(Databases.FIRST);
-  }
-
   /** Listens for key changes only while a client is blocked. */
   private void updateListener() {
-    keyspace().changeListener(waiters().isEmpty() ? null : new ChangeListener(waiters()));
+    state.databases().changeListener(waiters().isEmpty() ? null : new ChangeListener(waiters()));
   }
 
   private record ChangeListener(Waiters waiters) implements KeyChangeListener {
     @Override
-    public void touched(byte[] key) {
-      waiters.touched(key);
+    public void touched(int database, byte[] key) {
+      waiters.touched(new DatabaseKey(database, key));
     }
 
     @Override
-    public void cleared(int slot) {
-      waiters.cleared(slot);
+    public void cleared(int database, int slot) {
+      waiters.cleared(database, slot);
+    }
+
+    @Override
+    public long replaced(int database) {
+      return waiters.replaced(database);
     }
   }
 
-  /** Blocks a client. */
+  /** Blocks the client whose command has just run. */
   void add(Name name, BlockingCondition condition) {
     boolean first = waiters().isEmpty();
-    waiters().add(new Waiter(name, condition));
+    waiters().add(new Waiter(name, condition, executor.scope()));
     if (first) {
       updateListener();
     }
   }
 
   /** Keys of the waiters whose retry time has come, at most this many. */
-  List<byte[]> dueForRetry(long nowMillis, int limit) {
+  List<DatabaseKey> dueForRetry(long nowMillis, int limit) {
     return waiters().retryTimes().due(nowMillis, limit, this::isServed);
   }
 
   /** From feature level 3, a sweep makes its keys ready even if they have not expired. */
-  void swept(byte[] key) {
+  void swept(DatabaseKey key) {
     if (state.featureLevel >= FeatureLevel.REDIS_8 && !waiters().isEmpty() && isServed(key)) {
       waiters().touched(key);
     }
   }
 
   /** The waiters of a frozen slot stay blocked until its move has ended. */
-  private boolean isServed(byte[] key) {
-    return state.ownership.owns(HashSlot.of(key));
+  private boolean isServed(DatabaseKey key) {
+    return state.ownership.owns(key.owningSlot());
   }
 
   /** Serves the clients that wait for ready keys, until no key is ready. */
@@ -119,7 +124,7 @@ final class BlockingService {
     }
     SharedStreamReplies sharedReplies = new SharedStreamReplies();
     executor.sharedStreamReplies(sharedReplies);
-    for (byte[] key = waiters.nextReady(); key != null; key = waiters.nextReady()) {
+    for (DatabaseKey key = waiters.nextReady(); key != null; key = waiters.nextReady()) {
       serve(key, sharedReplies);
     }
     executor.sharedStreamReplies(null);
@@ -132,10 +137,11 @@ final class BlockingService {
    * One element for a thousand idle workers costs one attempt, because the key is gone after the
    * first.
    */
-  private void serve(byte[] key, SharedStreamReplies sharedReplies) {
+  private void serve(DatabaseKey key, SharedStreamReplies sharedReplies) {
     Name last = null;
     while (true) {
-      Waiter waiter = waiters().next(key, last, keyspace().inspect(key));
+      Value value = state.databases().at(key.database()).inspect(key.key());
+      Waiter waiter = waiters().next(key, last, value);
       if (waiter == null) {
         return;
       }
@@ -150,6 +156,7 @@ final class BlockingService {
     Reply reply = SharedStreamReplies.DEFER;
     if (!overBudget || mayShare(waiter.condition())) {
       sharedReplies.beginReader(overBudget);
+      executor.scope(waiter.scope());
       executor.keepsReplies(state.senders.isForwarded(name));
       executor.begin(false, DeterministicRandom.seed(seed, name.index(), name.position()));
       byte[][] retryArgv = waiter.condition().retryArgv();
@@ -194,13 +201,14 @@ final class BlockingService {
     }
   }
 
-  /** Redirects the clients blocked on keys in slots that have moved away. */
+  /** Redirects the clients blocked on a key that has moved away with these slots. */
   void redirect(SlotSet slots) {
     for (Waiter waiter : List.copyOf(waiters().all())) {
-      int slot = HashSlot.of(waiter.condition().keys().getFirst());
-      if (slots.has(slot)) {
+      OptionalInt moved =
+          waiter.keys().stream().mapToInt(DatabaseKey::owningSlot).filter(slots::has).findFirst();
+      if (moved.isPresent()) {
         waiters().remove(waiter.name());
-        ended(waiter, new Effect.Redirected(waiter, slot));
+        ended(waiter, new Effect.Redirected(waiter, moved.getAsInt()));
       }
     }
     updateListener();

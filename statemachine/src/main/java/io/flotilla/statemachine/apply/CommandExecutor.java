@@ -1,7 +1,10 @@
 package io.flotilla.statemachine.apply;
 
 import io.flotilla.statemachine.command.Scope;
+import io.flotilla.statemachine.bytes.HashSlot;
+import io.flotilla.statemachine.command.DatabaseArguments;
 
+import io.flotilla.statemachine.command.Scope;
 import io.flotilla.statemachine.acl.Permissions;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.SlotSet;
@@ -46,7 +49,6 @@ final class CommandExecutor {
   private static final Reply.Error NO_GENESIS =
       new Reply.Error("CLUSTERDOWN The shard has not begun yet");
 
-  private static final int OWNED = -1;
 
   /** Approximate heap overhead of an argument. */
   private static final int ARGUMENT_BYTES = 32;
@@ -61,7 +63,8 @@ final class CommandExecutor {
   private final DeterministicRandom random = new DeterministicRandom(0);
   private final ScriptService scripts;
   private ShardState state;
-  private Keyspace keyspace;
+  private Databases databases;
+  private RequiredSlots requiredSlots;
   private WriteContext context;
   private ReadContext readContext;
   private Meter.Limits readLimits = new Meter.Limits(0, 0, 0, 0);
@@ -90,10 +93,11 @@ final class CommandExecutor {
   CommandExecutor(CommandTable table, ShardState state) {
     this.table = table;
     this.state = state;
-    this.keyspace = state.databases().at(Databases.FIRST);
+    this.databases = state.databases();
+    this.requiredSlots = new RequiredSlots(state);
     this.scripts = new ScriptService(this, state);
-    this.context = contextOf(state, keyspace);
-    this.readContext = readContextOf(state, keyspace);
+    this.context = contextOf(state);
+    this.readContext = readContextOf(state);
   }
 
   /**
@@ -102,24 +106,26 @@ final class CommandExecutor {
    */
   void rebind(ShardState newState) {
     state = newState;
-    keyspace = state.databases().at(Databases.FIRST);
+    databases = state.databases();
+    requiredSlots = new RequiredSlots(state);
+    scope = Scope.CLUSTER; // as in the new contexts
     scripts.rebind(state);
-    context = contextOf(state, keyspace);
-    readContext = readContextOf(state, keyspace);
+    context = contextOf(state);
+    readContext = readContextOf(state);
   }
 
-  private ReadContext readContextOf(ShardState shardState, Keyspace keys) {
+  private ReadContext readContextOf(ShardState shardState) {
     return new ReadContext(
-        keys,
+        shardState.databases(),
         shardState.settings.limits(shardState.featureLevel),
         random,
         shardState.featureLevel,
         scripts);
   }
 
-  private WriteContext contextOf(ShardState shardState, Keyspace keys) {
+  private WriteContext contextOf(ShardState shardState) {
     return new WriteContext(
-        keys,
+        shardState.databases(),
         shardState.settings.limits(shardState.featureLevel),
         random,
         shardState.featureLevel,
@@ -207,11 +213,30 @@ final class CommandExecutor {
 
   /** Sets the client's database and rules for the next item or read. */
   void scope(Scope value) {
-    scope = value;
+    if (!value.equals(scope)) {
+      scope = value;
+      context.scope(value);
+      readContext.scope(value);
+    }
   }
 
   Scope scope() {
     return scope;
+  }
+
+  /** Runs a plain client's SELECT. The caller restores the scope when its effect ends. */
+  Reply select(byte[][] argv) {
+    try {
+      scope(scope.withDatabase(DatabaseArguments.require(new Arguments(argv), 1)));
+      return Reply.OK;
+    } catch (CommandException rejected) {
+      return rejected.reply();
+    }
+  }
+
+  /** Whether this is a SELECT for {@link #select}. */
+  boolean isSelect(byte[][] argv) {
+    return scope.isPlain() && DatabaseArguments.isSelect(argv);
   }
 
   /** Charges the item that has run to its entry. */
@@ -263,24 +288,12 @@ final class CommandExecutor {
 
   /** Runs a transaction: all of its commands, or none. */
   Reply call(BatchItem.Transaction transaction) {
-    for (BatchItem.Watched watched : transaction.watched()) {
-      int slot = keyspace.slotOf(watched.key());
-      if (!state.ownership.owns(slot)) {
-        return new Reply.Elsewhere(slot);
-      }
-    }
-    for (byte[][] argv : transaction.commands()) {
-      Command command = find(argv);
-      int unownedSlot =
-          command == null || !command.acceptsCount(argv.length)
-              ? OWNED
-              : firstUnownedSlot(command, argv);
-      if (unownedSlot != OWNED) {
-        return new Reply.Elsewhere(unownedSlot); // all or nothing
-      }
+    Reply rejection = ownershipRejection(transaction);
+    if (rejection != null) {
+      return rejection; // all or nothing
     }
     for (BatchItem.Watched watched : transaction.watched()) {
-      if (keyspace.versionOf(watched.key()) != watched.version()) {
+      if (databases.at(watched.database()).versionOf(watched.key()) != watched.version()) {
         return Reply.NIL_ARRAY;
       }
     }
@@ -289,10 +302,28 @@ final class CommandExecutor {
     }
     List<Reply> replies = new ArrayList<>(transaction.commands().size());
     for (byte[][] argv : transaction.commands()) {
-      Reply reply = call(find(argv), argv);
+      Reply reply = isSelect(argv) ? select(argv) : call(find(argv), argv);
       replies.add(repliesNeeded || keepsReplies ? reply : Reply.NIL);
     }
     return Reply.array(replies);
+  }
+
+  private @Nullable Reply ownershipRejection(BatchItem.Transaction transaction) {
+    requiredSlots.clear();
+    for (BatchItem.Watched watched : transaction.watched()) {
+      requiredSlots.addKey(watched.database(), watched.key());
+    }
+    Scope selected = scope;
+    for (byte[][] argv : transaction.commands()) {
+      Command command = find(argv);
+      if (isSelect(argv)) {
+        int database = DatabaseArguments.parse(argv[1]);
+        selected = database == DatabaseArguments.INVALID ? selected : scope.withDatabase(database);
+      } else if (command != null && command.acceptsCount(argv.length)) {
+        requiredSlots.addCommand(selected, command, argv, false);
+      }
+    }
+    return requiredSlots.rejection(scope);
   }
 
   private long storedArgumentBytes(BatchItem.Transaction transaction) {
@@ -334,15 +365,15 @@ final class CommandExecutor {
     if (!state.isInitialized()) {
       return NO_GENESIS;
     }
-    int unownedSlot = firstUnownedSlot(command, argv);
-    if (unownedSlot != OWNED) {
-      return new Reply.Elsewhere(unownedSlot);
+    Reply rejection = ownershipRejection(command, argv);
+    if (rejection != null) {
+      return rejection;
     }
     Meter meter = context.meter();
     // The commands of a script have charged their own growth by the time that it ends.
-    long unchargedBytes = keyspace.bytes() - meter.grownBytes();
+    long unchargedBytes = databases.bytes() - meter.grownBytes();
     Reply reply = run(command, argv);
-    meter.endCommand(reply, keyspace.bytes() - meter.grownBytes() - unchargedBytes);
+    meter.endCommand(reply, databases.bytes() - meter.grownBytes() - unchargedBytes);
     return reply;
   }
 
@@ -370,27 +401,24 @@ final class CommandExecutor {
     long startedBefore = scriptsStarted;
     Reply reply = write.function().execute(context, new Arguments(argv));
     if (scriptsStarted == startedBefore) { // a script's writes were already reported individually
-      writeCallListener.called(keyspace.nowMillis(), randomSeed, argv);
+      writeCallListener.called(context.nowMillis(), randomSeed, argv);
     }
     return reply;
   }
 
   /** Replays a source shard's write on keys being migrated from it, exactly as it ran there. */
   void replayMigratedWrite(MoveRecords.Call call, EncodingLimits limits) {
-    keyspace.beginWrite(call.timeMillis(), state.index);
+    databases.beginWrite(call.timeMillis(), state.index);
     Command command = table.find(call.argv());
     if (command != null && command.body() instanceof Body.Write write) {
+      WriteContext replay =
+          new WriteContext(
+              databases, limits, new DeterministicRandom(call.randomSeed()), state.featureLevel, scripts);
+      if (call.database() != Databases.FIRST) {
+        replay.scope(new Scope(call.database(), Scope.Mode.PLAIN));
+      }
       try {
-        write
-            .function()
-            .execute(
-                new WriteContext(
-                    keyspace,
-                    limits,
-                    new DeterministicRandom(call.randomSeed()),
-                    state.featureLevel,
-                    scripts),
-                new Arguments(call.argv()));
+        write.function().execute(replay, new Arguments(call.argv()));
       } catch (CommandException | WrongTypeException ignored) {
         // Not fatal for this shard: the copy is verified against the source before cutover.
       }
@@ -421,9 +449,9 @@ final class CommandExecutor {
     if (outer instanceof WriteContext) {
       return call(command, argv);
     }
-    int unownedSlot = firstUnownedSlot(command, argv);
-    if (unownedSlot != OWNED) {
-      return new Reply.Elsewhere(unownedSlot);
+    Reply rejection = ownershipRejection(command, argv);
+    if (rejection != null) {
+      return rejection;
     }
     return switch (command.body()) {
       case Body.Read read -> executeMeteredRead(command, read, outer, argv);
@@ -432,9 +460,9 @@ final class CommandExecutor {
     };
   }
 
-  /** Whether this shard serves the slot of a shard channel. */
+  /** Whether a script may publish to a shard channel. For plain clients, channels have no slot. */
   boolean servesChannel(byte[] channel) {
-    return state.ownership.owns(keyspace.slotOf(channel));
+    return scope.isPlain() || state.ownership.owns(HashSlot.of(channel));
   }
 
   /** Executes a read that is not in the log. */
@@ -469,46 +497,11 @@ final class CommandExecutor {
     return new Reply.Error("ERR unknown command '" + Ascii.text(argv[0]) + "'");
   }
 
-  /** The first slot among the command's keys that this shard does not own, or {@link #OWNED}. */
-  private int firstUnownedSlot(Command command, byte[][] argv) {
-    int singleKeyIndex = command.singleKeyIndex();
-    if (singleKeyIndex > 0) {
-      int slot = keyspace.slotOf(argv[singleKeyIndex]);
-      return state.ownership.owns(slot) ? OWNED : slot;
-    }
-    int[] keyIndexes = command.keyIndexes(argv);
-    if (keyIndexes != null) {
-      for (int keyIndex : keyIndexes) {
-        int slot = keyspace.slotOf(argv[keyIndex]);
-        if (!state.ownership.owns(slot)) {
-          return slot;
-        }
-      }
-    }
-    SlotSet inCutOver = state.moving.inCutOver();
-    // A script cannot pause midway, so its listings omit the slots that it cannot access.
-    boolean waits =
-        !inCutOver.isEmpty() && coversKeys(command) && (command.writes() || !withinScript);
-    return waits ? inCutOver.first() : OWNED;
-  }
-
-  /**
-   * Whether a command accesses keys that it does not name, and so depends on which slots the shard
-   * owns.
-   */
-  static boolean coversKeys(Command command) {
-    return switch (command.fullName()) {
-      case "flushall",
-          "flushdb",
-          "dbsize",
-          "keys",
-          "scan",
-          "randomkey",
-          "cluster|countkeysinslot",
-          "cluster|getkeysinslot" ->
-          true;
-      default -> false;
-    };
+  /** Returns null if this shard serves all that the command needs, and otherwise its reply. */
+  private @Nullable Reply ownershipRejection(Command command, byte[][] argv) {
+    requiredSlots.clear();
+    requiredSlots.addCommand(scope, command, argv, withinScript);
+    return requiredSlots.rejection(scope);
   }
 
   // ---------------------------------------------------------------- local reads
@@ -532,11 +525,11 @@ final class CommandExecutor {
     if (!state.isInitialized()) {
       return NO_GENESIS;
     }
-    int unownedSlot = firstUnownedSlot(command, argv);
-    if (unownedSlot != OWNED) {
-      return new Reply.Elsewhere(unownedSlot);
+    Reply rejection = ownershipRejection(command, argv);
+    if (rejection != null) {
+      return rejection;
     }
-    keyspace.beginRead(Math.max(nowMillis, state.replicatedTimeMillis), state.replicatedTimeMillis);
+    databases.beginRead(Math.max(nowMillis, state.replicatedTimeMillis), state.replicatedTimeMillis);
     random.reseed(randomSeed);
     long maxSteps = state.settings.maxSteps();
     if (readLimits.replyBytes() != limitBytes || readLimits.steps() != maxSteps) {
@@ -548,8 +541,8 @@ final class CommandExecutor {
     lastRead.replyBytes = meter.usedReplyBytes();
     lastRead.copiedBytes = meter.copiedReplyBytes();
     lastRead.steps = meter.usedSteps();
-    if (keyspace.needsClockAdvance()) {
-      keyspace.stats().rollBackRead();
+    if (databases.needsClockAdvance()) {
+      databases.stats().rollBackRead();
       return null;
     }
     return reply;

@@ -1,8 +1,10 @@
 package io.flotilla.statemachine.apply;
 
+import io.flotilla.statemachine.bytes.SlotSet;
+
 import io.flotilla.statemachine.keyspace.Databases;
 import io.flotilla.statemachine.keyspace.Keyspace;
-import io.flotilla.statemachine.keyspace.KeyspaceWalk;
+import io.flotilla.statemachine.keyspace.DatabasesWalk;
 import io.flotilla.statemachine.snapshot.ChunkWriter;
 import io.flotilla.statemachine.snapshot.Digest;
 import java.util.function.Consumer;
@@ -19,7 +21,7 @@ final class PointInTimeScans {
   private @Nullable RunningCheck check;
   private @Nullable ShardSnapshot snapshot;
 
-  private record RunningCheck(long checkId, long index, Digest digest, KeyspaceWalk walk) {}
+  private record RunningCheck(long checkId, long index, Digest digest, DatabasesWalk walk) {}
 
   /** Creates an idle instance that reports check results to this consumer. */
   PointInTimeScans(Consumer<ConsistencyCheckResult> checks) {
@@ -52,10 +54,8 @@ final class PointInTimeScans {
     cancelCheck();
     Digest digest = new Digest();
     digest.header(state.header());
-    KeyspaceWalk walk = keyspace(state).beginWalk(digest);
-    if (walk != null) {
-      check = new RunningCheck(checkId, state.index, digest, walk);
-    }
+    DatabasesWalk walk = state.databases().beginWalk(SlotSet.ALL, digest);
+    check = new RunningCheck(checkId, state.index, digest, walk);
   }
 
   /**
@@ -69,20 +69,12 @@ final class PointInTimeScans {
           "a snapshot at index " + snapshot.index() + " is already in progress");
     }
     ChunkWriter writer = new ChunkWriter(chunks);
-    KeyspaceWalk walk = keyspace(state).beginWalk(writer);
-    if (walk == null) {
-      throw new AssertionError(
-          "too many walks: only one check, one snapshot and one export may run at a time");
-    }
+    DatabasesWalk walk = state.databases().beginWalk(SlotSet.ALL, writer);
     writer.header(state.header());
     ShardSnapshot started =
         new ShardSnapshot(state.term, state.index, writer, walk, state.chunkedCommands.chunks());
     snapshot = started;
     return started;
-  }
-
-  private static Keyspace keyspace(ShardState state) {
-    return state.databases().at(Databases.FIRST);
   }
 
   /** Cancels the running check, if any. */

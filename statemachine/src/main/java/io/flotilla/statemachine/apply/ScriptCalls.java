@@ -1,5 +1,7 @@
 package io.flotilla.statemachine.apply;
 
+import io.flotilla.statemachine.bytes.Ascii;
+
 import io.flotilla.statemachine.acl.Denial;
 import io.flotilla.statemachine.acl.Permissions;
 import io.flotilla.statemachine.command.Command;
@@ -31,6 +33,15 @@ final class ScriptCalls implements Host {
 
   private static final Reply.Error NOT_ALLOWED =
       new Reply.Error("ERR This Redis command is not allowed from script");
+
+  private static final Reply.Error NON_LOCAL_KEY =
+      new Reply.Error("ERR Script attempted to access a non local key in a cluster node");
+  private static final Reply.Error ON_ANOTHER_SHARD =
+      new Reply.Error(
+          "ERR Script attempted to access a database or key that is stored on another shard, or is"
+              + " moving to one");
+  private static final Reply.Error NO_CLUSTER =
+      new Reply.Error("ERR This instance has cluster support disabled");
 
   private final CommandExecutor executor;
   private final ReadContext context;
@@ -75,6 +86,13 @@ final class ScriptCalls implements Host {
       executor.observer().denied(denial);
       return new Reply.Error("ERR ACL failure in script: " + denial.message());
     }
+    Reply plainReply = executor.scope().isPlain() ? plainReply(argv) : null;
+    if (plainReply != null) {
+      if (command != null) {
+        executor.observer().scriptCalled(command, argv, plainReply);
+      }
+      return plainReply;
+    }
     // A table without the node's commands resolves CLUSTER KEYSLOT to its container.
     if (command == null
         || command.body() instanceof Body.Node
@@ -114,9 +132,18 @@ final class ScriptCalls implements Host {
     }
     mayAdd |= command.writes();
     Reply reply = scriptBudget.runAndCharge(command, argv, () -> run(command, argv));
-    return reply instanceof Reply.Elsewhere
-        ? new Reply.Error("ERR Script attempted to access a non local key in a cluster node")
-        : reply;
+    if (reply instanceof Reply.Elsewhere) {
+      return executor.scope().isPlain() ? ON_ANOTHER_SHARD : NON_LOCAL_KEY;
+    }
+    return reply;
+  }
+
+  /** Runs the commands that differ at the plain port, and returns null for all others. */
+  private @Nullable Reply plainReply(byte[][] argv) {
+    if (executor.isSelect(argv)) {
+      return executor.select(argv);
+    }
+    return argv.length > 1 && Ascii.equalsIgnoreCase(argv[0], "CLUSTER") ? NO_CLUSTER : null;
   }
 
   /** Returns null if the node-level command is not available to scripts. */

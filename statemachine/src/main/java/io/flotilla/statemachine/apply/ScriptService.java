@@ -1,5 +1,7 @@
 package io.flotilla.statemachine.apply;
 
+import io.flotilla.statemachine.command.Scope;
+
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.command.CommandException;
 import io.flotilla.statemachine.command.FeatureLevel;
@@ -188,6 +190,7 @@ final class ScriptService implements ScriptRunner {
     }
     ScriptBudget scriptBudget =
         isMetered(context) ? new MeteredScript(call) : new LegacyScriptCosts(executor, context);
+    Scope scope = executor.scope();
     executor.scriptStarted();
     context.inScript(true);
     context.meter().beginScript();
@@ -202,12 +205,13 @@ final class ScriptService implements ScriptRunner {
       scriptBudget.close();
       context.meter().endScript();
       context.inScript(false);
+      executor.scope(scope); // a SELECT ends with its script
     }
   }
 
   /** Whether a script with these flags may write. Throws if it may not run at all. */
   private static boolean mayWrite(Set<ScriptFlag> flags, Call call) {
-    if (flags.contains(ScriptFlag.NO_CLUSTER)) {
+    if (flags.contains(ScriptFlag.NO_CLUSTER) && !call.context().scope().allowsAnyKeys()) {
       throw new CommandException("ERR Can not run script on cluster, 'no-cluster' flag is set.");
     }
     boolean writes = !flags.contains(ScriptFlag.NO_WRITES);

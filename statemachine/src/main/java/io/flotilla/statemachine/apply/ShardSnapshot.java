@@ -1,7 +1,7 @@
 package io.flotilla.statemachine.apply;
 
 import com.google.protobuf.ByteString;
-import io.flotilla.statemachine.keyspace.KeyspaceWalk;
+import io.flotilla.statemachine.keyspace.DatabasesWalk;
 import io.flotilla.statemachine.snapshot.ChunkWriter;
 import java.util.ArrayDeque;
 import java.util.List;
@@ -16,7 +16,7 @@ public final class ShardSnapshot {
   private final long term;
   private final long index;
   private final ChunkWriter writer;
-  private final KeyspaceWalk walk;
+  private final DatabasesWalk walk;
   private final Queue<ByteString> commandChunks;
   private boolean ended;
   private boolean complete;
@@ -25,7 +25,7 @@ public final class ShardSnapshot {
       long term,
       long index,
       ChunkWriter writer,
-      KeyspaceWalk walk,
+      DatabasesWalk walk,
       List<ByteString> commandChunks) {
     this.commandChunks = new ArrayDeque<>(commandChunks);
     this.term = term;

@@ -3,6 +3,7 @@ package io.flotilla.statemachine.apply;
 import com.google.protobuf.InvalidProtocolBufferException;
 import io.flotilla.proto.snapshot.HashKey;
 import io.flotilla.proto.snapshot.LastDeletion;
+import io.flotilla.proto.snapshot.LastReplacement;
 import io.flotilla.proto.snapshot.ShardHead;
 import io.flotilla.statemachine.bytes.ByteSource.CorruptException;
 import io.flotilla.statemachine.bytes.HashSlot;
@@ -69,24 +70,36 @@ final class ShardState {
     if (hash != null) {
       header.setHash(HashKey.newBuilder().setKey0(hash.k0()).setKey1(hash.k1()));
     }
-    Keyspace keyspace = databases.at(Databases.FIRST);
-    for (int slot = 0; slot < HashSlot.COUNT; slot++) {
-      long deletion = keyspace.lastDeletion(slot);
-      if (deletion != 0) {
-        header.addLastDeletions(LastDeletion.newBuilder().setSlot(slot).setIndex(deletion));
-      }
+    for (Keyspace keyspace : databases.all()) {
+      saveVersions(keyspace, header);
     }
     sections.forEach(section -> section.save(header));
     return header.build().toByteArray();
   }
 
+  /** Writes what WATCH needs beyond the versions of existing keys. */
+  private static void saveVersions(Keyspace keyspace, ShardHead.Builder header) {
+    int database = keyspace.database();
+    for (int slot = 0; keyspace.isAllocated() && slot < HashSlot.COUNT; slot++) {
+      long deletion = keyspace.lastDeletion(slot);
+      if (deletion != 0) {
+        header.addLastDeletions(
+            LastDeletion.newBuilder().setDatabase(database).setSlot(slot).setIndex(deletion));
+      }
+    }
+    if (keyspace.lastReplacement() != 0) {
+      header.addLastReplacements(
+          LastReplacement.newBuilder().setDatabase(database).setIndex(keyspace.lastReplacement()));
+    }
+  }
+
   /**
-   * Loads a snapshot header into this empty state and returns the keyspace to load the keys into.
+   * Loads a snapshot header into this empty state and returns the databases to load the keys into.
    * No key expires while they are loaded.
    *
    * @throws CorruptException if the header is invalid or has a newer feature level
    */
-  Keyspace restore(byte[] bytes) {
+  Databases restore(byte[] bytes) {
     ShardHead header;
     try {
       header = ShardHead.parseFrom(bytes);
@@ -108,16 +121,28 @@ final class ShardState {
       initialize(new SipHash(header.getHash().getKey0(), header.getHash().getKey1()));
     }
     sections.forEach(section -> section.restore(header));
-    Keyspace keyspace = databases.at(Databases.FIRST);
-    keyspace.beginWrite(0, index); // before all expiration times
-    keyspace.accessStats().settings(settings.memory(featureLevel));
-    keyspace.accessStats().setTime(replicatedTimeMillis);
+    databases.beginWrite(0, index); // before all expiration times
+    databases.accessStats().settings(settings.memory(featureLevel));
+    databases.accessStats().setTime(replicatedTimeMillis);
     for (LastDeletion deletion : header.getLastDeletionsList()) {
       if (deletion.getSlot() >= HashSlot.COUNT) {
         throw new CorruptException("snapshot header contains invalid slot " + deletion.getSlot());
       }
-      keyspace.lastDeletion(deletion.getSlot(), deletion.getIndex());
+      databases
+          .at(database(deletion.getDatabase()))
+          .lastDeletion(deletion.getSlot(), deletion.getIndex());
     }
-    return keyspace;
+    for (LastReplacement replacement : header.getLastReplacementsList()) {
+      databases.at(database(replacement.getDatabase())).lastReplacement(replacement.getIndex());
+    }
+    return databases;
+  }
+
+  /** Validates a database number from a snapshot header. */
+  static int database(int number) {
+    if (number < 0 || number >= Databases.COUNT) {
+      throw new CorruptException("snapshot header contains invalid database " + number);
+    }
+    return number;
   }
 }

@@ -1,5 +1,8 @@
 package io.flotilla.statemachine.apply;
 
+import io.flotilla.statemachine.command.DatabaseKey;
+import java.util.Comparator;
+
 import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.statemachine.command.Scope;
 
@@ -89,7 +92,7 @@ public final class ShardStateMachine {
   private final @Nullable Command[] upcoming = new Command[PREFETCH_WINDOW];
 
   private ShardState state = new ShardState();
-  private Keyspace keyspace = state.databases().at(Databases.FIRST);
+  private Databases databases = state.databases();
 
   /**
    * Creates an empty state machine.
@@ -131,7 +134,7 @@ public final class ShardStateMachine {
       long entryTerm, long entryIndex, LogEntry entry, BatchItemListener listener) {
     skip(entryTerm, entryIndex);
     state.replicatedTimeMillis = Math.max(state.replicatedTimeMillis, entry.timestampMillis());
-    keyspace.beginWrite(state.replicatedTimeMillis, state.index);
+    databases.beginWrite(state.replicatedTimeMillis, state.index);
     state.chunkedCommands.dropAbandoned(state.replicatedTimeMillis);
     executor.beginEntry(
         entry instanceof LogEntry.Batch batch && batch.budget() != null
@@ -167,7 +170,7 @@ public final class ShardStateMachine {
       }
       case LogEntry.Advance advance -> {}
       case LogEntry.Sweep sweep -> {
-        sweep.keys().forEach(keyspace::expire);
+        sweep.keys().forEach(each -> databases.at(each.database()).expire(each.key()));
         sweep.keys().forEach(blocking::swept);
       }
       case LogEntry.Evict evict -> evict(evict.keys());
@@ -219,10 +222,10 @@ public final class ShardStateMachine {
 
   private void evict(List<BatchItem.Watched> keys) {
     for (BatchItem.Watched each : keys) {
-      long before = keyspace.stats().evicted();
-      keyspace.evict(each.key(), each.version());
-      if (keyspace.stats().evicted() != before) {
-        moves.evicted(each.key());
+      long before = databases.stats().evicted();
+      databases.at(each.database()).evict(each.key(), each.version());
+      if (databases.stats().evicted() != before) {
+        moves.evicted(each.database(), each.key());
       }
     }
     blocking.serve();
@@ -245,10 +248,10 @@ public final class ShardStateMachine {
    * changed.
    */
   private void rebind() {
-    keyspace = state.databases().at(Databases.FIRST);
-    keyspace.beginWrite(state.replicatedTimeMillis, state.index);
-    keyspace.events(executor.observer());
-    keyspace.accessStats().settings(state.settings.memory(state.featureLevel));
+    databases = state.databases();
+    databases.beginWrite(state.replicatedTimeMillis, state.index);
+    databases.events(executor.observer());
+    databases.accessStats().settings(state.settings.memory(state.featureLevel));
     executor.rebind(state);
     deduplicator.rebind(state);
     blocking.rebind(state);
@@ -284,7 +287,7 @@ public final class ShardStateMachine {
       if (item instanceof BatchItem.Forwarded forwarded) {
         executor.scope(forwarded.scope());
         executor.keepsReplies(true);
-        replies[i] = runForwarded(forwarded, upcoming[offset], logged++);
+        replies[i] = runForwarded(items, i, forwarded, upcoming[offset], logged++);
       } else {
         executor.scope(Scope.CLUSTER);
         executor.keepsReplies(false);
@@ -329,12 +332,15 @@ public final class ShardStateMachine {
     return reply;
   }
 
-  private Reply runForwarded(BatchItem.Forwarded item, @Nullable Command command, int position) {
+  private Reply runForwarded(List<BatchItem> items, int itemIndex, BatchItem.Forwarded item, @Nullable Command command, int position) {
     Reply known = deduplicator.replyWithoutRunning(item, blocking::withdraw);
     if (known != null) {
       return known;
     }
     Reply reply = runLogged(item.item(), command, position);
+    if (command != null && item.item() instanceof BatchItem.Single single) {
+      reply = withWatchedVersions(items, itemIndex, command, single.argv(), reply);
+    }
     return deduplicator.record(
         item, reply, executor.lastReplyBytes(), new Waiter.Name(state.index, position));
   }
@@ -347,8 +353,13 @@ public final class ShardStateMachine {
     Reply reply =
         readAtReplicatedTime(read.command(), read.argv(), randomSeed, reads.nextLimitBytes());
     reads.charge(executor.lastRead());
+    return withWatchedVersions(items, position, read.command(), read.argv(), reply);
+  }
+
+  private Reply withWatchedVersions(
+      List<BatchItem> items, int position, Command command, byte[][] argv, Reply reply) {
     boolean mayServe = !state.blocked.waiters.isEmpty();
-    return watchedVersions.adjusted(items, position, state.index, mayServe, reply);
+    return watchedVersions.adjusted(items, position, state.index, mayServe, command, argv, reply);
   }
 
   private Reply readAtReplicatedTime(
@@ -357,7 +368,7 @@ public final class ShardStateMachine {
     if (reply == null) {
       throw new AssertionError("a read at the replicated clock's time needed a clock advance");
     }
-    keyspace.beginWrite(state.replicatedTimeMillis, state.index);
+    databases.beginWrite(state.replicatedTimeMillis, state.index);
     return reply;
   }
 
@@ -379,11 +390,12 @@ public final class ShardStateMachine {
   /** Starts a cost estimate, on the current state, for a batch that has no budget in the log. */
   public CostEstimate estimate(EntryBudget budget) {
     // A read does not modify the keyspace, even if a key has expired.
-    keyspace.beginRead(state.replicatedTimeMillis, state.replicatedTimeMillis);
+    databases.beginRead(state.replicatedTimeMillis, state.replicatedTimeMillis);
     trackAccess(false);
+    executor.scope(Scope.CLUSTER);
     return new CostEstimate(
         executor,
-        keyspace,
+        databases.at(Databases.FIRST),
         budget,
         state.settings.maxSteps(),
         (command, argv) ->
@@ -396,21 +408,25 @@ public final class ShardStateMachine {
    * Records the item's key for prefetching. Returns the command of a single-command item, or null.
    */
   private @Nullable Command addPrefetchHint(BatchItem item) {
+    return addPrefetchHint(Databases.FIRST, item);
+  }
+
+  private @Nullable Command addPrefetchHint(int database, BatchItem item) {
     return switch (item) {
       case BatchItem.Single single -> {
         Command command = executor.find(single.argv());
         if (command != null) {
-          addPrefetchHint(command, single.argv());
+          addPrefetchHint(database, command, single.argv());
         }
         yield command;
       }
       case BatchItem.LocalRead read -> {
-        addPrefetchHint(read.command(), read.argv());
+        addPrefetchHint(database, read.command(), read.argv());
         yield null;
       }
       case BatchItem.Transaction transaction -> null;
       case BatchItem.Chunked chunked -> null;
-      case BatchItem.Forwarded forwarded -> addPrefetchHint(forwarded.item());
+      case BatchItem.Forwarded forwarded -> addPrefetchHint(forwarded.scope().database(), forwarded.item());
     };
   }
 
@@ -418,13 +434,13 @@ public final class ShardStateMachine {
    * Records an upcoming command for {@link #prefetch}, at most {@link #PREFETCH_WINDOW} per
    * prefetch. Only affects performance.
    */
-  public void addPrefetchHint(Command command, byte[][] argv) {
-    prefetchHints.add(command, argv);
+  public void addPrefetchHint(int database, Command command, byte[][] argv) {
+    prefetchHints.add(database, command, argv);
   }
 
   /** Prefetches the keys of the recorded commands together. */
   public void prefetch() {
-    prefetchHints.prefetch(keyspace);
+    prefetchHints.prefetch(databases);
   }
 
   /** The shard's slot migration handler. */
@@ -450,7 +466,7 @@ public final class ShardStateMachine {
   /** Sets the observer. */
   public void observer(StateMachineObserver observer) {
     executor.observer(observer);
-    keyspace.events(observer);
+    databases.events(observer);
   }
 
   /** The keyspace notification settings as of the last entry. */
@@ -596,54 +612,62 @@ public final class ShardStateMachine {
     return state.featureLevel;
   }
 
-  /** The number of keys, including expired keys that have not been swept yet. */
+  /** The number of keys in all databases, including expired keys that have not been swept yet. */
   public long keys() {
-    return keyspace.size();
+    return databases.size();
   }
 
   /** The number of keys with a TTL. */
   public int keysWithTtl() {
-    return keyspace.sizeWithTtl();
+    return databases.sizeWithTtl();
   }
 
   /** See {@link Keyspace#meanExpiresAtMillis}. */
   public long meanExpiresAtMillis() {
-    return keyspace.meanExpiresAtMillis();
+    return databases.meanExpiresAtMillis();
+  }
+
+  /** The key counts of the databases that are not empty, by number. */
+  public List<DatabaseSize> databaseSizes() {
+    return databases.all().stream()
+        .filter(each -> each.size() > 0)
+        .map(each -> new DatabaseSize(each.database(), each.size(), each.sizeWithTtl(), each.meanExpiresAtMillis()))
+        .toList();
   }
 
   /** The number of key changes since this replica's last snapshot. */
   public long changesSinceSnapshot() {
-    return keyspace.stats().changes() - changesAtSnapshot;
+    return databases.stats().changes() - changesAtSnapshot;
   }
 
   /** The number of keys that expired since this replica started or since {@link #resetCounts}. */
   public long expiredKeys() {
-    return keyspace.stats().expired();
+    return databases.stats().expired();
   }
 
   /** The number of successful key lookups by this replica's reads, over the same period. */
   public long keyspaceHits() {
-    return keyspace.stats().hits();
+    return databases.stats().hits();
   }
 
   /** The number of failed key lookups by this replica's reads, over the same period. */
   public long keyspaceMisses() {
-    return keyspace.stats().misses();
+    return databases.stats().misses();
   }
 
   /** Resets the expired, evicted, hit and miss counters. */
   public void resetCounts() {
-    keyspace.stats().reset();
+    databases.stats().reset();
   }
 
-  /** The number of keys in a slot. */
-  public int keysInSlot(int slot) {
-    return slot >= 0 && slot < HashSlot.COUNT ? keyspace.sizeOfSlot(slot) : 0;
+  /** The number of keys in a slot, with those of the database whose anchor it is. */
+  public long keysInSlot(int slot) {
+    return slot >= 0 && slot < HashSlot.COUNT ? databases.sizeOfSlot(slot) : 0;
   }
 
   /** Whether any read at this time may be slow, because it has to skip expired hash fields. */
   public boolean mayHideFields(long nowMillis) {
-    return keyspace.mayHideFields(Math.max(nowMillis, state.replicatedTimeMillis));
+    return databases.mayHideFields(Math.max(nowMillis, state.replicatedTimeMillis));
   }
 
   /**
@@ -651,16 +675,20 @@ public final class ShardStateMachine {
    * due then.
    */
   public long firstExpiresAtMillis() {
-    return keyspace.firstExpiresAtMillis();
+    return databases.firstExpiresAtMillis();
   }
 
   /**
    * Returns up to {@code limit} keys that expire at or before this time, for the leader's {@link
    * LogEntry.Sweep}.
    */
-  public List<byte[]> due(long nowMillis, int limit) {
-    List<byte[]> keys = new ArrayList<>();
-    keyspace.due(nowMillis, limit, keys::add);
+  public List<DatabaseKey> due(long nowMillis, int limit) {
+    List<Keyspace> longestOverdueFirst = new ArrayList<>(databases.all());
+    longestOverdueFirst.sort(Comparator.comparingLong(Keyspace::firstExpiresAtMillis));
+    List<DatabaseKey> keys = new ArrayList<>();
+    for (Keyspace each : longestOverdueFirst) {
+      each.due(nowMillis, limit - keys.size(), key -> keys.add(new DatabaseKey(each.database(), key)));
+    }
     return keys;
   }
 
@@ -668,25 +696,25 @@ public final class ShardStateMachine {
    * Returns up to {@code limit} keys whose blocked clients may succeed at this time. A {@link
    * LogEntry.Sweep} with these keys retries them.
    */
-  public List<byte[]> dueForRetry(long nowMillis, int limit) {
+  public List<DatabaseKey> dueForRetry(long nowMillis, int limit) {
     return blocking.dueForRetry(nowMillis, limit);
   }
 
   // ---------------------------------------------------------------- memory
 
-  /** See {@link Keyspace#bytes}. */
+  /** See {@link Databases#bytes}. */
   public long bytes() {
-    return keyspace.bytes();
+    return databases.bytes();
   }
 
   /** The memory settings as of the last entry. */
   public MemorySettings memorySettings() {
-    return keyspace.accessStats().settings();
+    return databases.accessStats().settings();
   }
 
   /** Whether the eviction policy allows evicting any key. */
   public boolean canEvict() {
-    return keyspace.canEvict();
+    return databases.canEvict();
   }
 
   /**
@@ -697,19 +725,19 @@ public final class ShardStateMachine {
     List<BatchItem.Watched> keys = new ArrayList<>();
     DeterministicRandom random =
         new DeterministicRandom(DeterministicRandom.seed(seed, state.index, nowMillis));
-    new EvictionSampler(keyspace, nowMillis, random::next)
-        .choose(bytes, (key, version) -> keys.add(new BatchItem.Watched(key, version)));
+    new EvictionSampler(databases, nowMillis, random::next)
+        .choose(bytes, (database, key, version) -> keys.add(new BatchItem.Watched(key, version, database)));
     return keys;
   }
 
   /** The number of keys evicted since this replica started or since {@link #resetCounts}. */
   public long evictedKeys() {
-    return keyspace.stats().evicted();
+    return databases.stats().evicted();
   }
 
   /** Sets whether the next read counts as an access to its keys. */
   public void trackAccess(boolean on) {
-    keyspace.accessStats().counting(on);
+    databases.accessStats().counting(on);
   }
 
   // ---------------------------------------------------------------- snapshots and checks
@@ -736,7 +764,7 @@ public final class ShardStateMachine {
    */
   public ShardSnapshot beginSnapshot(Consumer<byte[]> chunks) {
     ShardSnapshot snapshot = scans.beginSnapshot(state, chunks);
-    changesAtSnapshot = keyspace.stats().changes();
+    changesAtSnapshot = databases.stats().changes();
     return snapshot;
   }
 
@@ -756,17 +784,17 @@ public final class ShardStateMachine {
   public void restore(InputStream in) throws IOException {
     dropState();
     ShardState fresh = new ShardState();
-    new ChunkReader(in, fresh.chunkedCommands::restoreChunk).read(fresh::restore);
-    Keyspace restored = fresh.databases().at(Databases.FIRST);
+    new ChunkReader(in, fresh.chunkedCommands::restoreChunk).read(header -> fresh.restore(header)::at);
+    Databases restored = fresh.databases();
     fresh.blocked.recoverReadyKeys(restored);
     restored.hide(fresh.moving.slots());
     state = fresh;
     rebind();
-    changesAtSnapshot = keyspace.stats().changes();
+    changesAtSnapshot = databases.stats().changes();
   }
 
   private void dropState() {
-    Keyspace old = keyspace;
+    Databases old = databases;
     scans.cancelCheck();
     scans.cancelSnapshot();
     state = new ShardState();

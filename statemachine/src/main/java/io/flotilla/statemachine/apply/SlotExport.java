@@ -1,5 +1,8 @@
 package io.flotilla.statemachine.apply;
 
+import io.flotilla.statemachine.command.DatabaseArguments;
+import io.flotilla.statemachine.command.Scope;
+
 import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
 import io.flotilla.proto.log.MoveStep;
@@ -9,7 +12,7 @@ import io.flotilla.statemachine.bytes.HashSlot;
 import io.flotilla.statemachine.bytes.SlotSet;
 import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.keyspace.Databases;
-import io.flotilla.statemachine.keyspace.KeyspaceWalk;
+import io.flotilla.statemachine.keyspace.DatabasesWalk;
 import io.flotilla.statemachine.log.EntryCodec;
 import io.flotilla.statemachine.snapshot.MoveRecordBuffer;
 import io.flotilla.statemachine.snapshot.MoveRecords;
@@ -29,8 +32,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Writes are sent as command calls, so a hot collection of a million members is copied only
  * once. Log entries cannot be sent instead, because scripts, served blocked clients and WATCH
- * depend on state outside the slots. Expirations are not sent: the destination expires keys based
- * on the calls' timestamps.
+ * depend on state outside the slots. Expirations are not sent: the destination expires keys based on the calls' timestamps. A write that involves both moving and other keys, or two databases, cannot be replayed there, so it fails the export and the migration starts again.
  *
  * <p>Not replicated: an export lives on one replica, and losing it requires a new migration.
  * Confined to the shard loop.
@@ -48,7 +50,7 @@ public final class SlotExport {
   private final SlotSet slots;
   private final ShardState state;
   private final MoveRecordBuffer keys = new MoveRecordBuffer();
-  private final KeyspaceWalk walk;
+  private final DatabasesWalk walk;
   private final Queue<Call> tail = new ArrayDeque<>();
   private final SortedSet<String> destinationScripts = new TreeSet<>();
   private ByteString unsent = ByteString.EMPTY;
@@ -72,8 +74,7 @@ public final class SlotExport {
     this.number = number;
     this.slots = slots;
     this.state = state;
-    this.walk =
-        Objects.requireNonNull(state.databases().at(Databases.FIRST).beginWalk(slots, keys));
+    this.walk = state.databases().beginWalk(slots, keys);
     if (!isFrozen() && !slots.stream().allMatch(state.ownership::owns)) {
       fail("the shard does not serve the slots yet");
     }
@@ -167,14 +168,26 @@ public final class SlotExport {
     return state.moving.is(number, Phase.PHASE_FROZEN);
   }
 
-  void called(Command command, Call call) {
-    int[] keyIndexes = command.keyIndexes(call.argv());
+  /** Called after a write other than a flush or a script has run in this scope. */
+  void called(Command command, Scope scope, Call call) {
+    byte[][] argv = call.argv();
+    int[] keyIndexes = command.keyIndexes(argv);
     if (failure != null || keyIndexes == null) {
       return;
     }
-    int migratingKeys = 0;
-    for (int keyIndex : keyIndexes) {
-      migratingKeys += slots.has(HashSlot.of(call.argv()[keyIndex])) ? 1 : 0;
+    if (command.fullName().equals("swapdb")) {
+      if (hasKeysOf(DatabaseArguments.parse(argv[1])) || hasKeysOf(DatabaseArguments.parse(argv[2]))) {
+        fail("a migrating database was swapped");
+      }
+      return;
+    }
+    int migratingKeys = migratingKeys(scope.database(), argv, keyIndexes);
+    int destination = DatabaseArguments.destination(command, argv, scope.database());
+    if (destination != scope.database()) {
+      if (migratingKeys + migratingKeys(destination, argv, keyIndexes) > 0) {
+        fail("a migrating key was moved or copied between databases");
+      }
+      return;
     }
     if (migratingKeys == 0) {
       return;
@@ -183,9 +196,24 @@ public final class SlotExport {
     tailBytes += bytesOf(call);
     if (migratingKeys < keyIndexes.length) {
       fail("a script wrote to both migrating and non-migrating slots");
+    } else if (destination == Databases.FIRST && RequiredSlots.sortsByPattern(scope, command, argv)) {
+      fail("SORT may have read keys of non-migrating slots");
     } else if (tailBytes > TAIL_BYTES) {
       fail("the slots are written faster than they are copied");
     }
+  }
+
+  /** Whether keys of this database may be among those that are exported. */
+  boolean hasKeysOf(int database) {
+    return database == Databases.FIRST || slots.has(Databases.anchorSlot(database));
+  }
+
+  private int migratingKeys(int database, byte[][] argv, int[] keyIndexes) {
+    int count = 0;
+    for (int keyIndex : keyIndexes) {
+      count += slots.has(Databases.owningSlot(database, argv[keyIndex])) ? 1 : 0;
+    }
+    return count;
   }
 
   private static long bytesOf(Call call) {

@@ -1,5 +1,7 @@
 package io.flotilla.statemachine.apply;
 
+import io.flotilla.statemachine.command.Scope;
+
 import io.flotilla.proto.log.MoveStep;
 import io.flotilla.proto.nodes.MoveStanding;
 import io.flotilla.proto.snapshot.MoveState;
@@ -34,7 +36,7 @@ import org.jspecify.annotations.Nullable;
  * <p>Arriving and frozen keys are hidden in the shard's own keyspace, so snapshots and digests
  * include them and the cost of a cutover depends only on the number of slots. Migrations are
  * numbered, and a shard takes part in one at a time; steps of an earlier migration are ignored.
- * Only FINISH ends a freeze.
+ * Only FINISH ends a freeze. A database other than 0 moves whole, with its anchor slot.
  *
  * <p><b>Time.</b> Arriving keys follow the source's clock until they are sealed, at which point all
  * keys that have expired by that clock are deleted. The destination's clock is never changed, so a
@@ -70,8 +72,8 @@ public final class SlotMoves {
     updateListener();
   }
 
-  private Keyspace keyspace() {
-    return state.databases().at(Databases.FIRST);
+  private Databases databases() {
+    return state.databases();
   }
 
   // ---------------------------------------------------------------- the log
@@ -105,7 +107,7 @@ public final class SlotMoves {
               .setPhase(Phase.PHASE_ARRIVING)
               .addAllSlots(open.getSlotsList())
               .addAllSettings(open.getSettingsList()));
-      keyspace().hide(slots);
+      databases().hide(slots);
     }
   }
 
@@ -129,34 +131,34 @@ public final class SlotMoves {
   }
 
   private void importRecords(MoveStep.Copy copy) {
-    Keyspace keyspace = keyspace();
-    keyspace.events(KeyspaceEventListener.NO_OP);
-    keyspace.hide(SlotSet.NONE);
-    keyspace.beginWrite(0, state.index); // before all expiration times
-    keyspace.accessStats().setTime(state.replicatedTimeMillis);
+    Databases databases = databases();
+    databases.events(KeyspaceEventListener.NO_OP);
+    databases.hide(SlotSet.NONE);
+    databases.beginWrite(0, state.index); // before all expiration times
+    databases.accessStats().setTime(state.replicatedTimeMillis);
     EncodingLimits limits =
         EncodingLimits.of(
             EntryCodec.settings(state.moving.current().getSettingsList()), state.featureLevel);
     MoveRecords.read(
         ByteSource.of(
             state.chunkedCommands.take(ChunkedCommands.MIGRATION_ID).concat(copy.getContent())),
-        keyspace,
+        databases,
         state.index,
         call -> executor.replayMigratedWrite(call, limits),
         state.scripts::add);
     if (copy.hasSealedAtMillis()) {
-      keyspace.beginWrite(copy.getSealedAtMillis(), state.index);
-      keyspace.expireAll(state.moving.slots());
+      databases.beginWrite(copy.getSealedAtMillis(), state.index);
+      databases.expireAll(state.moving.slots());
     }
-    keyspace.hide(state.moving.slots());
-    keyspace.events(executor.observer());
+    databases.hide(state.moving.slots());
+    databases.events(executor.observer());
   }
 
   private void freeze(long number, MoveStep.Freeze freeze) {
     SlotSet slots = EntryCodec.slots(freeze.getSlotsList());
     if (mayBegin(number) && slots.stream().allMatch(state.ownership::owns)) {
       end(number);
-      keyspace().expireAll(slots);
+      databases().expireAll(slots);
       blocking.serve();
       state.moving.set(
           MoveState.newBuilder()
@@ -165,7 +167,7 @@ public final class SlotMoves {
               .addAllSlots(freeze.getSlotsList())
               .setFrozenAtMillis(state.replicatedTimeMillis));
       state.ownership.setServed(slots, false);
-      keyspace().hide(slots);
+      databases().hide(slots);
     }
   }
 
@@ -179,23 +181,22 @@ public final class SlotMoves {
       if (committed) {
         blocking.redirect(slots);
       } else {
-        keyspace().hide(SlotSet.NONE);
+        databases().hide(SlotSet.NONE);
         state.ownership.setServed(slots, true);
       }
     } else if (committed && state.moving.is(number, Phase.PHASE_SEALED)) {
-      keyspace().hide(SlotSet.NONE);
+      databases().hide(SlotSet.NONE);
       slots
           .ranges((first, last) -> new LogEntry.SlotRange(first, last, epoch))
           .forEach(state.ownership::own);
-      // A WATCH on a key that was absent before the slots moved away must see it as changed.
-      slots.stream().forEach(slot -> keyspace().lastDeletion(slot, state.index));
+      databases().arrived(slots, state.index);
     }
     end(number);
   }
 
   /** Ends the migration and drops any keys that are still hidden. */
   private void end(long number) {
-    keyspace().dropHidden();
+    databases().dropHidden();
     state.chunkedCommands.take(ChunkedCommands.MIGRATION_ID);
     state.moving.set(MoveState.newBuilder().setNumber(number));
   }
@@ -210,11 +211,19 @@ public final class SlotMoves {
   }
 
   private void called(long timeMillis, long randomSeed, byte[][] argv) {
+    called(executor.scope(), timeMillis, randomSeed, argv);
+  }
+
+  private void called(Scope scope, long timeMillis, long randomSeed, byte[][] argv) {
     Command command = Objects.requireNonNull(executor.find(argv));
-    if (CommandExecutor.coversKeys(command)) {
+    if (scope.database() != Databases.FIRST && command.fullName().equals("flushdb")) {
+      if (export != null && export.hasKeysOf(scope.database())) {
+        export.fail("a migrating database was flushed");
+      }
+    } else if (RequiredSlots.coversKeys(command)) {
       flushed();
     } else if (export != null && !command.runsScript()) {
-      export.called(command, new Call(timeMillis, randomSeed, argv));
+      export.called(command, scope, new Call(scope.database(), timeMillis, randomSeed, argv));
     }
   }
 
@@ -231,8 +240,8 @@ public final class SlotMoves {
     }
   }
 
-  void evicted(byte[] key) {
-    called(state.replicatedTimeMillis, 0, new byte[][] {Ascii.bytes("DEL"), key});
+  void evicted(int database, byte[] key) {
+    called(new Scope(database, Scope.Mode.PLAIN), state.replicatedTimeMillis, 0, new byte[][] {Ascii.bytes("DEL"), key});
   }
 
   // ---------------------------------------------------------------- local to one replica
@@ -273,7 +282,7 @@ public final class SlotMoves {
         .setTakesPart(true)
         .setSequence(now.getSequence())
         .setSealed(now.getPhase() == Phase.PHASE_SEALED)
-        .setKeys(keyspace().sizeOfSlots(state.moving.slots()))
+        .setKeys(databases().sizeOfSlots(state.moving.slots()))
         .setBytes(bytesOf(state.moving.slots()))
         .addAllScripts(
             now.getSequence() == 0
@@ -304,12 +313,12 @@ public final class SlotMoves {
 
   /** The memory that these slots use on this shard. */
   public long bytesOf(SlotSet slots) {
-    return keyspace().bytesOfSlots(slots);
+    return databases().bytesOfSlots(slots);
   }
 
-  /** The memory that this slot uses on this shard. */
+  /** The memory that this slot uses on this shard, with the database whose anchor it is. */
   public long bytesOf(int slot) {
-    return keyspace().bytesOfSlot(slot);
+    return databases().bytesOfSlot(slot);
   }
 
   /**
@@ -317,12 +326,12 @@ public final class SlotMoves {
    * slot.
    */
   public SlotSet batchOf(SlotSet slots, long requestedBytes) {
-    long limit = keyspace().accessStats().settings().maxBytes();
+    long limit = databases().accessStats().settings().maxBytes();
     long maxBytes =
         limit == 0 ? requestedBytes : Math.min(requestedBytes, limit / BATCHES_IN_MAXMEMORY);
     long bytes = 0;
     for (int slot : slots.stream().toArray()) {
-      bytes += keyspace().bytesOfSlot(slot);
+      bytes += databases().bytesOfSlot(slot);
       if (bytes > maxBytes && slot != slots.first()) {
         return slots.where(each -> each < slot);
       }

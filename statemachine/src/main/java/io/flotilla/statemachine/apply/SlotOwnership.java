@@ -1,5 +1,7 @@
 package io.flotilla.statemachine.apply;
 
+import java.util.BitSet;
+
 import io.flotilla.proto.snapshot.ShardHead;
 import io.flotilla.statemachine.bytes.HashSlot;
 import io.flotilla.statemachine.bytes.SlotSet;
@@ -57,6 +59,19 @@ final class SlotOwnership implements SnapshotHeaderSection {
   /** Includes released slots. */
   long highestEpoch() {
     return Arrays.stream(epochs).max().orElse(NONE);
+  }
+
+  int servedCount() {
+    int count = 0;
+    for (long word : owned) {
+      count += Long.bitCount(word);
+    }
+    return count;
+  }
+
+  /** The lowest slot that is not served, or {@link HashSlot#COUNT}. */
+  int firstUnserved() {
+    return BitSet.valueOf(owned).nextClearBit(0);
   }
 
   SlotSet served() {

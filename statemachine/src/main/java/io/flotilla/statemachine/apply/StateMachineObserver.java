@@ -17,7 +17,7 @@ import io.flotilla.statemachine.reply.Reply;
  */
 public interface StateMachineObserver extends KeyspaceEventListener {
   /** No-op observer. */
-  StateMachineObserver NONE = (eventClass, event, key) -> {};
+  StateMachineObserver NONE = (database, eventClass, event, key) -> {};
 
   /** Called before a read-only command runs: alone, in a transaction or in a script. */
   default void readStarted(Command command, byte[][] argv) {}

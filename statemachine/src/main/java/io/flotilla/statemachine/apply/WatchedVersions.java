@@ -30,7 +30,7 @@ final class WatchedVersions {
    */
   private long indexedEntry = -1;
 
-  /** For each key, the position of the last item that names it. */
+  /** For each key, the position of the last item that names it, in any database. */
   private Map<ByteBuffer, Integer> lastNaming = Map.of();
 
   /** The position of the last item that may change any key. */
@@ -41,16 +41,15 @@ final class WatchedVersions {
   }
 
   /**
-   * Returns the reply for a read inside a batch.
+   * Returns the reply for a read inside a batch, whether it is logged or not.
    *
    * @param position the read's position in the batch, which is the entry at this index
    * @param mayServe whether a client is blocked, whose command may change keys that no item names
    * @param reply the read's unadjusted reply
    */
-  Reply adjusted(List<BatchItem> items, int position, long index, boolean mayServe, Reply reply) {
-    if (!(items.get(position) instanceof BatchItem.LocalRead watch)
-        || !WATCH.equals(watch.command().fullName())
-        || !(reply instanceof Reply.Array versions)) {
+  Reply adjusted(
+      List<BatchItem> items, int position, long index, boolean mayServe, Command command, byte[][] argv, Reply reply) {
+    if (!(reply instanceof Reply.Array versions) || !WATCH.equals(command.fullName())) {
       return reply;
     }
     List<Reply> adjusted = new ArrayList<>(versions.elements());
@@ -58,7 +57,7 @@ final class WatchedVersions {
       boolean isOfThisEntry =
           adjusted.get(i) instanceof Reply.Int version && version.value() == index;
       if (isOfThisEntry
-          && (mayServe || lastTouching(items, index, watch.argv()[i + 1]) > position)) {
+          && (mayServe || lastTouching(items, index, argv[i + 1]) > position)) {
         adjusted.set(i, Reply.integer(NO_VERSION));
       }
     }

@@ -1,5 +1,7 @@
 package io.flotilla.statemachine.blocking;
 
+import io.flotilla.statemachine.command.DatabaseKey;
+
 import io.flotilla.statemachine.blocking.Waiter.Name;
 import io.flotilla.statemachine.command.BlockingCondition;
 import java.util.Arrays;
@@ -44,13 +46,14 @@ public final class RetryTimes {
   }
 
   /** One key of each waiter that is due, without repetitions: at most this many accepted keys. */
-  public List<byte[]> due(long nowMillis, int limit, Predicate<byte[]> accepted) {
-    TreeSet<byte[]> keys = new TreeSet<>(Arrays::compareUnsigned);
+  public List<DatabaseKey> due(long nowMillis, int limit, Predicate<DatabaseKey> accepted) {
+    TreeSet<DatabaseKey> keys = new TreeSet<>();
     for (Retry retry : byTime) {
       if (retry.atMillis > nowMillis || keys.size() == limit) {
         break;
       }
-      byte[] key = retry.waiter.condition().keys().getFirst();
+      Waiter waiter = retry.waiter;
+      DatabaseKey key = new DatabaseKey(waiter.scope().database(), waiter.condition().keys().getFirst());
       if (accepted.test(key)) {
         keys.add(key);
       }

@@ -1,5 +1,10 @@
 package io.flotilla.statemachine.blocking;
 
+import io.flotilla.statemachine.command.DatabaseKey;
+import java.util.ArrayList;
+import java.util.List;
+import io.flotilla.statemachine.command.Scope;
+
 import io.flotilla.statemachine.command.BlockingCondition;
 
 /**
@@ -7,8 +12,9 @@ import io.flotilla.statemachine.command.BlockingCondition;
  *
  * @param name its ID, which also gives the arrival order
  * @param condition its blocking condition
+ * @param scope the database of its keys, and the rules of its port
  */
-public record Waiter(Name name, BlockingCondition condition) {
+public record Waiter(Name name, BlockingCondition condition, Scope scope) {
   /** Overhead of a waiter beyond its argument bytes: about a dozen objects. */
   private static final int OVERHEAD_BYTES = 400;
 
@@ -22,6 +28,13 @@ public record Waiter(Name name, BlockingCondition condition) {
       int byIndex = Long.compare(index, other.index);
       return byIndex != 0 ? byIndex : Integer.compare(position, other.position);
     }
+  }
+
+  /** The keys that it is blocked on. */
+  public List<DatabaseKey> keys() {
+    List<DatabaseKey> keys = new ArrayList<>(condition.keys().size());
+    condition.keys().forEach(key -> keys.add(new DatabaseKey(scope.database(), key)));
+    return keys;
   }
 
   /** Approximate memory usage if this command blocks. */

@@ -1,5 +1,7 @@
 package io.flotilla.statemachine.blocking;
 
+import io.flotilla.statemachine.command.DatabaseKey;
+
 import io.flotilla.statemachine.blocking.Waiter.Name;
 import io.flotilla.statemachine.bytes.HashSlot;
 import io.flotilla.statemachine.command.BlockingCondition;
@@ -33,14 +35,14 @@ import org.jspecify.annotations.Nullable;
  */
 public final class Waiters {
   private final TreeMap<Name, Waiter> all = new TreeMap<>();
-  private final TreeMap<byte[], List<Queue>> queuesByKey = new TreeMap<>(Arrays::compareUnsigned);
+  private final TreeMap<DatabaseKey, List<Queue>> queuesByKey = new TreeMap<>();
 
-  /** The keys of {@link #queuesByKey}, by slot. */
-  private final TreeMap<Integer, NavigableSet<byte[]>> keysBySlot = new TreeMap<>();
+  /** The keys of {@link #queuesByKey}, by {@link #slotIndex}. */
+  private final TreeMap<Integer, NavigableSet<DatabaseKey>> keysBySlot = new TreeMap<>();
 
   private final RetryTimes retryTimes = new RetryTimes();
-  private final ArrayDeque<byte[]> ready = new ArrayDeque<>();
-  private final TreeSet<byte[]> isReady = new TreeSet<>(Arrays::compareUnsigned);
+  private final ArrayDeque<DatabaseKey> ready = new ArrayDeque<>();
+  private final TreeSet<DatabaseKey> isReady = new TreeSet<>();
 
   /**
    * The waiters on one key that are woken by the same values, so that a write can skip the others.
@@ -79,12 +81,12 @@ public final class Waiters {
   public void add(Waiter waiter) {
     all.put(waiter.name(), waiter);
     retryTimes.set(waiter, waiter.condition().retryAtMillis());
-    for (byte[] key : waiter.condition().keys()) {
+    for (DatabaseKey key : waiter.keys()) {
       queue(key, waiter.condition()).names.add(waiter.name());
     }
   }
 
-  private Queue queue(byte[] key, BlockingCondition condition) {
+  private Queue queue(DatabaseKey key, BlockingCondition condition) {
     List<Queue> queues = queuesByKey.computeIfAbsent(key, k -> new ArrayList<>(1));
     for (Queue queue : queues) {
       if (queue.isFor(condition)) {
@@ -92,7 +94,7 @@ public final class Waiters {
       }
     }
     keysBySlot
-        .computeIfAbsent(HashSlot.of(key), slot -> new TreeSet<>(Arrays::compareUnsigned))
+        .computeIfAbsent(slotIndex(key), slot -> new TreeSet<>())
         .add(key);
     queues.add(new Queue(condition.type(), condition.wakeOnDelete(), new TreeSet<>()));
     return queues.getLast();
@@ -103,14 +105,14 @@ public final class Waiters {
     Waiter waiter = all.remove(name);
     if (waiter != null) {
       retryTimes.remove(name);
-      for (byte[] key : waiter.condition().keys()) {
+      for (DatabaseKey key : waiter.keys()) {
         removeFromKey(key, name);
       }
     }
     return waiter;
   }
 
-  private void removeFromKey(byte[] key, Name name) {
+  private void removeFromKey(DatabaseKey key, Name name) {
     List<Queue> queues = queuesByKey.get(key);
     if (queues == null) {
       return; // the waiter listed this key twice
@@ -120,20 +122,42 @@ public final class Waiters {
     if (queues.isEmpty()) {
       queuesByKey.remove(key);
       keysBySlot.computeIfPresent(
-          HashSlot.of(key), (slot, keys) -> keys.remove(key) && keys.isEmpty() ? null : keys);
+          slotIndex(key), (slot, keys) -> keys.remove(key) && keys.isEmpty() ? null : keys);
     }
   }
 
   /** Called when a key is changed or deleted. */
-  public void touched(byte[] key) {
+  public void touched(DatabaseKey key) {
     if (queuesByKey.containsKey(key) && isReady.add(key)) {
       ready.add(key);
     }
   }
 
   /** Called when all keys of a slot are deleted. */
-  public void cleared(int slot) {
-    keysBySlot.getOrDefault(slot, Collections.emptyNavigableSet()).forEach(this::touched);
+  public void cleared(int database, int slot) {
+    keysBySlot
+        .getOrDefault(slotIndex(database, slot), Collections.emptyNavigableSet())
+        .forEach(this::touched);
+  }
+
+  /** Called when all keys of a database are replaced. Returns how many of them have waiters. */
+  public long replaced(int database) {
+    long count = 0;
+    for (NavigableSet<DatabaseKey> keys :
+        keysBySlot.subMap(slotIndex(database, 0), slotIndex(database + 1, 0)).values()) {
+      keys.forEach(this::touched);
+      count += keys.size();
+    }
+    return count;
+  }
+
+  private static int slotIndex(DatabaseKey key) {
+    return slotIndex(key.database(), HashSlot.of(key.key()));
+  }
+
+  /** Numbers the slots of all databases consecutively. */
+  private static int slotIndex(int database, int slot) {
+    return database * HashSlot.COUNT + slot;
   }
 
   /** Whether a key with waiters has changed since it was last checked. */
@@ -147,8 +171,8 @@ public final class Waiters {
   }
 
   /** Removes and returns the oldest ready key, or null if there is none. */
-  public byte @Nullable [] nextReady() {
-    byte[] key = ready.poll();
+  public @Nullable DatabaseKey nextReady() {
+    DatabaseKey key = ready.poll();
     if (key != null) {
       isReady.remove(key);
     }
@@ -162,7 +186,7 @@ public final class Waiters {
    * @param after null for the first
    * @param value null if the key was deleted
    */
-  public @Nullable Waiter next(byte[] key, @Nullable Name after, @Nullable Value value) {
+  public @Nullable Waiter next(DatabaseKey key, @Nullable Name after, @Nullable Value value) {
     Name oldest = null;
     for (Queue queue : queuesByKey.getOrDefault(key, List.of())) {
       if (queue.isWokenBy(value)) {

@@ -14,6 +14,9 @@ public final class SlotSet {
   /** The empty set. */
   public static final SlotSet NONE = new SlotSet(new BitSet());
 
+  /** The set of all slots. */
+  public static final SlotSet ALL = of(IntStream.range(0, HashSlot.COUNT));
+
   private final BitSet bits;
 
   private SlotSet(BitSet bits) {

@@ -1,5 +1,7 @@
 package io.flotilla.statemachine.command;
 
+import io.flotilla.statemachine.keyspace.Databases;
+
 import io.flotilla.statemachine.bytes.SipHash;
 import io.flotilla.statemachine.datatypes.DataType;
 import io.flotilla.statemachine.datatypes.EncodingLimits;
@@ -18,26 +20,27 @@ import org.jspecify.annotations.Nullable;
 public sealed class ReadContext permits WriteContext {
   private static final int EXPIRED_FIELD_STEPS = 64;
 
-  final Keyspace keyspace;
+  private final Databases databases;
   private final EncodingLimits limits;
   private final DeterministicRandom random;
   private final int featureLevel;
   private final ScriptRunner scripts;
   private final Meter meter = new Meter();
+  private Scope scope = Scope.CLUSTER;
   private boolean inScript;
   private @Nullable SharedStreamReplies sharedStreamReplies;
 
   /**
-   * Creates a context for commands on this keyspace. The caller sets the keyspace's time before
+   * Creates a context for commands on these databases. The caller sets their time before
    * each command.
    */
   public ReadContext(
-      Keyspace keyspace,
+      Databases databases,
       EncodingLimits limits,
       DeterministicRandom random,
       int featureLevel,
       ScriptRunner scripts) {
-    this.keyspace = keyspace;
+    this.databases = databases;
     this.limits = limits;
     this.random = random;
     this.featureLevel = featureLevel;
@@ -49,9 +52,9 @@ public sealed class ReadContext permits WriteContext {
    * with WRONGTYPE if it has another type.
    */
   public final <T extends Value> @Nullable T read(byte[] key, DataType<T> type) {
-    long skippedBefore = keyspace.expiredSkipped();
+    long skippedBefore = keyspace().expiredSkipped();
     try {
-      return keyspace.read(key, type);
+      return keyspace().read(key, type);
     } finally {
       chargeExpiredFields(skippedBefore);
     }
@@ -62,23 +65,23 @@ public sealed class ReadContext permits WriteContext {
    * exist.
    */
   public final @Nullable Value readAny(byte[] key) {
-    long skippedBefore = keyspace.expiredSkipped();
-    Value value = keyspace.readAny(key);
+    long skippedBefore = keyspace().expiredSkipped();
+    Value value = keyspace().readAny(key);
     chargeExpiredFields(skippedBefore);
     return value;
   }
 
   /** Like {@link #readAny}, but does not count as an access to the key. */
   public final @Nullable Value inspect(byte[] key) {
-    long skippedBefore = keyspace.expiredSkipped();
-    Value value = keyspace.inspect(key);
+    long skippedBefore = keyspace().expiredSkipped();
+    Value value = keyspace().inspect(key);
     chargeExpiredFields(skippedBefore);
     return value;
   }
 
   /** A read outside the log gets a copy of a hash from which its expired fields were removed. */
   private void chargeExpiredFields(long skippedBefore) {
-    long fields = keyspace.expiredSkipped() - skippedBefore;
+    long fields = keyspace().expiredSkipped() - skippedBefore;
     if (fields > 0) {
       meter.worked(fields * EXPIRED_FIELD_STEPS);
     }
@@ -86,7 +89,7 @@ public sealed class ReadContext permits WriteContext {
 
   /** Whether the key exists. */
   public final boolean exists(byte[] key) {
-    return keyspace.exists(key);
+    return keyspace().exists(key);
   }
 
   /**
@@ -94,17 +97,17 @@ public sealed class ReadContext permits WriteContext {
    * io.flotilla.statemachine.expiry.Expirable#NEVER} if none.
    */
   public final long expiresAtMillis(byte[] key) {
-    return keyspace.expiresAtMillis(key);
+    return keyspace().expiresAtMillis(key);
   }
 
   /** The time of this command, Unix milliseconds; it does not advance while the command runs. */
   public final long nowMillis() {
-    return keyspace.nowMillis();
+    return keyspace().nowMillis();
   }
 
   /** The cluster's keyed hash, which orders the members of large collections. */
   public final SipHash hash() {
-    return keyspace.hash();
+    return keyspace().hash();
   }
 
   /** The size limits of the compact encodings. */
@@ -184,8 +187,23 @@ public sealed class ReadContext permits WriteContext {
         new Reply.Error("ERR this read would wait, which only a leader lets"));
   }
 
-  /** The keyspace, for commands that read many keys (KEYS, SCAN, DBSIZE). Must not be modified. */
+  /** The selected database's keyspace, for commands that read many keys (KEYS, SCAN, DBSIZE). */
   public final Keyspace keyspace() {
-    return keyspace;
+    return databases.at(scope.database());
+  }
+
+  /** All databases, for the few commands that use another than the selected one. */
+  public final Databases databases() {
+    return databases;
+  }
+
+  /** The client's database and rules. */
+  public final Scope scope() {
+    return scope;
+  }
+
+  /** Sets the client's database and rules. */
+  public final void scope(Scope value) {
+    scope = value;
   }
 }

@@ -1,5 +1,7 @@
 package io.flotilla.statemachine.command;
 
+import io.flotilla.statemachine.keyspace.Databases;
+
 /**
  * The database that a client has selected, and the port whose rules its commands follow.
  *
@@ -7,12 +9,10 @@ package io.flotilla.statemachine.command;
  */
 public record Scope(int database, Mode mode) {
   /** The number of databases. */
-  public static final int DATABASES = 16;
+  public static final int DATABASES = Databases.COUNT;
 
   /** The scope of every command at the cluster port. */
   public static final Scope CLUSTER = new Scope(0, Mode.CLUSTER);
-
-  private static final int SLOT_BITS = 14;
 
   /** The rules that apply to a command. */
   public enum Mode {
@@ -30,12 +30,9 @@ public record Scope(int database, Mode mode) {
     }
   }
 
-  /**
-   * The slot whose owner stores a whole database other than 0: the number with its 14 bits
-   * reversed, which spreads the first databases evenly over the shards.
-   */
+  /** See {@link Databases#anchorSlot}. */
   public static int anchorSlot(int database) {
-    return Integer.reverse(database) >>> (Integer.SIZE - SLOT_BITS);
+    return Databases.anchorSlot(database);
   }
 
   /** Whether the client uses the plain port. */

@@ -1,5 +1,7 @@
 package io.flotilla.statemachine.command;
 
+import io.flotilla.statemachine.keyspace.Databases;
+
 import io.flotilla.statemachine.datatypes.DataType;
 import io.flotilla.statemachine.datatypes.EncodingLimits;
 import io.flotilla.statemachine.datatypes.HashValue;
@@ -42,12 +44,12 @@ public final class WriteContext extends ReadContext {
 
   /** Creates a context for the commands of an entry that is being applied. */
   public WriteContext(
-      Keyspace keyspace,
+      Databases databases,
       EncodingLimits limits,
       DeterministicRandom random,
       int featureLevel,
       ScriptRunner scripts) {
-    super(keyspace, limits, random, featureLevel, scripts);
+    super(databases, limits, random, featureLevel, scripts);
   }
 
   /** Starts a command or a transaction. */
@@ -103,7 +105,7 @@ public final class WriteContext extends ReadContext {
 
   /** Recomputes the size of a value whose encoding has changed, but not its content or version. */
   public void reencoded(byte[] key) {
-    keyspace.recomputeSize(key);
+    keyspace().recomputeSize(key);
   }
 
   /**
@@ -111,37 +113,37 @@ public final class WriteContext extends ReadContext {
    * #changed} afterward.
    */
   public <T extends Value> @Nullable T modify(byte[] key, DataType<T> type) {
-    return keyspace.modify(key, type);
+    return keyspace().modify(key, type);
   }
 
   /** Stores a changed or new value and keeps the TTL. Deletes an empty collection. */
   public void changed(byte[] key, Value value, NotificationClass eventClass, String event) {
-    keyspace.changed(key, value, eventClass, event);
+    keyspace().changed(key, value, eventClass, event);
   }
 
   /** Like {@link #changed}, for a hash. The event names the fields that have changed. */
   public void fieldsChanged(byte[] key, HashValue hash, String event, List<byte[]> fields) {
-    keyspace.changed(key, hash, NotificationClass.HASH, event, fields);
+    keyspace().changed(key, hash, NotificationClass.HASH, event, fields);
   }
 
   /** Emits an event on hash fields without changing the key. */
   public void notifyFieldEvent(String event, byte[] key, List<byte[]> fields) {
-    keyspace.notifyEvent(NotificationClass.HASH, event, key, fields);
+    keyspace().notifyEvent(NotificationClass.HASH, event, key, fields);
   }
 
   /** Stores a changed or new non-empty value without a notification. */
   public void changedSilently(byte[] key, Value value) {
-    keyspace.changed(key, value);
+    keyspace().changed(key, value);
   }
 
   /** Retries the clients that are blocked on a key after {@link #changedSilently}. */
   public void signalReady(byte[] key) {
-    keyspace.touched(key);
+    keyspace().touched(key);
   }
 
   /** Replaces any existing value and clears the TTL. */
   public void put(byte[] key, Value value, NotificationClass eventClass, String event) {
-    keyspace.put(key, value, eventClass, event);
+    keyspace().put(key, value, eventClass, event);
   }
 
   /**
@@ -151,17 +153,17 @@ public final class WriteContext extends ReadContext {
    */
   public void put(
       byte[] key, Value value, long expiresAtMillis, NotificationClass eventClass, String event) {
-    keyspace.put(key, value, expiresAtMillis, eventClass, event);
+    keyspace().put(key, value, expiresAtMillis, eventClass, event);
   }
 
   /** See {@link Keyspace#putSilently}; for commands whose events have another order. */
   public @Nullable DataType<?> putSilently(byte[] key, Value value, long expiresAtMillis) {
-    return keyspace.putSilently(key, value, expiresAtMillis);
+    return keyspace().putSilently(key, value, expiresAtMillis);
   }
 
   /** See {@link Keyspace#notifyReplaced}. */
   public void notifyReplaced(byte[] key, @Nullable DataType<?> replaced, Value value) {
-    keyspace.notifyReplaced(key, replaced, value);
+    keyspace().notifyReplaced(key, replaced, value);
   }
 
   /**
@@ -171,6 +173,12 @@ public final class WriteContext extends ReadContext {
    * @param commandEvents emits the command's own events
    */
   public void recreate(byte[] key, Value value, long expiresAtMillis, Runnable commandEvents) {
+    recreate(keyspace(), key, value, expiresAtMillis, commandEvents);
+  }
+
+  /** The same, in this keyspace. */
+  public void recreate(
+      Keyspace keyspace, byte[] key, Value value, long expiresAtMillis, Runnable commandEvents) {
     DataType<?> replaced = keyspace.putSilently(key, value, expiresAtMillis);
     if (replaced != null) {
       keyspace.notifyEvent(NotificationClass.NEW, "new", key);
@@ -181,12 +189,12 @@ public final class WriteContext extends ReadContext {
 
   /** Emits a keyspace event without changing the key. */
   public void notifyEvent(NotificationClass eventClass, String event, byte[] key) {
-    keyspace.notifyEvent(eventClass, event, key);
+    keyspace().notifyEvent(eventClass, event, key);
   }
 
   /** Removes a key with the event {@code del}; returns whether it existed. */
   public boolean remove(byte[] key) {
-    return keyspace.remove(key, NotificationClass.GENERIC, "del");
+    return keyspace().remove(key, NotificationClass.GENERIC, "del");
   }
 
   /**
@@ -194,12 +202,12 @@ public final class WriteContext extends ReadContext {
    * whether the key exists.
    */
   public boolean expireAt(byte[] key, long expiresAtMillis) {
-    return keyspace.setExpiresAt(key, expiresAtMillis, "expire");
+    return keyspace().setExpiresAt(key, expiresAtMillis, "expire");
   }
 
   /** Clears a key's TTL with the event {@code persist}; returns whether the key exists. */
   public boolean persist(byte[] key) {
-    return keyspace.setExpiresAt(key, Expirable.NEVER, "persist");
+    return keyspace().setExpiresAt(key, Expirable.NEVER, "persist");
   }
 
   /**
@@ -207,6 +215,6 @@ public final class WriteContext extends ReadContext {
    * exist.
    */
   public @Nullable Value take(byte[] key) {
-    return keyspace.take(key);
+    return keyspace().take(key);
   }
 }

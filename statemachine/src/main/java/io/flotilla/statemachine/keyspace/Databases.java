@@ -1,31 +1,295 @@
 package io.flotilla.statemachine.keyspace;
 
+import io.flotilla.statemachine.bytes.HashSlot;
 import io.flotilla.statemachine.bytes.SipHash;
+import io.flotilla.statemachine.bytes.SlotSet;
+import io.flotilla.statemachine.expiry.Expirable;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Collections;
+import java.util.List;
+import java.util.function.BiConsumer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A shard's databases: one keyspace for each number that a client may select. All code that runs
  * commands on keys, or moves, saves or counts them, gets its keyspace here.
  *
- * <p>Invariant: there is one database, number {@link #FIRST}.
+ * <p>Database 0 is spread over the shards by the slots of its keys. Every other database is stored
+ * whole by the owner of its {@linkplain #anchorSlot anchor slot}, and moves and counts with that
+ * slot. Inside its keyspace, keys are still arranged by their own slots.
+ *
+ * <p>A keyspace allocates its per-slot arrays at its first write. A restored replica may have fewer
+ * of them than one that replayed the log, so {@link #bytes} counts them exactly once.
  *
  * <p>Confined to the shard loop.
  */
 public final class Databases {
-  /** The default database. */
+  /** The default database, and the only one at the cluster port. */
   public static final int FIRST = 0;
 
-  private final Keyspace first;
+  /** The number of databases. */
+  public static final int COUNT = 16;
+
+  private static final int SLOT_BITS = Integer.numberOfTrailingZeros(HashSlot.COUNT);
+
+  private final SharedKeyspaceState shared = new SharedKeyspaceState();
+  private final Keyspace[] keyspaces = new Keyspace[COUNT];
 
   /** Creates empty databases that use this hash function for their keys. */
   public Databases(SipHash hash) {
-    first = new Keyspace(hash);
+    Arrays.setAll(keyspaces, number -> new Keyspace(hash, shared, number));
   }
 
-  /** Returns the keyspace of the database with this number. */
+  /**
+   * The slot whose owner stores a whole database other than 0: the number with its 14 bits
+   * reversed, which spreads the first databases evenly over the shards.
+   */
+  public static int anchorSlot(int number) {
+    return Integer.reverse(number) >>> (Integer.SIZE - SLOT_BITS);
+  }
+
+  /** The slot whose owner stores this key. */
+  public static int owningSlot(int number, byte[] key) {
+    return number == FIRST ? HashSlot.of(key) : anchorSlot(number);
+  }
+
+  /** Returns the keyspace of the database with this number. It changes at a {@link #swap}. */
   public Keyspace at(int number) {
-    if (number != FIRST) {
-      throw new IllegalArgumentException("no such database: " + number);
+    return keyspaces[number];
+  }
+
+  /** All keyspaces, by number. */
+  public List<Keyspace> all() {
+    return Collections.unmodifiableList(Arrays.asList(keyspaces));
+  }
+
+  // ---------------------------------------------------------------- common to all databases
+
+  /** See {@link Keyspace#beginWrite}. */
+  public void beginWrite(long replicatedTimeMillis, long logIndex) {
+    shared.beginWrite(replicatedTimeMillis, logIndex);
+  }
+
+  /** See {@link Keyspace#beginRead}. */
+  public void beginRead(long nowMillis, long replicatedTimeMillis) {
+    shared.beginRead(nowMillis, replicatedTimeMillis);
+  }
+
+  /** See {@link Keyspace#needsClockAdvance}. */
+  public boolean needsClockAdvance() {
+    return shared.needsClockAdvance;
+  }
+
+  /** This replica's counters of changes, expirations, evictions, hits and misses. */
+  public KeyspaceStats stats() {
+    return shared.stats;
+  }
+
+  /** The tracker of key accesses. */
+  public AccessStats accessStats() {
+    return shared.accessStats;
+  }
+
+  /** Sets the listener for keyspace events. */
+  public void events(KeyspaceEventListener listener) {
+    shared.events = listener;
+  }
+
+  /** Sets the listener for key changes; null for none. */
+  public void changeListener(@Nullable KeyChangeListener listener) {
+    shared.changeListener = listener;
+  }
+
+  /**
+   * Exchanges the keys of two databases, neither of which may have hidden slots. Blocked clients
+   * stay with their number, and running walks with their keys.
+   *
+   * @return the number of keys whose blocked clients must look again
+   */
+  public long swap(int one, int other) {
+    if (one == other) {
+      return 0;
+    }
+    Collections.swap(Arrays.asList(keyspaces), one, other);
+    keyspaces[one].replaceDatabase(one);
+    keyspaces[other].replaceDatabase(other);
+    shared.events.cleared();
+    KeyChangeListener listener = shared.changeListener;
+    return listener == null ? 0 : listener.replaced(one) + listener.replaced(other);
+  }
+
+  /** Releases all keys without events. The databases must not be used afterwards. */
+  public void discard() {
+    shared.allocated.forEach(Keyspace::discard);
+  }
+
+  // ---------------------------------------------------------------- totals
+
+  /** The number of keys; see {@link Keyspace#size}. */
+  public long size() {
+    long size = 0;
+    for (Keyspace keyspace : shared.allocated) {
+      size += keyspace.size();
+    }
+    return size;
+  }
+
+  /** The number of keys with a TTL. */
+  public int sizeWithTtl() {
+    int size = 0;
+    for (Keyspace keyspace : shared.allocated) {
+      size += keyspace.sizeWithTtl();
+    }
+    return size;
+  }
+
+  /** See {@link Keyspace#meanExpiresAtMillis}. */
+  public long meanExpiresAtMillis() {
+    double sum = 0;
+    long weight = 0;
+    for (Keyspace keyspace : shared.allocated) {
+      long mean = keyspace.meanExpiresAtMillis();
+      if (mean != 0) {
+        sum += (double) mean * keyspace.sizeWithTtl();
+        weight += keyspace.sizeWithTtl();
+      }
+    }
+    return weight == 0 ? 0 : Math.round(sum / (double) weight);
+  }
+
+  /** The approximate heap size of the keys and values; the same on all replicas. */
+  public long bytes() {
+    long bytes = KeyspaceBytes.EMPTY_BYTES;
+    for (int i = 0; i < shared.allocated.size(); i++) { // twice per command: no iterator
+      bytes += shared.allocated.get(i).bytesOfAllSlots();
+    }
+    return bytes;
+  }
+
+  /** Whether the settings allow evicting any key. */
+  public boolean canEvict() {
+    for (Keyspace keyspace : shared.allocated) {
+      if (keyspace.canEvict()) {
+        return true;
+      }
+    }
+    return false;
+  }
+
+  /** See {@link Keyspace#mayHideFields}. */
+  public boolean mayHideFields(long nowMillis) {
+    for (Keyspace keyspace : shared.allocated) {
+      if (keyspace.mayHideFields(nowMillis)) {
+        return true;
+      }
+    }
+    return false;
+  }
+
+  /** The earliest expiration time, or {@link Expirable#NEVER}. */
+  public long firstExpiresAtMillis() {
+    long first = Expirable.NEVER;
+    for (Keyspace keyspace : shared.allocated) {
+      long own = keyspace.firstExpiresAtMillis();
+      if (own != Expirable.NEVER && (first == Expirable.NEVER || own < first)) {
+        first = own;
+      }
     }
     return first;
+  }
+
+  // ---------------------------------------------------------------- whole slots
+
+  /** Hides the keys that move with these slots, and no others; see {@link Keyspace#hide}. */
+  public void hide(SlotSet slots) {
+    forEachPart(slots, Keyspace::hide);
+  }
+
+  /** See {@link Keyspace#dropHidden}. */
+  public void dropHidden() {
+    all().forEach(Keyspace::dropHidden);
+  }
+
+  /** Removes the expired keys and fields among those that move with these slots. */
+  public void expireAll(SlotSet slots) {
+    forEachPart(slots, Keyspace::expireAll);
+  }
+
+  /**
+   * Records that these slots have arrived from another shard with the entry at this index. A WATCH
+   * on a key that was absent before they moved away must see it as changed.
+   */
+  public void arrived(SlotSet slots, long logIndex) {
+    slots.stream().forEach(slot -> at(FIRST).lastDeletion(slot, logIndex));
+    for (int number = FIRST + 1; number < COUNT; number++) {
+      if (slots.has(anchorSlot(number))) {
+        at(number).lastReplacement(logIndex);
+      }
+    }
+  }
+
+  /** The number of keys that move with these slots, hidden or not. */
+  public long sizeOfSlots(SlotSet slots) {
+    return all().stream().mapToLong(each -> each.sizeOfSlots(partOf(each, slots))).sum();
+  }
+
+  /** The contribution of these slots to {@link #bytes}. */
+  public long bytesOfSlots(SlotSet slots) {
+    return slots.stream().mapToLong(this::bytesOfSlot).sum();
+  }
+
+  /** The contribution of one slot to {@link #bytes}, with the database whose anchor it is. */
+  public long bytesOfSlot(int slot) {
+    int anchored = anchoredAt(slot);
+    return at(FIRST).bytesOfSlot(slot) + (anchored == FIRST ? 0 : at(anchored).bytesOfAllSlots());
+  }
+
+  /** The number of keys in one slot, with those of the database whose anchor it is. */
+  public long sizeOfSlot(int slot) {
+    int anchored = anchoredAt(slot);
+    return at(FIRST).sizeOfSlot(slot) + (anchored == FIRST ? 0 : at(anchored).size());
+  }
+
+  /** The database whose anchor is this slot, or {@link #FIRST} if there is none. */
+  private static int anchoredAt(int slot) {
+    int number = anchorSlot(slot); // reversing the bits is its own inverse
+    return number < COUNT ? number : FIRST;
+  }
+
+  /**
+   * Starts a walk over the keys that move with these slots, as they are now.
+   *
+   * @throws IllegalStateException if {@link KeyspaceWalk#MAX_WALKS} are running
+   */
+  public DatabasesWalk beginWalk(SlotSet slots, KeyspaceWalk.Visitor visitor) {
+    List<KeyspaceWalk> walks = new ArrayList<>();
+    for (Keyspace keyspace : keyspaces) {
+      SlotSet part = partOf(keyspace, slots);
+      if (!part.isEmpty() && keyspace.bytesOfAllSlots() > 0) {
+        KeyspaceWalk walk =
+            part.equals(SlotSet.ALL) ? keyspace.beginWalk(visitor) : keyspace.beginWalk(part, visitor);
+        if (walk == null) {
+          throw new IllegalStateException(
+              "too many walks: only one check, one snapshot and one export may run at a time");
+        }
+        walks.add(walk);
+      }
+    }
+    return new DatabasesWalk(walks);
+  }
+
+  private void forEachPart(SlotSet slots, BiConsumer<Keyspace, SlotSet> action) {
+    for (Keyspace keyspace : keyspaces) {
+      action.accept(keyspace, partOf(keyspace, slots));
+    }
+  }
+
+  /** The slots of a keyspace whose keys move with these slots of the cluster. */
+  private static SlotSet partOf(Keyspace keyspace, SlotSet slots) {
+    if (keyspace.database() == FIRST) {
+      return slots;
+    }
+    return slots.has(anchorSlot(keyspace.database())) ? SlotSet.ALL : SlotSet.NONE;
   }
 }

@@ -18,8 +18,7 @@ import java.util.stream.LongStream;
  * from a snapshot, are broken by evicting the oldest write first.
  *
  * <p>Sampling is stratified: the keys are divided into one equal stratum per sample, and one key is
- * drawn from each. No key is drawn twice, one pass over the slots finds them all, and each key is
- * equally likely however unevenly hash tags fill the slots.
+ * drawn from each. No key is drawn twice, one pass over the databases and their slots finds them all, and each key is equally likely however unevenly they are filled.
  */
 public final class EvictionSampler {
   /** Minimum sample size, even for one key. It is cheap compared with the log entry. */
@@ -34,9 +33,16 @@ public final class EvictionSampler {
   private static final Comparator<Candidate> LOWEST_SCORE_FIRST =
       Comparator.comparingLong(Candidate::score).thenComparingLong(each -> each.entry().version);
 
-  private record Candidate(KeyEntry entry, long score) {}
+  private record Candidate(int database, KeyEntry entry, long score) {}
 
-  private final Keyspace keyspace;
+  /** Receives the selected keys. */
+  @FunctionalInterface
+  public interface Selection {
+    /** Called for each key, best candidate first. */
+    void add(int database, byte[] key, long version);
+  }
+
+  private final Databases databases;
   private final MemorySettings settings;
   private final long nowMillis;
   private final LongSupplier random;
@@ -48,58 +54,56 @@ public final class EvictionSampler {
    * Creates a sampler over the keys at this time, in Unix milliseconds; {@code random} supplies
    * random bits.
    */
-  public EvictionSampler(Keyspace keyspace, long nowMillis, LongSupplier random) {
-    this.keyspace = keyspace;
-    this.settings = keyspace.accessStats().settings();
+  public EvictionSampler(Databases databases, long nowMillis, LongSupplier random) {
+    this.databases = databases;
+    this.settings = databases.accessStats().settings();
     this.nowMillis = nowMillis;
     this.random = random;
-    this.population =
-        settings.policy().evictsAnyKey() ? keyspace.size() : keyspace.expiryIndex().size();
+    this.population = databases.all().stream().mapToLong(this::populationOf).sum();
+  }
+
+  private long populationOf(Keyspace keyspace) {
+    return settings.policy().evictsAnyKey() ? keyspace.size() : keyspace.expiryIndex().size();
   }
 
   /**
    * Selects keys, with their versions, that total this many bytes, or fewer if that is too much for
    * one step.
    */
-  public void choose(long bytes, ObjLongConsumer<byte[]> chosen) {
-    if (!keyspace.canEvict()) {
+  public void choose(long bytes, Selection chosen) {
+    if (!databases.canEvict()) {
       return;
     }
-    keyspace.accessStats().setTime(nowMillis);
-    long expected = Math.min(MAX_SAMPLE, bytes / (keyspace.bytesOfEntries() / keyspace.size()) + 1);
+    databases.accessStats().setTime(nowMillis);
+    long meanBytes =
+        databases.all().stream().mapToLong(Keyspace::bytesOfEntries).sum() / databases.size();
+    long expected = Math.min(MAX_SAMPLE, bytes / meanBytes + 1);
     long size = Math.clamp((expected + expected / 8) * settings.samples(), MIN_SAMPLE, MAX_SAMPLE);
-    List<KeyEntry> victims = lowestScoring(size, bytes);
+    List<Candidate> victims = lowestScoring(size, bytes);
     // Exceed the maximum only if nothing was found, as among hashes with only field TTLs.
     while (size < population
-        && (victims.isEmpty()
-            || (size * GROWTH_FACTOR <= MAX_SAMPLE
-                && victims.stream().mapToLong(KeyspaceBytes::of).sum() < bytes / 2))) {
+        && (victims.isEmpty() || (size * GROWTH_FACTOR <= MAX_SAMPLE && bytesOf(victims) < bytes / 2))) {
       size *= GROWTH_FACTOR;
       victims = lowestScoring(size, bytes);
     }
-    victims.forEach(entry -> chosen.accept(entry.key, entry.version));
+    victims.forEach(each -> chosen.add(each.database, each.entry.key, each.entry.version));
+  }
+
+  private static long bytesOf(List<Candidate> candidates) {
+    return candidates.stream().mapToLong(each -> KeyspaceBytes.of(each.entry)).sum();
   }
 
   /** Returns the lowest-scoring keys of a sample of this size. */
-  private List<KeyEntry> lowestScoring(long size, long bytes) {
-    List<Candidate> sample = new ArrayList<>();
-    Consumer<KeyEntry> drawn = entry -> sample.add(new Candidate(entry, score(entry)));
-    if (settings.policy().evictsAnyKey()) {
-      sampleAll(Math.min(size, population), drawn);
-    } else {
-      sampleExpiring(Math.min(size, population), drawn);
-    }
+  private List<Candidate> lowestScoring(long size, long bytes) {
+    List<Candidate> sample = new Draw(Math.min(size, population)).fromAllDatabases();
     sample.sort(LOWEST_SCORE_FIRST);
     int maxVictims =
         size >= population ? sample.size() : Math.ceilDiv(sample.size(), settings.samples());
-    List<KeyEntry> victims = new ArrayList<>();
-    long freed = 0;
-    while (freed < bytes && victims.size() < maxVictims) {
-      KeyEntry entry = sample.get(victims.size()).entry();
-      victims.add(entry);
-      freed += KeyspaceBytes.of(entry);
+    int victims = 0;
+    for (long freed = 0; freed < bytes && victims < maxVictims; victims++) {
+      freed += KeyspaceBytes.of(sample.get(victims).entry);
     }
-    return victims;
+    return sample.subList(0, victims);
   }
 
   private long score(KeyEntry entry) {
@@ -109,45 +113,68 @@ public final class EvictionSampler {
     }
     return switch (settings.policy()) {
       case VOLATILE_LRU, VOLATILE_LFU, ALLKEYS_LRU, ALLKEYS_LFU ->
-          keyspace.accessStats().score(entry);
+          databases.accessStats().score(entry);
       case VOLATILE_RANDOM, ALLKEYS_RANDOM -> random.getAsLong();
       case VOLATILE_TTL -> expiresAt;
       case NOEVICTION -> throw new AssertionError("cannot score a key under the noeviction policy");
     };
   }
 
-  private void sampleExpiring(long size, Consumer<KeyEntry> drawn) {
-    keyspace
-        .expiryIndex()
-        .visit(
-            LongStream.rangeClosed(0, size).map(stratum -> rankIn(stratum, size)).iterator()
-                ::nextLong,
-            entry -> {
-              if (entry.keyExpiresAtMillis() != Expirable.NEVER) {
-                drawn.accept(entry);
-              }
-            });
-  }
+  /** Draws one key from each stratum. Ranks count through the databases in order. */
+  private final class Draw {
+    private final long strata;
+    private final List<Candidate> sample = new ArrayList<>();
+    private long stratum;
 
-  private void sampleAll(long size, Consumer<KeyEntry> drawn) {
-    long stratum = 0;
-    long rank = rankIn(stratum, size);
-    long passed = 0;
-    for (int slot = keyspace.nextSlotWithKeys(0);
-        slot < HashSlot.COUNT;
-        slot = keyspace.nextSlotWithKeys(slot + 1)) {
-      SlotTable table = keyspace.table(slot);
-      if (rank >= passed + table.size) {
-        passed += table.size;
-        continue;
-      }
-      for (KeyRange range = table.first(); range != null; range = table.after(range)) {
-        while (rank < passed + range.size) {
-          drawn.accept(range.at((int) (rank - passed)));
-          rank = rankIn(++stratum, size);
+    /** The rank of the next key to draw. */
+    private long rank;
+
+    Draw(long strata) {
+      this.strata = strata;
+      this.rank = rankIn(0, strata);
+    }
+
+    List<Candidate> fromAllDatabases() {
+      long firstRank = 0;
+      for (Keyspace keyspace : databases.all()) {
+        if (settings.policy().evictsAnyKey()) {
+          fromAllKeys(keyspace, firstRank);
+        } else {
+          fromExpiringKeys(keyspace, firstRank);
         }
-        passed += range.size;
+        firstRank += populationOf(keyspace);
       }
+      return sample;
+    }
+
+    private void fromExpiringKeys(Keyspace keyspace, long firstRank) {
+      keyspace.expiryIndex().visit(() -> rank - firstRank, entry -> drawn(keyspace, entry));
+    }
+
+    private void fromAllKeys(Keyspace keyspace, long firstRank) {
+      long passed = firstRank;
+      for (int slot = keyspace.nextSlotWithKeys(0);
+          slot < HashSlot.COUNT;
+          slot = keyspace.nextSlotWithKeys(slot + 1)) {
+        SlotTable table = keyspace.table(slot);
+        if (rank >= passed + table.size) {
+          passed += table.size;
+          continue;
+        }
+        for (KeyRange range = table.first(); range != null; range = table.after(range)) {
+          while (rank < passed + range.size) {
+            drawn(keyspace, range.at((int) (rank - passed)));
+          }
+          passed += range.size;
+        }
+      }
+    }
+
+    private void drawn(Keyspace keyspace, KeyEntry entry) {
+      if (settings.policy().evictsAnyKey() || entry.keyExpiresAtMillis() != Expirable.NEVER) {
+        sample.add(new Candidate(keyspace.database(), entry, score(entry)));
+      }
+      rank = rankIn(++stratum, strata);
     }
   }
 

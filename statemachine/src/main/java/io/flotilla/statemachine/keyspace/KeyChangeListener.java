@@ -7,8 +7,11 @@ package io.flotilla.statemachine.keyspace;
  */
 public interface KeyChangeListener {
   /** Called when a key is changed or deleted. */
-  void touched(byte[] key);
+  void touched(int database, byte[] key);
 
   /** Called when all keys of a slot are deleted. */
-  void cleared(int slot);
+  void cleared(int database, int slot);
+
+  /** Called when all keys of a database are replaced. Returns how many of them it listens for. */
+  long replaced(int database);
 }

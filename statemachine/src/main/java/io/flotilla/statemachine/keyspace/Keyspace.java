@@ -16,7 +16,7 @@ import java.util.stream.LongStream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A shard's keys: one table per hash slot, holding each key's value, expiration time and the
+ * The keys of one of a shard's {@link Databases}: one table per hash slot, holding each key's value, expiration time and the
  * version that WATCH compares.
  *
  * <p><b>Time.</b> The keyspace has no clock; the caller sets the time ({@link #beginWrite}, {@link
@@ -29,7 +29,7 @@ import org.jspecify.annotations.Nullable;
  * with no fields left is absent.
  *
  * <p><b>Versions.</b> A key's version is the log index of its last modification; an absent key's is
- * the index of the last deletion in its slot. A spurious abort of a transaction is allowed, a
+ * the index of the last deletion in its slot. No version is below the index at which the database was last replaced as a whole. A spurious abort of a transaction is allowed, a
  * missed one is not.
  *
  * <p><b>Walks.</b> A walk sees every range as it was when the walk started: before a range is
@@ -55,37 +55,39 @@ public final class Keyspace {
    */
   private static final int MAX_SWEPT_FIELDS = 10_000;
 
+  // Stand-ins for the per-slot arrays, which take 256 KB, until the first write. Never modified.
+  private static final @Nullable SlotTable[] NO_TABLES = new SlotTable[HashSlot.COUNT];
+  private static final @Nullable KeyRange[] NO_RANGES = new KeyRange[HashSlot.COUNT];
+  private static final long[] ZEROS = new long[HashSlot.COUNT];
+
   private final SipHash hash;
-  private final AccessStats accessStats = new AccessStats();
-  private final @Nullable SlotTable[] tables = new SlotTable[HashSlot.COUNT];
+  private final SharedKeyspaceState shared;
+  private final AccessStats accessStats;
+  private boolean allocated;
+  private @Nullable SlotTable[] tables = NO_TABLES;
 
   /**
    * The only range of each slot that never split, which is most slots. Lookups hit cold memory, and
    * this skips two indirections: the table and its directory.
    */
-  private final @Nullable KeyRange[] onlyRanges = new KeyRange[HashSlot.COUNT];
+  private @Nullable KeyRange[] onlyRanges = NO_RANGES;
 
   /** One bit per slot that has a table, so that empty slots can be skipped quickly. */
   private final long[] occupied = new long[HashSlot.COUNT / Long.SIZE];
 
-  private final long[] lastDeletions = new long[HashSlot.COUNT];
+  private long[] lastDeletions = ZEROS;
   private final SlotExpiryIndex expiryIndex = new SlotExpiryIndex();
   private final KeyspaceBytes bytes = new KeyspaceBytes(expiryIndex);
-  private final KeyspaceStats stats = new KeyspaceStats();
+  private final KeyspaceStats stats;
   private final OpenWalks walks = new OpenWalks();
-  private KeyspaceEventListener events = KeyspaceEventListener.NO_OP;
-  private @Nullable KeyChangeListener changeListener;
+  private int database;
+  private long lastReplacement;
   private long expiredSkipped;
   private long keys;
   private SlotSet hidden = SlotSet.NONE;
   private int keysWithTtl;
   private boolean hasHadFieldTtls;
 
-  private boolean writing;
-  private long now;
-  private long replicatedTime;
-  private long version;
-  private boolean needsClockAdvance;
 
   // cached location of the last key looked up: a command looks up the same array several times
   private byte[] locatedKey = new byte[0];
@@ -98,8 +100,27 @@ public final class Keyspace {
    * hash key.
    */
   public Keyspace(SipHash hash) {
+    this(hash, new SharedKeyspaceState(), Databases.FIRST);
+  }
+
+  Keyspace(SipHash hash, SharedKeyspaceState shared, int database) {
     this.hash = hash;
+    this.shared = shared;
+    this.accessStats = shared.accessStats;
+    this.stats = shared.stats;
+    this.database = database;
     cacheLocation(locatedKey, HashSlot.of(locatedKey), hash.hash(locatedKey));
+  }
+
+  /** The number of the database whose keys these currently are. */
+  public int database() {
+    return database;
+  }
+
+  /** Makes these the keys of this database, in place of others, as of the current write. */
+  void replaceDatabase(int number) {
+    database = number;
+    lastReplacement = shared.version;
   }
 
   // ---------------------------------------------------------------- time and position
@@ -109,26 +130,17 @@ public final class Keyspace {
    * their version.
    */
   public void beginWrite(long replicatedTimeMillis, long logIndex) {
-    writing = true;
-    now = replicatedTimeMillis;
-    accessStats.setTime(now);
-    replicatedTime = replicatedTimeMillis;
-    version = logIndex;
+    shared.beginWrite(replicatedTimeMillis, logIndex);
   }
 
   /** Starts a read at {@code nowMillis}, which must not be before the replicated time. */
   public void beginRead(long nowMillis, long replicatedTimeMillis) {
-    writing = false;
-    now = nowMillis;
-    accessStats.setTime(now);
-    replicatedTime = replicatedTimeMillis;
-    needsClockAdvance = false;
-    stats.beginRead();
+    shared.beginRead(nowMillis, replicatedTimeMillis);
   }
 
   /** The time of the current command, in Unix milliseconds. */
   public long nowMillis() {
-    return now;
+    return shared.now;
   }
 
   /**
@@ -136,13 +148,13 @@ public final class Keyspace {
    * own time, so that it must not reply yet.
    */
   public boolean needsClockAdvance() {
-    return needsClockAdvance;
+    return shared.needsClockAdvance;
   }
 
   /** Emits a keyspace event. */
   public void notifyEvent(NotificationClass eventClass, String event, byte[] key) {
     stats.countEvent(eventClass);
-    events.onEvent(eventClass, event, key);
+    shared.events.onEvent(database, eventClass, event, key);
   }
 
   /** Emits a keyspace event that concerns these hash fields, if there are any. */
@@ -150,7 +162,7 @@ public final class Keyspace {
       NotificationClass eventClass, String event, byte[] key, List<byte[]> fields) {
     notifyEvent(eventClass, event, key);
     if (!fields.isEmpty()) {
-      events.onFieldEvent(event, key, fields);
+      shared.events.onFieldEvent(database, event, key, fields);
     }
   }
 
@@ -159,20 +171,15 @@ public final class Keyspace {
     return stats;
   }
 
-  /** Sets the listener for keyspace events. */
+  /** Sets the listener for the keyspace events of all databases. */
   public void events(KeyspaceEventListener listener) {
-    events = listener;
-  }
-
-  /** Sets the listener for key changes; null for none. */
-  public void changeListener(@Nullable KeyChangeListener listener) {
-    changeListener = listener;
+    shared.events = listener;
   }
 
   /** Reports a key to the change listener, which wakes blocked clients. */
   public void touched(byte[] key) {
-    if (changeListener != null) {
-      changeListener.touched(key);
+    if (shared.changeListener != null) {
+      shared.changeListener.touched(database, key);
     }
   }
 
@@ -235,11 +242,11 @@ public final class Keyspace {
 
   /**
    * The version that WATCH records: the log index of the key's last modification or, if it is
-   * absent, of the last deletion in its slot.
+   * absent, of the last deletion in its slot; but at least that of the last replacement.
    */
   public long versionOf(byte[] key) {
     KeyEntry entry = live(key);
-    return entry == null ? lastDeletions[slotOf(key)] : entry.version;
+    return Math.max(lastReplacement, entry == null ? lastDeletions[slotOf(key)] : entry.version);
   }
 
   /** The number of keys, including expired keys that have not been removed yet (as in Redis). */
@@ -417,7 +424,7 @@ public final class Keyspace {
 
   private void overwrite(byte[] key, KeyEntry entry, Value value) {
     entry.value(value);
-    entry.version = version;
+    entry.version = shared.version;
     updateSize(key, entry);
     accessStats.maybeRecordAccess(entry, key);
   }
@@ -510,7 +517,7 @@ public final class Keyspace {
     }
     beforeWrite(key);
     accessStats.maybeRecordAccess(entry, key);
-    schedule(key, entry, expiresAtMillis).version = version;
+    schedule(key, entry, expiresAtMillis).version = shared.version;
     notifyEvent(NotificationClass.GENERIC, event, key);
     return true;
   }
@@ -524,7 +531,7 @@ public final class Keyspace {
         clearSlot(slot);
       }
     }
-    events.cleared();
+    shared.events.cleared();
   }
 
   /** Releases all keys, hidden or not, without events. The keyspace must not be used afterwards. */
@@ -539,9 +546,9 @@ public final class Keyspace {
   private void clearSlot(int slot) {
     count(table(slot), false);
     vacate(slot); // a walk that needs the table still references it, and it is no longer modified
-    lastDeletions[slot] = version;
-    if (changeListener != null) {
-      changeListener.cleared(slot);
+    lastDeletions[slot] = shared.version;
+    if (shared.changeListener != null) {
+      shared.changeListener.cleared(database, slot);
     }
   }
 
@@ -593,7 +600,7 @@ public final class Keyspace {
 
   /** Drops the keys of the hidden slots without events, and unhides the slots. */
   public void dropHidden() {
-    hidden.stream().forEach(this::vacate);
+    tablesOf(hidden).forEach(table -> vacate(table.slot));
     hide(SlotSet.NONE);
   }
 
@@ -602,7 +609,7 @@ public final class Keyspace {
     List<KeyEntry> due = new ArrayList<>();
     for (SlotTable table : tablesOf(slots)) {
       if (table.expiry != null) {
-        table.expiry.heap.due(now, Integer.MAX_VALUE, due::add);
+        table.expiry.heap.due(shared.now, Integer.MAX_VALUE, due::add);
       }
     }
     due.forEach(entry -> live(entry.key));
@@ -625,6 +632,9 @@ public final class Keyspace {
   }
 
   private List<SlotTable> tablesOf(SlotSet slots) {
+    if (!allocated) {
+      return List.of();
+    }
     return slots.stream().filter(slot -> tables[slot] != null).mapToObj(this::table).toList();
   }
 
@@ -648,6 +658,11 @@ public final class Keyspace {
   /** The approximate heap size of the keys and values; the same on all replicas. */
   public long bytes() {
     return bytes.total();
+  }
+
+  /** Like {@link #bytes}, without the fixed size of an empty keyspace. */
+  long bytesOfAllSlots() {
+    return bytes.total() - KeyspaceBytes.EMPTY_BYTES;
   }
 
   long bytesOfEntries() {
@@ -719,19 +734,19 @@ public final class Keyspace {
    * running.
    */
   public @Nullable KeyspaceWalk beginWalk(KeyspaceWalk.Visitor visitor) {
-    return walks.begin(Arrays.copyOf(tables, tables.length), visitor);
+    return walks.begin(database, Arrays.copyOf(tables, tables.length), visitor);
   }
 
   /** Starts a walk over these slots only. */
   public @Nullable KeyspaceWalk beginWalk(SlotSet slots, KeyspaceWalk.Visitor visitor) {
     @Nullable SlotTable[] some = new SlotTable[HashSlot.COUNT];
     tablesOf(slots).forEach(table -> some[table.slot] = table);
-    return walks.begin(some, visitor);
+    return walks.begin(database, some, visitor);
   }
 
   /** Restores a key from a snapshot. */
   public void restore(byte[] key, Value value, long expiresAtMillis, long keyVersion) {
-    version = keyVersion;
+    shared.version = keyVersion;
     insert(key, value);
     if (expiresAtMillis != Expirable.NEVER || hasFieldTtls(value)) {
       schedule(key, existing(key), expiresAtMillis);
@@ -745,7 +760,23 @@ public final class Keyspace {
 
   /** Restores the log index of the last deletion in a slot. */
   public void lastDeletion(int slot, long index) {
+    allocate();
     lastDeletions[slot] = index;
+  }
+
+  /** Whether a key may ever have been stored or deleted. Differs between replicas. */
+  public boolean isAllocated() {
+    return allocated;
+  }
+
+  /** The log index at which the database was last swapped or arrived from another shard, or 0. */
+  public long lastReplacement() {
+    return lastReplacement;
+  }
+
+  /** Restores the log index of the last replacement. */
+  public void lastReplacement(long index) {
+    lastReplacement = index;
   }
 
   // ---------------------------------------------------------------- internals
@@ -765,9 +796,9 @@ public final class Keyspace {
    */
   private Value visible(KeyEntry entry) {
     Value value = entry.value();
-    if (!writing && isDue(entry) && value instanceof HashValue hash) {
+    if (!shared.writing && isDue(entry) && value instanceof HashValue hash) {
       HashValue left = hash.copy();
-      left.removeExpired(now, Long.MAX_VALUE);
+      left.removeExpired(shared.now, Long.MAX_VALUE);
       // Each field that is removed, and the leaves that the copy shares.
       expiredSkipped += hash.size() - left.size() + hash.size() / 1024;
       return left;
@@ -807,9 +838,9 @@ public final class Keyspace {
   private @Nullable KeyEntry lookUp(byte[] key) {
     KeyEntry entry = live(key);
     if (entry == null) {
-      events.missed(key);
+      shared.events.missed(database, key);
     }
-    if (!writing) {
+    if (!shared.writing) {
       stats.countLookup(key, entry != null);
     }
     return entry;
@@ -828,7 +859,7 @@ public final class Keyspace {
     if (entry == null || !isDue(entry)) {
       return entry;
     }
-    if (!writing || hidden.has(locatedSlot)) {
+    if (!shared.writing || hidden.has(locatedSlot)) {
       return isLive(entry) ? entry : null;
     }
     if (isKeyDue(entry)) {
@@ -844,33 +875,43 @@ public final class Keyspace {
       return true;
     }
     if (isKeyDue(entry)) {
-      needsClockAdvance |= entry.keyExpiresAtMillis() > replicatedTime;
+      shared.needsClockAdvance |= entry.keyExpiresAtMillis() > shared.replicatedTime;
       return false;
     }
     HashValue hash = (HashValue) entry.value();
-    long due = hash.expiredCount(now);
-    needsClockAdvance |= due > hash.expiredCount(replicatedTime);
+    long due = hash.expiredCount(shared.now);
+    shared.needsClockAdvance |= due > hash.expiredCount(shared.replicatedTime);
     return due < hash.size();
   }
 
   private boolean isDue(KeyEntry entry) {
-    return entry instanceof KeyEntry.Expiring expiring && expiring.expiresAtMillis() <= now;
+    return entry instanceof KeyEntry.Expiring expiring && expiring.expiresAtMillis() <= shared.now;
   }
 
   private boolean isKeyDue(KeyEntry entry) {
     long expiresAt = entry.keyExpiresAtMillis();
-    return expiresAt != Expirable.NEVER && expiresAt <= now;
+    return expiresAt != Expirable.NEVER && expiresAt <= shared.now;
   }
 
   private void removeDueFields(byte[] key, KeyEntry entry, long limit) {
     beforeWrite(key);
     HashValue hash = (HashValue) entry.value();
-    notifyEvent(NotificationClass.HASH, "hexpired", key, hash.removeExpired(now, limit));
+    notifyEvent(NotificationClass.HASH, "hexpired", key, hash.removeExpired(shared.now, limit));
     if (hash.isEmpty()) {
       delete(key, entry, NotificationClass.GENERIC, "del");
     } else {
       updateSize(key, entry);
-      schedule(key, entry, entry.keyExpiresAtMillis()).version = version;
+      schedule(key, entry, entry.keyExpiresAtMillis()).version = shared.version;
+    }
+  }
+
+  private void allocate() {
+    if (!allocated) {
+      allocated = true;
+      tables = new SlotTable[HashSlot.COUNT];
+      onlyRanges = new KeyRange[HashSlot.COUNT];
+      lastDeletions = new long[HashSlot.COUNT];
+      shared.allocated.add(this);
     }
   }
 
@@ -878,6 +919,7 @@ public final class Keyspace {
     locate(key);
     SlotTable table = tables[locatedSlot];
     if (table == null) {
+      allocate();
       // created after every running walk started
       table = new SlotTable(locatedSlot, walks.lastNumber());
       tables[locatedSlot] = table;
@@ -890,7 +932,7 @@ public final class Keyspace {
     if (index >= 0) {
       throw new AssertionError("inserted key already exists in slot " + locatedSlot);
     }
-    KeyEntry entry = new KeyEntry(key, value, version);
+    KeyEntry entry = new KeyEntry(key, value, shared.version);
     updateSize(key, entry);
     accessStats.created(entry);
     range.insert(-1 - index, locatedHash, entry);
@@ -917,7 +959,7 @@ public final class Keyspace {
     subtractEntry(table, entry);
     touched(key);
     keys--;
-    lastDeletions[locatedSlot] = version;
+    lastDeletions[locatedSlot] = shared.version;
     if (--table.size == 0) {
       vacate(locatedSlot);
       return;

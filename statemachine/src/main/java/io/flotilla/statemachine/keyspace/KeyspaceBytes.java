@@ -10,7 +10,7 @@ import io.flotilla.statemachine.bytes.HashSlot;
  */
 final class KeyspaceBytes {
   /** Fixed size of the per-slot arrays. */
-  private static final long EMPTY_BYTES = 16L * HashSlot.COUNT;
+  static final long EMPTY_BYTES = 16L * HashSlot.COUNT;
 
   /** Overhead of a TTL, including its heap slot. */
   private static final long TTL_BYTES = 24;

@@ -6,17 +6,17 @@ import java.util.List;
 @FunctionalInterface
 public interface KeyspaceEventListener {
   /** No-op listener. */
-  KeyspaceEventListener NO_OP = (eventClass, event, key) -> {};
+  KeyspaceEventListener NO_OP = (database, eventClass, event, key) -> {};
 
   /** Called for each event on a key. */
-  void onEvent(NotificationClass eventClass, String event, byte[] key);
+  void onEvent(int database, NotificationClass eventClass, String event, byte[] key);
 
   /** Called after {@link #onEvent} for an event on hash fields. The list may be retained. */
-  default void onFieldEvent(String event, byte[] key, List<byte[]> fields) {}
+  default void onFieldEvent(int database, String event, byte[] key, List<byte[]> fields) {}
 
   /** Called when a lookup does not find a key. */
-  default void missed(byte[] key) {}
+  default void missed(int database, byte[] key) {}
 
-  /** Called when whole slots are emptied, without an event for each key. */
+  /** Called when whole slots are emptied or databases are swapped, without an event for each key. */
   default void cleared() {}
 }

@@ -6,7 +6,7 @@ import java.util.ArrayDeque;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A point-in-time iteration over a shard's keys while the shard keeps applying writes. Snapshots,
+ * A point-in-time iteration over one database's keys while the shard keeps applying writes. Snapshots,
  * digests and slot exports are built on it.
  *
  * <p>The walk visits ranges in slot and hash order, one {@link #step} at a time between batches. A
@@ -52,6 +52,9 @@ public final class KeyspaceWalk {
   /** Larger than the number of every earlier walk. */
   final int number;
 
+  /** The number that the database had when the walk started; SWAPDB does not change it. */
+  private final int database;
+
   private final OpenWalks openWalks;
   private @Nullable SlotTable[] tables;
   private final Visitor visitor;
@@ -65,11 +68,13 @@ public final class KeyspaceWalk {
       OpenWalks openWalks,
       int walkIndex,
       int number,
+      int database,
       @Nullable SlotTable[] tables,
       Visitor visitor) {
     this.openWalks = openWalks;
     this.walkIndex = walkIndex;
     this.number = number;
+    this.database = database;
     this.tables = tables;
     this.visitor = visitor;
     this.slot = -1;
@@ -125,6 +130,7 @@ public final class KeyspaceWalk {
       return 0;
     }
     keyRange.visit(this);
+    visitor.database(database);
     int large = markLarge(keyRange);
     if (keyRange.size > large) {
       visitor.range(slotNumber, keyRange.size - large);
@@ -192,6 +198,9 @@ public final class KeyspaceWalk {
 
   /** Receives the keys of a walk. */
   public interface Visitor {
+    /** Sets the database of the following calls to {@link #range} and {@link #large}. */
+    default void database(int number) {}
+
     /** Starts a run of keys in one slot. This many calls to {@link #key} follow. */
     void range(int slot, int keys);
 

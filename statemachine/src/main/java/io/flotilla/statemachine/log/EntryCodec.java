@@ -1,7 +1,11 @@
 package io.flotilla.statemachine.log;
 
 import io.flotilla.statemachine.command.Scope;
+import io.flotilla.statemachine.command.DatabaseKey;
+import java.util.Arrays;
+import java.util.function.ToIntFunction;
 
+import io.flotilla.statemachine.command.Scope;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.UnsafeByteOperations;
@@ -385,15 +389,15 @@ public final class EntryCodec {
       case LogEntry.Advance advance -> control.setAdvance(Advance.getDefaultInstance());
       case LogEntry.Sweep sweep -> {
         Sweep.Builder keys = Sweep.newBuilder();
-        sweep.keys().forEach(key -> keys.addKeys(UnsafeByteOperations.unsafeWrap(key)));
-        control.setSweep(keys);
+        sweep.keys().forEach(each -> keys.addKeys(UnsafeByteOperations.unsafeWrap(each.key())));
+        control.setSweep(keys.setDatabases(databases(sweep.keys(), DatabaseKey::database)));
       }
       case LogEntry.Evict evict -> {
         Evict.Builder keys = Evict.newBuilder();
         for (BatchItem.Watched each : evict.keys()) {
           keys.addKeys(UnsafeByteOperations.unsafeWrap(each.key())).addVersions(each.version());
         }
-        control.setEvict(keys);
+        control.setEvict(keys.setDatabases(databases(evict.keys(), BatchItem.Watched::database)));
       }
       case LogEntry.Genesis genesis ->
           control.setGenesis(
@@ -445,10 +449,7 @@ public final class EntryCodec {
     long timestamp = control.getStampMillis();
     return switch (control.getKindCase()) {
       case ADVANCE -> new LogEntry.Advance(timestamp);
-      case SWEEP ->
-          new LogEntry.Sweep(
-              timestamp,
-              control.getSweep().getKeysList().stream().map(ByteString::toByteArray).toList());
+      case SWEEP -> new LogEntry.Sweep(timestamp, swept(control.getSweep()));
       case EVICT -> new LogEntry.Evict(timestamp, victims(control.getEvict()));
       case GENESIS ->
           new LogEntry.Genesis(
@@ -495,6 +496,36 @@ public final class EntryCodec {
     }
   }
 
+  /** One byte per key, or nothing if all keys are in database 0. */
+  private static <K> ByteString databases(List<K> keys, ToIntFunction<K> database) {
+    byte[] numbers = new byte[keys.size()];
+    boolean needed = false;
+    for (int i = 0; i < numbers.length; i++) {
+      numbers[i] = (byte) database.applyAsInt(keys.get(i));
+      needed |= numbers[i] != 0;
+    }
+    return needed ? UnsafeByteOperations.unsafeWrap(numbers) : ByteString.EMPTY;
+  }
+
+  private static int[] databases(ByteString encoded, int keys) {
+    int[] numbers = new int[keys];
+    if (!encoded.isEmpty()) {
+      ByteSource source = ByteSource.of(encoded);
+      Arrays.setAll(numbers, i -> database(source));
+      source.end();
+    }
+    return numbers;
+  }
+
+  private static List<DatabaseKey> swept(Sweep sweep) {
+    int[] databases = databases(sweep.getDatabases(), sweep.getKeysCount());
+    List<DatabaseKey> keys = new ArrayList<>(databases.length);
+    for (int i = 0; i < databases.length; i++) {
+      keys.add(new DatabaseKey(databases[i], sweep.getKeys(i).toByteArray()));
+    }
+    return keys;
+  }
+
   private static List<BatchItem.Watched> victims(Evict evict) {
     if (evict.getKeysCount() != evict.getVersionsCount()) {
       throw new CorruptException(
@@ -504,9 +535,10 @@ public final class EntryCodec {
               + evict.getVersionsCount()
               + " versions");
     }
+    int[] databases = databases(evict.getDatabases(), evict.getKeysCount());
     List<BatchItem.Watched> keys = new ArrayList<>(evict.getKeysCount());
     for (int i = 0; i < evict.getKeysCount(); i++) {
-      keys.add(new BatchItem.Watched(evict.getKeys(i).toByteArray(), evict.getVersions(i)));
+      keys.add(new BatchItem.Watched(evict.getKeys(i).toByteArray(), evict.getVersions(i), databases[i]));
     }
     return keys;
   }

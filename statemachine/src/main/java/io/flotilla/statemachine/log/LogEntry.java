@@ -1,5 +1,7 @@
 package io.flotilla.statemachine.log;
 
+import io.flotilla.statemachine.command.DatabaseKey;
+
 import io.flotilla.statemachine.ids.NodeId;
 
 import com.google.protobuf.ByteString;
@@ -48,7 +50,7 @@ public sealed interface LogEntry {
   record Advance(long timestampMillis) implements LogEntry {}
 
   /** Removes these keys if they have expired by the replicated clock at this entry. */
-  record Sweep(long timestampMillis, List<byte[]> keys) implements LogEntry {}
+  record Sweep(long timestampMillis, List<DatabaseKey> keys) implements LogEntry {}
 
   /**
    * Evicts these keys, unless they have changed since they were selected. From feature level 2 on.

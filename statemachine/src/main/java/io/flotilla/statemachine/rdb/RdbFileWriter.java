@@ -7,7 +7,7 @@ import io.flotilla.statemachine.bytes.ByteSink;
  * Writes an RDB file around keys that a {@link RdbKeyWriter} serialized on this or another node.
  *
  * <pre>
- *   "REDIS" version · aux* · library* · database 0 · sizes · keys · aux* · 255 crc64
+ *   "REDIS" version · aux* · library* · database 0 · sizes · (keys | database)* · aux* · 255 crc64
  * </pre>
  *
  * <p>Every Redis version and its tools skip {@link #aux} fields with unknown names. The version

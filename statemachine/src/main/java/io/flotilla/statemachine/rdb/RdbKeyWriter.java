@@ -6,17 +6,27 @@ import io.flotilla.statemachine.expiry.Expirable;
 
 /**
  * Serializes keys in RDB format without the file header and footer. The output of several writers
- * can be concatenated into one file ({@link RdbFileWriter}).
+ * can be concatenated into one file ({@link RdbFileWriter}), if each ends in database 0.
  *
  * <p>Output is flushed about every 64 KB, so a value of any size needs little extra memory.
  */
 public final class RdbKeyWriter {
   private final RdbWriter writer;
   private final ByteSink sink = new ByteSink(2 * RdbWriter.SPILL_BYTES);
+  private int selected;
 
   /** Creates a writer for the given output. */
   public RdbKeyWriter(RdbSink output) {
     this.writer = new RdbWriter(sink, output);
+  }
+
+  /** Sets the database of the following keys, which is 0 at first. */
+  public void select(int database) {
+    if (database != selected) {
+      selected = database;
+      sink.u8(RdbFile.DATABASE);
+      writer.length(database);
+    }
   }
 
   /** Writes a key. The expiration time is in Unix milliseconds, or {@link Expirable#NEVER}. */

@@ -1,5 +1,7 @@
 package io.flotilla.statemachine.snapshot;
 
+import java.util.function.IntFunction;
+
 import io.flotilla.statemachine.bytes.ByteSource;
 import io.flotilla.statemachine.bytes.ByteSource.CorruptException;
 import io.flotilla.statemachine.bytes.HashSlot;
@@ -29,6 +31,7 @@ public final class ChunkReader {
   private final DataInputStream in;
   private final Consumer<byte[]> commandChunks;
   private ByteSource current = new ByteSource(NOTHING);
+  private int database;
   private boolean lastFragment;
   private long chunks;
   private long keys;
@@ -53,18 +56,18 @@ public final class ChunkReader {
      * Called once per key, in no particular order. The expiration time is {@code Expirable.NEVER}
      * if the key has no TTL.
      */
-    void key(byte[] key, Value value, long expiresAtMillis, long version);
+    void key(int database, byte[] key, Value value, long expiresAtMillis, long version);
   }
 
   /**
-   * Reads a whole snapshot into a keyspace.
+   * Reads a whole snapshot into keyspaces.
    *
-   * @param keyspaceFor creates the keyspace to fill, from the header bytes
+   * @param keyspacesFor creates the keyspaces to fill, by database, from the header bytes
    * @throws IOException if the stream fails
    * @throws CorruptException if this is not a complete snapshot in a supported format
    */
-  public void read(Function<byte[], Keyspace> keyspaceFor) throws IOException {
-    readKeys(header -> KeyCodec.into(keyspaceFor.apply(header)));
+  public void read(Function<byte[], IntFunction<Keyspace>> keyspacesFor) throws IOException {
+    readKeys(header -> KeyCodec.into(keyspacesFor.apply(header)));
   }
 
   /**
@@ -80,7 +83,7 @@ public final class ChunkReader {
     for (byte[] first = nextFragment(to, true); first.length > 0; first = nextFragment(to, true)) {
       ByteSource key = new ByteSource(first, () -> continuationFragment(to));
       try {
-        KeyCodec.decode(to, key);
+        KeyCodec.decode(to, database, key);
       } catch (UncheckedIOException failed) {
         throw failed.getCause();
       }
@@ -144,6 +147,7 @@ public final class ChunkReader {
       int kind = current.u8();
       switch (kind) {
         case ChunkWriter.KEYS -> keys(to);
+        case ChunkWriter.DATABASE -> database = KeyCodec.database(current);
         case ChunkWriter.COMMAND_CHUNK -> commandChunks.accept(current.block());
         case ChunkWriter.FRAGMENT -> {
           slot();
@@ -172,7 +176,7 @@ public final class ChunkReader {
     slot();
     int count = current.count(1);
     for (int i = 0; i < count; i++) {
-      KeyCodec.decode(to, current);
+      KeyCodec.decode(to, database, current);
     }
     keys += count;
   }

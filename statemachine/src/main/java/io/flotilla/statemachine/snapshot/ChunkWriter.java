@@ -17,7 +17,7 @@ import java.util.zip.CRC32C;
  *   payload  := 0x01 ShardHead (protobuf) | part* | 0x03 keys:varint chunks:varint
  *   part     := 0x02 slot:varint count:varint key*
  *             | 0x04 slot:varint flags:u8 length:varint byte*       flags: 1 first + 2 last fragment of its key
- *             | 0x05 database:varint                                reserved for feature level 2: database of the next parts
+ *             | 0x05 database:varint                                database of the keys that start after it; at first 0
  *             | 0x06 length:varint byte*                            next chunk of the chunked commands in the header
  * </pre>
  *
@@ -36,6 +36,7 @@ public final class ChunkWriter implements KeyspaceWalk.Visitor {
   static final int KEYS = 2;
   static final int END = 3;
   static final int FRAGMENT = 4;
+  static final int DATABASE = 5;
   static final int COMMAND_CHUNK = 6;
 
   /** Flag for the first fragment of a large key. */
@@ -52,6 +53,8 @@ public final class ChunkWriter implements KeyspaceWalk.Visitor {
   private final Consumer<byte[]> chunks;
   private final ByteSink payload = new ByteSink(CHUNK_BYTES * 2);
   private final ByteSink fragment = new ByteSink(ChunkedKeyEncoder.FRAGMENT_BYTES * 2);
+  private int visitedDatabase;
+  private int writtenDatabase;
   private int pending;
   private long keys;
   private long written;
@@ -74,7 +77,20 @@ public final class ChunkWriter implements KeyspaceWalk.Visitor {
   }
 
   @Override
+  public void database(int number) {
+    visitedDatabase = number;
+  }
+
+  private void switchTo(int database) {
+    if (database != writtenDatabase) {
+      writtenDatabase = database;
+      payload.u8(DATABASE).varint(database);
+    }
+  }
+
+  @Override
   public void range(int slot, int size) {
+    switchTo(visitedDatabase);
     payload.u8(KEYS).varint(slot).varint(size);
     pending = size;
     keys += size;
@@ -94,11 +110,15 @@ public final class ChunkWriter implements KeyspaceWalk.Visitor {
   public KeyspaceWalk.LargeValue large(
       int slot, byte[] key, Value value, long expiresAtMillis, long version) {
     keys++;
+    int database = visitedDatabase;
     ChunkedKeyEncoder encoder = new ChunkedKeyEncoder(key, value, expiresAtMillis, version);
     return new KeyspaceWalk.LargeValue() {
       @Override
       public int next() {
         int flags = encoder.isFirst() ? FIRST : 0;
+        if (encoder.isFirst()) {
+          switchTo(database);
+        }
         fragment.clear();
         encoder.next(fragment);
         payload

@@ -1,5 +1,7 @@
 package io.flotilla.statemachine.snapshot;
 
+import io.flotilla.statemachine.keyspace.Databases;
+
 import io.flotilla.statemachine.bytes.ByteSink;
 import io.flotilla.statemachine.bytes.SipHash;
 import io.flotilla.statemachine.datatypes.Value;
@@ -12,7 +14,7 @@ import java.util.HexFormat;
  * <p>Each key, and the header, is hashed in its snapshot encoding with two fixed hash keys, and the
  * hashes are summed, so the order in which a walk visits ranges does not matter. It detects
  * accidental divergence, not forgery, and is computed only on request. The fragmentation of a large
- * key does not matter either, because its hash covers all fragments.
+ * key does not matter either, because its hash covers all fragments. A key outside database 0 is hashed after the number of its database.
  */
 public final class Digest implements KeyspaceWalk.Visitor {
   private static final SipHash FIRST = new SipHash(0x466c6f74696c6c61L, 0x6669727374L);
@@ -22,12 +24,24 @@ public final class Digest implements KeyspaceWalk.Visitor {
   private long first;
   private long second;
   private long keys;
+  private int database;
 
   /** Adds the state other than keys, encoded as the snapshot header. */
   public void header(byte[] bytes) {
     sink.clear();
     sink.raw(bytes, 0, bytes.length);
     add();
+  }
+
+  @Override
+  public void database(int number) {
+    database = number;
+  }
+
+  private void beginKey(int keyDatabase) {
+    if (keyDatabase != Databases.FIRST) {
+      sink.u8(keyDatabase);
+    }
   }
 
   @Override
@@ -38,6 +52,7 @@ public final class Digest implements KeyspaceWalk.Visitor {
   @Override
   public int key(byte[] key, Value value, long expiresAtMillis, long version) {
     sink.clear();
+    beginKey(database);
     KeyCodec.encode(key, value, expiresAtMillis, version, sink);
     add();
     return sink.size();
@@ -47,6 +62,7 @@ public final class Digest implements KeyspaceWalk.Visitor {
   public KeyspaceWalk.LargeValue large(
       int slot, byte[] key, Value value, long expiresAtMillis, long version) {
     keys++;
+    int keyDatabase = database;
     ChunkedKeyEncoder encoder = new ChunkedKeyEncoder(key, value, expiresAtMillis, version);
     SipHash.Stream firstOfKey = FIRST.stream();
     SipHash.Stream secondOfKey = SECOND.stream();
@@ -54,6 +70,9 @@ public final class Digest implements KeyspaceWalk.Visitor {
       @Override
       public int next() {
         sink.clear();
+        if (encoder.isFirst()) {
+          beginKey(keyDatabase);
+        }
         encoder.next(sink);
         firstOfKey.update(sink.array(), 0, sink.size());
         secondOfKey.update(sink.array(), 0, sink.size());

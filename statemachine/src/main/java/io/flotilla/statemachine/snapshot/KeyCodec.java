@@ -1,5 +1,8 @@
 package io.flotilla.statemachine.snapshot;
 
+import io.flotilla.statemachine.keyspace.Databases;
+import java.util.function.IntFunction;
+
 import io.flotilla.statemachine.bytes.ByteSink;
 import io.flotilla.statemachine.bytes.ByteSource;
 import io.flotilla.statemachine.bytes.SipHash;
@@ -27,28 +30,33 @@ final class KeyCodec {
     return sink.toByteArray();
   }
 
-  static void decodeInto(Keyspace keyspace, ByteSource source) {
-    decode(into(keyspace), source);
-  }
-
-  static void decode(ChunkReader.KeyConsumer to, ByteSource source) {
+  static void decode(ChunkReader.KeyConsumer to, int database, ByteSource source) {
     byte[] key = source.block();
     long expiresAt = source.varint() + Expirable.NEVER;
     long version = source.signed();
-    to.key(key, ValueCodec.decode(source, to.hash()), expiresAt, version);
+    to.key(database, key, ValueCodec.decode(source, to.hash()), expiresAt, version);
   }
 
-  /** Returns a consumer that restores keys into a keyspace. */
-  static ChunkReader.KeyConsumer into(Keyspace keyspace) {
+  /** Reads the number of a database. */
+  static int database(ByteSource source) {
+    long number = source.varint();
+    if (number < 0 || number >= Databases.COUNT) {
+      throw new ByteSource.CorruptException("invalid database " + number);
+    }
+    return (int) number;
+  }
+
+  /** Returns a consumer that restores keys into the keyspaces of their databases. */
+  static ChunkReader.KeyConsumer into(IntFunction<Keyspace> keyspaces) {
     return new ChunkReader.KeyConsumer() {
       @Override
       public SipHash hash() {
-        return keyspace.hash();
+        return keyspaces.apply(Databases.FIRST).hash();
       }
 
       @Override
-      public void key(byte[] key, Value value, long expiresAtMillis, long version) {
-        keyspace.restore(key, value, expiresAtMillis, version);
+      public void key(int database, byte[] key, Value value, long expiresAtMillis, long version) {
+        keyspaces.apply(database).restore(key, value, expiresAtMillis, version);
       }
     };
   }

@@ -1,5 +1,7 @@
 package io.flotilla.statemachine.snapshot;
 
+import io.flotilla.statemachine.keyspace.DatabasesWalk;
+
 import io.flotilla.statemachine.bytes.ByteSink;
 import io.flotilla.statemachine.datatypes.ElementChunks;
 import io.flotilla.statemachine.datatypes.ElementVisitor;
@@ -20,6 +22,7 @@ public final class MoveRecordBuffer implements KeyspaceWalk.Visitor {
 
   private final ByteSink range = new ByteSink(1024);
   private final ByteSink fragment = new ByteSink(1024);
+  private int database;
   private int remainingKeys;
   private boolean withinRecord;
 
@@ -27,7 +30,7 @@ public final class MoveRecordBuffer implements KeyspaceWalk.Visitor {
    * Writes about 64 KB more, or nothing if the walk has ended and everything is written. Returns
    * whether there may be more.
    */
-  public boolean next(KeyspaceWalk walk, ByteSink sink) {
+  public boolean next(DatabasesWalk walk, ByteSink sink) {
     if (!withinRecord && !ranges.isEmpty()) {
       byte[] records = ranges.remove();
       sink.raw(records, 0, records.length);
@@ -45,6 +48,11 @@ public final class MoveRecordBuffer implements KeyspaceWalk.Visitor {
   }
 
   @Override
+  public void database(int number) {
+    database = number;
+  }
+
+  @Override
   public void range(int slot, int keys) {
     remainingKeys = keys;
   }
@@ -52,7 +60,7 @@ public final class MoveRecordBuffer implements KeyspaceWalk.Visitor {
   @Override
   public int key(byte[] key, Value value, long expiresAtMillis, long version) {
     int before = range.size();
-    KeyCodec.encode(key, value, expiresAtMillis, 0, range.u8(MoveRecords.KEY));
+    KeyCodec.encode(key, value, expiresAtMillis, 0, MoveRecords.begin(MoveRecords.KEY, database, range));
     int bytes = range.size() - before;
     if (--remainingKeys == 0) {
       ranges.add(range.toByteArray());
@@ -70,6 +78,7 @@ public final class MoveRecordBuffer implements KeyspaceWalk.Visitor {
   }
 
   private final class AsOneRecord implements KeyspaceWalk.LargeValue {
+    private final int keyDatabase = database;
     private final ChunkedKeyEncoder encoder;
 
     AsOneRecord(ChunkedKeyEncoder encoder) {
@@ -79,7 +88,7 @@ public final class MoveRecordBuffer implements KeyspaceWalk.Visitor {
     @Override
     public int next() {
       if (encoder.isFirst()) {
-        fragment.u8(MoveRecords.KEY);
+        MoveRecords.begin(MoveRecords.KEY, keyDatabase, fragment);
       }
       encoder.next(fragment);
       withinRecord = !encoder.isDone();
@@ -98,6 +107,7 @@ public final class MoveRecordBuffer implements KeyspaceWalk.Visitor {
   }
 
   private final class ByElements implements KeyspaceWalk.LargeValue {
+    private final int keyDatabase = database;
     private final byte[] key;
     private final long expiresAtMillis;
     private final int tag;
@@ -119,8 +129,7 @@ public final class MoveRecordBuffer implements KeyspaceWalk.Visitor {
           && elements.size() < Math.max(ChunkedKeyEncoder.FRAGMENT_BYTES / 2, key.length)) {
         chunks.emit(chunk++, writer);
       }
-      fragment
-          .u8(MoveRecords.ELEMENTS)
+      MoveRecords.begin(MoveRecords.ELEMENTS, keyDatabase, fragment)
           .block(key)
           .varint(expiresAtMillis - Expirable.NEVER)
           .u8(tag)

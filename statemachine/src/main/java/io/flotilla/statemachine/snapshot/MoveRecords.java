@@ -1,5 +1,7 @@
 package io.flotilla.statemachine.snapshot;
 
+import io.flotilla.statemachine.keyspace.Databases;
+
 import io.flotilla.statemachine.bytes.ByteSink;
 import io.flotilla.statemachine.bytes.ByteSource;
 import io.flotilla.statemachine.bytes.ByteSource.CorruptException;
@@ -18,6 +20,7 @@ import java.util.function.Consumer;
  *            | 0x02 key:block expiresAt+1:varint tag:u8 elements:block      the next elements of a large collection
  *            | 0x03 time:signed seed:u64 argc:varint argument:block*        a write to replay
  *            | 0x04 text:block                                              a script
+ *            | 0x05 database:varint record                                  a record of a database other than 0
  * </pre>
  *
  * <p>A large collection is built up over many entries, so that no single entry stalls the shard.
@@ -28,16 +31,25 @@ public final class MoveRecords {
   static final int ELEMENTS = 2;
   private static final int CALL = 3;
   private static final int SCRIPT = 4;
+  private static final int DATABASE = 5;
 
   private MoveRecords() {}
 
-  /** A write to replay, with the replicated time and PRNG seed that it ran with. */
+  /** A write to replay, with the database, replicated time and PRNG seed that it ran with. */
   @SuppressWarnings("ArrayRecordComponent") // never compared
-  public record Call(long timeMillis, long randomSeed, byte[][] argv) {}
+  public record Call(int database, long timeMillis, long randomSeed, byte[][] argv) {}
+
+  /** Starts a record of this kind. */
+  static ByteSink begin(int kind, int database, ByteSink sink) {
+    if (database != Databases.FIRST) {
+      sink.u8(DATABASE).varint(database);
+    }
+    return sink.u8(kind);
+  }
 
   /** Writes a call. */
   public static void call(Call call, ByteSink sink) {
-    sink.u8(CALL).signed(call.timeMillis()).u64(call.randomSeed()).varint(call.argv().length);
+    begin(CALL, call.database(), sink).signed(call.timeMillis()).u64(call.randomSeed()).varint(call.argv().length);
     for (byte[] argument : call.argv()) {
       sink.block(argument);
     }
@@ -54,20 +66,21 @@ public final class MoveRecords {
   }
 
   /**
-   * Reads a sequence of records. Keys, which precede all calls, are stored in the keyspace with
-   * this version.
+   * Reads a sequence of records. Keys, which precede all calls, are stored with this version.
    */
   public static void read(
       ByteSource source,
-      Keyspace into,
+      Databases into,
       long version,
       Consumer<Call> calls,
       Consumer<byte[]> scripts) {
-    for (int kind = source.u8(); kind != END; kind = source.u8()) {
+    for (int first = source.u8(); first != END; first = source.u8()) {
+      int database = first == DATABASE ? KeyCodec.database(source) : Databases.FIRST;
+      int kind = first == DATABASE ? source.u8() : first;
       switch (kind) {
-        case KEY -> key(source, into, version);
-        case ELEMENTS -> elements(source, into, version);
-        case CALL -> calls.accept(new Call(source.signed(), source.u64(), arguments(source)));
+        case KEY -> key(source, into.at(database), version);
+        case ELEMENTS -> elements(source, into.at(database), version);
+        case CALL -> calls.accept(new Call(database, source.signed(), source.u64(), arguments(source)));
         case SCRIPT -> scripts.accept(source.block());
         default ->
             throw new CorruptException(

@@ -208,7 +208,7 @@ final class MeasuredReplica implements StateMachineObserver {
   }
 
   @Override
-  public void onEvent(NotificationClass eventClass, String event, byte[] key) {}
+  public void onEvent(int database, NotificationClass eventClass, String event, byte[] key) {}
 
   private Reply[] apply(LogEntry entry) {
     return machine.apply(1, machine.appliedIndex() + 1, entry);

@@ -39,7 +39,7 @@ public final class BudgetedShard {
 
   private BudgetedShard() {
     machine.effects().setListener(effects::add);
-    machine.observer((eventClass, event, key) -> events.add(event));
+    machine.observer((database, eventClass, event, key) -> events.add(event));
   }
 
   /** An empty shard that owns all slots. */

@@ -1,5 +1,7 @@
 package io.flotilla.statemachine.apply;
 
+import io.flotilla.statemachine.command.DatabaseKey;
+
 import static io.flotilla.statemachine.apply.Lines.argv;
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -99,7 +101,7 @@ final class ExpiryUnderBlockedClientTest {
         "BLMOVE {k}first {k}done LEFT RIGHT 0",
         "BLMOVE {k}second {k}done LEFT RIGHT 0",
         "SET {k}second text PX 200");
-    replica.apply(new LogEntry.Sweep(1000, List.of(Ascii.bytes("{k}second"))));
+    replica.apply(new LogEntry.Sweep(1000, List.of(new DatabaseKey(Ascii.bytes("{k}second")))));
     assertThat(replica.machine.hasReadyKeys()).isTrue();
 
     replica.batch(
@@ -144,7 +146,7 @@ final class ExpiryUnderBlockedClientTest {
 
   private static Replica afterStreamExpired(int level) {
     Replica replica = withBlockedReader(level);
-    replica.apply(new LogEntry.Sweep(1000, List.of(Ascii.bytes("jobs"))));
+    replica.apply(new LogEntry.Sweep(1000, List.of(new DatabaseKey(Ascii.bytes("jobs")))));
     return replica;
   }
 

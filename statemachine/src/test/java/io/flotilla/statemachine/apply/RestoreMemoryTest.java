@@ -1,5 +1,7 @@
 package io.flotilla.statemachine.apply;
 
+import io.flotilla.statemachine.command.DatabaseKey;
+
 import static io.flotilla.statemachine.apply.Lines.argv;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -46,7 +48,7 @@ final class RestoreMemoryTest {
       assertThat(machine.hasWork()).isTrue();
     }
     List<WeakReference<byte[]>> storedKeys =
-        machine.due(1_000_000, KEYS).stream().map(WeakReference::new).toList();
+        machine.due(1_000_000, KEYS).stream().map(DatabaseKey::key).map(WeakReference::new).toList();
     assertThat(reachable(storedKeys)).isEqualTo(KEYS);
 
     // The node holds a running snapshot and a running export until their own threads notice.

@@ -49,7 +49,7 @@ final class StateMachineObserverTest {
   }
 
   private void listen() {
-    machine.observer((eventClass, event, key) -> events.add(event));
+    machine.observer((database, eventClass, event, key) -> events.add(event));
   }
 
   @Test

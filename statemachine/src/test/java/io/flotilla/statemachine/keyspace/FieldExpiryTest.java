@@ -89,12 +89,12 @@ class FieldExpiryTest {
     keyspace.events(
         new KeyspaceEventListener() {
           @Override
-          public void onEvent(NotificationClass eventClass, String event, byte[] key) {
+          public void onEvent(int database, NotificationClass eventClass, String event, byte[] key) {
             events.add(event);
           }
 
           @Override
-          public void onFieldEvent(String event, byte[] key, List<byte[]> fields) {
+          public void onFieldEvent(int database, String event, byte[] key, List<byte[]> fields) {
             fields.forEach(field -> events.add(event + " " + Ascii.text(field)));
           }
         });

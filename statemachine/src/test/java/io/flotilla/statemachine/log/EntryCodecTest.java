@@ -1,5 +1,7 @@
 package io.flotilla.statemachine.log;
 
+import io.flotilla.statemachine.command.DatabaseKey;
+
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -75,8 +77,14 @@ class EntryCodecTest {
             + "0177");
     golden(new LogEntry.Advance(5), "0208051200");
     golden(
-        new LogEntry.Sweep(5, List.of(Ascii.bytes("ab"), Ascii.bytes("c"))),
+        new LogEntry.Sweep(5, List.of(new DatabaseKey(Ascii.bytes("ab")), new DatabaseKey(Ascii.bytes("c")))),
         "0208051a07" + "0a026162" + "0a0163");
+    golden(
+        new LogEntry.Sweep(5, List.of(new DatabaseKey(Ascii.bytes("ab")), new DatabaseKey(15, Ascii.bytes("c")))),
+        "0208051a0b" + "0a026162" + "0a0163" + "1202000f");
+    golden(
+        new LogEntry.Evict(5, List.of(new BatchItem.Watched(Ascii.bytes("ab"), 7, 2))),
+        "020805520a" + "0a026162" + "120107" + "1a0102");
     golden(
         new LogEntry.Genesis(5, new SipHash(1, 2)),
         "0208052212" + "090100000000000000" + "110200000000000000");

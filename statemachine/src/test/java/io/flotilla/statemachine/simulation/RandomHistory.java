@@ -1,5 +1,7 @@
 package io.flotilla.statemachine.simulation;
 
+import io.flotilla.statemachine.command.DatabaseKey;
+
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.HashSlot;
 import io.flotilla.statemachine.bytes.SipHash;
@@ -220,7 +222,7 @@ final class RandomHistory {
     LogEntry entry =
         switch (random.nextInt(30)) {
           case 0 -> new LogEntry.Advance(timestamp + random.nextInt(50));
-          case 1 -> new LogEntry.Sweep(timestamp, List.of(key(), key(), key()));
+          case 1 -> new LogEntry.Sweep(timestamp, List.of(databaseKey(), databaseKey(), databaseKey()));
           case 2 ->
               new LogEntry.Settle(
                   timestamp,
@@ -350,6 +352,10 @@ final class RandomHistory {
           }
         };
     return DumpPayload.of(value);
+  }
+
+  private DatabaseKey databaseKey() {
+    return new DatabaseKey(key());
   }
 
   private byte[] key() {

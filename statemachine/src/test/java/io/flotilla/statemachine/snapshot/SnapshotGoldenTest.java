@@ -201,7 +201,7 @@ final class SnapshotGoldenTest {
       String[] columns = line.split(" ", 2);
       ByteSource source = new ByteSource(HexFormat.of().parseHex(columns[1]));
       Keyspace keyspace = new Keyspace(HASH);
-      KeyCodec.decodeInto(keyspace, source);
+      KeyCodec.decode(KeyCodec.into(database -> keyspace), 0, source);
       source.end();
       keyspace.beginRead(0, 0);
       Value read = Objects.requireNonNull(keyspace.readAny(Ascii.bytes(columns[0])));
@@ -225,7 +225,7 @@ final class SnapshotGoldenTest {
         if (value != null) {
           ByteSource source = new ByteSource(HexFormat.of().parseHex(columns[1]));
           Keyspace keyspace = new Keyspace(HASH);
-          KeyCodec.decodeInto(keyspace, source);
+          KeyCodec.decode(KeyCodec.into(database -> keyspace), 0, source);
           source.end();
           keyspace.beginRead(0, 0);
           Value restored = Objects.requireNonNull(keyspace.readAny(Ascii.bytes(columns[0])));
@@ -247,7 +247,7 @@ final class SnapshotGoldenTest {
             Keyspace keyspace = new Keyspace(HASH);
             keyspace.beginWrite(0, 0);
             read[0] = keyspace;
-            return keyspace;
+            return database -> keyspace;
           });
       assertThat("DIGEST " + digest(read[0], Integer.MAX_VALUE))
           .isEqualTo(lines.get(lines.size() - 2));
@@ -263,7 +263,7 @@ final class SnapshotGoldenTest {
           Keyspace keyspace = new Keyspace(HASH);
           keyspace.beginWrite(0, 0);
           read[0] = keyspace;
-          return keyspace;
+          return database -> keyspace;
         });
     assertThat("DIGEST " + digest(read[0], Integer.MAX_VALUE))
         .isEqualTo(golden().get(golden().size() - 2));

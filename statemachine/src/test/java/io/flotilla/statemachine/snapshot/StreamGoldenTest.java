@@ -92,7 +92,7 @@ final class StreamGoldenTest {
   private static StreamValue decoded(String name, byte[] bytes) {
     ByteSource source = new ByteSource(bytes);
     Keyspace keyspace = new Keyspace(HASH);
-    KeyCodec.decodeInto(keyspace, source);
+    KeyCodec.decode(KeyCodec.into(database -> keyspace), 0, source);
     source.end();
     keyspace.beginRead(0, 0);
     return (StreamValue) Objects.requireNonNull(keyspace.readAny(Ascii.bytes(name)));
@@ -171,7 +171,7 @@ final class StreamGoldenTest {
         .read(header -> {
           read[0] = new Keyspace(HASH);
           read[0].beginWrite(0, 0);
-          return read[0];
+          return database -> read[0];
         });
     assertThat(digest(read[0])).isEqualTo(digest(keyspace));
   }

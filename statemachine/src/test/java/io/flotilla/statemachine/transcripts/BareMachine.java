@@ -78,7 +78,7 @@ public final class BareMachine implements Subject {
 
   private ShardStateMachine empty() {
     ShardStateMachine fresh = new ShardStateMachine(table, GROUP_SEED, check -> {});
-    fresh.observer((eventClass, event, key) -> {
+    fresh.observer((database, eventClass, event, key) -> {
       if (listening && !eventClass.isSupplementary()) {
         events.add(Transcript.event(event, key));
       }

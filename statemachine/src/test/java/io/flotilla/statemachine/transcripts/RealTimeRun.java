@@ -1,5 +1,8 @@
 package io.flotilla.statemachine.transcripts;
 
+import io.flotilla.statemachine.command.DatabaseKey;
+import java.util.Arrays;
+
 import io.flotilla.statemachine.command.CommandTable;
 import io.flotilla.statemachine.commands.CommandGroups;
 import io.flotilla.statemachine.log.LogEntry;
@@ -102,7 +105,8 @@ public final class RealTimeRun {
       Reply reply = machine.execute(argv);
       machine.advance(delayMillis + (delaysMillis.isEmpty() ? 0 : delaysMillis.element()));
       // Active expiration. Arguments that are not expired keys are ignored.
-      machine.control(stampMillis -> new LogEntry.Sweep(stampMillis, List.of(argv)));
+      List<DatabaseKey> keys = Arrays.stream(argv).map(DatabaseKey::new).toList();
+      machine.control(stampMillis -> new LogEntry.Sweep(stampMillis, keys));
       return reply;
     }
   }

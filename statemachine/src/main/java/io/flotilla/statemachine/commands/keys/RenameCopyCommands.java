@@ -1,5 +1,9 @@
 package io.flotilla.statemachine.commands.keys;
 
+import io.flotilla.statemachine.command.DatabaseArguments;
+import io.flotilla.statemachine.keyspace.Databases;
+import io.flotilla.statemachine.keyspace.Keyspace;
+
 import static io.flotilla.statemachine.command.CommandFlag.DENYOOM;
 import static io.flotilla.statemachine.command.CommandFlag.FAST;
 import static io.flotilla.statemachine.command.CommandSpec.write;
@@ -10,6 +14,7 @@ import static io.flotilla.statemachine.command.KeySpec.KeyFlag.OW;
 import static io.flotilla.statemachine.command.KeySpec.KeyFlag.RO;
 import static io.flotilla.statemachine.command.KeySpec.KeyFlag.RW;
 import static io.flotilla.statemachine.command.KeySpec.KeyFlag.UPDATE;
+import static java.util.Objects.requireNonNull;
 
 import io.flotilla.statemachine.command.Arguments;
 import io.flotilla.statemachine.command.CommandException;
@@ -23,7 +28,7 @@ import io.flotilla.statemachine.reply.Reply;
 import java.util.Arrays;
 import java.util.List;
 
-/** RENAME, COPY and MOVE: move or copy a value and its TTL to another key in the same slot. */
+/** RENAME, COPY and MOVE: move or copy a value and its TTL to another key or database. */
 final class RenameCopyCommands {
   private static final Reply.Error SAME_OBJECT =
       new Reply.Error("ERR source and destination objects are the same");
@@ -46,7 +51,7 @@ final class RenameCopyCommands {
             .flags(DENYOOM)
             .keys(KeySpec.at(1, RO, ACCESS), KeySpec.at(2, OW, UPDATE)),
         write("MOVE key db", RenameCopyCommands::move)
-            .summary("Always fails: a cluster has only one database.")
+            .summary("Moves a key to another database. Only at the plain port.")
             .complexity("O(1)")
             .flags(FAST)
             .keyFlags(RW, ACCESS, UPDATE));
@@ -99,12 +104,14 @@ final class RenameCopyCommands {
 
   private static Reply copy(WriteContext context, Arguments arguments) {
     boolean replaces = false;
+    int database = context.scope().database();
     for (int i = 3; i < arguments.count(); i++) {
       if (arguments.is(i, "REPLACE")) {
         replaces = true;
       } else if (arguments.is(i, "DB") && i + 1 < arguments.count()) {
-        if (arguments.integer(++i, Integer.MIN_VALUE, Integer.MAX_VALUE) != 0) {
-          throw new CommandException("ERR DB index is out of range");
+        database = DatabaseArguments.require(arguments, ++i);
+        if (database != Databases.FIRST && !context.scope().isPlain()) {
+          throw new CommandException(DatabaseArguments.OUT_OF_RANGE);
         }
       } else {
         throw arguments.syntaxError();
@@ -112,23 +119,41 @@ final class RenameCopyCommands {
     }
     byte[] from = arguments.at(1);
     byte[] to = arguments.at(2);
-    if (Arrays.equals(from, to)) {
+    if (database == context.scope().database() && Arrays.equals(from, to)) {
       throw new CommandException(SAME_OBJECT);
     }
+    Keyspace destination = context.databases().at(database);
     Value value = context.readAny(from);
-    if (value == null || (!replaces && context.exists(to))) {
+    if (value == null || (!replaces && destination.exists(to))) {
       return Reply.ZERO;
     }
     context.meter().store(value.footprint());
     context.recreate(
+        destination,
         to,
         value.copy(),
         context.expiresAtMillis(from),
-        () -> context.notifyEvent(NotificationClass.GENERIC, "copy_to", to));
+        () -> destination.notifyEvent(NotificationClass.GENERIC, "copy_to", to));
     return Reply.ONE;
   }
 
   private static Reply move(WriteContext context, Arguments arguments) {
-    throw new CommandException("ERR MOVE is not allowed in cluster mode");
+    if (!context.scope().isPlain()) {
+      throw new CommandException("ERR MOVE is not allowed in cluster mode");
+    }
+    int database = DatabaseArguments.require(arguments, 2);
+    if (database == context.scope().database()) {
+      throw new CommandException(SAME_OBJECT);
+    }
+    byte[] key = arguments.at(1);
+    Keyspace destination = context.databases().at(database);
+    if (!context.exists(key) || destination.exists(key)) {
+      return Reply.ZERO;
+    }
+    long expiresAtMillis = context.expiresAtMillis(key);
+    destination.putSilently(key, requireNonNull(context.take(key)), expiresAtMillis);
+    context.notifyEvent(NotificationClass.GENERIC, "move_from", key);
+    destination.notifyEvent(NotificationClass.GENERIC, "move_to", key);
+    return Reply.ONE;
   }
 }

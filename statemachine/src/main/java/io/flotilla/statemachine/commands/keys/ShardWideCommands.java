@@ -1,5 +1,10 @@
 package io.flotilla.statemachine.commands.keys;
 
+import io.flotilla.statemachine.bytes.Integers;
+import io.flotilla.statemachine.command.DatabaseArguments;
+import io.flotilla.statemachine.command.FeatureLevel;
+import io.flotilla.statemachine.command.WriteFunction;
+
 import static io.flotilla.statemachine.command.AclCategory.DANGEROUS;
 import static io.flotilla.statemachine.command.CommandFlag.FAST;
 import static io.flotilla.statemachine.command.CommandFlag.READONLY;
@@ -20,13 +25,16 @@ import io.flotilla.statemachine.reply.Reply;
 import java.util.List;
 
 /**
- * DBSIZE, FLUSHALL and the CLUSTER slot queries: commands on all keys of a shard or slot, of any
+ * DBSIZE, FLUSHALL, SWAPDB and the CLUSTER slot queries: commands on all keys of a shard, database or slot, of any
  * type. The node queries each shard that it leads and merges the replies.
  */
 final class ShardWideCommands {
   private static final Reply.Error INVALID_SLOT = new Reply.Error("ERR Invalid slot");
   private static final Reply.Error INVALID_SLOT_OR_NUMBER =
       new Reply.Error("ERR Invalid slot or number of keys");
+
+  /** The work of queuing a key that clients are blocked on, and of looking it up afterward. */
+  private static final int READY_KEY_STEPS = 64;
 
   /** Redis's group {@code server}. */
   static List<CommandSpec> serverSpecs() {
@@ -36,12 +44,19 @@ final class ShardWideCommands {
             .complexity("O(1)")
             .flags(FAST)
             .tips("request_policy:all_shards", "response_policy:agg_sum"),
-        flush("FLUSHALL [ASYNC | SYNC]", "Removes all keys."),
-        flush("FLUSHDB [ASYNC | SYNC]", "Removes all keys: a cluster has one database."));
+        flush("FLUSHALL [ASYNC | SYNC]", "Removes all keys.", ShardWideCommands::flushall),
+        flush("FLUSHDB [ASYNC | SYNC]", "Removes all keys of the selected database.", ShardWideCommands::flushdb),
+        write("SWAPDB index1 index2", ShardWideCommands::swapdb)
+            .summary("Exchanges the keys of two databases. Only at the plain port.")
+            .since("4.0.0")
+            .complexity("O(N) for the N keys of both databases that clients are blocked on")
+            .level(FeatureLevel.PLAIN_CLIENTS)
+            .flags(FAST)
+            .categories(DANGEROUS));
   }
 
-  private static CommandSpec flush(String syntax, String summary) {
-    return write(syntax, ShardWideCommands::flush)
+  private static CommandSpec flush(String syntax, String summary, WriteFunction function) {
+    return write(syntax, function)
         .summary(summary)
         .complexity("O(S) for S slots with keys")
         .categories(DANGEROUS)
@@ -75,16 +90,45 @@ final class ShardWideCommands {
 
   private ShardWideCommands() {}
 
-  private static Reply flush(WriteContext context, Arguments arguments) {
+  private static Reply flushall(WriteContext context, Arguments arguments) {
+    return flush(context, arguments, context.databases().all());
+  }
+
+  private static Reply flushdb(WriteContext context, Arguments arguments) {
+    return flush(context, arguments, List.of(context.keyspace()));
+  }
+
+  private static Reply flush(WriteContext context, Arguments arguments, List<Keyspace> keyspaces) {
     if (arguments.count() > 2
         || (arguments.count() == 2 && !arguments.is(1, "ASYNC") && !arguments.is(1, "SYNC"))) {
       throw arguments.syntaxError();
     }
-    long slots =
-        Math.min(context.keyspace().size(), HashSlot.COUNT); // upper bound; slots are dropped whole
-    context.meter().worked(slots * Meter.ELEMENT_STEPS);
-    context.keyspace().clear(slot -> true);
+    for (Keyspace keyspace : keyspaces) {
+      long slots = Math.min(keyspace.size(), HashSlot.COUNT); // upper bound; slots are dropped whole
+      context.meter().worked(slots * Meter.ELEMENT_STEPS);
+      keyspace.clear(slot -> true);
+    }
     return Reply.OK;
+  }
+
+  private static Reply swapdb(WriteContext context, Arguments arguments) {
+    if (!context.scope().isPlain()) {
+      throw new CommandException(
+          "ERR SWAPDB is not supported on Flotilla: a cluster has one database");
+    }
+    requireInt(arguments.at(1), "ERR invalid first DB index");
+    requireInt(arguments.at(2), "ERR invalid second DB index");
+    int one = DatabaseArguments.require(arguments, 1);
+    int other = DatabaseArguments.require(arguments, 2);
+    context.meter().worked(context.databases().swap(one, other) * READY_KEY_STEPS);
+    return Reply.OK;
+  }
+
+  private static void requireInt(byte[] argument, String error) {
+    long number = Integers.isStrict(argument) ? Integers.parseStrict(argument) : Long.MAX_VALUE;
+    if (number != (int) number) {
+      throw new CommandException(error);
+    }
   }
 
   private static Reply countKeysInSlot(ReadContext context, Arguments arguments) {

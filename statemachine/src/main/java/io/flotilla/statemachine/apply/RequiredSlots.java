@@ -1,0 +1,183 @@
+package io.flotilla.statemachine.apply;
+
+import io.flotilla.statemachine.bytes.Ascii;
+import io.flotilla.statemachine.bytes.HashSlot;
+import io.flotilla.statemachine.bytes.SlotSet;
+import io.flotilla.statemachine.command.Command;
+import io.flotilla.statemachine.command.DatabaseArguments;
+import io.flotilla.statemachine.command.Scope;
+import io.flotilla.statemachine.keyspace.Databases;
+import io.flotilla.statemachine.reply.Reply;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Collects the slots that a command or transaction needs, and decides whether this shard runs it.
+ *
+ * <pre>
+ *   all are served                                     it runs
+ *   one is served, and one belongs to another shard    CROSSSLOT for a plain client: no shard can run it
+ *   otherwise                                          Elsewhere: routing it again can succeed
+ * </pre>
+ *
+ * <p>A key of database 0 needs its own slot, and any other key the anchor slot of its database.
+ *
+ * <p>Confined to the shard loop.
+ */
+final class RequiredSlots {
+  static final Reply.Error ON_DIFFERENT_SHARDS =
+      new Reply.Error(
+          "CROSSSLOT The databases or keys in the request are stored on different shards. Keep the"
+              + " keys in one database other than 0, or move the databases to one shard with"
+              + " 'flotilla slots move'");
+
+  private static final int NONE = -1;
+
+  private final ShardState state;
+  private boolean anyServed;
+  private boolean anyOnOtherShard;
+  private int firstUnserved = NONE;
+
+  RequiredSlots(ShardState state) {
+    this.state = state;
+  }
+
+  /** Starts a new collection. */
+  void clear() {
+    anyServed = false;
+    anyOnOtherShard = false;
+    firstUnserved = NONE;
+  }
+
+  /** Returns null if the shard serves all collected slots, and otherwise the reply. */
+  @Nullable Reply rejection(Scope scope) {
+    if (firstUnserved == NONE) {
+      return null;
+    }
+    return scope.isPlain() && anyServed && anyOnOtherShard
+        ? ON_DIFFERENT_SHARDS
+        : new Reply.Elsewhere(firstUnserved);
+  }
+
+  /** Adds what a command with a valid number of arguments needs. */
+  void addCommand(Scope scope, Command command, byte[][] argv, boolean withinScript) {
+    int database = scope.database();
+    if (scope.isPlain() && addUnnamedKeys(scope, command, argv)) {
+      return;
+    }
+    if (database != Databases.FIRST && !command.fullName().equals("flushall")) {
+      if (!command.keySpecs().isEmpty() || coversKeys(command)) {
+        addSlot(Databases.anchorSlot(database));
+      }
+      return;
+    }
+    int singleKeyIndex = command.singleKeyIndex();
+    if (singleKeyIndex > 0) {
+      addKey(database, argv[singleKeyIndex]);
+      return;
+    }
+    int[] keyIndexes = command.keyIndexes(argv);
+    if (keyIndexes != null) {
+      for (int keyIndex : keyIndexes) {
+        addKey(database, argv[keyIndex]);
+      }
+    }
+    SlotSet inCutOver = state.moving.inCutOver();
+    // A script cannot pause midway, so its listings omit the slots that it cannot access.
+    if (!inCutOver.isEmpty() && coversKeys(command) && (command.writes() || !withinScript)) {
+      addSlot(inCutOver.first());
+    }
+  }
+
+  /**
+   * Adds what a plain client's command needs beyond its keys in the selected database. Returns
+   * whether that is all it needs.
+   */
+  private boolean addUnnamedKeys(Scope scope, Command command, byte[][] argv) {
+    switch (command.fullName()) {
+      case "move", "copy" -> {
+        addKey(scope.database(), argv[1]);
+        addKey(
+            DatabaseArguments.destination(command, argv, scope.database()),
+            argv[command.fullName().equals("move") ? 1 : 2]);
+        return true;
+      }
+      case "swapdb" -> {
+        int one = DatabaseArguments.parse(argv[1]);
+        int other = DatabaseArguments.parse(argv[2]);
+        if (one != DatabaseArguments.INVALID && other != DatabaseArguments.INVALID && one != other) {
+          addDatabase(one);
+          addDatabase(other);
+        }
+        return true;
+      }
+      default -> {
+        if (sortsByPattern(scope, command, argv)) {
+          addDatabase(scope.database());
+        }
+        return false;
+      }
+    }
+  }
+
+  /** Whether this is a SORT that may read any key of its database. */
+  static boolean sortsByPattern(Scope scope, Command command, byte[][] argv) {
+    String name = command.fullName();
+    if (scope.allowsAnyKeys() && (name.equals("sort") || name.equals("sort_ro"))) {
+      for (int i = 3; i < argv.length; i++) {
+        if (Ascii.text(argv[i]).indexOf('*') >= 0) {
+          return true;
+        }
+      }
+    }
+    return false;
+  }
+
+  /**
+   * Whether a command accesses keys that it does not name, and so depends on which slots the shard
+   * owns.
+   */
+  static boolean coversKeys(Command command) {
+    return switch (command.fullName()) {
+      case "flushall",
+          "flushdb",
+          "dbsize",
+          "keys",
+          "scan",
+          "randomkey",
+          "cluster|countkeysinslot",
+          "cluster|getkeysinslot" ->
+          true;
+      default -> false;
+    };
+  }
+
+  void addKey(int database, byte[] key) {
+    addSlot(
+        database == Databases.FIRST
+            ? state.databases().at(database).slotOf(key) // which the command's lookup reuses
+            : Databases.anchorSlot(database));
+  }
+
+  private void addDatabase(int database) {
+    if (database != Databases.FIRST) {
+      addSlot(Databases.anchorSlot(database));
+      return;
+    }
+    int served = state.ownership.servedCount();
+    SlotSet inCutOver = state.moving.inCutOver();
+    anyServed |= served > 0;
+    anyOnOtherShard |= served + inCutOver.size() < HashSlot.COUNT;
+    if (served < HashSlot.COUNT && firstUnserved == NONE) {
+      firstUnserved = state.ownership.firstUnserved();
+    }
+  }
+
+  private void addSlot(int slot) {
+    if (state.ownership.owns(slot)) {
+      anyServed = true;
+    } else {
+      anyOnOtherShard |= !state.moving.inCutOver().has(slot);
+      firstUnserved = firstUnserved == NONE ? slot : firstUnserved;
+    }
+  }
+}

@@ -1,0 +1,49 @@
+package io.flotilla.statemachine.keyspace;
+
+import java.util.ArrayList;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * What the keyspaces of one shard have in common: the time and log position of the running command,
+ * the listeners and the counters. A command can therefore use several databases, and starting one
+ * costs the same however many there are.
+ *
+ * <p>Confined to the shard loop.
+ */
+final class SharedKeyspaceState {
+  final AccessStats accessStats = new AccessStats();
+  final KeyspaceStats stats = new KeyspaceStats();
+
+  /**
+   * The keyspaces that have allocated their per-slot arrays; all others are empty. Its content and
+   * order differ between replicas, so use it only for sums and the like.
+   */
+  final List<Keyspace> allocated = new ArrayList<>();
+
+  KeyspaceEventListener events = KeyspaceEventListener.NO_OP;
+  @Nullable KeyChangeListener changeListener;
+
+  boolean writing;
+  long now;
+  long replicatedTime;
+  long version;
+  boolean needsClockAdvance;
+
+  void beginWrite(long replicatedTimeMillis, long logIndex) {
+    writing = true;
+    now = replicatedTimeMillis;
+    accessStats.setTime(now);
+    replicatedTime = replicatedTimeMillis;
+    version = logIndex;
+  }
+
+  void beginRead(long nowMillis, long replicatedTimeMillis) {
+    writing = false;
+    now = nowMillis;
+    accessStats.setTime(now);
+    replicatedTime = replicatedTimeMillis;
+    needsClockAdvance = false;
+    stats.beginRead();
+  }
+}
