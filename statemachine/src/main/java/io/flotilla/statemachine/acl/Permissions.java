@@ -83,6 +83,13 @@ public final class Permissions {
     return all ? null : check(command, argv, AclCheckBudget.unlimited());
   }
 
+  /** Whether one selector allows this command and reading every key, as SORT's patterns require. */
+  public boolean allowsWithAnyKeyRead(Command command, byte[][] argv) {
+    AclCheckBudget budget = AclCheckBudget.unlimited();
+    return selectors.stream()
+        .anyMatch(each -> each.readsAllKeys() && each.denial(user, command, argv, budget) == null);
+  }
+
   private @Nullable Denial check(Command command, byte[][] argv, AclCheckBudget budget) {
     Denial reported = null;
     for (Selector selector : selectors) {

@@ -137,6 +137,11 @@ public final class Selector {
     return allKeys && allChannels && commands.allowsAll();
   }
 
+  boolean readsAllKeys() {
+    KeyPattern any = keys.get("*");
+    return allKeys || (any != null && any.read());
+  }
+
   /** The object of a key or channel denial is empty: the caller copies only the one it reports. */
   @Nullable Denial denial(String user, Command command, byte[][] argv, AclCheckBudget budget) {
     if (!command.has(CommandFlag.NO_AUTH) && !commands.allows(command, argv)) {

@@ -1,6 +1,7 @@
 package io.flotilla.statemachine.apply;
 
 import io.flotilla.statemachine.command.Scope;
+import io.flotilla.statemachine.command.SortPatterns;
 import io.flotilla.statemachine.bytes.HashSlot;
 import io.flotilla.statemachine.command.DatabaseArguments;
 
@@ -352,6 +353,14 @@ final class CommandExecutor {
     meter.beginCommand(
         command.has(CommandFlag.DENYOOM) ? bytes : 0,
         COMMAND_STEPS + (long) Meter.ELEMENT_STEPS * argv.length + bytes / Meter.BYTES_PER_STEP);
+    String option = caller.allowsAll() ? null : SortPatterns.firstOption(scope, command, argv);
+    if (option != null) {
+      meter.work(Meter.product(argv.length + bytes / Meter.BYTES_PER_STEP, caller.text().length()));
+      if (!caller.allowsWithAnyKeyRead(command, argv)) {
+        throw new CommandException(
+            "ERR " + option + " option of SORT denied due to insufficient ACL permissions.");
+      }
+    }
   }
 
   /** Runs one command, as {@link #find} has found it, with all checks. */

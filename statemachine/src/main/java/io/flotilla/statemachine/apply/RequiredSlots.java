@@ -1,5 +1,7 @@
 package io.flotilla.statemachine.apply;
 
+import io.flotilla.statemachine.command.SortPatterns;
+
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.HashSlot;
 import io.flotilla.statemachine.bytes.SlotSet;
@@ -111,25 +113,12 @@ final class RequiredSlots {
         return true;
       }
       default -> {
-        if (sortsByPattern(scope, command, argv)) {
+        if (SortPatterns.firstOption(scope, command, argv) != null) {
           addDatabase(scope.database());
         }
         return false;
       }
     }
-  }
-
-  /** Whether this is a SORT that may read any key of its database. */
-  static boolean sortsByPattern(Scope scope, Command command, byte[][] argv) {
-    String name = command.fullName();
-    if (scope.allowsAnyKeys() && (name.equals("sort") || name.equals("sort_ro"))) {
-      for (int i = 3; i < argv.length; i++) {
-        if (Ascii.text(argv[i]).indexOf('*') >= 0) {
-          return true;
-        }
-      }
-    }
-    return false;
   }
 
   /**

@@ -1,5 +1,7 @@
 package io.flotilla.statemachine.apply;
 
+import io.flotilla.statemachine.command.SortPatterns;
+
 import io.flotilla.statemachine.command.DatabaseArguments;
 import io.flotilla.statemachine.command.Scope;
 
@@ -196,7 +198,7 @@ public final class SlotExport {
     tailBytes += bytesOf(call);
     if (migratingKeys < keyIndexes.length) {
       fail("a script wrote to both migrating and non-migrating slots");
-    } else if (destination == Databases.FIRST && RequiredSlots.sortsByPattern(scope, command, argv)) {
+    } else if (destination == Databases.FIRST && SortPatterns.firstOption(scope, command, argv) != null) {
       fail("SORT may have read keys of non-migrating slots");
     } else if (tailBytes > TAIL_BYTES) {
       fail("the slots are written faster than they are copied");

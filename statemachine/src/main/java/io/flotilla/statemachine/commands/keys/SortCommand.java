@@ -1,5 +1,7 @@
 package io.flotilla.statemachine.commands.keys;
 
+import org.jspecify.annotations.Nullable;
+
 import static io.flotilla.statemachine.command.AclCategory.DANGEROUS;
 import static io.flotilla.statemachine.command.AclCategory.KEYSPACE;
 import static io.flotilla.statemachine.command.AclCategory.LIST;
@@ -37,7 +39,7 @@ import java.util.List;
 /**
  * SORT: sorts the elements of a collection and optionally stores them as a list.
  *
- * <p>As in Redis Cluster 7.2, references to other keys (BY or GET with a pattern) are rejected. BY
+ * <p>As in Redis Cluster 7.2, references to other keys (BY or GET with a {@link SortPattern}) are rejected, unless the scope allows any keys. BY
  * without a {@code *}, which disables sorting, is allowed, and so is {@code GET #}, the element
  * itself, from feature level 3. Ties are broken by byte order, so every replica produces the same
  * result.
@@ -102,7 +104,8 @@ final class SortCommand {
   /**
    * The parsed options.
    *
-   * @param gets the number of {@code GET #} options, each of which outputs the element once
+   * @param by finds the weights; null if the elements are their own weights
+   * @param gets each of them outputs one value per element
    */
   private record Query(
       boolean ordered,
@@ -110,15 +113,23 @@ final class SortCommand {
       boolean descending,
       long offset,
       long count,
-      int gets,
-      int store) {}
+      @Nullable SortPattern by,
+      List<SortPattern> gets,
+      int store) {
+    boolean getsOtherValues() {
+      return !gets.stream().allMatch(SortPattern::isElement);
+    }
+  }
 
   private static Reply sort(WriteContext context, Arguments arguments) {
     Query query = options(context, arguments, true);
-    List<byte[]> sorted = output(context, arguments, query);
     if (query.store == NO_INDEX) {
-      return bulks(context, sorted);
+      return reply(context, arguments, query);
     }
+    List<byte[]> sorted =
+        query.getsOtherValues()
+            ? values(context, arguments, query).stream().map(value -> value == null ? new byte[0] : value).toList()
+            : output(context, arguments, query);
     byte[] destination = arguments.at(query.store);
     if (sorted.isEmpty()) {
       context.remove(destination);
@@ -135,13 +146,40 @@ final class SortCommand {
   }
 
   private static Reply sortRo(ReadContext context, Arguments arguments) {
-    return bulks(context, output(context, arguments, options(context, arguments, false)));
+    return reply(context, arguments, options(context, arguments, false));
   }
 
-  private static Reply bulks(ReadContext context, List<byte[]> elements) {
-    return context.meter().isReplyNeeded()
-        ? Reply.array(elements.stream().map(Reply::bulk).toList())
-        : Reply.NIL;
+  private static Reply reply(ReadContext context, Arguments arguments, Query query) {
+    List<? extends byte @Nullable []> values =
+        query.getsOtherValues() ? values(context, arguments, query) : output(context, arguments, query);
+    if (!context.meter().isReplyNeeded()) {
+      return Reply.NIL;
+    }
+    List<Reply> replies = new ArrayList<>(values.size());
+    for (byte[] value : values) {
+      replies.add(value == null ? Reply.NIL : Reply.bulk(value));
+    }
+    return Reply.array(replies);
+  }
+
+  /** What each GET finds for each sorted element; null where it finds nothing. */
+  private static List<byte @Nullable []> values(ReadContext context, Arguments arguments, Query query) {
+    List<byte[]> sorted = sorted(context, arguments, query);
+    Meter meter = context.meter();
+    long size = Meter.product(sorted.size(), query.gets.size());
+    meter.scratch(Meter.product(size, ReplySize.ELEMENT_BYTES));
+    meter.work(Meter.product(size, Meter.ELEMENT_STEPS));
+    List<byte @Nullable []> values = new ArrayList<>();
+    for (byte[] element : sorted) {
+      for (SortPattern get : query.gets) {
+        byte[] value = get.find(context, element);
+        if (query.store == NO_INDEX) {
+          meter.reply(1, value == null ? 0 : value.length);
+        }
+        values.add(value);
+      }
+    }
+    return values;
   }
 
   private static long bytes(List<byte[]> elements) {
@@ -154,7 +192,9 @@ final class SortCommand {
     boolean descending = false;
     long offset = 0;
     long count = -1;
-    int gets = 0;
+    SortPattern by = null;
+    List<SortPattern> gets = new ArrayList<>();
+    boolean anyKeys = context.scope().allowsAnyKeys();
     int store = NO_INDEX;
     for (int i = 2; i < arguments.count(); i++) {
       int remaining = arguments.count() - i - 1;
@@ -170,37 +210,39 @@ final class SortCommand {
       } else if (mayStore && arguments.is(i, "STORE") && remaining >= 1) {
         store = ++i;
       } else if (arguments.is(i, "BY") && remaining >= 1) {
-        if (Ascii.text(arguments.at(++i)).indexOf('*') >= 0) {
+        by = new SortPattern(arguments.at(++i));
+        if (by.hasWildcard() && !anyKeys) {
           throw new CommandException("ERR BY option of SORT denied in Cluster mode.");
         }
-        ordered = false;
+        ordered &= by.hasWildcard();
       } else if (arguments.is(i, "GET") && remaining >= 1) {
-        if (!arguments.is(++i, "#") || context.featureLevel() < FeatureLevel.REDIS_8) {
+        SortPattern get = new SortPattern(arguments.at(++i));
+        if (!anyKeys && (!get.isElement() || context.featureLevel() < FeatureLevel.REDIS_8)) {
           throw new CommandException("ERR GET option of SORT denied in Cluster mode.");
         }
-        gets++;
+        gets.add(get);
       } else {
         throw arguments.syntaxError();
       }
     }
-    return new Query(ordered, alpha, descending, offset, count, gets, store);
+    return new Query(ordered, alpha, descending, offset, count, ordered ? by : null, gets, store);
   }
 
   /** The sorted elements, each repeated for every {@code GET #}. */
   private static List<byte[]> output(ReadContext context, Arguments arguments, Query query) {
     List<byte[]> sorted = sorted(context, arguments, query);
-    if (query.gets <= 1) {
+    if (query.gets.size() <= 1) {
       return sorted;
     }
     Meter meter = context.meter();
-    long size = Meter.product(sorted.size(), query.gets);
+    long size = Meter.product(sorted.size(), query.gets.size());
     meter.scratch(Meter.product(size, ReplySize.ELEMENT_BYTES));
     meter.work(Meter.product(size, Meter.ELEMENT_STEPS));
     if (query.store == NO_INDEX) {
-      meter.reply(size - sorted.size(), Meter.product(bytes(sorted), query.gets - 1));
+      meter.reply(size - sorted.size(), Meter.product(bytes(sorted), query.gets.size() - 1));
     }
     List<byte[]> repeated = new ArrayList<>();
-    sorted.forEach(element -> repeated.addAll(Collections.nCopies(query.gets, element)));
+    sorted.forEach(element -> repeated.addAll(Collections.nCopies(query.gets.size(), element)));
     return repeated;
   }
 
@@ -228,7 +270,11 @@ final class SortCommand {
     int depth = Long.SIZE - Long.numberOfLeadingZeros(size);
     meter.work(depth * (COMPARISON_STEPS * size + bytes / Meter.BYTES_PER_STEP));
     meter.work(alpha ? 0 : Meter.ELEMENT_STEPS * size + bytes);
-    order(elements, alpha, query.descending, context.featureLevel());
+    if (query.by == null) {
+      order(elements, alpha, query.descending, context.featureLevel());
+    } else {
+      orderBy(context, query.by, elements, query, depth);
+    }
     List<byte[]> result = elements.subList((int) from, (int) to);
     if (replies && !repliesAll) {
       meter.reply(result.size(), bytes(result));
@@ -257,6 +303,33 @@ final class SortCommand {
     weighted.sort(descending ? Collections.reverseOrder() : null);
     for (int i = 0; i < elements.size(); i++) {
       elements.set(i, weighted.get(i).element);
+    }
+  }
+
+  /** Orders by the values that a pattern finds. A missing one is 0, or the lowest with ALPHA. */
+  private static void orderBy(
+      ReadContext context, SortPattern by, List<byte[]> elements, Query query, int depth) {
+    context.meter().scratch((long) elements.size() * ReplySize.ELEMENT_BYTES);
+    List<Ranked> ranked = new ArrayList<>(elements.size());
+    for (byte[] element : elements) {
+      byte[] found = by.find(context, element);
+      long length = found == null ? 0 : found.length;
+      context.meter().work(query.alpha ? depth * length / Meter.BYTES_PER_STEP : length);
+      double weight = query.alpha || found == null ? 0 : weight(found);
+      ranked.add(new Ranked(query.alpha ? found : null, new Weighted(weight, element)));
+    }
+    ranked.sort(query.descending ? Collections.reverseOrder() : null);
+    for (int i = 0; i < elements.size(); i++) {
+      elements.set(i, ranked.get(i).weighted.element);
+    }
+  }
+
+  @SuppressWarnings("ArrayRecordComponent") // compared by bytes, never hashed
+  private record Ranked(byte @Nullable [] text, Weighted weighted) implements Comparable<Ranked> {
+    @Override
+    public int compareTo(Ranked other) {
+      int byText = Arrays.compareUnsigned(text, other.text); // null is the lowest
+      return byText != 0 ? byText : weighted.compareTo(other.weighted);
     }
   }
 
