@@ -90,8 +90,8 @@ public class ImportCommand extends ClusterCommand {
       names = "--database",
       paramLabel = "N",
       description =
-          "Load only keys from this database. Repeatable. A cluster has only database 0,"
-              + " so a file with keys in other databases requires this option or"
+          "Load only keys from this database, into database 0. Repeatable. To import a file with"
+              + " keys in other databases than 0, give this option, --keep-databases or"
               + " --all-databases.")
   private List<Long> databases = new ArrayList<>();
 
@@ -99,6 +99,13 @@ public class ImportCommand extends ClusterCommand {
       names = "--all-databases",
       description = "Merge the keys of all databases into database 0.")
   private boolean allDatabases;
+
+  @Option(
+      names = "--keep-databases",
+      description =
+          "Load databases 0 to 15 under their own numbers, for clients of the plain port. This is"
+              + " the default of restore.")
+  private boolean keepDatabases;
 
   @Option(
       names = "--skip-invalid",
@@ -148,9 +155,20 @@ public class ImportCommand extends ClusterCommand {
       throw new CliException(
           ExitCode.USAGE, "bad-options", "--database and --all-databases cannot be used together.");
     }
+    if (keepDatabases && selectsDatabases()) {
+      throw new CliException(
+          ExitCode.USAGE,
+          "bad-options",
+          "--keep-databases cannot be used with --database or --all-databases.");
+    }
     if (databases.stream().anyMatch(d -> d < 0)) {
       throw new CliException(ExitCode.USAGE, "bad-options", "--database must not be negative.");
     }
+  }
+
+  /** Whether the options name the databases to load into database 0. */
+  boolean selectsDatabases() {
+    return allDatabases || !databases.isEmpty();
   }
 
   @Override
@@ -178,6 +196,7 @@ public class ImportCommand extends ClusterCommand {
         .setExisting((existing == null ? Existing.FAIL : existing).message)
         .addAllDatabases(databases)
         .setAllDatabases(allDatabases)
+        .setKeepDatabases(keepDatabases)
         .build();
   }
 
@@ -190,8 +209,9 @@ public class ImportCommand extends ClusterCommand {
    * Returns the options that must match on resume, without progress state and options that may
    * change.
    */
-  private static ImportBegin fixedOptions(ImportBegin begin) {
+  private ImportBegin fixedOptions(ImportBegin begin) {
     return begin.toBuilder()
+        .setKeepDatabases(keepDatabases && begin.getKeepDatabases()) // restore's default has changed
         .clearFrom()
         .clearExisting()
         .clearSharedState()

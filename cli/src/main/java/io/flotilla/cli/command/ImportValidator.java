@@ -57,9 +57,13 @@ final class ImportValidator {
           "other-databases",
           "The file contains "
               + ImportReports.describeSkipped(counts, IMPORT_LEFT_OUT_REASON_OTHER_DATABASE)
-              + ", but a cluster has only database 0. Use --database 0 to skip them, --database"
-              + " N to load another database, or --all-databases to merge them. Nothing was"
-              + " loaded.");
+              + (options.getKeepDatabases()
+                  ? ", but a cluster has only databases 0 to 15, and only database 0 until 'flotilla"
+                      + " upgrade finalize' has raised it to feature level 3. Use"
+                  : ", but the cluster port has only database 0. Use --keep-databases to load them"
+                      + " for the plain port,")
+              + " --database 0 to skip them, --database N to load another database, or"
+              + " --all-databases to merge them. Nothing was loaded.");
     }
     List<ImportLeftOut> later = laterWrites(dump, last.getPlace());
     if (!skipInvalid) {

@@ -107,6 +107,7 @@ public final class RestoreCommand extends ImportCommand {
     TtlMode mode = ttlModeAlias == null ? ttlMode : ttlModeAlias;
     ImportBegin.Builder begin =
         super.begin().toBuilder().setDeadlines(mode.message).setMomentMillis(restoreTimeMillis);
+    begin.setKeepDatabases(!selectsDatabases());
     patterns.forEach(pattern -> begin.addMatching(ByteString.copyFromUtf8(pattern)));
     return begin.build();
   }

@@ -1,5 +1,7 @@
 package io.flotilla.node.rdbimport;
 
+import io.flotilla.statemachine.keyspace.Databases;
+
 import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
 import io.flotilla.proto.nodes.LoadCommand;
@@ -39,6 +41,11 @@ public final class ImportBatch {
       work.addCommands(b);
     }
     return work.build();
+  }
+
+  /** The same work in another database. */
+  static LoadWork inDatabase(int database, LoadWork work) {
+    return database == Databases.FIRST ? work : work.toBuilder().setDatabase(database).build();
   }
 
   /** Creates a work item that reads a key's fingerprint and expiration time. */

@@ -1,5 +1,7 @@
 package io.flotilla.node.rdbimport;
 
+import io.flotilla.statemachine.keyspace.Databases;
+
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.proto.nodes.LoadOutcome;
@@ -39,13 +41,15 @@ final class KeyBatchLoader {
 
   /** A small key to be imported. */
   static final class Item {
+    final int database;
     final byte[] key;
     final byte[] payload;
     final long expiresAtMillis;
     final String type;
     final long elements;
 
-    Item(byte[] key, byte[] payload, long expiresAtMillis, Value value) {
+    Item(int database, byte[] key, byte[] payload, long expiresAtMillis, Value value) {
+      this.database = database;
       this.key = key;
       this.payload = payload;
       this.expiresAtMillis = expiresAtMillis;
@@ -106,7 +110,7 @@ final class KeyBatchLoader {
     ClusterView now = view.get();
     Map<GroupId, List<Item>> shards = new LinkedHashMap<>();
     for (Item item : items) {
-      int slot = HashSlot.of(item.key);
+      int slot = Databases.owningSlot(item.database, item.key);
       ClusterView.Shard shard = now.shardOf(slot);
       if (shard == null) {
         stall.reason("slot " + slot + " has no owner");
@@ -146,7 +150,7 @@ final class KeyBatchLoader {
       GroupId group, List<Item> items, ImportCounters counters, StallDetector stall) {
     LoadRequest.Builder request = LoadRequest.newBuilder().setGroupId(group.toString());
     for (Item item : items) {
-      request.addWork(ImportBatch.of(List.<byte[][]>of(restore(item))));
+      request.addWork(ImportBatch.inDatabase(item.database, ImportBatch.of(List.<byte[][]>of(restore(item)))));
     }
     LoadResponse response = leaders.load(group, request.build());
     List<Item> undone = new ArrayList<>();
@@ -188,7 +192,7 @@ final class KeyBatchLoader {
   /** Compares keys that already exist and applies the conflict policy. */
   private void compare(GroupId group, List<Item> busy, ImportCounters counters, List<Item> undone) {
     LoadRequest.Builder request = LoadRequest.newBuilder().setGroupId(group.toString());
-    busy.forEach(item -> request.addWork(ImportBatch.compare(item.key)));
+    busy.forEach(item -> request.addWork(ImportBatch.inDatabase(item.database, ImportBatch.compare(item.key))));
     LoadResponse response = leaders.load(group, request.build());
     for (int i = 0; i < busy.size(); i++) {
       Item item = busy.get(i);

@@ -1,5 +1,7 @@
 package io.flotilla.node.rdbimport;
 
+import io.flotilla.statemachine.keyspace.Databases;
+
 import static io.flotilla.proto.admin.ImportLeftOutReason.IMPORT_LEFT_OUT_REASON_UNKNOWN_HERE;
 
 import io.flotilla.node.metadata.ClusterView;
@@ -79,18 +81,22 @@ final class LargeKeyLoader {
     private static final long serialVersionUID = 1L;
   }
 
+  private final int database;
   private final ShardLeaders leaders;
   private final Supplier<ClusterView> view;
   private final ConflictPolicy conflicts;
   private final LongSupplier wallMillis;
   private final Consumer<String> onWait;
 
+  /** Creates a loader for the keys of one database. */
   LargeKeyLoader(
+      int database,
       ShardLeaders leaders,
       Supplier<ClusterView> view,
       ConflictPolicy conflicts,
       LongSupplier wallMillis,
       Consumer<String> onWait) {
+    this.database = database;
     this.leaders = leaders;
     this.view = view;
     this.conflicts = conflicts;
@@ -318,9 +324,10 @@ final class LargeKeyLoader {
   }
 
   private LoadOutcome sendOnce(byte[] key, LoadWork work, StallDetector stall) {
-    ClusterView.Shard shard = view.get().shardOf(HashSlot.of(key));
+    int slot = Databases.owningSlot(database, key);
+    ClusterView.Shard shard = view.get().shardOf(slot);
     if (shard == null) {
-      String reason = "slot " + HashSlot.of(key) + " has no owner";
+      String reason = "slot " + slot + " has no owner";
       stall.reason(reason);
       return LoadOutcome.newBuilder()
           .setVerdict(LoadVerdict.LOAD_VERDICT_NOT_DONE)
@@ -328,7 +335,7 @@ final class LargeKeyLoader {
           .build();
     }
     LoadRequest request =
-        LoadRequest.newBuilder().setGroupId(shard.group().toString()).addWork(work).build();
+        LoadRequest.newBuilder().setGroupId(shard.group().toString()).addWork(ImportBatch.inDatabase(database, work)).build();
     LoadOutcome outcome = leaders.load(shard.group(), request).getOutcomes(0);
     if (outcome.getVerdict() != LoadVerdict.LOAD_VERDICT_DONE) {
       stall.reason(outcome.getError());

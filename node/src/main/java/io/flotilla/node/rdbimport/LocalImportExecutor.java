@@ -1,5 +1,8 @@
 package io.flotilla.node.rdbimport;
 
+import io.flotilla.statemachine.command.Scope;
+import io.flotilla.statemachine.keyspace.Databases;
+
 import com.google.protobuf.ByteString;
 import io.flotilla.node.consensus.Failure;
 import io.flotilla.node.shard.LocalShard;
@@ -54,12 +57,22 @@ public final class LocalImportExecutor {
   private static final class PendingRequest extends Request {
     private final CompletableFuture<Object> outcome = new CompletableFuture<>();
 
-    PendingRequest(Command command, byte[][] argv, Kind kind) {
+    /** The database of a read. A write to another database than 0 is a transaction with SELECT. */
+    private final int database;
+
+    PendingRequest(Command command, byte[][] argv, Kind kind, int database) {
       super(kind, command, argv);
+      this.database = database;
     }
 
     PendingRequest(BatchItem.Transaction transaction) {
       super(transaction);
+      this.database = Databases.FIRST;
+    }
+
+    @Override
+    protected Scope scope() {
+      return database == Databases.FIRST ? Scope.CLUSTER : new Scope(database, Scope.Mode.PLAIN_SPLIT);
     }
 
     @Override
@@ -98,18 +111,18 @@ public final class LocalImportExecutor {
     });
     long deadlineNanos = System.nanoTime() + timeout.toNanos();
     LoadResponse.Builder b = LoadResponse.newBuilder();
-    for (List<PendingRequest> work : all) {
-      b.addOutcomes(outcome(work, deadlineNanos));
+    for (int i = 0; i < all.size(); i++) {
+      b.addOutcomes(outcome(request.getWork(i), all.get(i), deadlineNanos));
     }
     return b.build();
   }
 
-  private static LoadOutcome outcome(List<PendingRequest> work, long deadlineNanos)
+  private static LoadOutcome outcome(LoadWork work, List<PendingRequest> requests, long deadlineNanos)
       throws InterruptedException {
-    Object first = await(work.getFirst(), deadlineNanos);
-    return work.size() == 1
-        ? writeOutcome(first)
-        : compareOutcome(List.of(first, await(work.getLast(), deadlineNanos)));
+    Object first = await(requests.getFirst(), deadlineNanos);
+    return requests.size() == 1
+        ? writeOutcome(work, first)
+        : compareOutcome(List.of(first, await(requests.getLast(), deadlineNanos)));
   }
 
   private static Object await(PendingRequest pending, long deadlineNanos)
@@ -125,27 +138,37 @@ public final class LocalImportExecutor {
   }
 
   private static List<PendingRequest> toRequests(CommandTable table, LoadWork work) {
+    int database = work.getDatabase();
+    if (database < 0 || database >= Databases.COUNT) {
+      throw new IllegalArgumentException("invalid database in import request");
+    }
     if (work.getCommandsCount() == 0) {
       byte[] key = ImportBatch.bytes(work.getCompare());
       return List.of(
-          read(table, ImportBatch.command(ImportBatch.arg("DUMP"), key)),
-          read(table, ImportBatch.command(ImportBatch.arg("PEXPIRETIME"), key)));
+          read(table, database, ImportBatch.command(ImportBatch.arg("DUMP"), key)),
+          read(table, database, ImportBatch.command(ImportBatch.arg("PEXPIRETIME"), key)));
     }
-    if (work.getCommandsCount() == 1) {
-      byte[][] argv = argv(work.getCommands(0));
-      return List.of(new PendingRequest(command(table, argv), argv, Request.Kind.WRITE));
+    List<byte[][]> commands = commands(work);
+    if (commands.size() == 1) {
+      byte[][] argv = commands.getFirst();
+      return List.of(new PendingRequest(command(table, argv), argv, Request.Kind.WRITE, database));
     }
-    List<byte[][]> commands = new ArrayList<>(work.getCommandsCount());
-    for (LoadCommand command : work.getCommandsList()) {
-      byte[][] argv = argv(command);
-      command(table, argv);
-      commands.add(argv);
-    }
+    commands.forEach(argv -> command(table, argv));
     return List.of(new PendingRequest(new BatchItem.Transaction(List.of(), commands)));
   }
 
-  private static PendingRequest read(CommandTable table, byte[][] argv) {
-    return new PendingRequest(command(table, argv), argv, Request.Kind.READ);
+  /** The commands of a write, after a SELECT unless it is for database 0. */
+  static List<byte[][]> commands(LoadWork work) {
+    List<byte[][]> commands = new ArrayList<>(work.getCommandsCount() + 1);
+    if (work.getDatabase() != Databases.FIRST) {
+      commands.add(ImportBatch.command(ImportBatch.arg("SELECT"), ImportBatch.arg(work.getDatabase())));
+    }
+    work.getCommandsList().forEach(command -> commands.add(argv(command)));
+    return commands;
+  }
+
+  private static PendingRequest read(CommandTable table, int database, byte[][] argv) {
+    return new PendingRequest(command(table, argv), argv, Request.Kind.READ, database);
   }
 
   private static Command command(CommandTable table, byte[][] argv) {
@@ -186,13 +209,14 @@ public final class LocalImportExecutor {
   }
 
   /** Converts the reply or failure of a write into an outcome. */
-  static LoadOutcome writeOutcome(Object outcome) {
+  static LoadOutcome writeOutcome(LoadWork work, Object outcome) {
     if (outcome instanceof Failure failure) {
       return failedOutcome(failure).build();
     }
     LoadOutcome.Builder b = LoadOutcome.newBuilder().setVerdict(LoadVerdict.LOAD_VERDICT_DONE);
     if (outcome instanceof Reply.Array array) {
-      array.elements().forEach(each -> add(b, each));
+      int selects = work.getDatabase() == Databases.FIRST ? 0 : 1;
+      array.elements().stream().skip(selects).forEach(each -> add(b, each));
     } else {
       add(b, (Reply) outcome);
     }

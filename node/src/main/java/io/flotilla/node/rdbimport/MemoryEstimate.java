@@ -1,5 +1,7 @@
 package io.flotilla.node.rdbimport;
 
+import io.flotilla.statemachine.keyspace.Databases;
+
 import io.flotilla.proto.metadata.MetadataState;
 import io.flotilla.proto.metadata.Node;
 import io.flotilla.proto.metadata.Shard;
@@ -29,14 +31,14 @@ public final class MemoryEstimate {
 
   private final long[] slotBytes = new long[HashSlot.COUNT];
 
-  void add(byte[] key, Value value) {
+  void add(int database, byte[] key, Value value) {
     long valueBytes =
         value instanceof StringValue ? value.bytesUpTo(Long.MAX_VALUE) : value.footprint();
-    add(key, valueBytes);
+    add(database, key, valueBytes);
   }
 
-  void add(byte[] key, long valueBytes) {
-    slotBytes[HashSlot.of(key)] += KEY_OVERHEAD_BYTES + key.length + valueBytes;
+  void add(int database, byte[] key, long valueBytes) {
+    slotBytes[Databases.owningSlot(database, key)] += KEY_OVERHEAD_BYTES + key.length + valueBytes;
   }
 
   /**

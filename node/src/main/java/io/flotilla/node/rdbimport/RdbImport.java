@@ -1,5 +1,8 @@
 package io.flotilla.node.rdbimport;
 
+import io.flotilla.statemachine.keyspace.Databases;
+import java.util.function.IntFunction;
+
 import static io.flotilla.proto.admin.ImportLeftOutReason.IMPORT_LEFT_OUT_REASON_DAMAGED;
 import static io.flotilla.proto.admin.ImportLeftOutReason.IMPORT_LEFT_OUT_REASON_ELSEWHERE;
 import static io.flotilla.proto.admin.ImportLeftOutReason.IMPORT_LEFT_OUT_REASON_EMPTY;
@@ -107,7 +110,7 @@ public final class RdbImport {
   private final ImportFilter filter;
   private final Supplier<ClusterView> view;
   private final KeyBatchLoader smallKeys;
-  private final LargeKeyLoader largeKeys;
+  private final IntFunction<LargeKeyLoader> largeKeys; // by database
   private final int maxCommandBytes;
   private int maxElementBytes;
   private final LongSupplier wallMillis;
@@ -151,7 +154,7 @@ public final class RdbImport {
     ConflictPolicy conflicts = new ConflictPolicy(begin.getExisting());
     this.view = view;
     this.smallKeys = new KeyBatchLoader(leaders, view, conflicts, executor, this::reportWait);
-    this.largeKeys = new LargeKeyLoader(leaders, view, conflicts, wallMillis, this::reportWait);
+    this.largeKeys = database -> new LargeKeyLoader(database, leaders, view, conflicts, wallMillis, this::reportWait);
     this.maxCommandBytes = maxCommandBytes;
     this.maxElementBytes = maxCommandBytes;
     this.wallMillis = wallMillis;
@@ -260,11 +263,11 @@ public final class RdbImport {
         if (isTooLong(value)) {
           window.counters.tooLong(key);
         } else {
-          memory.add(key, value);
+          memory.add(target(database), key, value);
           if (begin.getCheckOnly()) {
             count(value);
           } else {
-            importKey(key, value, expiresAtMillis, reader.position());
+            importKey(target(database), key, value, expiresAtMillis, reader.position());
           }
         }
       }
@@ -281,13 +284,13 @@ public final class RdbImport {
       }
       long expiresAtMillis = filter.adjustExpiry(fileExpiresAtMillis);
       if (beginKey(database, key, expiresAtMillis)) {
-        memory.add(key, collection.footprint());
+        memory.add(target(database), key, collection.footprint());
         LargeValue value = new LargeValue.Listed(collection);
         if (begin.getCheckOnly()) {
           window.counters.chunked();
           window.counters.loaded(value.type(), value.elements());
         } else {
-          importLargeKey(key, value, expiresAtMillis, reader.position());
+          importLargeKey(target(database), key, value, expiresAtMillis, reader.position());
         }
       }
       endKey();
@@ -296,7 +299,7 @@ public final class RdbImport {
     /** Returns whether the key is to be imported, and counts it otherwise. */
     private boolean beginKey(long database, byte[] key, long expiresAtMillis) {
       awaitUsers();
-      if (!begin.getAllDatabases() && !wanted(database)) {
+      if (!wanted(database)) {
         window.counters.otherDatabase(database);
       } else if (!filter.matches(key)) {
         window.counters.otherName();
@@ -364,9 +367,19 @@ public final class RdbImport {
   }
 
   private boolean wanted(long database) {
-    return begin.getDatabasesCount() == 0
-        ? database == 0
-        : begin.getDatabasesList().contains(database);
+    if (begin.getKeepDatabases()) {
+      boolean several = view.get().featureLevel() >= FeatureLevel.PLAIN_CLIENTS;
+      return database >= 0 && database < (several ? Databases.COUNT : 1);
+    }
+    if (begin.getDatabasesCount() > 0 && !begin.getAllDatabases()) {
+      return begin.getDatabasesList().contains(database);
+    }
+    return begin.getAllDatabases() || database == Databases.FIRST;
+  }
+
+  /** The cluster's database for the keys of a wanted database of the file. */
+  private int target(long database) {
+    return begin.getKeepDatabases() ? (int) database : Databases.FIRST;
   }
 
   // ---------------------------------------------------------------- progress
@@ -464,7 +477,7 @@ public final class RdbImport {
   // ---------------------------------------------------------------- windows
 
   private void importKey(
-      byte[] key, Value value, long expiresAtMillis, RdbFile.Position endPosition) {
+      int database, byte[] key, Value value, long expiresAtMillis, RdbFile.Position endPosition) {
     int payloadMax =
         value instanceof StreamValue
             ? Math.min(LARGE_STREAM_BYTES, maxCommandBytes)
@@ -472,10 +485,10 @@ public final class RdbImport {
     byte[] payload =
         isLarge(value) || hasEntriesOver(value, payloadMax) ? null : DumpPayload.of(value);
     if (payload == null || payload.length + COMMAND_OVERHEAD_BYTES > payloadMax) {
-      importLargeKey(key, new LargeValue.Built(value), expiresAtMillis, endPosition);
+      importLargeKey(database, key, new LargeValue.Built(value), expiresAtMillis, endPosition);
       return;
     }
-    Item item = new Item(key, payload, expiresAtMillis, value);
+    Item item = new Item(database, key, payload, expiresAtMillis, value);
     window.items.add(item);
     window.bytes += item.bytes();
     if (window.bytes >= WINDOW_BYTES || window.items.size() >= WINDOW_KEYS) {
@@ -484,10 +497,10 @@ public final class RdbImport {
   }
 
   private void importLargeKey(
-      byte[] key, LargeValue value, long expiresAtMillis, RdbFile.Position endPosition) {
+      int database, byte[] key, LargeValue value, long expiresAtMillis, RdbFile.Position endPosition) {
     send(nextKeyPosition);
     awaitInFlight();
-    largeKeys.load(key, value, expiresAtMillis, window.counters, this::heartbeat);
+    largeKeys.apply(database).load(key, value, expiresAtMillis, window.counters, this::heartbeat);
     acknowledged.add(window.counters.toProto());
     window = new Window();
     reportProgress(endPosition, false);

@@ -226,12 +226,12 @@ final class LargeStreamImportTest {
 
     private LoadOutcome fail(LoadRequest request) {
       return switch (fault) {
-        case NO_LEADER -> LocalImportExecutor.writeOutcome(new Failure.NotReady("no leader"));
+        case NO_LEADER -> LocalImportExecutor.writeOutcome(work, new Failure.NotReady("no leader"));
         case LEADER_DIES_BEFORE_COMMIT ->
-            LocalImportExecutor.writeOutcome(new Failure.Unknown("no reply"));
+            LocalImportExecutor.writeOutcome(work, new Failure.Unknown("no reply"));
         case LEADER_DIES_AFTER_COMMIT -> {
           execute(request);
-          yield LocalImportExecutor.writeOutcome(new Failure.Unknown("no reply"));
+          yield LocalImportExecutor.writeOutcome(work, new Failure.Unknown("no reply"));
         }
         case TEMPORARY_KEY_IS_EVICTED -> {
           call("FLUSHALL");
@@ -257,7 +257,7 @@ final class LargeStreamImportTest {
           }
         }
       }
-      return LocalImportExecutor.writeOutcome(machine.transaction(commands));
+      return LocalImportExecutor.writeOutcome(work, machine.transaction(commands));
     }
 
     int count(String command) {

@@ -36,7 +36,7 @@ final class MemoryEstimateTest {
             .addAllBytes(Collections.nCopies(HashSlot.COUNT, shardMebibytes << 20))
             .build();
     MemoryEstimate estimate = new MemoryEstimate();
-    estimate.add(KEY, importedMebibytes << 20);
+    estimate.add(0, KEY, importedMebibytes << 20);
 
     assertThat(estimate.shardsToSnapshot(state, () -> List.of(survey)))
         .isEqualTo(expected ? List.of(filled) : List.of());

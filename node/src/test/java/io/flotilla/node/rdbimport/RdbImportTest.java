@@ -1,5 +1,8 @@
 package io.flotilla.node.rdbimport;
 
+import io.flotilla.statemachine.command.FeatureLevel;
+
+import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.tuple;
@@ -85,12 +88,12 @@ final class RdbImportTest {
         LoadOutcome outcome = which == 0 || which == 1 ? null : execute(work);
         b.addOutcomes(
             switch (which) {
-              case 0 -> LocalImportExecutor.writeOutcome(new Failure.NotReady("a fault"));
+              case 0 -> LocalImportExecutor.writeOutcome(work, new Failure.NotReady("a fault"));
               case 1 ->
-                  LocalImportExecutor.writeOutcome(
+                  LocalImportExecutor.writeOutcome(work, 
                       new Failure.Unknown("a fault, before it was done"));
               case 2 ->
-                  LocalImportExecutor.writeOutcome(
+                  LocalImportExecutor.writeOutcome(work, 
                       new Failure.Unknown("a fault, after it was done"));
               default -> outcome;
             });
@@ -101,16 +104,20 @@ final class RdbImportTest {
     private LoadOutcome execute(LoadWork work) {
       if (work.getCommandsCount() == 0) {
         byte[] key = work.getCompare().toByteArray();
+        int database = work.getDatabase();
         return LocalImportExecutor.compareOutcome(
-            List.of(call(Ascii.bytes("DUMP"), key), call(Ascii.bytes("PEXPIRETIME"), key)));
+            List.of(read(database, Ascii.bytes("DUMP"), key), read(database, Ascii.bytes("PEXPIRETIME"), key)));
       }
-      List<byte[][]> commands =
-          work.getCommandsList().stream()
-              .map(c ->
-                  c.getArgumentsList().stream().map(a -> a.toByteArray()).toArray(byte[][]::new))
-              .toList();
-      return LocalImportExecutor.writeOutcome(
+      List<byte[][]> commands = LocalImportExecutor.commands(work);
+      return LocalImportExecutor.writeOutcome(work, 
           commands.size() == 1 ? machine.execute(commands.get(0)) : machine.transaction(commands));
+    }
+
+    Reply read(int database, byte[]... argv) {
+      byte[][] select = {Ascii.bytes("SELECT"), Ascii.bytes("" + database)};
+      return database == 0
+          ? call(argv)
+          : ((Reply.Array) machine.transaction(List.of(select, argv))).elements().getLast();
     }
 
     Reply call(byte[]... argv) {
@@ -123,15 +130,19 @@ final class RdbImportTest {
 
     /** Returns the name, fingerprint and expiration time of every key, except temporary keys. */
     List<String> content() {
+      return content(0);
+    }
+
+    List<String> content(int database) {
       List<String> content = new ArrayList<>();
-      for (Reply each : ((Reply.Array) call("KEYS", "*")).elements()) {
+      for (Reply each : ((Reply.Array) read(database, Ascii.bytes("KEYS"), Ascii.bytes("*"))).elements()) {
         byte[] key = ((Reply.Bulk) each).bytes();
-        Reply expiresAt = call(Ascii.bytes("PEXPIRETIME"), key);
+        Reply expiresAt = read(database, Ascii.bytes("PEXPIRETIME"), key);
         if (Ascii.text(key).startsWith(TEMP_KEY_PREFIX)) {
           assertThat(((Reply.Int) expiresAt).value()).as("temporary keys expire").isPositive();
           continue;
         }
-        Reply.Bulk dump = (Reply.Bulk) call(Ascii.bytes("DUMP"), key);
+        Reply.Bulk dump = (Reply.Bulk) read(database, Ascii.bytes("DUMP"), key);
         String fingerprint = Arrays.toString(LocalImportExecutor.fingerprint(dump.bytes()));
         content.add(Ascii.text(key) + " " + fingerprint + " " + expiresAt);
       }
@@ -411,6 +422,32 @@ final class RdbImportTest {
     assertThat(keys(run(new FaultyShard(0), stream(file), all).getCounts())).isEqualTo(2);
     ImportBegin third = ImportBegin.newBuilder().addDatabases(3).build();
     assertThat(keys(run(new FaultyShard(0), stream(file), third).getCounts())).isEqualTo(1);
+  }
+
+  @Test
+  void keptDatabasesAreLoadedUnderTheirNumbersDespiteFaults() throws IOException {
+    FaultyShard source = source();
+    byte[] file = file(source, "\u00fe\u0000\u0000\u0001a\u0001v", "\u00fe\u0010\u0000\u0001b\u0001v");
+    file[Ascii.text(file).indexOf('\u00fe') + 1] = 15; // the first SELECTDB
+    ImportBegin keep = ImportBegin.newBuilder().setKeepDatabases(true).build();
+    FaultyShard shard = new FaultyShard(5);
+    ClusterView raised =
+        new ClusterView.Builder()
+            .clusterId("c")
+            .shard(requireNonNull(VIEW.shardOf(0)))
+            .featureLevel(FeatureLevel.PLAIN_CLIENTS)
+            .build();
+
+    List<ImportProgress> reports = new ArrayList<>();
+    new RdbImport(keep, shard, () -> raised, COMMAND_BYTES, () -> NOW, executor, reports::add)
+        .run(stream(file));
+
+    assertThat(shard.content(15)).isEqualTo(source.content());
+    assertThat(shard.content(0)).singleElement().asString().startsWith("a ");
+    assertThat(reports.getLast().getCounts().getOtherDatabases()).as("database 16").isEqualTo(1);
+    assertThat(keys(run(new FaultyShard(0), stream(file), keep).getCounts()))
+        .as("below feature level 3")
+        .isEqualTo(1);
   }
 
   @Test

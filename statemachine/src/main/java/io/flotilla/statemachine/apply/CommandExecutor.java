@@ -289,6 +289,18 @@ final class CommandExecutor {
 
   /** Runs a transaction: all of its commands, or none. */
   Reply call(BatchItem.Transaction transaction) {
+    List<byte[][]> commands = transaction.commands();
+    int imported =
+        scope.isPlain() || commands.isEmpty() || !DatabaseArguments.isSelect(commands.getFirst())
+            ? Databases.FIRST
+            : DatabaseArguments.parse(commands.getFirst()[1]);
+    if (imported > Databases.FIRST) {
+      if (state.featureLevel < FeatureLevel.PLAIN_CLIENTS) {
+        // The shard is about to be raised. Until then, the keys must not end up in database 0.
+        return new Reply.Elsewhere(Databases.anchorSlot(imported));
+      }
+      scope(new Scope(imported, Scope.Mode.PLAIN_SPLIT));
+    }
     Reply rejection = ownershipRejection(transaction);
     if (rejection != null) {
       return rejection; // all or nothing
@@ -301,8 +313,8 @@ final class CommandExecutor {
     if (storedArgumentBytes(transaction) > Math.max(0, context.meter().limits().freeBytes())) {
       return RedisErrors.execAbort(Meter.OUT_OF_MEMORY);
     }
-    List<Reply> replies = new ArrayList<>(transaction.commands().size());
-    for (byte[][] argv : transaction.commands()) {
+    List<Reply> replies = new ArrayList<>(commands.size());
+    for (byte[][] argv : commands) {
       Reply reply = isSelect(argv) ? select(argv) : call(find(argv), argv);
       replies.add(repliesNeeded || keepsReplies ? reply : Reply.NIL);
     }

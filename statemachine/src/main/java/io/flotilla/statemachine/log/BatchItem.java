@@ -27,7 +27,12 @@ public sealed interface BatchItem {
     }
   }
 
-  /** An EXEC: runs all of its commands, or none if a watched key has changed. */
+  /**
+   * An EXEC: runs all of its commands, or none if a watched key has changed.
+   *
+   * <p>A {@link Forwarded} one may contain SELECT. Any other may only start with it, as those of an
+   * import do, and then has a plain client's rules. Both from feature level 3 on.
+   */
   record Transaction(List<Watched> watched, List<byte[][]> commands, Permissions caller)
       implements BatchItem {
     /** Creates a transaction for an unrestricted caller, or one without scripts. */
