@@ -1,5 +1,8 @@
 package io.flotilla.statemachine.simulation;
 
+import io.flotilla.statemachine.command.Scope;
+import org.jspecify.annotations.Nullable;
+
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.flotilla.proto.log.MoveStep;
@@ -47,7 +50,10 @@ import org.junit.jupiter.api.Test;
 final class MoveSimulationTest {
   private static final CommandTable TABLE = new CommandTable(CommandGroups.ALL);
   private static final int SLOT = HashSlot.of(Ascii.bytes("k"));
-  private static final SlotSet SLOTS = SlotSet.of(IntStream.of(SLOT));
+
+  /** The keys' slot and the anchors of all databases. */
+  private static final SlotSet SLOTS =
+      SlotSet.of(IntStream.concat(IntStream.of(SLOT), IntStream.range(1, Scope.DATABASES).map(Scope::anchorSlot)));
 
   /**
    * Seeds for which an integer set, and a hash with space for field TTLs, had a different size than
@@ -74,12 +80,26 @@ final class MoveSimulationTest {
         LongStream.concat(LongStream.of(REGRESSION_SEEDS), LongStream.range(first, first + seeds))
             .toArray()) {
       try {
-        commits += new Run(seed).run();
+        commits += new Run(seed, false).run();
       } catch (IOException | RuntimeException | AssertionError e) {
         throw new AssertionError("-Dtests.seed=" + seed + ": " + e, e);
       }
     }
     assertThat(commits).isGreaterThan(seeds);
+  }
+
+  @Test
+  void migratedDatabasesReplyLikeUnmigratedOnes() {
+    int seeds = Integer.getInteger("moves.seeds", 100);
+    long commits = 0;
+    for (long seed = TestSeed.get(); seed < TestSeed.get() + seeds; seed++) {
+      try {
+        commits += new Run(seed, true).run();
+      } catch (IOException | RuntimeException | AssertionError e) {
+        throw new AssertionError("-Dtests.seed=" + seed + ": " + e, e);
+      }
+    }
+    assertThat(commits).isGreaterThan(seeds / 2);
   }
 
   private static final class Run {
@@ -89,11 +109,14 @@ final class MoveSimulationTest {
     private final ShardStateMachine reference = machine();
     private final ShardStateMachine[] shards = {machine(), machine()};
     private final List<Runnable> duplicates = new ArrayList<>();
+    private final boolean withDatabases;
+    private @Nullable PlainWorkload plain;
     private int owner;
     private long index;
     private long epoch = 1;
 
-    Run(long seed) {
+    Run(long seed, boolean withDatabases) {
+      this.withDatabases = withDatabases;
       random = new Random(seed);
       history = new RandomHistory(TABLE, random, EXCLUDED);
       large = seed % 50 == 1;
@@ -113,12 +136,19 @@ final class MoveSimulationTest {
           applyEverywhere(entry);
         }
       }
+      if (withDatabases) {
+        applyEverywhere(PlainWorkload.openSender());
+        plain = new PlainWorkload(random, Scope.Mode.PLAIN_SPLIT, index);
+      }
       for (ShardStateMachine shard : shards) {
         shard
             .effects()
             .setListener(effect -> {
               if (effect instanceof BlockedClientEffects.Effect.Redirected redirected) {
                 reference.apply(1, ++index, new LogEntry.Withdraw(0, redirected.waiter().name()));
+              } else if (effect instanceof BlockedClientEffects.Effect.Served served
+                  && served.reply() instanceof Reply.Unblocked) {
+                reference.apply(1, ++index, new LogEntry.Withdraw(0, served.waiter()));
               }
             });
       }
@@ -239,23 +269,27 @@ final class MoveSimulationTest {
 
     /** Applies each entry to both shards, as if sent by routers with no slot map. */
     private void applyEverywhere(LogEntry entry) {
+      LogEntry ours = ofSlot(entry);
+      applyToShardsAndReference(plain == null ? ours : plain.spread(ours));
+    }
+
+    private static LogEntry ofSlot(LogEntry entry) {
+      return entry instanceof LogEntry.Batch batch
+          ? new LogEntry.Batch(batch.id(), batch.timestampMillis(), batch.items().stream().filter(Run::isOfSlot).toList())
+          : entry;
+    }
+
+    private void applyToShardsAndReference(LogEntry entry) {
       assertThat(shards[1 - owner].owns(SLOT)).isFalse();
-      LogEntry ours =
-          entry instanceof LogEntry.Batch batch
-              ? new LogEntry.Batch(
-                  batch.id(),
-                  batch.timestampMillis(),
-                  batch.items().stream().filter(Run::isOfSlot).toList())
-              : entry;
       boolean served = shards[owner].owns(SLOT) || !(entry instanceof LogEntry.Batch);
-      shards[1 - owner].apply(1, ++index, ours);
-      Reply[] replies = shards[owner].apply(1, index, ours);
+      shards[1 - owner].apply(1, ++index, entry);
+      Reply[] replies = shards[owner].apply(1, index, entry);
       Reply[] expected =
-          reference.apply(1, index, served ? ours : new LogEntry.Advance(entry.timestampMillis()));
+          reference.apply(1, index, served ? entry : new LogEntry.Advance(entry.timestampMillis()));
       if (served) {
         assertThat(Shown.replies(replies)).isEqualTo(Shown.replies(expected));
       } else {
-        assertThat(replies).allMatch(Reply.Elsewhere.class::isInstance);
+        assertThat(replies).allMatch(reply -> reply instanceof Reply.Elsewhere || reply == Reply.NoReply.SKIPPED);
       }
     }
 
@@ -286,7 +320,14 @@ final class MoveSimulationTest {
         }
       }
       assertThat(shards[owner].owns(SLOT)).isTrue();
-      applyEverywhere(
+      if (plain != null) {
+        for (BatchItem probe : List.copyOf(probes)) {
+          for (int database : PlainWorkload.DATABASES) {
+            probes.add(plain.forwarded(database, probe));
+          }
+        }
+      }
+      applyToShardsAndReference(
           new LogEntry.Batch(new BatchId(new NodeId("aa".repeat(20)), 1, 1), 0, probes));
       assertThat(shards[owner].bytes()).isEqualTo(reference.bytes());
       assertThat(shards[owner].keysWithTtl()).isEqualTo(reference.keysWithTtl());

@@ -1,5 +1,11 @@
 package io.flotilla.statemachine.simulation;
 
+import io.flotilla.statemachine.command.Scope;
+import io.flotilla.statemachine.log.EntryCodec;
+import java.nio.ByteBuffer;
+import java.util.Map;
+import java.util.function.Function;
+
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.flotilla.statemachine.apply.ConsistencyCheckResult;
@@ -51,12 +57,43 @@ class ReplayEqualsRestoreTest {
   void restoredReplicaMatchesReplayedReplica(@ForAll long seed) throws IOException {
     Random random = new Random(seed);
     RandomHistory history = new RandomHistory(TABLE, random);
+    compareRestoredWithReplayed(random, history.initialEntries(), machine -> history.next());
+  }
+
+  @Property(tries = 150)
+  void restoredReplicaMatchesAcrossSwapsMovesAndEvictions(@ForAll long seed) throws IOException {
+    Random random = new Random(seed);
+    RandomHistory history = new RandomHistory(TABLE, random);
+    List<LogEntry> initial = new ArrayList<>(history.initialEntries());
+    PlainWorkload plain = new PlainWorkload(random, Scope.Mode.PLAIN, initial.size());
+    initial.add(PlainWorkload.openSender());
+    String policy = random.nextBoolean() ? "allkeys-random" : "volatile-ttl";
+    initial.add(new LogEntry.Settle(0, Integer.MAX_VALUE, Map.of("maxmemory", "1", "maxmemory-policy", policy)));
+    compareRestoredWithReplayed(
+        random,
+        initial,
+        machine -> {
+          long now = machine.replicatedTimeMillis();
+          LogEntry entry =
+              switch (random.nextInt(20)) {
+                case 0 -> new LogEntry.Evict(now, machine.evictionCandidates(300, now));
+                case 1 -> new LogEntry.Sweep(now, machine.due(now, 5));
+                default -> plain.spread(history.next());
+              };
+          return EntryCodec.decode(ByteBuffer.wrap(EntryCodec.encode(entry)));
+        });
+  }
+
+  /** Runs a log whose later entries a leader with the given state proposes. */
+  private static void compareRestoredWithReplayed(
+      Random random, List<LogEntry> initial, Function<ShardStateMachine, LogEntry> next) throws IOException {
     Replica replayed = new Replica();
-    List<LogEntry> log = new ArrayList<>(history.initialEntries());
-    for (int i = random.nextInt(150); i > 0; i--) {
-      log.add(history.next());
-    }
+    List<LogEntry> log = new ArrayList<>(initial);
     log.forEach(replayed::apply);
+    for (int i = random.nextInt(150); i > 0; i--) {
+      log.add(next.apply(replayed.machine));
+      replayed.apply(log.getLast());
+    }
 
     ByteArrayOutputStream snapshot = new ByteArrayOutputStream();
     replayed.machine.beginSnapshot(snapshot::writeBytes);
@@ -64,7 +101,7 @@ class ReplayEqualsRestoreTest {
     List<LogEntry> rest = new ArrayList<>();
     List<List<String>> replies = new ArrayList<>();
     for (int i = 0; i < 60; i++) {
-      LogEntry entry = history.next();
+      LogEntry entry = next.apply(replayed.machine);
       rest.add(entry);
       replies.add(
           replayed.apply(entry)); // the snapshot is written while the shard keeps applying entries

@@ -27,17 +27,19 @@ public final class RealRedis implements AutoCloseable {
   private final Path directory;
   private final ServerVersion version;
 
-  private RealRedis(Process process, int port, Path directory) {
+  private RealRedis(Process process, int port, Path directory, boolean cluster) {
     this.process = process;
     this.port = port;
     this.directory = directory;
     try (RespConnection connection = await()) {
-      connection.call("CLUSTER", "ADDSLOTSRANGE", "0", "16383");
       connection.call("CONFIG", "SET", "notify-keyspace-events", "EA");
-      Awaitility.await()
-          .atMost(TestTimeouts.WAIT)
-          .until(() ->
-              Notation.format(connection.call("CLUSTER", "INFO")).contains("cluster_state:ok"));
+      if (cluster) {
+        connection.call("CLUSTER", "ADDSLOTSRANGE", "0", "16383");
+        Awaitility.await()
+            .atMost(TestTimeouts.WAIT)
+            .until(() ->
+                Notation.format(connection.call("CLUSTER", "INFO")).contains("cluster_state:ok"));
+      }
       version = ServerVersion.ofInfo(Notation.inline(connection.call("INFO", "server")));
     }
   }
@@ -67,6 +69,15 @@ public final class RealRedis implements AutoCloseable {
 
   /** Starts a server and waits until it serves all slots. */
   public static RealRedis start(Path program) {
+    return start(program, true);
+  }
+
+  /** Starts the server that the environment selects, without cluster mode. */
+  public static RealRedis startStandalone() {
+    return start(program().orElseThrow(), false);
+  }
+
+  private static RealRedis start(Path program, boolean cluster) {
     try {
       Path directory = Files.createTempDirectory("real-redis");
       int port = TestPorts.one();
@@ -78,7 +89,7 @@ public final class RealRedis implements AutoCloseable {
                   "--bind",
                   "127.0.0.1",
                   "--cluster-enabled",
-                  "yes",
+                  cluster ? "yes" : "no",
                   "--cluster-port",
                   String.valueOf(TestPorts.one()),
                   "--save",
@@ -92,7 +103,7 @@ public final class RealRedis implements AutoCloseable {
               .redirectErrorStream(true)
               .redirectOutput(directory.resolve("log").toFile())
               .start();
-      return new RealRedis(process, port, directory);
+      return new RealRedis(process, port, directory, cluster);
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
