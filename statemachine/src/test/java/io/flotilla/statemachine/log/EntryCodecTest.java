@@ -165,7 +165,7 @@ class EntryCodecTest {
         .isInstanceOf(CorruptException.class)
         .hasMessageContaining("unknown kind 9");
     assertThatThrownBy(
-            () -> EntryCodec.decode(ByteBuffer.wrap(HexFormat.of().parseHex("0208057a00"))))
+            () -> EntryCodec.decode(ByteBuffer.wrap(HexFormat.of().parseHex("020805fa0100"))))
         .isInstanceOf(CorruptException.class)
         .hasMessageContaining("not supported");
   }
