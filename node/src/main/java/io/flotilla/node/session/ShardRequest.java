@@ -1,5 +1,7 @@
 package io.flotilla.node.session;
 
+import io.flotilla.statemachine.command.SortPatterns;
+
 import io.flotilla.node.metadata.ClusterView;
 
 import io.flotilla.node.consensus.Failure;
@@ -46,7 +48,7 @@ abstract class ShardRequest extends Request {
   private boolean measured;
 
   ShardRequest(Session session, Shard shard, int slot, Kind kind, Command command, byte[][] argv) {
-    super(kind, command, argv, command.runsScript() ? session.permissions() : Permissions.ALL);
+    super(kind, command, argv, command.runsScript() || (session.isPlain() && SortPatterns.isSort(command)) ? session.permissions() : Permissions.ALL);
     this.session = session;
     this.shard = shard;
     this.slot = slot;

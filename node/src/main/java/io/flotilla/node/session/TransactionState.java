@@ -1,5 +1,7 @@
 package io.flotilla.node.session;
 
+import io.flotilla.statemachine.command.SortPatterns;
+
 import io.flotilla.node.metadata.ClusterView.Shard;
 import io.flotilla.node.resp.RequestMemoryLimit;
 import io.flotilla.node.routing.Route;
@@ -460,6 +462,7 @@ final class TransactionState {
       if (runsOnShard(each) && access.rejection(i) == null) {
         onShard.add(each.arguments());
         scripts |= each.entry().command().runsScript();
+        scripts |= session.isPlain() && SortPatterns.isSort(each.entry().command());
         selects |= PlainTransactionRoute.isSelect(each.entry());
       }
     }
