@@ -1,5 +1,11 @@
 package io.flotilla.node.commands;
 
+import io.flotilla.node.clusterwide.PeerQueries;
+import java.util.Collections;
+
+import io.flotilla.node.clusterwide.PeerQueries.Query;
+import java.util.concurrent.CompletionStage;
+
 import static io.flotilla.node.commands.InfoText.decimal;
 import static io.flotilla.node.commands.InfoText.field;
 import static io.flotilla.node.commands.InfoText.human;
@@ -71,20 +77,26 @@ final class InfoCommand {
               "keyspace",
               "raft"));
 
+  /** Sections that report {@link DatasetStats}. */
+  private static final Set<String> DATASET_SECTIONS =
+      Set.of("memory", "persistence", "stats", "keyspace");
+
   private final NodeInfo nodeInfo;
+  private final PeerQueries queries;
   private final ConfigParameters parameters;
   private final long startupBytes;
   private final Map<String, BiConsumer<Report, StringBuilder>> sections =
       new LinkedHashMap<>();
 
   /** The inputs of one reply. */
-  private record Report(Session session) {
+  private record Report(Session session, DatasetStats dataset) {
     SessionContext context() {
       return session.context();
     }
   }
 
-  InfoCommand(NodeInfo nodeInfo, ConfigParameters parameters, long startupBytes) {
+  InfoCommand(NodeInfo nodeInfo, ConfigParameters parameters, PeerQueries queries, long startupBytes) {
+    this.queries = queries;
     this.startupBytes = startupBytes;
     this.nodeInfo = nodeInfo;
     this.parameters = parameters;
@@ -101,12 +113,45 @@ final class InfoCommand {
     sections.put(
         "latencystats", (report, out) -> CommandStatistics.latencyStats(report.context(), parameters, out));
     sections.put("cluster", (report, out) -> field(out, "cluster_enabled", report.session().isPlain() ? 0 : 1));
-    sections.put("keyspace", this::keyspace);
+    sections.put("keyspace", InfoCommand::keyspace);
     sections.put("raft", this::raft);
   }
 
   void bind(Bindings bindings) {
-    bindings.inOrder("info", withFreshStats(nodeInfo, this::info));
+    queries.serve(Query.DATASET_STATS, request -> datasetAnswer());
+    NodeCommand.Async ofNode =
+        withFreshStats(
+            nodeInfo, (session, argv) -> info(session, argv, DatasetStats.ofNode(nodeInfo)));
+    bindings.inOrder(
+        "info",
+        (NodeCommand.Async)
+            (session, argv, later) -> {
+              if (session.isPlain() && !Collections.disjoint(requested(argv), DATASET_SECTIONS)) {
+                askLeaders(session, argv, later);
+              } else {
+                ofNode.begin(session, argv, later);
+              }
+            });
+  }
+
+  /** Only the leaders are certain to have applied the client's writes. */
+  private void askLeaders(Session session, byte[][] argv, NodeCommand.ReplyCallback later) {
+    RouteTable routes = session.context().router().table();
+    queries.ask(
+        session,
+        Query.DATASET_STATS,
+        new byte[0][],
+        node -> routes.view().shards().stream().map(routes::leader).anyMatch(node::equals),
+        answers -> info(session, argv, DatasetStats.ofCluster(answers)),
+        later);
+  }
+
+  /** Uses the previous values if a shard loop is too busy to respond before the query times out. */
+  private CompletionStage<List<byte[]>> datasetAnswer() {
+    return nodeInfo
+        .refresh()
+        .completeOnTimeout(null, queries.timeout().toNanos() / 2, TimeUnit.NANOSECONDS)
+        .handleAsync((done, failure) -> DatasetStats.answer(nodeInfo), Thread::startVirtualThread);
   }
 
   /**
@@ -126,7 +171,7 @@ final class InfoCommand {
     };
   }
 
-  private Reply info(Session session, byte[][] argv) {
+  private Set<String> requested(byte[][] argv) {
     Set<String> requested = new LinkedHashSet<>();
     for (int i = 1; i < argv.length; i++) {
       String name = CommandUtils.upper(argv[i]).toLowerCase(Locale.ROOT);
@@ -139,7 +184,12 @@ final class InfoCommand {
     if (argv.length == 1) {
       requested.addAll(DEFAULT_SECTIONS);
     }
-    Report report = new Report(session);
+    return requested;
+  }
+
+  private Reply info(Session session, byte[][] argv, DatasetStats dataset) {
+    Set<String> requested = requested(argv);
+    Report report = new Report(session, dataset);
     StringBuilder out = new StringBuilder();
     sections.forEach((name, section) -> {
       if (requested.contains(name)) {
@@ -226,7 +276,7 @@ final class InfoCommand {
 
   private void memory(Report report, StringBuilder out) {
     SessionContext context = report.context();
-    NodeInfo.Memory memory = nodeInfo.memory();
+    NodeInfo.Memory memory = nodeInfo.memory().withUsed(report.dataset().usedBytes());
     field(out, "used_memory", memory.used());
     field(out, "used_memory_human", human(memory.used()));
     field(out, "used_memory_rss", memory.resident());
@@ -291,7 +341,7 @@ final class InfoCommand {
       field(out, "loading_eta_seconds", 1);
     }
     field(
-        out, "rdb_changes_since_last_save", sumOfReplicas(NodeInfo.Replica::changesSinceSnapshot));
+        out, "rdb_changes_since_last_save", report.dataset().changesSinceSnapshot());
     NodeInfo.Storage storage = nodeInfo.storage();
     field(out, "rdb_bgsave_in_progress", storage.writing() ? 1 : 0);
     field(out, "rdb_last_save_time", context.wallMillis() / 1000);
@@ -319,11 +369,11 @@ final class InfoCommand {
     field(
         out, "client_output_buffer_limit_disconnections", counters.outputLimitDisconnections.sum());
     field(out, "total_error_replies", counters.errorReplies.sum());
-    field(out, "expired_keys", sumOfReplicas(NodeInfo.Replica::expiredKeys));
-    field(out, "evicted_keys", sumOfReplicas(NodeInfo.Replica::evictedKeys));
+    field(out, "expired_keys", report.dataset().expiredKeys());
+    field(out, "evicted_keys", report.dataset().evictedKeys());
     field(out, "evicted_clients", counters.evictedClients.sum());
-    field(out, "keyspace_hits", sumOfAll(NodeInfo.Replica::keyspaceHits));
-    field(out, "keyspace_misses", sumOfAll(NodeInfo.Replica::keyspaceMisses));
+    field(out, "keyspace_hits", report.dataset().keyspaceHits());
+    field(out, "keyspace_misses", report.dataset().keyspaceMisses());
     for (String each :
         List.of(
             "pubsub_channels",
@@ -354,42 +404,8 @@ final class InfoCommand {
     field(out, "used_cpu_user_children", "0.000000");
   }
 
-  /** Sums over the shards that this node leads or, if it leads none, over all of its replicas. */
-  private long sumOfReplicas(ToLongFunction<NodeInfo.Replica> metric) {
-    List<NodeInfo.Replica> replicas = nodeInfo.replicas();
-    boolean leads = replicas.stream().anyMatch(NodeInfo.Replica::leading);
-    return replicas.stream().filter(replica -> !leads || replica.leading()).mapToLong(metric).sum();
-  }
-
-  /**
-   * Sums over all replicas of this node, for work that both leaders and followers do for clients.
-   */
-  private long sumOfAll(ToLongFunction<NodeInfo.Replica> metric) {
-    return nodeInfo.replicas().stream().mapToLong(metric).sum();
-  }
-
-  private void keyspace(Report report, StringBuilder out) {
-    SessionContext context = report.context();
-    long keys = sumOfReplicas(NodeInfo.Replica::keys);
-    long expires = sumOfReplicas(NodeInfo.Replica::keysWithTtl);
-    if (keys > 0) {
-      field(
-          out,
-          "db0",
-          "keys="
-              + keys
-              + ",expires="
-              + expires
-              + ",avg_ttl="
-              + meanTtlMillis(context.wallMillis(), expires));
-    }
-  }
-
-  private long meanTtlMillis(long nowMillis, long expires) {
-    return sumOfReplicas(replica -> {
-      double weight = replica.keysWithTtl() / (double) Math.max(1, expires);
-      return (long) (weight * Math.max(0, replica.meanExpiresAtMillis() - nowMillis));
-    });
+  private static void keyspace(Report report, StringBuilder out) {
+    report.dataset().writeKeyspace(report.context().wallMillis(), out);
   }
 
   private void raft(Report report, StringBuilder out) {

@@ -83,7 +83,7 @@ public final class NodeCommands {
     ClientList.bind(bindings, queries);
     new CommandCommands(table).bind(bindings);
     long startupBytes = HeapStats.now().used(); // no shard is open yet
-    new InfoCommand(nodeInfo, parameters, startupBytes).bind(bindings);
+    new InfoCommand(nodeInfo, parameters, queries, startupBytes).bind(bindings);
     new ConfigCommands(nodeInfo, parameters, queries).bind(bindings);
     new ServerCommands(nodeInfo).bind(bindings);
     CommandLogCommands.bind(bindings);

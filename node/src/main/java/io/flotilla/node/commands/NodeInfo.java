@@ -1,5 +1,7 @@
 package io.flotilla.node.commands;
 
+import io.flotilla.statemachine.apply.DatabaseSize;
+
 import io.flotilla.statemachine.apply.ScriptCounts;
 import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.statemachine.ids.ShardId;
@@ -152,15 +154,13 @@ public interface NodeInfo {
    * @param term its current Raft term
    * @param committedIndex the highest index that it knows to be committed
    * @param appliedIndex the last index that it has applied
-   * @param keys the number of keys
-   * @param keysWithTtl the number of keys with a TTL
    * @param changesSinceSnapshot the number of key changes since its last snapshot
    * @param expiredKeys the number of keys expired since process start or {@link #resetCounts}
    * @param evictedKeys the number of keys evicted in the same period
    * @param keyspaceHits the number of successful key lookups by the reads it served in that period
    * @param keyspaceMisses the number of failed lookups
    * @param clockMillis its replicated clock
-   * @param meanExpiresAtMillis the approximate mean expiration time of the keys with a TTL
+   * @param databases the sizes of its databases that have keys
    */
   record Replica(
       ShardId shard,
@@ -169,15 +169,18 @@ public interface NodeInfo {
       long term,
       long committedIndex,
       long appliedIndex,
-      long keys,
-      long keysWithTtl,
       long changesSinceSnapshot,
       long expiredKeys,
       long evictedKeys,
       long keyspaceHits,
       long keyspaceMisses,
       long clockMillis,
-      long meanExpiresAtMillis) {}
+      List<DatabaseSize> databases) {
+    /** Returns the number of keys in all databases. */
+    public long keys() {
+      return databases.stream().mapToLong(DatabaseSize::keys).sum();
+    }
+  }
 
   /**
    * Memory statistics in bytes.
@@ -198,6 +201,11 @@ public interface NodeInfo {
       long live,
       long rejectThreshold,
       boolean full) {
+    /** Returns these statistics with another size of the keys. */
+    Memory withUsed(long bytes) {
+      return new Memory(bytes, Math.max(peak, bytes), resident, max, live, rejectThreshold, full);
+    }
+
     /** Returns the size of the keys plus all other live data. */
     long needed() {
       return Math.max(1, Math.max(used, live));

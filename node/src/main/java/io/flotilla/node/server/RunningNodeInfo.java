@@ -1,5 +1,8 @@
 package io.flotilla.node.server;
 
+
+import io.flotilla.statemachine.apply.DatabaseSize;
+
 import io.flotilla.node.commands.NodeInfo;
 import io.flotilla.node.commands.SettingsFailure;
 import io.flotilla.node.config.NodeConfig;
@@ -71,32 +74,28 @@ final class RunningNodeInfo implements NodeInfo {
 
   private record Counts(
       ScriptCounts scripts,
-      long keys,
-      long keysWithExpiry,
       long changesSinceSnapshot,
       long expiredKeys,
       long evictedKeys,
       long keyspaceHits,
       long keyspaceMisses,
       long machineTimeMillis,
-      long meanExpiresAtMillis) {
+      List<DatabaseSize> databases) {
     static Counts of(ShardStateMachine machine) {
       return new Counts(
           machine.scriptCounts(),
-          machine.keys(),
-          machine.keysWithTtl(),
           machine.changesSinceSnapshot(),
           machine.expiredKeys(),
           machine.evictedKeys(),
           machine.keyspaceHits(),
           machine.keyspaceMisses(),
           machine.replicatedTimeMillis(),
-          machine.meanExpiresAtMillis());
+          machine.databaseSizes());
     }
   }
 
   private static final Counts ZERO_COUNTS =
-      new Counts(ScriptCounts.NONE, 0, 0, 0, 0, 0, 0, 0, 0, 0);
+      new Counts(ScriptCounts.NONE, 0, 0, 0, 0, 0, 0, List.of());
 
   RunningNodeInfo(
       NodeConfig config,
@@ -232,15 +231,13 @@ final class RunningNodeInfo implements NodeInfo {
               log.currentTerm(),
               log.committedIndex(),
               log.lastApplied().index(),
-              c.keys(),
-              c.keysWithExpiry(),
               c.changesSinceSnapshot(),
               c.expiredKeys(),
               c.evictedKeys(),
               c.keyspaceHits(),
               c.keyspaceMisses(),
               c.machineTimeMillis(),
-              c.meanExpiresAtMillis()));
+              c.databases()));
     }
     return replicas;
   }

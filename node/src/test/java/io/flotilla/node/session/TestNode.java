@@ -1,5 +1,7 @@
 package io.flotilla.node.session;
 
+import io.flotilla.statemachine.apply.DatabaseSize;
+
 import io.flotilla.node.clusterwide.PeerQueries;
 import io.flotilla.testing.TestTimeouts;
 
@@ -463,15 +465,13 @@ public final class TestNode implements AutoCloseable, NodeInfo {
               1,
               10,
               10,
-              2,
-              1,
               refreshes.get(),
               3,
               4,
               shards.get(i).keyspaceHits(),
               shards.get(i).keyspaceMisses(),
               1_000_000,
-              wallMillis.get() + 5000));
+              List.of(new DatabaseSize(0, 2, 1, wallMillis.get() + 5000))));
     }
     return replicas;
   }

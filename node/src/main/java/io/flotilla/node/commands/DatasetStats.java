@@ -1,0 +1,160 @@
+package io.flotilla.node.commands;
+
+import io.flotilla.node.clusterwide.PeerQueries;
+import io.flotilla.statemachine.bytes.Ascii;
+import io.flotilla.statemachine.bytes.ByteSink;
+import io.flotilla.statemachine.bytes.ByteSource;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.function.BinaryOperator;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
+import io.flotilla.node.commands.NodeInfo.Replica;
+import io.flotilla.statemachine.apply.DatabaseSize;
+import io.flotilla.statemachine.ids.ShardId;
+
+/**
+ * What INFO reports about the stored keys: those of one node's shards or, for plain clients, those
+ * of the whole cluster.
+ *
+ * @param usedBytes the size of the keys on the fullest node covered, since maxmemory is per node
+ * @param databases the sizes of the databases, once per shard that stores a part
+ */
+record DatasetStats(
+    long usedBytes,
+    long changesSinceSnapshot,
+    long expiredKeys,
+    long evictedKeys,
+    long keyspaceHits,
+    long keyspaceMisses,
+    List<DatabaseSize> databases) {
+  /** Orders the replicas of one shard by how current their counts are. */
+  private static final Comparator<Replica> RECENCY =
+      Comparator.comparingLong(Replica::term)
+          .thenComparing(Replica::leading)
+          .thenComparingLong(Replica::appliedIndex);
+
+  /**
+   * Covers the shards that this node leads or, if it leads none, all of its replicas. Hits and
+   * misses cover all replicas, because followers serve reads too.
+   */
+  static DatasetStats ofNode(NodeInfo node) {
+    List<Replica> all = node.replicas();
+    List<Replica> led = all.stream().filter(Replica::leading).toList();
+    return of(node.memory().used(), led.isEmpty() ? all : led, all);
+  }
+
+  /** Covers each shard once, by its most current replica in the nodes' {@link #answer}s. */
+  static DatasetStats ofCluster(List<List<byte[]>> answers) {
+    record Reported(Replica replica, long nodeBytes) {}
+    Map<ShardId, Reported> byShard = new HashMap<>();
+    for (List<byte[]> answer : answers) {
+      long nodeBytes = PeerQueries.sum(List.of(answer), 0);
+      for (byte[] encoded : answer.subList(1, answer.size())) {
+        Replica replica = decode(new ByteSource(encoded));
+        byShard.merge(
+            replica.shard(),
+            new Reported(replica, nodeBytes),
+            BinaryOperator.maxBy(Comparator.comparing(Reported::replica, RECENCY)));
+      }
+    }
+    List<Replica> current = byShard.values().stream().map(Reported::replica).toList();
+    return of(
+        byShard.values().stream().mapToLong(Reported::nodeBytes).max().orElse(0), current, current);
+  }
+
+  private static DatasetStats of(long usedBytes, List<Replica> writers, List<Replica> readers) {
+    return new DatasetStats(
+        usedBytes,
+        writers.stream().mapToLong(Replica::changesSinceSnapshot).sum(),
+        writers.stream().mapToLong(Replica::expiredKeys).sum(),
+        writers.stream().mapToLong(Replica::evictedKeys).sum(),
+        readers.stream().mapToLong(Replica::keyspaceHits).sum(),
+        readers.stream().mapToLong(Replica::keyspaceMisses).sum(),
+        writers.stream().flatMap(each -> each.databases().stream()).toList());
+  }
+
+  /** Writes INFO's keyspace section: one line for each database that has keys. */
+  void writeKeyspace(long nowMillis, StringBuilder out) {
+    databases.stream()
+        .collect(Collectors.groupingBy(DatabaseSize::database, TreeMap::new, Collectors.toList()))
+        .forEach((database, parts) -> InfoText.field(out, "db" + database, line(parts, nowMillis)));
+  }
+
+  private static String line(List<DatabaseSize> parts, long nowMillis) {
+    long keys = parts.stream().mapToLong(DatabaseSize::keys).sum();
+    long expires = parts.stream().mapToLong(DatabaseSize::keysWithTtl).sum();
+    long meanTtlMillis = 0;
+    for (DatabaseSize part : parts) {
+      double weight = part.keysWithTtl() / (double) Math.max(1, expires);
+      meanTtlMillis += (long) (weight * Math.max(0, part.meanExpiresAtMillis() - nowMillis));
+    }
+    return "keys=" + keys + ",expires=" + expires + ",avg_ttl=" + meanTtlMillis;
+  }
+
+  // ------------------------------------------------------------------ between nodes
+
+  /** Returns a node's answer to the query for statistics: its used memory, then its replicas. */
+  static List<byte[]> answer(NodeInfo node) {
+    return Stream.concat(
+            Stream.of(PeerQueries.element(node.memory().used())),
+            node.replicas().stream().map(DatasetStats::encode))
+        .toList();
+  }
+
+  private static byte[] encode(Replica replica) {
+    ByteSink sink =
+        new ByteSink(128)
+            .block(Ascii.bytes(replica.shard().hex()))
+            .u32(replica.number())
+            .u8(replica.leading() ? 1 : 0)
+            .signed(replica.term())
+            .signed(replica.committedIndex())
+            .signed(replica.appliedIndex())
+            .signed(replica.changesSinceSnapshot())
+            .signed(replica.expiredKeys())
+            .signed(replica.evictedKeys())
+            .signed(replica.keyspaceHits())
+            .signed(replica.keyspaceMisses())
+            .signed(replica.clockMillis())
+            .varint(replica.databases().size());
+    for (DatabaseSize each : replica.databases()) {
+      sink.u8(each.database())
+          .signed(each.keys())
+          .signed(each.keysWithTtl())
+          .signed(each.meanExpiresAtMillis());
+    }
+    return sink.toByteArray();
+  }
+
+  /** Ignores trailing bytes, so that later versions can add fields. */
+  private static Replica decode(ByteSource in) {
+    return new Replica(
+        new ShardId(Ascii.text(in.block())),
+        in.u32(),
+        in.u8() != 0,
+        in.signed(),
+        in.signed(),
+        in.signed(),
+        in.signed(),
+        in.signed(),
+        in.signed(),
+        in.signed(),
+        in.signed(),
+        in.signed(),
+        decodeDatabases(in));
+  }
+
+  private static List<DatabaseSize> decodeDatabases(ByteSource in) {
+    List<DatabaseSize> databases = new ArrayList<>();
+    for (int left = in.count(1); left > 0; left--) {
+      databases.add(new DatabaseSize(in.u8(), in.signed(), in.signed(), in.signed()));
+    }
+    return databases;
+  }
+}
