@@ -1,5 +1,7 @@
 package io.flotilla.node.pubsub;
 
+import java.util.function.Predicate;
+
 import io.flotilla.node.routing.Route;
 import io.flotilla.node.routing.RouteTable;
 import io.flotilla.node.routing.Router;
@@ -114,30 +116,33 @@ final class LoopSubscribers {
 
   private int deliver(Message message) {
     Reply channel = message.channelName();
-    int recipients = push(new Subject(message.topic(), message.channel()), message.toPush(channel));
+    int recipients = push(new Subject(message.topic(), message.channel()), message.audience(), message.toPush(channel));
     for (String pattern : message.patterns()) {
-      recipients += push(new Subject(Topic.PATTERN, pattern), message.toPush(channel, pattern));
+      recipients += push(new Subject(Topic.PATTERN, pattern), message.audience(), message.toPush(channel, pattern));
     }
     return recipients;
   }
 
   /** Drops a message and closes the subscribers that should have received it. */
   private void drop(Message message) {
-    close(new Subject(message.topic(), message.channel()));
-    message.patterns().forEach(pattern -> close(new Subject(Topic.PATTERN, pattern)));
+    Predicate<Subscriber> recipients = message.audience()::includes;
+    close(new Subject(message.topic(), message.channel()), recipients);
+    message.patterns().forEach(pattern -> close(new Subject(Topic.PATTERN, pattern), recipients));
   }
 
-  private void close(Subject subject) {
-    Set<Subscriber> all = subscribers.remove(subject);
-    if (all != null) {
-      all.forEach(each -> each.session().connection().abort());
+  private void close(Subject subject, Predicate<Subscriber> selected) {
+    for (Subscriber each : List.copyOf(subscribers.getOrDefault(subject, Set.of()))) {
+      if (selected.test(each)) {
+        remove(subject.topic(), subject.name(), each);
+        each.session().connection().abort();
+      }
     }
   }
 
-  private int push(Subject subject, Reply message) {
+  private int push(Subject subject, Audience audience, Reply message) {
     Set<Subscriber> all = subscribers.getOrDefault(subject, Set.of());
     for (Subscriber each : all) {
-      if (each.push(message)) {
+      if (audience.includes(each) && each.push(message)) {
         unflushed.add(each);
       }
     }
@@ -146,20 +151,20 @@ final class LoopSubscribers {
 
   /** Closes the subscribers of a pattern. */
   void closePattern(String pattern) {
-    close(new Subject(Topic.PATTERN, pattern));
+    close(new Subject(Topic.PATTERN, pattern), each -> true);
   }
 
-  /** Closes all subscribers that may have missed a message from another node. */
-  void closeNonShardSubscribers() {
-    List.copyOf(subscribers.keySet()).stream()
-        .filter(subject -> subject.topic() != Topic.SHARD_CHANNEL)
-        .forEach(this::close);
+  /** Closes the subscribers that may have missed a message from another node. */
+  void closeAfterLoss(Audience audience) {
+    for (Subject subject : List.copyOf(subscribers.keySet())) {
+      close(subject, each -> audience.includes(each) && each.dependsOnOtherNodes(subject.topic()));
+    }
   }
 
   // ------------------------------------------------------------------ shard channels
 
   /**
-   * Starts watching the routes, to unsubscribe clients from a shard channel when this node stops
+   * Starts watching the routes, to unsubscribe cluster clients from a shard channel when this node stops
    * leading its shard.
    */
   void watchRoutes(Router router) {
@@ -175,7 +180,8 @@ final class LoopSubscribers {
       if (subject.topic() == Topic.SHARD_CHANNEL) {
         byte[] name = Ascii.bytes(subject.name());
         if (!(routes.route(HashSlot.of(name), false) instanceof Route.Local)) {
-          List.copyOf(subscribers.getOrDefault(subject, Set.of()))
+          List.copyOf(subscribers.getOrDefault(subject, Set.of())).stream()
+              .filter(each -> !each.session().isPlain())
               .forEach(each -> each.session().push(each.unsubscribe(Topic.SHARD_CHANNEL, name)));
         }
       }

@@ -11,9 +11,10 @@ import java.util.List;
  * @param channel the channel name
  * @param payload the payload
  * @param patterns this node's subscribed patterns that match the channel
+ * @param audience which of the subscribers receive it
  */
 @SuppressWarnings("ArrayRecordComponent") // never compared
-record Message(Topic topic, String channel, byte[] payload, List<String> patterns) {
+record Message(Topic topic, String channel, byte[] payload, List<String> patterns, Audience audience) {
   private static final Reply MESSAGE = Reply.bulk("message");
   private static final Reply PMESSAGE = Reply.bulk("pmessage");
   private static final Reply SMESSAGE = Reply.bulk("smessage");

@@ -72,7 +72,7 @@ public final class MessageReceiver {
           "Pub/Sub messages from a peer were lost during a long disconnect, closing all"
               + " subscriptions; clients must resubscribe: peer={}",
           from.brief());
-      broker.onMessagesLost();
+      broker.onMessagesLost(Audience.ALL);
     }
     while (body.hasRemaining()) {
       int length = body.getInt();

@@ -68,7 +68,11 @@ public final class MessageSender implements PubSubPeers {
 
   @Override
   public void publish(byte[] channel, byte[] payload) {
-    byte[] message = PubSubPeerFrames.message(channel, payload);
+    send(PubSubPeerFrames.message(channel, payload));
+  }
+
+  /** Queues an encoded message for all other nodes. */
+  void send(byte[] message) {
     backlog.add(MessageLog.cost(message.length));
     queue.add(message);
     Links current = links;
@@ -152,7 +156,7 @@ public final class MessageSender implements PubSubPeers {
       for (byte[] message = queue.poll(); message != null; message = queue.poll()) {
         log.append(message, now);
       }
-      peers.forEach(this::send);
+      peers.forEach(this::sendFrames);
       releaseAcked();
     }
 
@@ -184,7 +188,7 @@ public final class MessageSender implements PubSubPeers {
         progress.acked = resumePoint.number();
         progress.lost = resumePoint.lost();
         progress.connected = true;
-        send(node, progress);
+        sendFrames(node, progress);
         releaseAcked();
       }
     }
@@ -196,12 +200,12 @@ public final class MessageSender implements PubSubPeers {
         while (!progress.inFlight.isEmpty() && progress.inFlight.element() <= progress.acked) {
           progress.inFlight.remove();
         }
-        send(node, progress);
+        sendFrames(node, progress);
         releaseAcked();
       }
     }
 
-    private void send(NodeId node, PeerProgress progress) {
+    private void sendFrames(NodeId node, PeerProgress progress) {
       while (progress.connected
           && progress.next < log.end()
           && progress.inFlight.size() < MAX_FRAMES_IN_FLIGHT) {

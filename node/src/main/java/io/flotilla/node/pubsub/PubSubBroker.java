@@ -104,7 +104,7 @@ public final class PubSubBroker {
       Subscription before = of(topic).get(name);
       of(topic).put(name, before == null ? Subscription.first(Ascii.bytes(name)) : before.plus(1));
       bytes += OVERHEAD_BYTES + name.length();
-      if (topic != Topic.SHARD_CHANNEL && listening++ == 0) {
+      if (subscriber.dependsOnOtherNodes(topic) && listening++ == 0) {
         listeningSinceNanos = System.nanoTime();
       }
     }
@@ -121,7 +121,7 @@ public final class PubSubBroker {
         of(topic).put(name, before.plus(-1));
       }
       bytes -= OVERHEAD_BYTES + name.length();
-      listening -= topic == Topic.SHARD_CHANNEL ? 0 : 1;
+      listening -= subscriber.dependsOnOtherNodes(topic) ? 1 : 0;
     }
   }
 
@@ -164,6 +164,11 @@ public final class PubSubBroker {
    * @return the number of recipients, counting a client once per matching subscription
    */
   int publish(byte[] channel, byte[] payload) {
+    return publish(channel, payload, Audience.ALL);
+  }
+
+  /** Delivers a message to some of this node's subscribers. The result counts all of them. */
+  int publish(byte[] channel, byte[] payload, Audience audience) {
     String name = Ascii.text(channel);
     int subscribers = subscribers(Topic.CHANNEL, name);
     List<String> matching = List.of();
@@ -177,7 +182,7 @@ public final class PubSubBroker {
         }
       }
     }
-    offer(subscribers, new Message(Topic.CHANNEL, name, payload, matching));
+    offer(subscribers, new Message(Topic.CHANNEL, name, payload, matching, audience));
     return subscribers;
   }
 
@@ -199,7 +204,7 @@ public final class PubSubBroker {
   int publishInShard(byte[] channel, byte[] payload) {
     String name = Ascii.text(channel);
     int subscribers = subscribers(Topic.SHARD_CHANNEL, name);
-    offer(subscribers, new Message(Topic.SHARD_CHANNEL, name, payload, List.of()));
+    offer(subscribers, new Message(Topic.SHARD_CHANNEL, name, payload, List.of(), Audience.ALL));
     return subscribers;
   }
 
@@ -223,8 +228,8 @@ public final class PubSubBroker {
    * Handles lost messages from another node. An open subscription must not miss messages, so the
    * affected subscribers are closed and their clients resubscribe.
    */
-  void onMessagesLost() {
+  void onMessagesLost(Audience audience) {
     byLoop.forEach(
-        (loop, loopSubscribers) -> loop.execute(loopSubscribers::closeNonShardSubscribers));
+        (loop, loopSubscribers) -> loop.execute(() -> loopSubscribers.closeAfterLoss(audience)));
   }
 }

@@ -102,10 +102,12 @@ public final class PubSubCommands implements CommandFeature {
 
   private final PubSubBroker broker;
   private final PubSubPeers peers;
+  private final PlainRelay relay;
   private final PeerQueries queries;
 
   /** Creates the feature from this node's broker and its connection to the other nodes. */
-  public PubSubCommands(PubSubBroker broker, PubSubPeers peers, PeerQueries queries) {
+  public PubSubCommands(PubSubBroker broker, PubSubPeers peers, PlainRelay relay, PeerQueries queries) {
+    this.relay = relay;
     this.queries = queries;
     this.broker = broker;
     this.peers = peers;
@@ -129,7 +131,7 @@ public final class PubSubCommands implements CommandFeature {
         .run("punsubscribe", new UnsubscribeCommand(broker, Topic.PATTERN))
         .run("sunsubscribe", new UnsubscribeCommand(broker, Topic.SHARD_CHANNEL))
         .inOrder("publish", (NodeCommand.Async) this::publish)
-        .run("spublish", new ShardPublishCommand(broker))
+        .run("spublish", new ShardPublishCommand(broker, relay))
         .gauge("pubsub_channels", () -> broker.count(Topic.CHANNEL))
         .gauge("pubsub_patterns", () -> broker.count(Topic.PATTERN))
         .gauge("pubsubshard_channels", () -> broker.count(Topic.SHARD_CHANNEL))

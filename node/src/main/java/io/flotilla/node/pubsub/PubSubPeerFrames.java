@@ -11,7 +11,7 @@ import java.nio.ByteBuffer;
  *             ─▶ PUBLISH          := incarnation:u64 first:u64 lost:u8 part*
  *             ◀─ PUBLISH_HEARD    := incarnation:u64 next:u64
  *   part    := length:u32 flags:u8 bytes         1: first part of a message, 2: last part
- *   message := length:u32 channel payload
+ *   message := mark:i32? length:u32 channel payload   a mark is negative; from feature level 3 on
  * </pre>
  *
  * <p>{@code incarnation} identifies the publisher's process, {@code next} is the number of the
@@ -30,6 +30,19 @@ final class PubSubPeerFrames {
 
   private static final int HEADER_BYTES = 2 * Long.BYTES + 1;
   private static final int PART_HEADER_BYTES = Integer.BYTES + 1;
+
+  /** The kinds of message that {@link PlainRelay} sends. */
+  enum Relayed {
+    KEYSPACE_EVENT(-1),
+    SHARD_MESSAGE(-2),
+    EVENTS_LOST(-3);
+
+    private final int mark;
+
+    Relayed(int mark) {
+      this.mark = mark;
+    }
+  }
 
   private PubSubPeerFrames() {}
 
@@ -51,11 +64,33 @@ final class PubSubPeerFrames {
         .array();
   }
 
+  /** Like {@link #message}, with a mark. */
+  static byte[] relayed(Relayed kind, byte[] channel, byte[] payload) {
+    return ByteBuffer.allocate(2 * Integer.BYTES + channel.length + payload.length)
+        .putInt(kind.mark)
+        .putInt(channel.length)
+        .put(channel)
+        .put(payload)
+        .array();
+  }
+
   /** Decodes a received message and delivers it locally. */
   static void deliver(byte[] message, PubSubBroker broker) {
     ByteBuffer in = ByteBuffer.wrap(message);
+    int mark = in.getInt(0) < 0 ? in.getInt() : 0;
     byte[] channel = bytes(in, in.getInt());
-    int unused = broker.publish(channel, bytes(in, in.remaining()));
+    byte[] payload = bytes(in, in.remaining());
+    if (mark == 0) {
+      broker.publish(channel, payload);
+    } else if (mark == Relayed.KEYSPACE_EVENT.mark) {
+      broker.publish(channel, payload, Audience.PLAIN);
+    } else if (mark == Relayed.SHARD_MESSAGE.mark) {
+      broker.publishInShard(channel, payload);
+    } else if (mark == Relayed.EVENTS_LOST.mark) {
+      broker.onMessagesLost(Audience.PLAIN);
+    } else {
+      throw new IllegalArgumentException("message has the unknown mark " + mark);
+    }
   }
 
   /** Reads the given number of bytes. */

@@ -19,9 +19,11 @@ import java.util.stream.Collectors;
 public final class ShardMessages implements PubSubListener {
   private final PubSubBroker broker;
   private final PubSubPeers peers;
+  private final PlainRelay relay;
 
   /** Publishes to this node's broker and to the other nodes. */
-  public ShardMessages(PubSubBroker broker, PubSubPeers peers) {
+  public ShardMessages(PubSubBroker broker, PubSubPeers peers, PlainRelay relay) {
+    this.relay = relay;
     this.broker = broker;
     this.peers = peers;
   }
@@ -32,37 +34,43 @@ public final class ShardMessages implements PubSubListener {
   }
 
   @Override
-  public void notifyKeyspaceEvent(NotificationConfig config, String event, byte[] key) {
+  public boolean wantsKeyspaceEvents() {
+    return hasSubscribers() || relay.isEnabled();
+  }
+
+  @Override
+  public void notifyKeyspaceEvent(
+      NotificationConfig config, int database, String event, byte[] key) {
     if (config.byKey()) {
-      broker.publish(Ascii.bytes("__keyspace@0__:" + Ascii.text(key)), Ascii.bytes(event));
+      publishEvent(database, "keyspace", Ascii.text(key), Ascii.bytes(event));
     }
     if (config.byEvent()) {
-      broker.publish(Ascii.bytes("__keyevent@0__:" + event), key);
+      publishEvent(database, "keyevent", event, key);
     }
   }
 
   @Override
   public void notifyFieldEvent(
-      NotificationConfig config, String event, byte[] key, List<byte[]> fields) {
+      NotificationConfig config, int database, String event, byte[] key, List<byte[]> fields) {
     String name = Ascii.text(key);
     String list =
         fields.stream()
             .map(field -> withLength(Ascii.text(field)))
             .collect(Collectors.joining(","));
     if (config.has(SubkeyChannel.BY_KEY)) {
-      publishText("__subkeyspace@0__:" + name, event + "|" + list);
+      publishEvent(database, "subkeyspace", name, Ascii.bytes(event + "|" + list));
     }
     if (config.has(SubkeyChannel.BY_EVENT)) {
-      publishText("__subkeyevent@0__:" + event, withLength(name) + "|" + list);
+      publishEvent(database, "subkeyevent", event, Ascii.bytes(withLength(name) + "|" + list));
     }
     // As in Redis, a key with a newline is left out, because its channels would be ambiguous.
     if (config.has(SubkeyChannel.BY_FIELD) && name.indexOf('\n') < 0) {
       for (byte[] field : fields) {
-        publishText("__subkeyspaceitem@0__:" + name + "\n" + Ascii.text(field), event);
+        publishEvent(database, "subkeyspaceitem", name + "\n" + Ascii.text(field), Ascii.bytes(event));
       }
     }
     if (config.has(SubkeyChannel.BY_EVENT_AND_KEY)) {
-      publishText("__subkeyspaceevent@0__:" + event + "|" + name, list);
+      publishEvent(database, "subkeyspaceevent", event + "|" + name, Ascii.bytes(list));
     }
   }
 
@@ -70,18 +78,23 @@ public final class ShardMessages implements PubSubListener {
     return text.length() + ":" + text;
   }
 
-  private void publishText(String channel, String payload) {
-    broker.publish(Ascii.bytes(channel), Ascii.bytes(payload));
+  /** Cluster clients receive only the events of database 0, and only from their own node. */
+  private void publishEvent(int database, String family, String subject, byte[] payload) {
+    byte[] channel = Ascii.bytes("__" + family + "@" + database + "__:" + subject);
+    relay.keyspaceEvent(channel, payload);
+    broker.publish(channel, payload, database == 0 ? Audience.ALL : Audience.PLAIN);
   }
 
   @Override
   public void missedEvents() {
-    broker.onMessagesLost();
+    relay.eventsLost();
+    broker.onMessagesLost(Audience.ALL);
   }
 
   @Override
   public void publish(byte[] channel, byte[] payload, boolean inShard) {
     if (inShard) {
+      relay.shardMessage(channel, payload);
       broker.publishInShard(channel, payload);
     } else {
       peers.publish(channel, payload);

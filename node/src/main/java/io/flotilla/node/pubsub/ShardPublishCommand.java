@@ -10,13 +10,14 @@ import io.flotilla.statemachine.reply.Reply;
 import org.jspecify.annotations.Nullable;
 
 /**
- * SPUBLISH. All subscribers of a shard channel are connected to the shard's leader, so no other
- * node is involved.
+ * SPUBLISH. The cluster clients of a shard channel are all connected to the shard's leader, so other nodes are involved only for plain clients.
  */
 final class ShardPublishCommand implements CommandRunner {
   private final PubSubBroker broker;
+  private final PlainRelay relay;
 
-  ShardPublishCommand(PubSubBroker broker) {
+  ShardPublishCommand(PubSubBroker broker, PlainRelay relay) {
+    this.relay = relay;
     this.broker = broker;
   }
 
@@ -37,8 +38,9 @@ final class ShardPublishCommand implements CommandRunner {
       return;
     }
     byte[][] argv = request.arguments();
+    relay.shardMessage(argv[1], argv[2]);
     Reply recipients = Reply.integer(broker.publishInShard(argv[1], argv[2]));
-    broker.whenBelowLimit(() -> sendReply(session, later, recipients));
+    broker.whenBelowLimit(() -> relay.whenBelowLimit(() -> sendReply(session, later, recipients)));
   }
 
   /** Sends the reply; may be called from any thread. */
@@ -57,6 +59,9 @@ final class ShardPublishCommand implements CommandRunner {
    * later.
    */
   static @Nullable Reply rejection(Session session, ClientRequest request) {
+    if (session.isPlain()) {
+      return null;
+    }
     return switch (session.context().router().table().route(request.slot(), false)) {
       case Route.Local local -> null;
       case Route.Moved moved ->

@@ -58,7 +58,7 @@ final class SubscribeCommand implements CommandRunner {
       return List.of(rejection);
     }
     Subscriber subscriber = Subscriber.of(session, broker);
-    if (topic == Topic.SHARD_CHANNEL) {
+    if (topic == Topic.SHARD_CHANNEL && !session.isPlain()) {
       broker.watchRoutes(subscriber, session.context().router());
     }
     List<Reply> replies = new ArrayList<>();

@@ -47,6 +47,14 @@ final class Subscriber implements SessionFeature {
     return session;
   }
 
+  /**
+   * Whether this kind of subscription needs the messages of other nodes. A cluster client
+   * subscribes to a shard channel on the node to which cluster clients publish.
+   */
+  boolean dependsOnOtherNodes(Topic topic) {
+    return topic != Topic.SHARD_CHANNEL || session.isPlain();
+  }
+
   /** Subscribes unless already subscribed, and returns the confirmation. */
   Reply subscribe(Topic topic, byte[] argument) {
     String name = Ascii.text(argument);

@@ -5,7 +5,7 @@ enum Topic {
   CHANNEL("subscribe", "unsubscribe"),
   /** All current and future channels that match a pattern. */
   PATTERN("psubscribe", "punsubscribe"),
-  /** A channel that belongs to the shard of its slot and is served by that shard's leader. */
+  /** A channel that, for cluster clients, is served by the leader of its slot's shard. */
   SHARD_CHANNEL("ssubscribe", "sunsubscribe");
 
   private final String subscribed;

@@ -1,5 +1,7 @@
 package io.flotilla.node.server;
 
+import io.flotilla.node.pubsub.PlainRelay;
+
 import io.flotilla.node.clusterwide.PeerQueries;
 import io.flotilla.node.peer.PeerCalls;
 
@@ -87,6 +89,7 @@ final class ClientServer {
   private final SessionContext sessionContext;
   private final PubSubBroker broker;
   private final MessageSender messages;
+  private final PlainRelay plainRelay;
   private final PeerQueries queries;
   private final TrackingTable tracked;
   private final TrackingTable plainTracked;
@@ -130,6 +133,7 @@ final class ClientServer {
     limits = SettingsMapping.requestLimits(config, requestMemory.maxBytes());
     broker = new PubSubBroker(bytes(config, ConfigKeys.CLIENT_SUBSCRIPTION_MEBIBYTES));
     messages = new MessageSender();
+    plainRelay = new PlainRelay(messages, () -> views.get().hasPlainPorts());
     queries = new PeerQueries(Duration.ofMillis(config.of(ConfigKeys.READ_DEADLINE_MILLIS)));
     tracked = new TrackingTable(bytes(config, ConfigKeys.CLIENT_TRACKING_MEBIBYTES));
     plainTracked = new TrackingTable(bytes(config, ConfigKeys.CLIENT_TRACKING_MEBIBYTES));
@@ -221,7 +225,7 @@ final class ClientServer {
         access,
         new ScriptCommands(clusterAccess, ScriptCommands.TIMEOUT),
         blocking,
-        new PubSubCommands(broker, messages, queries),
+        new PubSubCommands(broker, messages, plainRelay, queries),
         new TrackingCommands(tracked, plainTracked),
         new SlotMoveCommands(new SlotOperations(migrationRpc, System::currentTimeMillis)));
   }
@@ -250,7 +254,7 @@ final class ClientServer {
  */
   Receiver listenTo(LocalShards shards) {
     TrackingRelay relay = new TrackingRelay(loops().home(), tracked);
-    shards.setListeners(new ShardMessages(broker, messages), relay);
+    shards.setListeners(new ShardMessages(broker, messages, plainRelay), relay);
     shards.onSlotsChanged(sessionContext.router()::refresh);
     shards.setScriptCallListener(new ScriptCallReporter(sessionContext));
     sessionContext.limitRepliesBy(shards::readBytes);

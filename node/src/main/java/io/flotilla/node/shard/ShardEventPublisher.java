@@ -132,7 +132,7 @@ final class ShardEventPublisher implements StateMachineObserver {
   }
 
   private boolean notifiesSubscribers() {
-    return !machine.notificationConfig().letters().isEmpty() && subscribers.hasSubscribers();
+    return !machine.notificationConfig().letters().isEmpty() && subscribers.wantsKeyspaceEvents();
   }
 
   /** Starts a batch proposed by this node, whose requests are looked up by position. */
@@ -201,7 +201,7 @@ final class ShardEventPublisher implements StateMachineObserver {
       eventsLost = eventBytes > MAX_SCRIPT_EVENT_BYTES;
     }
     if (!eventsLost) {
-      messages.add(() -> subscribers.notifyFieldEvent(config, event, key, fields));
+      messages.add(() -> subscribers.notifyFieldEvent(config, database, event, key, fields));
     }
   }
 
@@ -213,7 +213,7 @@ final class ShardEventPublisher implements StateMachineObserver {
   private void announce(int database, NotificationClass eventClass, String event, byte[] key) {
     if (anyEvents && !eventsLost && machine.notificationConfig().has(eventClass)) {
       eventBytes += EVENT_OVERHEAD_BYTES + key.length;
-      messages.add(() -> subscribers.notifyKeyspaceEvent(machine.notificationConfig(), event, key));
+      messages.add(() -> subscribers.notifyKeyspaceEvent(machine.notificationConfig(), database, event, key));
     }
   }
 

@@ -130,6 +130,58 @@ final class MessagesBetweenNodesTest {
     }
   }
 
+  private void relayForPlainClients() {
+    here.hasPlainPorts = true;
+    here.relayed.connect(loops.home(), links, 7);
+    join();
+  }
+
+  @Test
+  void onlyPlainSubscribersReceiveKeyspaceEventsOfOtherNodes() {
+    relayForPlainClients();
+    try (RespClient writer = here.connect();
+        RespClient plain = there.connectPlain();
+        RespClient cluster = there.connect()) {
+      plain.call("SUBSCRIBE __keyevent@0__:set");
+      cluster.call("SUBSCRIBE __keyevent@0__:set");
+      writer.expect("CONFIG SET notify-keyspace-events E$", "OK").expect("SET a 1", "OK");
+      plain.expectNext("[\"message\", \"__keyevent@0__:set\", \"a\"]");
+      there.broker.publish(Ascii.bytes("__keyevent@0__:set"), Ascii.bytes("end"));
+      cluster.expectNext("[\"message\", \"__keyevent@0__:set\", \"end\"]");
+    }
+  }
+
+  /** An older node could not decode it. */
+  @Test
+  void nothingIsRelayedWithoutPlainPorts() {
+    relayForPlainClients();
+    try (RespClient publisher = here.connect();
+        RespClient plain = there.connectPlain()) {
+      plain.call("SSUBSCRIBE a");
+      here.hasPlainPorts = false;
+      publisher.expect("SPUBLISH a 1", "0");
+      here.hasPlainPorts = true;
+      publisher.expect("EVAL return(redis.call('spublish','a',2)) 1 a", "0");
+      plain.expectNext("[\"smessage\", \"a\", \"2\"]");
+    }
+  }
+
+  @Test
+  void droppedKeyspaceEventsCloseOnlyPlainSubscribersOfOtherNodes() {
+    relayForPlainClients();
+    try (RespClient writer = here.connect();
+        RespClient plain = there.connectPlain();
+        RespClient cluster = there.connect()) {
+      plain.call("SUBSCRIBE other");
+      cluster.call("SUBSCRIBE other");
+      writer.expect("CONFIG SET notify-keyspace-events Ih", "OK");
+      writer.expect("HSET " + "k".repeat(20_000) + " f v".repeat(1000), "1");
+      assertThat(plain.isClosedByServer()).isTrue();
+      there.broker.publish(Ascii.bytes("other"), Ascii.bytes("end"));
+      cluster.expectNext("[\"message\", \"other\", \"end\"]");
+    }
+  }
+
   @Test
   void reconnectCausesNoLossOrDuplicates() {
     connect();

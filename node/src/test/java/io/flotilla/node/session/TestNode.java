@@ -1,5 +1,8 @@
 package io.flotilla.node.session;
 
+import io.flotilla.node.pubsub.PlainRelay;
+import io.flotilla.node.pubsub.MessageSender;
+
 import io.flotilla.statemachine.apply.DatabaseSize;
 
 import io.flotilla.node.clusterwide.PeerQueries;
@@ -114,6 +117,11 @@ public final class TestNode implements AutoCloseable, NodeInfo {
   /** The tracking table, sized for a few thousand keys. */
   private final TrackingTable tracked = new TrackingTable(1 << 20);
 
+  /** Sends what the node relays for plain clients, while {@link #hasPlainPorts} is set. */
+  public final MessageSender relayed = new MessageSender();
+
+  public volatile boolean hasPlainPorts;
+  private final PlainRelay relay = new PlainRelay(relayed, () -> hasPlainPorts);
   private final PeerQueries queries = new PeerQueries(TestTimeouts.WAIT);
 
   public volatile boolean shutDown;
@@ -156,7 +164,7 @@ public final class TestNode implements AutoCloseable, NodeInfo {
         access(),
         new ScriptCommands(cluster, ScriptCommands.TIMEOUT),
         new BlockingCommands(MAX_WAITING_BYTES, queries),
-        new PubSubCommands(broker, new ToOthers(), queries),
+        new PubSubCommands(broker, new ToOthers(), relay, queries),
         new TrackingCommands(tracked, new TrackingTable(1 << 20)),
         new SlotMoveCommands(new SlotOperations(moves, () -> 0)));
   }
@@ -230,7 +238,7 @@ public final class TestNode implements AutoCloseable, NodeInfo {
               table,
               range.first(),
               range.last(),
-              new ShardMessages(broker, new ToOthers()),
+              new ShardMessages(broker, new ToOthers(), relay),
               tracked);
       shards.add(shard);
       local.put(shard.group(), shard);

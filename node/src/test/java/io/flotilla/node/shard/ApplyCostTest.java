@@ -169,11 +169,11 @@ final class ApplyCostTest {
     }
 
     @Override
-    public void notifyKeyspaceEvent(NotificationConfig config, String event, byte[] key) {}
+    public void notifyKeyspaceEvent(NotificationConfig config, int database, String event, byte[] key) {}
 
     @Override
     public void notifyFieldEvent(
-        NotificationConfig config, String event, byte[] key, List<byte[]> fields) {}
+        NotificationConfig config, int database, String event, byte[] key, List<byte[]> fields) {}
 
     @Override
     public void missedEvents() {}

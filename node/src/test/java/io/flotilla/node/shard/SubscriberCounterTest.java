@@ -81,7 +81,7 @@ final class SubscriberCounterTest {
   private final class Subscriptions implements PubSubListener {
     @Override
     public void notifyFieldEvent(
-        NotificationConfig config, String event, byte[] key, List<byte[]> fields) {}
+        NotificationConfig config, int database, String event, byte[] key, List<byte[]> fields) {}
 
     @Override
     public boolean hasSubscribers() {
@@ -99,7 +99,7 @@ final class SubscriberCounterTest {
     }
 
     @Override
-    public void notifyKeyspaceEvent(NotificationConfig config, String event, byte[] key) {}
+    public void notifyKeyspaceEvent(NotificationConfig config, int database, String event, byte[] key) {}
 
     @Override
     public void missedEvents() {}

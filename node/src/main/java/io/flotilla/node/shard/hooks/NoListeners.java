@@ -16,11 +16,11 @@ public enum NoListeners implements PubSubListener, ClientTrackingListener {
   }
 
   @Override
-  public void notifyKeyspaceEvent(NotificationConfig choice, String event, byte[] key) {}
+  public void notifyKeyspaceEvent(NotificationConfig choice, int database, String event, byte[] key) {}
 
   @Override
   public void notifyFieldEvent(
-      NotificationConfig config, String event, byte[] key, List<byte[]> fields) {}
+      NotificationConfig config, int database, String event, byte[] key, List<byte[]> fields) {}
 
   @Override
   public void missedEvents() {}

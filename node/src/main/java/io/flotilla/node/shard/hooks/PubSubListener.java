@@ -12,11 +12,16 @@ public interface PubSubListener {
   /** Whether any client of this node is subscribed. */
   boolean hasSubscribers();
 
-  /** Sends a keyspace notification to this node's subscribers on the configured channels. */
-  void notifyKeyspaceEvent(NotificationConfig config, String event, byte[] key);
+  /** Whether keyspace notifications may have a subscriber, on this node or on another. */
+  default boolean wantsKeyspaceEvents() {
+    return hasSubscribers();
+  }
 
-  /** Sends a subkey notification to this node's subscribers on the configured channels. */
-  void notifyFieldEvent(NotificationConfig config, String event, byte[] key, List<byte[]> fields);
+  /** Sends a keyspace notification to the subscribers on the configured channels. */
+  void notifyKeyspaceEvent(NotificationConfig config, int database, String event, byte[] key);
+
+  /** Sends a subkey notification to the subscribers on the configured channels. */
+  void notifyFieldEvent(NotificationConfig config, int database, String event, byte[] key, List<byte[]> fields);
 
   /**
    * Disconnects this node's subscribers, so that they notice that keyspace notifications were

@@ -1,0 +1,60 @@
+package io.flotilla.node.pubsub;
+
+import java.util.function.BooleanSupplier;
+
+import io.flotilla.node.pubsub.PubSubPeerFrames.Relayed;
+
+/**
+ * Sends keyspace notifications and the messages of shard channels to the other nodes, because plain
+ * clients subscribe to them at any node. Without plain ports, they stay on the node that publishes
+ * them. Thread-safe and non-blocking.
+ */
+public final class PlainRelay {
+  private static final byte[] EMPTY = {};
+
+  private final MessageSender sender;
+  private final BooleanSupplier hasPlainPorts;
+
+  /**
+   * Creates a relay.
+   *
+   * @param hasPlainPorts whether any node has a plain port; must be false while some node may be
+   *     too old to decode relayed messages
+   */
+  public PlainRelay(MessageSender sender, BooleanSupplier hasPlainPorts) {
+    this.sender = sender;
+    this.hasPlainPorts = hasPlainPorts;
+  }
+
+  boolean isEnabled() {
+    return hasPlainPorts.getAsBoolean();
+  }
+
+  void keyspaceEvent(byte[] channel, byte[] payload) {
+    send(Relayed.KEYSPACE_EVENT, channel, payload);
+  }
+
+  void shardMessage(byte[] channel, byte[] payload) {
+    send(Relayed.SHARD_MESSAGE, channel, payload);
+  }
+
+  /** Closes the other nodes' plain subscribers, which have missed keyspace notifications. */
+  void eventsLost() {
+    send(Relayed.EVENTS_LOST, EMPTY, EMPTY);
+  }
+
+  private void send(Relayed kind, byte[] channel, byte[] payload) {
+    if (isEnabled()) {
+      sender.send(PubSubPeerFrames.relayed(kind, channel, payload));
+    }
+  }
+
+  /** See {@link PubSubPeers#whenBelowLimit}. */
+  void whenBelowLimit(Runnable task) {
+    if (isEnabled()) {
+      sender.whenBelowLimit(task);
+    } else {
+      task.run();
+    }
+  }
+}
