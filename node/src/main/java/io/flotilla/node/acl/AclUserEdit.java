@@ -18,6 +18,7 @@ import java.util.function.Predicate;
  */
 final class AclUserEdit {
   private final Predicate<String> isCommand;
+  private final boolean hasPlainPorts;
   private final Set<String> hashes = new LinkedHashSet<>();
   private final List<Selector> selectors = new ArrayList<>();
   private final DatabaseRules databases = new DatabaseRules();
@@ -25,7 +26,8 @@ final class AclUserEdit {
   private boolean noPassword;
   private boolean sanitizes;
 
-  private AclUserEdit(Predicate<String> isCommand) {
+  private AclUserEdit(Predicate<String> isCommand, boolean hasPlainPorts) {
+    this.hasPlainPorts = hasPlainPorts;
     this.isCommand = isCommand;
   }
 
@@ -33,11 +35,11 @@ final class AclUserEdit {
    * Returns the user that results from the rules. Throws a {@link CommandException} with Redis's
    * error text if a rule is invalid.
    */
-  static AclUser apply(AclUser before, List<String> args, Predicate<String> isCommand) {
+  static AclUser apply(AclUser before, List<String> args, Predicate<String> isCommand, boolean hasPlainPorts) {
     if (Selector.hasSpaces(before.name())) {
       throw new CommandException("ERR Usernames can't contain spaces or null characters");
     }
-    AclUserEdit edit = new AclUserEdit(isCommand);
+    AclUserEdit edit = new AclUserEdit(isCommand, hasPlainPorts);
     edit.copyFrom(before);
     for (String rule : joinSelectors(args)) {
       try {
@@ -47,7 +49,7 @@ final class AclUserEdit {
             "ERR Error in ACL SETUSER modifier '" + rule + "': " + e.getMessage());
       }
     }
-    edit.databases.check();
+    edit.databases.check(hasPlainPorts);
     return new AclUser(
         edit.enabled,
         edit.noPassword,
@@ -128,7 +130,7 @@ final class AclUserEdit {
         selector.addRule(rule, isCommand);
       }
     }
-    ownDatabases.check();
+    ownDatabases.check(hasPlainPorts);
     return selector;
   }
 

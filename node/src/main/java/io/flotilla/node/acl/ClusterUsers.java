@@ -80,7 +80,12 @@ public final class ClusterUsers {
     return AclUserEdit.apply(
         changesPasswords ? before.withNodePassword(nodePassword.get()) : before,
         rules,
-        absent::isValidInCommand);
+        absent::isValidInCommand,
+        hasPlainPorts());
+  }
+
+  private boolean hasPlainPorts() {
+    return cluster.metadata().getNodesList().stream().anyMatch(node -> node.hasPlain());
   }
 
   /** The rules for the default user that are equivalent to setting {@code requirepass}. */
@@ -187,7 +192,7 @@ public final class ClusterUsers {
     String name = tokens.get(1);
     AclUser user =
         AclUserEdit.apply(
-            AclUser.newUser(name), tokens.subList(2, tokens.size()), absent::isValidInFile);
+            AclUser.newUser(name), tokens.subList(2, tokens.size()), absent::isValidInFile, hasPlainPorts());
     if (name.getBytes(StandardCharsets.UTF_8).length > MetadataLimits.MAX_NAME_BYTES
         || user.withCreationVersion(Long.MAX_VALUE).serialize().size()
             > MetadataLimits.MAX_VALUE_BYTES) {

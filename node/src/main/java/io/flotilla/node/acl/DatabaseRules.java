@@ -6,9 +6,9 @@ import java.util.Locale;
 import java.util.regex.Pattern;
 
 /**
- * Valkey's database rules in one selector: {@code alldbs}, {@code resetdbs} and {@code db=0,1}. A
- * cluster has only database 0, so a selector that allows it needs no rule. One that does not is
- * rejected, because ignoring its rule would grant access.
+ * Valkey's database rules in one selector: {@code alldbs}, {@code resetdbs} and {@code db=0,1}.
+ * They are not enforced, so a selector must allow every database that clients can use: database 0
+ * or, in a cluster with plain ports, all. Ignoring any other rule would grant access.
  */
 final class DatabaseRules {
   private static final Pattern LIST = Pattern.compile("db=[0-9][0-9,]*");
@@ -26,8 +26,15 @@ final class DatabaseRules {
     return true;
   }
 
-  /** Throws a {@link CommandException} unless the rules allow database 0. */
-  void check() {
+  /** Throws a {@link CommandException} unless the rules allow every database in use. */
+  void check(boolean hasPlainPorts) {
+    if (hasPlainPorts && !current.equals("alldbs")) {
+      throw new CommandException(
+          "ERR Error in ACL SETUSER modifier '"
+              + current
+              + "': Users cannot be limited to some of the plain port's databases. Use 'alldbs'"
+              + " with key patterns instead");
+    }
     if (!current.equals("alldbs") && !Arrays.asList(current.split("[=,]", -1)).contains("0")) {
       throw new CommandException(
           "ERR Error in ACL SETUSER modifier '"
