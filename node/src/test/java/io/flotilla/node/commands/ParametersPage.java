@@ -12,6 +12,9 @@ import java.util.Objects;
 final class ParametersPage {
   private static final Map<String, String> NOTES =
       Map.of(
+          "databases", "`16` at the plain port.",
+          "cluster-enabled", "`no` at the plain port.",
+          "port", "The port of the client's connection.",
           "requirepass", "See [Security](../security.md#set-a-password).",
           "client-output-buffer-limit",
               "The `slave` class has no effect: replicas are not clients.",

@@ -71,6 +71,47 @@ final class PlainCommandsTest {
   }
 
   @Test
+  void plainClientsSeeOnlyEachOther() {
+    cluster.expect("CLIENT SETNAME clustered", "OK");
+    plain.expect("CLIENT SETNAME plain", "OK").expect("CLIENT KILL NAME clustered", "0");
+    assertThat(plain.call("CLIENT LIST")).contains("name=plain").doesNotContain("clustered");
+    assertThat(cluster.call("CLIENT LIST")).contains("name=plain", "name=clustered");
+  }
+
+  @Test
+  void clientThatKillsItselfGetsTheReply() {
+    plain.expect("CLIENT KILL SKIPME no", "1");
+    assertThat(plain.isClosedByServer()).isTrue();
+  }
+
+  @Test
+  void argumentsForOtherNodesAreLimited() {
+    assertThat(plain.call("PUBSUB NUMSUB " + "c".repeat(1 << 20))).contains("at most 1048576");
+    plain.expect("PUBSUB NUMSUB c", "[\"c\", 0]");
+  }
+
+  @Test
+  void answersInOneTransactionAreLimited() {
+    cluster.call("SUBSCRIBE " + "c".repeat(900_000));
+    plain.expect("MULTI", "OK");
+    for (int i = 0; i < 20; i++) {
+      plain.expect("PUBSUB CHANNELS", "QUEUED");
+    }
+    assertThat(plain.call("EXEC")).endsWith("may total at most 16777216 bytes]");
+    plain.expect("PUBSUB NUMPAT", "0");
+  }
+
+  @Test
+  void shardChannelsNeedNoLeadership() {
+    try (RespClient subscriber = node.connectPlain()) {
+      subscriber.expect("SSUBSCRIBE a b", "[\"ssubscribe\", \"a\", 1]");
+      subscriber.expectNext("[\"ssubscribe\", \"b\", 2]");
+      plain.expect("SPUBLISH a 1", "1");
+      subscriber.expectNext("[\"smessage\", \"a\", \"1\"]");
+    }
+  }
+
+  @Test
   void slotCommandsAreRejected() {
     String disabled = "(error) ERR This instance has cluster support disabled";
     plain

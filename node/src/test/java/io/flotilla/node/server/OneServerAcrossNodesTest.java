@@ -1,0 +1,244 @@
+package io.flotilla.node.server;
+
+import io.flotilla.node.session.RespClient;
+import java.io.UncheckedIOException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import static org.awaitility.Awaitility.await;
+
+import org.junit.jupiter.api.MethodOrderer;
+import org.junit.jupiter.api.Order;
+import org.junit.jupiter.api.TestMethodOrder;
+
+/** The plain ports of three nodes, with two shards, present the clients and keys of one server. */
+@Tag("cluster")
+@TestMethodOrder(MethodOrderer.OrderAnnotation.class)
+final class OneServerAcrossNodesTest {
+  private static final List<String> NAMES = List.of("n1", "n2", "n3");
+
+  @TempDir static Path directory;
+  private static NodesInProcess nodes;
+
+  private final List<RespClient> clients = new ArrayList<>();
+
+  @BeforeAll
+  static void start() throws InterruptedException {
+    nodes =
+        new NodesInProcess(directory, NAMES.size())
+            .withPlainPorts()
+            .withStableLeaders()
+            .with("cluster.shards", "2")
+            .with("client.debug-command", "local");
+    nodes.startAll();
+    for (String name : NAMES) {
+      await()
+          .ignoreException(UncheckedIOException.class)
+          .until(() -> {
+            try (RespClient client = new RespClient(nodes.port(name, "plain"))) {
+              return client.call("CONFIG SET notify-keyspace-events E$").equals("OK");
+            }
+          });
+    }
+    // Two nodes can serve while the links to the third are still opening.
+    for (String name : NAMES) {
+      try (RespClient client = new RespClient(nodes.port(name, "plain"))) {
+        client.expect("CLIENT SETNAME probe-" + name, "OK");
+        for (String other : NAMES) {
+          try (RespClient asking = new RespClient(nodes.port(other, "plain"))) {
+            await().until(() -> asking.call("CLIENT LIST").contains("probe-" + name));
+          }
+        }
+      }
+    }
+  }
+
+  @AfterAll
+  static void stop() {
+    nodes.close();
+    assertThat(nodes.halted()).isNull();
+  }
+
+  @AfterEach
+  void closeClients() {
+    clients.forEach(RespClient::close);
+  }
+
+  private RespClient connect(String name, String listener) {
+    RespClient client = new RespClient(nodes.port(name, listener));
+    clients.add(client);
+    return client;
+  }
+
+  private RespClient plain(String name) {
+    return connect(name, "plain");
+  }
+
+  private List<RespClient> onAllNodes(String listener) {
+    return NAMES.stream().map(name -> connect(name, listener)).toList();
+  }
+
+  @Test
+  void clientListAndKillCoverThePlainClientsOfAllNodes() {
+    List<RespClient> workers = onAllNodes("plain");
+    workers.forEach(each -> each.expect("CLIENT SETNAME worker", "OK").expect("SELECT 7", "OK"));
+    RespClient cluster = connect("n2", "client").expect("CLIENT SETNAME worker", "OK");
+    RespClient admin = plain("n1");
+
+    assertThat(admin.call("CLIENT LIST NAME worker").split("\n", -1))
+        .filteredOn(line -> line.contains("name=worker"))
+        .hasSize(3)
+        .allMatch(line -> line.contains(" db=7 "));
+    admin.expect("CLIENT LIST TYPE nosuch", "(error) ERR Unknown client type 'nosuch'");
+    admin.expect("CLIENT KILL 127.0.0.1:" + workers.get(2).localPort(), "OK");
+    admin.expect("CLIENT KILL 127.0.0.1:1", "(error) ERR No such client");
+    admin.expect("CLIENT KILL NAME worker NOT-ADDR 127.0.0.1:" + workers.get(2).localPort(), "2");
+
+    assertThat(workers).allMatch(RespClient::isClosedByServer);
+    cluster.expect("PING", "PONG");
+  }
+
+  @Test
+  void clientUnblockReachesAnotherNode() {
+    RespClient blocked = plain("n3");
+    RespClient admin = plain("n1");
+    String id = blocked.call("CLIENT ID");
+    admin.expect("CLIENT UNBLOCK " + id, "0");
+    blocked.pipeline("BLPOP nothing 0");
+    await().until(() -> admin.call("CLIENT LIST ID " + id).contains("flags=b"));
+
+    admin.expect("CLIENT UNBLOCK " + id + " ERROR", "1");
+    blocked.expectNext("(error) UNBLOCKED client unblocked via CLIENT UNBLOCK");
+  }
+
+  @Test
+  void pubsubSumsOverNodes() {
+    for (RespClient each : onAllNodes("plain")) {
+      each.call("SUBSCRIBE room");
+      each.call("PSUBSCRIBE r*");
+      each.call("SSUBSCRIBE hall");
+    }
+    RespClient asking =
+        plain("n2")
+            .expect("PUBSUB NUMSUB room empty", "[\"room\", 3, \"empty\", 0]")
+            .expect("PUBSUB CHANNELS r*", "[\"room\"]")
+            .expect("PUBSUB SHARDCHANNELS h*", "[\"hall\"]")
+            .expect("PUBSUB NUMPAT", "1");
+    asking.pipeline("MULTI", "PUBSUB NUMSUB room", "PUBSUB SHARDNUMSUB hall", "EXEC", "PING");
+    asking.expectNext("OK").expectNext("QUEUED").expectNext("QUEUED");
+    asking.expectNext("[[\"room\", 3], [\"hall\", 3]]").expectNext("PONG");
+    connect("n2", "client").expect("PUBSUB NUMSUB room", "[\"room\", 1]");
+  }
+
+  @Test
+  void infoCountsTheClientsLastWriteAtEveryNode() {
+    for (RespClient client : onAllNodes("plain")) {
+      client.expect("FLUSHALL", "OK").expect("INFO keyspace", "\"# Keyspace\r\n\"");
+      client.pipeline("SET a 1", "SET b 1", "SELECT 1", "SET c 1 EX 1000", "INFO keyspace");
+      client.expectNext("OK").expectNext("OK").expectNext("OK").expectNext("OK");
+      assertThat(client.reply())
+          .contains("db0:keys=2,expires=0,avg_ttl=0\r\ndb1:keys=1,expires=1,avg_ttl=");
+    }
+  }
+
+  @Test
+  void statisticsAndExpirationAreThoseOfTheLeaders() {
+    for (RespClient client : onAllNodes("plain")) {
+      client.expect("FLUSHALL", "OK").expect("DEBUG SET-ACTIVE-EXPIRE 0", "OK");
+      client.expect("CONFIG RESETSTAT", "OK").expect("GET a", "nil").expect("GET b", "nil");
+      assertThat(client.call("INFO stats")).contains("keyspace_misses:2\r\n", "expired_keys:0\r\n");
+
+      client.expect("SET a 1 PX 1", "OK");
+      await().until(() -> client.call("EXISTS a").equals("0"));
+      assertThat(client.call("INFO keyspace")).contains("db0:keys=1,");
+      client.expect("DEBUG SET-ACTIVE-EXPIRE 1", "OK");
+      await().until(() -> client.call("INFO stats").contains("expired_keys:1\r\n"));
+    }
+  }
+
+  /** The rule is not enforced, so the user could select any database. */
+  @Test
+  void userCannotBeLimitedToOneDatabase() {
+    RespClient admin = plain("n1");
+    assertThat(admin.call("ACL SETUSER ada db=0")).contains("Users cannot be limited");
+    assertThat(admin.call("ACL SETUSER ada (db=0)")).contains("Users cannot be limited");
+    admin.expect("ACL SETUSER ada db=0 alldbs", "OK");
+  }
+
+  @Test
+  void waitWorksAtEveryNode() {
+    for (RespClient client : onAllNodes("plain")) {
+      client.expect("SET a 1", "OK").expect("WAIT 2 0", "2").expect("WAITAOF 1 2 0", "[1, 2]");
+    }
+  }
+
+  @Test
+  void keyspaceEventReachesEachPlainSubscriberAndOneClusterSubscriber() {
+    List<RespClient> plain = onAllNodes("plain");
+    List<RespClient> cluster = onAllNodes("client");
+    plain.forEach(each -> each.call("PSUBSCRIBE __keyevent@*"));
+    cluster.forEach(each -> each.call("PSUBSCRIBE __keyevent@*"));
+    RespClient writer = plain("n3");
+
+    writer.expect("SET a 1", "OK");
+    plain.forEach(each -> each.expectNext(event("0__:set", "a")));
+    writer.expect("SELECT 9", "OK").expect("SET c 1", "OK");
+    plain.forEach(each -> each.expectNext(event("9__:set", "c")));
+    writer.call("PUBLISH __keyevent@end x");
+    plain.forEach(each -> each.expectNext(event("end", "x")));
+
+    List<String> received = new ArrayList<>();
+    for (RespClient each : cluster) {
+      Stream.generate(each::reply)
+          .takeWhile(message -> !message.equals(event("end", "x")))
+          .forEach(received::add);
+    }
+    assertThat(received).containsExactly(event("0__:set", "a"));
+  }
+
+  private static String event(String channel, String key) {
+    return "[\"pmessage\", \"__keyevent@*\", \"__keyevent@%s\", \"%s\"]".formatted(channel, key);
+  }
+
+  @Test
+  void shardChannelsConnectPlainAndClusterClients() {
+    List<RespClient> subscribers = new ArrayList<>(onAllNodes("plain"));
+    subscribers.forEach(each -> each.expect("SSUBSCRIBE news", "[\"ssubscribe\", \"news\", 1]"));
+    List<RespClient> publishers = new ArrayList<>(onAllNodes("plain"));
+    for (String name : NAMES) {
+      RespClient cluster = connect(name, "client");
+      if (!cluster.call("SSUBSCRIBE news").startsWith("(error) MOVED")) {
+        subscribers.add(cluster);
+        publishers.add(connect(name, "client"));
+      }
+    }
+    assertThat(subscribers).hasSize(4);
+
+    for (int i = 0; i < publishers.size(); i++) {
+      assertThat(publishers.get(i).call("SPUBLISH news " + i)).containsOnlyDigits();
+      String message = "[\"smessage\", \"news\", \"" + i + "\"]";
+      subscribers.forEach(each -> each.expectNext(message));
+    }
+  }
+
+  @Test
+  @Order(Integer.MAX_VALUE)
+  void stoppedNodeIsLeftOut() {
+    onAllNodes("plain").forEach(each -> each.call("SUBSCRIBE last"));
+    RespClient client = plain("n1").expect("PUBSUB NUMSUB last", "[\"last\", 3]");
+    nodes.stop("n3");
+
+    client.expect("PUBSUB NUMSUB last", "[\"last\", 2]");
+    client.expect("FLUSHALL", "OK").expect("SET a 1", "OK").expect("SET b 1", "OK");
+    assertThat(client.call("INFO")).contains("db0:keys=2,");
+  }
+}
