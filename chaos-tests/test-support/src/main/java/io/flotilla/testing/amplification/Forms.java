@@ -67,6 +67,7 @@ final class Forms {
       COPY @string|@hll|@@list|@@set|@@hash|@expiring_hash|@@zset|@@stream|@@groups $new
       COPY @string $new DB 0 REPLACE
       MOVE @number 1
+      SWAPDB 0 1
       DUMP @@list|@@set|@@hash|@expiring_hash|@@zset|@@stream|@@groups
       RESTORE|RESTORE-ASKING $new 0 $compressed|$empties|$payload REPLACE,IDLETIME,1|ABSTTL,FREQ,1
       OBJECT,ENCODING|OBJECT,FREQ|OBJECT,IDLETIME|OBJECT,REFCOUNT @string|@tiny_zset
