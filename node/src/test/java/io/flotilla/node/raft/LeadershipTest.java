@@ -22,6 +22,10 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.CountDownLatch;
 import org.apache.ratis.conf.RaftProperties;
+import org.apache.ratis.protocol.ClientId;
+import org.apache.ratis.protocol.RaftClientReply;
+import org.apache.ratis.protocol.RaftPeerId;
+import org.apache.ratis.protocol.TransferLeadershipRequest;
 import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.server.RaftServerConfigKeys;
 import org.apache.ratis.server.raftlog.RaftLog;
@@ -261,6 +265,43 @@ class LeadershipTest {
     LogPosition at = cluster.write(group, "after");
     cluster.awaitApplied(old, group, at.index());
     assertThat(cluster.journal(target, group).leaders()).anyMatch(l -> l.endsWith(" me"));
+  }
+
+  @Test
+  void timeoutOfFinishedTransferDoesNotEndTheNext() throws IOException {
+    GroupId group = cluster.createGroup();
+    NodeId first = cluster.leader(group);
+    NodeId second = cluster.others(first).getFirst();
+    cluster.transferLeadership(group, second);
+    cluster.transferLeadership(group, first);
+    CompletableFuture<Boolean> released = new CompletableFuture<>();
+    cluster.interceptRpcs(
+        (subject, request) ->
+            subject == RaftLinks.Subject.START_ELECTION
+                ? released.thenCompose(unused -> request.get())
+                : request.get());
+    try {
+      RaftServer.Division division = division(first, group);
+      CompletableFuture<RaftClientReply> transfer =
+          division
+              .getRaftServer()
+              .transferLeadershipAsync(
+                  new TransferLeadershipRequest(
+                      ClientId.randomId(),
+                      division.getId(),
+                      RatisRequests.id(group),
+                      1,
+                      RaftPeerId.valueOf(second.hex()),
+                      TestTimeouts.WAIT.toMillis()));
+
+      // Ratis's timers cannot be advanced.
+      await("the transfer outlasts the first one's timeout")
+          .during(RaftGroupOperations.TRANSFER_TIMEOUT)
+          .until(() -> !transfer.isDone());
+    } finally {
+      released.complete(true);
+      cluster.interceptRpcs((subject, request) -> request.get());
+    }
   }
 
   @Test
