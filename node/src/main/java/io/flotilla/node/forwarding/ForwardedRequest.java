@@ -36,6 +36,9 @@ public interface ForwardedRequest {
   /** Its reply if it can no longer run, as when a watched key has moved; otherwise null. */
   @Nullable Reply replyWithoutRunning();
 
+  /** Whether its client has closed the connection, or its sending side. */
+  boolean hasClientLeft();
+
   /** The capacity that its connection has for the reply. */
   ReplyCapacity replyCapacity();
 

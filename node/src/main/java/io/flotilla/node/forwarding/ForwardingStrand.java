@@ -53,6 +53,7 @@ public final class ForwardingStrand {
     final ForwardedRequest request;
     Call call;
     boolean withdrawn;
+    boolean attempted;
 
     /** Set once a blocking command has waited without effect. */
     @Nullable Reply timeoutReply;
@@ -62,12 +63,12 @@ public final class ForwardingStrand {
       this.call = request.call();
     }
 
-    /** A withdrawn command that has not waited yet still takes available data for its client. */
+    /** A withdrawn command that has not waited yet still takes available data, but is not retried for a client that has left. */
     @Nullable Reply replyWithoutRunning() {
       if (withdrawn && timeoutReply != null) {
         return timeoutReply;
       }
-      return withdrawn && request.replyCapacity() == ReplyCapacity.CLOSED
+      return withdrawn && (attempted ? request.hasClientLeft() : request.replyCapacity() == ReplyCapacity.CLOSED)
           ? Reply.NIL_ARRAY
           : request.replyWithoutRunning();
     }
@@ -190,6 +191,7 @@ public final class ForwardingStrand {
       if (!calls.isEmpty()
           && (calls.size() == maxCalls
               || bytes + nextBytes > MAX_RUN_BYTES
+              || blocking
               || kind == Kind.BLOCKING
               || (kind == Kind.UNLOGGED_READ && writes)
               || (kind == Kind.WRITE && unlogged)
@@ -214,6 +216,7 @@ public final class ForwardingStrand {
     }
     Run run = new Run(this, group, calls, bytes, writes, blocking, deadlineNanos());
     run.withdrawn = first.withdrawn;
+    first.attempted = true;
     inFlight = run;
     forwarder.submit(run);
   }

@@ -104,6 +104,11 @@ final class FrameLink implements Link {
     return congested;
   }
 
+  @Override
+  public boolean hasBacklog() {
+    return congested;
+  }
+
   /** Called when the connection has closed. */
   void closed() {
     open = false;
@@ -119,7 +124,9 @@ final class FrameLink implements Link {
       return;
     }
     long bytes = MessageCodec.estimateBytes(message);
-    if (bytes > MAX_SMALL_BYTES) {
+    // Results may share their replies, so a backlog of them stays unencoded.
+    if (bytes > MAX_SMALL_BYTES
+        || (unsentSmallBytes > CONGESTED_BYTES && message instanceof Message.Result)) {
       large.add(message);
       addUnsent(0, bytes);
       if (large.size() == 1) {

@@ -13,4 +13,9 @@ interface Link {
 
   /** Whether the other end is so far behind that large replies should wait. Thread-safe. */
   boolean isCongested();
+
+  /** Whether so much is unsent that no further run should start, because its replies add to it. */
+  default boolean hasBacklog() {
+    return false;
+  }
 }

@@ -71,8 +71,20 @@ final class ReceivedRun implements ConnectionListener {
     this.parts = new ArrayList<>(execute.calls().size());
   }
 
+  /** Starts the run. A logged one waits for the link, because its replies cannot wait. */
+  void startWhenPossible() {
+    if (!origin.link.isOpen()) {
+      return;
+    }
+    if (execute.numbers() != null && origin.link.hasBacklog()) {
+      receiver.home.schedule(this::startWhenPossible, CONGESTION_POLL_NANOS);
+    } else {
+      start();
+    }
+  }
+
   /** Submits the commands up to the first that is rejected. */
-  void start() {
+  private void start() {
     term = shard.term();
     Message.Numbers numbers = execute.numbers();
     for (Call call : execute.calls()) {

@@ -96,7 +96,7 @@ public final class Receiver {
       if (execute.blocking()) {
         blocking.put(new Attempt(execute.group(), execute.attempt()), run);
       }
-      run.start();
+      run.startWhenPossible();
     }
 
     void sendResult(Message.Execute execute, Message.Result result) {

@@ -30,7 +30,7 @@ import io.flotilla.node.forwarding.Message.End;
  *
  * <p>A logged run keeps its numbers in every attempt. The <i>floor</i> is the first number of the
  * oldest run whose outcome is open. Once it has passed a run that was given up, no late copy of
- * that run can execute behind a later command. A blocked run does not hold the floor back, because
+ * that run can execute. A blocked run does not hold the floor back, because
  * its only command has already been applied.
  *
  * <p>A sent run has no deadline here: a link either delivers or closes, and a leader responds
@@ -91,6 +91,8 @@ final class Sender {
     run.withdrawn = true;
     if (run.blocked && sent.containsKey(run.attempt)) {
       send(new Message.Withdraw(group, run.attempt));
+    } else if (!run.mayHaveRun && waiting.remove(run)) {
+      finish(run, new Failure.NotLeader(null)); // Its strand knows whether the client has left.
     }
   }
 
@@ -140,7 +142,7 @@ final class Sender {
       waiting.remove();
       run.attempt = ++lastAttempt;
       sent.put(run.attempt, run);
-      sentBytes += run.bytes;
+      sentBytes += windowBytes(run);
       send(
           new Message.Execute(
               group,
@@ -161,7 +163,7 @@ final class Sender {
   private boolean maySend(Run run, long nowNanos) {
     if (link == null
         || nowNanos - run.notBeforeNanos < 0
-        || (sentBytes > 0 && sentBytes + run.bytes > WINDOW_BYTES)) {
+        || sentBytes + windowBytes(run) > WINDOW_BYTES) {
       return false;
     }
     if (!run.logged || run.firstNumber != 0) {
@@ -175,6 +177,11 @@ final class Sender {
       return false;
     }
     return nextNumber + run.calls.size() - floor() <= ShardStateMachine.SENDER_WINDOW;
+  }
+
+  /** A large command takes only part of the window, so that other clients do not wait for it. */
+  private static long windowBytes(Run run) {
+    return Math.min(run.bytes, WINDOW_BYTES / 16);
   }
 
   private Message.Numbers numbersOf(Run run) {
@@ -211,7 +218,7 @@ final class Sender {
     }
     if (run != null && !run.blocked) {
       run.blocked = true;
-      sentBytes -= run.bytes;
+      sentBytes -= windowBytes(run);
       numbered.remove(run);
       sendWaiting(forwarder.nanoTime());
     }
@@ -227,7 +234,7 @@ final class Sender {
       throw new MalformedFrameException("a result has more outcomes than its run has commands");
     }
     sent.remove(run.attempt);
-    sentBytes -= run.blocked ? 0 : run.bytes;
+    sentBytes -= run.blocked ? 0 : windowBytes(run);
     run.addOutcomes(result.outcomes(), result.index());
     run.mayHaveRun |= run.blocked || result.end() == End.UNKNOWN;
     if (result.end() == End.UNKNOWN_SENDER && run.sender == senderId) {

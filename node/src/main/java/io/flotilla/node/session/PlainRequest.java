@@ -56,9 +56,20 @@ final class PlainRequest implements ForwardedRequest {
     return owner == null ? null : owner.group();
   }
 
-  /** A watched key that has moved counts as changed. */
+  @Override
+  public boolean hasClientLeft() {
+    return request.session.hasInputEnded() || request.session.isClosed();
+  }
+
+  /** A watched key that has moved counts as changed, and a wait may outlast a split. */
   @Override
   public @Nullable Reply replyWithoutRunning() {
+    ClientRequest client = request.clientRequest();
+    if (request.blocking
+        && PlainRouting.slotOfKeys(view(), client.database(), client.entry(), client.arguments())
+            == KeySlot.CROSS_SLOT) {
+      return PlainRouting.CROSS_SLOT;
+    }
     ClusterView.Shard owner = request.watches() ? view().shardOf(request.slot) : null;
     return owner == null || owner.id().equals(request.shard.id()) ? null : Reply.NIL_ARRAY;
   }

@@ -59,6 +59,15 @@ final class PlainRouting {
     };
   }
 
+  /** Whether a command without keys reads or deletes all keys of database 0. */
+  static boolean coversDatabase0(int database, BoundCommand entry) {
+    return switch (entry.command().fullName()) {
+      case "flushall" -> true;
+      case "dbsize", "keys", "scan", "randomkey", "flushdb" -> database == 0;
+      default -> false;
+    };
+  }
+
   /** The database that an argument names; −1 if it is not valid. */
   static int databaseOf(byte[] argument) {
     long number = Integers.isStrict(argument) ? Integers.parseStrict(argument) : -1;

@@ -1,5 +1,8 @@
 package io.flotilla.node.session;
 
+import io.flotilla.statemachine.reply.Reply;
+import java.util.function.Consumer;
+
 import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.node.routing.Route;
 import java.util.List;
@@ -38,19 +41,31 @@ final class ShardFanOut implements CommandRunner {
 
   @Override
   public void run(Session session, ClientRequest request) {
+    if (!session.isPlain()) {
+      fanOut(session, request, request::complete);
+    } else if (!runsOnOneShard(session, request, session.context().router().table().view())) {
+      session.hold(true); // It may be repeated, and later commands must not overtake it.
+      fanOut(
+          session,
+          request,
+          reply -> {
+            request.complete(reply);
+            session.hold(false);
+          });
+    }
+  }
+
+  private void fanOut(Session session, ClientRequest request, Consumer<Reply> done) {
     RouteTable routes = session.context().router().table();
     ShardRequests shards = session.shards();
-    if (session.isPlain() && runsOnOneShard(session, request, routes.view())) {
-      return;
-    }
     boolean useReplicas = coverage.readsKeys() && shards.coversReplicas(routes);
     if (useReplicas && routes.held().stream().anyMatch(shards::isCatchingUp)) {
-      request.complete(ErrorReplies.LOADING);
+      done.accept(ErrorReplies.LOADING);
       return;
     }
     Kind read = useReplicas ? shards.replicaRead() : Kind.READ;
     if (coverage == ShardCoverage.WALK) {
-      walk(session, request, routes, read);
+      walk(session, request, routes, read, done);
       return;
     }
     SubRequestGroup group =
@@ -58,10 +73,10 @@ final class ShardFanOut implements CommandRunner {
             session,
             request,
             replies -> {
-              if (coverage.readsKeys() && haveSlotsMoved(session, routes)) {
-                run(session, request);
+              if ((coverage.readsKeys() || session.isPlain()) && haveSlotsMoved(session, routes)) {
+                fanOut(session, request, done);
               } else {
-                request.complete(
+                done.accept(
                     replies.isEmpty()
                         ? coverage.replyWithoutShards(request.arguments())
                         : coverage.fold(replies));
@@ -84,7 +99,10 @@ final class ShardFanOut implements CommandRunner {
   private static boolean runsOnOneShard(Session session, ClientRequest request, ClusterView view) {
     int slot =
         PlainRouting.slotOfKeyless(view, request.database(), request.entry(), request.arguments());
-    Shard shard = slot == ShardRequest.NO_SLOT ? null : view.shardOf(slot);
+    // Once database 0 is split, its slots may move to a second shard while the command is sent.
+    boolean mayMove =
+        view.isSplit() && PlainRouting.coversDatabase0(request.database(), request.entry());
+    Shard shard = slot == ShardRequest.NO_SLOT || mayMove ? null : view.shardOf(slot);
     if (shard != null) {
       Route.Local route = new Route.Local(shard, true);
       request.setRoute(slot, route);
@@ -100,7 +118,7 @@ final class ShardFanOut implements CommandRunner {
     return session.context().router().table().view().slotsEpoch() != since.view().slotsEpoch();
   }
 
-  private static void walk(Session session, ClientRequest request, RouteTable routes, Kind read) {
+  private static void walk(Session session, ClientRequest request, RouteTable routes, Kind read, Consumer<Reply> done) {
     byte[][] argv = request.arguments();
     ScanStep step;
     try {
@@ -109,11 +127,11 @@ final class ShardFanOut implements CommandRunner {
               ? ScanStep.ofCluster(routes, argv)
               : ScanStep.from(routes, read != Kind.READ, argv);
     } catch (CommandException e) {
-      request.complete(e.reply());
+      done.accept(e.reply());
       return;
     }
     if (step == null) {
-      request.complete(ScanStep.EMPTY_REPLY);
+      done.accept(ScanStep.EMPTY_REPLY);
       return;
     }
     SubRequest scan =
@@ -127,9 +145,9 @@ final class ShardFanOut implements CommandRunner {
             request,
             reply -> {
               if (haveSlotsMoved(session, routes)) {
-                walk(session, request, session.context().router().table(), read);
+                walk(session, request, session.context().router().table(), read, done);
               } else {
-                request.complete(
+                done.accept(
                     session.isPlain() ? step.nextInCluster(reply) : step.next(routes, reply));
               }
             });

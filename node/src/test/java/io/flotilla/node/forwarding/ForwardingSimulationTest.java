@@ -310,6 +310,11 @@ final class ForwardingSimulationTest {
       }
 
       @Override
+      public boolean hasClientLeft() {
+        return false;
+      }
+
+      @Override
       public ReplyCapacity replyCapacity() {
         return random.nextInt(20) == 0 ? ReplyCapacity.NONE : ReplyCapacity.ANY;
       }

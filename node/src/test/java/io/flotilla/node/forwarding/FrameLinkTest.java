@@ -81,8 +81,23 @@ final class FrameLinkTest {
   }
 
   @Test
-  void linkClosesWhenSmallMessagesPileUp() {
+  void manyResultsAtOnceAreAllDelivered() {
     Message message = result(Reply.bulk(new byte[400 << 10]));
+
+    for (int i = 0; i < 200; i++) {
+      sending.send(message);
+    }
+    assertThat(sending.hasBacklog()).isTrue();
+    deliver();
+
+    assertThat(closed).isFalse();
+    assertThat(received.size()).isEqualTo(200);
+  }
+
+  @Test
+  void linkClosesWhenInvalidationsPileUp() {
+    var use = new ClientTrackingListener.KeyUse(ClientTrackingListener.Use.WRITTEN, new byte[400 << 10]);
+    Message message = new Message.KeysAccessed(GROUP, 1, List.of(use));
 
     for (int i = 0; i < 200 && !closed; i++) {
       sending.send(message);

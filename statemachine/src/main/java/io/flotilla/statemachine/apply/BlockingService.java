@@ -157,7 +157,8 @@ final class BlockingService {
     if (!overBudget || mayShare(waiter.condition())) {
       sharedReplies.beginReader(overBudget);
       executor.scope(waiter.scope());
-      executor.keepsReplies(state.senders.isForwarded(name));
+      // A forwarded waiter may share the reply that an earlier waiter has built.
+      executor.keepsReplies(state.senders.hasWaiters());
       executor.begin(false, DeterministicRandom.seed(seed, name.index(), name.position()));
       byte[][] retryArgv = waiter.condition().retryArgv();
       reply = sharedReplies.endReader(executor.call(executor.find(retryArgv), retryArgv));

@@ -82,8 +82,8 @@ final class Senders implements SnapshotHeaderSection {
     waitersByCommand.put(command, name);
   }
 
-  boolean isForwarded(Waiter.Name name) {
-    return commandsByWaiter.containsKey(name);
+  boolean hasWaiters() {
+    return !commandsByWaiter.isEmpty();
   }
 
   /** The blocked client of this command; null if it is not blocked. */

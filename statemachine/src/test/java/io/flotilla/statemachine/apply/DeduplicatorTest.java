@@ -158,6 +158,15 @@ final class DeduplicatorTest {
   }
 
   @Test
+  void followerKeepsAStreamReplyThatIsSharedWithAClusterClient() {
+    inline(List.of(single("XREAD BLOCK 0 STREAMS b 0")));
+    run(1, "XREAD BLOCK 0 STREAMS b 0");
+    run(2, "XADD b 5-1 field value");
+
+    assertThat(run(1, "XREAD BLOCK 0 STREAMS b 0").getFirst()).contains("5-1", "value");
+  }
+
+  @Test
   void newTermReturnsAWaitWithItsResolvedArguments() throws IOException {
     run(1, "XADD b 5-1 f v");
     run(2, "XREAD BLOCK 0 STREAMS b $");
