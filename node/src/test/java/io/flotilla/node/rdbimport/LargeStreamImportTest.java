@@ -226,12 +226,12 @@ final class LargeStreamImportTest {
 
     private LoadOutcome fail(LoadRequest request) {
       return switch (fault) {
-        case NO_LEADER -> LocalImportExecutor.writeOutcome(work, new Failure.NotReady("no leader"));
+        case NO_LEADER -> LocalImportExecutor.writeOutcome(request.getWork(0), new Failure.NotReady("no leader"));
         case LEADER_DIES_BEFORE_COMMIT ->
-            LocalImportExecutor.writeOutcome(work, new Failure.Unknown("no reply"));
+            LocalImportExecutor.writeOutcome(request.getWork(0), new Failure.Unknown("no reply"));
         case LEADER_DIES_AFTER_COMMIT -> {
           execute(request);
-          yield LocalImportExecutor.writeOutcome(work, new Failure.Unknown("no reply"));
+          yield LocalImportExecutor.writeOutcome(request.getWork(0), new Failure.Unknown("no reply"));
         }
         case TEMPORARY_KEY_IS_EVICTED -> {
           call("FLUSHALL");
@@ -257,7 +257,7 @@ final class LargeStreamImportTest {
           }
         }
       }
-      return LocalImportExecutor.writeOutcome(work, machine.transaction(commands));
+      return LocalImportExecutor.writeOutcome(request.getWork(0), machine.transaction(commands));
     }
 
     int count(String command) {

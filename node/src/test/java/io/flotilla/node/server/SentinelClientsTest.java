@@ -27,6 +27,7 @@ import redis.clients.jedis.DefaultJedisClientConfig;
 import redis.clients.jedis.HostAndPort;
 import redis.clients.jedis.Jedis;
 import redis.clients.jedis.Protocol.Command;
+import redis.clients.jedis.CommandArguments;
 import redis.clients.jedis.RedisSentinelClient;
 
 /**
@@ -54,12 +55,12 @@ final class SentinelClientsTest {
           StatefulRedisConnection<String, String> lettuce = client.connect()) {
         awaitWrites(jedis, lettuce, "start");
 
-        Object jedisId = jedis.sendCommand(Command.CLIENT, "ID");
+        Object jedisId = jedis.executeCommand(new CommandArguments(Command.CLIENT).add("ID"));
         long lettuceId = lettuce.sync().clientId();
         transferLeadership(nodes);
         assertThat(jedis.incr("count")).isEqualTo(1);
         assertThat(lettuce.sync().incr("count")).isEqualTo(2);
-        assertThat(jedis.sendCommand(Command.CLIENT, "ID")).isEqualTo(jedisId);
+        assertThat(jedis.executeCommand(new CommandArguments(Command.CLIENT).add("ID"))).isEqualTo(jedisId);
         assertThat(lettuce.sync().clientId()).isEqualTo(lettuceId);
         assertThat(awaitMaster(nodes, nodes.names())).isEqualTo(first);
 

@@ -95,13 +95,13 @@ final class RequiredSlots {
    * whether that is all it needs.
    */
   private boolean addUnnamedKeys(Scope scope, Command command, byte[][] argv) {
-    switch (command.fullName()) {
+    return switch (command.fullName()) {
       case "move", "copy" -> {
         addKey(scope.database(), argv[1]);
         addKey(
             DatabaseArguments.destination(command, argv, scope.database()),
             argv[command.fullName().equals("move") ? 1 : 2]);
-        return true;
+        yield true;
       }
       case "swapdb" -> {
         int one = DatabaseArguments.parse(argv[1]);
@@ -110,15 +110,15 @@ final class RequiredSlots {
           addDatabase(one);
           addDatabase(other);
         }
-        return true;
+        yield true;
       }
       default -> {
         if (SortPatterns.firstOption(scope, command, argv) != null) {
           addDatabase(scope.database());
         }
-        return false;
+        yield false;
       }
-    }
+    };
   }
 
   /**
