@@ -4,14 +4,13 @@ import io.flotilla.bench.load.Load;
 import io.flotilla.bench.load.LoadRunner;
 import io.flotilla.bench.load.PairedRatios;
 import io.flotilla.bench.server.FlotillaTarget;
+import io.flotilla.bench.server.Target;
 import io.flotilla.bench.server.Workspace;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Callable;
-
-import io.flotilla.bench.server.Target;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 

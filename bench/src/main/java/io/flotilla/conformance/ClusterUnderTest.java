@@ -54,8 +54,7 @@ final class ClusterUnderTest implements ServerUnderTest {
     try {
       Files.createDirectories(work);
       ClusterUnderTest cluster =
-          new ClusterUnderTest(
-              Files.createTempDirectory(work, "cluster-"), mode, nodes);
+          new ClusterUnderTest(Files.createTempDirectory(work, "cluster-"), mode, nodes);
       cluster.up(shards);
       return cluster;
     } catch (IOException e) {

@@ -191,7 +191,10 @@ public final class Main implements Callable<Integer> {
         shards == 1 ? always : always.and(SkipList.read(lists.resolve("skips-several-shards.txt")));
     Path passingFile =
         lists.resolve(
-            "passing-" + version + (shards == 1 ? mode().suffix() : "-" + shards + "-shards") + ".json");
+            "passing-"
+                + version
+                + (shards == 1 ? mode().suffix() : "-" + shards + "-shards")
+                + ".json");
     NamesByUnit before = NamesByUnit.readOrNone(passingFile);
     SkipList timed = SkipList.read(lists.resolve("timing.txt"));
     SkipList inconclusive = fast ? timed : SkipList.NONE;
@@ -212,8 +215,7 @@ public final class Main implements Callable<Integer> {
     if (update && score != null) {
       writeScore(score, version);
     }
-    System.out.println(
-        "Exclusions in " + lists + ": " + always.lines().size() + " lines");
+    System.out.println("Exclusions in " + lists + ": " + always.lines().size() + " lines");
     if (before.size() == 0) {
       System.out.println("Cannot check for regressions: " + passingFile + " does not exist.");
     } else {

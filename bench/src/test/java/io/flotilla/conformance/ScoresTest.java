@@ -67,7 +67,8 @@ final class ScoresTest {
   /** A stale exclusion would mislead readers. */
   @Test
   void passingTestsAreNotExcluded() {
-    SkipList skips = SkipList.read(LISTS.resolve("skips.txt"))
+    SkipList skips =
+        SkipList.read(LISTS.resolve("skips.txt"))
             .and(SkipList.read(LISTS.resolve(Mode.CLUSTER.skipsFile())));
     NamesByUnit passing = NamesByUnit.read(LISTS.resolve("passing-7.0.15.json"));
     for (SkipList.Line line : skips.lines()) {

@@ -699,9 +699,11 @@ final class CommandsTest {
     assertThat(execute("import", "dump.rdb")).isEqualTo(ExitCode.BAD_FILE.number());
     assertThat(err.toString()).contains("The file contains 5 keys of database 3, but");
     assertThat(execute("import", "dump.rdb", "--database", "0")).isZero();
-    assertThat(execute("import", "dump.rdb", "--keep-databases")).isEqualTo(ExitCode.BAD_FILE.number());
+    assertThat(execute("import", "dump.rdb", "--keep-databases"))
+        .isEqualTo(ExitCode.BAD_FILE.number());
     assertThat(err.toString()).contains("a cluster has only databases 0 to 15");
-    assertThat(execute("import", "dump.rdb", "--keep-databases", "--all-databases")).isEqualTo(ExitCode.USAGE.number());
+    assertThat(execute("import", "dump.rdb", "--keep-databases", "--all-databases"))
+        .isEqualTo(ExitCode.USAGE.number());
     admin.imported =
         List.of(
             complete.toBuilder()

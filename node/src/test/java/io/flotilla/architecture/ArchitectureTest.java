@@ -152,7 +152,8 @@ final class ArchitectureTest {
         ForbiddenDependencies.of("consistency", root + ".admin.."),
         ForbiddenDependencies.of("rpc", root + ".admin.."),
         ForbiddenDependencies.of("forwarding", root + ".session..", root + ".raft.."),
-        ForbiddenDependencies.of("sentinel", root + ".commands..", root + ".pubsub..", root + ".raft.."),
+        ForbiddenDependencies.of(
+            "sentinel", root + ".commands..", root + ".pubsub..", root + ".raft.."),
         ForbiddenDependencies.of("guards", root + ".session..", root + ".raft.."),
         ForbiddenDependencies.of("replicas", root + ".session.."),
         ForbiddenDependencies.of("peer", machine + "keyspace.."));

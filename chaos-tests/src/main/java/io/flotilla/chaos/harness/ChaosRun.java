@@ -1,9 +1,5 @@
 package io.flotilla.chaos.harness;
 
-import java.util.HashSet;
-import java.util.OptionalInt;
-import java.util.Set;
-
 import io.flotilla.chaos.cluster.Cluster;
 import io.flotilla.chaos.cluster.NodeContainers;
 import io.flotilla.chaos.cluster.NodeProcesses;
@@ -35,11 +31,14 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.Comparator;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.OptionalInt;
 import java.util.Random;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -303,7 +302,9 @@ final class ChaosRun {
   /** Probes use database 0, because only its keys reach every shard. */
   private int databaseOf(Workload workload) {
     int position = plan.workloads().indexOf(workload.name());
-    return position < 0 ? 0 : DATABASES.get(Math.floorMod(plan.seed() + position, DATABASES.size()));
+    return position < 0
+        ? 0
+        : DATABASES.get(Math.floorMod(plan.seed() + position, DATABASES.size()));
   }
 
   private ClientWorker worker(

@@ -87,7 +87,8 @@ final class LeaderKills {
     List<Client> clients = new ArrayList<>();
     List<CompletableFuture<Void>> running = new ArrayList<>();
     for (int i = 0; i < CLIENTS; i++) {
-      Client client = new Client(survivors.get(i % survivors.size()), "ledger:" + i, ledgers.get(i));
+      Client client =
+          new Client(survivors.get(i % survivors.size()), "ledger:" + i, ledgers.get(i));
       clients.add(client);
       running.add(CompletableFuture.runAsync(client, Thread::startVirtualThread));
     }

@@ -1,10 +1,9 @@
 package io.flotilla.chaos.harness;
 
-import java.util.ArrayList;
-
 import io.flotilla.chaos.nemesis.Faults;
 import io.flotilla.chaos.workload.Workloads;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;

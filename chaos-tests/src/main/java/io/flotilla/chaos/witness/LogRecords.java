@@ -205,7 +205,10 @@ public final class LogRecords {
       case CONTROL -> {
         ControlEntry control = ControlEntry.parseFrom(ByteBuffer.wrap(bytes, 1, bytes.length - 1));
         yield new Data(
-            control.getStampMillis(), List.of(), control.getMove().toBuilder().clearCopy().build(), control.getOpenSender());
+            control.getStampMillis(),
+            List.of(),
+            control.getMove().toBuilder().clearCopy().build(),
+            control.getOpenSender());
       }
       default -> new Data(0, List.of());
     };

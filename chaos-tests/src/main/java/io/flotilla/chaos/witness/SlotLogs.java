@@ -19,8 +19,8 @@ import java.util.stream.Stream;
  * Commands outside those ranges must have been rejected. Copied data is not read, so anything that
  * a migration loses or adds shows up as a mismatch with the model.
  *
- * <p>The logs contain only those {@linkplain ForwardedItems forwarded items} that run. The keys of a
- * database other than 0 belong to its anchor slot.
+ * <p>The logs contain only those {@linkplain ForwardedItems forwarded items} that run. The keys of
+ * a database other than 0 belong to its anchor slot.
  */
 final class SlotLogs {
   private static final int SLOTS = 16_384;
@@ -182,10 +182,7 @@ final class SlotLogs {
       List<Item> items =
           entry.index() < first
               ? List.of()
-              : entry.items().stream()
-                  .filter(item ->
-                      slots.get(slotOf(item)))
-                  .toList();
+              : entry.items().stream().filter(item -> slots.get(slotOf(item))).toList();
       if (!items.isEmpty()) {
         slice.add(new Entry(entry.term(), entry.index(), time, items));
       }

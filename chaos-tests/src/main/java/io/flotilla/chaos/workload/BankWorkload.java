@@ -15,9 +15,9 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.IntStream;
 
 /**
- * Bank workload: transfers between accounts using MULTI. Every read of all accounts
- * must have the same total, so no transaction is partially applied. Each transfer also writes a
- * unique number that identifies it in the log.
+ * Bank workload: transfers between accounts using MULTI. Every read of all accounts must have the
+ * same total, so no transaction is partially applied. Each transfer also writes a unique number
+ * that identifies it in the log.
  */
 public final class BankWorkload implements Workload {
   private static final int BANKS = 4;

@@ -1,7 +1,5 @@
 package io.flotilla.chaos.workload;
 
-import java.util.OptionalInt;
-
 import io.flotilla.chaos.check.GrowingSet;
 import io.flotilla.chaos.check.GrowingSet.Members;
 import io.flotilla.chaos.check.SetDurability;
@@ -10,18 +8,18 @@ import io.flotilla.chaos.history.History;
 import io.flotilla.chaos.history.Operation;
 import io.flotilla.chaos.resp.RespValue;
 import io.flotilla.chaos.witness.RecordedRequest;
+import io.lettuce.core.AbstractRedisClient;
 import io.lettuce.core.RedisException;
 import io.lettuce.core.RedisURI;
+import io.lettuce.core.api.sync.RedisSetCommands;
 import io.lettuce.core.cluster.ClusterClientOptions;
 import io.lettuce.core.cluster.ClusterTopologyRefreshOptions;
-import io.lettuce.core.AbstractRedisClient;
-import io.lettuce.core.api.sync.RedisSetCommands;
-import redis.clients.jedis.UnifiedJedis;
 import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.OptionalInt;
 import java.util.Random;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
@@ -33,6 +31,7 @@ import java.util.logging.Logger;
 import java.util.stream.Collectors;
 import redis.clients.jedis.DefaultJedisClientConfig;
 import redis.clients.jedis.HostAndPort;
+import redis.clients.jedis.UnifiedJedis;
 import redis.clients.jedis.exceptions.JedisException;
 
 /**

@@ -107,8 +107,12 @@ public final class PipelineWorkload implements Workload {
         if (ok.result() instanceof RespValue.Failure || valueOf(ok.result()) != counter.value) {
           violations.add(
               "%s to %s: expected %d from command %d, got %s"
-                  .formatted(
-                      WRONG_REPLY, command(actions.get(i))[0], counter.value, i + 1, completions)
+                      .formatted(
+                          WRONG_REPLY,
+                          command(actions.get(i))[0],
+                          counter.value,
+                          i + 1,
+                          completions)
                   + " for "
                   + actions);
           return new Completion.Info<>(WRONG_REPLY);

@@ -1,9 +1,5 @@
 package io.flotilla.chaos.workload;
 
-import java.util.ArrayList;
-import java.util.Collections;
-import java.util.OptionalInt;
-
 import io.flotilla.chaos.history.Completion;
 import io.flotilla.chaos.ledger.ErrorCategory;
 import io.flotilla.chaos.ledger.SlotClient;
@@ -15,8 +11,11 @@ import java.io.Closeable;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
+import java.util.OptionalInt;
 import java.util.Random;
 import java.util.concurrent.ConcurrentHashMap;
 import org.jspecify.annotations.Nullable;

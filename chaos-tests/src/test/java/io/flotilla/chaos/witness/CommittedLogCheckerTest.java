@@ -234,7 +234,11 @@ final class CommittedLogCheckerTest {
                 List.of(
                     item("RPUSH x 1"),
                     new LogRecords.Item(split("INCR n"), true, Map.of("w", -3L)),
- new LogRecords.Item(split("INCR n"), true, Map.of("w", -3L), new LogRecords.Forwarded(40, 6, 4, true, 2)))),
+                    new LogRecords.Item(
+                        split("INCR n"),
+                        true,
+                        Map.of("w", -3L),
+                        new LogRecords.Forwarded(40, 6, 4, true, 2)))),
             new LogRecords.Entry(2, 78, 0, List.of()));
   }
 

@@ -1,7 +1,5 @@
 package io.flotilla.chaos.workload;
 
-import java.util.OptionalInt;
-
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -20,6 +18,7 @@ import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.OptionalInt;
 import java.util.Random;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -121,10 +120,12 @@ final class RawClientTest {
   void eachPipelinedCommandHasItsOwnCompletion() throws IOException {
     List<InetSocketAddress> node = List.of(server(":1\r\n-TRYAGAIN later\r\n", false));
     String[] command = {"INCRBY", "k", "1"};
-    try (RawClient client = new RawClient(node, TestTimeouts.WAIT, new Random(1), new Transcript())) {
+    try (RawClient client =
+        new RawClient(node, TestTimeouts.WAIT, new Random(1), new Transcript())) {
       assertThat(client.pipeline("k", List.of(command, command)))
           .containsExactly(
-              new Completion.Ok<>(new RespValue.Number(1)), new Completion.Fail<>("TRYAGAIN later"));
+              new Completion.Ok<>(new RespValue.Number(1)),
+              new Completion.Fail<>("TRYAGAIN later"));
     }
   }
 

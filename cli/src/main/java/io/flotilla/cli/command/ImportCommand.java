@@ -211,7 +211,8 @@ public class ImportCommand extends ClusterCommand {
    */
   private ImportBegin fixedOptions(ImportBegin begin) {
     return begin.toBuilder()
-        .setKeepDatabases(keepDatabases && begin.getKeepDatabases()) // restore's default has changed
+        .setKeepDatabases(
+            keepDatabases && begin.getKeepDatabases()) // restore's default has changed
         .clearFrom()
         .clearExisting()
         .clearSharedState()

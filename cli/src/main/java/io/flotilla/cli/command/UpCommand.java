@@ -1,18 +1,15 @@
 package io.flotilla.cli.command;
 
-import io.flotilla.cli.client.HostPort;
-import io.flotilla.cli.local.PlainUrls;
-import io.flotilla.proto.admin.GetConfigRequest;
-import io.flotilla.proto.admin.NodeStatus;
-
 import io.flotilla.cli.client.AdminSession;
 import io.flotilla.cli.client.CliContext;
 import io.flotilla.cli.client.CliException;
 import io.flotilla.cli.client.ExitCode;
+import io.flotilla.cli.client.HostPort;
 import io.flotilla.cli.local.LocalCluster;
 import io.flotilla.cli.local.LocalClusterPlan;
 import io.flotilla.cli.local.NodePlan;
 import io.flotilla.cli.local.NodeProcess;
+import io.flotilla.cli.local.PlainUrls;
 import io.flotilla.cli.local.Ports;
 import io.flotilla.cli.local.Readiness;
 import io.flotilla.cli.output.CellStyle;
@@ -20,8 +17,10 @@ import io.flotilla.cli.output.OutputOptions;
 import io.flotilla.cli.output.StepViews;
 import io.flotilla.cli.output.Table;
 import io.flotilla.proto.admin.ClusterStatus;
+import io.flotilla.proto.admin.GetConfigRequest;
 import io.flotilla.proto.admin.IdentifyRequest;
 import io.flotilla.proto.admin.NodePhase;
+import io.flotilla.proto.admin.NodeStatus;
 import io.flotilla.proto.admin.OperationState;
 import io.flotilla.proto.admin.OperationStatus;
 import io.flotilla.proto.admin.ReshapeRequest;
@@ -60,7 +59,7 @@ import tools.jackson.databind.node.ObjectNode;
           + " --nodes to add nodes.",
       "Node i (from 0) listens on P+i for clients, P+100+i for Raft, P+200+i for"
           + " peers, P+300+i for admin and P+400+i for HTTP. With --plain, it also listens"
- + " on P+500+i for plain clients and P+600+i for Sentinel clients."
+          + " on P+500+i for plain clients and P+600+i for Sentinel clients."
     })
 public final class UpCommand implements Callable<Integer> {
   private static final Duration DEFAULT_TIMEOUT = Duration.ofSeconds(60);
@@ -248,7 +247,8 @@ public final class UpCommand implements Callable<Integer> {
   }
 
   /** Stops a node gracefully and starts it again, so that it reads its configuration. */
-  private Running restart(Path launcher, LocalCluster cluster, Running old) throws InterruptedException {
+  private Running restart(Path launcher, LocalCluster cluster, Running old)
+      throws InterruptedException {
     old.process.destroy();
     long deadline = System.nanoTime() + STOP_TIMEOUT.toNanos();
     while (NodeProcess.isRunning(old.process, cluster.configurationOf(old.node))) {
@@ -256,12 +256,15 @@ public final class UpCommand implements Callable<Integer> {
         throw new CliException(
             ExitCode.LOCAL_FAILURE,
             "not-stopped",
-            old.node.name() + " did not stop for its restart. See " + cluster.logOf(old.node)
+            old.node.name()
+                + " did not stop for its restart. See "
+                + cluster.logOf(old.node)
                 + ", then run this command again.");
       }
       TimeUnit.NANOSECONDS.sleep(POLL.toNanos());
     }
-    rejectTakenPorts(Ports.inUseAfterWait(List.of(old.node)), "Stop that process, then run this command again.");
+    rejectTakenPorts(
+        Ports.inUseAfterWait(List.of(old.node)), "Stop that process, then run this command again.");
     return new Running(old.node, start(launcher, cluster, old.node), true);
   }
 
@@ -578,7 +581,9 @@ public final class UpCommand implements Callable<Integer> {
     }
 
     private static boolean isClosed(NodePlan node, int plannedPort, int actualPort) {
-      return plannedPort != 0 && plannedPort == actualPort && !Ports.isOpen(new HostPort(node.host(), plannedPort));
+      return plannedPort != 0
+          && plannedPort == actualPort
+          && !Ports.isOpen(new HostPort(node.host(), plannedPort));
     }
 
     private boolean isUnjoined(NodePlan node) {
@@ -661,7 +666,8 @@ public final class UpCommand implements Callable<Integer> {
         node.put("http", r.node.httpEndpoint().toString());
         NodeStatus status = statusOf(r.node);
         node.put("plain", status.hasPlain() ? HostPort.of(status.getPlain()).toString() : null);
-        node.put("sentinel", status.hasSentinel() ? HostPort.of(status.getSentinel()).toString() : null);
+        node.put(
+            "sentinel", status.hasSentinel() ? HostPort.of(status.getSentinel()).toString() : null);
         node.put("log", cluster.logOf(r.node).toString());
       }
       output.print(context, root);
@@ -694,7 +700,11 @@ public final class UpCommand implements Callable<Integer> {
         .out()
         .printf(
             "%nCluster ready: %d nodes, %d %s (%.1f s). Connect with: redis-cli -c -p %d%n",
-            running.size() - exited.size(), shards, shards == 1 ? "shard" : "shards", tookMillis / 1000.0, plan.port());
+            running.size() - exited.size(),
+            shards,
+            shards == 1 ? "shard" : "shards",
+            tookMillis / 1000.0,
+            plan.port());
     printPlainUrls(urls, shards);
     context.out().flush();
   }
@@ -706,7 +716,8 @@ public final class UpCommand implements Callable<Integer> {
     if (!sentinels.isEmpty()) {
       GetConfigRequest request = GetConfigRequest.newBuilder().setPattern("sentinel.names").build();
       try (AdminSession session = open(sentinels, ReadinessProbe.RPC_TIMEOUT)) {
-        masterName = session.query(s -> s.getConfig(request)).getSettings(0).getValue().split(",", -1)[0];
+        masterName =
+            session.query(s -> s.getConfig(request)).getSettings(0).getValue().split(",", -1)[0];
       }
     }
     return PlainUrls.of(lastStatus.getNodesList(), masterName);
@@ -721,10 +732,18 @@ public final class UpCommand implements Callable<Integer> {
       context.out().println("Sentinel clients: " + urls.sentinel());
     }
     if (lastStatus.getFeatureLevel() < PLAIN_CLIENTS_LEVEL) {
-      context.out().println("These ports serve no commands until you run `flotilla upgrade finalize`.");
-    } else if (lastStatus.getShardsList().stream().filter(shard -> shard.getSlotCount() > 0).count() > 1) {
-      context.out().println("With " + shards + " shards, keys used together in database 0 must share a hash slot."
-          + " Databases 1 to 15 have no such rule.");
+      context
+          .out()
+          .println("These ports serve no commands until you run `flotilla upgrade finalize`.");
+    } else if (lastStatus.getShardsList().stream().filter(shard -> shard.getSlotCount() > 0).count()
+        > 1) {
+      context
+          .out()
+          .println(
+              "With "
+                  + shards
+                  + " shards, keys used together in database 0 must share a hash slot."
+                  + " Databases 1 to 15 have no such rule.");
     }
   }
 }

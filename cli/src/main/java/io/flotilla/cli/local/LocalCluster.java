@@ -119,8 +119,8 @@ public final class LocalCluster {
                 node.path("peer").asInt(0),
                 node.path("admin").asInt(0),
                 node.path("http").asInt(0),
- node.path("plain").asInt(0),
- node.path("sentinel").asInt(0)));
+                node.path("plain").asInt(0),
+                node.path("sentinel").asInt(0)));
       }
       if (nodes.isEmpty()) {
         throw unusable("lists no nodes");
@@ -152,12 +152,16 @@ public final class LocalCluster {
                 Files.readString(configurationOf(plan.nodes().getFirst())), node, dataOf(node)));
   }
 
-  /** Adds the plan's plain and Sentinel ports to the existing configurations, then saves the plan. */
+  /**
+   * Adds the plan's plain and Sentinel ports to the existing configurations, then saves the plan.
+   */
   public void addPlainPorts(LocalClusterPlan plan) {
     save(
         plan,
         plan.nodes(),
-        node -> LocalClusterPlan.configurationWithPlainPorts(Files.readString(configurationOf(node)), node));
+        node ->
+            LocalClusterPlan.configurationWithPlainPorts(
+                Files.readString(configurationOf(node)), node));
   }
 
   private interface Configurations {

@@ -1,20 +1,20 @@
 package io.flotilla.cli.local;
 
-import java.util.regex.Pattern;
-
 import io.flotilla.cli.client.HostPort;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Predicate;
+import java.util.regex.Pattern;
 
 /**
  * Layout of a local cluster: its nodes and their ports, and the shard and replica counts. Has no
  * side effects and does not inspect the host.
  *
  * <p>Node i (from 0) listens on P + i for clients, P + 100 + i for Raft, P + 200 + i for peers, P +
- * 300 + i for admin calls and P + 400 + i for HTTP; with {@code --plain} also on P + 500 + i for plain clients and P + 600 + i for Sentinel clients. With the default of 7000, all ports stay below
- * 32768, where Linux's ephemeral range starts and a port might already be taken.
+ * 300 + i for admin calls and P + 400 + i for HTTP; with {@code --plain} also on P + 500 + i for
+ * plain clients and P + 600 + i for Sentinel clients. With the default of 7000, all ports stay
+ * below 32768, where Linux's ephemeral range starts and a port might already be taken.
  */
 public record LocalClusterPlan(List<NodePlan> nodes, int shards, int replicas) {
   public static final int DEFAULT_NODES = 3;
@@ -80,7 +80,11 @@ public record LocalClusterPlan(List<NodePlan> nodes, int shards, int replicas) {
   private static void requireValidPorts(int port, int highest) {
     if (port < 1 || highest > 65_535) {
       throw new IllegalArgumentException(
-          "--port " + port + " requires ports up to " + highest + ", but ports must be between 1 and 65535");
+          "--port "
+              + port
+              + " requires ports up to "
+              + highest
+              + ", but ports must be between 1 and 65535");
     }
   }
 
@@ -95,7 +99,13 @@ public record LocalClusterPlan(List<NodePlan> nodes, int shards, int replicas) {
         nodes.stream()
             .map(node ->
                 new NodePlan(
-                    node.name(), node.host(), node.client(), node.raft(), node.peer(), node.admin(), node.http(),
+                    node.name(),
+                    node.host(),
+                    node.client(),
+                    node.raft(),
+                    node.peer(),
+                    node.admin(),
+                    node.http(),
                     node.client() + 5 * PORT_STRIDE,
                     node.client() + 6 * PORT_STRIDE))
             .toList();
@@ -103,14 +113,23 @@ public record LocalClusterPlan(List<NodePlan> nodes, int shards, int replicas) {
     return new LocalClusterPlan(all, shards, replicas);
   }
 
-  /** Appends the node's plain and Sentinel ports to a configuration, unless it sets them already. */
+  /**
+   * Appends the node's plain and Sentinel ports to a configuration, unless it sets them already.
+   */
   static String configurationWithPlainPorts(String yaml, NodePlan node) {
     StringBuilder result = new StringBuilder(yaml.endsWith("\n") ? yaml : yaml + "\n");
     node.plainPorts()
         .forEach((listener, port) -> {
-          if (!Pattern.compile("(?m)^(listen\\.|[ \\t]+|listen:.*\\b)" + listener + ":").matcher(yaml).find()) {
+          if (!Pattern.compile("(?m)^(listen\\.|[ \\t]+|listen:.*\\b)" + listener + ":")
+              .matcher(yaml)
+              .find()) {
             String address = new HostPort(node.host(), port).toString();
-            result.append("listen.").append(listener).append(": ").append(quoted(address)).append('\n');
+            result
+                .append("listen.")
+                .append(listener)
+                .append(": ")
+                .append(quoted(address))
+                .append('\n');
           }
         });
     return result.toString();

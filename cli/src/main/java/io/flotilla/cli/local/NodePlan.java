@@ -14,12 +14,19 @@ import java.util.Map;
  * @param sentinel 0 if the node has no Sentinel port
  */
 public record NodePlan(
-    String name, String host, int client, int raft, int peer, int admin, int http, int plain, int sentinel) {
+    String name,
+    String host,
+    int client,
+    int raft,
+    int peer,
+    int admin,
+    int http,
+    int plain,
+    int sentinel) {
   /** Creates a node without a plain port or a Sentinel port. */
   public NodePlan(String name, String host, int client, int raft, int peer, int admin, int http) {
     this(name, host, client, raft, peer, admin, http, 0, 0);
   }
-
 
   /** Returns the ports by listener name, in configuration order. */
   public Map<String, Integer> ports() {

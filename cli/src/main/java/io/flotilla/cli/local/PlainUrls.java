@@ -1,11 +1,10 @@
 package io.flotilla.cli.local;
 
+import io.flotilla.cli.client.HostPort;
+import io.flotilla.proto.admin.NodeStatus;
 import java.util.Comparator;
 import java.util.List;
 import java.util.stream.Collectors;
-
-import io.flotilla.cli.client.HostPort;
-import io.flotilla.proto.admin.NodeStatus;
 
 /**
  * The URLs at which plain clients and Sentinel clients reach a cluster.
@@ -29,6 +28,7 @@ public record PlainUrls(String plain, String sentinel) {
             .filter(NodeStatus::hasSentinel)
             .map(node -> HostPort.of(node.getSentinel()).toString())
             .collect(Collectors.joining(","));
-    return new PlainUrls(plain, sentinels.isEmpty() ? "" : "redis+sentinel://" + sentinels + "/" + masterName);
+    return new PlainUrls(
+        plain, sentinels.isEmpty() ? "" : "redis+sentinel://" + sentinels + "/" + masterName);
   }
 }

@@ -1,8 +1,5 @@
 package io.flotilla.cli.local;
 
-import java.util.Map;
-import java.util.function.Function;
-
 import io.flotilla.cli.client.HostPort;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -12,7 +9,9 @@ import java.net.Socket;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Function;
 
 /** Checks the state of local ports. */
 public final class Ports {
@@ -39,10 +38,12 @@ public final class Ports {
     return inUse(nodes, NodePlan::ports);
   }
 
-  private static List<String> inUse(List<NodePlan> nodes, Function<NodePlan, Map<String, Integer>> ports) {
+  private static List<String> inUse(
+      List<NodePlan> nodes, Function<NodePlan, Map<String, Integer>> ports) {
     List<String> problems = new ArrayList<>();
     for (NodePlan node : nodes) {
-      ports.apply(node)
+      ports
+          .apply(node)
           .forEach((listener, port) -> {
             if (!isFree(node.host(), port)) {
               problems.add("port " + port + " (" + listener + " of " + node.name() + ")");

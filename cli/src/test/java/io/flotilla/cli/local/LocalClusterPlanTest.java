@@ -103,7 +103,8 @@ final class LocalClusterPlanTest {
 
   @Test
   void addedNodesGetPlainPortsToo() {
-    LocalClusterPlan grown = LocalClusterPlan.of(2, 1, 0, 7000).withPlainPorts().grownTo(3, node -> false);
+    LocalClusterPlan grown =
+        LocalClusterPlan.of(2, 1, 0, 7000).withPlainPorts().grownTo(3, node -> false);
 
     assertThat(grown.nodes().getLast())
         .isEqualTo(new NodePlan("n3", "127.0.0.1", 7002, 7102, 7202, 7302, 7402, 7502, 7602));

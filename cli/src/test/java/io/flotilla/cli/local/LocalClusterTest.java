@@ -75,6 +75,8 @@ final class LocalClusterTest {
     assertThat(cluster.configurationOf(plan.nodes().getFirst()))
         .content()
         .endsWith("'cache'\nlisten.plain: '127.0.0.1:7500'\nlisten.sentinel: '127.0.0.1:7600'\n");
-    assertThat(edited).content().endsWith("listen.plain: 127.0.0.1:6380\nlisten.sentinel: '127.0.0.1:7601'\n");
+    assertThat(edited)
+        .content()
+        .endsWith("listen.plain: 127.0.0.1:6380\nlisten.sentinel: '127.0.0.1:7601'\n");
   }
 }

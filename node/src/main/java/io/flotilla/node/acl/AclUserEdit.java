@@ -35,7 +35,8 @@ final class AclUserEdit {
    * Returns the user that results from the rules. Throws a {@link CommandException} with Redis's
    * error text if a rule is invalid.
    */
-  static AclUser apply(AclUser before, List<String> args, Predicate<String> isCommand, boolean hasPlainPorts) {
+  static AclUser apply(
+      AclUser before, List<String> args, Predicate<String> isCommand, boolean hasPlainPorts) {
     if (Selector.hasSpaces(before.name())) {
       throw new CommandException("ERR Usernames can't contain spaces or null characters");
     }

@@ -1,12 +1,11 @@
 package io.flotilla.node.admin;
 
-import io.flotilla.node.metadata.NodeRecords;
-
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.consensus.ShardLog.LeaderHint;
 import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.node.metadata.ClusterViewBuilder;
 import io.flotilla.node.metadata.LeaderHints;
+import io.flotilla.node.metadata.NodeRecords;
 import io.flotilla.node.rpc.AdminException;
 import io.flotilla.node.rpc.AdminException.Kind;
 import io.flotilla.node.rpc.DisplayNames;

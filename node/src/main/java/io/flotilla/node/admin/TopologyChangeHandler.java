@@ -1,10 +1,9 @@
 package io.flotilla.node.admin;
 
-import io.flotilla.node.metadata.NodeRecords;
-
 import io.flotilla.node.config.ConfigKeys;
 import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.node.metadata.MetadataRpc;
+import io.flotilla.node.metadata.NodeRecords;
 import io.flotilla.node.migration.MoveException;
 import io.flotilla.node.migration.SlotOperations;
 import io.flotilla.node.placement.PlacementRpc;

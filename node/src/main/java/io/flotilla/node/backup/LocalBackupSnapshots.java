@@ -1,7 +1,5 @@
 package io.flotilla.node.backup;
 
-import io.flotilla.statemachine.keyspace.Databases;
-
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.raft.ScheduledSnapshot;
 import io.flotilla.node.raft.storage.PinnedSnapshot;
@@ -11,6 +9,7 @@ import io.flotilla.proto.nodes.CutPiece;
 import io.flotilla.statemachine.datatypes.HashValue;
 import io.flotilla.statemachine.datatypes.StreamValue;
 import io.flotilla.statemachine.expiry.Expirable;
+import io.flotilla.statemachine.keyspace.Databases;
 import io.flotilla.statemachine.rdb.RdbKeyWriter;
 import java.io.IOException;
 import java.time.Duration;
@@ -165,10 +164,13 @@ public final class LocalBackupSnapshots implements AutoCloseable {
                       .setReadBytes(readerRef[0].readBytes())
                       .build()));
       RdbKeyWriter writer = new RdbKeyWriter(chunks);
-      readerRef[0] = SnapshotKeyReader.of(slots, (database, key, value, expiresAtMillis) -> {
-        writer.select(database);
-        writer.key(key, value, expiresAtMillis);
-      });
+      readerRef[0] =
+          SnapshotKeyReader.of(
+              slots,
+              (database, key, value, expiresAtMillis) -> {
+                writer.select(database);
+                writer.key(key, value, expiresAtMillis);
+              });
       readerRef[0].read(snapshot);
       writer.select(Databases.FIRST); // where the next shard's keys start
       writer.flush();

@@ -1,7 +1,5 @@
 package io.flotilla.node.backup;
 
-import io.flotilla.statemachine.keyspace.Databases;
-
 import com.google.protobuf.InvalidProtocolBufferException;
 import io.flotilla.node.raft.storage.PinnedSnapshot;
 import io.flotilla.node.rdbimport.RdbImport;
@@ -13,6 +11,7 @@ import io.flotilla.statemachine.bytes.SipHash;
 import io.flotilla.statemachine.datatypes.HashValue;
 import io.flotilla.statemachine.datatypes.Value;
 import io.flotilla.statemachine.expiry.Expirable;
+import io.flotilla.statemachine.keyspace.Databases;
 import io.flotilla.statemachine.snapshot.ChunkReader;
 import java.io.FilterInputStream;
 import java.io.IOException;

@@ -1,15 +1,12 @@
 package io.flotilla.node.blocking;
 
 import io.flotilla.node.clusterwide.PeerQueries;
-
 import io.flotilla.node.session.ClientRequest;
 import io.flotilla.node.session.CommandFeature;
 import io.flotilla.node.session.CommandRegistry.Bindings;
 import io.flotilla.node.session.CommandRunner;
-import io.flotilla.node.session.NodeCommand;
 import io.flotilla.node.session.Session;
 import io.flotilla.statemachine.blocking.Waiter;
-import io.flotilla.statemachine.command.RedisErrors;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;

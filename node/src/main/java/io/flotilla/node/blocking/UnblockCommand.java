@@ -1,7 +1,9 @@
 package io.flotilla.node.blocking;
 
 import io.flotilla.node.clusterwide.PeerQueries;
+import io.flotilla.node.clusterwide.PeerQueries.Query;
 import io.flotilla.node.forwarding.ClientIds;
+import io.flotilla.node.session.NodeCommand;
 import io.flotilla.node.session.Session;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.Integers;
@@ -9,9 +11,6 @@ import io.flotilla.statemachine.command.RedisErrors;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
-
-import io.flotilla.node.clusterwide.PeerQueries.Query;
-import io.flotilla.node.session.NodeCommand;
 import java.util.concurrent.CompletionStage;
 
 /** CLIENT UNBLOCK. At the plain port it reaches the plain clients of all nodes. */

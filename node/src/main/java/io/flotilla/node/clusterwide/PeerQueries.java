@@ -1,8 +1,12 @@
 package io.flotilla.node.clusterwide;
 
+import static java.util.Objects.requireNonNull;
+
 import io.flotilla.node.peer.PeerCalls;
 import io.flotilla.node.peer.PeerMesh;
 import io.flotilla.node.routing.RouteTable;
+import io.flotilla.node.session.NodeCommand;
+import io.flotilla.node.session.NodeCommand.ReplyCallback;
 import io.flotilla.node.session.Session;
 import io.flotilla.node.session.SessionContext;
 import io.flotilla.statemachine.bytes.Ascii;
@@ -19,21 +23,17 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ConcurrentHashMap;
-import org.jspecify.annotations.Nullable;
-import static java.util.Objects.requireNonNull;
-
-import io.flotilla.node.session.NodeCommand;
-import java.util.function.BiFunction;
-
-import io.flotilla.node.session.NodeCommand.ReplyCallback;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.BiFunction;
 import java.util.function.Function;
 import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Runs a plain client's command on this node and on others, and merges their answers into one
- * reply, so that the nodes look like one server. A command at the cluster port runs only on its own node.
+ * reply, so that the nodes look like one server. A command at the cluster port runs only on its own
+ * node.
  *
  * <pre>
  *   request  := elements                           the command's arguments
@@ -180,7 +180,8 @@ public final class PeerQueries {
   }
 
   /**
-   * Runs a query on this node and, for a plain client, on the selected other nodes. Call on the session's loop.
+   * Runs a query on this node and, for a plain client, on the selected other nodes. Call on the
+   * session's loop.
    *
    * @param merge builds the reply from the nodes' answers, of which this node's is the first; runs
    *     on the session's loop

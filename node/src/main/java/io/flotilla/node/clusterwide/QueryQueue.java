@@ -1,5 +1,6 @@
 package io.flotilla.node.clusterwide;
 
+import io.flotilla.node.session.NodeCommand.ReplyCallback;
 import io.flotilla.node.session.Session;
 import io.flotilla.node.session.SessionFeature;
 import io.flotilla.statemachine.command.CommandException;
@@ -12,8 +13,6 @@ import java.util.function.Function;
 import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
-
-import io.flotilla.node.session.NodeCommand.ReplyCallback;
 
 /**
  * Runs one connection's {@link PeerQueries} sequentially; a transaction may queue several. Confined

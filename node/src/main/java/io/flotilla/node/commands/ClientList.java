@@ -1,24 +1,22 @@
 package io.flotilla.node.commands;
 
 import io.flotilla.node.clusterwide.PeerQueries;
-import java.io.ByteArrayOutputStream;
-
 import io.flotilla.node.clusterwide.PeerQueries.Query;
 import io.flotilla.node.clusterwide.PeerQueries.Request;
-import java.util.List;
-
 import io.flotilla.node.session.ClientDescription;
 import io.flotilla.node.session.ClientState;
 import io.flotilla.node.session.CommandRegistry.Bindings;
 import io.flotilla.node.session.Session;
 import io.flotilla.statemachine.bytes.Ascii;
-import io.flotilla.statemachine.command.CommandException;
 import io.flotilla.statemachine.reply.Reply;
+import java.io.ByteArrayOutputStream;
 import java.nio.charset.StandardCharsets;
+import java.util.List;
 import java.util.function.Predicate;
 
 /**
- * CLIENT LIST, CLIENT INFO and CLIENT KILL. At the cluster port they cover all clients of this node, and at the plain port the plain clients of all nodes.
+ * CLIENT LIST, CLIENT INFO and CLIENT KILL. At the cluster port they cover all clients of this
+ * node, and at the plain port the plain clients of all nodes.
  *
  * <p>Features add their own fields through {@link io.flotilla.node.session.SessionFeature#describe}
  * and their own filters through {@link Bindings#clientFilter}.
@@ -36,7 +34,8 @@ public final class ClientList {
             "client|info",
             CommandUtils.prompt(
                 (session, argv) -> verbatim(line(session, requestBytes(argv)) + "\n")))
-        .inOrder("client|list", queries.command(Query.CLIENT_LIST, (argv, answers) -> joined(answers)))
+        .inOrder(
+            "client|list", queries.command(Query.CLIENT_LIST, (argv, answers) -> joined(answers)))
         .inOrder("client|kill", queries.command(Query.CLIENT_KILL, ClientList::killed));
   }
 

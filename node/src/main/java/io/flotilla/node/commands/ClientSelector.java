@@ -1,12 +1,11 @@
 package io.flotilla.node.commands;
 
 import io.flotilla.node.clusterwide.PeerQueries;
-import io.flotilla.node.session.SessionContext;
-
 import io.flotilla.node.session.ClientDescription;
 import io.flotilla.node.session.ClientFilter;
 import io.flotilla.node.session.ClientType;
 import io.flotilla.node.session.Session;
+import io.flotilla.node.session.SessionContext;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.command.CommandException;
 import io.flotilla.statemachine.command.RedisErrors;

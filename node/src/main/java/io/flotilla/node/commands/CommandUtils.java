@@ -1,9 +1,8 @@
 package io.flotilla.node.commands;
 
-import io.flotilla.node.session.Session;
-
 import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.node.session.NodeCommand;
+import io.flotilla.node.session.Session;
 import io.flotilla.node.session.SessionContext;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.Integers;

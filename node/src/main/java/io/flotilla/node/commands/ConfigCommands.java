@@ -1,16 +1,13 @@
 package io.flotilla.node.commands;
 
-import io.flotilla.node.clusterwide.PeerQueries;
-
-import io.flotilla.node.clusterwide.PeerQueries.Query;
-import java.util.concurrent.CompletionStage;
-
 import static io.flotilla.statemachine.command.CommandFlag.ADMIN;
 import static io.flotilla.statemachine.command.CommandFlag.LOADING;
 import static io.flotilla.statemachine.command.CommandFlag.NOSCRIPT;
 import static io.flotilla.statemachine.command.CommandFlag.STALE;
 
 import io.flotilla.node.clusterwide.ClusterWideCommand;
+import io.flotilla.node.clusterwide.PeerQueries;
+import io.flotilla.node.clusterwide.PeerQueries.Query;
 import io.flotilla.node.commands.ConfigParameters.BadValue;
 import io.flotilla.node.session.CommandRegistry.Bindings;
 import io.flotilla.node.session.CommandRunner;
@@ -29,7 +26,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
-import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
 
 /**

@@ -1,9 +1,8 @@
 package io.flotilla.node.commands;
 
-import io.flotilla.node.metadata.ClusterView;
-
 import io.flotilla.node.config.LogLevel;
 import io.flotilla.node.logging.LogOutput;
+import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.node.placement.PlacementSetting;
 import io.flotilla.node.session.ClientMemoryLimit;
 import io.flotilla.node.session.ClientType;

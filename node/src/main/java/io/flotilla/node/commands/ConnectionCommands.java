@@ -211,8 +211,7 @@ final class ConnectionCommands {
             Reply.bulk("proto"), Reply.integer(protocol.version()),
             Reply.bulk("id"), Reply.integer(session.id()),
             Reply.bulk("mode"), Reply.bulk(CommandUtils.redisMode(session)),
-            Reply.bulk("role"),
-                Reply.bulk(isMaster ? "master" : "replica"),
+            Reply.bulk("role"), Reply.bulk(isMaster ? "master" : "replica"),
             Reply.bulk("modules"), Reply.EMPTY_ARRAY));
   }
 }

@@ -1,9 +1,12 @@
 package io.flotilla.node.commands;
 
 import io.flotilla.node.clusterwide.PeerQueries;
+import io.flotilla.node.commands.NodeInfo.Replica;
+import io.flotilla.statemachine.apply.DatabaseSize;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.ByteSink;
 import io.flotilla.statemachine.bytes.ByteSource;
+import io.flotilla.statemachine.ids.ShardId;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -13,10 +16,6 @@ import java.util.TreeMap;
 import java.util.function.BinaryOperator;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
-
-import io.flotilla.node.commands.NodeInfo.Replica;
-import io.flotilla.statemachine.apply.DatabaseSize;
-import io.flotilla.statemachine.ids.ShardId;
 
 /**
  * What INFO reports about the stored keys: those of one node's shards or, for plain clients, those

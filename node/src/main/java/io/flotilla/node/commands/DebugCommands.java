@@ -1,15 +1,12 @@
 package io.flotilla.node.commands;
 
-import io.flotilla.node.clusterwide.PeerQueries;
-import io.flotilla.statemachine.command.CommandException;
-
-import io.flotilla.node.clusterwide.PeerQueries.Query;
-
 import static io.flotilla.statemachine.command.CommandFlag.ADMIN;
 import static io.flotilla.statemachine.command.CommandFlag.LOADING;
 import static io.flotilla.statemachine.command.CommandFlag.NOSCRIPT;
 import static io.flotilla.statemachine.command.CommandFlag.STALE;
 
+import io.flotilla.node.clusterwide.PeerQueries;
+import io.flotilla.node.clusterwide.PeerQueries.Query;
 import io.flotilla.node.metrics.Sensitive;
 import io.flotilla.node.resp.Protocol;
 import io.flotilla.node.session.CommandRegistry.Bindings;
@@ -17,6 +14,7 @@ import io.flotilla.node.session.NodeCommand;
 import io.flotilla.node.session.Session;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.Doubles;
+import io.flotilla.statemachine.command.CommandException;
 import io.flotilla.statemachine.command.CommandSpec;
 import io.flotilla.statemachine.command.RedisErrors;
 import io.flotilla.statemachine.reply.Reply;

@@ -1,17 +1,13 @@
 package io.flotilla.node.commands;
 
-import io.flotilla.node.clusterwide.PeerQueries;
-import java.util.Collections;
-
-import io.flotilla.node.clusterwide.PeerQueries.Query;
-import java.util.concurrent.CompletionStage;
-
 import static io.flotilla.node.commands.InfoText.decimal;
 import static io.flotilla.node.commands.InfoText.field;
 import static io.flotilla.node.commands.InfoText.human;
 import static io.flotilla.statemachine.command.CommandFlag.LOADING;
 import static io.flotilla.statemachine.command.CommandFlag.STALE;
 
+import io.flotilla.node.clusterwide.PeerQueries;
+import io.flotilla.node.clusterwide.PeerQueries.Query;
 import io.flotilla.node.metadata.ClusterView.Node;
 import io.flotilla.node.metadata.ClusterView.Shard;
 import io.flotilla.node.routing.RouteTable;
@@ -26,6 +22,7 @@ import io.flotilla.statemachine.command.AclCategory;
 import io.flotilla.statemachine.command.CommandSpec;
 import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.statemachine.reply.Reply;
+import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -33,9 +30,9 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BiConsumer;
-import java.util.function.ToLongFunction;
 
 /**
  * The INFO command. Reports the node's state with the sections and field names that Redis tools
@@ -85,8 +82,7 @@ final class InfoCommand {
   private final PeerQueries queries;
   private final ConfigParameters parameters;
   private final long startupBytes;
-  private final Map<String, BiConsumer<Report, StringBuilder>> sections =
-      new LinkedHashMap<>();
+  private final Map<String, BiConsumer<Report, StringBuilder>> sections = new LinkedHashMap<>();
 
   /** The inputs of one reply. */
   private record Report(Session session, DatasetStats dataset) {
@@ -95,7 +91,8 @@ final class InfoCommand {
     }
   }
 
-  InfoCommand(NodeInfo nodeInfo, ConfigParameters parameters, PeerQueries queries, long startupBytes) {
+  InfoCommand(
+      NodeInfo nodeInfo, ConfigParameters parameters, PeerQueries queries, long startupBytes) {
     this.queries = queries;
     this.startupBytes = startupBytes;
     this.nodeInfo = nodeInfo;
@@ -108,11 +105,16 @@ final class InfoCommand {
     sections.put("replication", this::replication);
     sections.put("cpu", InfoCommand::cpu);
     sections.put("modules", (report, out) -> {});
-    sections.put("commandstats", (report, out) -> CommandStatistics.commandStats(report.context(), out));
-    sections.put("errorstats", (report, out) -> CommandStatistics.errorStats(report.context(), out));
     sections.put(
-        "latencystats", (report, out) -> CommandStatistics.latencyStats(report.context(), parameters, out));
-    sections.put("cluster", (report, out) -> field(out, "cluster_enabled", report.session().isPlain() ? 0 : 1));
+        "commandstats", (report, out) -> CommandStatistics.commandStats(report.context(), out));
+    sections.put(
+        "errorstats", (report, out) -> CommandStatistics.errorStats(report.context(), out));
+    sections.put(
+        "latencystats",
+        (report, out) -> CommandStatistics.latencyStats(report.context(), parameters, out));
+    sections.put(
+        "cluster",
+        (report, out) -> field(out, "cluster_enabled", report.session().isPlain() ? 0 : 1));
     sections.put("keyspace", InfoCommand::keyspace);
     sections.put("raft", this::raft);
   }
@@ -340,8 +342,7 @@ final class InfoCommand {
     if (loading) {
       field(out, "loading_eta_seconds", 1);
     }
-    field(
-        out, "rdb_changes_since_last_save", report.dataset().changesSinceSnapshot());
+    field(out, "rdb_changes_since_last_save", report.dataset().changesSinceSnapshot());
     NodeInfo.Storage storage = nodeInfo.storage();
     field(out, "rdb_bgsave_in_progress", storage.writing() ? 1 : 0);
     field(out, "rdb_last_save_time", context.wallMillis() / 1000);

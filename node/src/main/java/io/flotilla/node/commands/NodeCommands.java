@@ -1,8 +1,7 @@
 package io.flotilla.node.commands;
 
-import io.flotilla.node.clusterwide.PeerQueries;
-
 import io.flotilla.node.acl.AclEnforcer;
+import io.flotilla.node.clusterwide.PeerQueries;
 import io.flotilla.node.pubsub.PubSubCommands;
 import io.flotilla.node.scripts.ScriptCommands;
 import io.flotilla.node.session.ClusterScanCommand;

@@ -1,7 +1,6 @@
 package io.flotilla.node.commands;
 
 import io.flotilla.statemachine.apply.DatabaseSize;
-
 import io.flotilla.statemachine.apply.ScriptCounts;
 import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.statemachine.ids.ShardId;

@@ -1,10 +1,10 @@
 package io.flotilla.node.commands;
 
 import io.flotilla.node.session.Session;
+import io.flotilla.statemachine.command.Scope;
 import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 
-import io.flotilla.statemachine.command.Scope;
 /** The read-only CONFIG parameters that have another value at the plain port. */
 final class PlainParameters {
   private PlainParameters() {}

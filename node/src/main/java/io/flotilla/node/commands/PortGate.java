@@ -3,10 +3,10 @@ package io.flotilla.node.commands;
 import io.flotilla.node.session.ClientRequest;
 import io.flotilla.node.session.RequestGate;
 import io.flotilla.node.session.Session;
+import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.reply.Reply;
 import org.jspecify.annotations.Nullable;
 
-import io.flotilla.statemachine.command.Command;
 /** Rejects the commands that exist at only one of the two client ports. */
 final class PortGate implements RequestGate {
   private static final Reply CLUSTER_DISABLED =

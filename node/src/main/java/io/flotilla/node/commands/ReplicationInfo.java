@@ -1,13 +1,12 @@
 package io.flotilla.node.commands;
 
-import io.flotilla.node.session.Session;
-
 import io.flotilla.node.commands.NodeInfo.Follower;
 import io.flotilla.node.commands.NodeInfo.Health;
 import io.flotilla.node.metadata.ClusterView.Endpoint;
 import io.flotilla.node.metadata.ClusterView.Node;
 import io.flotilla.node.metadata.ClusterView.Shard;
 import io.flotilla.node.routing.RouteTable;
+import io.flotilla.node.session.Session;
 import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.ArrayList;
@@ -19,7 +18,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Presents this node's current state as that of a Redis master or replica, for ROLE and INFO
- * replication. Offsets count Raft log entries, summed over a node's shards. To a plain client every node is a master without replicas.
+ * replication. Offsets count Raft log entries, summed over a node's shards. To a plain client every
+ * node is a master without replicas.
  */
 final class ReplicationInfo {
   /** A connected follower of this node. */

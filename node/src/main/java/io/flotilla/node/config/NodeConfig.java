@@ -1,7 +1,5 @@
 package io.flotilla.node.config;
 
-import java.util.Optional;
-
 import java.io.IOException;
 import java.nio.charset.CharacterCodingException;
 import java.nio.file.NoSuchFileException;
@@ -15,6 +13,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
@@ -325,7 +324,8 @@ public final class NodeConfig {
             ConfigKeys.LISTEN_HTTP)) {
       listeners.put(key, of(key));
     }
-    for (ConfigKey<List<HostPort>> key : List.of(ConfigKeys.LISTEN_PLAIN, ConfigKeys.LISTEN_SENTINEL)) {
+    for (ConfigKey<List<HostPort>> key :
+        List.of(ConfigKeys.LISTEN_PLAIN, ConfigKeys.LISTEN_SENTINEL)) {
       of(key).forEach(address -> listeners.put(key, address));
     }
     return listeners;
@@ -505,7 +505,9 @@ public final class NodeConfig {
   }
 
   private void validateOptionalEndpoint(
-      ConfigKey<List<HostPort>> listen, ConfigKey<List<HostPort>> advertise, List<String> problems) {
+      ConfigKey<List<HostPort>> listen,
+      ConfigKey<List<HostPort>> advertise,
+      List<String> problems) {
     if (!of(listen).isEmpty()) {
       validateEndpoint(listen, of(listen).getFirst(), advertise, problems);
     } else if (!of(advertise).isEmpty()) {
@@ -519,7 +521,10 @@ public final class NodeConfig {
   }
 
   private void validateEndpoint(
-      ConfigKey<?> listen, HostPort address, ConfigKey<List<HostPort>> advertise, List<String> problems) {
+      ConfigKey<?> listen,
+      HostPort address,
+      ConfigKey<List<HostPort>> advertise,
+      List<String> problems) {
     List<HostPort> configured = of(advertise);
     if (configured.isEmpty() && address.isWildcard()) {
       problems.add(

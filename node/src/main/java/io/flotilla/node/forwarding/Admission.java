@@ -5,7 +5,9 @@ import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.reply.Reply;
 import org.jspecify.annotations.Nullable;
 
-/** The leader's limits for forwarded commands, which are those for its own clients. Never blocks. */
+/**
+ * The leader's limits for forwarded commands, which are those for its own clients. Never blocks.
+ */
 public interface Admission {
   /** The error for a command that may grow the data of this shard; null if it may proceed. */
   @Nullable Reply growthRejection(Command command, GroupId shard);

@@ -1,9 +1,9 @@
 package io.flotilla.node.forwarding;
 
 import io.flotilla.node.metadata.ClusterView;
+import io.flotilla.statemachine.command.Scope;
 import io.flotilla.statemachine.log.BatchItem;
 import org.jspecify.annotations.Nullable;
-import io.flotilla.statemachine.command.Scope;
 
 /**
  * A command or transaction as it is forwarded.

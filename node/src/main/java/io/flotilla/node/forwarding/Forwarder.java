@@ -54,6 +54,7 @@ public final class Forwarder implements AutoCloseable {
 
   /** Never removed, because a new sender would use its numbers again. */
   private final Map<GroupId, Sender> senders = new HashMap<>();
+
   private final Map<Position, ReplicaCounts> counts = new ConcurrentHashMap<>();
   private boolean tracking;
   private volatile long contactNanos;
@@ -93,11 +94,10 @@ public final class Forwarder implements AutoCloseable {
    */
   public void start(NodeId self, Receiver local, BooleanSupplier repliesAreFull) {
     hints.subscribe((group, hint) -> home.execute(this::refreshSenders));
-    home.execute(
-        () -> {
-          linkUp(self, new LocalLink(self, this, local, repliesAreFull));
-          probe();
-        });
+    home.execute(() -> {
+      linkUp(self, new LocalLink(self, this, local, repliesAreFull));
+      probe();
+    });
   }
 
   /** Creates the strand of a plain connection. */

@@ -1,5 +1,7 @@
 package io.flotilla.node.forwarding;
 
+import static java.util.Objects.requireNonNull;
+
 import io.flotilla.node.peer.FrameHandler;
 import io.flotilla.node.peer.FrameKind;
 import io.flotilla.node.peer.MalformedFrameException;
@@ -11,7 +13,6 @@ import java.util.HashMap;
 import java.util.Map;
 import java.util.concurrent.Executor;
 import java.util.function.BiFunction;
-import static java.util.Objects.requireNonNull;
 
 /**
  * Connects a node's {@link Receiver} and {@link Forwarder} to the peer mesh. Origins use
@@ -55,19 +56,16 @@ public final class ForwardingLinks {
         (from, connection) -> {
           throw new MalformedFrameException("a forwarded message arrived before the link was up");
         });
-    mesh.onLinkUp(
-        node -> {
-          FrameLink link = open(requireNonNull(mesh.connection(node)));
-          link.onMessage(
-              message -> forwarder.onMessage(expect(Message.ToOrigin.class, message), link));
-          outbound.put(node, link);
-          forwarder.linkUp(node, link);
-        });
-    mesh.onLinkDown(
-        node -> {
-          requireNonNull(outbound.remove(node)).closed();
-          forwarder.linkDown(node);
-        });
+    mesh.onLinkUp(node -> {
+      FrameLink link = open(requireNonNull(mesh.connection(node)));
+      link.onMessage(message -> forwarder.onMessage(expect(Message.ToOrigin.class, message), link));
+      outbound.put(node, link);
+      forwarder.linkUp(node, link);
+    });
+    mesh.onLinkDown(node -> {
+      requireNonNull(outbound.remove(node)).closed();
+      forwarder.linkDown(node);
+    });
   }
 
   private void handle(PeerMesh mesh, BiFunction<NodeId, PeerConnection, FrameLink> ifUnknown) {
@@ -86,11 +84,10 @@ public final class ForwardingLinks {
   private FrameLink open(PeerConnection connection) {
     FrameLink link = new FrameLink(connection, home, codec);
     links.put(connection, link);
-    connection.onClose(
-        () -> {
-          links.remove(connection);
-          link.closed();
-        });
+    connection.onClose(() -> {
+      links.remove(connection);
+      link.closed();
+    });
     return link;
   }
 

@@ -1,7 +1,11 @@
 package io.flotilla.node.forwarding;
 
+import static java.util.Objects.requireNonNull;
+
 import io.flotilla.node.consensus.Failure;
 import io.flotilla.node.consensus.GroupId;
+import io.flotilla.node.forwarding.ForwardedRequest.Kind;
+import io.flotilla.node.forwarding.Message.Outcome;
 import io.flotilla.node.shard.hooks.ConnectionListener;
 import io.flotilla.node.shard.hooks.ConnectionLoop;
 import io.flotilla.node.shard.hooks.ReplyCapacity;
@@ -15,10 +19,6 @@ import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import java.util.function.ToIntFunction;
 import org.jspecify.annotations.Nullable;
-import static java.util.Objects.requireNonNull;
-
-import io.flotilla.node.forwarding.ForwardedRequest.Kind;
-import io.flotilla.node.forwarding.Message.Outcome;
 
 /**
  * One plain connection's ordered sequence of requests, across all shards. It groups them into runs
@@ -63,12 +63,18 @@ public final class ForwardingStrand {
       this.call = request.call();
     }
 
-    /** A withdrawn command that has not waited yet still takes available data, but is not retried for a client that has left. */
+    /**
+     * A withdrawn command that has not waited yet still takes available data, but is not retried
+     * for a client that has left.
+     */
     @Nullable Reply replyWithoutRunning() {
       if (withdrawn && timeoutReply != null) {
         return timeoutReply;
       }
-      return withdrawn && (attempted ? request.hasClientLeft() : request.replyCapacity() == ReplyCapacity.CLOSED)
+      return withdrawn
+              && (attempted
+                  ? request.hasClientLeft()
+                  : request.replyCapacity() == ReplyCapacity.CLOSED)
           ? Reply.NIL_ARRAY
           : request.replyWithoutRunning();
     }
@@ -206,7 +212,8 @@ public final class ForwardingStrand {
       unlogged |= kind == Kind.UNLOGGED_READ;
     }
     // Writes with small replies go on, because a client may send all of them before it reads.
-    if ((reads || maxCalls < MAX_RUN_CALLS) && first.request.replyCapacity() == ReplyCapacity.NONE) {
+    if ((reads || maxCalls < MAX_RUN_CALLS)
+        && first.request.replyCapacity() == ReplyCapacity.NONE) {
       awaitCapacity(first);
       return;
     }
@@ -223,11 +230,10 @@ public final class ForwardingStrand {
 
   private void awaitCapacity(Pending first) {
     scheduled = true;
-    first.request.whenCapacityAvailable(
-        () -> {
-          progressNanos = forwarder.nanoTime();
-          loop.execute(sendTask);
-        });
+    first.request.whenCapacityAvailable(() -> {
+      progressNanos = forwarder.nanoTime();
+      loop.execute(sendTask);
+    });
   }
 
   private long deadlineNanos() {

@@ -8,6 +8,7 @@ import io.flotilla.node.peer.PeerConnection;
 import io.flotilla.node.shard.hooks.ConnectionLoop;
 import io.flotilla.statemachine.bytes.ByteSink;
 import io.flotilla.statemachine.bytes.ByteSource;
+import io.flotilla.statemachine.bytes.ByteSource.CorruptException;
 import java.nio.ByteBuffer;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -19,8 +20,6 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
-
-import io.flotilla.statemachine.bytes.ByteSource.CorruptException;
 
 /**
  * A {@link Link} over a connection of the peer mesh.
@@ -139,11 +138,10 @@ final class FrameLink implements Link {
       flush();
     } else if (!flushPosted) {
       flushPosted = true;
-      home.execute(
-          () -> {
-            flushPosted = false;
-            flush();
-          });
+      home.execute(() -> {
+        flushPosted = false;
+        flush();
+      });
     }
   }
 
@@ -180,12 +178,11 @@ final class FrameLink implements Link {
 
   private void encodeFirstLarge() {
     Message message = large.element();
-    offLoop(
-        () -> {
-          ByteString encoded = encodeLarge(message);
-          long estimate = MessageCodec.estimateBytes(message);
-          return () -> sendPieces(encoded, estimate);
-        });
+    offLoop(() -> {
+      ByteString encoded = encodeLarge(message);
+      long estimate = MessageCodec.estimateBytes(message);
+      return () -> sendPieces(encoded, estimate);
+    });
   }
 
   private static ByteString encodeLarge(Message message) {
@@ -251,11 +248,10 @@ final class FrameLink implements Link {
     message.put(body);
     incoming = message.hasRemaining() ? message : null;
     if (incoming == null) {
-      offLoop(
-          () -> {
-            Message decoded = decode(new ByteSource(message.array()));
-            return () -> handler.accept(decoded);
-          });
+      offLoop(() -> {
+        Message decoded = decode(new ByteSource(message.array()));
+        return () -> handler.accept(decoded);
+      });
     }
   }
 
@@ -278,11 +274,10 @@ final class FrameLink implements Link {
                   }
                 },
                 home::execute)
-            .exceptionally(
-                failure -> {
-                  home.execute(() -> close(failure.toString()));
-                  return null;
-                });
+            .exceptionally(failure -> {
+              home.execute(() -> close(failure.toString()));
+              return null;
+            });
   }
 
   private void close(String cause) {

@@ -1,28 +1,27 @@
 package io.flotilla.node.forwarding;
 
-import java.util.UUID;
 import io.flotilla.node.consensus.GroupId;
+import io.flotilla.node.forwarding.Message.Outcome;
 import io.flotilla.node.metadata.ClusterView;
+import io.flotilla.node.shard.hooks.ClientTrackingListener.KeyUse;
+import io.flotilla.node.shard.hooks.ClientTrackingListener.Use;
 import io.flotilla.statemachine.acl.Denial;
 import io.flotilla.statemachine.acl.Permissions;
 import io.flotilla.statemachine.blocking.Waiter;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.ByteSink;
 import io.flotilla.statemachine.bytes.ByteSource;
+import io.flotilla.statemachine.bytes.ByteSource.CorruptException;
 import io.flotilla.statemachine.bytes.HashSlot;
+import io.flotilla.statemachine.command.Scope;
 import io.flotilla.statemachine.log.EntryCodec;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.reply.ReplySize;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.UUID;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
-import io.flotilla.statemachine.command.Scope;
-
-import io.flotilla.node.forwarding.Message.Outcome;
-import io.flotilla.node.shard.hooks.ClientTrackingListener.KeyUse;
-import io.flotilla.node.shard.hooks.ClientTrackingListener.Use;
-import io.flotilla.statemachine.bytes.ByteSource.CorruptException;
 
 /**
  * Encodes and decodes {@link Message}s. Numbers are varints unless a size is given.
@@ -262,7 +261,9 @@ final class MessageCodec {
             source,
             () ->
                 new Outcome(
-                    ReplyCodec.decode(source), source.varint(), list(source, () -> denial(source))));
+                    ReplyCodec.decode(source),
+                    source.varint(),
+                    list(source, () -> denial(source))));
     return new Message.Result(group, attempt, index, outcomes, end, reason);
   }
 

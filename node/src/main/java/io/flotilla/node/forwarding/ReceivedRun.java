@@ -1,6 +1,10 @@
 package io.flotilla.node.forwarding;
 
+import static java.util.Objects.requireNonNull;
+
 import io.flotilla.node.consensus.Failure;
+import io.flotilla.node.forwarding.Message.End;
+import io.flotilla.node.forwarding.Message.Outcome;
 import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.node.shard.Request;
 import io.flotilla.node.shard.ShardReplica;
@@ -11,6 +15,7 @@ import io.flotilla.statemachine.acl.Denial;
 import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.command.CommandFlag;
 import io.flotilla.statemachine.command.RedisErrors;
+import io.flotilla.statemachine.command.Scope;
 import io.flotilla.statemachine.commands.keys.ScanCommand;
 import io.flotilla.statemachine.log.BatchItem;
 import io.flotilla.statemachine.reply.Reply;
@@ -19,11 +24,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
-import io.flotilla.statemachine.command.Scope;
-import static java.util.Objects.requireNonNull;
-
-import io.flotilla.node.forwarding.Message.End;
-import io.flotilla.node.forwarding.Message.Outcome;
 
 /**
  * One attempt of a run at the leader. It submits each command as an ordinary request to a strand of
@@ -89,7 +89,9 @@ final class ReceivedRun implements ConnectionListener {
     Message.Numbers numbers = execute.numbers();
     for (Call call : execute.calls()) {
       Command command =
-          call.item() instanceof BatchItem.Single single ? receiver.table.find(single.argv()) : null;
+          call.item() instanceof BatchItem.Single single
+              ? receiver.table.find(single.argv())
+              : null;
       Reply rejection = rejection(call.item(), command, numbers);
       boolean overLimit = command != null && isScriptOverLimit(command, rejection);
       if (rejection != null && !overLimit) {
@@ -213,8 +215,10 @@ final class ReceivedRun implements ConnectionListener {
       if (reply instanceof Reply.NoReply reason && reason != Reply.NoReply.LOST) {
         return switch (reason) {
           case SKIPPED -> result(outcomes, End.SKIPPED, "the slot is being moved");
-          case UNKNOWN_SENDER -> result(outcomes, End.UNKNOWN_SENDER, "this node is not registered");
-          case OUT_OF_ORDER, LOST -> result(outcomes, End.REJECTED, "an earlier command is missing");
+          case UNKNOWN_SENDER ->
+              result(outcomes, End.UNKNOWN_SENDER, "this node is not registered");
+          case OUT_OF_ORDER, LOST ->
+              result(outcomes, End.REJECTED, "an earlier command is missing");
         };
       }
       outcomes.add(part.outcome(reply));

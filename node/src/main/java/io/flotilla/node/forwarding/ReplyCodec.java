@@ -3,14 +3,13 @@ package io.flotilla.node.forwarding;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.ByteSink;
 import io.flotilla.statemachine.bytes.ByteSource;
+import io.flotilla.statemachine.bytes.ByteSource.CorruptException;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Objects;
 import java.util.function.Consumer;
-
-import io.flotilla.statemachine.bytes.ByteSource.CorruptException;
 
 /**
  * Encodes a {@link Reply} for the link to its origin, which chooses the client's protocol.

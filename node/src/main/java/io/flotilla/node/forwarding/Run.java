@@ -2,11 +2,10 @@ package io.flotilla.node.forwarding;
 
 import io.flotilla.node.consensus.Failure;
 import io.flotilla.node.consensus.GroupId;
+import io.flotilla.node.forwarding.Message.Outcome;
 import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
-
-import io.flotilla.node.forwarding.Message.Outcome;
 
 /**
  * A connection's consecutive commands for one shard, at their origin.

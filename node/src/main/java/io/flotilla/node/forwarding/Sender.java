@@ -1,8 +1,8 @@
 package io.flotilla.node.forwarding;
 
-import java.util.SequencedSet;
 import io.flotilla.node.consensus.Failure;
 import io.flotilla.node.consensus.GroupId;
+import io.flotilla.node.forwarding.Message.End;
 import io.flotilla.node.peer.MalformedFrameException;
 import io.flotilla.statemachine.apply.ShardStateMachine;
 import java.util.ArrayDeque;
@@ -12,10 +12,9 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.SequencedSet;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
-
-import io.flotilla.node.forwarding.Message.End;
 
 /**
  * Sends an origin's runs to the leader of one shard, and sends them again until their outcome is
@@ -30,8 +29,8 @@ import io.flotilla.node.forwarding.Message.End;
  *
  * <p>A logged run keeps its numbers in every attempt. The <i>floor</i> is the first number of the
  * oldest run whose outcome is open. Once it has passed a run that was given up, no late copy of
- * that run can execute. A blocked run does not hold the floor back, because
- * its only command has already been applied.
+ * that run can execute. A blocked run does not hold the floor back, because its only command has
+ * already been applied.
  *
  * <p>A sent run has no deadline here: a link either delivers or closes, and a leader responds
  * within its own deadlines.

@@ -1,11 +1,11 @@
 package io.flotilla.node.forwarding;
 
-import java.util.concurrent.CopyOnWriteArraySet;
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.shard.hooks.ClientTrackingListener;
 import io.flotilla.node.shard.hooks.ConnectionLoop;
 import java.util.List;
 import java.util.Set;
+import java.util.concurrent.CopyOnWriteArraySet;
 
 /**
  * Passes the shards' key accesses to the client-side caches of this node's cluster clients, and

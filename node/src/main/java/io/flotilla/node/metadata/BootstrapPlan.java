@@ -76,8 +76,10 @@ public final class BootstrapPlan {
             .setHashKey0(random.nextLong())
             .setHashKey1(random.nextLong())
             .setFeatureLevel(nodes.stream().mapToInt(Node::getFeatureLevel).min().orElseThrow());
-    nodes.forEach(
-        node -> cluster.addNodes(NodeRecords.atLevel(node, cluster.getFeatureLevel()).toBuilder().setMetadataVoter(voters.contains(node.getId()))));
+    nodes.forEach(node ->
+        cluster.addNodes(
+            NodeRecords.atLevel(node, cluster.getFeatureLevel()).toBuilder()
+                .setMetadataVoter(voters.contains(node.getId()))));
     for (int s = 0; s < shardCount; s++) {
       cluster.addShards(newShard(s, spread(ring, s, replicaCount), random));
       int first = (int) ((long) MetadataLimits.SLOTS * s / shardCount);

@@ -1,10 +1,9 @@
 package io.flotilla.node.metadata;
 
-import io.flotilla.statemachine.metadata.PlainSplit;
-
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.statemachine.ids.ShardId;
+import io.flotilla.statemachine.metadata.PlainSplit;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collections;
@@ -230,7 +229,15 @@ public final class ClusterView {
       @Nullable Endpoint sentinel) {
     /** Creates a node without a plain port or a Sentinel port. */
     public Node(
-        NodeId id, String name, Endpoint client, Endpoint raft, Endpoint peer, Endpoint admin, Endpoint http, int featureLevel, boolean metadataVoter) {
+        NodeId id,
+        String name,
+        Endpoint client,
+        Endpoint raft,
+        Endpoint peer,
+        Endpoint admin,
+        Endpoint http,
+        int featureLevel,
+        boolean metadataVoter) {
       this(id, name, client, raft, peer, admin, http, featureLevel, metadataVoter, null, null);
     }
   }

@@ -39,7 +39,8 @@ public final class ClusterViewBuilder {
             .version(state.getVersion())
             .epoch(state.getEpoch())
             .featureLevel(state.getFeatureLevel())
-            .namedMaster(nodeId(state.getNamedMaster().getNode()), state.getNamedMaster().getEpoch())
+            .namedMaster(
+                nodeId(state.getNamedMaster().getNode()), state.getNamedMaster().getEpoch())
             .settings(
                 new ClusterView.Settings(
                     state.getSettingsVersion(), Collections.unmodifiableSortedMap(settings)));

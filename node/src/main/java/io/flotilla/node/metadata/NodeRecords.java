@@ -1,8 +1,7 @@
 package io.flotilla.node.metadata;
 
-import io.flotilla.statemachine.command.FeatureLevel;
-
 import io.flotilla.proto.metadata.Node;
+import io.flotilla.statemachine.command.FeatureLevel;
 
 /** Adapts a node's description of itself to what the metadata may contain. */
 public final class NodeRecords {

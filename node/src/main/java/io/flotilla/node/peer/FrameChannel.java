@@ -1,7 +1,5 @@
 package io.flotilla.node.peer;
 
-import java.util.ArrayList;
-
 import io.flotilla.node.tls.HandshakeFailures;
 import io.flotilla.node.tls.HandshakeTimeout;
 import io.netty.buffer.ByteBuf;
@@ -12,6 +10,7 @@ import io.netty.handler.ssl.SslHandler;
 import io.netty.handler.ssl.SslHandshakeCompletionEvent;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.TimeUnit;
@@ -35,7 +34,8 @@ import org.slf4j.LoggerFactory;
  *
  * <p>Threads: the mesh's event loop only.
  */
-abstract class FrameChannel extends ByteToMessageDecoder implements FrameHandler.Responder, PeerConnection {
+abstract class FrameChannel extends ByteToMessageDecoder
+    implements FrameHandler.Responder, PeerConnection {
   private static final Logger log = LoggerFactory.getLogger(FrameChannel.class);
 
   private static final int HEADER_BYTES = Integer.BYTES + 1;
@@ -118,14 +118,13 @@ abstract class FrameChannel extends ByteToMessageDecoder implements FrameHandler
     if (to != null) {
       var unused =
           to.write(frame(to, kind, bytes, body))
-              .addListener(
-                  write -> {
-                    if (write.isSuccess()) {
-                      onWritten.run();
-                    } else {
-                      closeChannel();
-                    }
-                  });
+              .addListener(write -> {
+                if (write.isSuccess()) {
+                  onWritten.run();
+                } else {
+                  closeChannel();
+                }
+              });
       unflushedBytes += HEADER_BYTES + bytes;
       flush();
     }

@@ -1,7 +1,5 @@
 package io.flotilla.node.placement;
 
-import io.flotilla.statemachine.metadata.PlainSplit;
-
 import io.flotilla.node.metadata.BootstrapPlan;
 import io.flotilla.node.migration.MoveException;
 import io.flotilla.proto.admin.Measure;
@@ -12,6 +10,7 @@ import io.flotilla.proto.metadata.Reshaping;
 import io.flotilla.proto.metadata.Shard;
 import io.flotilla.proto.nodes.SurveyResponse;
 import io.flotilla.statemachine.metadata.MetadataLimits;
+import io.flotilla.statemachine.metadata.PlainSplit;
 import java.util.Collection;
 import java.util.Comparator;
 import java.util.List;
@@ -42,7 +41,8 @@ public final class TopologyPlanner {
   }
 
   /**
-   * Plans adding nodes. They get their share of replicas, and one new shard each if there was a shard for every existing node, unless plain clients keep the cluster on one shard.
+   * Plans adding nodes. They get their share of replicas, and one new shard each if there was a
+   * shard for every existing node, unless plain clients keep the cluster on one shard.
    */
   public Reshaping addNodes(List<Node> nodes, boolean empty) {
     for (Node node : nodes) {
@@ -53,7 +53,8 @@ public final class TopologyPlanner {
     if (!empty) {
       requireAllReachable(", or add with --empty");
       int shards =
-          state.getShardsCount() >= layout.nodes().size() - nodes.size() && !PlainSplit.requiresOneShard(state, layout.nodes())
+          state.getShardsCount() >= layout.nodes().size() - nodes.size()
+                  && !PlainSplit.requiresOneShard(state, layout.nodes())
               ? layout.nodes().size()
               : 0;
       List<Integer> added =

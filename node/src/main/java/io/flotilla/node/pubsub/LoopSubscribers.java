@@ -1,7 +1,5 @@
 package io.flotilla.node.pubsub;
 
-import java.util.function.Predicate;
-
 import io.flotilla.node.routing.Route;
 import io.flotilla.node.routing.RouteTable;
 import io.flotilla.node.routing.Router;
@@ -19,6 +17,7 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Predicate;
 
 /**
  * The subscribers whose connections belong to one event loop.
@@ -116,9 +115,17 @@ final class LoopSubscribers {
 
   private int deliver(Message message) {
     Reply channel = message.channelName();
-    int recipients = push(new Subject(message.topic(), message.channel()), message.audience(), message.toPush(channel));
+    int recipients =
+        push(
+            new Subject(message.topic(), message.channel()),
+            message.audience(),
+            message.toPush(channel));
     for (String pattern : message.patterns()) {
-      recipients += push(new Subject(Topic.PATTERN, pattern), message.audience(), message.toPush(channel, pattern));
+      recipients +=
+          push(
+              new Subject(Topic.PATTERN, pattern),
+              message.audience(),
+              message.toPush(channel, pattern));
     }
     return recipients;
   }
@@ -164,8 +171,8 @@ final class LoopSubscribers {
   // ------------------------------------------------------------------ shard channels
 
   /**
-   * Starts watching the routes, to unsubscribe cluster clients from a shard channel when this node stops
-   * leading its shard.
+   * Starts watching the routes, to unsubscribe cluster clients from a shard channel when this node
+   * stops leading its shard.
    */
   void watchRoutes(Router router) {
     if (!watchingRoutes) {

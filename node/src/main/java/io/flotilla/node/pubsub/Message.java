@@ -14,7 +14,8 @@ import java.util.List;
  * @param audience which of the subscribers receive it
  */
 @SuppressWarnings("ArrayRecordComponent") // never compared
-record Message(Topic topic, String channel, byte[] payload, List<String> patterns, Audience audience) {
+record Message(
+    Topic topic, String channel, byte[] payload, List<String> patterns, Audience audience) {
   private static final Reply MESSAGE = Reply.bulk("message");
   private static final Reply PMESSAGE = Reply.bulk("pmessage");
   private static final Reply SMESSAGE = Reply.bulk("smessage");

@@ -1,8 +1,7 @@
 package io.flotilla.node.pubsub;
 
-import java.util.function.BooleanSupplier;
-
 import io.flotilla.node.pubsub.PubSubPeerFrames.Relayed;
+import java.util.function.BooleanSupplier;
 
 /**
  * Sends keyspace notifications and the messages of shard channels to the other nodes, because plain

@@ -1,26 +1,21 @@
 package io.flotilla.node.pubsub;
 
-import io.flotilla.node.clusterwide.PeerQueries;
-
 import static io.flotilla.statemachine.command.CommandFlag.FAST;
 import static io.flotilla.statemachine.command.CommandFlag.LOADING;
 import static io.flotilla.statemachine.command.CommandFlag.NOSCRIPT;
 import static io.flotilla.statemachine.command.CommandFlag.PUBSUB;
 import static io.flotilla.statemachine.command.CommandFlag.STALE;
 
+import io.flotilla.node.clusterwide.PeerQueries;
 import io.flotilla.node.session.CommandFeature;
 import io.flotilla.node.session.CommandRegistry.Bindings;
-import io.flotilla.node.session.GlobMatchBudget;
 import io.flotilla.node.session.NodeCommand;
 import io.flotilla.node.session.Session;
-import io.flotilla.statemachine.bytes.Ascii;
-import io.flotilla.statemachine.bytes.Glob;
 import io.flotilla.statemachine.command.CommandGroup;
 import io.flotilla.statemachine.command.CommandSpec;
 import io.flotilla.statemachine.command.KeySpec;
 import io.flotilla.statemachine.command.KeySpec.KeyFlag;
 import io.flotilla.statemachine.reply.Reply;
-import java.util.ArrayList;
 import java.util.List;
 
 /** The Pub/Sub command specs and their bindings to the {@link PubSubBroker}. */
@@ -106,7 +101,8 @@ public final class PubSubCommands implements CommandFeature {
   private final PeerQueries queries;
 
   /** Creates the feature from this node's broker and its connection to the other nodes. */
-  public PubSubCommands(PubSubBroker broker, PubSubPeers peers, PlainRelay relay, PeerQueries queries) {
+  public PubSubCommands(
+      PubSubBroker broker, PubSubPeers peers, PlainRelay relay, PeerQueries queries) {
     this.relay = relay;
     this.queries = queries;
     this.broker = broker;

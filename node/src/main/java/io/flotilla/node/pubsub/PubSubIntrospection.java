@@ -1,7 +1,11 @@
 package io.flotilla.node.pubsub;
 
 import io.flotilla.node.clusterwide.PeerQueries;
+import io.flotilla.node.clusterwide.PeerQueries.Query;
+import io.flotilla.node.session.CommandRegistry.Bindings;
 import io.flotilla.node.session.GlobMatchBudget;
+import io.flotilla.node.session.NodeCommand;
+import io.flotilla.node.session.NodeCommand.ReplyCallback;
 import io.flotilla.node.session.Session;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.Glob;
@@ -12,11 +16,6 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.stream.Stream;
-
-import io.flotilla.node.clusterwide.PeerQueries.Query;
-import io.flotilla.node.session.CommandRegistry.Bindings;
-import io.flotilla.node.session.NodeCommand;
-import io.flotilla.node.session.NodeCommand.ReplyCallback;
 
 /**
  * The PUBSUB subcommands. They cover this node's subscribers at the cluster port, and those of all

@@ -66,7 +66,8 @@ public final class ShardMessages implements PubSubListener {
     // As in Redis, a key with a newline is left out, because its channels would be ambiguous.
     if (config.has(SubkeyChannel.BY_FIELD) && name.indexOf('\n') < 0) {
       for (byte[] field : fields) {
-        publishEvent(database, "subkeyspaceitem", name + "\n" + Ascii.text(field), Ascii.bytes(event));
+        publishEvent(
+            database, "subkeyspaceitem", name + "\n" + Ascii.text(field), Ascii.bytes(event));
       }
     }
     if (config.has(SubkeyChannel.BY_EVENT_AND_KEY)) {

@@ -10,7 +10,8 @@ import io.flotilla.statemachine.reply.Reply;
 import org.jspecify.annotations.Nullable;
 
 /**
- * SPUBLISH. The cluster clients of a shard channel are all connected to the shard's leader, so other nodes are involved only for plain clients.
+ * SPUBLISH. The cluster clients of a shard channel are all connected to the shard's leader, so
+ * other nodes are involved only for plain clients.
  */
 final class ShardPublishCommand implements CommandRunner {
   private final PubSubBroker broker;

@@ -1,7 +1,5 @@
 package io.flotilla.node.rdbimport;
 
-import io.flotilla.statemachine.keyspace.Databases;
-
 import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
 import io.flotilla.proto.nodes.LoadCommand;
@@ -11,6 +9,7 @@ import io.flotilla.proto.nodes.LoadResponse;
 import io.flotilla.proto.nodes.LoadVerdict;
 import io.flotilla.proto.nodes.LoadWork;
 import io.flotilla.statemachine.bytes.Ascii;
+import io.flotilla.statemachine.keyspace.Databases;
 import java.util.List;
 
 /** Builds import work items for a leader, and responses that give all items the same outcome. */

@@ -1,16 +1,14 @@
 package io.flotilla.node.rdbimport;
 
-import io.flotilla.statemachine.keyspace.Databases;
-
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.proto.nodes.LoadOutcome;
 import io.flotilla.proto.nodes.LoadRequest;
 import io.flotilla.proto.nodes.LoadResponse;
 import io.flotilla.proto.nodes.LoadVerdict;
-import io.flotilla.statemachine.bytes.HashSlot;
 import io.flotilla.statemachine.datatypes.Value;
 import io.flotilla.statemachine.expiry.Expirable;
+import io.flotilla.statemachine.keyspace.Databases;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -150,7 +148,8 @@ final class KeyBatchLoader {
       GroupId group, List<Item> items, ImportCounters counters, StallDetector stall) {
     LoadRequest.Builder request = LoadRequest.newBuilder().setGroupId(group.toString());
     for (Item item : items) {
-      request.addWork(ImportBatch.inDatabase(item.database, ImportBatch.of(List.<byte[][]>of(restore(item)))));
+      request.addWork(
+          ImportBatch.inDatabase(item.database, ImportBatch.of(List.<byte[][]>of(restore(item)))));
     }
     LoadResponse response = leaders.load(group, request.build());
     List<Item> undone = new ArrayList<>();
@@ -192,7 +191,8 @@ final class KeyBatchLoader {
   /** Compares keys that already exist and applies the conflict policy. */
   private void compare(GroupId group, List<Item> busy, ImportCounters counters, List<Item> undone) {
     LoadRequest.Builder request = LoadRequest.newBuilder().setGroupId(group.toString());
-    busy.forEach(item -> request.addWork(ImportBatch.inDatabase(item.database, ImportBatch.compare(item.key))));
+    busy.forEach(item ->
+        request.addWork(ImportBatch.inDatabase(item.database, ImportBatch.compare(item.key))));
     LoadResponse response = leaders.load(group, request.build());
     for (int i = 0; i < busy.size(); i++) {
       Item item = busy.get(i);

@@ -1,7 +1,5 @@
 package io.flotilla.node.rdbimport;
 
-import io.flotilla.statemachine.keyspace.Databases;
-
 import static io.flotilla.proto.admin.ImportLeftOutReason.IMPORT_LEFT_OUT_REASON_UNKNOWN_HERE;
 
 import io.flotilla.node.metadata.ClusterView;
@@ -16,6 +14,7 @@ import io.flotilla.statemachine.bytes.Printable;
 import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.expiry.Expirable;
+import io.flotilla.statemachine.keyspace.Databases;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -335,7 +334,10 @@ final class LargeKeyLoader {
           .build();
     }
     LoadRequest request =
-        LoadRequest.newBuilder().setGroupId(shard.group().toString()).addWork(ImportBatch.inDatabase(database, work)).build();
+        LoadRequest.newBuilder()
+            .setGroupId(shard.group().toString())
+            .addWork(ImportBatch.inDatabase(database, work))
+            .build();
     LoadOutcome outcome = leaders.load(shard.group(), request).getOutcomes(0);
     if (outcome.getVerdict() != LoadVerdict.LOAD_VERDICT_DONE) {
       stall.reason(outcome.getError());

@@ -1,8 +1,5 @@
 package io.flotilla.node.rdbimport;
 
-import io.flotilla.statemachine.command.Scope;
-import io.flotilla.statemachine.keyspace.Databases;
-
 import com.google.protobuf.ByteString;
 import io.flotilla.node.consensus.Failure;
 import io.flotilla.node.shard.LocalShard;
@@ -20,7 +17,9 @@ import io.flotilla.statemachine.bytes.ByteSource.CorruptException;
 import io.flotilla.statemachine.bytes.SipHash;
 import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.command.CommandTable;
+import io.flotilla.statemachine.command.Scope;
 import io.flotilla.statemachine.datatypes.EncodingLimits;
+import io.flotilla.statemachine.keyspace.Databases;
 import io.flotilla.statemachine.log.BatchItem;
 import io.flotilla.statemachine.rdb.DumpPayload;
 import io.flotilla.statemachine.reply.Reply;
@@ -72,7 +71,9 @@ public final class LocalImportExecutor {
 
     @Override
     protected Scope scope() {
-      return database == Databases.FIRST ? Scope.CLUSTER : new Scope(database, Scope.Mode.PLAIN_SPLIT);
+      return database == Databases.FIRST
+          ? Scope.CLUSTER
+          : new Scope(database, Scope.Mode.PLAIN_SPLIT);
     }
 
     @Override
@@ -117,7 +118,8 @@ public final class LocalImportExecutor {
     return b.build();
   }
 
-  private static LoadOutcome outcome(LoadWork work, List<PendingRequest> requests, long deadlineNanos)
+  private static LoadOutcome outcome(
+      LoadWork work, List<PendingRequest> requests, long deadlineNanos)
       throws InterruptedException {
     Object first = await(requests.getFirst(), deadlineNanos);
     return requests.size() == 1
@@ -161,7 +163,8 @@ public final class LocalImportExecutor {
   static List<byte[][]> commands(LoadWork work) {
     List<byte[][]> commands = new ArrayList<>(work.getCommandsCount() + 1);
     if (work.getDatabase() != Databases.FIRST) {
-      commands.add(ImportBatch.command(ImportBatch.arg("SELECT"), ImportBatch.arg(work.getDatabase())));
+      commands.add(
+          ImportBatch.command(ImportBatch.arg("SELECT"), ImportBatch.arg(work.getDatabase())));
     }
     work.getCommandsList().forEach(command -> commands.add(argv(command)));
     return commands;

@@ -1,7 +1,5 @@
 package io.flotilla.node.rdbimport;
 
-import io.flotilla.statemachine.keyspace.Databases;
-
 import io.flotilla.proto.metadata.MetadataState;
 import io.flotilla.proto.metadata.Node;
 import io.flotilla.proto.metadata.Shard;
@@ -9,6 +7,7 @@ import io.flotilla.proto.nodes.SurveyResponse;
 import io.flotilla.statemachine.bytes.HashSlot;
 import io.flotilla.statemachine.datatypes.StringValue;
 import io.flotilla.statemachine.datatypes.Value;
+import io.flotilla.statemachine.keyspace.Databases;
 import io.flotilla.statemachine.metadata.SlotRanges;
 import java.util.ArrayList;
 import java.util.List;

@@ -1,8 +1,5 @@
 package io.flotilla.node.rdbimport;
 
-import io.flotilla.statemachine.keyspace.Databases;
-import java.util.function.IntFunction;
-
 import static io.flotilla.proto.admin.ImportLeftOutReason.IMPORT_LEFT_OUT_REASON_DAMAGED;
 import static io.flotilla.proto.admin.ImportLeftOutReason.IMPORT_LEFT_OUT_REASON_ELSEWHERE;
 import static io.flotilla.proto.admin.ImportLeftOutReason.IMPORT_LEFT_OUT_REASON_EMPTY;
@@ -22,6 +19,7 @@ import io.flotilla.statemachine.datatypes.StreamId;
 import io.flotilla.statemachine.datatypes.StreamValue;
 import io.flotilla.statemachine.datatypes.Value;
 import io.flotilla.statemachine.expiry.Expirable;
+import io.flotilla.statemachine.keyspace.Databases;
 import io.flotilla.statemachine.rdb.DumpPayload;
 import io.flotilla.statemachine.rdb.RdbFile;
 import io.flotilla.statemachine.rdb.UnindexedCollection;
@@ -32,6 +30,7 @@ import java.util.List;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Future;
 import java.util.function.Function;
+import java.util.function.IntFunction;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -154,7 +153,9 @@ public final class RdbImport {
     ConflictPolicy conflicts = new ConflictPolicy(begin.getExisting());
     this.view = view;
     this.smallKeys = new KeyBatchLoader(leaders, view, conflicts, executor, this::reportWait);
-    this.largeKeys = database -> new LargeKeyLoader(database, leaders, view, conflicts, wallMillis, this::reportWait);
+    this.largeKeys =
+        database ->
+            new LargeKeyLoader(database, leaders, view, conflicts, wallMillis, this::reportWait);
     this.maxCommandBytes = maxCommandBytes;
     this.maxElementBytes = maxCommandBytes;
     this.wallMillis = wallMillis;
@@ -497,7 +498,11 @@ public final class RdbImport {
   }
 
   private void importLargeKey(
-      int database, byte[] key, LargeValue value, long expiresAtMillis, RdbFile.Position endPosition) {
+      int database,
+      byte[] key,
+      LargeValue value,
+      long expiresAtMillis,
+      RdbFile.Position endPosition) {
     send(nextKeyPosition);
     awaitInFlight();
     largeKeys.apply(database).load(key, value, expiresAtMillis, window.counters, this::heartbeat);

@@ -7,7 +7,8 @@ import io.flotilla.node.metadata.ClusterView.Shard;
 public sealed interface Route {
   /**
    * Served locally: this node is the presumed leader of the slot's shard, or has a replica of it
-   * and the connection reads from replicas. A plain client's requests always have this route, because they are forwarded.
+   * and the connection reads from replicas. A plain client's requests always have this route,
+   * because they are forwarded.
    *
    * @param shard the slot's shard
    * @param leader whether it is served as the leader; otherwise as a replica, which may lag

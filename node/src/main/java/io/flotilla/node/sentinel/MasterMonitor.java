@@ -3,6 +3,8 @@ package io.flotilla.node.sentinel;
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.guards.HealthReport;
 import io.flotilla.node.guards.LeaderFitness;
+import io.flotilla.node.metadata.ClusterView;
+import io.flotilla.node.metadata.ClusterView.Node;
 import io.flotilla.proto.metadata.MetadataEntry;
 import io.flotilla.proto.metadata.NameMaster;
 import io.flotilla.statemachine.ids.NodeId;
@@ -20,17 +22,14 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-import io.flotilla.node.metadata.ClusterView;
-import io.flotilla.node.metadata.ClusterView.Node;
-
 /**
  * Watches the named master, and replaces it when it is silent, drained or stopping.
  *
- * <p>The metadata leader proposes the replacement, and so does a master that is drained or stopping.
- * Each proposal is a compare-and-set on the master's epoch. If a silent master is not replaced in
- * time, a node that is in contact with a shard's quorum names a substitute of its own until the
- * metadata names a usable master again. A node without that contact never does, because it would
- * send the clients that listen to every Sentinel to the wrong side of a partition.
+ * <p>The metadata leader proposes the replacement, and so does a master that is drained or
+ * stopping. Each proposal is a compare-and-set on the master's epoch. If a silent master is not
+ * replaced in time, a node that is in contact with a shard's quorum names a substitute of its own
+ * until the metadata names a usable master again. A node without that contact never does, because
+ * it would send the clients that listen to every Sentinel to the wrong side of a partition.
  *
  * <p>Runs on every node, so that a new metadata leader already knows how long the master has been
  * silent. It does nothing while no node has a Sentinel port. Thread-safe; never blocks.
@@ -41,7 +40,9 @@ public final class MasterMonitor {
   /** The interval at which {@link #tick} must be called. */
   public static final Duration PERIOD = Duration.ofMillis(100);
 
-  /** A tick counts for at most this long, or a pause of this node would look like others' silence. */
+  /**
+   * A tick counts for at most this long, or a pause of this node would look like others' silence.
+   */
   private static final long MAX_TICK_MILLIS = 2 * PERIOD.toMillis();
 
   /** What the monitor needs from its node. No method may block. */
@@ -108,7 +109,8 @@ public final class MasterMonitor {
 
   /** Observes the nodes, proposes a replacement if one is due, and publishes a new view. */
   public synchronized void tick(long nowNanos) {
-    long elapsedMillis = Math.min(MAX_TICK_MILLIS, TimeUnit.NANOSECONDS.toMillis(nowNanos - lastTickNanos));
+    long elapsedMillis =
+        Math.min(MAX_TICK_MILLIS, TimeUnit.NANOSECONDS.toMillis(nowNanos - lastTickNanos));
     lastTickNanos = nowNanos;
     ClusterView cluster = host.view();
     if (cluster.nodes().values().stream().allMatch(node -> node.sentinel() == null)) {
@@ -144,11 +146,17 @@ public final class MasterMonitor {
 
   private void maybeReplace(SentinelView view, @Nullable Node master) {
     Suitability suitability = master == null ? Suitability.UNAVAILABLE : suitability(view, master);
-    if (suitability.compareTo(Suitability.DRAINED) >= 0 && proposal.isDone() && view.isConnected()) {
+    if (suitability.compareTo(Suitability.DRAINED) >= 0
+        && proposal.isDone()
+        && view.isConnected()) {
       String cause =
           master == null
               ? "there is no master"
-              : master.name() + " " + (view.isDown(master) ? "is silent" : host.reportOf(master.id()).fitness().description());
+              : master.name()
+                  + " "
+                  + (view.isDown(master)
+                      ? "is silent"
+                      : host.reportOf(master.id()).fitness().description());
       successor(view, master, suitability).ifPresent(node -> propose(view, node, cause));
     }
   }
@@ -183,7 +191,10 @@ public final class MasterMonitor {
     return Failover.STARTED;
   }
 
-  /** Whether this node is the master although another could be. A stopping node waits for that to end. */
+  /**
+   * Whether this node is the master although another could be. A stopping node waits for that to
+   * end.
+   */
   public synchronized boolean awaitsSuccessor() {
     SentinelView view = current;
     Node master = view.master();
@@ -193,7 +204,9 @@ public final class MasterMonitor {
         && successor(view, master, Suitability.UNAVAILABLE).isPresent();
   }
 
-  /** Returns the best other node that is more suitable than the limit. Slot 0's leader saves a hop. */
+  /**
+   * Returns the best other node that is more suitable than the limit. Slot 0's leader saves a hop.
+   */
   private Optional<Node> successor(SentinelView view, @Nullable Node master, Suitability limit) {
     ClusterView.Shard first = view.cluster().shardOf(0);
     NodeId leader = first == null ? null : host.leaderOf(first.group());
@@ -201,7 +214,9 @@ public final class MasterMonitor {
         .filter(node -> master == null || !node.id().equals(master.id()))
         .filter(node -> node.id().equals(self) || host.lastContact(node.id()) != 0)
         .filter(node -> suitability(view, node).compareTo(limit) < 0)
-        .min(Comparator.comparing((Node node) -> suitability(view, node)).thenComparing(node -> !node.id().equals(leader)));
+        .min(
+            Comparator.comparing((Node node) -> suitability(view, node))
+                .thenComparing(node -> !node.id().equals(leader)));
   }
 
   private Suitability suitability(SentinelView view, Node node) {
@@ -217,7 +232,9 @@ public final class MasterMonitor {
 
   private void propose(SentinelView view, Node successor, String cause) {
     NameMaster.Builder change =
-        NameMaster.newBuilder().setNode(successor.id().hex()).setIfEpoch(view.cluster().namedMasterEpoch());
+        NameMaster.newBuilder()
+            .setNode(successor.id().hex())
+            .setIfEpoch(view.cluster().namedMasterEpoch());
     proposal =
         host.propose(MetadataEntry.newBuilder().setNameMaster(change).build())
             .whenComplete((result, failure) ->

@@ -1,5 +1,8 @@
 package io.flotilla.node.sentinel;
 
+import io.flotilla.node.metadata.ClusterView.Endpoint;
+import io.flotilla.node.metadata.ClusterView.Node;
+import io.flotilla.node.resp.Connection;
 import io.flotilla.node.resp.ConnectionHandler;
 import io.flotilla.node.resp.RequestLimits;
 import io.flotilla.node.resp.RespServer;
@@ -11,10 +14,6 @@ import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
-
-import io.flotilla.node.metadata.ClusterView.Endpoint;
-import io.flotilla.node.metadata.ClusterView.Node;
-import io.flotilla.node.resp.Connection;
 
 /**
  * One node's Sentinel: its clients, and the announcements of a new master to them. Its channels are
@@ -60,7 +59,12 @@ public final class Sentinel implements RespServer.Sessions {
   @Override
   public ConnectionHandler open(Connection connection) {
     SentinelSession session =
-        new SentinelSession(connection, lastClientId.incrementAndGet(), settings.password(), commands, sessions::remove);
+        new SentinelSession(
+            connection,
+            lastClientId.incrementAndGet(),
+            settings.password(),
+            commands,
+            sessions::remove);
     if (!admit(session)) {
       session.closeWith(Reply.error("ERR max number of clients reached"));
     }
@@ -81,7 +85,8 @@ public final class Sentinel implements RespServer.Sessions {
     announced = next;
     log.info("Sentinel names a new master: node={} address={}", master.name(), next);
     if (previous != null) {
-      String addresses = " " + previous.host() + " " + previous.port() + " " + next.host() + " " + next.port();
+      String addresses =
+          " " + previous.host() + " " + previous.port() + " " + next.host() + " " + next.port();
       List<String> messages = settings.names().stream().map(name -> name + addresses).toList();
       sessions.forEach(session -> session.publish(SWITCH_MASTER, messages));
     }

@@ -1,5 +1,12 @@
 package io.flotilla.node.sentinel;
 
+import static io.flotilla.node.sentinel.SentinelReplies.help;
+import static io.flotilla.node.sentinel.SentinelReplies.lowerCase;
+import static io.flotilla.node.sentinel.SentinelReplies.wrongArity;
+
+import io.flotilla.node.metadata.ClusterView.Endpoint;
+import io.flotilla.node.metadata.ClusterView.Node;
+import io.flotilla.node.resp.Protocol;
 import io.flotilla.node.session.ErrorReplies;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.command.RedisVersion;
@@ -15,19 +22,12 @@ import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
-import static io.flotilla.node.sentinel.SentinelReplies.help;
-import static io.flotilla.node.sentinel.SentinelReplies.lowerCase;
-import static io.flotilla.node.sentinel.SentinelReplies.wrongArity;
-
-import io.flotilla.node.metadata.ClusterView.Endpoint;
-import io.flotilla.node.metadata.ClusterView.Node;
-import io.flotilla.node.resp.Protocol;
-
 /** The Sentinel port's commands that do not depend on the connection. Thread-safe. */
 final class SentinelCommands {
   private static final Reply NO_SUCH_MASTER = Reply.error("ERR No such master with that name");
   private static final Reply NEEDS_UPGRADE =
-      Reply.error("ERR the Sentinel port needs feature level 3; upgrade all nodes, then run 'flotilla upgrade finalize'");
+      Reply.error(
+          "ERR the Sentinel port needs feature level 3; upgrade all nodes, then run 'flotilla upgrade finalize'");
   private static final Reply NOT_CONFIGURABLE =
       Reply.error(
           "ERR this Sentinel monitors only its own cluster and cannot be changed at run time; see the"
@@ -35,14 +35,22 @@ final class SentinelCommands {
   private static final Reply HELP =
       help(
           "SENTINEL",
-          "CKQUORUM <master-name>", "Checks whether enough nodes respond for the master to be replaced.",
-          "FAILOVER <master-name>", "Names another node as the master. No data or leadership moves.",
-          "GET-MASTER-ADDR-BY-NAME <master-name>", "Returns the host and the plain port of the master.",
-          "MASTER <master-name>", "Describes the master.",
-          "MASTERS", "Describes the master under each of its names.",
-          "MYID", "Returns the ID of this node.",
-          "REPLICAS <master-name>", "Returns an empty list: no node is read-only.",
-          "SENTINELS <master-name>", "Describes the other nodes that have a Sentinel port.");
+          "CKQUORUM <master-name>",
+          "Checks whether enough nodes respond for the master to be replaced.",
+          "FAILOVER <master-name>",
+          "Names another node as the master. No data or leadership moves.",
+          "GET-MASTER-ADDR-BY-NAME <master-name>",
+          "Returns the host and the plain port of the master.",
+          "MASTER <master-name>",
+          "Describes the master.",
+          "MASTERS",
+          "Describes the master under each of its names.",
+          "MYID",
+          "Returns the ID of this node.",
+          "REPLICAS <master-name>",
+          "Returns an empty list: no node is read-only.",
+          "SENTINELS <master-name>",
+          "Describes the other nodes that have a Sentinel port.");
 
   private final Sentinel.Settings settings;
   private final MasterMonitor monitor;
@@ -58,11 +66,17 @@ final class SentinelCommands {
   Reply sentinel(byte[][] argv) {
     SentinelView view = monitor.view();
     return switch (lowerCase(argv[1])) {
-      case "get-master-addr-by-name", "get-primary-addr-by-name" -> forMaster(view, argv, Reply.NIL_ARRAY, SentinelCommands::address);
+      case "get-master-addr-by-name", "get-primary-addr-by-name" ->
+          forMaster(view, argv, Reply.NIL_ARRAY, SentinelCommands::address);
       case "master", "primary" ->
-          forMaster(view, argv, NO_SUCH_MASTER, master -> SentinelReplies.master(view, Ascii.text(argv[2]), master));
+          forMaster(
+              view,
+              argv,
+              NO_SUCH_MASTER,
+              master -> SentinelReplies.master(view, Ascii.text(argv[2]), master));
       case "masters", "primaries" -> argv.length == 2 ? masters(view) : wrongSubcommandArity(argv);
-      case "replicas", "slaves" -> forMaster(view, argv, NO_SUCH_MASTER, master -> Reply.EMPTY_ARRAY);
+      case "replicas", "slaves" ->
+          forMaster(view, argv, NO_SUCH_MASTER, master -> Reply.EMPTY_ARRAY);
       case "sentinels" -> forMaster(view, argv, NO_SUCH_MASTER, master -> sentinels(view));
       case "ckquorum" -> forMaster(view, argv, NO_SUCH_MASTER, master -> checkQuorum(view));
       case "failover" -> forMaster(view, argv, NO_SUCH_MASTER, master -> failOver());
@@ -74,7 +88,8 @@ final class SentinelCommands {
   }
 
   /** Runs a subcommand whose only argument is a master name. */
-  private Reply forMaster(SentinelView view, byte[][] argv, Reply ifUnknown, Function<Node, Reply> command) {
+  private Reply forMaster(
+      SentinelView view, byte[][] argv, Reply ifUnknown, Function<Node, Reply> command) {
     if (argv.length != 3) {
       return wrongSubcommandArity(argv);
     }
@@ -82,7 +97,9 @@ final class SentinelCommands {
       return NEEDS_UPGRADE;
     }
     Node master = view.master();
-    return master != null && settings.names().contains(Ascii.text(argv[2])) ? command.apply(master) : ifUnknown;
+    return master != null && settings.names().contains(Ascii.text(argv[2]))
+        ? command.apply(master)
+        : ifUnknown;
   }
 
   private static Reply wrongSubcommandArity(byte[][] argv) {
@@ -99,18 +116,25 @@ final class SentinelCommands {
     if (master == null) {
       return view.isEnabled() ? Reply.EMPTY_ARRAY : NEEDS_UPGRADE;
     }
-    return Reply.array(settings.names().stream().map(name -> SentinelReplies.master(view, name, master)).toList());
+    return Reply.array(
+        settings.names().stream().map(name -> SentinelReplies.master(view, name, master)).toList());
   }
 
   private static Reply sentinels(SentinelView view) {
-    return Reply.array(view.otherSentinels().stream().map(node -> SentinelReplies.sentinel(view, node)).toList());
+    return Reply.array(
+        view.otherSentinels().stream().map(node -> SentinelReplies.sentinel(view, node)).toList());
   }
 
   private static Reply checkQuorum(SentinelView view) {
-    String usable = (1 + view.otherSentinels().stream().filter(node -> !view.isDown(node)).count()) + " usable Sentinels. ";
+    String usable =
+        (1 + view.otherSentinels().stream().filter(node -> !view.isDown(node)).count())
+            + " usable Sentinels. ";
     return view.hearsMetadataQuorum()
         ? new Reply.Simple("OK " + usable + "Quorum and failover authorization can be reached")
-        : Reply.error("NOQUORUM " + usable + "Not enough available Sentinels to reach the majority and authorize a failover");
+        : Reply.error(
+            "NOQUORUM "
+                + usable
+                + "Not enough available Sentinels to reach the majority and authorize a failover");
   }
 
   /** As in Redis, the reply does not wait for the change. */
@@ -123,7 +147,8 @@ final class SentinelCommands {
   }
 
   Reply role() {
-    return Reply.array(Reply.bulk("sentinel"), Reply.array(settings.names().stream().map(Reply::bulk).toList()));
+    return Reply.array(
+        Reply.bulk("sentinel"), Reply.array(settings.names().stream().map(Reply::bulk).toList()));
   }
 
   /** Returns the reply to HELLO. */
@@ -139,7 +164,9 @@ final class SentinelCommands {
   }
 
   private static String version(SentinelView view) {
-    return RedisVersion.reported(view.cluster().featureLevel(), RedisVersion.pinnedBy(view.cluster().settings().values()))
+    return RedisVersion.reported(
+            view.cluster().featureLevel(),
+            RedisVersion.pinnedBy(view.cluster().settings().values()))
         .toString();
   }
 
@@ -155,14 +182,19 @@ final class SentinelCommands {
             "process_id:" + ProcessHandle.current().pid(),
             "run_id:" + view.self().hex(),
             "tcp_port:" + settings.port()));
-    sections.put("Clients", List.of("connected_clients:" + clientCount.getAsInt(), "maxclients:" + settings.maxClients()));
+    sections.put(
+        "Clients",
+        List.of(
+            "connected_clients:" + clientCount.getAsInt(), "maxclients:" + settings.maxClients()));
     sections.put("Sentinel", sentinelSection(view));
     Predicate<String> isRequested = name -> requested.stream().anyMatch(name::equalsIgnoreCase);
-    boolean all = requested.isEmpty() || Stream.of("all", "default", "everything").anyMatch(isRequested);
+    boolean all =
+        requested.isEmpty() || Stream.of("all", "default", "everything").anyMatch(isRequested);
     String text =
         sections.entrySet().stream()
             .filter(section -> all || isRequested.test(section.getKey()))
-            .map(section -> "# " + section.getKey() + "\r\n" + String.join("\r\n", section.getValue()) + "\r\n")
+            .map(section ->
+                "# " + section.getKey() + "\r\n" + String.join("\r\n", section.getValue()) + "\r\n")
             .collect(Collectors.joining("\r\n"));
     return new Reply.Verbatim("txt", Ascii.bytes(text));
   }
@@ -174,10 +206,16 @@ final class SentinelCommands {
     lines.add("sentinel_tilt:0");
     for (int i = 0; master != null && i < settings.names().size(); i++) {
       lines.add(
-          "master" + i + ":name=" + settings.names().get(i)
-              + ",status=" + (view.isDown(master) ? "sdown" : "ok")
-              + ",address=" + master.plain()
-              + ",slaves=0,sentinels=" + (view.otherSentinels().size() + 1));
+          "master"
+              + i
+              + ":name="
+              + settings.names().get(i)
+              + ",status="
+              + (view.isDown(master) ? "sdown" : "ok")
+              + ",address="
+              + master.plain()
+              + ",slaves=0,sentinels="
+              + (view.otherSentinels().size() + 1));
     }
     return lines;
   }

@@ -1,14 +1,13 @@
 package io.flotilla.node.sentinel;
 
+import io.flotilla.node.metadata.ClusterView.Endpoint;
+import io.flotilla.node.metadata.ClusterView.Node;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.Objects;
-
-import io.flotilla.node.metadata.ClusterView.Endpoint;
-import io.flotilla.node.metadata.ClusterView.Node;
 
 /**
  * Builds replies in the shapes of Redis Sentinel. Some clients require every field, so those that
@@ -35,14 +34,16 @@ final class SentinelReplies {
 
   /** Describes another Sentinel, as SENTINEL SENTINELS does. */
   static Reply sentinel(SentinelView view, Node node) {
-    return instance(view, node.id().hex(), node, Objects.requireNonNull(node.sentinel()), "sentinel")
+    return instance(
+            view, node.id().hex(), node, Objects.requireNonNull(node.sentinel()), "sentinel")
         .add("last-hello-message", view.silentMillis(node.id()))
         .add("voted-leader", "?")
         .add("voted-leader-epoch", 0)
         .reply();
   }
 
-  private static Fields instance(SentinelView view, String name, Node node, Endpoint address, String role) {
+  private static Fields instance(
+      SentinelView view, String name, Node node, Endpoint address, String role) {
     long silentMillis = view.silentMillis(node.id());
     Fields fields =
         new Fields()
@@ -80,7 +81,8 @@ final class SentinelReplies {
   /** Returns the reply to HELP, given each subcommand's syntax followed by its description. */
   static Reply help(String command, String... entries) {
     List<Reply> lines = new ArrayList<>();
-    lines.add(new Reply.Simple(command + " <subcommand> [<arg> [value] [opt] ...]. Subcommands are:"));
+    lines.add(
+        new Reply.Simple(command + " <subcommand> [<arg> [value] [opt] ...]. Subcommands are:"));
     for (int i = 0; i < entries.length; i++) {
       lines.add(new Reply.Simple((i % 2 == 0 ? "" : "    ") + entries[i]));
     }

@@ -1,6 +1,13 @@
 package io.flotilla.node.sentinel;
 
+import static io.flotilla.node.sentinel.SentinelReplies.help;
+import static io.flotilla.node.sentinel.SentinelReplies.lowerCase;
+import static io.flotilla.node.sentinel.SentinelReplies.wrongArity;
+
+import io.flotilla.node.resp.Connection;
 import io.flotilla.node.resp.ConnectionHandler;
+import io.flotilla.node.resp.Protocol;
+import io.flotilla.node.resp.ProtocolException;
 import io.flotilla.node.resp.RequestLimits;
 import io.flotilla.node.session.ErrorReplies;
 import io.flotilla.statemachine.bytes.Ascii;
@@ -15,14 +22,6 @@ import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-import static io.flotilla.node.sentinel.SentinelReplies.help;
-import static io.flotilla.node.sentinel.SentinelReplies.lowerCase;
-import static io.flotilla.node.sentinel.SentinelReplies.wrongArity;
-
-import io.flotilla.node.resp.Connection;
-import io.flotilla.node.resp.Protocol;
-import io.flotilla.node.resp.ProtocolException;
-
 /**
  * One client of the Sentinel port: its login, protocol and subscriptions, and the commands that
  * change them. Every command is answered at once. Confined to the connection's loop, except for
@@ -35,7 +34,8 @@ final class SentinelSession implements ConnectionHandler {
   /** A client that leaves replies unread for this many ticks, about 10 s, is disconnected. */
   private static final int MAX_STALLED_TICKS = 100;
 
-  private static final Reply WRONG_PASSWORD = Reply.error("WRONGPASS invalid username-password pair or user is disabled.");
+  private static final Reply WRONG_PASSWORD =
+      Reply.error("WRONGPASS invalid username-password pair or user is disabled.");
   private static final Reply BAD_NAME =
       Reply.error("ERR Client names cannot contain spaces, newlines or special characters.");
 
@@ -71,7 +71,11 @@ final class SentinelSession implements ConnectionHandler {
   private String clientName = "";
 
   SentinelSession(
-      Connection connection, long id, @Nullable String password, SentinelCommands commands, Consumer<SentinelSession> onClose) {
+      Connection connection,
+      long id,
+      @Nullable String password,
+      SentinelCommands commands,
+      Consumer<SentinelSession> onClose) {
     this.connection = connection;
     this.id = id;
     this.password = password;
@@ -110,7 +114,9 @@ final class SentinelSession implements ConnectionHandler {
     }
     if (isInSubscriberMode() && !WHILE_SUBSCRIBED.contains(name)) {
       return Reply.error(
-          "ERR Can't execute '" + name + "': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT /"
+          "ERR Can't execute '"
+              + name
+              + "': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT /"
               + " RESET are allowed in this context");
     }
     return null;
@@ -124,12 +130,15 @@ final class SentinelSession implements ConnectionHandler {
       case "hello" -> reply(hello(argv));
       case "info" -> reply(commands.info(arguments));
       case "ping" -> reply(ping(argv));
-      case "publish" -> reply(Reply.error("ERR Only HELLO messages are accepted by Sentinel instances."));
+      case "publish" ->
+          reply(Reply.error("ERR Only HELLO messages are accepted by Sentinel instances."));
       case "quit" -> closeWith(Reply.OK);
       case "role" -> reply(commands.role());
       case "sentinel" -> reply(commands.sentinel(argv));
-      case "subscribe", "psubscribe" -> subscriptions.subscribe(arguments, name.startsWith("p")).forEach(this::reply);
-      case "unsubscribe", "punsubscribe" -> subscriptions.unsubscribe(arguments, name.startsWith("p")).forEach(this::reply);
+      case "subscribe", "psubscribe" ->
+          subscriptions.subscribe(arguments, name.startsWith("p")).forEach(this::reply);
+      case "unsubscribe", "punsubscribe" ->
+          subscriptions.unsubscribe(arguments, name.startsWith("p")).forEach(this::reply);
       default -> throw new AssertionError(name + " has an arity but no implementation");
     }
   }
@@ -158,12 +167,15 @@ final class SentinelSession implements ConnectionHandler {
           "ERR AUTH <password> called without any password configured for the default user. Are you"
               + " sure your configuration is correct?");
     }
-    return logIn(argv.length == 2 ? "default" : Ascii.text(argv[1]), argv[argv.length - 1]) ? Reply.OK : WRONG_PASSWORD;
+    return logIn(argv.length == 2 ? "default" : Ascii.text(argv[1]), argv[argv.length - 1])
+        ? Reply.OK
+        : WRONG_PASSWORD;
   }
 
   private boolean logIn(String user, byte[] attempt) {
     if (!user.equals("default")
-        || (password != null && !MessageDigest.isEqual(attempt, password.getBytes(StandardCharsets.UTF_8)))) {
+        || (password != null
+            && !MessageDigest.isEqual(attempt, password.getBytes(StandardCharsets.UTF_8)))) {
       return false;
     }
     authenticated = true;
@@ -219,17 +231,22 @@ final class SentinelSession implements ConnectionHandler {
     Reply wrongArity = wrongArity("client|" + subcommand);
     return switch (subcommand) {
       case "id" -> argv.length == 2 ? Reply.integer(id) : wrongArity;
-      case "getname" -> argv.length != 2 ? wrongArity : clientName.isEmpty() ? Reply.NIL : Reply.bulk(clientName);
+      case "getname" ->
+          argv.length != 2 ? wrongArity : clientName.isEmpty() ? Reply.NIL : Reply.bulk(clientName);
       case "setname" -> argv.length == 3 ? setName(Ascii.text(argv[2])) : wrongArity;
       // Libraries send their name and version, which no command of this port shows.
       case "setinfo" -> argv.length == 4 ? Reply.OK : wrongArity;
       case "help" ->
           help(
               "CLIENT",
-              "GETNAME", "Returns the name of this connection.",
-              "ID", "Returns the ID of this connection.",
-              "SETINFO <attribute> <value>", "Accepted, but has no effect.",
-              "SETNAME <name>", "Names this connection.");
+              "GETNAME",
+              "Returns the name of this connection.",
+              "ID",
+              "Returns the ID of this connection.",
+              "SETINFO <attribute> <value>",
+              "Accepted, but has no effect.",
+              "SETNAME <name>",
+              "Names this connection.");
       default -> ErrorReplies.unknownSubcommand(argv);
     };
   }
@@ -251,7 +268,8 @@ final class SentinelSession implements ConnectionHandler {
     connection
         .loop()
         .execute(() -> {
-          messages.forEach(message -> subscriptions.deliveries(channel, message).forEach(this::reply));
+          messages.forEach(
+              message -> subscriptions.deliveries(channel, message).forEach(this::reply));
           connection.flush();
           limitOutput();
         });

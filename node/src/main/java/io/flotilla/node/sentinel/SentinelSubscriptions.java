@@ -11,7 +11,9 @@ import java.util.stream.Stream;
 
 /** The channels and patterns of one Sentinel client. Confined to its connection's loop. */
 final class SentinelSubscriptions {
-  /** Enough for all of Redis Sentinel's channels, although only one of them carries messages here. */
+  /**
+   * Enough for all of Redis Sentinel's channels, although only one of them carries messages here.
+   */
   static final int MAX_BYTES = 8 << 10;
 
   /** The approximate memory of a subscription, beyond its name. */
@@ -36,7 +38,10 @@ final class SentinelSubscriptions {
   List<Reply> subscribe(List<String> names, boolean pattern) {
     Set<String> own = pattern ? patterns : channels;
     long bytes =
-        Stream.of(channels.stream(), patterns.stream(), names.stream().filter(name -> !own.contains(name)))
+        Stream.of(
+                channels.stream(),
+                patterns.stream(),
+                names.stream().filter(name -> !own.contains(name)))
             .flatMap(each -> each)
             .mapToLong(name -> name.length() + (long) OVERHEAD_BYTES)
             .sum();
@@ -64,7 +69,8 @@ final class SentinelSubscriptions {
   }
 
   private Reply confirmation(String kind, Reply name) {
-    return new Reply.Push(List.of(Reply.bulk(kind), name, Reply.integer((long) channels.size() + patterns.size())));
+    return new Reply.Push(
+        List.of(Reply.bulk(kind), name, Reply.integer((long) channels.size() + patterns.size())));
   }
 
   /** Returns what this client receives when the message is published. */

@@ -1,13 +1,12 @@
 package io.flotilla.node.sentinel;
 
+import io.flotilla.node.metadata.ClusterView;
+import io.flotilla.node.metadata.ClusterView.Node;
 import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.ids.NodeId;
 import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
-
-import io.flotilla.node.metadata.ClusterView;
-import io.flotilla.node.metadata.ClusterView.Node;
 
 /**
  * What one node tells Sentinel clients at one moment. Immutable.
@@ -15,7 +14,8 @@ import io.flotilla.node.metadata.ClusterView.Node;
  * @param silences for how many milliseconds this node has heard nothing from each other node
  * @param master the node to name, which has a plain port; null if there is none yet
  */
-public record SentinelView(ClusterView cluster, NodeId self, Map<NodeId, Long> silences, @Nullable Node master) {
+public record SentinelView(
+    ClusterView cluster, NodeId self, Map<NodeId, Long> silences, @Nullable Node master) {
   /** A node that is silent for this long counts as down. It has then missed a ping. */
   static final long DOWN_AFTER_MILLIS = 1_000;
 
@@ -40,7 +40,9 @@ public record SentinelView(ClusterView cluster, NodeId self, Map<NodeId, Long> s
     return !hearsShardQuorum(OVERDUE_AFTER_MILLIS);
   }
 
-  /** Whether this node is in contact with a quorum now, so that a silent node is the one at fault. */
+  /**
+   * Whether this node is in contact with a quorum now, so that a silent node is the one at fault.
+   */
   boolean isConnected() {
     return hearsShardQuorum(DOWN_AFTER_MILLIS);
   }
@@ -48,15 +50,18 @@ public record SentinelView(ClusterView cluster, NodeId self, Map<NodeId, Long> s
   /** Whether this node hears enough voters of the metadata group for the master to be replaced. */
   boolean hearsMetadataQuorum() {
     return hearsMajority(
-        cluster.nodes().values().stream().filter(Node::metadataVoter).map(Node::id).toList(), DOWN_AFTER_MILLIS);
+        cluster.nodes().values().stream().filter(Node::metadataVoter).map(Node::id).toList(),
+        DOWN_AFTER_MILLIS);
   }
 
   private boolean hearsShardQuorum(long withinMillis) {
-    return cluster.shardsWithSlots().stream().anyMatch(shard -> hearsMajority(shard.replicas(), withinMillis));
+    return cluster.shardsWithSlots().stream()
+        .anyMatch(shard -> hearsMajority(shard.replicas(), withinMillis));
   }
 
   private boolean hearsMajority(List<NodeId> nodes, long withinMillis) {
-    return 2 * nodes.stream().filter(node -> silentMillis(node) < withinMillis).count() > nodes.size();
+    return 2 * nodes.stream().filter(node -> silentMillis(node) < withinMillis).count()
+        > nodes.size();
   }
 
   long silentMillis(NodeId node) {
@@ -69,7 +74,9 @@ public record SentinelView(ClusterView cluster, NodeId self, Map<NodeId, Long> s
 
   /** The other nodes that have a Sentinel port. */
   List<Node> otherSentinels() {
-    return cluster.nodes().values().stream().filter(node -> node.sentinel() != null && !node.id().equals(self)).toList();
+    return cluster.nodes().values().stream()
+        .filter(node -> node.sentinel() != null && !node.id().equals(self))
+        .toList();
   }
 
   SentinelView withMaster(@Nullable Node node) {

@@ -1,5 +1,6 @@
 /**
- * Redis Sentinel's protocol, which tells clients one node's plain port as the address of the master.
+ * Redis Sentinel's protocol, which tells clients one node's plain port as the address of the
+ * master.
  *
  * <p>Every node's plain port serves every command, so the master is only a name for the node that
  * clients should use. Clients drop their connections when it changes. It therefore does not follow

@@ -1,19 +1,11 @@
 package io.flotilla.node.server;
 
-import io.flotilla.node.pubsub.PlainRelay;
-
-import io.flotilla.node.clusterwide.PeerQueries;
-import io.flotilla.node.peer.PeerCalls;
-
-import io.flotilla.node.forwarding.Admission;
-import io.flotilla.node.forwarding.Receiver;
-import io.flotilla.node.forwarding.TrackingRelay;
-
 import io.flotilla.node.acl.AclEnforcer;
 import io.flotilla.node.acl.ClusterUsers;
 import io.flotilla.node.acl.LocalAclUsers;
 import io.flotilla.node.blocking.BlockingCommands;
 import io.flotilla.node.clusterwide.ClusterAccess;
+import io.flotilla.node.clusterwide.PeerQueries;
 import io.flotilla.node.commands.ClientList;
 import io.flotilla.node.commands.ConfigParameters;
 import io.flotilla.node.commands.NodeCommands;
@@ -26,6 +18,9 @@ import io.flotilla.node.config.ConfigKeys;
 import io.flotilla.node.config.HostPort;
 import io.flotilla.node.config.NodeConfig;
 import io.flotilla.node.consensus.GroupId;
+import io.flotilla.node.forwarding.Admission;
+import io.flotilla.node.forwarding.Receiver;
+import io.flotilla.node.forwarding.TrackingRelay;
 import io.flotilla.node.guards.DiskAdmission;
 import io.flotilla.node.guards.NodeMemory;
 import io.flotilla.node.metadata.BootstrapPlan;
@@ -35,13 +30,14 @@ import io.flotilla.node.metadata.DataDirectory;
 import io.flotilla.node.metadata.LeaderHints;
 import io.flotilla.node.migration.MigrationRpc;
 import io.flotilla.node.migration.SlotOperations;
+import io.flotilla.node.peer.PeerCalls;
 import io.flotilla.node.peer.PeerMesh;
 import io.flotilla.node.placement.PlacementSetting;
 import io.flotilla.node.pubsub.MessageReceiver;
 import io.flotilla.node.pubsub.MessageSender;
+import io.flotilla.node.pubsub.PlainRelay;
 import io.flotilla.node.pubsub.PubSubBroker;
 import io.flotilla.node.pubsub.PubSubCommands;
-import io.flotilla.node.pubsub.PubSubPeers;
 import io.flotilla.node.pubsub.ShardMessages;
 import io.flotilla.node.resp.EventLoops;
 import io.flotilla.node.resp.RequestLimits;
@@ -157,9 +153,7 @@ final class ClientServer {
     sessionContext =
         new SessionContext(
             NodeCommands.registry(
-                table,
-                nodeInfo,
-                parameters, queries, features(clusterAccess, migrationRpc)),
+                table, nodeInfo, parameters, queries, features(clusterAccess, migrationRpc)),
             new Router(views, hints, nodeInfo.self()),
             hints,
             node::replicaOf,
@@ -212,7 +206,8 @@ final class ClientServer {
         tls.clients());
   }
 
-  private ProtectedMode protect(RespServer.Sessions sessions, NodeTls tls, DataDirectory directory) {
+  private ProtectedMode protect(
+      RespServer.Sessions sessions, NodeTls tls, DataDirectory directory) {
     return new ProtectedMode(
         sessions,
         () -> !access.isOpen(sessionContext) || tls.requiresClientCertificates(),
@@ -248,10 +243,11 @@ final class ClientServer {
   }
 
   /**
-   * Forwards events of these shards to subscribers and client-side caches. No shard may be open yet.
- *
- * @return the receiver of forwarded commands for these shards
- */
+   * Forwards events of these shards to subscribers and client-side caches. No shard may be open
+   * yet.
+   *
+   * @return the receiver of forwarded commands for these shards
+   */
   Receiver listenTo(LocalShards shards) {
     TrackingRelay relay = new TrackingRelay(loops().home(), tracked);
     shards.setListeners(new ShardMessages(broker, messages, plainRelay), relay);

@@ -1,7 +1,5 @@
 package io.flotilla.node.server;
 
-import java.util.Map;
-
 import io.flotilla.node.config.ConfigException;
 import io.flotilla.node.config.ConfigKey;
 import io.flotilla.node.config.ConfigKeys;
@@ -18,6 +16,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 
 /**
  * {@code flotilla node --check}: loads the files that a configuration names, as startup does. It

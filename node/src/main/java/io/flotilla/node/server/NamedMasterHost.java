@@ -1,6 +1,7 @@
 package io.flotilla.node.server;
 
 import io.flotilla.node.consensus.GroupId;
+import io.flotilla.node.consensus.ShardLog.LeaderHint;
 import io.flotilla.node.guards.HealthReport;
 import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.node.metadata.ClusterViews;
@@ -12,10 +13,9 @@ import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
-import io.flotilla.node.consensus.ShardLog.LeaderHint;
-
 /** Gives the {@link MasterMonitor} access to a running node. */
-record NamedMasterHost(ClusterMember member, ClusterViews views, LeaderHints hints, PeerLinks peers, NodeHealth health)
+record NamedMasterHost(
+    ClusterMember member, ClusterViews views, LeaderHints hints, PeerLinks peers, NodeHealth health)
     implements MasterMonitor.Host {
   /** Short, because the reason for a proposal may soon be outdated. The monitor proposes again. */
   private static final Duration PROPOSAL_TIMEOUT = Duration.ofSeconds(2);

@@ -1,12 +1,10 @@
 package io.flotilla.node.server;
 
-import io.flotilla.node.forwarding.Forwarder;
-import io.flotilla.node.session.SessionContext;
-
 import io.flotilla.node.commands.NodeInfo;
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.consistency.ConsistencyCheckStats;
 import io.flotilla.node.consistency.DivergenceDetector;
+import io.flotilla.node.forwarding.Forwarder;
 import io.flotilla.node.guards.DiskAdmission;
 import io.flotilla.node.guards.DiskGuard;
 import io.flotilla.node.guards.MaxmemoryLimit;
@@ -20,6 +18,7 @@ import io.flotilla.node.metrics.NodeMetrics;
 import io.flotilla.node.raft.RaftCounters;
 import io.flotilla.node.replicas.ReplicaRegistry;
 import io.flotilla.node.session.BoundCommand;
+import io.flotilla.node.session.SessionContext;
 import io.flotilla.node.session.stats.SessionCounters;
 import io.flotilla.node.shard.ProposalCounters;
 import io.flotilla.node.tls.ClusterSecret;
@@ -30,6 +29,7 @@ import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
@@ -154,11 +154,11 @@ final class NodeMeters implements AutoCloseable {
     metrics.counter(
         "flotilla.forwarded.commands",
         "Commands and transactions of plain clients that were sent to a leader.",
-        () -> sessions.forwarder() instanceof Forwarder forwarder ? forwarder.forwardedCalls() : 0);
+        () -> Optional.ofNullable(sessions.forwarder()).map(Forwarder::forwardedCalls).orElse(0L));
     metrics.counter(
         "flotilla.forwarded.resends",
         "Groups of forwarded commands that were sent again because their outcome was unknown.",
-        () -> sessions.forwarder() instanceof Forwarder forwarder ? forwarder.resentRuns() : 0);
+        () -> Optional.ofNullable(sessions.forwarder()).map(Forwarder::resentRuns).orElse(0L));
   }
 
   /** Registers the metrics of commands that wait for a leader. Call once. */

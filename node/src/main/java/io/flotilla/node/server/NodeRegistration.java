@@ -1,8 +1,7 @@
 package io.flotilla.node.server;
 
-import io.flotilla.node.metadata.NodeRecords;
-
 import io.flotilla.node.metadata.MetadataClient;
+import io.flotilla.node.metadata.NodeRecords;
 import io.flotilla.proto.metadata.MetadataEntry;
 import io.flotilla.proto.metadata.MetadataState;
 import io.flotilla.proto.metadata.Node;

@@ -1,7 +1,5 @@
 package io.flotilla.node.server;
 
-import io.flotilla.node.sentinel.MasterMonitor;
-
 import io.flotilla.node.acl.LocalAclUsers;
 import io.flotilla.node.backup.LocalBackupSnapshots;
 import io.flotilla.node.guards.HeapTrimmer;
@@ -13,6 +11,7 @@ import io.flotilla.node.metadata.MetadataGroup;
 import io.flotilla.node.metadata.MetadataLeaderTasks;
 import io.flotilla.node.metadata.ShardMetadataSync;
 import io.flotilla.node.migration.SlotMovers;
+import io.flotilla.node.sentinel.MasterMonitor;
 import io.flotilla.node.session.SessionContext;
 import io.flotilla.node.tls.NodeTls;
 import io.flotilla.proto.identity.Membership;
@@ -96,7 +95,11 @@ final class PeriodicTasks {
 
   /** Starts watching the master that Sentinel clients are sent to. */
   static void startMasterMonitor(MasterMonitor monitor, ScheduledExecutorService scheduler) {
-    every(scheduler, MasterMonitor.PERIOD, "watching the named master", () -> monitor.tick(System.nanoTime()));
+    every(
+        scheduler,
+        MasterMonitor.PERIOD,
+        "watching the named master",
+        () -> monitor.tick(System.nanoTime()));
   }
 
   /** Starts checking the memory. Call once, after the node has joined a cluster. */

@@ -1,6 +1,5 @@
 package io.flotilla.node.server;
 
-import java.io.IOException;
 import io.flotilla.node.config.ConfigKeys;
 import io.flotilla.node.config.HostPort;
 import io.flotilla.node.config.NodeConfig;
@@ -17,6 +16,7 @@ import io.flotilla.node.resp.RespServer;
 import io.flotilla.node.session.Session;
 import io.flotilla.node.tls.NodeTls;
 import io.flotilla.statemachine.command.FeatureLevel;
+import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -81,7 +81,11 @@ final class PlainPort implements AutoCloseable {
    * @return the forwarder, which the caller must close
    */
   Forwarder startForwarding(
-      long incarnation, LeaderHints hints, Receiver receiver, ForwardingLinks links, PeerMesh mesh) {
+      long incarnation,
+      LeaderHints hints,
+      Receiver receiver,
+      ForwardingLinks links,
+      PeerMesh mesh) {
     Forwarder forwarder =
         new Forwarder(
             clients.loops().home(),

@@ -2,7 +2,6 @@ package io.flotilla.node.server;
 
 import io.flotilla.node.config.ConfigKey;
 import io.flotilla.node.config.ConfigKeys;
-
 import io.flotilla.node.config.HostPort;
 import io.flotilla.node.metrics.LogThrottle;
 import io.flotilla.node.resp.Connection;
@@ -82,8 +81,15 @@ final class ProtectedMode implements RespServer.Sessions {
     this(sessions, hasPassword, isOn, ConfigKeys.CLIENT_PASSWORD_FILE, DENIED);
   }
 
-  /** Wraps the sessions of a port that has its own password, and its own error for remote clients. */
-  ProtectedMode(RespServer.Sessions sessions, BooleanSupplier hasPassword, BooleanSupplier isOn, ConfigKey<String> passwordSetting, Reply.Error denial) {
+  /**
+   * Wraps the sessions of a port that has its own password, and its own error for remote clients.
+   */
+  ProtectedMode(
+      RespServer.Sessions sessions,
+      BooleanSupplier hasPassword,
+      BooleanSupplier isOn,
+      ConfigKey<String> passwordSetting,
+      Reply.Error denial) {
     this.passwordSetting = passwordSetting;
     this.denial = denial;
     this.sessions = sessions;
@@ -102,13 +108,15 @@ final class ProtectedMode implements RespServer.Sessions {
         log.warn(
             "rejected a remote client because protected mode is on and no password is set:"
                 + " client={}. Set {}",
-            connection.remote(), passwordSetting);
+            connection.remote(),
+            passwordSetting);
       } else {
         log.warn(
             "serving a remote client without a password, so anyone who can reach this port"
                 + " can run all of its commands: client={}. Set {}, or"
                 + " run `flotilla config set protected-mode yes`",
-            connection.remote(), passwordSetting);
+            connection.remote(),
+            passwordSetting);
       }
     }
     if (!rejected) {

@@ -1,12 +1,5 @@
 package io.flotilla.node.server;
 
-import io.flotilla.node.sentinel.MasterMonitor;
-import java.util.concurrent.locks.LockSupport;
-
-import io.flotilla.node.forwarding.ForwardingLinks;
-import io.flotilla.node.forwarding.Receiver;
-import java.util.List;
-
 import static io.flotilla.node.raft.transport.Causes.rootOf;
 
 import io.flotilla.node.acl.LocalAclUsers;
@@ -22,6 +15,8 @@ import io.flotilla.node.config.RaftTransport;
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.consistency.DivergenceDetector;
 import io.flotilla.node.diagnostics.NodeDiagnostics;
+import io.flotilla.node.forwarding.ForwardingLinks;
+import io.flotilla.node.forwarding.Receiver;
 import io.flotilla.node.guards.DiskAdmission;
 import io.flotilla.node.guards.DiskGuard;
 import io.flotilla.node.guards.LiveHeap;
@@ -56,6 +51,7 @@ import io.flotilla.node.replicas.ReplicaRegistry;
 import io.flotilla.node.rpc.ClusterContext;
 import io.flotilla.node.rpc.GrpcNodeClient;
 import io.flotilla.node.rpc.LocalNode;
+import io.flotilla.node.sentinel.MasterMonitor;
 import io.flotilla.node.server.PeerLinks.Dialer;
 import io.flotilla.node.shard.LocalShards;
 import io.flotilla.node.shard.ProposalSettings;
@@ -71,11 +67,13 @@ import java.net.BindException;
 import java.net.SocketException;
 import java.security.SecureRandom;
 import java.time.Duration;
+import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.concurrent.locks.LockSupport;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -513,7 +511,10 @@ public final class RunningNode implements AutoCloseable {
   /** Every node watches the named master, because any may come to lead the metadata group. */
   private void startSentinel(ClusterMember member, ScheduledExecutorService scheduler) {
     MasterMonitor monitor =
-        new MasterMonitor(directory.nodeId(), new NamedMasterHost(member, views, hints, peers, health), System.nanoTime());
+        new MasterMonitor(
+            directory.nodeId(),
+            new NamedMasterHost(member, views, hints, peers, health),
+            System.nanoTime());
     if (sentinelPort != null) {
       resources.push(sentinelPort).start(monitor);
     }
@@ -752,7 +753,10 @@ public final class RunningNode implements AutoCloseable {
   private void awaitMasterHandover() {
     MasterMonitor monitor = masterMonitor;
     long deadline = System.nanoTime() + MASTER_HANDOVER_TIMEOUT.toNanos();
-    while (monitor != null && monitor.awaitsSuccessor() && System.nanoTime() - deadline < 0 && !Thread.currentThread().isInterrupted()) {
+    while (monitor != null
+        && monitor.awaitsSuccessor()
+        && System.nanoTime() - deadline < 0
+        && !Thread.currentThread().isInterrupted()) {
       LockSupport.parkNanos(MasterMonitor.PERIOD.dividedBy(4).toNanos());
     }
   }

@@ -1,8 +1,5 @@
 package io.flotilla.node.server;
 
-
-import io.flotilla.statemachine.apply.DatabaseSize;
-
 import io.flotilla.node.commands.NodeInfo;
 import io.flotilla.node.commands.SettingsFailure;
 import io.flotilla.node.config.NodeConfig;
@@ -17,6 +14,7 @@ import io.flotilla.node.shard.ShardReplica;
 import io.flotilla.proto.admin.NodePhase;
 import io.flotilla.proto.metadata.MetadataEntry;
 import io.flotilla.proto.metadata.PutSetting;
+import io.flotilla.statemachine.apply.DatabaseSize;
 import io.flotilla.statemachine.apply.ScriptCounts;
 import io.flotilla.statemachine.apply.ShardStateMachine;
 import io.flotilla.statemachine.ids.NodeId;

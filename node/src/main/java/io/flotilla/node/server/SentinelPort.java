@@ -2,6 +2,7 @@ package io.flotilla.node.server;
 
 import io.flotilla.node.config.ConfigException;
 import io.flotilla.node.config.ConfigKeys;
+import io.flotilla.node.config.HostPort;
 import io.flotilla.node.config.NodeConfig;
 import io.flotilla.node.metrics.LogThrottle;
 import io.flotilla.node.resp.RespServer;
@@ -20,8 +21,6 @@ import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
-
-import io.flotilla.node.config.HostPort;
 
 /**
  * The listener for Sentinel clients.
@@ -46,7 +45,8 @@ final class SentinelPort implements AutoCloseable {
   private final NodeTls tls;
   private final BooleanSupplier isProtected;
   private final LogThrottle failures = new LogThrottle(Duration.ofMinutes(1));
-  private final ScheduledExecutorService checks = Executors.newSingleThreadScheduledExecutor(Thread.ofVirtual().factory());
+  private final ScheduledExecutorService checks =
+      Executors.newSingleThreadScheduledExecutor(Thread.ofVirtual().factory());
   private final ReentrantLock lock = new ReentrantLock();
 
   // Guarded by the lock.
@@ -54,7 +54,12 @@ final class SentinelPort implements AutoCloseable {
   private boolean closed;
 
   /** Reads the settings. Does not listen yet. */
-  SentinelPort(NodeConfig config, HostPort address, ClientServer clients, NodeTls tls, BooleanSupplier isProtected)
+  SentinelPort(
+      NodeConfig config,
+      HostPort address,
+      ClientServer clients,
+      NodeTls tls,
+      BooleanSupplier isProtected)
       throws ConfigException {
     this.clients = clients;
     this.tls = tls;
@@ -68,8 +73,14 @@ final class SentinelPort implements AutoCloseable {
     RespServer.Options shared = clients.options(address, tls);
     options =
         new RespServer.Options(
-            shared.address(), shared.loops(), Sentinel.REQUEST_LIMITS, shared.requestMemory(), shared.replies(),
-            settings.password() == null, shared.sockets(), shared.tls());
+            shared.address(),
+            shared.loops(),
+            Sentinel.REQUEST_LIMITS,
+            shared.requestMemory(),
+            shared.replies(),
+            settings.password() == null,
+            shared.sockets(),
+            shared.tls());
   }
 
   /** Starts following the monitor, which must not have ticked yet. */
@@ -82,7 +93,9 @@ final class SentinelPort implements AutoCloseable {
             ConfigKeys.SENTINEL_PASSWORD_FILE,
             DENIED);
     long millis = MasterMonitor.PERIOD.toMillis();
-    var unused = checks.scheduleWithFixedDelay(() -> check(monitor.view(), sessions), millis, millis, TimeUnit.MILLISECONDS);
+    var unused =
+        checks.scheduleWithFixedDelay(
+            () -> check(monitor.view(), sessions), millis, millis, TimeUnit.MILLISECONDS);
   }
 
   private void check(SentinelView view, RespServer.Sessions sessions) {
@@ -91,7 +104,9 @@ final class SentinelPort implements AutoCloseable {
       if (server == null && !closed && view.hasAnswer() && !view.isCutOff()) {
         server = RespServer.start(options, clients.loops(), sessions);
       } else if (server != null && view.isCutOff()) {
-        log.warn("closing the Sentinel port until this node reaches the quorum of a shard again: address={}", options.address());
+        log.warn(
+            "closing the Sentinel port until this node reaches the quorum of a shard again: address={}",
+            options.address());
         closeServer();
       }
     } catch (IOException e) {

@@ -161,8 +161,7 @@ public final class SettingsMapping {
     config
         .advertisedIfOn(ConfigKeys.LISTEN_SENTINEL, ConfigKeys.ADVERTISE_SENTINEL)
         .ifPresent(address -> node.setSentinel(endpoint(address)));
-    return node
-        .setId(id.hex())
+    return node.setId(id.hex())
         .setName(config.of(ConfigKeys.NODE_NAME))
         .setZone(config.of(ConfigKeys.NODE_ZONE))
         .setClient(

@@ -1,7 +1,5 @@
 package io.flotilla.node.session;
 
-import io.flotilla.statemachine.command.Meter;
-
 import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.node.routing.Route;
 import io.flotilla.node.routing.RouteTable;
@@ -10,6 +8,7 @@ import io.flotilla.node.session.RequestGate.Stage;
 import io.flotilla.node.session.SessionPauseReasons.Reason;
 import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.command.FeatureLevel;
+import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.command.RedisErrors;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.concurrent.TimeUnit;
@@ -272,7 +271,8 @@ final class CommandDispatcher {
     return true;
   }
 
-  /** A script without keys runs on any shard. A node that leads none redirects it to the leader of
+  /**
+   * A script without keys runs on any shard. A node that leads none redirects it to the leader of
    * the first slot; in a transaction the other commands determine the shard.
    */
   private boolean routesToAnyShard(ClientRequest request) {

@@ -1,11 +1,12 @@
 package io.flotilla.node.session;
 
+import static java.util.Objects.requireNonNull;
+
 import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.statemachine.bytes.HashSlot;
 import io.flotilla.statemachine.bytes.Integers;
-import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.command.Scope;
-import static java.util.Objects.requireNonNull;
+import io.flotilla.statemachine.reply.Reply;
 
 /**
  * Finds the slot whose owner runs a plain client's command.

@@ -2,11 +2,11 @@ package io.flotilla.node.session;
 
 import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.statemachine.command.RedisErrors;
+import io.flotilla.statemachine.command.Scope;
 import io.flotilla.statemachine.log.BatchItem;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
-import io.flotilla.statemachine.command.Scope;
 
 /**
  * Finds the one shard on which a plain client's transaction can run, following its SELECT commands.

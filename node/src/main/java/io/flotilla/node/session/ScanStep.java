@@ -1,7 +1,5 @@
 package io.flotilla.node.session;
 
-import java.util.function.IntPredicate;
-
 import io.flotilla.node.metadata.ClusterView.Shard;
 import io.flotilla.node.routing.Route;
 import io.flotilla.node.routing.RouteTable;
@@ -12,6 +10,7 @@ import io.flotilla.statemachine.command.CommandException;
 import io.flotilla.statemachine.commands.keys.ScanCommand;
 import io.flotilla.statemachine.commands.keys.ScanCursor;
 import io.flotilla.statemachine.reply.Reply;
+import java.util.function.IntPredicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -98,8 +97,7 @@ record ScanStep(Shard shard, boolean allHeld, boolean ofReplica, int first, int 
   /** The shard's reply, with its cursor advanced to the next slots that this node scans. */
   Reply next(RouteTable routes, Reply reply) {
     return continuedAt(
-        reply,
-        slot -> isWalked(routes, allHeld, slot) || (ofReplica && isOf(shard, routes, slot)));
+        reply, slot -> isWalked(routes, allHeld, slot) || (ofReplica && isOf(shard, routes, slot)));
   }
 
   /** The shard's reply, with its cursor advanced to the next slots of any shard. */

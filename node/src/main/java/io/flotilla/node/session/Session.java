@@ -1,10 +1,9 @@
 package io.flotilla.node.session;
 
-import io.flotilla.node.forwarding.ClientIds;
-import io.flotilla.node.forwarding.ReplicaCounts;
-import java.util.concurrent.CompletableFuture;
 import static java.util.Objects.requireNonNull;
 
+import io.flotilla.node.forwarding.ClientIds;
+import io.flotilla.node.forwarding.ReplicaCounts;
 import io.flotilla.node.resp.Connection;
 import io.flotilla.node.resp.ConnectionHandler;
 import io.flotilla.node.resp.Protocol;
@@ -16,6 +15,7 @@ import io.flotilla.node.shard.LocalShard;
 import io.flotilla.node.shard.hooks.ConnectionListener;
 import io.flotilla.statemachine.acl.Permissions;
 import io.flotilla.statemachine.reply.Reply;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import java.util.function.UnaryOperator;
@@ -77,7 +77,9 @@ public final class Session implements ConnectionHandler, ConnectionListener {
     this.context = context;
     this.connection = connection;
     this.plain = plain;
-    this.id = context.clients().nextId() + (plain ? ClientIds.baseOf(context.router().table().self()) : 0);
+    this.id =
+        context.clients().nextId()
+            + (plain ? ClientIds.baseOf(context.router().table().self()) : 0);
     this.client = new ClientState(context);
     this.flow = new ReplyFlowControl(this);
     this.replyQueue = new ReplyQueue(context, connection, client, flow);
@@ -535,12 +537,16 @@ public final class Session implements ConnectionHandler, ConnectionListener {
    * shards it wrote to or, if there are none, those that this node leads.
    */
   public int replicasPersisted() {
-    return plain ? shards.forwarded().minReplicas(ReplicaCounts::persisted) : shards.minReplicas(LocalShard::replicasPersisted);
+    return plain
+        ? shards.forwarded().minReplicas(ReplicaCounts::persisted)
+        : shards.minReplicas(LocalShard::replicasPersisted);
   }
 
   /** Like {@link #replicasPersisted}, counting only replicas that have also applied the writes. */
   public int replicasApplied() {
-    return plain ? shards.forwarded().minReplicas(ReplicaCounts::applied) : shards.minReplicas(LocalShard::replicasApplied);
+    return plain
+        ? shards.forwarded().minReplicas(ReplicaCounts::applied)
+        : shards.minReplicas(LocalShard::replicasApplied);
   }
 
   /** Asks the shards' leaders to report changed keys, because this plain client tracks keys. */
@@ -631,16 +637,15 @@ public final class Session implements ConnectionHandler, ConnectionListener {
     CompletableFuture<Boolean> done = new CompletableFuture<>();
     connection
         .loop()
-        .execute(
-            () -> {
-              drained = done;
-              if (closed) {
-                done.complete(true);
-              } else {
-                inputEnded();
-                closeAfterReply();
-              }
-            });
+        .execute(() -> {
+          drained = done;
+          if (closed) {
+            done.complete(true);
+          } else {
+            inputEnded();
+            closeAfterReply();
+          }
+        });
     return done;
   }
 

@@ -1,8 +1,6 @@
 package io.flotilla.node.session;
 
 import io.flotilla.node.forwarding.Forwarder;
-import io.flotilla.statemachine.command.FeatureLevel;
-
 import io.flotilla.node.metadata.LeaderHints;
 import io.flotilla.node.metrics.LatencyEvents;
 import io.flotilla.node.resp.Connection;
@@ -15,6 +13,7 @@ import io.flotilla.node.session.stats.RateMeter;
 import io.flotilla.node.session.stats.SessionCounters;
 import io.flotilla.node.session.stats.SlotLoad;
 import io.flotilla.node.session.stats.SlowLog;
+import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.LongSupplier;

@@ -1,19 +1,17 @@
 package io.flotilla.node.session;
 
-import io.flotilla.statemachine.reply.Reply;
-import java.util.function.Consumer;
-
 import io.flotilla.node.metadata.ClusterView;
-import io.flotilla.node.routing.Route;
-import java.util.List;
-
 import io.flotilla.node.metadata.ClusterView.Shard;
+import io.flotilla.node.routing.Route;
 import io.flotilla.node.routing.RouteTable;
 import io.flotilla.node.shard.Request.Kind;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.command.Command.Body;
 import io.flotilla.statemachine.command.CommandException;
+import io.flotilla.statemachine.reply.Reply;
+import java.util.List;
+import java.util.function.Consumer;
 
 /**
  * Runs a command without keys: sends it to the shards selected by its {@link ShardCoverage} and
@@ -111,14 +109,16 @@ final class ShardFanOut implements CommandRunner {
     return shard != null;
   }
 
-  /** If slots have moved, a shard may have replied before they arrived or after they left, and their
+  /**
+   * If slots have moved, a shard may have replied before they arrived or after they left, and their
    * keys would be missed.
    */
   static boolean haveSlotsMoved(Session session, RouteTable since) {
     return session.context().router().table().view().slotsEpoch() != since.view().slotsEpoch();
   }
 
-  private static void walk(Session session, ClientRequest request, RouteTable routes, Kind read, Consumer<Reply> done) {
+  private static void walk(
+      Session session, ClientRequest request, RouteTable routes, Kind read, Consumer<Reply> done) {
     byte[][] argv = request.arguments();
     ScanStep step;
     try {

@@ -1,16 +1,14 @@
 package io.flotilla.node.session;
 
-import io.flotilla.statemachine.command.SortPatterns;
-
-import io.flotilla.node.metadata.ClusterView;
-
 import io.flotilla.node.consensus.Failure;
+import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.node.metadata.ClusterView.Shard;
 import io.flotilla.node.shard.Request;
 import io.flotilla.node.shard.hooks.ReplyCapacity;
 import io.flotilla.statemachine.acl.Denial;
 import io.flotilla.statemachine.acl.Permissions;
 import io.flotilla.statemachine.command.Command;
+import io.flotilla.statemachine.command.SortPatterns;
 import io.flotilla.statemachine.log.BatchItem;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.reply.ReplySize;
@@ -48,7 +46,13 @@ abstract class ShardRequest extends Request {
   private boolean measured;
 
   ShardRequest(Session session, Shard shard, int slot, Kind kind, Command command, byte[][] argv) {
-    super(kind, command, argv, command.runsScript() || (session.isPlain() && SortPatterns.isSort(command)) ? session.permissions() : Permissions.ALL);
+    super(
+        kind,
+        command,
+        argv,
+        command.runsScript() || (session.isPlain() && SortPatterns.isSort(command))
+            ? session.permissions()
+            : Permissions.ALL);
     this.session = session;
     this.shard = shard;
     this.slot = slot;

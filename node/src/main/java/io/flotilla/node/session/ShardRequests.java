@@ -1,11 +1,11 @@
 package io.flotilla.node.session;
 
-import io.flotilla.node.forwarding.ForwardingStrand;
 import static java.util.Objects.requireNonNull;
 
 import io.flotilla.node.consensus.Failure;
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.consensus.ShardLog.LeaderHint;
+import io.flotilla.node.forwarding.ForwardingStrand;
 import io.flotilla.node.metadata.ClusterView.Shard;
 import io.flotilla.node.routing.Route;
 import io.flotilla.node.routing.RouteTable;
@@ -27,7 +27,8 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>A request that was submitted to the log is never resubmitted. One that definitely had no
  * effect gets a reply based on the known leader, or waits until a leader is known. See {@link
- * ParkedRequests}, and {@link ErrorReplies} for the error texts. A plain client's requests all go through one {@link ForwardingStrand} instead, which handles their failures itself.
+ * ParkedRequests}, and {@link ErrorReplies} for the error texts. A plain client's requests all go
+ * through one {@link ForwardingStrand} instead, which handles their failures itself.
  */
 final class ShardRequests {
   private final Session session;

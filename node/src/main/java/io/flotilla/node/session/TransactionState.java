@@ -1,7 +1,5 @@
 package io.flotilla.node.session;
 
-import io.flotilla.statemachine.command.SortPatterns;
-
 import io.flotilla.node.metadata.ClusterView.Shard;
 import io.flotilla.node.resp.RequestMemoryLimit;
 import io.flotilla.node.routing.Route;
@@ -14,6 +12,7 @@ import io.flotilla.statemachine.acl.Permissions;
 import io.flotilla.statemachine.bytes.HashSlot;
 import io.flotilla.statemachine.command.CommandFlag;
 import io.flotilla.statemachine.command.RedisErrors;
+import io.flotilla.statemachine.command.SortPatterns;
 import io.flotilla.statemachine.ids.ShardId;
 import io.flotilla.statemachine.log.BatchItem;
 import io.flotilla.statemachine.reply.Reply;
@@ -214,7 +213,9 @@ final class TransactionState {
     if (context.requestMemory().isFull() && bytes > ALWAYS_ACCEPTED_BYTES) {
       return ErrorReplies.OVERLOADED;
     }
-    return session.isPlain() ? null : multiShardRejection(request.entry(), context.router().table());
+    return session.isPlain()
+        ? null
+        : multiShardRejection(request.entry(), context.router().table());
   }
 
   /** Checked again at EXEC, because the node may have become the leader of another shard. */
@@ -297,7 +298,8 @@ final class TransactionState {
           for (int i = 1; i < argv.length; i++) {
             if (versions.elements().get(i - 1) instanceof Reply.Int version) {
               remember(
-                  new BatchItem.Watched(argv[i], version.value(), request.database()), Objects.requireNonNull(request.route()).shard().id());
+                  new BatchItem.Watched(argv[i], version.value(), request.database()),
+                  Objects.requireNonNull(request.route()).shard().id());
             }
           }
           session.connection().retain(watchedBytes - before);
@@ -344,7 +346,8 @@ final class TransactionState {
     }
   }
 
-  private void route(ClientRequest request, List<ClientRequest> commands, TransactionAccess access) {
+  private void route(
+      ClientRequest request, List<ClientRequest> commands, TransactionAccess access) {
     int slot = KeySlot.NO_KEYS;
     boolean oneSlot = true;
     boolean needsShard = false;
@@ -590,7 +593,11 @@ final class TransactionState {
     /** The bytes added to the node's request memory while it waits for another pass. */
     private long heldBytes;
 
-    PendingExec(ClientRequest exec, List<ClientRequest> commands, TransactionAccess access, boolean selects) {
+    PendingExec(
+        ClientRequest exec,
+        List<ClientRequest> commands,
+        TransactionAccess access,
+        boolean selects) {
       this.exec = exec;
       this.commands = commands;
       this.access = access;

@@ -12,7 +12,8 @@ import org.jspecify.annotations.Nullable;
  * node.
  *
  * <p>It accepts requests whether or not this replica is the leader. A request that cannot be served
- * here fails with a leader hint ({@code Failure.NotLeader}); only a plain client's node then sends it to the leader.
+ * here fails with a leader hint ({@code Failure.NotLeader}); only a plain client's node then sends
+ * it to the leader.
  */
 public interface LocalShard {
   /** The shard's Raft group. */

@@ -111,7 +111,12 @@ final class ReadPass {
     machine.trackAccess(request.usesKeys());
     Reply reply =
         machine.read(
-            request.command(), request.argv(), request.caller, request.scope(), nowMillis, random.nextLong());
+            request.command(),
+            request.argv(),
+            request.caller,
+            request.scope(),
+            nowMillis,
+            random.nextLong());
     long replyBytes = machine.lastReadBytes();
     Budget budget = budgetOf(request);
     budget.bytes += replyBytes;

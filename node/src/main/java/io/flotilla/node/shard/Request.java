@@ -1,7 +1,5 @@
 package io.flotilla.node.shard;
 
-import io.flotilla.statemachine.command.Scope;
-
 import io.flotilla.node.consensus.Failure;
 import io.flotilla.node.shard.hooks.ClientTrackingListener;
 import io.flotilla.node.shard.hooks.ReplyCapacity;
@@ -11,6 +9,7 @@ import io.flotilla.statemachine.apply.CostEstimate;
 import io.flotilla.statemachine.blocking.Waiter;
 import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.command.CommandFlag;
+import io.flotilla.statemachine.command.Scope;
 import io.flotilla.statemachine.log.BatchItem;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.List;

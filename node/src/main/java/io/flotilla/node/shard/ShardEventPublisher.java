@@ -213,7 +213,8 @@ final class ShardEventPublisher implements StateMachineObserver {
   private void announce(int database, NotificationClass eventClass, String event, byte[] key) {
     if (anyEvents && !eventsLost && machine.notificationConfig().has(eventClass)) {
       eventBytes += EVENT_OVERHEAD_BYTES + key.length;
-      messages.add(() -> subscribers.notifyKeyspaceEvent(machine.notificationConfig(), database, event, key));
+      messages.add(() ->
+          subscribers.notifyKeyspaceEvent(machine.notificationConfig(), database, event, key));
     }
   }
 

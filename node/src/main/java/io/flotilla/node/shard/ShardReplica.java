@@ -1,10 +1,5 @@
 package io.flotilla.node.shard;
 
-import io.flotilla.statemachine.command.DatabaseKey;
-
-import io.flotilla.statemachine.ids.NodeId;
-import java.time.Duration;
-
 import io.flotilla.node.consensus.Failure;
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.consensus.LogPosition;
@@ -30,7 +25,9 @@ import io.flotilla.statemachine.apply.CostEstimate;
 import io.flotilla.statemachine.apply.ServedSlots;
 import io.flotilla.statemachine.apply.ShardStateMachine;
 import io.flotilla.statemachine.command.CommandTable;
+import io.flotilla.statemachine.command.DatabaseKey;
 import io.flotilla.statemachine.command.FeatureLevel;
+import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.statemachine.log.BatchId;
 import io.flotilla.statemachine.log.EntryBudget;
 import io.flotilla.statemachine.log.EntryCodec;
@@ -39,6 +36,7 @@ import io.flotilla.statemachine.reply.Reply;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.ByteBuffer;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -245,12 +243,11 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
    */
   public CompletableFuture<Long> openSender(NodeId sender, long incarnation) {
     return onLoop(ShardStateMachine::featureLevel)
-        .thenCompose(
-            level ->
-                level < FeatureLevel.PLAIN_CLIENTS
-                    ? CompletableFuture.completedFuture(0L)
-                    : propose(timestamp -> new LogEntry.OpenSender(timestamp, sender, incarnation))
-                        .thenCompose(applied -> onLoop(now -> now.senderId(sender, incarnation))));
+        .thenCompose(level ->
+            level < FeatureLevel.PLAIN_CLIENTS
+                ? CompletableFuture.completedFuture(0L)
+                : propose(timestamp -> new LogEntry.OpenSender(timestamp, sender, incarnation))
+                    .thenCompose(applied -> onLoop(now -> now.senderId(sender, incarnation))));
   }
 
   /** Publishes the state machine's served slots and feature level to other threads. */
@@ -856,7 +853,8 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
     keepsReplies = machine.keptReplies().bytes() > 0;
   }
 
-  /** A partitioned leader never sees the new term that releases its blocked clients, so it fails
+  /**
+   * A partitioned leader never sees the new term that releases its blocked clients, so it fails
    * them after a timeout.
    */
   private void maybeFailBlockedClients(long nowNanos) {

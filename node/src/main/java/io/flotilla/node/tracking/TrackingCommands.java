@@ -46,7 +46,9 @@ public final class TrackingCommands implements CommandFeature {
   }
 
   private TrackingClient of(Session session) {
-    return session.feature(TrackingClient.class, each -> new TrackingClient(each, each.isPlain() ? plainTable : table));
+    return session.feature(
+        TrackingClient.class,
+        each -> new TrackingClient(each, each.isPlain() ? plainTable : table));
   }
 
   private Reply tracking(Session session, byte[][] argv) {

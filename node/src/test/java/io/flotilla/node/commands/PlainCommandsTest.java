@@ -1,11 +1,12 @@
 package io.flotilla.node.commands;
 
+import static org.assertj.core.api.Assertions.assertThat;
+
 import io.flotilla.node.session.RespClient;
 import io.flotilla.node.session.SessionSettings;
 import io.flotilla.node.session.TestNode;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
-import static org.assertj.core.api.Assertions.assertThat;
 
 /** A node that leads no shard presents itself to plain clients as a standalone master. */
 final class PlainCommandsTest {

@@ -1,5 +1,7 @@
 package io.flotilla.node.commands;
 
+import static org.awaitility.Awaitility.await;
+
 import io.flotilla.node.session.RespClient;
 import io.flotilla.testing.TestPorts;
 import io.flotilla.testing.TestTimeouts;
@@ -11,8 +13,6 @@ import java.util.Collections;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Assumptions;
-
-import static org.awaitility.Awaitility.await;
 
 /** A redis-server process on a free loopback port, for comparing replies. */
 record RealRedis(Process process, int port) {

@@ -9,15 +9,12 @@ import io.flotilla.node.session.RespClient;
 import io.flotilla.node.session.SessionSettings;
 import io.flotilla.node.session.TestNode;
 import io.flotilla.testing.TestPorts;
-import io.flotilla.testing.TestTimeouts;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterAll;
-import org.junit.jupiter.api.Assumptions;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -34,7 +31,15 @@ class RedisOracleTest {
 
   @BeforeAll
   static void start() throws IOException {
-    redis = RealRedis.start(directory, "--cluster-enabled", "yes", "--cluster-port", "" + TestPorts.one(), "--enable-debug-command", "yes");
+    redis =
+        RealRedis.start(
+            directory,
+            "--cluster-enabled",
+            "yes",
+            "--cluster-port",
+            "" + TestPorts.one(),
+            "--enable-debug-command",
+            "yes");
     port = redis.port();
     try (RespClient client = new RespClient(port)) {
       client.expect("CLUSTER ADDSLOTSRANGE 0 16383", "OK");

@@ -1,22 +1,18 @@
 package io.flotilla.node.commands;
 
+import static org.assertj.core.api.Assertions.assertThat;
+
 import io.flotilla.node.session.RespClient;
 import io.flotilla.node.session.SessionSettings;
 import io.flotilla.node.session.TestNode;
-import io.flotilla.testing.TestPorts;
-import io.flotilla.testing.TestTimeouts;
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
-import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
-import org.junit.jupiter.api.Assumptions;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
-import static org.assertj.core.api.Assertions.assertThat;
 
 /**
  * Sends the same requests to a follower's plain port and to a real standalone redis-server, and

@@ -380,14 +380,17 @@ final class NodeConfigTest {
   void plainAndSentinelPortsAreOffByDefault() throws ConfigException {
     NodeConfig config = parse(MINIMAL);
     assertThat(config.listeners()).hasSize(5);
-    assertThat(config.advertisedIfOn(ConfigKeys.LISTEN_PLAIN, ConfigKeys.ADVERTISE_PLAIN)).isEmpty();
+    assertThat(config.advertisedIfOn(ConfigKeys.LISTEN_PLAIN, ConfigKeys.ADVERTISE_PLAIN))
+        .isEmpty();
     assertThat(config.of(ConfigKeys.SENTINEL_NAMES)).containsExactly("mymaster");
   }
 
   @Test
   void plainAndSentinelPortsAdvertiseTheirListenAddressUnlessSet() throws ConfigException {
     NodeConfig config =
-        parse(MINIMAL + "listen: {plain: 0.0.0.0:6380, sentinel: 127.0.0.1:26380}\nadvertise.plain: db:1");
+        parse(
+            MINIMAL
+                + "listen: {plain: 0.0.0.0:6380, sentinel: 127.0.0.1:26380}\nadvertise.plain: db:1");
     assertThat(config.advertisedIfOn(ConfigKeys.LISTEN_PLAIN, ConfigKeys.ADVERTISE_PLAIN))
         .contains(new HostPort("db", 1));
     assertThat(config.advertisedIfOn(ConfigKeys.LISTEN_SENTINEL, ConfigKeys.ADVERTISE_SENTINEL))
@@ -401,16 +404,19 @@ final class NodeConfigTest {
             "listen.client and listen.plain have the same port 6379",
             "listen.peer and listen.sentinel have the same port 26379");
     assertThat(problems(MINIMAL + "listen.plain: 0.0.0.0:6380"))
-        .containsExactly("listen.plain 0.0.0.0:6380 is a wildcard address, so advertise.plain must be set");
+        .containsExactly(
+            "listen.plain 0.0.0.0:6380 is a wildcard address, so advertise.plain must be set");
     assertThat(problems(MINIMAL + "listen.sentinel: 127.0.0.1:26380"))
         .containsExactly("listen.sentinel needs listen.plain");
     assertThat(problems(MINIMAL + "advertise: {plain: db:1, sentinel: db:2}"))
-        .containsExactly("advertise.plain needs listen.plain", "advertise.sentinel needs listen.sentinel");
+        .containsExactly(
+            "advertise.plain needs listen.plain", "advertise.sentinel needs listen.sentinel");
   }
 
   @Test
   void masterNamesMustFitInSentinelMessages() {
-    for (String names : List.of("['a b']", "['a,b']", "['']", "[a, a]", "[" + "x".repeat(129) + "]")) {
+    for (String names :
+        List.of("['a b']", "['a,b']", "['']", "[a, a]", "[" + "x".repeat(129) + "]")) {
       assertThat(problems(MINIMAL + "sentinel.names: " + names))
           .singleElement()
           .asString()

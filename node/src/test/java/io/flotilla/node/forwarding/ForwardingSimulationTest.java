@@ -1,12 +1,18 @@
 package io.flotilla.node.forwarding;
 
+import static java.util.Objects.requireNonNull;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
 import io.flotilla.node.consensus.Failure;
 import io.flotilla.node.consensus.GroupId;
+import io.flotilla.node.forwarding.ForwardedRequest.Kind;
 import io.flotilla.node.shard.hooks.ConnectionListener;
 import io.flotilla.node.shard.hooks.ConnectionLoop;
 import io.flotilla.node.shard.hooks.ReplyCapacity;
 import io.flotilla.statemachine.acl.Denial;
 import io.flotilla.statemachine.bytes.Ascii;
+import io.flotilla.statemachine.command.Scope;
 import io.flotilla.statemachine.log.BatchItem;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.testing.TestSeed;
@@ -16,17 +22,12 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
+import java.util.function.BiFunction;
 import java.util.function.UnaryOperator;
 import java.util.stream.LongStream;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import io.flotilla.statemachine.command.Scope;
-import static java.util.Objects.requireNonNull;
-import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
-
-import io.flotilla.node.forwarding.ForwardedRequest.Kind;
 
 /**
  * Plain clients at all nodes pipeline commands through elections, partitions, broken links and late
@@ -55,34 +56,37 @@ final class ForwardingSimulationTest {
   void missingDeduplicationIsDetected() {
     assertDetected(
         "ran twice|duplicate",
-        execute ->
-            execute.numbers() instanceof Message.Numbers n && n.resent()
-                ? withNumbers(
-                    execute,
-                    new Message.Numbers(
-                        n.sender(), 100_000 + 256 * execute.attempt() % 100_000, n.floor(), 0, true))
-                : execute);
+        (n, attempt) ->
+            n.resent()
+                ? new Message.Numbers(
+                    n.sender(), 100_000 + 256 * attempt % 100_000, n.floor(), 0, true)
+                : n);
   }
 
   @Test
   void floorThatPassesAnOpenRunIsDetected() {
     assertDetected(
         "replies lost",
-        execute ->
-            execute.numbers() instanceof Message.Numbers n
-                ? withNumbers(execute, new Message.Numbers(n.sender(), n.first(), n.first(), 0, true))
-                : execute);
+        (n, attempt) -> new Message.Numbers(n.sender(), n.first(), n.first(), 0, true));
   }
 
-  private static Message.Execute withNumbers(Message.Execute e, Message.Numbers numbers) {
-    return new Message.Execute(
-        e.group(), e.attempt(), e.client(), numbers, e.blocking(), e.maxReplyBytes(), e.calls());
-  }
-
-  private static void assertDetected(String symptom, UnaryOperator<Message.Execute> bug) {
+  /** Checks that changing the numbers of each attempt in this way gives the symptom. */
+  private static void assertDetected(
+      String symptom, BiFunction<Message.Numbers, Long, Message.Numbers> bug) {
     UnaryOperator<Message> tamper =
-        message -> message instanceof Message.Execute execute ? bug.apply(execute) : message;
-    assertThatThrownBy(() -> LongStream.range(1, 200).forEach(seed -> new History(seed, tamper).run()))
+        message ->
+            message instanceof Message.Execute e && e.numbers() != null
+                ? new Message.Execute(
+                    e.group(),
+                    e.attempt(),
+                    e.client(),
+                    bug.apply(e.numbers(), e.attempt()),
+                    e.blocking(),
+                    e.maxReplyBytes(),
+                    e.calls())
+                : message;
+    assertThatThrownBy(
+            () -> LongStream.range(1, 200).forEach(seed -> new History(seed, tamper).run()))
         .isInstanceOf(AssertionError.class)
         .hasMessageFindingMatch(symptom);
   }
@@ -100,7 +104,8 @@ final class ForwardingSimulationTest {
       } catch (AssertionError | RuntimeException e) {
         throw new AssertionError("repeat with -Dtests.seed=" + seed, e);
       }
-      acknowledged += history.all.stream().filter(op -> op.is("APPEND") && op.reply != null).count();
+      acknowledged +=
+          history.all.stream().filter(op -> op.is("APPEND") && op.reply != null).count();
       jobs += history.all.stream().filter(op -> op.reply instanceof Reply.Array).count();
       resent += history.origins.nodes.stream().mapToLong(n -> n.forwarder().resentRuns()).sum();
     }
@@ -146,8 +151,8 @@ final class ForwardingSimulationTest {
       checkJobs(queue.elements().stream().map(History::text).toList());
       assertThat(all)
           .as("replies lost, although no replica restored a snapshot")
-          .noneMatch(
-              op -> op.failure instanceof Failure.Unknown(String reason) && reason.contains("no reply"));
+          .noneMatch(op ->
+              op.failure instanceof Failure.Unknown(String reason) && reason.contains("no reply"));
     }
 
     /** Ends all waits, and runs until every request has its outcome. */
@@ -192,7 +197,9 @@ final class ForwardingSimulationTest {
         }
         if (op.is("APPEND") && op.reply != null) {
           assertThat(end).as("%s was acknowledged, but is missing", op).isNotNull();
-          assertThat(op.reply).as("the reply to %s", op).isEqualTo(Reply.integer(requireNonNull(end)));
+          assertThat(op.reply)
+              .as("the reply to %s", op)
+              .isEqualTo(Reply.integer(requireNonNull(end)));
         }
         long before = Math.max(op.lengthAtStart, previous.getOrDefault(op.client, 0L));
         if (end != null) {
@@ -296,7 +303,8 @@ final class ForwardingSimulationTest {
       @Override
       public Call call() {
         byte[][] argv = Arrays.stream(line.split(" ", -1)).map(Ascii::bytes).toArray(byte[][]::new);
-        return new Call(new BatchItem.Single(argv), new Scope(0, Scope.Mode.PLAIN), true, false, null);
+        return new Call(
+            new BatchItem.Single(argv), new Scope(0, Scope.Mode.PLAIN), true, false, null);
       }
 
       @Override

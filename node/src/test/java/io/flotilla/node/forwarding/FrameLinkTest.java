@@ -1,5 +1,8 @@
 package io.flotilla.node.forwarding;
 
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.node.peer.FrameKind;
@@ -11,6 +14,7 @@ import io.flotilla.node.shard.hooks.ConnectionLoop;
 import io.flotilla.statemachine.acl.Denial;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.ByteSink;
+import io.flotilla.statemachine.command.Scope;
 import io.flotilla.statemachine.log.BatchItem;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.testing.TestSeed;
@@ -24,9 +28,6 @@ import java.util.Random;
 import java.util.UUID;
 import java.util.function.Consumer;
 import org.junit.jupiter.api.Test;
-import io.flotilla.statemachine.command.Scope;
-import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 /** Tests the encoding of messages, and their transport in frames. */
 final class FrameLinkTest {
@@ -96,7 +97,8 @@ final class FrameLinkTest {
 
   @Test
   void linkClosesWhenInvalidationsPileUp() {
-    var use = new ClientTrackingListener.KeyUse(ClientTrackingListener.Use.WRITTEN, new byte[400 << 10]);
+    var use =
+        new ClientTrackingListener.KeyUse(ClientTrackingListener.Use.WRITTEN, new byte[400 << 10]);
     Message message = new Message.KeysAccessed(GROUP, 1, List.of(use));
 
     for (int i = 0; i < 200 && !closed; i++) {
@@ -138,7 +140,8 @@ final class FrameLinkTest {
             List.<byte[][]>of(new byte[][] {Ascii.bytes("PING")}));
     Scope split = new Scope(0, Scope.Mode.PLAIN_SPLIT);
     List<Call> calls =
-        List.of(call("GET"), new Call(exec, split, false, true, new ClusterView.SlotRange(1, 16383)));
+        List.of(
+            call("GET"), new Call(exec, split, false, true, new ClusterView.SlotRange(1, 16383)));
     List<Reply> two = List.of(Reply.bulk("a"), Reply.integer(-5));
     Reply nested =
         Reply.array(

@@ -4,6 +4,7 @@ import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.consensus.ShardLog;
 import io.flotilla.node.metadata.LeaderHints;
 import io.flotilla.node.shard.SimulatedReplicas;
+import io.flotilla.node.shard.SimulatedReplicas.Host;
 import io.flotilla.node.shard.hooks.NoListeners;
 import io.flotilla.statemachine.bytes.ByteSink;
 import io.flotilla.statemachine.bytes.ByteSource;
@@ -18,8 +19,6 @@ import java.util.Random;
 import java.util.function.BooleanSupplier;
 import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
-
-import io.flotilla.node.shard.SimulatedReplicas.Host;
 
 /**
  * Gives each node of a simulated shard a real {@link Forwarder} and {@link Receiver}. Their links
@@ -66,7 +65,8 @@ final class SimulatedOrigins {
       LeaderHints hints = new LeaderHints();
       TrackingRelay relay = new TrackingRelay(host.home(), NoListeners.INSTANCE);
       Receiver receiver =
-          new Receiver(host.home(), group -> host.shard(), SimulatedReplicas.TABLE, ADMIT_ALL, relay);
+          new Receiver(
+              host.home(), group -> host.shard(), SimulatedReplicas.TABLE, ADMIT_ALL, relay);
       Forwarder forwarder =
           new Forwarder(
               host.home(),
@@ -144,17 +144,18 @@ final class SimulatedOrigins {
       }
       for (int n = random.nextInt(4); n > 0 && originOpen && !toOrigin.messages.isEmpty(); n--) {
         Message message = toOrigin.messages.remove();
-        from.host.home().execute(() -> from.forwarder.onMessage((Message.ToOrigin) message, toLeader));
+        from.host
+            .home()
+            .execute(() -> from.forwarder.onMessage((Message.ToOrigin) message, toLeader));
       }
       if (!originOpen && (toLeader.messages.isEmpty() || random.nextInt(4) == 0)) {
         wires.remove(this);
         to.host
             .home()
-            .execute(
-                () -> {
-                  leaderOpen = false;
-                  origin.closed();
-                });
+            .execute(() -> {
+              leaderOpen = false;
+              origin.closed();
+            });
       }
     }
   }

@@ -1,19 +1,18 @@
 package io.flotilla.node.placement;
 
-import io.flotilla.proto.metadata.MetadataEntry;
-import io.flotilla.proto.metadata.PutSetting;
-import io.flotilla.statemachine.metadata.PlainSplit;
-
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.flotilla.proto.admin.Measure;
+import io.flotilla.proto.metadata.MetadataEntry;
 import io.flotilla.proto.metadata.Node;
+import io.flotilla.proto.metadata.PutSetting;
 import io.flotilla.proto.metadata.Reshaping;
 import io.flotilla.proto.metadata.Shard;
 import io.flotilla.proto.metadata.Step;
 import io.flotilla.statemachine.bytes.HashSlot;
 import io.flotilla.statemachine.bytes.SlotSet;
+import io.flotilla.statemachine.metadata.PlainSplit;
 import io.flotilla.statemachine.metadata.SlotRanges;
 import java.util.List;
 import java.util.stream.IntStream;
@@ -202,14 +201,19 @@ final class TopologyPlannerTest {
   void clusterWithPlainPortsGrowsWithoutASecondShardUntilItIsSplit() {
     PlacedCluster cluster = new PlacedCluster(1, "a", 1, 1);
     Node second = cluster.start("a");
-    cluster.run(cluster.planner().addNodes(List.of(second.toBuilder().setPlain(second.getClient()).build()), false));
+    cluster.run(
+        cluster
+            .planner()
+            .addNodes(List.of(second.toBuilder().setPlain(second.getClient()).build()), false));
     assertThat(slotCounts(cluster)).containsExactly(16384);
 
     assertThatThrownBy(() -> cluster.planner().addShard(cluster.metadata().getShardsList()))
         .hasMessageContaining("flotilla config set flotilla-plain-split yes");
 
     cluster.change(
-        MetadataEntry.newBuilder().setPutSetting(PutSetting.newBuilder().setName(PlainSplit.SETTING).setValue("yes")).build());
+        MetadataEntry.newBuilder()
+            .setPutSetting(PutSetting.newBuilder().setName(PlainSplit.SETTING).setValue("yes"))
+            .build());
     cluster.run(cluster.planner().addShard(cluster.metadata().getShardsList()));
     assertThat(slotCounts(cluster)).containsExactly(8192, 8192);
   }

@@ -275,11 +275,10 @@ class LeadershipTest {
     cluster.transferLeadership(group, second);
     cluster.transferLeadership(group, first);
     CompletableFuture<Boolean> released = new CompletableFuture<>();
-    cluster.interceptRpcs(
-        (subject, request) ->
-            subject == RaftLinks.Subject.START_ELECTION
-                ? released.thenCompose(unused -> request.get())
-                : request.get());
+    cluster.interceptRpcs((subject, request) ->
+        subject == RaftLinks.Subject.START_ELECTION
+            ? released.thenCompose(unused -> request.get())
+            : request.get());
     try {
       RaftServer.Division division = division(first, group);
       CompletableFuture<RaftClientReply> transfer =

@@ -226,12 +226,14 @@ final class LargeStreamImportTest {
 
     private LoadOutcome fail(LoadRequest request) {
       return switch (fault) {
-        case NO_LEADER -> LocalImportExecutor.writeOutcome(request.getWork(0), new Failure.NotReady("no leader"));
+        case NO_LEADER ->
+            LocalImportExecutor.writeOutcome(request.getWork(0), new Failure.NotReady("no leader"));
         case LEADER_DIES_BEFORE_COMMIT ->
             LocalImportExecutor.writeOutcome(request.getWork(0), new Failure.Unknown("no reply"));
         case LEADER_DIES_AFTER_COMMIT -> {
           execute(request);
-          yield LocalImportExecutor.writeOutcome(request.getWork(0), new Failure.Unknown("no reply"));
+          yield LocalImportExecutor.writeOutcome(
+              request.getWork(0), new Failure.Unknown("no reply"));
         }
         case TEMPORARY_KEY_IS_EVICTED -> {
           call("FLUSHALL");
@@ -286,7 +288,8 @@ final class LargeStreamImportTest {
                 }
 
                 @Override
-                public void key(int database, byte[] key, Value value, long expiresAtMillis, long version) {
+                public void key(
+                    int database, byte[] key, Value value, long expiresAtMillis, long version) {
                   digest.key(key, value, expiresAtMillis, 0);
                 }
               });

@@ -1,7 +1,5 @@
 package io.flotilla.node.rdbimport;
 
-import io.flotilla.statemachine.command.FeatureLevel;
-
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -25,6 +23,7 @@ import io.flotilla.proto.nodes.LoadVerdict;
 import io.flotilla.proto.nodes.LoadWork;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.command.CommandTable;
+import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.commands.CommandGroups;
 import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.statemachine.ids.ShardId;
@@ -90,11 +89,11 @@ final class RdbImportTest {
             switch (which) {
               case 0 -> LocalImportExecutor.writeOutcome(work, new Failure.NotReady("a fault"));
               case 1 ->
-                  LocalImportExecutor.writeOutcome(work, 
-                      new Failure.Unknown("a fault, before it was done"));
+                  LocalImportExecutor.writeOutcome(
+                      work, new Failure.Unknown("a fault, before it was done"));
               case 2 ->
-                  LocalImportExecutor.writeOutcome(work, 
-                      new Failure.Unknown("a fault, after it was done"));
+                  LocalImportExecutor.writeOutcome(
+                      work, new Failure.Unknown("a fault, after it was done"));
               default -> outcome;
             });
       }
@@ -106,10 +105,13 @@ final class RdbImportTest {
         byte[] key = work.getCompare().toByteArray();
         int database = work.getDatabase();
         return LocalImportExecutor.compareOutcome(
-            List.of(read(database, Ascii.bytes("DUMP"), key), read(database, Ascii.bytes("PEXPIRETIME"), key)));
+            List.of(
+                read(database, Ascii.bytes("DUMP"), key),
+                read(database, Ascii.bytes("PEXPIRETIME"), key)));
       }
       List<byte[][]> commands = LocalImportExecutor.commands(work);
-      return LocalImportExecutor.writeOutcome(work, 
+      return LocalImportExecutor.writeOutcome(
+          work,
           commands.size() == 1 ? machine.execute(commands.get(0)) : machine.transaction(commands));
     }
 
@@ -135,7 +137,8 @@ final class RdbImportTest {
 
     List<String> content(int database) {
       List<String> content = new ArrayList<>();
-      for (Reply each : ((Reply.Array) read(database, Ascii.bytes("KEYS"), Ascii.bytes("*"))).elements()) {
+      for (Reply each :
+          ((Reply.Array) read(database, Ascii.bytes("KEYS"), Ascii.bytes("*"))).elements()) {
         byte[] key = ((Reply.Bulk) each).bytes();
         Reply expiresAt = read(database, Ascii.bytes("PEXPIRETIME"), key);
         if (Ascii.text(key).startsWith(TEMP_KEY_PREFIX)) {
@@ -427,7 +430,8 @@ final class RdbImportTest {
   @Test
   void keptDatabasesAreLoadedUnderTheirNumbersDespiteFaults() throws IOException {
     FaultyShard source = source();
-    byte[] file = file(source, "\u00fe\u0000\u0000\u0001a\u0001v", "\u00fe\u0010\u0000\u0001b\u0001v");
+    byte[] file =
+        file(source, "\u00fe\u0000\u0000\u0001a\u0001v", "\u00fe\u0010\u0000\u0001b\u0001v");
     file[Ascii.text(file).indexOf('\u00fe') + 1] = 15; // the first SELECTDB
     ImportBegin keep = ImportBegin.newBuilder().setKeepDatabases(true).build();
     FaultyShard shard = new FaultyShard(5);

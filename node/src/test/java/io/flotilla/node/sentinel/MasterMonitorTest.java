@@ -1,11 +1,11 @@
 package io.flotilla.node.sentinel;
 
+import static org.assertj.core.api.Assertions.assertThat;
+
 import io.flotilla.node.guards.LeaderFitness;
 import io.flotilla.statemachine.command.FeatureLevel;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
-
-import static org.assertj.core.api.Assertions.assertThat;
 
 /** The named master changes when clients must leave it, and only then. */
 final class MasterMonitorTest {
@@ -40,7 +40,9 @@ final class MasterMonitorTest {
     cluster.isolated.clear();
     cluster.shardLeader = 1;
     cluster.advance(10_000);
-    assertThat(cluster.masters()).as("the old master does not take over again").containsExactly(3, 3, 3);
+    assertThat(cluster.masters())
+        .as("the old master does not take over again")
+        .containsExactly(3, 3, 3);
   }
 
   @Test

@@ -7,7 +7,9 @@ import io.flotilla.node.metadata.BootstrapPlan;
 import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.node.metadata.ClusterViewBuilder;
 import io.flotilla.node.metadata.MetadataUnavailableException;
+import io.flotilla.proto.metadata.Endpoint;
 import io.flotilla.proto.metadata.MetadataEntry;
+import io.flotilla.proto.metadata.Node;
 import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.statemachine.metadata.MetadataStateMachine;
 import java.util.ArrayList;
@@ -19,9 +21,6 @@ import java.util.Random;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
-
-import io.flotilla.proto.metadata.Endpoint;
-import io.flotilla.proto.metadata.Node;
 
 /**
  * Three nodes with real monitors and a real metadata state machine, a simulated clock and simulated
@@ -50,12 +49,24 @@ final class MonitoredCluster {
     for (int number = 1; number <= NODES; number++) {
       Endpoint unused = endpoint(1);
       nodes.add(
-          Node.newBuilder().setId(id(number).hex()).setName("n" + number).setFeatureLevel(featureLevel)
-              .setClient(unused).setRaft(unused).setPeer(unused).setAdmin(unused).setHttp(unused)
-              .setPlain(endpoint(7500 + number)).setSentinel(endpoint(7600 + number)).build());
+          Node.newBuilder()
+              .setId(id(number).hex())
+              .setName("n" + number)
+              .setFeatureLevel(featureLevel)
+              .setClient(unused)
+              .setRaft(unused)
+              .setPeer(unused)
+              .setAdmin(unused)
+              .setHttp(unused)
+              .setPlain(endpoint(7500 + number))
+              .setSentinel(endpoint(7600 + number))
+              .build());
       members.add(new Member(number));
     }
-    apply(MetadataEntry.newBuilder().setFormCluster(BootstrapPlan.plan(nodes, 1, NODES, new Random(1)).getCluster()).build());
+    apply(
+        MetadataEntry.newBuilder()
+            .setFormCluster(BootstrapPlan.plan(nodes, 1, NODES, new Random(1)).getCluster())
+            .build());
   }
 
   private static Endpoint endpoint(int port) {
@@ -77,7 +88,9 @@ final class MonitoredCluster {
 
   private void shareMetadata() {
     ClusterView view = ClusterViewBuilder.of(metadata.state());
-    members.stream().filter(member -> !isolated.contains(member.number)).forEach(member -> member.view = view);
+    members.stream()
+        .filter(member -> !isolated.contains(member.number))
+        .forEach(member -> member.view = view);
   }
 
   /** Lets this much time pass, with a tick on every node in every period. */
@@ -100,7 +113,10 @@ final class MonitoredCluster {
 
   /** The master that each node names; 0 for none. */
   List<Integer> masters() {
-    return members.stream().map(member -> member.monitor.view().master()).map(master -> master == null ? 0 : number(master.id())).toList();
+    return members.stream()
+        .map(member -> member.monitor.view().master())
+        .map(master -> master == null ? 0 : number(master.id()))
+        .toList();
   }
 
   long epoch() {
@@ -133,7 +149,8 @@ final class MonitoredCluster {
 
     @Override
     public HealthReport reportOf(NodeId node) {
-      return new HealthReport(fitness.getOrDefault(number(node), LeaderFitness.FIT), false, Set.of());
+      return new HealthReport(
+          fitness.getOrDefault(number(node), LeaderFitness.FIT), false, Set.of());
     }
 
     @Override

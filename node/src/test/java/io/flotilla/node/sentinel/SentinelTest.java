@@ -1,7 +1,12 @@
 package io.flotilla.node.sentinel;
 
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatIOException;
+import static org.awaitility.Awaitility.await;
+
 import io.flotilla.node.resp.ReplyMemoryLimit;
 import io.flotilla.node.resp.RequestMemoryLimit;
+import io.flotilla.node.resp.RespServer;
 import io.flotilla.node.resp.SocketSettings;
 import io.flotilla.node.tls.PortTls;
 import io.flotilla.statemachine.bytes.Ascii;
@@ -12,20 +17,16 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
+import java.net.Socket;
 import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
-import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatIOException;
-import static org.awaitility.Awaitility.await;
-
-import io.flotilla.node.resp.RespServer;
-import java.net.Socket;
-
-/** Checks the bytes that Sentinel clients receive. The shapes are those of redis-server --sentinel. */
+/**
+ * Checks the bytes that Sentinel clients receive. The shapes are those of redis-server --sentinel.
+ */
 final class SentinelTest {
   private static final String ADDRESS = "*2|$8|10.0.0.1|$4|7501|";
 
@@ -35,7 +36,9 @@ final class SentinelTest {
 
   private void start(@Nullable String password, int maxClients) throws IOException {
     Sentinel sentinel =
-        Sentinel.following(cluster.monitor(2), new Sentinel.Settings(List.of("mymaster", "jobs"), password, maxClients, 7602));
+        Sentinel.following(
+            cluster.monitor(2),
+            new Sentinel.Settings(List.of("mymaster", "jobs"), password, maxClients, 7602));
     RespServer server =
         RespServer.start(
             new RespServer.Options(
@@ -93,7 +96,8 @@ final class SentinelTest {
         reply.append(c == '\r' ? '|' : (char) c);
       }
       char type = reply.charAt(0);
-      int count = "$=*%>".indexOf(type) < 0 ? -1 : Integer.parseInt(reply, 1, reply.length() - 1, 10);
+      int count =
+          "$=*%>".indexOf(type) < 0 ? -1 : Integer.parseInt(reply, 1, reply.length() - 1, 10);
       if (count >= 0 && (type == '$' || type == '=')) {
         return reply + Ascii.text(in.readNBytes(count + 2)).replace("\r\n", "|");
       }
@@ -110,9 +114,15 @@ final class SentinelTest {
 
     assertThat(client.call("SENTINEL get-master-addr-by-name mymaster")).isEqualTo(ADDRESS);
     assertThat(client.call("sentinel GET-PRIMARY-ADDR-BY-NAME jobs")).isEqualTo(ADDRESS);
-    assertThat(client.call("SENTINEL MASTERS")).startsWith("*2|*40|$4|name|$8|mymaster|").contains("$4|name|$4|jobs|");
+    assertThat(client.call("SENTINEL MASTERS"))
+        .startsWith("*2|*40|$4|name|$8|mymaster|")
+        .contains("$4|name|$4|jobs|");
     assertThat(client.call("SENTINEL MASTER jobs"))
-        .contains("|port|$4|7501|", "|flags|$6|master|", "|num-other-sentinels|$1|2|", "|config-epoch|$1|1|");
+        .contains(
+            "|port|$4|7501|",
+            "|flags|$6|master|",
+            "|num-other-sentinels|$1|2|",
+            "|config-epoch|$1|1|");
     assertThat(client.call("SENTINEL SENTINELS jobs"))
         .startsWith("*2|*28|")
         .contains("|7601|", "|7603|", "|flags|$8|sentinel|")
@@ -123,7 +133,9 @@ final class SentinelTest {
     assertThat(client.call("SENTINEL CKQUORUM jobs")).startsWith("+OK 3 usable Sentinels.");
     assertThat(client.call("ROLE")).isEqualTo("*2|$8|sentinel|*2|$8|mymaster|$4|jobs|");
     assertThat(client.call("INFO"))
-        .contains("|redis_mode:sentinel|", "|master1:name=jobs,status=ok,address=10.0.0.1:7501,slaves=0,sentinels=3|");
+        .contains(
+            "|redis_mode:sentinel|",
+            "|master1:name=jobs,status=ok,address=10.0.0.1:7501,slaves=0,sentinels=3|");
     assertThat(client.call("INFO server")).contains("# Server").doesNotContain("# Sentinel");
   }
 
@@ -133,7 +145,8 @@ final class SentinelTest {
 
     assertThat(client.call("HELLO 3 SETNAME app")).startsWith("%6|").contains("|mode|$8|sentinel|");
     assertThat(client.call("CLIENT GETNAME")).isEqualTo("$3|app|");
-    assertThat(client.call("SUBSCRIBE +switch-master")).isEqualTo(">3|$9|subscribe|$14|+switch-master|:1|");
+    assertThat(client.call("SUBSCRIBE +switch-master"))
+        .isEqualTo(">3|$9|subscribe|$14|+switch-master|:1|");
     assertThat(client.call("SENTINEL MASTER mymaster")).startsWith("%20|");
     assertThat(client.call("SENTINEL GET-MASTER-ADDR-BY-NAME other")).isEqualTo("_|");
   }
@@ -153,7 +166,8 @@ final class SentinelTest {
     assertThat(operator.call("SENTINEL FAILOVER mymaster")).startsWith("-INPROG ");
     cluster.advance(100);
 
-    assertThat(channel.read()).isEqualTo("*3|$7|message|$14|+switch-master|$36|mymaster 10.0.0.1 7501 10.0.0.1 7502|");
+    assertThat(channel.read())
+        .isEqualTo("*3|$7|message|$14|+switch-master|$36|mymaster 10.0.0.1 7501 10.0.0.1 7502|");
     assertThat(channel.read()).endsWith("|jobs 10.0.0.1 7501 10.0.0.1 7502|");
     assertThat(pattern.read()).startsWith("*4|$8|pmessage|$1|*|$14|+switch-master|$36|mymaster ");
     assertThat(other.call("PING")).isEqualTo("*2|$4|pong|$0||");
@@ -178,19 +192,25 @@ final class SentinelTest {
 
     assertThat(client.call("SENTINEL GET-MASTER-ADDR-BY-NAME other")).isEqualTo("*-1|");
     for (String subcommand : List.of("MASTER", "REPLICAS", "SENTINELS", "CKQUORUM", "FAILOVER")) {
-      assertThat(client.call("SENTINEL " + subcommand + " other")).isEqualTo("-ERR No such master with that name|");
-      assertThat(client.call("SENTINEL " + subcommand)).startsWith("-ERR wrong number of arguments for 'sentinel|");
+      assertThat(client.call("SENTINEL " + subcommand + " other"))
+          .isEqualTo("-ERR No such master with that name|");
+      assertThat(client.call("SENTINEL " + subcommand))
+          .startsWith("-ERR wrong number of arguments for 'sentinel|");
     }
     for (String change : List.of("SET jobs quorum 1", "MONITOR x 10.0.0.2 1 2", "REMOVE jobs")) {
       assertThat(client.call("SENTINEL " + change)).startsWith("-ERR ").contains("sentinel.names");
     }
-    assertThat(client.call("SENTINEL")).isEqualTo("-ERR wrong number of arguments for 'sentinel' command|");
-    assertThat(client.call("SENTINEL x")).isEqualTo("-ERR unknown subcommand 'x'. Try SENTINEL HELP.|");
-    assertThat(client.call("GET k")).isEqualTo("-ERR unknown command 'GET', with args beginning with: 'k' |");
+    assertThat(client.call("SENTINEL"))
+        .isEqualTo("-ERR wrong number of arguments for 'sentinel' command|");
+    assertThat(client.call("SENTINEL x"))
+        .isEqualTo("-ERR unknown subcommand 'x'. Try SENTINEL HELP.|");
+    assertThat(client.call("GET k"))
+        .isEqualTo("-ERR unknown command 'GET', with args beginning with: 'k' |");
     assertThat(client.call("PUBLISH +switch-master x")).startsWith("-ERR Only HELLO messages");
     assertThat(client.call("HELLO 4")).startsWith("-NOPROTO ");
     assertThat(client.call("HELLO 3 AUTH default")).startsWith("-ERR Syntax error in HELLO option");
-    assertThat(client.call("AUTH secret")).startsWith("-ERR AUTH <password> called without any password");
+    assertThat(client.call("AUTH secret"))
+        .startsWith("-ERR AUTH <password> called without any password");
     assertThat(client.call("QUIT")).isEqualTo("+OK|");
     assertThat(client.read()).isEqualTo("closed");
   }
@@ -217,7 +237,8 @@ final class SentinelTest {
 
     assertThat(cluster.monitor(2).view().hasAnswer()).isTrue();
     assertThat(client.call("SENTINEL MASTERS")).contains("flotilla upgrade finalize");
-    assertThat(client.call("SENTINEL GET-MASTER-ADDR-BY-NAME mymaster")).contains("flotilla upgrade finalize");
+    assertThat(client.call("SENTINEL GET-MASTER-ADDR-BY-NAME mymaster"))
+        .contains("flotilla upgrade finalize");
   }
 
   @Test
@@ -245,6 +266,8 @@ final class SentinelTest {
           }
         });
 
-    await().untilAsserted(() -> assertThat(observer.call("INFO clients")).contains("connected_clients:1|"));
+    await()
+        .untilAsserted(
+            () -> assertThat(observer.call("INFO clients")).contains("connected_clients:1|"));
   }
 }

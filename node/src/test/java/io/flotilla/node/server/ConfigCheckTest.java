@@ -93,6 +93,7 @@ final class ConfigCheckTest {
             sentinel.password-file: ROOT/missing
             """);
     assertThatThrownBy(() -> ConfigCheck.run(config))
-        .hasMessageContainingAll("listen.plain 203.0.113.1:6380 cannot be used", "sentinel.password-file");
+        .hasMessageContainingAll(
+            "listen.plain 203.0.113.1:6380 cannot be used", "sentinel.password-file");
   }
 }

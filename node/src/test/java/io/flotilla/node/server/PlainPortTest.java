@@ -1,25 +1,25 @@
 package io.flotilla.node.server;
 
+import static java.util.Objects.requireNonNull;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
 import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.node.session.RespClient;
 import io.flotilla.statemachine.ids.NodeId;
 import java.io.IOException;
 import java.net.InetAddress;
+import java.net.Socket;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.stream.IntStream;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
-import static java.util.Objects.requireNonNull;
-import static org.assertj.core.api.Assertions.assertThat;
-
-import static org.awaitility.Awaitility.await;
-
-import java.net.Socket;
-import org.junit.jupiter.api.AfterEach;
 
 /** Tests what plain clients observe at nodes that forward their commands. */
 @Tag("cluster")
@@ -29,14 +29,14 @@ final class PlainPortTest {
   private NodeFirewall firewall;
   private final List<RespClient> clients = new ArrayList<>();
 
-  private void start(int shards, String... settings) throws InterruptedException {
-    nodes = new NodesInProcess(directory, 3).withPlainPorts().with("cluster.shards", "" + shards);
-    nodes.with("write.deadline-millis", "20000");
-    for (int i = 0; i < settings.length; i += 2) {
-      nodes.with(settings[i], settings[i + 1]);
-    }
+  @BeforeEach
+  void configure() {
+    nodes = new NodesInProcess(directory, 3).withPlainPorts().withLongDeadlines();
     firewall = new NodeFirewall(nodes);
-    nodes.startAll();
+  }
+
+  private void start(int shards) throws InterruptedException {
+    nodes.with("cluster.shards", Integer.toString(shards)).startAll();
     await("all plain ports").until(() -> nodes.names().stream().allMatch(this::listens));
   }
 
@@ -118,7 +118,8 @@ final class PlainPortTest {
     RespClient counter = connect(follower());
     RespClient worker = connect(follower());
     worker.pipeline("BLPOP jobs 0");
-    await("the worker blocks").until(() -> counter.call("INFO clients").contains("blocked_clients:1"));
+    await("the worker blocks")
+        .until(() -> counter.call("INFO clients").contains("blocked_clients:1"));
     counter.expect("INCR n", "1");
 
     // The followers commit these entries, and the origin gets no reply from the leader.
@@ -135,7 +136,8 @@ final class PlainPortTest {
 
   @Test
   void nodeThatIsCutOffClosesItsPort() throws InterruptedException {
-    start(1, "write.deadline-millis", "2000");
+    nodes.with("write.deadline-millis", "3000");
+    start(1);
     String cutOff = follower();
     RespClient idle = connect(cutOff);
 

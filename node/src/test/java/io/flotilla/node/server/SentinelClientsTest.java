@@ -1,11 +1,18 @@
 package io.flotilla.node.server;
 
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
 import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.node.raft.RaftHost;
 import io.flotilla.node.replicas.ReplicaRegistry;
 import io.flotilla.statemachine.ids.NodeId;
+import io.lettuce.core.RedisClient;
+import io.lettuce.core.RedisURI;
+import io.lettuce.core.api.StatefulRedisConnection;
 import java.io.IOException;
 import java.net.InetAddress;
+import java.net.Socket;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -15,19 +22,11 @@ import java.util.stream.Collectors;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
-
-import static org.assertj.core.api.Assertions.assertThat;
-import static org.awaitility.Awaitility.await;
-
-import io.lettuce.core.RedisClient;
-import io.lettuce.core.RedisURI;
-import io.lettuce.core.api.StatefulRedisConnection;
-import java.net.Socket;
+import redis.clients.jedis.CommandArguments;
 import redis.clients.jedis.DefaultJedisClientConfig;
 import redis.clients.jedis.HostAndPort;
 import redis.clients.jedis.Jedis;
 import redis.clients.jedis.Protocol.Command;
-import redis.clients.jedis.CommandArguments;
 import redis.clients.jedis.RedisSentinelClient;
 
 /**
@@ -44,11 +43,15 @@ final class SentinelClientsTest {
   @Test
   void clientsKeepConnectionsAtATransferAndFollowANewMaster() throws Exception {
     try (NodesInProcess nodes =
-            new NodesInProcess(directory, 3).withPlainPorts().with("cluster.shards", "1").with("stop.drain-millis", "0");
+            new NodesInProcess(directory, 3)
+                .withPlainPorts()
+                .with("cluster.shards", "1")
+                .with("stop.drain-millis", "0");
         NodeFirewall firewall = new NodeFirewall(nodes)) {
       nodes.startAll();
       String first = awaitMaster(nodes, nodes.names());
-      RedisURI.Builder uri = RedisURI.builder().withSentinelMasterId(NAME).withTimeout(Duration.ofSeconds(2));
+      RedisURI.Builder uri =
+          RedisURI.builder().withSentinelMasterId(NAME).withTimeout(Duration.ofSeconds(2));
       nodes.names().forEach(name -> uri.withSentinel(HOST, nodes.port(name, "sentinel")));
       try (RedisSentinelClient jedis = jedis(nodes);
           RedisClient client = RedisClient.create(uri.build());
@@ -60,7 +63,8 @@ final class SentinelClientsTest {
         transferLeadership(nodes);
         assertThat(jedis.incr("count")).isEqualTo(1);
         assertThat(lettuce.sync().incr("count")).isEqualTo(2);
-        assertThat(jedis.executeCommand(new CommandArguments(Command.CLIENT).add("ID"))).isEqualTo(jedisId);
+        assertThat(jedis.executeCommand(new CommandArguments(Command.CLIENT).add("ID")))
+            .isEqualTo(jedisId);
         assertThat(lettuce.sync().clientId()).isEqualTo(lettuceId);
         assertThat(awaitMaster(nodes, nodes.names())).isEqualTo(first);
 
@@ -91,14 +95,20 @@ final class SentinelClientsTest {
   private static RedisSentinelClient jedis(NodesInProcess nodes) {
     return RedisSentinelClient.builder()
         .masterName(NAME)
-        .sentinels(nodes.names().stream().map(name -> new HostAndPort(HOST, nodes.port(name, "sentinel"))).collect(Collectors.toSet()))
+        .sentinels(
+            nodes.names().stream()
+                .map(name -> new HostAndPort(HOST, nodes.port(name, "sentinel")))
+                .collect(Collectors.toSet()))
         .clientConfig(DefaultJedisClientConfig.builder().socketTimeoutMillis(10_000).build())
         .build();
   }
 
-  private static void awaitWrites(RedisSentinelClient jedis, StatefulRedisConnection<String, String> lettuce, String value) {
+  private static void awaitWrites(
+      RedisSentinelClient jedis, StatefulRedisConnection<String, String> lettuce, String value) {
     await("Jedis writes").ignoreExceptions().until(() -> jedis.set("jedis", value).equals("OK"));
-    await("Lettuce writes").ignoreExceptions().until(() -> lettuce.sync().set("lettuce", value).equals("OK"));
+    await("Lettuce writes")
+        .ignoreExceptions()
+        .until(() -> lettuce.sync().set("lettuce", value).equals("OK"));
   }
 
   /** Waits until the Sentinels of these nodes name the same node, and returns it. */
@@ -107,9 +117,15 @@ final class SentinelClientsTest {
         await("the Sentinels agree")
             .ignoreExceptions()
             .until(
-                () -> sentinels.stream().map(name -> masterPort(nodes.port(name, "sentinel"))).collect(Collectors.toSet()),
+                () ->
+                    sentinels.stream()
+                        .map(name -> masterPort(nodes.port(name, "sentinel")))
+                        .collect(Collectors.toSet()),
                 named -> named.size() == 1);
-    return nodes.names().stream().filter(name -> ports.contains(nodes.port(name, "plain"))).findAny().orElseThrow();
+    return nodes.names().stream()
+        .filter(name -> ports.contains(nodes.port(name, "plain")))
+        .findAny()
+        .orElseThrow();
   }
 
   private static int masterPort(int sentinelPort) {
@@ -134,8 +150,14 @@ final class SentinelClientsTest {
           for (String name : nodes.names()) {
             RaftHost raft = Objects.requireNonNull(nodes.node(name).member()).raft();
             if (Objects.requireNonNull(raft.log(shard.group())).isLeaderReady()) {
-              NodeId target = shard.replicas().stream().filter(node -> !node.equals(raft.self())).findFirst().orElseThrow();
-              ReplicaRegistry.awaitChange(raft.transferLeadership(shard.group(), target), ClusterMember.LEADERSHIP_TRANSFER_TIMEOUT);
+              NodeId target =
+                  shard.replicas().stream()
+                      .filter(node -> !node.equals(raft.self()))
+                      .findFirst()
+                      .orElseThrow();
+              ReplicaRegistry.awaitChange(
+                  raft.transferLeadership(shard.group(), target),
+                  ClusterMember.LEADERSHIP_TRANSFER_TIMEOUT);
               return true;
             }
           }

@@ -1,20 +1,12 @@
 package io.flotilla.node.session;
 
-import io.flotilla.node.pubsub.PlainRelay;
-import io.flotilla.node.pubsub.MessageSender;
-
-import io.flotilla.statemachine.apply.DatabaseSize;
-
-import io.flotilla.node.clusterwide.PeerQueries;
-import io.flotilla.testing.TestTimeouts;
-
-
 import static org.awaitility.Awaitility.await;
 
 import io.flotilla.node.acl.AclEnforcer;
 import io.flotilla.node.acl.ClusterUsers;
 import io.flotilla.node.acl.LocalAclUsers;
 import io.flotilla.node.blocking.BlockingCommands;
+import io.flotilla.node.clusterwide.PeerQueries;
 import io.flotilla.node.commands.ClientList;
 import io.flotilla.node.commands.ConfigParameters;
 import io.flotilla.node.commands.NodeCommands;
@@ -34,6 +26,8 @@ import io.flotilla.node.metadata.ClusterViews;
 import io.flotilla.node.metadata.LeaderHints;
 import io.flotilla.node.migration.MovingCluster;
 import io.flotilla.node.migration.SlotOperations;
+import io.flotilla.node.pubsub.MessageSender;
+import io.flotilla.node.pubsub.PlainRelay;
 import io.flotilla.node.pubsub.PubSubBroker;
 import io.flotilla.node.pubsub.PubSubCommands;
 import io.flotilla.node.pubsub.PubSubPeers;
@@ -52,6 +46,7 @@ import io.flotilla.node.tls.PortTls;
 import io.flotilla.node.tracking.TrackingCommands;
 import io.flotilla.node.tracking.TrackingTable;
 import io.flotilla.proto.metadata.MetadataState;
+import io.flotilla.statemachine.apply.DatabaseSize;
 import io.flotilla.statemachine.apply.ScriptCounts;
 import io.flotilla.statemachine.command.CommandGroup;
 import io.flotilla.statemachine.command.CommandTable;
@@ -59,6 +54,7 @@ import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.commands.CommandGroups;
 import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.statemachine.ids.ShardId;
+import io.flotilla.testing.TestTimeouts;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.InetAddress;

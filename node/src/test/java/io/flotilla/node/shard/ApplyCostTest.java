@@ -169,7 +169,8 @@ final class ApplyCostTest {
     }
 
     @Override
-    public void notifyKeyspaceEvent(NotificationConfig config, int database, String event, byte[] key) {}
+    public void notifyKeyspaceEvent(
+        NotificationConfig config, int database, String event, byte[] key) {}
 
     @Override
     public void notifyFieldEvent(

@@ -1,17 +1,17 @@
 package io.flotilla.node.shard;
 
-import io.flotilla.statemachine.apply.ShardStateMachine;
-import io.flotilla.statemachine.reply.Reply;
-import java.util.Collections;
-import java.util.Comparator;
 import static java.util.Objects.requireNonNull;
 
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.consensus.ShardLog;
 import io.flotilla.node.shard.hooks.ConnectionLoop;
+import io.flotilla.statemachine.apply.ShardStateMachine;
 import io.flotilla.statemachine.command.CommandTable;
 import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.ids.NodeId;
+import io.flotilla.statemachine.reply.Reply;
+import java.util.Collections;
+import java.util.Comparator;
 import java.util.List;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -45,7 +45,8 @@ public final class SimulatedReplicas {
 
   public List<Host> hosts() {
     return world.order.stream()
-        .map(node -> new Host(node.member.id, node.home, node.second, node.shard, node.member::leader))
+        .map(node ->
+            new Host(node.member.id, node.home, node.second, node.shard, node.member::leader))
         .toList();
   }
 
@@ -64,11 +65,10 @@ public final class SimulatedReplicas {
         Collections.max(
             world.order,
             Comparator.comparingLong(node -> node.<Long>query(ShardStateMachine::appliedIndex)));
-    return latest.query(
-        machine -> {
-          machine.limitReads(Long.MAX_VALUE);
-          return requireNonNull(machine.read(requireNonNull(TABLE.find(argv)), argv, 0, 1));
-        });
+    return latest.query(machine -> {
+      machine.limitReads(Long.MAX_VALUE);
+      return requireNonNull(machine.read(requireNonNull(TABLE.find(argv)), argv, 0, 1));
+    });
   }
 
   /** Runs one step of Raft, or of a node's loops. */

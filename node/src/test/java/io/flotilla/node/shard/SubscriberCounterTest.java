@@ -99,7 +99,8 @@ final class SubscriberCounterTest {
     }
 
     @Override
-    public void notifyKeyspaceEvent(NotificationConfig config, int database, String event, byte[] key) {}
+    public void notifyKeyspaceEvent(
+        NotificationConfig config, int database, String event, byte[] key) {}
 
     @Override
     public void missedEvents() {}

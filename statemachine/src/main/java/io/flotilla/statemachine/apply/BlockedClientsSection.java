@@ -1,8 +1,5 @@
 package io.flotilla.statemachine.apply;
 
-import io.flotilla.statemachine.keyspace.Databases;
-import io.flotilla.statemachine.command.Scope;
-
 import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
 import io.flotilla.proto.snapshot.PlainScope;
@@ -12,8 +9,9 @@ import io.flotilla.statemachine.blocking.Waiter.Name;
 import io.flotilla.statemachine.blocking.Waiters;
 import io.flotilla.statemachine.bytes.ByteSource.CorruptException;
 import io.flotilla.statemachine.command.BlockingCondition;
+import io.flotilla.statemachine.command.Scope;
 import io.flotilla.statemachine.datatypes.DataType;
-import io.flotilla.statemachine.keyspace.Keyspace;
+import io.flotilla.statemachine.keyspace.Databases;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.List;
 

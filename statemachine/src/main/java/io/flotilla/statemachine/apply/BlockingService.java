@@ -1,26 +1,22 @@
 package io.flotilla.statemachine.apply;
 
-import io.flotilla.statemachine.command.DatabaseKey;
-import io.flotilla.statemachine.datatypes.Value;
-import java.util.OptionalInt;
-
 import io.flotilla.statemachine.apply.BlockedClientEffects.Effect;
 import io.flotilla.statemachine.blocking.Waiter;
 import io.flotilla.statemachine.blocking.Waiter.Name;
 import io.flotilla.statemachine.blocking.Waiters;
-import io.flotilla.statemachine.bytes.HashSlot;
 import io.flotilla.statemachine.bytes.SlotSet;
 import io.flotilla.statemachine.command.BlockingCondition;
+import io.flotilla.statemachine.command.DatabaseKey;
 import io.flotilla.statemachine.command.DeterministicRandom;
 import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.command.SharedStreamReplies;
 import io.flotilla.statemachine.datatypes.DataType;
-import io.flotilla.statemachine.keyspace.Databases;
+import io.flotilla.statemachine.datatypes.Value;
 import io.flotilla.statemachine.keyspace.KeyChangeListener;
-import io.flotilla.statemachine.keyspace.Keyspace;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.OptionalInt;
 
 /**
  * Blocks clients on keys, and serves them within the entry that makes a key ready.
@@ -50,7 +46,11 @@ final class BlockingService {
   private ShardState state;
 
   BlockingService(
-      CommandExecutor executor, BlockedClientEffects effects, Deduplicator deduplicator, long seed, ShardState state) {
+      CommandExecutor executor,
+      BlockedClientEffects effects,
+      Deduplicator deduplicator,
+      long seed,
+      ShardState state) {
     this.executor = executor;
     this.effects = effects;
     this.deduplicator = deduplicator;

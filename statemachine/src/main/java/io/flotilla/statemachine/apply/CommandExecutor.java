@@ -1,14 +1,8 @@
 package io.flotilla.statemachine.apply;
 
-import io.flotilla.statemachine.command.Scope;
-import io.flotilla.statemachine.command.SortPatterns;
-import io.flotilla.statemachine.bytes.HashSlot;
-import io.flotilla.statemachine.command.DatabaseArguments;
-
-import io.flotilla.statemachine.command.Scope;
 import io.flotilla.statemachine.acl.Permissions;
 import io.flotilla.statemachine.bytes.Ascii;
-import io.flotilla.statemachine.bytes.SlotSet;
+import io.flotilla.statemachine.bytes.HashSlot;
 import io.flotilla.statemachine.command.Arguments;
 import io.flotilla.statemachine.command.BlockingCondition;
 import io.flotilla.statemachine.command.Command;
@@ -16,16 +10,18 @@ import io.flotilla.statemachine.command.Command.Body;
 import io.flotilla.statemachine.command.CommandException;
 import io.flotilla.statemachine.command.CommandFlag;
 import io.flotilla.statemachine.command.CommandTable;
+import io.flotilla.statemachine.command.DatabaseArguments;
 import io.flotilla.statemachine.command.DeterministicRandom;
 import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.command.ReadContext;
 import io.flotilla.statemachine.command.RedisErrors;
+import io.flotilla.statemachine.command.Scope;
 import io.flotilla.statemachine.command.SharedStreamReplies;
+import io.flotilla.statemachine.command.SortPatterns;
 import io.flotilla.statemachine.command.WriteContext;
 import io.flotilla.statemachine.datatypes.EncodingLimits;
 import io.flotilla.statemachine.keyspace.Databases;
-import io.flotilla.statemachine.keyspace.Keyspace;
 import io.flotilla.statemachine.keyspace.WrongTypeException;
 import io.flotilla.statemachine.log.BatchItem;
 import io.flotilla.statemachine.log.EntryBudget;
@@ -49,7 +45,6 @@ import org.jspecify.annotations.Nullable;
 final class CommandExecutor {
   private static final Reply.Error NO_GENESIS =
       new Reply.Error("CLUSTERDOWN The shard has not begun yet");
-
 
   /** Approximate heap overhead of an argument. */
   private static final int ARGUMENT_BYTES = 32;
@@ -434,7 +429,11 @@ final class CommandExecutor {
     if (command != null && command.body() instanceof Body.Write write) {
       WriteContext replay =
           new WriteContext(
-              databases, limits, new DeterministicRandom(call.randomSeed()), state.featureLevel, scripts);
+              databases,
+              limits,
+              new DeterministicRandom(call.randomSeed()),
+              state.featureLevel,
+              scripts);
       if (call.database() != Databases.FIRST) {
         replay.scope(new Scope(call.database(), Scope.Mode.PLAIN));
       }
@@ -550,7 +549,8 @@ final class CommandExecutor {
     if (rejection != null) {
       return rejection;
     }
-    databases.beginRead(Math.max(nowMillis, state.replicatedTimeMillis), state.replicatedTimeMillis);
+    databases.beginRead(
+        Math.max(nowMillis, state.replicatedTimeMillis), state.replicatedTimeMillis);
     random.reseed(randomSeed);
     long maxSteps = state.settings.maxSteps();
     if (readLimits.replyBytes() != limitBytes || readLimits.steps() != maxSteps) {

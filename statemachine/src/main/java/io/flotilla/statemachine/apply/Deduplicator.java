@@ -1,15 +1,15 @@
 package io.flotilla.statemachine.apply;
 
-import io.flotilla.statemachine.blocking.Waiter;
-import io.flotilla.statemachine.log.BatchItem;
-import io.flotilla.statemachine.reply.Reply;
-import java.util.function.Consumer;
-import org.jspecify.annotations.Nullable;
 import static java.util.Objects.requireNonNull;
 
 import io.flotilla.statemachine.apply.SenderWindow.Outcome;
 import io.flotilla.statemachine.apply.Senders.CommandId;
 import io.flotilla.statemachine.apply.Senders.Sender;
+import io.flotilla.statemachine.blocking.Waiter;
+import io.flotilla.statemachine.log.BatchItem;
+import io.flotilla.statemachine.reply.Reply;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Runs each forwarded command at most once, and the commands of a run in order. A <i>run</i> is a
@@ -127,7 +127,8 @@ final class Deduplicator {
         effect instanceof BlockedClientEffects.Effect.Served served
                 && !(served.reply() instanceof Reply.Elsewhere)
             ? served.reply()
-            : new Reply.Unblocked(waiter.condition().retryArgv(), waiter.condition().timeoutReply());
+            : new Reply.Unblocked(
+                waiter.condition().retryArgv(), waiter.condition().timeoutReply());
     kept.keep(command.sender(), command.number(), reply, true);
     return new BlockedClientEffects.Effect.Served(waiter.name(), reply);
   }

@@ -1,9 +1,6 @@
 package io.flotilla.statemachine.apply;
 
 import io.flotilla.statemachine.bytes.SlotSet;
-
-import io.flotilla.statemachine.keyspace.Databases;
-import io.flotilla.statemachine.keyspace.Keyspace;
 import io.flotilla.statemachine.keyspace.DatabasesWalk;
 import io.flotilla.statemachine.snapshot.ChunkWriter;
 import io.flotilla.statemachine.snapshot.Digest;

@@ -1,9 +1,7 @@
 package io.flotilla.statemachine.apply;
 
-import io.flotilla.statemachine.keyspace.Databases;
-
 import io.flotilla.statemachine.command.Command;
-import io.flotilla.statemachine.keyspace.Keyspace;
+import io.flotilla.statemachine.keyspace.Databases;
 
 /**
  * Collects the keys that upcoming commands will access, so that they can be prefetched together.

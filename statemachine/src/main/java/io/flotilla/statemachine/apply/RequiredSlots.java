@@ -1,13 +1,11 @@
 package io.flotilla.statemachine.apply;
 
-import io.flotilla.statemachine.command.SortPatterns;
-
-import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.HashSlot;
 import io.flotilla.statemachine.bytes.SlotSet;
 import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.command.DatabaseArguments;
 import io.flotilla.statemachine.command.Scope;
+import io.flotilla.statemachine.command.SortPatterns;
 import io.flotilla.statemachine.keyspace.Databases;
 import io.flotilla.statemachine.reply.Reply;
 import org.jspecify.annotations.Nullable;
@@ -106,7 +104,9 @@ final class RequiredSlots {
       case "swapdb" -> {
         int one = DatabaseArguments.parse(argv[1]);
         int other = DatabaseArguments.parse(argv[2]);
-        if (one != DatabaseArguments.INVALID && other != DatabaseArguments.INVALID && one != other) {
+        if (one != DatabaseArguments.INVALID
+            && other != DatabaseArguments.INVALID
+            && one != other) {
           addDatabase(one);
           addDatabase(other);
         }

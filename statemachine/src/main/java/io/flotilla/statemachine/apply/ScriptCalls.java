@@ -1,9 +1,8 @@
 package io.flotilla.statemachine.apply;
 
-import io.flotilla.statemachine.bytes.Ascii;
-
 import io.flotilla.statemachine.acl.Denial;
 import io.flotilla.statemachine.acl.Permissions;
+import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.command.Command.Body;
 import io.flotilla.statemachine.command.CommandFlag;

@@ -1,8 +1,8 @@
 package io.flotilla.statemachine.apply;
 
-import io.flotilla.statemachine.bytes.ByteSource.CorruptException;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
+import io.flotilla.statemachine.bytes.ByteSource.CorruptException;
 import java.util.List;
 
 /**

@@ -1,7 +1,9 @@
 package io.flotilla.statemachine.apply;
 
+import io.flotilla.proto.snapshot.ForwardedWaiter;
 import io.flotilla.proto.snapshot.ShardHead;
 import io.flotilla.statemachine.blocking.Waiter;
+import io.flotilla.statemachine.bytes.ByteSource.CorruptException;
 import io.flotilla.statemachine.ids.NodeId;
 import java.util.Collections;
 import java.util.Comparator;
@@ -10,9 +12,6 @@ import java.util.Map;
 import java.util.NavigableMap;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
-
-import io.flotilla.proto.snapshot.ForwardedWaiter;
-import io.flotilla.statemachine.bytes.ByteSource.CorruptException;
 
 /**
  * Snapshot header section for the nodes that forward commands to the shard, and for those of their
@@ -112,14 +111,13 @@ final class Senders implements SnapshotHeaderSection {
           .setOutcomes(sender.window.outcomes())
           .setLastUsedIndex(sender.lastUsedIndex);
     }
-    commandsByWaiter.forEach(
-        (name, command) ->
-            header.addForwardedWaiters(
-                ForwardedWaiter.newBuilder()
-                    .setIndex(name.index())
-                    .setPlace(name.position())
-                    .setSender(command.sender())
-                    .setNumber(command.number())));
+    commandsByWaiter.forEach((name, command) ->
+        header.addForwardedWaiters(
+            ForwardedWaiter.newBuilder()
+                .setIndex(name.index())
+                .setPlace(name.position())
+                .setSender(command.sender())
+                .setNumber(command.number())));
   }
 
   @Override

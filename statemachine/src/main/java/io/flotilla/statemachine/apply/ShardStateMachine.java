@@ -1,11 +1,5 @@
 package io.flotilla.statemachine.apply;
 
-import io.flotilla.statemachine.command.DatabaseKey;
-import java.util.Comparator;
-
-import io.flotilla.statemachine.ids.NodeId;
-import io.flotilla.statemachine.command.Scope;
-
 import static java.util.Objects.requireNonNull;
 
 import com.google.protobuf.ByteString;
@@ -14,8 +8,11 @@ import io.flotilla.statemachine.blocking.Waiter;
 import io.flotilla.statemachine.bytes.HashSlot;
 import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.command.CommandTable;
+import io.flotilla.statemachine.command.DatabaseKey;
 import io.flotilla.statemachine.command.DeterministicRandom;
 import io.flotilla.statemachine.command.FeatureLevel;
+import io.flotilla.statemachine.command.Scope;
+import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.statemachine.keyspace.Databases;
 import io.flotilla.statemachine.keyspace.EvictionSampler;
 import io.flotilla.statemachine.keyspace.Keyspace;
@@ -31,6 +28,7 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Comparator;
 import java.util.List;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -332,7 +330,12 @@ public final class ShardStateMachine {
     return reply;
   }
 
-  private Reply runForwarded(List<BatchItem> items, int itemIndex, BatchItem.Forwarded item, @Nullable Command command, int position) {
+  private Reply runForwarded(
+      List<BatchItem> items,
+      int itemIndex,
+      BatchItem.Forwarded item,
+      @Nullable Command command,
+      int position) {
     Reply known = deduplicator.replyWithoutRunning(item, blocking::withdraw);
     if (known != null) {
       return known;
@@ -426,7 +429,8 @@ public final class ShardStateMachine {
       }
       case BatchItem.Transaction transaction -> null;
       case BatchItem.Chunked chunked -> null;
-      case BatchItem.Forwarded forwarded -> addPrefetchHint(forwarded.scope().database(), forwarded.item());
+      case BatchItem.Forwarded forwarded ->
+          addPrefetchHint(forwarded.scope().database(), forwarded.item());
     };
   }
 
@@ -631,7 +635,9 @@ public final class ShardStateMachine {
   public List<DatabaseSize> databaseSizes() {
     return databases.all().stream()
         .filter(each -> each.size() > 0)
-        .map(each -> new DatabaseSize(each.database(), each.size(), each.sizeWithTtl(), each.meanExpiresAtMillis()))
+        .map(each ->
+            new DatabaseSize(
+                each.database(), each.size(), each.sizeWithTtl(), each.meanExpiresAtMillis()))
         .toList();
   }
 
@@ -687,7 +693,8 @@ public final class ShardStateMachine {
     longestOverdueFirst.sort(Comparator.comparingLong(Keyspace::firstExpiresAtMillis));
     List<DatabaseKey> keys = new ArrayList<>();
     for (Keyspace each : longestOverdueFirst) {
-      each.due(nowMillis, limit - keys.size(), key -> keys.add(new DatabaseKey(each.database(), key)));
+      each.due(
+          nowMillis, limit - keys.size(), key -> keys.add(new DatabaseKey(each.database(), key)));
     }
     return keys;
   }
@@ -726,7 +733,9 @@ public final class ShardStateMachine {
     DeterministicRandom random =
         new DeterministicRandom(DeterministicRandom.seed(seed, state.index, nowMillis));
     new EvictionSampler(databases, nowMillis, random::next)
-        .choose(bytes, (database, key, version) -> keys.add(new BatchItem.Watched(key, version, database)));
+        .choose(
+            bytes,
+            (database, key, version) -> keys.add(new BatchItem.Watched(key, version, database)));
     return keys;
   }
 
@@ -784,7 +793,8 @@ public final class ShardStateMachine {
   public void restore(InputStream in) throws IOException {
     dropState();
     ShardState fresh = new ShardState();
-    new ChunkReader(in, fresh.chunkedCommands::restoreChunk).read(header -> fresh.restore(header)::at);
+    new ChunkReader(in, fresh.chunkedCommands::restoreChunk)
+        .read(header -> fresh.restore(header)::at);
     Databases restored = fresh.databases();
     fresh.blocked.recoverReadyKeys(restored);
     restored.hide(fresh.moving.slots());

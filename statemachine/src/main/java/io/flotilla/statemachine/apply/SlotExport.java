@@ -1,18 +1,15 @@
 package io.flotilla.statemachine.apply;
 
-import io.flotilla.statemachine.command.SortPatterns;
-
-import io.flotilla.statemachine.command.DatabaseArguments;
-import io.flotilla.statemachine.command.Scope;
-
 import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
 import io.flotilla.proto.log.MoveStep;
 import io.flotilla.proto.snapshot.MoveState.Phase;
 import io.flotilla.statemachine.bytes.ByteSink;
-import io.flotilla.statemachine.bytes.HashSlot;
 import io.flotilla.statemachine.bytes.SlotSet;
 import io.flotilla.statemachine.command.Command;
+import io.flotilla.statemachine.command.DatabaseArguments;
+import io.flotilla.statemachine.command.Scope;
+import io.flotilla.statemachine.command.SortPatterns;
 import io.flotilla.statemachine.keyspace.Databases;
 import io.flotilla.statemachine.keyspace.DatabasesWalk;
 import io.flotilla.statemachine.log.EntryCodec;
@@ -21,7 +18,6 @@ import io.flotilla.statemachine.snapshot.MoveRecords;
 import io.flotilla.statemachine.snapshot.MoveRecords.Call;
 import java.util.ArrayDeque;
 import java.util.List;
-import java.util.Objects;
 import java.util.Queue;
 import java.util.SortedSet;
 import java.util.TreeSet;
@@ -34,7 +30,9 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Writes are sent as command calls, so a hot collection of a million members is copied only
  * once. Log entries cannot be sent instead, because scripts, served blocked clients and WATCH
- * depend on state outside the slots. Expirations are not sent: the destination expires keys based on the calls' timestamps. A write that involves both moving and other keys, or two databases, cannot be replayed there, so it fails the export and the migration starts again.
+ * depend on state outside the slots. Expirations are not sent: the destination expires keys based
+ * on the calls' timestamps. A write that involves both moving and other keys, or two databases,
+ * cannot be replayed there, so it fails the export and the migration starts again.
  *
  * <p>Not replicated: an export lives on one replica, and losing it requires a new migration.
  * Confined to the shard loop.
@@ -178,7 +176,8 @@ public final class SlotExport {
       return;
     }
     if (command.fullName().equals("swapdb")) {
-      if (hasKeysOf(DatabaseArguments.parse(argv[1])) || hasKeysOf(DatabaseArguments.parse(argv[2]))) {
+      if (hasKeysOf(DatabaseArguments.parse(argv[1]))
+          || hasKeysOf(DatabaseArguments.parse(argv[2]))) {
         fail("a migrating database was swapped");
       }
       return;
@@ -198,7 +197,8 @@ public final class SlotExport {
     tailBytes += bytesOf(call);
     if (migratingKeys < keyIndexes.length) {
       fail("a script wrote to both migrating and non-migrating slots");
-    } else if (destination == Databases.FIRST && SortPatterns.firstOption(scope, command, argv) != null) {
+    } else if (destination == Databases.FIRST
+        && SortPatterns.firstOption(scope, command, argv) != null) {
       fail("SORT may have read keys of non-migrating slots");
     } else if (tailBytes > TAIL_BYTES) {
       fail("the slots are written faster than they are copied");

@@ -1,7 +1,5 @@
 package io.flotilla.statemachine.apply;
 
-import io.flotilla.statemachine.command.Scope;
-
 import io.flotilla.proto.log.MoveStep;
 import io.flotilla.proto.nodes.MoveStanding;
 import io.flotilla.proto.snapshot.MoveState;
@@ -10,9 +8,9 @@ import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.ByteSource;
 import io.flotilla.statemachine.bytes.SlotSet;
 import io.flotilla.statemachine.command.Command;
+import io.flotilla.statemachine.command.Scope;
 import io.flotilla.statemachine.datatypes.EncodingLimits;
 import io.flotilla.statemachine.keyspace.Databases;
-import io.flotilla.statemachine.keyspace.Keyspace;
 import io.flotilla.statemachine.keyspace.KeyspaceEventListener;
 import io.flotilla.statemachine.log.EntryCodec;
 import io.flotilla.statemachine.log.LogEntry;
@@ -241,7 +239,11 @@ public final class SlotMoves {
   }
 
   void evicted(int database, byte[] key) {
-    called(new Scope(database, Scope.Mode.PLAIN), state.replicatedTimeMillis, 0, new byte[][] {Ascii.bytes("DEL"), key});
+    called(
+        new Scope(database, Scope.Mode.PLAIN),
+        state.replicatedTimeMillis,
+        0,
+        new byte[][] {Ascii.bytes("DEL"), key});
   }
 
   // ---------------------------------------------------------------- local to one replica

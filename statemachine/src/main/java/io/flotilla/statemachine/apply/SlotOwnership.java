@@ -1,7 +1,5 @@
 package io.flotilla.statemachine.apply;
 
-import java.util.BitSet;
-
 import io.flotilla.proto.snapshot.ShardHead;
 import io.flotilla.statemachine.bytes.HashSlot;
 import io.flotilla.statemachine.bytes.SlotSet;
@@ -9,6 +7,7 @@ import io.flotilla.statemachine.log.EntryCodec;
 import io.flotilla.statemachine.log.LogEntry.SlotRange;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.BitSet;
 import java.util.List;
 
 /**

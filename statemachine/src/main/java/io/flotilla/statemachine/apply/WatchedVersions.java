@@ -48,7 +48,13 @@ final class WatchedVersions {
    * @param reply the read's unadjusted reply
    */
   Reply adjusted(
-      List<BatchItem> items, int position, long index, boolean mayServe, Command command, byte[][] argv, Reply reply) {
+      List<BatchItem> items,
+      int position,
+      long index,
+      boolean mayServe,
+      Command command,
+      byte[][] argv,
+      Reply reply) {
     if (!(reply instanceof Reply.Array versions) || !WATCH.equals(command.fullName())) {
       return reply;
     }
@@ -56,8 +62,7 @@ final class WatchedVersions {
     for (int i = 0; i < adjusted.size(); i++) {
       boolean isOfThisEntry =
           adjusted.get(i) instanceof Reply.Int version && version.value() == index;
-      if (isOfThisEntry
-          && (mayServe || lastTouching(items, index, argv[i + 1]) > position)) {
+      if (isOfThisEntry && (mayServe || lastTouching(items, index, argv[i + 1]) > position)) {
         adjusted.set(i, Reply.integer(NO_VERSION));
       }
     }

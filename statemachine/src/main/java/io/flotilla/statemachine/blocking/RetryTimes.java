@@ -1,10 +1,8 @@
 package io.flotilla.statemachine.blocking;
 
-import io.flotilla.statemachine.command.DatabaseKey;
-
 import io.flotilla.statemachine.blocking.Waiter.Name;
 import io.flotilla.statemachine.command.BlockingCondition;
-import java.util.Arrays;
+import io.flotilla.statemachine.command.DatabaseKey;
 import java.util.Comparator;
 import java.util.List;
 import java.util.TreeMap;
@@ -53,7 +51,8 @@ public final class RetryTimes {
         break;
       }
       Waiter waiter = retry.waiter;
-      DatabaseKey key = new DatabaseKey(waiter.scope().database(), waiter.condition().keys().getFirst());
+      DatabaseKey key =
+          new DatabaseKey(waiter.scope().database(), waiter.condition().keys().getFirst());
       if (accepted.test(key)) {
         keys.add(key);
       }

@@ -1,11 +1,10 @@
 package io.flotilla.statemachine.blocking;
 
+import io.flotilla.statemachine.command.BlockingCondition;
 import io.flotilla.statemachine.command.DatabaseKey;
+import io.flotilla.statemachine.command.Scope;
 import java.util.ArrayList;
 import java.util.List;
-import io.flotilla.statemachine.command.Scope;
-
-import io.flotilla.statemachine.command.BlockingCondition;
 
 /**
  * A blocked client.

@@ -1,15 +1,13 @@
 package io.flotilla.statemachine.blocking;
 
-import io.flotilla.statemachine.command.DatabaseKey;
-
 import io.flotilla.statemachine.blocking.Waiter.Name;
 import io.flotilla.statemachine.bytes.HashSlot;
 import io.flotilla.statemachine.command.BlockingCondition;
+import io.flotilla.statemachine.command.DatabaseKey;
 import io.flotilla.statemachine.datatypes.DataType;
 import io.flotilla.statemachine.datatypes.Value;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.Collection;
 import java.util.Collections;
 import java.util.List;
@@ -93,9 +91,7 @@ public final class Waiters {
         return queue;
       }
     }
-    keysBySlot
-        .computeIfAbsent(slotIndex(key), slot -> new TreeSet<>())
-        .add(key);
+    keysBySlot.computeIfAbsent(slotIndex(key), slot -> new TreeSet<>()).add(key);
     queues.add(new Queue(condition.type(), condition.wakeOnDelete(), new TreeSet<>()));
     return queues.getLast();
   }

@@ -39,8 +39,8 @@ public final class DatabaseArguments {
   }
 
   /**
-   * The database that MOVE or COPY writes to: the one that it names, or the selected one if it names
-   * none or an invalid one. For any other command, the selected one.
+   * The database that MOVE or COPY writes to: the one that it names, or the selected one if it
+   * names none or an invalid one. For any other command, the selected one.
    */
   public static int destination(Command command, byte[][] argv, int selected) {
     int named = INVALID;

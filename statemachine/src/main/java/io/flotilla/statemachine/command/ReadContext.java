@@ -1,11 +1,10 @@
 package io.flotilla.statemachine.command;
 
-import io.flotilla.statemachine.keyspace.Databases;
-
 import io.flotilla.statemachine.bytes.SipHash;
 import io.flotilla.statemachine.datatypes.DataType;
 import io.flotilla.statemachine.datatypes.EncodingLimits;
 import io.flotilla.statemachine.datatypes.Value;
+import io.flotilla.statemachine.keyspace.Databases;
 import io.flotilla.statemachine.keyspace.Keyspace;
 import io.flotilla.statemachine.reply.Reply;
 import org.jspecify.annotations.Nullable;
@@ -31,8 +30,8 @@ public sealed class ReadContext permits WriteContext {
   private @Nullable SharedStreamReplies sharedStreamReplies;
 
   /**
-   * Creates a context for commands on these databases. The caller sets their time before
-   * each command.
+   * Creates a context for commands on these databases. The caller sets their time before each
+   * command.
    */
   public ReadContext(
       Databases databases,

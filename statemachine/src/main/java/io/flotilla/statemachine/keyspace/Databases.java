@@ -268,7 +268,9 @@ public final class Databases {
       SlotSet part = partOf(keyspace, slots);
       if (!part.isEmpty() && keyspace.bytesOfAllSlots() > 0) {
         KeyspaceWalk walk =
-            part.equals(SlotSet.ALL) ? keyspace.beginWalk(visitor) : keyspace.beginWalk(part, visitor);
+            part.equals(SlotSet.ALL)
+                ? keyspace.beginWalk(visitor)
+                : keyspace.beginWalk(part, visitor);
         if (walk == null) {
           throw new IllegalStateException(
               "too many walks: only one check, one snapshot and one export may run at a time");

@@ -5,10 +5,7 @@ import io.flotilla.statemachine.expiry.Expirable;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
-import java.util.function.Consumer;
 import java.util.function.LongSupplier;
-import java.util.function.ObjLongConsumer;
-import java.util.stream.LongStream;
 
 /**
  * Selects keys to evict, on the leader. It modifies nothing: the selection goes through the log.
@@ -18,7 +15,8 @@ import java.util.stream.LongStream;
  * from a snapshot, are broken by evicting the oldest write first.
  *
  * <p>Sampling is stratified: the keys are divided into one equal stratum per sample, and one key is
- * drawn from each. No key is drawn twice, one pass over the databases and their slots finds them all, and each key is equally likely however unevenly they are filled.
+ * drawn from each. No key is drawn twice, one pass over the databases and their slots finds them
+ * all, and each key is equally likely however unevenly they are filled.
  */
 public final class EvictionSampler {
   /** Minimum sample size, even for one key. It is cheap compared with the log entry. */
@@ -82,7 +80,8 @@ public final class EvictionSampler {
     List<Candidate> victims = lowestScoring(size, bytes);
     // Exceed the maximum only if nothing was found, as among hashes with only field TTLs.
     while (size < population
-        && (victims.isEmpty() || (size * GROWTH_FACTOR <= MAX_SAMPLE && bytesOf(victims) < bytes / 2))) {
+        && (victims.isEmpty()
+            || (size * GROWTH_FACTOR <= MAX_SAMPLE && bytesOf(victims) < bytes / 2))) {
       size *= GROWTH_FACTOR;
       victims = lowestScoring(size, bytes);
     }

@@ -16,8 +16,8 @@ import java.util.stream.LongStream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The keys of one of a shard's {@link Databases}: one table per hash slot, holding each key's value, expiration time and the
- * version that WATCH compares.
+ * The keys of one of a shard's {@link Databases}: one table per hash slot, holding each key's
+ * value, expiration time and the version that WATCH compares.
  *
  * <p><b>Time.</b> The keyspace has no clock; the caller sets the time ({@link #beginWrite}, {@link
  * #beginRead}). An expired key is absent to all commands. A write that encounters it removes it
@@ -29,8 +29,8 @@ import org.jspecify.annotations.Nullable;
  * with no fields left is absent.
  *
  * <p><b>Versions.</b> A key's version is the log index of its last modification; an absent key's is
- * the index of the last deletion in its slot. No version is below the index at which the database was last replaced as a whole. A spurious abort of a transaction is allowed, a
- * missed one is not.
+ * the index of the last deletion in its slot. No version is below the index at which the database
+ * was last replaced as a whole. A spurious abort of a transaction is allowed, a missed one is not.
  *
  * <p><b>Walks.</b> A walk sees every range as it was when the walk started: before a range is
  * changed, all walks that have not passed it visit it ({@link #beforeWrite}).
@@ -87,7 +87,6 @@ public final class Keyspace {
   private SlotSet hidden = SlotSet.NONE;
   private int keysWithTtl;
   private boolean hasHadFieldTtls;
-
 
   // cached location of the last key looked up: a command looks up the same array several times
   private byte[] locatedKey = new byte[0];

@@ -17,6 +17,8 @@ public interface KeyspaceEventListener {
   /** Called when a lookup does not find a key. */
   default void missed(int database, byte[] key) {}
 
-  /** Called when whole slots are emptied or databases are swapped, without an event for each key. */
+  /**
+   * Called when whole slots are emptied or databases are swapped, without an event for each key.
+   */
   default void cleared() {}
 }

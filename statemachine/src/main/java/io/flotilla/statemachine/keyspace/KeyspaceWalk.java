@@ -6,8 +6,8 @@ import java.util.ArrayDeque;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A point-in-time iteration over one database's keys while the shard keeps applying writes. Snapshots,
- * digests and slot exports are built on it.
+ * A point-in-time iteration over one database's keys while the shard keeps applying writes.
+ * Snapshots, digests and slot exports are built on it.
  *
  * <p>The walk visits ranges in slot and hash order, one {@link #step} at a time between batches. A
  * write to a range that it has not passed makes it visit that range first ({@link #maybeVisit}), so

@@ -9,11 +9,13 @@ final class OpenWalks {
   private int lastWalk;
 
   /** Starts a walk over these tables. Returns null if the maximum number of walks is running. */
-  @Nullable KeyspaceWalk begin(int database, @Nullable SlotTable[] snapshotTables, KeyspaceWalk.Visitor visitor) {
+  @Nullable KeyspaceWalk begin(
+      int database, @Nullable SlotTable[] snapshotTables, KeyspaceWalk.Visitor visitor) {
     for (int walkIndex = 0; walkIndex < walks.length; walkIndex++) {
       if (walks[walkIndex] == null) {
         lastWalk++;
-        KeyspaceWalk walk = new KeyspaceWalk(this, walkIndex, lastWalk, database, snapshotTables, visitor);
+        KeyspaceWalk walk =
+            new KeyspaceWalk(this, walkIndex, lastWalk, database, snapshotTables, visitor);
         walks[walkIndex] = walk;
         walksRunning++;
         return walk;

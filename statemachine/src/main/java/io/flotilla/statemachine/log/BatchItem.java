@@ -1,15 +1,15 @@
 package io.flotilla.statemachine.log;
 
-import io.flotilla.statemachine.command.Scope;
-
 import io.flotilla.statemachine.acl.Permissions;
 import io.flotilla.statemachine.command.Command;
+import io.flotilla.statemachine.command.Scope;
 import java.util.List;
 
 /** One client's request within a batch. The arrays must not be modified. */
 public sealed interface BatchItem {
   /**
-   * The permissions for the scripts that it runs, and for the patterns of a plain SORT. May be restricted only from feature level 2 on.
+   * The permissions for the scripts that it runs, and for the patterns of a plain SORT. May be
+   * restricted only from feature level 2 on.
    */
   Permissions caller();
 

@@ -1,11 +1,5 @@
 package io.flotilla.statemachine.log;
 
-import io.flotilla.statemachine.command.Scope;
-import io.flotilla.statemachine.command.DatabaseKey;
-import java.util.Arrays;
-import java.util.function.ToIntFunction;
-
-import io.flotilla.statemachine.command.Scope;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.UnsafeByteOperations;
@@ -33,15 +27,19 @@ import io.flotilla.statemachine.bytes.ByteSource;
 import io.flotilla.statemachine.bytes.ByteSource.CorruptException;
 import io.flotilla.statemachine.bytes.SipHash;
 import io.flotilla.statemachine.bytes.SlotSet;
+import io.flotilla.statemachine.command.DatabaseKey;
+import io.flotilla.statemachine.command.Scope;
 import io.flotilla.statemachine.ids.NodeId;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.function.Consumer;
+import java.util.function.ToIntFunction;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -432,7 +430,9 @@ public final class EntryCodec {
           control.setUnpack(Unpack.newBuilder().setParcel(unpack.chunkedId()));
       case LogEntry.OpenSender open ->
           control.setOpenSender(
-              OpenSender.newBuilder().setNode(open.node().hex()).setIncarnation(open.incarnation()));
+              OpenSender.newBuilder()
+                  .setNode(open.node().hex())
+                  .setIncarnation(open.incarnation()));
       case LogEntry.Raise raise ->
           control.setRaise(Raise.newBuilder().setFeatureLevel(raise.featureLevel()));
     }
@@ -538,7 +538,9 @@ public final class EntryCodec {
     int[] databases = databases(evict.getDatabases(), evict.getKeysCount());
     List<BatchItem.Watched> keys = new ArrayList<>(evict.getKeysCount());
     for (int i = 0; i < evict.getKeysCount(); i++) {
-      keys.add(new BatchItem.Watched(evict.getKeys(i).toByteArray(), evict.getVersions(i), databases[i]));
+      keys.add(
+          new BatchItem.Watched(
+              evict.getKeys(i).toByteArray(), evict.getVersions(i), databases[i]));
     }
     return keys;
   }

@@ -1,13 +1,11 @@
 package io.flotilla.statemachine.log;
 
-import io.flotilla.statemachine.command.DatabaseKey;
-
-import io.flotilla.statemachine.ids.NodeId;
-
 import com.google.protobuf.ByteString;
 import io.flotilla.proto.log.MoveStep;
 import io.flotilla.statemachine.blocking.Waiter;
 import io.flotilla.statemachine.bytes.SipHash;
+import io.flotilla.statemachine.command.DatabaseKey;
+import io.flotilla.statemachine.ids.NodeId;
 import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
@@ -107,7 +105,8 @@ public sealed interface LogEntry {
    */
   record OpenSender(long timestampMillis, NodeId node, long incarnation) implements LogEntry {}
 
-  /** Slots from {@code first} to {@code last}, inclusive, owned under an epoch of the metadata
+  /**
+   * Slots from {@code first} to {@code last}, inclusive, owned under an epoch of the metadata
    * group.
    */
   record SlotRange(int first, int last, long epoch) {}

@@ -1,8 +1,5 @@
 package io.flotilla.statemachine.metadata;
 
-import io.flotilla.statemachine.command.FeatureLevel;
-import java.util.ArrayList;
-
 import com.google.protobuf.ByteString;
 import io.flotilla.proto.metadata.Endpoint;
 import io.flotilla.proto.metadata.FormCluster;
@@ -14,7 +11,8 @@ import io.flotilla.proto.metadata.PutSetting;
 import io.flotilla.proto.metadata.PutUser;
 import io.flotilla.proto.metadata.Shard;
 import io.flotilla.proto.metadata.SlotRange;
-import java.util.Arrays;
+import io.flotilla.statemachine.command.FeatureLevel;
+import java.util.ArrayList;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
@@ -108,7 +106,8 @@ final class MetadataRules {
     }
     List<Endpoint> endpoints =
         new ArrayList<>(
-            List.of(node.getClient(), node.getRaft(), node.getPeer(), node.getAdmin(), node.getHttp()));
+            List.of(
+                node.getClient(), node.getRaft(), node.getPeer(), node.getAdmin(), node.getHttp()));
     if (featureLevel >= FeatureLevel.PLAIN_CLIENTS && node.hasPlain()) {
       endpoints.add(node.getPlain());
     }

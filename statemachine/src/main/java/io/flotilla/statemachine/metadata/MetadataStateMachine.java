@@ -1,7 +1,5 @@
 package io.flotilla.statemachine.metadata;
 
-import java.util.List;
-
 import com.google.protobuf.InvalidProtocolBufferException;
 import io.flotilla.proto.metadata.BeginOperation;
 import io.flotilla.proto.metadata.FormCluster;
@@ -18,6 +16,7 @@ import io.flotilla.proto.metadata.StopOperation;
 import io.flotilla.statemachine.bytes.SlotSet;
 import io.flotilla.statemachine.command.FeatureLevel;
 import java.nio.ByteBuffer;
+import java.util.List;
 import java.util.NavigableMap;
 
 /**

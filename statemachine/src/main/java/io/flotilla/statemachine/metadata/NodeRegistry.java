@@ -1,7 +1,5 @@
 package io.flotilla.statemachine.metadata;
 
-import io.flotilla.statemachine.command.FeatureLevel;
-
 import io.flotilla.proto.metadata.ChangeMetadataVoter;
 import io.flotilla.proto.metadata.FormCluster;
 import io.flotilla.proto.metadata.MetadataState;
@@ -13,6 +11,7 @@ import io.flotilla.proto.metadata.RegisterNode;
 import io.flotilla.proto.metadata.RetireNode;
 import io.flotilla.proto.metadata.Shard;
 import io.flotilla.proto.metadata.UpdateNode;
+import io.flotilla.statemachine.command.FeatureLevel;
 import java.util.Collection;
 import java.util.Collections;
 import java.util.NavigableMap;
@@ -23,7 +22,8 @@ import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The nodes in the metadata, the ids of retired nodes, which are never reused, and the node that Sentinel clients are sent to.
+ * The nodes in the metadata, the ids of retired nodes, which are never reused, and the node that
+ * Sentinel clients are sent to.
  *
  * <p>The rejection messages of {@link #register} must not change: a failed topology change stores
  * them in the replicated state.
@@ -179,7 +179,8 @@ final class NodeRegistry {
 
   ApplyResult nameMaster(long index, NameMaster request, int featureLevel) {
     if (featureLevel < FeatureLevel.PLAIN_CLIENTS) {
-      return results.conflict("a named master requires feature level " + FeatureLevel.PLAIN_CLIENTS);
+      return results.conflict(
+          "a named master requires feature level " + FeatureLevel.PLAIN_CLIENTS);
     }
     Node node = nodes.get(request.getNode());
     if (node == null || !node.hasPlain()) {
@@ -191,7 +192,8 @@ final class NodeRegistry {
     if (request.getIfEpoch() != namedMaster.getEpoch()) {
       return results.conflict("the named master has changed since epoch " + request.getIfEpoch());
     }
-    namedMaster = NamedMaster.newBuilder().setNode(node.getId()).setEpoch(namedMaster.getEpoch() + 1).build();
+    namedMaster =
+        NamedMaster.newBuilder().setNode(node.getId()).setEpoch(namedMaster.getEpoch() + 1).build();
     return results.applied(index);
   }
 

@@ -1,15 +1,14 @@
 package io.flotilla.statemachine.metadata;
 
 import io.flotilla.proto.metadata.MetadataState;
+import io.flotilla.proto.metadata.Node;
 import io.flotilla.proto.metadata.OwnedSlots;
+import io.flotilla.proto.metadata.Step;
 import io.flotilla.statemachine.command.FeatureLevel;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
-
-import io.flotilla.proto.metadata.Node;
-import io.flotilla.proto.metadata.Step;
 
 /**
  * The rule that keeps all slots on one shard while plain clients may rely on that.
@@ -25,7 +24,9 @@ public final class PlainSplit {
   /** A failed topology change stores this text in the replicated state, so it must not change. */
   public static final String REJECTION =
       "this would spread database 0 over several shards, where plain clients can use keys together"
-          + " only if they share a hash slot. Run 'flotilla config set " + SETTING + " yes' first, which"
+          + " only if they share a hash slot. Run 'flotilla config set "
+          + SETTING
+          + " yes' first, which"
           + " applies that rule without moving data, and check that your applications still work";
 
   private PlainSplit() {}

@@ -95,7 +95,8 @@ final class TopologyChanges {
     if (to == null) {
       return "no shard " + move.getToShard();
     }
-    String blocker = PlainSplit.blocker(machine.state(), List.of(Step.newBuilder().setMoveSlots(move).build()));
+    String blocker =
+        PlainSplit.blocker(machine.state(), List.of(Step.newBuilder().setMoveSlots(move).build()));
     if (blocker != null) {
       return blocker;
     }

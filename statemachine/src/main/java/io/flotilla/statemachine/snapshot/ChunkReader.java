@@ -1,7 +1,5 @@
 package io.flotilla.statemachine.snapshot;
 
-import java.util.function.IntFunction;
-
 import io.flotilla.statemachine.bytes.ByteSource;
 import io.flotilla.statemachine.bytes.ByteSource.CorruptException;
 import io.flotilla.statemachine.bytes.HashSlot;
@@ -16,6 +14,7 @@ import java.io.UncheckedIOException;
 import java.util.Arrays;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import java.util.function.IntFunction;
 import java.util.zip.CRC32C;
 
 /**

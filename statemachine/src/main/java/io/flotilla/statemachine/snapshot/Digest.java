@@ -1,10 +1,9 @@
 package io.flotilla.statemachine.snapshot;
 
-import io.flotilla.statemachine.keyspace.Databases;
-
 import io.flotilla.statemachine.bytes.ByteSink;
 import io.flotilla.statemachine.bytes.SipHash;
 import io.flotilla.statemachine.datatypes.Value;
+import io.flotilla.statemachine.keyspace.Databases;
 import io.flotilla.statemachine.keyspace.KeyspaceWalk;
 import java.util.HexFormat;
 
@@ -14,7 +13,8 @@ import java.util.HexFormat;
  * <p>Each key, and the header, is hashed in its snapshot encoding with two fixed hash keys, and the
  * hashes are summed, so the order in which a walk visits ranges does not matter. It detects
  * accidental divergence, not forgery, and is computed only on request. The fragmentation of a large
- * key does not matter either, because its hash covers all fragments. A key outside database 0 is hashed after the number of its database.
+ * key does not matter either, because its hash covers all fragments. A key outside database 0 is
+ * hashed after the number of its database.
  */
 public final class Digest implements KeyspaceWalk.Visitor {
   private static final SipHash FIRST = new SipHash(0x466c6f74696c6c61L, 0x6669727374L);

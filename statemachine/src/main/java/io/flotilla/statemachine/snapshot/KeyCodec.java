@@ -1,14 +1,13 @@
 package io.flotilla.statemachine.snapshot;
 
-import io.flotilla.statemachine.keyspace.Databases;
-import java.util.function.IntFunction;
-
 import io.flotilla.statemachine.bytes.ByteSink;
 import io.flotilla.statemachine.bytes.ByteSource;
 import io.flotilla.statemachine.bytes.SipHash;
 import io.flotilla.statemachine.datatypes.Value;
 import io.flotilla.statemachine.expiry.Expirable;
+import io.flotilla.statemachine.keyspace.Databases;
 import io.flotilla.statemachine.keyspace.Keyspace;
+import java.util.function.IntFunction;
 
 /**
  * Encodes a key with its expiration time, version and value: {@code key expiresAt+1:varint

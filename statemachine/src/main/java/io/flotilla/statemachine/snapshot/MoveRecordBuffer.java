@@ -1,12 +1,11 @@
 package io.flotilla.statemachine.snapshot;
 
-import io.flotilla.statemachine.keyspace.DatabasesWalk;
-
 import io.flotilla.statemachine.bytes.ByteSink;
 import io.flotilla.statemachine.datatypes.ElementChunks;
 import io.flotilla.statemachine.datatypes.ElementVisitor;
 import io.flotilla.statemachine.datatypes.Value;
 import io.flotilla.statemachine.expiry.Expirable;
+import io.flotilla.statemachine.keyspace.DatabasesWalk;
 import io.flotilla.statemachine.keyspace.KeyspaceWalk;
 import java.util.ArrayDeque;
 import java.util.Queue;
@@ -60,7 +59,8 @@ public final class MoveRecordBuffer implements KeyspaceWalk.Visitor {
   @Override
   public int key(byte[] key, Value value, long expiresAtMillis, long version) {
     int before = range.size();
-    KeyCodec.encode(key, value, expiresAtMillis, 0, MoveRecords.begin(MoveRecords.KEY, database, range));
+    KeyCodec.encode(
+        key, value, expiresAtMillis, 0, MoveRecords.begin(MoveRecords.KEY, database, range));
     int bytes = range.size() - before;
     if (--remainingKeys == 0) {
       ranges.add(range.toByteArray());

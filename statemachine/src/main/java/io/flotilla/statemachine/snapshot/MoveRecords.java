@@ -1,12 +1,11 @@
 package io.flotilla.statemachine.snapshot;
 
-import io.flotilla.statemachine.keyspace.Databases;
-
 import io.flotilla.statemachine.bytes.ByteSink;
 import io.flotilla.statemachine.bytes.ByteSource;
 import io.flotilla.statemachine.bytes.ByteSource.CorruptException;
 import io.flotilla.statemachine.datatypes.Value;
 import io.flotilla.statemachine.expiry.Expirable;
+import io.flotilla.statemachine.keyspace.Databases;
 import io.flotilla.statemachine.keyspace.Keyspace;
 import java.util.Arrays;
 import java.util.function.Consumer;
@@ -49,7 +48,10 @@ public final class MoveRecords {
 
   /** Writes a call. */
   public static void call(Call call, ByteSink sink) {
-    begin(CALL, call.database(), sink).signed(call.timeMillis()).u64(call.randomSeed()).varint(call.argv().length);
+    begin(CALL, call.database(), sink)
+        .signed(call.timeMillis())
+        .u64(call.randomSeed())
+        .varint(call.argv().length);
     for (byte[] argument : call.argv()) {
       sink.block(argument);
     }
@@ -65,9 +67,7 @@ public final class MoveRecords {
     sink.u8(END);
   }
 
-  /**
-   * Reads a sequence of records. Keys, which precede all calls, are stored with this version.
-   */
+  /** Reads a sequence of records. Keys, which precede all calls, are stored with this version. */
   public static void read(
       ByteSource source,
       Databases into,
@@ -80,7 +80,8 @@ public final class MoveRecords {
       switch (kind) {
         case KEY -> key(source, into.at(database), version);
         case ELEMENTS -> elements(source, into.at(database), version);
-        case CALL -> calls.accept(new Call(database, source.signed(), source.u64(), arguments(source)));
+        case CALL ->
+            calls.accept(new Call(database, source.signed(), source.u64(), arguments(source)));
         case SCRIPT -> scripts.accept(source.block());
         default ->
             throw new CorruptException(

@@ -1,5 +1,9 @@
 package io.flotilla.statemachine.apply;
 
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.flotilla.proto.log.MoveStep;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.HashSlot;
 import io.flotilla.statemachine.bytes.SlotSet;
@@ -8,18 +12,13 @@ import io.flotilla.statemachine.log.EntryCodec;
 import io.flotilla.statemachine.log.LogEntry;
 import io.flotilla.statemachine.reply.Reply;
 import java.io.IOException;
+import java.util.List;
 import java.util.Map;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
-
-import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
-
-import io.flotilla.proto.log.MoveStep;
-import java.util.List;
 
 /** A database other than 0 is owned through its anchor slot, and moves with it. */
 final class DatabaseOwnershipTest {
@@ -43,7 +42,15 @@ final class DatabaseOwnershipTest {
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"MOVE b 1", "MOVE a 0", "COPY b b DB 3", "COPY b a DB 0", "SWAPDB 2 1", "SWAPDB 2 0"})
+  @ValueSource(
+      strings = {
+        "MOVE b 1",
+        "MOVE a 0",
+        "COPY b b DB 3",
+        "COPY b a DB 0",
+        "SWAPDB 2 1",
+        "SWAPDB 2 0"
+      })
   void commandAcrossShardsIsRejected(String line) {
     source.run(2, "MSET a 1 b 2");
     assertThat(source.run(2, line)).isEqualTo(CROSS_SHARD);
@@ -54,7 +61,8 @@ final class DatabaseOwnershipTest {
   @Test
   void commandAcrossDatabasesOfOneShardRuns() {
     source.run(2, "MSET a 1 b 2");
-    assertThat(source.exec(2, "MOVE b 0", "COPY a b DB 0 REPLACE", "SWAPDB 2 4")).isEqualTo("[1, 1, OK]");
+    assertThat(source.exec(2, "MOVE b 0", "COPY a b DB 0 REPLACE", "SWAPDB 2 4"))
+        .isEqualTo("[1, 1, OK]");
   }
 
   @Test
@@ -67,13 +75,22 @@ final class DatabaseOwnershipTest {
 
   @Test
   void databaseMovesWithItsAnchorAndWithTheWritesSinceTheCopy() throws IOException {
-    source.exec(2, "MSET a 1 b 2", "SETRANGE large 200000 x", "RPUSH ids b a", "SELECT 4", "SET a stays");
+    source.exec(
+        2, "MSET a 1 b 2", "SETRANGE large 200000 x", "RPUSH ids b a", "SELECT 4", "SET a stays");
     source.run(2, "BLPOP queue 0");
     assertThat(source.machine.moves().bytesOf(4096)).isGreaterThan(200_000);
     assertThat(source.machine.keysInSlot(4096)).isEqualTo(4);
 
     SlotExport export = open();
-    source.exec(2, "INCR a", "INCRBY b 5", "SORT ids BY * GET * STORE sorted", "SELECT 4", "INCR b", "SWAPDB 4 6", "FLUSHDB");
+    source.exec(
+        2,
+        "INCR a",
+        "INCRBY b 5",
+        "SORT ids BY * GET * STORE sorted",
+        "SELECT 4",
+        "INCR b",
+        "SWAPDB 4 6",
+        "FLUSHDB");
     seal(export);
     assertThat(source.run(2, "GET a")).isEqualTo("SKIPPED");
     assertThat(source.run(6, "MOVE a 2")).as("in a cutover").isEqualTo("SKIPPED");
@@ -84,7 +101,9 @@ final class DatabaseOwnershipTest {
     assertThat(destination.exec(2, "DBSIZE", "STRLEN large", "LRANGE sorted 0 -1"))
         .isEqualTo("[5, 200001, [\"2\", \"7\"]]");
     assertThat(source.served).containsExactly("unblocked");
-    assertThat(source.machine.databaseSizes()).extracting(DatabaseSize::database).containsExactly(6);
+    assertThat(source.machine.databaseSizes())
+        .extracting(DatabaseSize::database)
+        .containsExactly(6);
     assertThat(source.machine.moves().bytesOf(4096)).isZero();
   }
 
@@ -107,17 +126,27 @@ final class DatabaseOwnershipTest {
   }
 
   @ParameterizedTest
-  @CsvSource({"2, MOVE a 4", "4, MOVE b 2", "2, COPY a c DB 4", "4, COPY b c DB 2", "4, SWAPDB 4 2", "2, FLUSHDB", "4, FLUSHALL"})
+  @CsvSource({
+    "2, MOVE a 4",
+    "4, MOVE b 2",
+    "2, COPY a c DB 4",
+    "4, COPY b c DB 2",
+    "4, SWAPDB 4 2",
+    "2, FLUSHDB",
+    "4, FLUSHALL"
+  })
   void writeThatCannotBeReplayedFailsTheExport(int database, String line) {
     source.exec(2, "SET a 1", "SELECT 4", "SET b 1");
     SlotExport export = open();
     assertThat(source.run(database, line)).isIn("1", "OK");
-    assertThatThrownBy(() -> export.next(1000)).isInstanceOf(SlotExport.ExportFailedException.class);
+    assertThatThrownBy(() -> export.next(1000))
+        .isInstanceOf(SlotExport.ExportFailedException.class);
   }
 
   @Test
   void evictionDuringTheExportIsReplayedInItsDatabase() {
-    source.apply(new LogEntry.Settle(0, 1, Map.of("maxmemory", "1", "maxmemory-policy", "allkeys-lru")));
+    source.apply(
+        new LogEntry.Settle(0, 1, Map.of("maxmemory", "1", "maxmemory-policy", "allkeys-lru")));
     source.run(2, "MSET a 1 b 2");
     SlotExport export = open();
     source.apply(new LogEntry.Evict(0, source.machine.evictionCandidates(1, source.nowMillis)));
@@ -147,18 +176,26 @@ final class DatabaseOwnershipTest {
   }
 
   private void seal(SlotExport export) {
-    MoveStep.Freeze.Builder freeze = MoveStep.Freeze.newBuilder().addAllSlots(EntryCodec.ranges(MOVING));
-    source.apply(new LogEntry.Move(0, MoveStep.newBuilder().setNumber(1).setFreeze(freeze).build()));
+    MoveStep.Freeze.Builder freeze =
+        MoveStep.Freeze.newBuilder().addAllSlots(EntryCodec.ranges(MOVING));
+    source.apply(
+        new LogEntry.Move(0, MoveStep.newBuilder().setNumber(1).setFreeze(freeze).build()));
     while (!destination.machine.moves().status(1).getSealed()) {
       destination.apply(new LogEntry.Move(0, export.next(1000)));
     }
-    assertThat(destination.machine.moves().status(1).getKeys()).isEqualTo(source.machine.moves().status(1).getKeys());
-    assertThat(destination.machine.moves().bytesOf(MOVING)).isEqualTo(source.machine.moves().bytesOf(MOVING));
+    assertThat(destination.machine.moves().status(1).getKeys())
+        .isEqualTo(source.machine.moves().status(1).getKeys());
+    assertThat(destination.machine.moves().bytesOf(MOVING))
+        .isEqualTo(source.machine.moves().bytesOf(MOVING));
   }
 
   /** Commits the move, or aborts it if the epoch is 0. */
   private void finish(long epoch) {
-    MoveStep step = MoveStep.newBuilder().setNumber(1).setFinish(MoveStep.Finish.newBuilder().setEpoch(epoch)).build();
+    MoveStep step =
+        MoveStep.newBuilder()
+            .setNumber(1)
+            .setFinish(MoveStep.Finish.newBuilder().setEpoch(epoch))
+            .build();
     List.of(source, destination).forEach(shard -> shard.apply(new LogEntry.Move(0, step)));
   }
 }

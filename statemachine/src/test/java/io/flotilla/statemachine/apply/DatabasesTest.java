@@ -1,5 +1,8 @@
 package io.flotilla.statemachine.apply;
 
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.tuple;
+
 import io.flotilla.statemachine.acl.Permissions;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.command.CommandTable;
@@ -12,15 +15,11 @@ import io.flotilla.statemachine.transcripts.BareMachine;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.util.HexFormat;
+import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
-
-import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.tuple;
-
-import java.util.List;
 
 /** Sixteen databases on a shard that owns all slots. */
 final class DatabasesTest {
@@ -38,7 +37,8 @@ final class DatabasesTest {
     assertThat(shard.events).contains("0 set k", "2 set k", "2 expire k");
     assertThat(shard.machine.keys()).isEqualTo(3);
     assertThat(shard.machine.databaseSizes())
-        .containsExactly(new DatabaseSize(0, 1, 0, 0), new DatabaseSize(2, 2, 1, shard.nowMillis + 100_000));
+        .containsExactly(
+            new DatabaseSize(0, 1, 0, 0), new DatabaseSize(2, 2, 1, shard.nowMillis + 100_000));
   }
 
   @Test
@@ -63,10 +63,16 @@ final class DatabasesTest {
 
   @Test
   void selectEndsWithItsScript() {
-    shard.exec(1, "EVAL \"redis.call('SELECT', 3) redis.call('SET', 'k', 'script') error('x')\" 0", "SET k after");
+    shard.exec(
+        1,
+        "EVAL \"redis.call('SELECT', 3) redis.call('SET', 'k', 'script') error('x')\" 0",
+        "SET k after");
 
     assertThat(shard.run(1, "GET k")).isEqualTo("\"after\"");
-    assertThat(PlainShard.shown(shard.read(1, "EVAL_RO \"redis.call('SELECT', 3) return redis.call('GET', 'k')\" 0")))
+    assertThat(
+            PlainShard.shown(
+                shard.read(
+                    1, "EVAL_RO \"redis.call('SELECT', 3) return redis.call('GET', 'k')\" 0")))
         .isEqualTo("\"script\"");
   }
 
@@ -82,11 +88,13 @@ final class DatabasesTest {
   @Test
   void clusterPortKeepsItsReplies() {
     shard.run(0, "RPUSH k 1");
-    assertThat(shard.runAtClusterPort("MOVE k 1")).isEqualTo("-ERR MOVE is not allowed in cluster mode");
+    assertThat(shard.runAtClusterPort("MOVE k 1"))
+        .isEqualTo("-ERR MOVE is not allowed in cluster mode");
     assertThat(shard.runAtClusterPort("COPY k k DB 1")).isEqualTo("-ERR DB index is out of range");
     assertThat(shard.runAtClusterPort("SWAPDB 0 1")).contains("not supported");
     assertThat(shard.runAtClusterPort("SORT k BY w*")).contains("denied in Cluster mode");
-    assertThat(shard.runAtClusterPort("EVAL \"return redis.call('SELECT', 1)\" 0")).contains("not allowed in cluster mode");
+    assertThat(shard.runAtClusterPort("EVAL \"return redis.call('SELECT', 1)\" 0"))
+        .contains("not allowed in cluster mode");
   }
 
   @Test
@@ -126,7 +134,10 @@ final class DatabasesTest {
   @Test
   void loggedWatchSeesALaterWriteOfItsOwnEntry() {
     Reply[] replies =
-        shard.batch(shard.forwarded(1, "SET k a"), shard.forwarded(1, "WATCH k"), shard.forwarded(1, "SET k b"));
+        shard.batch(
+            shard.forwarded(1, "SET k a"),
+            shard.forwarded(1, "WATCH k"),
+            shard.forwarded(1, "SET k b"));
     long version = ((Reply.Int) ((Reply.Array) replies[1]).elements().getFirst()).value();
 
     assertThat(shard.isUnchanged(new BatchItem.Watched(Ascii.bytes("k"), version, 1))).isFalse();
@@ -165,7 +176,9 @@ final class DatabasesTest {
     assertThat(shard.machine.firstExpiresAtMillis()).isEqualTo(shard.nowMillis + 10);
 
     shard.nowMillis += 30;
-    assertThat(shard.machine.due(shard.nowMillis, 2)).extracting(DatabaseKey::database).containsExactly(5, 9);
+    assertThat(shard.machine.due(shard.nowMillis, 2))
+        .extracting(DatabaseKey::database)
+        .containsExactly(5, 9);
     shard.apply(new LogEntry.Sweep(shard.nowMillis, shard.machine.due(shard.nowMillis, 10)));
 
     assertThat(shard.events).contains("5 hexpired h", "9 expired k", "0 expired k");
@@ -241,8 +254,10 @@ final class DatabasesTest {
     shard.caller = Permissions.parse("app\n~app:* +@all\n~* +get");
     assertThat(shard.run(1, "SORT app:ids GET secret:*"))
         .isEqualTo("-ERR GET option of SORT denied due to insufficient ACL permissions.");
-    assertThat(PlainShard.shown(shard.read(1, "SORT_RO app:ids BY secret:*"))).contains("BY option of SORT denied due");
-    assertThat(shard.run(1, "EVAL \"return redis.call('SORT', 'app:ids', 'GET', 'secret:*')\" 0")).contains("insufficient ACL");
+    assertThat(PlainShard.shown(shard.read(1, "SORT_RO app:ids BY secret:*")))
+        .contains("BY option of SORT denied due");
+    assertThat(shard.run(1, "EVAL \"return redis.call('SORT', 'app:ids', 'GET', 'secret:*')\" 0"))
+        .contains("insufficient ACL");
     assertThat(shard.run(1, "SORT app:ids BY nosort")).isEqualTo("[\"1\"]");
 
     shard.caller = Permissions.parse("app\n~app:* %R~* +@all");

@@ -1,11 +1,15 @@
 package io.flotilla.statemachine.apply;
 
+import static org.assertj.core.api.Assertions.assertThat;
+
 import com.google.protobuf.ByteString;
+import io.flotilla.statemachine.apply.BlockedClientEffects.Effect;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.HashSlot;
 import io.flotilla.statemachine.bytes.SipHash;
 import io.flotilla.statemachine.command.CommandTable;
 import io.flotilla.statemachine.command.FeatureLevel;
+import io.flotilla.statemachine.command.Scope;
 import io.flotilla.statemachine.commands.CommandGroups;
 import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.statemachine.log.BatchId;
@@ -24,10 +28,6 @@ import java.util.Arrays;
 import java.util.HexFormat;
 import java.util.List;
 import org.junit.jupiter.api.Test;
-import io.flotilla.statemachine.command.Scope;
-import static org.assertj.core.api.Assertions.assertThat;
-
-import io.flotilla.statemachine.apply.BlockedClientEffects.Effect;
 
 /** A forwarded command runs at most once and in its run's order, on every replica. */
 final class DeduplicatorTest {

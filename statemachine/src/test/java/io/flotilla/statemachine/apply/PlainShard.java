@@ -1,5 +1,7 @@
 package io.flotilla.statemachine.apply;
 
+import static java.util.Objects.requireNonNull;
+
 import io.flotilla.statemachine.acl.Permissions;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.HashSlot;
@@ -21,9 +23,6 @@ import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
-
-import static java.util.Objects.requireNonNull;
-
 import java.util.List;
 
 /** A state machine whose commands come from plain clients, each in an entry of its own. */
@@ -62,27 +61,33 @@ final class PlainShard {
         events.add(database + " " + event + " " + Ascii.text(key));
       }
     });
-    machine.effects().setListener(effect -> {
-      if (effect instanceof BlockedClientEffects.Effect.Served each) {
-        served.add(shown(each.reply()));
-      }
-    });
+    machine
+        .effects()
+        .setListener(effect -> {
+          if (effect instanceof BlockedClientEffects.Effect.Served each) {
+            served.add(shown(each.reply()));
+          }
+        });
   }
 
   /** Applies an entry as a follower reads it from its log. */
   Reply[] apply(LogEntry entry) {
-    Reply[] replies = machine.apply(1, ++index, EntryCodec.decode(ByteBuffer.wrap(EntryCodec.encode(entry))));
+    Reply[] replies =
+        machine.apply(1, ++index, EntryCodec.decode(ByteBuffer.wrap(EntryCodec.encode(entry))));
     machine.effects().release();
     return replies;
   }
 
   Reply[] batch(BatchItem... items) {
-    return apply(new LogEntry.Batch(new BatchId(NODE, 1, index), nowMillis, List.of(items), EntryBudget.UNLIMITED));
+    return apply(
+        new LogEntry.Batch(
+            new BatchId(NODE, 1, index), nowMillis, List.of(items), EntryBudget.UNLIMITED));
   }
 
   BatchItem forwarded(int database, BatchItem item) {
     number++;
-    return new BatchItem.Forwarded(sender, number, number, false, 0, new Scope(database, mode), item);
+    return new BatchItem.Forwarded(
+        sender, number, number, false, 0, new Scope(database, mode), item);
   }
 
   BatchItem forwarded(int database, String line) {
@@ -103,7 +108,13 @@ final class PlainShard {
   Reply read(int database, String line) {
     byte[][] argv = Notation.arguments(line);
     return requireNonNull(
-        machine.read(requireNonNull(TABLE.find(argv)), argv, caller, new Scope(database, mode), nowMillis, 0));
+        machine.read(
+            requireNonNull(TABLE.find(argv)),
+            argv,
+            caller,
+            new Scope(database, mode),
+            nowMillis,
+            0));
   }
 
   BatchItem.Watched watch(int database, String key) {

@@ -1,7 +1,5 @@
 package io.flotilla.statemachine.apply;
 
-import io.flotilla.statemachine.command.DatabaseKey;
-
 import static io.flotilla.statemachine.apply.Lines.argv;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -9,6 +7,7 @@ import io.flotilla.statemachine.bytes.HashSlot;
 import io.flotilla.statemachine.bytes.SipHash;
 import io.flotilla.statemachine.bytes.SlotSet;
 import io.flotilla.statemachine.command.CommandTable;
+import io.flotilla.statemachine.command.DatabaseKey;
 import io.flotilla.statemachine.commands.CommandGroups;
 import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.statemachine.log.BatchId;
@@ -48,7 +47,10 @@ final class RestoreMemoryTest {
       assertThat(machine.hasWork()).isTrue();
     }
     List<WeakReference<byte[]>> storedKeys =
-        machine.due(1_000_000, KEYS).stream().map(DatabaseKey::key).map(WeakReference::new).toList();
+        machine.due(1_000_000, KEYS).stream()
+            .map(DatabaseKey::key)
+            .map(WeakReference::new)
+            .toList();
     assertThat(reachable(storedKeys)).isEqualTo(KEYS);
 
     // The node holds a running snapshot and a running export until their own threads notice.

@@ -89,7 +89,8 @@ class FieldExpiryTest {
     keyspace.events(
         new KeyspaceEventListener() {
           @Override
-          public void onEvent(int database, NotificationClass eventClass, String event, byte[] key) {
+          public void onEvent(
+              int database, NotificationClass eventClass, String event, byte[] key) {
             events.add(event);
           }
 

@@ -1,7 +1,5 @@
 package io.flotilla.statemachine.log;
 
-import io.flotilla.statemachine.command.DatabaseKey;
-
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -14,6 +12,7 @@ import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.command.CommandGroup;
 import io.flotilla.statemachine.command.CommandSpec;
 import io.flotilla.statemachine.command.CommandTable;
+import io.flotilla.statemachine.command.DatabaseKey;
 import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.statemachine.reply.Reply;
 import java.nio.ByteBuffer;
@@ -77,10 +76,12 @@ class EntryCodecTest {
             + "0177");
     golden(new LogEntry.Advance(5), "0208051200");
     golden(
-        new LogEntry.Sweep(5, List.of(new DatabaseKey(Ascii.bytes("ab")), new DatabaseKey(Ascii.bytes("c")))),
+        new LogEntry.Sweep(
+            5, List.of(new DatabaseKey(Ascii.bytes("ab")), new DatabaseKey(Ascii.bytes("c")))),
         "0208051a07" + "0a026162" + "0a0163");
     golden(
-        new LogEntry.Sweep(5, List.of(new DatabaseKey(Ascii.bytes("ab")), new DatabaseKey(15, Ascii.bytes("c")))),
+        new LogEntry.Sweep(
+            5, List.of(new DatabaseKey(Ascii.bytes("ab")), new DatabaseKey(15, Ascii.bytes("c")))),
         "0208051a0b" + "0a026162" + "0a0163" + "1202000f");
     golden(
         new LogEntry.Evict(5, List.of(new BatchItem.Watched(Ascii.bytes("ab"), 7, 2))),

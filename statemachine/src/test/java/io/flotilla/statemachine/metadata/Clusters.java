@@ -141,7 +141,8 @@ final class Clusters {
 
   /** Three nodes with plain ports, and two shards of which the first owns all slots. */
   static MetadataEntry formPlain(int featureLevel) {
-    FormCluster.Builder cluster = FormCluster.newBuilder().setClusterId(CLUSTER).setFeatureLevel(featureLevel);
+    FormCluster.Builder cluster =
+        FormCluster.newBuilder().setClusterId(CLUSTER).setFeatureLevel(featureLevel);
     for (int n = 1; n <= 3; n++) {
       cluster.addNodes(node(n, true).toBuilder().setFeatureLevel(3).setPlain(endpoint(7500 + n)));
     }
@@ -151,6 +152,8 @@ final class Clusters {
   }
 
   static MetadataEntry nameMaster(int node, long ifEpoch) {
-    return MetadataEntry.newBuilder().setNameMaster(NameMaster.newBuilder().setNode(nodeId(node)).setIfEpoch(ifEpoch)).build();
+    return MetadataEntry.newBuilder()
+        .setNameMaster(NameMaster.newBuilder().setNode(nodeId(node)).setIfEpoch(ifEpoch))
+        .build();
   }
 }

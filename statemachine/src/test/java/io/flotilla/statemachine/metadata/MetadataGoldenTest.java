@@ -178,9 +178,15 @@ final class MetadataGoldenTest {
                 .setFeatureLevel(3)
                 .setPlain(Clusters.endpoint(7500 + n))
                 .setSentinel(Clusters.endpoint(7600 + n));
-        h.add(MetadataEntry.newBuilder().setUpdateNode(UpdateNode.newBuilder().setNode(node)).build());
+        h.add(
+            MetadataEntry.newBuilder()
+                .setUpdateNode(UpdateNode.newBuilder().setNode(node))
+                .build());
       }
-      h.add(MetadataEntry.newBuilder().setRaiseFeatureLevel(RaiseFeatureLevel.newBuilder().setLevel(3)).build());
+      h.add(
+          MetadataEntry.newBuilder()
+              .setRaiseFeatureLevel(RaiseFeatureLevel.newBuilder().setLevel(3))
+              .build());
       h.add(Clusters.nameMaster(1, 0));
       h.add(Clusters.nameMaster(2, 1));
     }

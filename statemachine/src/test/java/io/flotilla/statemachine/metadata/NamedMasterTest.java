@@ -1,15 +1,16 @@
 package io.flotilla.statemachine.metadata;
 
+import static org.assertj.core.api.Assertions.assertThat;
+
 import io.flotilla.proto.metadata.MetadataEntry;
 import io.flotilla.proto.metadata.MetadataState;
+import io.flotilla.proto.metadata.Node;
 import io.flotilla.proto.metadata.UpdateNode;
 import org.junit.jupiter.api.Test;
 
-import static org.assertj.core.api.Assertions.assertThat;
-
-import io.flotilla.proto.metadata.Node;
-
-/** The master that Sentinel clients are sent to changes by compare-and-set, from feature level 3. */
+/**
+ * The master that Sentinel clients are sent to changes by compare-and-set, from feature level 3.
+ */
 final class NamedMasterTest {
   private final MetadataStateMachine machine = new MetadataStateMachine();
   private long index;
@@ -38,7 +39,10 @@ final class NamedMasterTest {
   void masterMustBeAMemberWithAPlainPort() {
     apply(Clusters.formPlain(3));
     Node.Builder withoutPlain = Clusters.node(1, true).toBuilder().setFeatureLevel(3);
-    apply(MetadataEntry.newBuilder().setUpdateNode(UpdateNode.newBuilder().setNode(withoutPlain)).build());
+    apply(
+        MetadataEntry.newBuilder()
+            .setUpdateNode(UpdateNode.newBuilder().setNode(withoutPlain))
+            .build());
 
     assertThat(apply(Clusters.nameMaster(1, 0))).isInstanceOf(ApplyResult.Conflict.class);
     assertThat(apply(Clusters.nameMaster(9, 0))).isInstanceOf(ApplyResult.Conflict.class);

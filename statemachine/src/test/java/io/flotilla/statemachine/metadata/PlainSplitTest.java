@@ -1,19 +1,18 @@
 package io.flotilla.statemachine.metadata;
 
+import static org.assertj.core.api.Assertions.assertThat;
+
 import io.flotilla.proto.metadata.BeginOperation;
 import io.flotilla.proto.metadata.EndStep;
 import io.flotilla.proto.metadata.MetadataEntry;
 import io.flotilla.proto.metadata.MoveSlots;
-import io.flotilla.proto.metadata.PutSetting;
-import io.flotilla.proto.metadata.Reshaping;
-import java.util.List;
-import org.junit.jupiter.api.Test;
-
-import static org.assertj.core.api.Assertions.assertThat;
-
 import io.flotilla.proto.metadata.Node;
 import io.flotilla.proto.metadata.Operation;
+import io.flotilla.proto.metadata.PutSetting;
+import io.flotilla.proto.metadata.Reshaping;
 import io.flotilla.proto.metadata.Step;
+import java.util.List;
+import org.junit.jupiter.api.Test;
 
 /** Slots leave the only shard of a cluster with plain ports only after the operator has agreed. */
 final class PlainSplitTest {
@@ -40,11 +39,15 @@ final class PlainSplitTest {
   private MetadataEntry.Builder plan(Step... steps) {
     return MetadataEntry.newBuilder()
         .setBeginOperation(
-            BeginOperation.newBuilder().setRequest("r" + index).setReshaping(Reshaping.newBuilder().addAllSteps(List.of(steps))));
+            BeginOperation.newBuilder()
+                .setRequest("r" + index)
+                .setReshaping(Reshaping.newBuilder().addAllSteps(List.of(steps))));
   }
 
   private void setSplit(String value) {
-    applyOrFail(MetadataEntry.newBuilder().setPutSetting(PutSetting.newBuilder().setName(PlainSplit.SETTING).setValue(value)));
+    applyOrFail(
+        MetadataEntry.newBuilder()
+            .setPutSetting(PutSetting.newBuilder().setName(PlainSplit.SETTING).setValue(value)));
   }
 
   @Test
@@ -61,7 +64,8 @@ final class PlainSplitTest {
   void moveToTheOwnerIsAllowed() {
     applyOrFail(Clusters.formPlain(3).toBuilder());
 
-    assertThat(apply(move(MOVE.toBuilder().setToShard(Clusters.shardId(0)).build())).done()).isTrue();
+    assertThat(apply(move(MOVE.toBuilder().setToShard(Clusters.shardId(0)).build())).done())
+        .isTrue();
   }
 
   @Test
@@ -86,7 +90,12 @@ final class PlainSplitTest {
     form.getFormClusterBuilder().getNodesBuilderList().forEach(Node.Builder::clearPlain);
     applyOrFail(form);
     Step join =
-        Step.newBuilder().setJoin(Clusters.node(4, false).toBuilder().setFeatureLevel(3).setPlain(Clusters.endpoint(7504))).build();
+        Step.newBuilder()
+            .setJoin(
+                Clusters.node(4, false).toBuilder()
+                    .setFeatureLevel(3)
+                    .setPlain(Clusters.endpoint(7504)))
+            .build();
 
     assertThat(apply(plan(join, MOVE_STEP)).done()).isFalse();
     assertThat(apply(plan(MOVE_STEP)).done()).isTrue();

@@ -1,8 +1,5 @@
 package io.flotilla.statemachine.simulation;
 
-import io.flotilla.statemachine.command.Scope;
-import org.jspecify.annotations.Nullable;
-
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.flotilla.proto.log.MoveStep;
@@ -15,6 +12,7 @@ import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.HashSlot;
 import io.flotilla.statemachine.bytes.SlotSet;
 import io.flotilla.statemachine.command.CommandTable;
+import io.flotilla.statemachine.command.Scope;
 import io.flotilla.statemachine.commands.CommandGroups;
 import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.statemachine.log.BatchId;
@@ -36,6 +34,7 @@ import java.util.Set;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.LongStream;
+import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -53,7 +52,9 @@ final class MoveSimulationTest {
 
   /** The keys' slot and the anchors of all databases. */
   private static final SlotSet SLOTS =
-      SlotSet.of(IntStream.concat(IntStream.of(SLOT), IntStream.range(1, Scope.DATABASES).map(Scope::anchorSlot)));
+      SlotSet.of(
+          IntStream.concat(
+              IntStream.of(SLOT), IntStream.range(1, Scope.DATABASES).map(Scope::anchorSlot)));
 
   /**
    * Seeds for which an integer set, and a hash with space for field TTLs, had a different size than
@@ -275,7 +276,10 @@ final class MoveSimulationTest {
 
     private static LogEntry ofSlot(LogEntry entry) {
       return entry instanceof LogEntry.Batch batch
-          ? new LogEntry.Batch(batch.id(), batch.timestampMillis(), batch.items().stream().filter(Run::isOfSlot).toList())
+          ? new LogEntry.Batch(
+              batch.id(),
+              batch.timestampMillis(),
+              batch.items().stream().filter(Run::isOfSlot).toList())
           : entry;
     }
 
@@ -289,7 +293,8 @@ final class MoveSimulationTest {
       if (served) {
         assertThat(Shown.replies(replies)).isEqualTo(Shown.replies(expected));
       } else {
-        assertThat(replies).allMatch(reply -> reply instanceof Reply.Elsewhere || reply == Reply.NoReply.SKIPPED);
+        assertThat(replies)
+            .allMatch(reply -> reply instanceof Reply.Elsewhere || reply == Reply.NoReply.SKIPPED);
       }
     }
 

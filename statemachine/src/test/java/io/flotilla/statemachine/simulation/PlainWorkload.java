@@ -7,9 +7,8 @@ import io.flotilla.statemachine.log.BatchItem;
 import io.flotilla.statemachine.log.LogEntry;
 import io.flotilla.statemachine.transcripts.Notation;
 import java.util.ArrayList;
-import java.util.Random;
-
 import java.util.List;
+import java.util.Random;
 
 /**
  * Turns the batches of a random history into those of plain clients in several databases, and adds
@@ -54,14 +53,16 @@ final class PlainWorkload {
       if (random.nextInt(mode == Scope.Mode.PLAIN ? 10 : 50) == 0) {
         items.add(forwarded(database(), new BatchItem.Single(acrossDatabases())));
       }
-      items.add(item instanceof BatchItem.LocalRead ? item : forwarded(database(), withSelect(item)));
+      items.add(
+          item instanceof BatchItem.LocalRead ? item : forwarded(database(), withSelect(item)));
     }
     return new LogEntry.Batch(batch.id(), batch.timestampMillis(), items, batch.budget());
   }
 
   BatchItem forwarded(int database, BatchItem item) {
     number++;
-    return new BatchItem.Forwarded(sender, number, number, false, 0, new Scope(database, mode), item);
+    return new BatchItem.Forwarded(
+        sender, number, number, false, 0, new Scope(database, mode), item);
   }
 
   private BatchItem withSelect(BatchItem item) {

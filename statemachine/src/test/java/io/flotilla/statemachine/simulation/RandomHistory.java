@@ -1,12 +1,11 @@
 package io.flotilla.statemachine.simulation;
 
-import io.flotilla.statemachine.command.DatabaseKey;
-
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.HashSlot;
 import io.flotilla.statemachine.bytes.SipHash;
 import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.command.CommandTable;
+import io.flotilla.statemachine.command.DatabaseKey;
 import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.datatypes.EncodingLimits;
 import io.flotilla.statemachine.datatypes.HashValue;
@@ -222,7 +221,8 @@ final class RandomHistory {
     LogEntry entry =
         switch (random.nextInt(30)) {
           case 0 -> new LogEntry.Advance(timestamp + random.nextInt(50));
-          case 1 -> new LogEntry.Sweep(timestamp, List.of(databaseKey(), databaseKey(), databaseKey()));
+          case 1 ->
+              new LogEntry.Sweep(timestamp, List.of(databaseKey(), databaseKey(), databaseKey()));
           case 2 ->
               new LogEntry.Settle(
                   timestamp,

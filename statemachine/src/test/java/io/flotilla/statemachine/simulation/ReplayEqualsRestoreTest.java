@@ -1,27 +1,26 @@
 package io.flotilla.statemachine.simulation;
 
-import io.flotilla.statemachine.command.Scope;
-import io.flotilla.statemachine.log.EntryCodec;
-import java.nio.ByteBuffer;
-import java.util.Map;
-import java.util.function.Function;
-
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.flotilla.statemachine.apply.ConsistencyCheckResult;
 import io.flotilla.statemachine.apply.ShardStateMachine;
 import io.flotilla.statemachine.bytes.ByteSource.CorruptException;
 import io.flotilla.statemachine.command.CommandTable;
+import io.flotilla.statemachine.command.Scope;
 import io.flotilla.statemachine.commands.CommandGroups;
+import io.flotilla.statemachine.log.EntryCodec;
 import io.flotilla.statemachine.log.LogEntry;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Random;
 import java.util.Set;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Function;
 import net.jqwik.api.ForAll;
 import net.jqwik.api.Property;
 
@@ -68,7 +67,9 @@ class ReplayEqualsRestoreTest {
     PlainWorkload plain = new PlainWorkload(random, Scope.Mode.PLAIN, initial.size());
     initial.add(PlainWorkload.openSender());
     String policy = random.nextBoolean() ? "allkeys-random" : "volatile-ttl";
-    initial.add(new LogEntry.Settle(0, Integer.MAX_VALUE, Map.of("maxmemory", "1", "maxmemory-policy", policy)));
+    initial.add(
+        new LogEntry.Settle(
+            0, Integer.MAX_VALUE, Map.of("maxmemory", "1", "maxmemory-policy", policy)));
     compareRestoredWithReplayed(
         random,
         initial,
@@ -86,7 +87,8 @@ class ReplayEqualsRestoreTest {
 
   /** Runs a log whose later entries a leader with the given state proposes. */
   private static void compareRestoredWithReplayed(
-      Random random, List<LogEntry> initial, Function<ShardStateMachine, LogEntry> next) throws IOException {
+      Random random, List<LogEntry> initial, Function<ShardStateMachine, LogEntry> next)
+      throws IOException {
     Replica replayed = new Replica();
     List<LogEntry> log = new ArrayList<>(initial);
     log.forEach(replayed::apply);

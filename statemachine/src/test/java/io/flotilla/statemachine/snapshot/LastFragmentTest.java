@@ -64,7 +64,8 @@ final class LastFragmentTest {
     chunk(new ByteSink(16).u8(ChunkWriter.END).varint(1).varint(2), snapshot);
 
     Keyspace keyspace = new Keyspace(HASH);
-    new ChunkReader(new ByteArrayInputStream(snapshot.toByteArray())).read(header -> database -> keyspace);
+    new ChunkReader(new ByteArrayInputStream(snapshot.toByteArray()))
+        .read(header -> database -> keyspace);
     return keyspace;
   }
 

@@ -1,15 +1,14 @@
 package io.flotilla.statemachine.transcripts;
 
-import io.flotilla.statemachine.command.DatabaseKey;
-import java.util.Arrays;
-
 import io.flotilla.statemachine.command.CommandTable;
+import io.flotilla.statemachine.command.DatabaseKey;
 import io.flotilla.statemachine.commands.CommandGroups;
 import io.flotilla.statemachine.log.LogEntry;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.transcripts.Transcript.CheckFilter;
 import io.flotilla.statemachine.transcripts.Transcript.Difference;
 import java.util.ArrayDeque;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Queue;
 import java.util.Set;

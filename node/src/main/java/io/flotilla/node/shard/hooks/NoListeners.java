@@ -16,7 +16,8 @@ public enum NoListeners implements PubSubListener, ClientTrackingListener {
   }
 
   @Override
-  public void notifyKeyspaceEvent(NotificationConfig choice, int database, String event, byte[] key) {}
+  public void notifyKeyspaceEvent(
+      NotificationConfig choice, int database, String event, byte[] key) {}
 
   @Override
   public void notifyFieldEvent(

@@ -21,7 +21,8 @@ public interface PubSubListener {
   void notifyKeyspaceEvent(NotificationConfig config, int database, String event, byte[] key);
 
   /** Sends a subkey notification to the subscribers on the configured channels. */
-  void notifyFieldEvent(NotificationConfig config, int database, String event, byte[] key, List<byte[]> fields);
+  void notifyFieldEvent(
+      NotificationConfig config, int database, String event, byte[] key, List<byte[]> fields);
 
   /**
    * Disconnects this node's subscribers, so that they notice that keyspace notifications were

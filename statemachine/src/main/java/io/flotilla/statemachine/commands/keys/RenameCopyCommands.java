@@ -1,9 +1,5 @@
 package io.flotilla.statemachine.commands.keys;
 
-import io.flotilla.statemachine.command.DatabaseArguments;
-import io.flotilla.statemachine.keyspace.Databases;
-import io.flotilla.statemachine.keyspace.Keyspace;
-
 import static io.flotilla.statemachine.command.CommandFlag.DENYOOM;
 import static io.flotilla.statemachine.command.CommandFlag.FAST;
 import static io.flotilla.statemachine.command.CommandSpec.write;
@@ -19,10 +15,13 @@ import static java.util.Objects.requireNonNull;
 import io.flotilla.statemachine.command.Arguments;
 import io.flotilla.statemachine.command.CommandException;
 import io.flotilla.statemachine.command.CommandSpec;
+import io.flotilla.statemachine.command.DatabaseArguments;
 import io.flotilla.statemachine.command.KeySpec;
 import io.flotilla.statemachine.command.RedisErrors;
 import io.flotilla.statemachine.command.WriteContext;
 import io.flotilla.statemachine.datatypes.Value;
+import io.flotilla.statemachine.keyspace.Databases;
+import io.flotilla.statemachine.keyspace.Keyspace;
 import io.flotilla.statemachine.keyspace.NotificationClass;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.Arrays;

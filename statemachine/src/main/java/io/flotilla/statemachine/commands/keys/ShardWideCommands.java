@@ -1,10 +1,5 @@
 package io.flotilla.statemachine.commands.keys;
 
-import io.flotilla.statemachine.bytes.Integers;
-import io.flotilla.statemachine.command.DatabaseArguments;
-import io.flotilla.statemachine.command.FeatureLevel;
-import io.flotilla.statemachine.command.WriteFunction;
-
 import static io.flotilla.statemachine.command.AclCategory.DANGEROUS;
 import static io.flotilla.statemachine.command.CommandFlag.FAST;
 import static io.flotilla.statemachine.command.CommandFlag.READONLY;
@@ -13,20 +8,24 @@ import static io.flotilla.statemachine.command.CommandSpec.read;
 import static io.flotilla.statemachine.command.CommandSpec.write;
 
 import io.flotilla.statemachine.bytes.HashSlot;
+import io.flotilla.statemachine.bytes.Integers;
 import io.flotilla.statemachine.command.Arguments;
 import io.flotilla.statemachine.command.CommandException;
 import io.flotilla.statemachine.command.CommandSpec;
+import io.flotilla.statemachine.command.DatabaseArguments;
+import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.command.ReadContext;
 import io.flotilla.statemachine.command.ReplyElements;
 import io.flotilla.statemachine.command.WriteContext;
+import io.flotilla.statemachine.command.WriteFunction;
 import io.flotilla.statemachine.keyspace.Keyspace;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.List;
 
 /**
- * DBSIZE, FLUSHALL, SWAPDB and the CLUSTER slot queries: commands on all keys of a shard, database or slot, of any
- * type. The node queries each shard that it leads and merges the replies.
+ * DBSIZE, FLUSHALL, SWAPDB and the CLUSTER slot queries: commands on all keys of a shard, database
+ * or slot, of any type. The node queries each shard that it leads and merges the replies.
  */
 final class ShardWideCommands {
   private static final Reply.Error INVALID_SLOT = new Reply.Error("ERR Invalid slot");
@@ -45,7 +44,10 @@ final class ShardWideCommands {
             .flags(FAST)
             .tips("request_policy:all_shards", "response_policy:agg_sum"),
         flush("FLUSHALL [ASYNC | SYNC]", "Removes all keys.", ShardWideCommands::flushall),
-        flush("FLUSHDB [ASYNC | SYNC]", "Removes all keys of the selected database.", ShardWideCommands::flushdb),
+        flush(
+            "FLUSHDB [ASYNC | SYNC]",
+            "Removes all keys of the selected database.",
+            ShardWideCommands::flushdb),
         write("SWAPDB index1 index2", ShardWideCommands::swapdb)
             .summary("Exchanges the keys of two databases. Only at the plain port.")
             .since("4.0.0")
@@ -104,7 +106,8 @@ final class ShardWideCommands {
       throw arguments.syntaxError();
     }
     for (Keyspace keyspace : keyspaces) {
-      long slots = Math.min(keyspace.size(), HashSlot.COUNT); // upper bound; slots are dropped whole
+      long slots =
+          Math.min(keyspace.size(), HashSlot.COUNT); // upper bound; slots are dropped whole
       context.meter().worked(slots * Meter.ELEMENT_STEPS);
       keyspace.clear(slot -> true);
     }

@@ -1,7 +1,5 @@
 package io.flotilla.statemachine.commands.keys;
 
-import org.jspecify.annotations.Nullable;
-
 import static io.flotilla.statemachine.command.AclCategory.DANGEROUS;
 import static io.flotilla.statemachine.command.AclCategory.KEYSPACE;
 import static io.flotilla.statemachine.command.AclCategory.LIST;
@@ -35,14 +33,15 @@ import java.util.Arrays;
 import java.util.Collections;
 import java.util.Comparator;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
  * SORT: sorts the elements of a collection and optionally stores them as a list.
  *
- * <p>As in Redis Cluster 7.2, references to other keys (BY or GET with a {@link SortPattern}) are rejected, unless the scope allows any keys. BY
- * without a {@code *}, which disables sorting, is allowed, and so is {@code GET #}, the element
- * itself, from feature level 3. Ties are broken by byte order, so every replica produces the same
- * result.
+ * <p>As in Redis Cluster 7.2, references to other keys (BY or GET with a {@link SortPattern}) are
+ * rejected, unless the scope allows any keys. BY without a {@code *}, which disables sorting, is
+ * allowed, and so is {@code GET #}, the element itself, from feature level 3. Ties are broken by
+ * byte order, so every replica produces the same result.
  */
 final class SortCommand {
   private static final String OPTIONS =
@@ -128,7 +127,9 @@ final class SortCommand {
     }
     List<byte[]> sorted =
         query.getsOtherValues()
-            ? values(context, arguments, query).stream().map(value -> value == null ? new byte[0] : value).toList()
+            ? values(context, arguments, query).stream()
+                .map(value -> value == null ? new byte[0] : value)
+                .toList()
             : output(context, arguments, query);
     byte[] destination = arguments.at(query.store);
     if (sorted.isEmpty()) {
@@ -151,7 +152,9 @@ final class SortCommand {
 
   private static Reply reply(ReadContext context, Arguments arguments, Query query) {
     List<? extends byte @Nullable []> values =
-        query.getsOtherValues() ? values(context, arguments, query) : output(context, arguments, query);
+        query.getsOtherValues()
+            ? values(context, arguments, query)
+            : output(context, arguments, query);
     if (!context.meter().isReplyNeeded()) {
       return Reply.NIL;
     }
@@ -163,7 +166,8 @@ final class SortCommand {
   }
 
   /** What each GET finds for each sorted element; null where it finds nothing. */
-  private static List<byte @Nullable []> values(ReadContext context, Arguments arguments, Query query) {
+  private static List<byte @Nullable []> values(
+      ReadContext context, Arguments arguments, Query query) {
     List<byte[]> sorted = sorted(context, arguments, query);
     Meter meter = context.meter();
     long size = Meter.product(sorted.size(), query.gets.size());
