@@ -5,10 +5,10 @@ x-settings: &settings
   FLOTILLA_SET_CLUSTER_MEMBERS: n1=n1:36379,n2=n2:36379,n3=n3:36379
   FLOTILLA_SET_ADMIN_TOKEN_FILE: /run/secrets/token
   FLOTILLA_SET_CLIENT_PASSWORD_FILE: /run/secrets/password
-  # For clients that expect one standalone Redis, or Sentinel.
-  FLOTILLA_SET_LISTEN_PLAIN: 0.0.0.0:6380
-  FLOTILLA_SET_LISTEN_SENTINEL: 0.0.0.0:26380
-  FLOTILLA_SET_SENTINEL_PASSWORD_FILE: /run/secrets/password
+  # Enable these for clients that expect one standalone Redis, or Sentinel.
+  # FLOTILLA_SET_LISTEN_PLAIN: 0.0.0.0:6380
+  # FLOTILLA_SET_LISTEN_SENTINEL: 0.0.0.0:26380
+  # FLOTILLA_SET_SENTINEL_PASSWORD_FILE: /run/secrets/password
   # After an exit code that needs an operator, the container stays up and unhealthy instead of restarting forever.
   FLOTILLA_HOLD_ON_ERROR: "true"
 

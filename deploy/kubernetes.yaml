@@ -87,9 +87,9 @@ spec:
               valueFrom: { fieldRef: { fieldPath: "metadata.labels['topology.kubernetes.io/zone']" } }
             - { name: FLOTILLA_SET_ADMIN_TOKEN_FILE, value: /etc/flotilla/secrets/token }
             - { name: FLOTILLA_SET_CLIENT_PASSWORD_FILE, value: /etc/flotilla/secrets/password }
-            - { name: FLOTILLA_SET_LISTEN_PLAIN, value: "0.0.0.0:6380" }
-            - { name: FLOTILLA_SET_LISTEN_SENTINEL, value: "0.0.0.0:26380" }
-            - { name: FLOTILLA_SET_SENTINEL_PASSWORD_FILE, value: /etc/flotilla/secrets/password }
+            # - { name: FLOTILLA_SET_LISTEN_PLAIN, value: "0.0.0.0:6380" }
+            # - { name: FLOTILLA_SET_LISTEN_SENTINEL, value: "0.0.0.0:26380" }
+            # - { name: FLOTILLA_SET_SENTINEL_PASSWORD_FILE, value: /etc/flotilla/secrets/password }
           ports:
             - { name: client, containerPort: 6379 }
             - { name: plain, containerPort: 6380 }

@@ -1,6 +1,7 @@
 package io.flotilla.node.metadata;
 
 import io.flotilla.node.consensus.GroupId;
+import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.statemachine.ids.ShardId;
 import io.flotilla.statemachine.metadata.PlainSplit;
@@ -71,7 +72,9 @@ public final class ClusterView {
     this.shardsWithSlots = shards.stream().filter(shard -> !shard.slots().isEmpty()).toList();
     this.split =
         shardsWithSlots.size() > 1 || "yes".equals(settings.values().get(PLAIN_SPLIT_SETTING));
-    this.plainPorts = nodes.values().stream().anyMatch(node -> node.plain() != null);
+    this.plainPorts =
+        featureLevel >= FeatureLevel.PLAIN_CLIENTS
+            && nodes.values().stream().anyMatch(node -> node.plain() != null);
     this.namedMaster = b.namedMaster;
     this.namedMasterEpoch = b.namedMasterEpoch;
     this.shardsByGroup = new HashMap<>();

@@ -86,6 +86,11 @@ public final class MessageSender implements PubSubPeers {
     backlog.whenBelowLimit(task);
   }
 
+  /** Whether publishers are being throttled. */
+  boolean isBacklogged() {
+    return backlog.isFull();
+  }
+
   private void post(Links target) {
     if (posted.compareAndSet(false, true)) {
       target.loop.execute(target::drainQueue);

@@ -1,6 +1,7 @@
 package io.flotilla.node.pubsub;
 
 import io.flotilla.node.pubsub.PubSubPeerFrames.Relayed;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.BooleanSupplier;
 
 /**
@@ -13,6 +14,7 @@ public final class PlainRelay {
 
   private final MessageSender sender;
   private final BooleanSupplier hasPlainPorts;
+  private final AtomicBoolean dropping = new AtomicBoolean();
 
   /**
    * Creates a relay.
@@ -29,8 +31,16 @@ public final class PlainRelay {
     return hasPlainPorts.getAsBoolean();
   }
 
+  /** A shard cannot be throttled, so its events are dropped before they displace other messages. */
   void keyspaceEvent(byte[] channel, byte[] payload) {
-    send(Relayed.KEYSPACE_EVENT, channel, payload);
+    if (!sender.isBacklogged()) {
+      send(Relayed.KEYSPACE_EVENT, channel, payload);
+    } else if (dropping.compareAndSet(false, true)) {
+      sender.whenBelowLimit(() -> {
+        dropping.set(false);
+        eventsLost();
+      });
+    }
   }
 
   void shardMessage(byte[] channel, byte[] payload) {

@@ -39,6 +39,10 @@ final class PublishBacklog {
     }
   }
 
+  boolean isFull() {
+    return bytes.get() > maxBytes;
+  }
+
   private void wake() {
     for (Runnable task = waiting.poll(); task != null; task = waiting.poll()) {
       task.run();

@@ -278,7 +278,7 @@ final class ClientServer {
   }
 
   /** Whether this node rejects remote clients while it has no password. */
-  static boolean isProtected(NodeConfig config, DataDirectory directory, ClusterView view) {
+  private static boolean isProtected(NodeConfig config, DataDirectory directory, ClusterView view) {
     if (!config.of(ConfigKeys.CLIENT_PROTECTED_MODE)) {
       return false;
     }

@@ -385,8 +385,10 @@ public final class RunningNode implements AutoCloseable {
                 admin.migrationRpc()));
   }
 
+  /** The Sentinel port is protected even in a cluster that is older than protected mode. */
   private boolean isProtected() {
-    return ClientServer.isProtected(config, directory, views.get());
+    return config.of(ConfigKeys.CLIENT_PROTECTED_MODE)
+        && !"no".equals(views.get().settings().values().get(ProtectedMode.SETTING));
   }
 
   private RunningNodeInfo newNodeInfo() {

@@ -155,7 +155,7 @@ final class BlockingService {
     boolean overBudget = executor.areWaitersExhausted();
     Reply reply = SharedStreamReplies.DEFER;
     if (!overBudget || mayShare(waiter.condition())) {
-      sharedReplies.beginReader(overBudget);
+      sharedReplies.beginReader(waiter.scope().database(), overBudget);
       executor.scope(waiter.scope());
       // A forwarded waiter may share the reply that an earlier waiter has built.
       executor.keepsReplies(state.senders.hasWaiters());

@@ -434,7 +434,8 @@ final class CommandExecutor {
               new DeterministicRandom(call.randomSeed()),
               state.featureLevel,
               scripts);
-      if (call.database() != Databases.FIRST) {
+      // The call succeeded at its source, possibly under the plain port's rules.
+      if (state.featureLevel >= FeatureLevel.PLAIN_CLIENTS || call.database() != Databases.FIRST) {
         replay.scope(new Scope(call.database(), Scope.Mode.PLAIN));
       }
       try {

@@ -47,7 +47,10 @@ public final class SharedStreamReplies {
   public record Shared(
       SortedMap<StreamId, Reply> entries, SortedMap<StreamId, StreamEntryRun> runs) {}
 
-  private final SortedMap<byte[], Shared> streams = new TreeMap<>(Arrays::compareUnsigned);
+  private final SortedMap<DatabaseKey, Shared> streams = new TreeMap<>();
+
+  /** The database of the current reader. */
+  private int database;
 
   /** Whole replies, by the runs and counts that they consist of. */
   private final SortedMap<long[], Reply> replies = new TreeMap<>(Arrays::compare);
@@ -65,7 +68,8 @@ public final class SharedStreamReplies {
   private boolean replyIsShared;
 
   /** Called before the next blocked client runs. */
-  public void beginReader(boolean isOverBudget) {
+  public void beginReader(int readerDatabase, boolean isOverBudget) {
+    database = readerDatabase;
     overBudget = isOverBudget;
     builtBeforeReader = builtBytes;
     replyIsShared = true;
@@ -110,7 +114,8 @@ public final class SharedStreamReplies {
 
   /** Returns the shared replies of the stream at this key. */
   public Shared of(byte[] key) {
-    return streams.computeIfAbsent(key, k -> new Shared(new TreeMap<>(), new TreeMap<>()));
+    return streams.computeIfAbsent(
+        new DatabaseKey(database, key), k -> new Shared(new TreeMap<>(), new TreeMap<>()));
   }
 
   /** Called before the reader builds this many reply bytes. Throws {@link #DEFER} if it may not. */

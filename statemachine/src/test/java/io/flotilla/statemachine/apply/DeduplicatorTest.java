@@ -27,6 +27,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HexFormat;
 import java.util.List;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 /** A forwarded command runs at most once and in its run's order, on every replica. */
@@ -164,6 +165,24 @@ final class DeduplicatorTest {
     run(2, "XADD b 5-1 field value");
 
     assertThat(run(1, "XREAD BLOCK 0 STREAMS b 0").getFirst()).contains("5-1", "value");
+  }
+
+  @Test
+  void streamReadersOfTwoDatabasesShareNoEntries() {
+    for (int database = 1; database <= 2; database++) {
+      Scope scope = PLAIN.withDatabase(database);
+      BatchItem read = single("XREAD BLOCK 0 STREAMS b 0");
+      inline(List.of(new BatchItem.Forwarded(sender, database, floor, false, 0, scope, read)));
+    }
+    List<byte[][]> commands =
+        Stream.of("SELECT 1", "XADD b 5-1 f one", "SELECT 2", "XADD b 5-1 f two")
+            .map(DeduplicatorTest::argv)
+            .toList();
+
+    inline(List.of(forwarded(3, false, new BatchItem.Transaction(List.of(), commands))));
+
+    assertThat(run(1, "XREAD BLOCK 0 STREAMS b 0").getFirst()).contains("one");
+    assertThat(run(2, "XREAD BLOCK 0 STREAMS b 0").getFirst()).contains("two");
   }
 
   @Test

@@ -25,7 +25,8 @@ public final class Coverage {
           "migrate",
           "move",
           "object|freq",
-          "script|kill");
+          "script|kill",
+          "swapdb");
 
   private static final Pattern MALFORMED =
       Pattern.compile("^WRONGTYPE|^CROSSSLOT|^NOGROUP|syntax error|wrong number of arg|unknown ");
