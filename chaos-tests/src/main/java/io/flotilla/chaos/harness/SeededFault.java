@@ -364,9 +364,9 @@ record SeededFault(
             "no-slot-check",
             "a shard applies writes to a slot that it has frozen or no longer owns",
             new Edit(
-                STATE_MACHINE + "apply/CommandExecutor.java",
-                "return state.ownership.owns(slot) ? OWNED : slot;",
-                "return OWNED;")),
+                STATE_MACHINE + "apply/RequiredSlots.java",
+                "if (state.ownership.owns(slot)) {",
+                "if (slot >= 0) {")),
         slotMoveFault(
             "late-thaw",
             "the source briefly serves slots again after their copy is sealed, as if a"
@@ -459,12 +459,12 @@ rpc.step(shard(shardId), again.build(), CUT_OVER_STEP_TIMEOUT);
                 "int position = (int) parts.stream().filter(part -> !isGet(part.call)).count();"),
             new Edit(
                 NODE + "forwarding/ReceivedRun.java",
-                "  void start() {",
+                "private void start() {",
                 """
                 private static boolean isGet(Call call) {
                   return call.item() instanceof BatchItem.Single one && one.argv()[0][0] == 'G';
                 }
-                void start() {
+                private void start() {
                 """)));
   }
 
