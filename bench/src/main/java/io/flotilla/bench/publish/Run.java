@@ -51,11 +51,6 @@ record Run(JsonNode root) {
         .replaceAll(found -> text(flags, found.group(1), benchmark).replaceFirst("\\.0$", ""));
   }
 
-  /** Returns a benchmark's flag, or the given value if the run did not record it. */
-  String flagOr(String benchmark, String flag, String absent) {
-    return entry(benchmark).path("flags").path(flag).asString(absent);
-  }
-
   /** Returns a paragraph with a benchmark's command, machine and method. */
   String caption(String benchmark, String method) {
     double stolen = new Rows(benchmark, List.of(entry(benchmark))).number("stolen_percent");

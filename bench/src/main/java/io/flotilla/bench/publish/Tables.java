@@ -30,6 +30,7 @@ final class Tables {
                   new Block("cache", Tables::cache),
                   new Block("tls", Tables::tls),
                   new Block("backup", Tables::backup),
+                  new Block("default memory", Tables::defaultMemory),
                   new Block("memory", Tables::memory),
                   new Block("empty node", Tables::emptyNode),
                   new Block("moves", Tables::moves),
@@ -55,28 +56,36 @@ final class Tables {
 
   private static String headline(Run run) {
     Table table = Table.ofText("Measurement", "Result", "Command");
-    String command = run.command("table");
+    Rows three = run.rows("shards").of(THREE_SHARDS);
+    Rows sixteen = run.rows("shards").of("flotilla-16");
+    table.row("SET, 3 shards", setOfCluster(three), run.command("shards"));
+    table.row("SET, 16 shards", setOfCluster(sixteen), run.command("shards"));
+    table.row(
+        "GET, 3 shards",
+        three.fixed("get_pipeline_1_of_redis_cluster", 2) + " of Redis Cluster",
+        run.command("shards"));
     for (String kind : List.of("SET", "GET")) {
-      Rows rows = run.rows("table").where("against", peer(kind));
-      Rows plain = rows.where("load", load(kind, 1));
-      String pipelined = rows.where("load", load(kind, 16)).of(ONE_SHARD).fixed("value", 2);
+      Rows rows = run.rows("table").where("against", peer(kind)).of(ONE_SHARD);
       table.row(
-          kind + ", one shard",
-          plain.of(ONE_SHARD).fixed("value", 2)
-              + " of redis-server; "
-              + pipelined
+          kind + ", 1 shard",
+          rows.where("load", load(kind, 1)).fixed("value", 2)
+              + " of one redis-server; "
+              + rows.where("load", load(kind, 16)).fixed("value", 2)
               + " with a pipeline of 16",
-          command);
-      table.row(
-          kind + ", three shards",
-          plain.of(THREE_SHARDS).fixed("value", 2) + " of redis-server",
-          command);
+          run.command("table"));
     }
     table.row(
         run.withFlags("failover", "Leader killed under load {kills} times, three shards"),
         "writes resume after: " + medianAndWorst(run.rows("failover"), ""),
         run.command("failover"));
     return table.below("Measured on " + run.host() + ", on " + run.date() + ".\n");
+  }
+
+  private static String setOfCluster(Rows rows) {
+    return rows.fixed("set_pipeline_1_of_redis_cluster", 2)
+        + " of Redis Cluster; "
+        + rows.fixed("set_pipeline_16_of_redis_cluster", 2)
+        + " with a pipeline of 16";
   }
 
   private static String machine(Run run) {
@@ -270,21 +279,33 @@ final class Tables {
   }
 
   private static String shards(Run run) {
+    record Line(String label, String prefix) {}
     Table table =
         Table.ofNumbers(
-            "Shards", "P=1", "Ratio to Redis Cluster", "P=16", "Ratio to Redis Cluster");
+            "Load",
+            "Flotilla",
+            "Redis Cluster",
+            "Ratio",
+            "Flotilla: CPU per command, µs",
+            "Redis: CPU per command, µs");
     for (String shards : List.of("3", "16")) {
       Rows rows = run.rows("shards").of("flotilla-" + shards);
-      table.row(
-          shards,
-          rows.rate("set_pipeline_1_per_second"),
-          rows.fixed("set_pipeline_1_of_redis_cluster", 2),
-          rows.rate("set_pipeline_16_per_second"),
-          rows.fixed("set_pipeline_16_of_redis_cluster", 2));
+      for (Line line :
+          List.of(
+              new Line("SET, P=1", "set_pipeline_1_"),
+              new Line("SET, P=16", "set_pipeline_16_"),
+              new Line("GET, P=1", "get_pipeline_1_"))) {
+        table.row(
+            shards + " shards, " + line.label,
+            rows.rate(line.prefix + "per_second"),
+            rows.rate(line.prefix + "redis_per_second"),
+            rows.fixed(line.prefix + "of_redis_cluster", 2),
+            rows.fixed(line.prefix + "cpu_micros", 1),
+            rows.fixed(line.prefix + "redis_cpu_micros", 1));
+      }
     }
-    String replicas = run.flagOr("shards", "replicas per Redis master", "1");
     return table.below(
-        run.caption("shards", METHOD + " Replicas per Redis master: " + replicas + "."));
+        run.caption("shards", METHOD + " Replicas per Redis master: {replicas per Redis master}."));
   }
 
   private static String commands(Run run) {
@@ -433,6 +454,19 @@ final class Tables {
     table.row("redis-server loads the same file, s", rows.fixed("load_seconds", 1));
     return table.below(
         run.caption("backup", "Warm-up and baseline: {seconds of warm-up of each row} s each."));
+  }
+
+  private static String defaultMemory(Run run) {
+    Table table = Table.ofNumbers("Bytes per element", "Redis", "Flotilla", "Ratio");
+    for (String data : run.rows("memory").values("data")) {
+      Rows rows = run.rows("memory").where("data", data);
+      table.row(
+          data,
+          rows.fixed("redis_grown_bytes_per_element", 1),
+          rows.fixed("flotilla_default_grown_bytes_per_element", 1),
+          rows.fixed("default_grown_ratio", 2));
+    }
+    return table.below(run.caption("memory", "Each dataset is measured once."));
   }
 
   private static String memory(Run run) {

@@ -9,7 +9,7 @@ final class FakeRun {
   private static final String FLAGS =
       "rounds,seconds per measurement,seconds of warm-up,seconds of warm-up of each row,kills,"
           + "writers,freezes,samples,maxmemory,keys,value bytes,clients,pipeline,slots,small keys,"
-          + "members,large keys,transfers";
+          + "members,large keys,transfers,replicas per Redis master";
 
   private final ObjectNode root = JsonNodeFactory.instance.objectNode();
 
@@ -67,9 +67,11 @@ final class FakeRun {
       }
       add("scripts", "P=" + pipeline + "_evalsha_", "per_second over_redis over_set")
           .put("target", "flotilla-1");
-      for (String target : words("flotilla-3 flotilla-16")) {
-        add("shards", "set_pipeline_" + pipeline + "_", "per_second of_redis_cluster")
-            .put("target", target);
+    }
+    for (String target : words("flotilla-3 flotilla-16")) {
+      for (String load : words("set_pipeline_1_ set_pipeline_16_ get_pipeline_1_")) {
+        add("shards", load, "per_second redis_per_second of_redis_cluster").put("target", target);
+        add("shards", load, "cpu_micros redis_cpu_micros").put("target", target);
       }
     }
   }
@@ -134,6 +136,8 @@ final class FakeRun {
           .put("data", "strings");
     }
     add("memory", "grown_ratio live_to_used_ratio").put("data", "strings");
+    add("memory", "flotilla_default_grown_bytes_per_element default_grown_ratio")
+        .put("data", "strings");
     add("nodes", "transfer_", "gap_median_millis gap_worst_millis errors");
     add(
         "nodes",

@@ -37,7 +37,7 @@ final class PublishTest {
     assertThat(root.resolve(PublishCommand.PUBLISHED)).hasContent(json.toString());
     assertThat(Files.readString(root.resolve("README.md")))
         .contains("Measured on 2 CPUs, Fake CPU, on 2000-01-02.")
-        .contains("| SET, three shards | 2.00 of redis-server |");
+        .contains("| GET, 3 shards | 2.00 of Redis Cluster |");
     assertThat(Files.readString(root.resolve(PAGE)))
         .contains("`bin/bench shards` on 2 CPUs, Fake CPU (CPU steal 0.5%).\nRounds: 7 of 7 s.")
         .contains("| SET, P=1 | 10.0k/s | 2.00 | 5.0k/s | 2.00 | 5.0k/s | 2.00 | 2.00 |")
