@@ -417,7 +417,7 @@ final class CommandExecutor {
     long startedBefore = scriptsStarted;
     Reply reply = write.function().execute(context, new Arguments(argv));
     if (scriptsStarted == startedBefore) { // a script's writes were already reported individually
-      writeCallListener.called(context.nowMillis(), randomSeed, argv);
+      writeCallListener.called(context.nowMillis(), randomSeed, argv, reply);
     }
     return reply;
   }

@@ -13,6 +13,7 @@ import io.flotilla.statemachine.command.SortPatterns;
 import io.flotilla.statemachine.keyspace.Databases;
 import io.flotilla.statemachine.keyspace.DatabasesWalk;
 import io.flotilla.statemachine.log.EntryCodec;
+import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.snapshot.MoveRecordBuffer;
 import io.flotilla.statemachine.snapshot.MoveRecords;
 import io.flotilla.statemachine.snapshot.MoveRecords.Call;
@@ -169,27 +170,32 @@ public final class SlotExport {
   }
 
   /** Called after a write other than a flush or a script has run in this scope. */
-  void called(Command command, Scope scope, Call call) {
+  void called(Command command, Scope scope, Call call, Reply reply) {
     byte[][] argv = call.argv();
     int[] keyIndexes = command.keyIndexes(argv);
     if (failure != null || keyIndexes == null) {
       return;
     }
     if (command.fullName().equals("swapdb")) {
-      if (hasKeysOf(DatabaseArguments.parse(argv[1]))
-          || hasKeysOf(DatabaseArguments.parse(argv[2]))) {
+      int one = DatabaseArguments.parse(argv[1]);
+      int other = DatabaseArguments.parse(argv[2]);
+      if (one != other && (hasKeysOf(one) || hasKeysOf(other))) {
         fail("a migrating database was swapped");
       }
       return;
     }
-    int migratingKeys = migratingKeys(scope.database(), argv, keyIndexes);
     int destination = DatabaseArguments.destination(command, argv, scope.database());
     if (destination != scope.database()) {
-      if (migratingKeys + migratingKeys(destination, argv, keyIndexes) > 0) {
+      boolean changesExport =
+          command.fullName().equals("move")
+              ? isMigrating(scope.database(), argv[1]) || isMigrating(destination, argv[1])
+              : isMigrating(destination, argv[2]); // COPY only reads its source
+      if (changesExport && reply.equals(Reply.ONE)) {
         fail("a migrating key was moved or copied between databases");
       }
       return;
     }
+    int migratingKeys = migratingKeys(scope.database(), argv, keyIndexes);
     if (migratingKeys == 0) {
       return;
     }
@@ -213,9 +219,13 @@ public final class SlotExport {
   private int migratingKeys(int database, byte[][] argv, int[] keyIndexes) {
     int count = 0;
     for (int keyIndex : keyIndexes) {
-      count += slots.has(Databases.owningSlot(database, argv[keyIndex])) ? 1 : 0;
+      count += isMigrating(database, argv[keyIndex]) ? 1 : 0;
     }
     return count;
+  }
+
+  private boolean isMigrating(int database, byte[] key) {
+    return slots.has(Databases.owningSlot(database, key));
   }
 
   private static long bytesOf(Call call) {

@@ -14,6 +14,7 @@ import io.flotilla.statemachine.keyspace.Databases;
 import io.flotilla.statemachine.keyspace.KeyspaceEventListener;
 import io.flotilla.statemachine.log.EntryCodec;
 import io.flotilla.statemachine.log.LogEntry;
+import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.snapshot.MoveRecords;
 import io.flotilla.statemachine.snapshot.MoveRecords.Call;
 import java.util.List;
@@ -208,11 +209,11 @@ public final class SlotMoves {
     }
   }
 
-  private void called(long timeMillis, long randomSeed, byte[][] argv) {
-    called(executor.scope(), timeMillis, randomSeed, argv);
+  private void called(long timeMillis, long randomSeed, byte[][] argv, Reply reply) {
+    called(executor.scope(), timeMillis, randomSeed, argv, reply);
   }
 
-  private void called(Scope scope, long timeMillis, long randomSeed, byte[][] argv) {
+  private void called(Scope scope, long timeMillis, long randomSeed, byte[][] argv, Reply reply) {
     Command command = Objects.requireNonNull(executor.find(argv));
     if (scope.database() != Databases.FIRST && command.fullName().equals("flushdb")) {
       if (export != null && export.hasKeysOf(scope.database())) {
@@ -221,7 +222,8 @@ public final class SlotMoves {
     } else if (RequiredSlots.coversKeys(command)) {
       flushed();
     } else if (export != null && !command.runsScript()) {
-      export.called(command, scope, new Call(scope.database(), timeMillis, randomSeed, argv));
+      export.called(
+          command, scope, new Call(scope.database(), timeMillis, randomSeed, argv), reply);
     }
   }
 
@@ -243,7 +245,8 @@ public final class SlotMoves {
         new Scope(database, Scope.Mode.PLAIN),
         state.replicatedTimeMillis,
         0,
-        new byte[][] {Ascii.bytes("DEL"), key});
+        new byte[][] {Ascii.bytes("DEL"), key},
+        Reply.ONE);
   }
 
   // ---------------------------------------------------------------- local to one replica

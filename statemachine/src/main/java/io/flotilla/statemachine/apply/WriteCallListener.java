@@ -1,5 +1,7 @@
 package io.flotilla.statemachine.apply;
 
+import io.flotilla.statemachine.reply.Reply;
+
 /**
  * Listener notified right after each command that may have changed keys, with enough information to
  * replay it elsewhere on the same keys with the same result. Commands that failed before changing
@@ -8,7 +10,7 @@ package io.flotilla.statemachine.apply;
 @FunctionalInterface
 interface WriteCallListener {
   /** No-op listener. */
-  WriteCallListener NONE = (replicatedTimeMillis, randomSeed, argv) -> {};
+  WriteCallListener NONE = (replicatedTimeMillis, randomSeed, argv, reply) -> {};
 
   /**
    * Called after a write command has run.
@@ -17,5 +19,5 @@ interface WriteCallListener {
    * @param randomSeed the PRNG seed that reproduces its random choices
    * @param argv its arguments; must not be modified
    */
-  void called(long replicatedTimeMillis, long randomSeed, byte[][] argv);
+  void called(long replicatedTimeMillis, long randomSeed, byte[][] argv, Reply reply);
 }

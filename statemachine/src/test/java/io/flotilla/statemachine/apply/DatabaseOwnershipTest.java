@@ -129,7 +129,6 @@ final class DatabaseOwnershipTest {
   @CsvSource({
     "2, MOVE a 4",
     "4, MOVE b 2",
-    "2, COPY a c DB 4",
     "4, COPY b c DB 2",
     "4, SWAPDB 4 2",
     "2, FLUSHDB",
@@ -141,6 +140,28 @@ final class DatabaseOwnershipTest {
     assertThat(source.run(database, line)).isIn("1", "OK");
     assertThatThrownBy(() -> export.next(1000))
         .isInstanceOf(SlotExport.ExportFailedException.class);
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "0, SWAPDB 0 0",
+    "2, SWAPDB 2 2",
+    "2, COPY a c DB 4",
+    "2, MOVE absent 4",
+    "4, MOVE a 2",
+    "4, COPY b a DB 2",
+    "4, COPY MOVING b DB 0 REPLACE",
+    "0, COPY b MOVING DB 4 REPLACE"
+  })
+  void writeThatChangesNoMovingKeyKeepsTheExport(int database, String line) {
+    String name = keyOfMovingSlot();
+    source.exec(2, "SET a 1", "SELECT 4", "MSET a 4 b 4 " + name + " 4", "SELECT 0", "SET b 0");
+    SlotExport export = open();
+    assertThat(source.run(database, line.replace("MOVING", name))).isIn("0", "1", "OK");
+    seal(export);
+    finish(2);
+
+    assertThat(destination.exec(2, "DBSIZE", "GET a")).isEqualTo("[1, \"1\"]");
   }
 
   @Test
@@ -157,16 +178,18 @@ final class DatabaseOwnershipTest {
 
   @Test
   void clientBlockedOnSeveralSlotsIsReleasedWhenAnyOfThemMoves() {
-    String movingKey =
-        IntStream.iterate(0, i -> i + 1)
-            .mapToObj(Integer::toString)
-            .filter(key -> MOVING.has(HashSlot.of(Ascii.bytes(key))))
-            .findFirst()
-            .orElseThrow();
-    source.run(0, "BLPOP b " + movingKey + " 0");
+    source.run(0, "BLPOP b " + keyOfMovingSlot() + " 0");
     seal(open());
     finish(2);
     assertThat(source.served).containsExactly("unblocked");
+  }
+
+  private static String keyOfMovingSlot() {
+    return IntStream.iterate(0, i -> i + 1)
+        .mapToObj(Integer::toString)
+        .filter(key -> MOVING.has(HashSlot.of(Ascii.bytes(key))))
+        .findFirst()
+        .orElseThrow();
   }
 
   private SlotExport open() {

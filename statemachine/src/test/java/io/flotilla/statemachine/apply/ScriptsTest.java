@@ -60,7 +60,7 @@ final class ScriptsTest {
           }
         });
 
-    fresh.writeCallListener((time, seed, argv) -> writeCalls.add(Ascii.text(argv[0])));
+    fresh.writeCallListener((time, seed, argv, reply) -> writeCalls.add(Ascii.text(argv[0])));
     return fresh;
   }
 

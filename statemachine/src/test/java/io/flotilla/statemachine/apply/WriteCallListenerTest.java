@@ -36,7 +36,7 @@ final class WriteCallListenerTest {
     replayer = new CommandExecutor(TABLE, copy);
     shard
         .machine()
-        .writeCallListener((replicatedTimeMillis, randomSeed, argv) -> {
+        .writeCallListener((replicatedTimeMillis, randomSeed, argv, reply) -> {
           reported.add(Ascii.text(argv[0]));
           copy.replicatedTimeMillis = replicatedTimeMillis;
           copy.databases().at(Databases.FIRST).beginWrite(replicatedTimeMillis, 1);
