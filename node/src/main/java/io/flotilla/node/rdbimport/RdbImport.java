@@ -108,6 +108,10 @@ public final class RdbImport {
   private final ImportBegin begin;
   private final ImportFilter filter;
   private final Supplier<ClusterView> view;
+
+  /** Fixed at the start, so that a rising feature level cannot load only part of a database. */
+  private final int clusterDatabases;
+
   private final KeyBatchLoader smallKeys;
   private final IntFunction<LargeKeyLoader> largeKeys; // by database
   private final int maxCommandBytes;
@@ -152,6 +156,8 @@ public final class RdbImport {
     this.filter = new ImportFilter(begin);
     ConflictPolicy conflicts = new ConflictPolicy(begin.getExisting());
     this.view = view;
+    this.clusterDatabases =
+        view.get().featureLevel() >= FeatureLevel.PLAIN_CLIENTS ? Databases.COUNT : 1;
     this.smallKeys = new KeyBatchLoader(leaders, view, conflicts, executor, this::reportWait);
     this.largeKeys =
         database ->
@@ -369,8 +375,7 @@ public final class RdbImport {
 
   private boolean wanted(long database) {
     if (begin.getKeepDatabases()) {
-      boolean several = view.get().featureLevel() >= FeatureLevel.PLAIN_CLIENTS;
-      return database >= 0 && database < (several ? Databases.COUNT : 1);
+      return database >= 0 && database < clusterDatabases;
     }
     if (begin.getDatabasesCount() > 0 && !begin.getAllDatabases()) {
       return begin.getDatabasesList().contains(database);

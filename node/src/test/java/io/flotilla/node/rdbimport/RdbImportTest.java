@@ -37,12 +37,14 @@ import java.io.InputStream;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Iterator;
 import java.util.List;
 import java.util.Random;
 import java.util.UUID;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -435,12 +437,7 @@ final class RdbImportTest {
     file[Ascii.text(file).indexOf('\u00fe') + 1] = 15; // the first SELECTDB
     ImportBegin keep = ImportBegin.newBuilder().setKeepDatabases(true).build();
     FaultyShard shard = new FaultyShard(5);
-    ClusterView raised =
-        new ClusterView.Builder()
-            .clusterId("c")
-            .shard(requireNonNull(VIEW.shardOf(0)))
-            .featureLevel(FeatureLevel.PLAIN_CLIENTS)
-            .build();
+    ClusterView raised = viewWithDatabases();
 
     List<ImportProgress> reports = new ArrayList<>();
     new RdbImport(keep, shard, () -> raised, COMMAND_BYTES, () -> NOW, executor, reports::add)
@@ -452,6 +449,31 @@ final class RdbImportTest {
     assertThat(keys(run(new FaultyShard(0), stream(file), keep).getCounts()))
         .as("below feature level 3")
         .isEqualTo(1);
+  }
+
+  @Test
+  void databaseIsSkippedWholeIfTheFeatureLevelRisesMeanwhile() throws IOException {
+    byte[] file = file(new FaultyShard(0), "\u00fe\u0003\u0000\u0001a\u0001v\u0000\u0001b\u0001v");
+    ImportBegin keep = ImportBegin.newBuilder().setKeepDatabases(true).build();
+    Iterator<ClusterView> views =
+        Stream.concat(Stream.of(VIEW), Stream.generate(RdbImportTest::viewWithDatabases))
+            .iterator();
+    FaultyShard shard = new FaultyShard(0);
+    List<ImportProgress> reports = new ArrayList<>();
+
+    new RdbImport(keep, shard, views::next, COMMAND_BYTES, () -> NOW, executor, reports::add)
+        .run(stream(file));
+
+    assertThat(shard.content(3)).isEmpty();
+    assertThat(reports.getLast().getCounts().getOtherDatabases()).isEqualTo(2);
+  }
+
+  private static ClusterView viewWithDatabases() {
+    return new ClusterView.Builder()
+        .clusterId("c")
+        .shard(requireNonNull(VIEW.shardOf(0)))
+        .featureLevel(FeatureLevel.PLAIN_CLIENTS)
+        .build();
   }
 
   @Test
