@@ -103,7 +103,7 @@ final class InfoCommand {
     sections.put("persistence", this::persistence);
     sections.put("stats", this::stats);
     sections.put("replication", this::replication);
-    sections.put("cpu", InfoCommand::cpu);
+    sections.put("cpu", this::cpu);
     sections.put("modules", (report, out) -> {});
     sections.put(
         "commandstats", (report, out) -> CommandStatistics.commandStats(report.context(), out));
@@ -397,8 +397,8 @@ final class InfoCommand {
         .info(context.wallMillis(), (name, value) -> field(out, name, value));
   }
 
-  private static void cpu(Report report, StringBuilder out) {
-    ProcessUsage usage = ProcessUsage.now();
+  private void cpu(Report report, StringBuilder out) {
+    ProcessUsage usage = nodeInfo.processUsage();
     field(out, "used_cpu_sys", String.format(Locale.ROOT, "%.6f", usage.systemSeconds()));
     field(out, "used_cpu_user", String.format(Locale.ROOT, "%.6f", usage.userSeconds()));
     field(out, "used_cpu_sys_children", "0.000000");

@@ -54,7 +54,7 @@ final class MemoryCommands {
 
   void bind(Bindings bindings) {
     bindings
-        .inOrder("memory|doctor", CommandUtils.prompt(this::doctor))
+        .inOrder("memory|doctor", InfoCommand.withFreshStats(nodeInfo, this::doctor))
         .immediate(
             "memory|malloc-stats",
             CommandUtils.prompt((session, argv) ->

@@ -58,8 +58,8 @@ public interface NodeInfo {
   List<Link> links();
 
   /**
-   * Requests current values for {@link #replicas} from the shard loops. Completes when they have
-   * arrived.
+   * Requests current values for {@link #replicas} and {@link #processUsage}. Completes when they
+   * have arrived.
    */
   CompletableFuture<?> refresh();
 
@@ -74,6 +74,9 @@ public interface NodeInfo {
 
   /** Returns the memory statistics for INFO. */
   Memory memory();
+
+  /** Returns the process's usage at the last {@link #refresh}. */
+  ProcessUsage processUsage();
 
   /**
    * Returns the counts of the replica that caches the most scripts; loaded scripts are present in

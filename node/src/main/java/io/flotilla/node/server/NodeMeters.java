@@ -1,6 +1,7 @@
 package io.flotilla.node.server;
 
 import io.flotilla.node.commands.NodeInfo;
+import io.flotilla.node.commands.ProcessUsage;
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.consistency.ConsistencyCheckStats;
 import io.flotilla.node.consistency.DivergenceDetector;
@@ -372,7 +373,7 @@ final class NodeMeters implements AutoCloseable {
     metrics.gauge(
         "process.resident.memory.bytes",
         "Resident memory of the process.",
-        () -> nodeInfo.memory().resident());
+        () -> ProcessUsage.now().residentBytes());
     metrics.gauge(
         "flotilla.uptime.seconds", "Seconds since the process started.", node::uptimeSeconds);
     metrics.gauge(

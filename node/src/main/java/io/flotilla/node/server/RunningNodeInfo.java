@@ -1,6 +1,7 @@
 package io.flotilla.node.server;
 
 import io.flotilla.node.commands.NodeInfo;
+import io.flotilla.node.commands.ProcessUsage;
 import io.flotilla.node.commands.SettingsFailure;
 import io.flotilla.node.config.NodeConfig;
 import io.flotilla.node.consensus.GroupId;
@@ -19,10 +20,6 @@ import io.flotilla.statemachine.apply.ScriptCounts;
 import io.flotilla.statemachine.apply.ShardStateMachine;
 import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.statemachine.metadata.ApplyResult;
-import java.io.IOException;
-import java.nio.charset.StandardCharsets;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -63,6 +60,7 @@ final class RunningNodeInfo implements NodeInfo {
   private final NodeShutdown shutdown;
   private final AtomicLong peakBytes = new AtomicLong();
   private final StorageUsage storageUsage = new StorageUsage();
+  private volatile ProcessUsage processUsage = ProcessUsage.now();
 
   /**
    * Latest counts from the state machines. Every read triggers a refresh; callers that need exact
@@ -247,7 +245,11 @@ final class RunningNodeInfo implements NodeInfo {
   @Override
   public CompletableFuture<?> refresh() {
     ClusterMember member = state.member();
-    CompletableFuture<?> counted = forEachReplica(this::refresh);
+    CompletableFuture<?> counted =
+        CompletableFuture.allOf(
+            forEachReplica(this::refresh),
+            CompletableFuture.runAsync(
+                () -> processUsage = ProcessUsage.now(), Thread::startVirtualThread));
     return member == null
         ? counted
         : CompletableFuture.allOf(counted, storageUsage.refresh(member.raft()));
@@ -288,22 +290,16 @@ final class RunningNodeInfo implements NodeInfo {
     return new Memory(
         used,
         peak,
-        residentBytes(),
+        processUsage.residentBytes(),
         memory.dataLimit().maxBytes(),
         memory.liveBytes(),
         memory.rejectThresholdBytes(),
         memory.isFull());
   }
 
-  /** Returns the resident set size on Linux, and the JVM's total heap size elsewhere. */
-  private static long residentBytes() {
-    try {
-      String[] fields =
-          Files.readString(Path.of("/proc/self/statm"), StandardCharsets.US_ASCII).split(" ", 3);
-      return Long.parseLong(fields[1]) * 4096;
-    } catch (IOException | NumberFormatException e) {
-      return Runtime.getRuntime().totalMemory();
-    }
+  @Override
+  public ProcessUsage processUsage() {
+    return processUsage;
   }
 
   @Override

@@ -1,5 +1,7 @@
 package io.flotilla.node.server;
 
+import java.io.IOException;
+
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -9,6 +11,8 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Stream;
+import jdk.jfr.Recording;
+import jdk.jfr.consumer.RecordingFile;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
@@ -17,6 +21,8 @@ import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestMethodOrder;
+import org.junit.jupiter.api.condition.EnabledOnOs;
+import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
 
 /** The plain ports of three nodes, with two shards, present the clients and keys of one server. */
@@ -171,6 +177,30 @@ final class OneServerAcrossNodesTest {
     assertThat(admin.call("ACL SETUSER ada db=0")).contains("Users cannot be limited");
     assertThat(admin.call("ACL SETUSER ada (db=0)")).contains("Users cannot be limited");
     admin.expect("ACL SETUSER ada db=0 alldbs", "OK");
+  }
+
+  /** Only the virtual threads may wait for a file; an event loop would stall its connections. */
+  @Test
+  @EnabledOnOs(OS.LINUX)
+  void statisticsOfTheProcessAreNotReadOnAnEventLoop() throws IOException {
+    Path file = directory.resolve("reads.jfr");
+    try (Recording recording = new Recording()) {
+      recording.enable("jdk.FileRead").withoutThreshold().with("throttle", "off");
+      recording.start();
+      for (RespClient client : List.of(plain("n1"), connect("n1", "client"))) {
+        assertThat(client.call("INFO")).containsPattern("used_memory_rss:[1-9]");
+        assertThat(client.call("INFO cpu")).doesNotContain("used_cpu_user:0.000000");
+        assertThat(client.call("MEMORY STATS")).contains("fragmentation");
+        assertThat(client.call("MEMORY DOCTOR")).doesNotContain("(error)");
+      }
+      recording.dump(file);
+    }
+
+    assertThat(RecordingFile.readAllEvents(file))
+        .filteredOn(event -> event.hasField("path"))
+        .filteredOn(read -> String.valueOf(read.getString("path")).startsWith("/proc/self/stat"))
+        .isNotEmpty()
+        .allMatch(read -> read.getThread().isVirtual());
   }
 
   @Test

@@ -12,6 +12,7 @@ import io.flotilla.node.commands.ConfigParameters;
 import io.flotilla.node.commands.NodeCommands;
 import io.flotilla.node.commands.NodeInfo;
 import io.flotilla.node.commands.NodeInfo.Follower;
+import io.flotilla.node.commands.ProcessUsage;
 import io.flotilla.node.commands.SettingsFailure;
 import io.flotilla.node.commands.SlotMoveCommands;
 import io.flotilla.node.commands.UnsupportedCommands;
@@ -495,6 +496,11 @@ public final class TestNode implements AutoCloseable, NodeInfo {
   @Override
   public Memory memory() {
     return new Memory(1000, 2000, 3000, 0, 900, 9000, false);
+  }
+
+  @Override
+  public ProcessUsage processUsage() {
+    return new ProcessUsage(2, 1, 3000);
   }
 
   @Override
