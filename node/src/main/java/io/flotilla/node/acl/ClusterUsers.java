@@ -14,6 +14,7 @@ import io.flotilla.proto.metadata.User;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.command.CommandException;
 import io.flotilla.statemachine.metadata.MetadataLimits;
+import io.flotilla.statemachine.metadata.PlainSplit;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -85,7 +86,8 @@ public final class ClusterUsers {
   }
 
   private boolean hasPlainPorts() {
-    return cluster.metadata().getNodesList().stream().anyMatch(node -> node.hasPlain());
+    MetadataState state = cluster.metadata();
+    return PlainSplit.hasPlainPorts(state.getFeatureLevel(), state.getNodesList());
   }
 
   /** The rules for the default user that are equivalent to setting {@code requirepass}. */

@@ -7,10 +7,13 @@ import io.flotilla.node.commands.NodeCommands;
 import io.flotilla.node.session.RespClient;
 import io.flotilla.node.session.TestNode;
 import io.flotilla.proto.admin.ImportUsersResponse;
+import io.flotilla.proto.metadata.Endpoint;
+import io.flotilla.proto.metadata.Node;
 import io.flotilla.statemachine.acl.Permissions;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.command.CommandSpec;
+import io.flotilla.statemachine.command.FeatureLevel;
 import java.util.List;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -97,6 +100,17 @@ final class Redis8RulesTest {
           .hasMessageContaining("only database 0");
     }
     assertThat(load("user u resetdbs db=0").getUsersList()).containsExactly("u");
+  }
+
+  @Test
+  void plainPortRestrictsDatabaseRulesOnlyFromItsFeatureLevel() {
+    Node withPlainPort = Node.newBuilder().setPlain(Endpoint.getDefaultInstance()).build();
+    node.cluster.seen = state -> state.setNodes(0, withPlainPort);
+    assertThat(client.call("ACL SETUSER u db=0")).contains("Users cannot be limited");
+
+    node.cluster.seen =
+        state -> state.setNodes(0, withPlainPort).setFeatureLevel(FeatureLevel.PLAIN_CLIENTS - 1);
+    client.expect("ACL SETUSER u db=0", "OK");
   }
 
   @Test

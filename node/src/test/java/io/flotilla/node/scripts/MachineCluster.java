@@ -23,6 +23,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.function.Function;
 import java.util.function.LongSupplier;
+import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -45,6 +46,9 @@ public final class MachineCluster implements ClusterAccess {
   /** Carries the node's proposals to {@link #commit}; tests replace it to inject faults. */
   public volatile Function<MetadataEntry, ApplyResult> proposer = this::commit;
 
+  /** Edits the metadata that the node sees. */
+  public volatile UnaryOperator<MetadataState.Builder> seen = UnaryOperator.identity();
+
   private final List<InMemoryShard> shards;
   private final MetadataStateMachine machine =
       MetadataStateMachine.of(
@@ -66,7 +70,8 @@ public final class MachineCluster implements ClusterAccess {
     for (int i = 0; i < shards.size(); i++) {
       state.addShards(Shard.newBuilder().setNumber(i).setGroupId(shards.get(i).group().toString()));
     }
-    return state.addNodes(Node.newBuilder().setId(TestNode.A.hex()).setName("a")).build();
+    state.addNodes(Node.newBuilder().setId(TestNode.A.hex()).setName("a"));
+    return seen.apply(state).build();
   }
 
   @Override

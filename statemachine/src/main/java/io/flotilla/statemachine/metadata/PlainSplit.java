@@ -31,14 +31,18 @@ public final class PlainSplit {
 
   private PlainSplit() {}
 
+  /** Whether any of these nodes serves plain clients at this feature level. */
+  public static boolean hasPlainPorts(int featureLevel, Collection<Node> nodes) {
+    return featureLevel >= FeatureLevel.PLAIN_CLIENTS && nodes.stream().anyMatch(Node::hasPlain);
+  }
+
   /**
    * Whether all slots must stay on the one shard that owns them.
    *
    * @param nodes the members, including those that a plan adds
    */
   public static boolean requiresOneShard(MetadataState state, Collection<Node> nodes) {
-    return state.getFeatureLevel() >= FeatureLevel.PLAIN_CLIENTS
-        && nodes.stream().anyMatch(Node::hasPlain)
+    return hasPlainPorts(state.getFeatureLevel(), nodes)
         && state.getSlotsList().stream().map(OwnedSlots::getShardNumber).distinct().count() == 1
         && state.getSettingsList().stream()
             .noneMatch(each -> each.getName().equals(SETTING) && each.getValue().equals("yes"));
