@@ -14,6 +14,7 @@ import io.flotilla.statemachine.bytes.ByteSource;
 import io.flotilla.statemachine.bytes.ByteSource.CorruptException;
 import io.flotilla.statemachine.bytes.HashSlot;
 import io.flotilla.statemachine.command.Scope;
+import io.flotilla.statemachine.keyspace.Databases;
 import io.flotilla.statemachine.log.EntryCodec;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.reply.ReplySize;
@@ -236,7 +237,7 @@ final class MessageCodec {
 
   private static Call decodeCall(ByteSource source, Permissions previousCaller) {
     int flags = source.u8();
-    int database = below(Scope.DATABASES, source.u8());
+    int database = below(Databases.COUNT, source.u8());
     ClusterView.SlotRange slots =
         (flags & SCAN_SLOTS) == 0
             ? null
