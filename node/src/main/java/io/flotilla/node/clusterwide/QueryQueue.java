@@ -1,6 +1,7 @@
 package io.flotilla.node.clusterwide;
 
 import io.flotilla.node.session.NodeCommand.ReplyCallback;
+import io.flotilla.node.session.NodeReplyLimit;
 import io.flotilla.node.session.Session;
 import io.flotilla.node.session.SessionFeature;
 import io.flotilla.statemachine.command.CommandException;
@@ -20,16 +21,6 @@ import org.slf4j.LoggerFactory;
  */
 final class QueryQueue implements SessionFeature {
   private static final Logger log = LoggerFactory.getLogger(QueryQueue.class);
-
-  /** Limit on the answers to the queries of one transaction, whose replies are all kept. */
-  private static final long MAX_TRANSACTION_BYTES = 16 << 20;
-
-  private static final Reply TRANSACTION_TOO_LARGE =
-      Reply.error(
-          "ERR the command was not run: the replies to the server commands of one transaction"
-              + " may total at most "
-              + MAX_TRANSACTION_BYTES
-              + " bytes");
 
   private record Task(
       Supplier<CompletableFuture<List<List<byte[]>>>> answers,
@@ -61,8 +52,8 @@ final class QueryQueue implements SessionFeature {
 
   private void startFirst() {
     Task task = pending.element();
-    if (answerBytes > MAX_TRANSACTION_BYTES) {
-      finish(TRANSACTION_TOO_LARGE);
+    if (answerBytes > NodeReplyLimit.MAX_BYTES) {
+      finish(NodeReplyLimit.EXCEEDED);
       return;
     }
     var unused =

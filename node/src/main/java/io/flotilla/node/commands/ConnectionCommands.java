@@ -13,10 +13,11 @@ import io.flotilla.node.session.CommandRegistry.Bindings;
 import io.flotilla.node.session.HelloArguments;
 import io.flotilla.node.session.Session;
 import io.flotilla.statemachine.bytes.Ascii;
+import io.flotilla.statemachine.command.Arguments;
 import io.flotilla.statemachine.command.CommandException;
 import io.flotilla.statemachine.command.CommandSpec;
+import io.flotilla.statemachine.command.DatabaseArguments;
 import io.flotilla.statemachine.command.RedisErrors;
-import io.flotilla.statemachine.command.Scope;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.List;
 import java.util.Objects;
@@ -86,9 +87,6 @@ final class ConnectionCommands {
       Reply.error(
           "NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO <proto> AUTH <user> <pass>"
               + " option can be used to authenticate the client and select the RESP protocol version at the same time");
-  private static final Reply NO_SUCH_DATABASE = Reply.error("ERR DB index is out of range");
-  private static final Reply NOT_32_BITS =
-      Reply.error("ERR value is out of range, value must between -2147483648 and 2147483647");
   private static final Reply.Simple RESET = new Reply.Simple("RESET");
 
   private final NodeInfo nodeInfo;
@@ -128,18 +126,17 @@ final class ConnectionCommands {
   }
 
   private static Reply select(Session session, byte[][] argv) {
-    Long index = CommandUtils.integer(argv[1]);
-    if (index == null) {
-      return RedisErrors.NOT_AN_INTEGER;
+    Arguments arguments = new Arguments(argv);
+    try {
+      if (session.isPlain()) {
+        session.client().database(DatabaseArguments.require(arguments, 1));
+      } else if (arguments.integer(1) != 0) {
+        return Reply.error("ERR SELECT is not allowed in cluster mode");
+      }
+      return Reply.OK;
+    } catch (CommandException e) {
+      return e.reply();
     }
-    if (!session.isPlain()) {
-      return index == 0 ? Reply.OK : Reply.error("ERR SELECT is not allowed in cluster mode");
-    }
-    if (index < 0 || index >= Scope.DATABASES) {
-      return index == index.intValue() ? NO_SUCH_DATABASE : NOT_32_BITS;
-    }
-    session.client().database(index.intValue());
-    return Reply.OK;
   }
 
   private static Reply quit(Session session, byte[][] argv) {

@@ -1,7 +1,7 @@
 package io.flotilla.node.commands;
 
 import io.flotilla.node.session.Session;
-import io.flotilla.statemachine.command.Scope;
+import io.flotilla.statemachine.keyspace.Databases;
 import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 
@@ -15,7 +15,7 @@ final class PlainParameters {
       return null;
     }
     return switch (name.toLowerCase(Locale.ROOT)) {
-      case "databases" -> Integer.toString(Scope.DATABASES);
+      case "databases" -> Integer.toString(Databases.COUNT);
       case "cluster-enabled" -> "no";
       case "port" -> port(session);
       default -> null;

@@ -1,5 +1,6 @@
 package io.flotilla.node.session;
 
+import io.flotilla.statemachine.command.DatabaseArguments;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.HexFormat;
 import java.util.Locale;
@@ -22,7 +23,7 @@ final class Monitor {
   private static int databaseOf(Session source, ClientRequest request) {
     int selected =
         source.isPlain() && PlainTransactionRoute.isSelect(request.entry())
-            ? PlainRouting.databaseOf(request.arguments()[1])
+            ? DatabaseArguments.parse(request.arguments()[1])
             : -1;
     return selected < 0 ? request.database() : selected;
   }

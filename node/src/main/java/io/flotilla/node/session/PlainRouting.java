@@ -4,8 +4,9 @@ import static java.util.Objects.requireNonNull;
 
 import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.statemachine.bytes.HashSlot;
-import io.flotilla.statemachine.bytes.Integers;
+import io.flotilla.statemachine.command.DatabaseArguments;
 import io.flotilla.statemachine.command.Scope;
+import io.flotilla.statemachine.keyspace.Databases;
 import io.flotilla.statemachine.reply.Reply;
 
 /**
@@ -31,15 +32,10 @@ final class PlainRouting {
     return new Scope(database, view.isSplit() ? Scope.Mode.PLAIN_SPLIT : Scope.Mode.PLAIN);
   }
 
-  /** The slot whose owner stores this key. */
-  static int slotOf(byte[] key, int database) {
-    return database == 0 ? HashSlot.of(key) : Scope.anchorSlot(database);
-  }
-
   /** The slot for a command's keys; {@link KeySlot#CROSS_SLOT}, or another negative if none. */
   static int slotOfKeys(ClusterView view, int database, BoundCommand entry, byte[][] argv) {
     if (database != 0) {
-      return Scope.anchorSlot(database);
+      return Databases.anchorSlot(database);
     }
     int slot = KeySlot.of(entry, argv);
     if (slot == KeySlot.CROSS_SLOT && !view.isSplit()) {
@@ -53,10 +49,10 @@ final class PlainRouting {
     boolean oneShard = view.shardsWithSlots().size() == 1;
     return switch (entry.command().fullName()) {
       case "flushall", "script|exists", "script|show" -> oneShard ? 0 : ShardRequest.NO_SLOT;
-      case "swapdb" -> Scope.anchorSlot(Math.max(0, databaseOf(argv[1])));
+      case "swapdb" -> Databases.anchorSlot(Math.max(0, DatabaseArguments.parse(argv[1])));
       case "dbsize", "keys", "scan", "randomkey", "flushdb" ->
-          database != 0 || oneShard ? Scope.anchorSlot(database) : ShardRequest.NO_SLOT;
-      default -> Scope.anchorSlot(database);
+          database != 0 || oneShard ? Databases.anchorSlot(database) : ShardRequest.NO_SLOT;
+      default -> Databases.anchorSlot(database);
     };
   }
 
@@ -67,11 +63,5 @@ final class PlainRouting {
       case "dbsize", "keys", "scan", "randomkey", "flushdb" -> database == 0;
       default -> false;
     };
-  }
-
-  /** The database that an argument names; −1 if it is not valid. */
-  static int databaseOf(byte[] argument) {
-    long number = Integers.isStrict(argument) ? Integers.parseStrict(argument) : -1;
-    return number >= 0 && number < Scope.DATABASES ? (int) number : -1;
   }
 }

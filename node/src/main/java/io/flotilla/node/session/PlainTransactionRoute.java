@@ -1,8 +1,9 @@
 package io.flotilla.node.session;
 
 import io.flotilla.node.metadata.ClusterView;
+import io.flotilla.statemachine.command.DatabaseArguments;
 import io.flotilla.statemachine.command.RedisErrors;
-import io.flotilla.statemachine.command.Scope;
+import io.flotilla.statemachine.keyspace.Databases;
 import io.flotilla.statemachine.log.BatchItem;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.Objects;
@@ -36,7 +37,7 @@ final class PlainTransactionRoute {
 
   void addWatched(BatchItem.Watched watched) {
     needsShard = true;
-    addKeys(PlainRouting.slotOf(watched.key(), watched.database()), watched.database());
+    addKeys(Databases.owningSlot(watched.database(), watched.key()), watched.database());
   }
 
   /**
@@ -47,7 +48,7 @@ final class PlainTransactionRoute {
   void addCommand(BoundCommand entry, byte[][] argv, boolean allowed) {
     needsShard = true;
     if (isSelect(entry)) {
-      int selected = PlainRouting.databaseOf(argv[1]);
+      int selected = DatabaseArguments.parse(argv[1]);
       database = allowed && selected >= 0 ? selected : database;
     } else if (entry.coversShards()) {
       int keyless = PlainRouting.slotOfKeyless(view, database, entry, argv);
@@ -92,6 +93,6 @@ final class PlainTransactionRoute {
 
   /** The slot whose owner runs it; negative if it needs no shard. */
   int slot() {
-    return slot < 0 && needsShard ? Scope.anchorSlot(database) : slot;
+    return slot < 0 && needsShard ? Databases.anchorSlot(database) : slot;
   }
 }

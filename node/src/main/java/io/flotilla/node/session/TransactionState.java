@@ -11,9 +11,11 @@ import io.flotilla.statemachine.acl.Denial;
 import io.flotilla.statemachine.acl.Permissions;
 import io.flotilla.statemachine.bytes.HashSlot;
 import io.flotilla.statemachine.command.CommandFlag;
+import io.flotilla.statemachine.command.DatabaseArguments;
 import io.flotilla.statemachine.command.RedisErrors;
 import io.flotilla.statemachine.command.SortPatterns;
 import io.flotilla.statemachine.ids.ShardId;
+import io.flotilla.statemachine.keyspace.Databases;
 import io.flotilla.statemachine.log.BatchItem;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.reply.ReplySize;
@@ -43,18 +45,8 @@ final class TransactionState {
    */
   private static final long ALWAYS_ACCEPTED_BYTES = 64 << 10;
 
-  /** Limit on the replies of node commands in one transaction. */
-  private static final long MAX_NODE_REPLY_BYTES = 16 << 20;
-
   /** Assumed size of a pending node command reply: about the size of INFO. */
   private static final long AWAITED_REPLY_BYTES = 16 << 10;
-
-  private static final Reply NODE_REPLIES_TOO_LARGE =
-      Reply.error(
-          "ERR the command was not run: the replies to the server commands of one"
-              + " transaction may total at most "
-              + MAX_NODE_REPLY_BYTES
-              + " bytes");
 
   /** These would register a closed connection, and nothing would remove it again. */
   private static final Set<String> NEED_OPEN_CONNECTION =
@@ -497,7 +489,7 @@ final class TransactionState {
   private boolean hasWatchedMoved(RouteTable routes) {
     for (Watch each : watched.values()) {
       BatchItem.Watched key = each.condition();
-      Shard owner = routes.view().shardOf(PlainRouting.slotOf(key.key(), key.database()));
+      Shard owner = routes.view().shardOf(Databases.owningSlot(key.database(), key.key()));
       if (owner != null && !owner.id().equals(each.shard())) {
         return true;
       }
@@ -651,7 +643,7 @@ final class TransactionState {
         } else if (runsOnShard(each)) {
           Reply reply = shardReplies.get(nextShardReply++);
           if (PlainTransactionRoute.isSelect(each.entry()) && !(reply instanceof Reply.Error)) {
-            session.client().database(PlainRouting.databaseOf(each.arguments()[1]));
+            session.client().database(DatabaseArguments.parse(each.arguments()[1]));
           }
           onReply(i, reply);
         } else if (session.isClosed()
@@ -696,9 +688,9 @@ final class TransactionState {
     /** A fast command's reply is no larger than its request, so it is not limited. */
     private void runOnNode(int at, ClientRequest command) {
       boolean limited = !command.entry().command().has(CommandFlag.FAST);
-      if (limited && nodeReplyBytes > MAX_NODE_REPLY_BYTES) {
+      if (limited && nodeReplyBytes > NodeReplyLimit.MAX_BYTES) {
         command.entry().recordRejection();
-        put(at, NODE_REPLIES_TOO_LARGE);
+        put(at, NodeReplyLimit.EXCEEDED);
         return;
       }
       nodeReplyBytes += limited ? AWAITED_REPLY_BYTES : 0;

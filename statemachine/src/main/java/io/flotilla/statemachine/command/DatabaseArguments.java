@@ -2,6 +2,7 @@ package io.flotilla.statemachine.command;
 
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.Integers;
+import io.flotilla.statemachine.keyspace.Databases;
 import io.flotilla.statemachine.reply.Reply;
 
 /** Parses the arguments that name a database. */
@@ -14,10 +15,15 @@ public final class DatabaseArguments {
 
   private DatabaseArguments() {}
 
+  /** Whether a database has this number. */
+  public static boolean exists(long number) {
+    return number >= 0 && number < Databases.COUNT;
+  }
+
   /** The database that an argument names, or {@link #INVALID}. */
   public static int parse(byte[] argument) {
     long number = Integers.isStrict(argument) ? Integers.parseStrict(argument) : INVALID;
-    return number >= 0 && number < Scope.DATABASES ? (int) number : INVALID;
+    return exists(number) ? (int) number : INVALID;
   }
 
   /**
@@ -27,7 +33,7 @@ public final class DatabaseArguments {
    */
   public static int require(Arguments arguments, int index) {
     long number = arguments.integer(index, Integer.MIN_VALUE, Integer.MAX_VALUE);
-    if (number < 0 || number >= Scope.DATABASES) {
+    if (!exists(number)) {
       throw new CommandException(OUT_OF_RANGE);
     }
     return (int) number;

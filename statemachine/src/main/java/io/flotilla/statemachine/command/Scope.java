@@ -1,16 +1,11 @@
 package io.flotilla.statemachine.command;
 
-import io.flotilla.statemachine.keyspace.Databases;
-
 /**
  * The database that a client has selected, and the port whose rules its commands follow.
  *
  * @param database 0 to 15; always 0 at the cluster port
  */
 public record Scope(int database, Mode mode) {
-  /** The number of databases. */
-  public static final int DATABASES = Databases.COUNT;
-
   /** The scope of every command at the cluster port. */
   public static final Scope CLUSTER = new Scope(0, Mode.CLUSTER);
 
@@ -25,14 +20,9 @@ public record Scope(int database, Mode mode) {
   }
 
   public Scope {
-    if (database < 0 || database >= DATABASES || (mode == Mode.CLUSTER && database != 0)) {
+    if (!DatabaseArguments.exists(database) || (mode == Mode.CLUSTER && database != 0)) {
       throw new IllegalArgumentException("invalid database " + database + " in mode " + mode);
     }
-  }
-
-  /** See {@link Databases#anchorSlot}. */
-  public static int anchorSlot(int database) {
-    return Databases.anchorSlot(database);
   }
 
   /** Whether the client uses the plain port. */

@@ -27,6 +27,7 @@ import io.flotilla.statemachine.bytes.ByteSource;
 import io.flotilla.statemachine.bytes.ByteSource.CorruptException;
 import io.flotilla.statemachine.bytes.SipHash;
 import io.flotilla.statemachine.bytes.SlotSet;
+import io.flotilla.statemachine.command.DatabaseArguments;
 import io.flotilla.statemachine.command.DatabaseKey;
 import io.flotilla.statemachine.command.Scope;
 import io.flotilla.statemachine.ids.NodeId;
@@ -236,7 +237,7 @@ public final class EntryCodec {
 
   private static int database(ByteSource source) {
     int database = source.u8();
-    if (database >= Scope.DATABASES) {
+    if (!DatabaseArguments.exists(database)) {
       throw new CorruptException("invalid database " + database);
     }
     return database;

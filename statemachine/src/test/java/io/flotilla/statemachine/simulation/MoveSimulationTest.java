@@ -15,6 +15,7 @@ import io.flotilla.statemachine.command.CommandTable;
 import io.flotilla.statemachine.command.Scope;
 import io.flotilla.statemachine.commands.CommandGroups;
 import io.flotilla.statemachine.ids.NodeId;
+import io.flotilla.statemachine.keyspace.Databases;
 import io.flotilla.statemachine.log.BatchId;
 import io.flotilla.statemachine.log.BatchItem;
 import io.flotilla.statemachine.log.EntryCodec;
@@ -54,7 +55,7 @@ final class MoveSimulationTest {
   private static final SlotSet SLOTS =
       SlotSet.of(
           IntStream.concat(
-              IntStream.of(SLOT), IntStream.range(1, Scope.DATABASES).map(Scope::anchorSlot)));
+              IntStream.of(SLOT), IntStream.range(1, Databases.COUNT).map(Databases::anchorSlot)));
 
   /**
    * Seeds for which an integer set, and a hash with space for field TTLs, had a different size than
