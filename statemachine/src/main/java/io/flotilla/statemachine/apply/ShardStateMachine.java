@@ -285,7 +285,7 @@ public final class ShardStateMachine {
       if (item instanceof BatchItem.Forwarded forwarded) {
         executor.scope(forwarded.scope());
         executor.keepsReplies(true);
-        replies[i] = runForwarded(items, i, forwarded, upcoming[offset], logged++);
+        replies[i] = runForwarded(forwarded, upcoming[offset], logged++);
       } else {
         executor.scope(Scope.CLUSTER);
         executor.keepsReplies(false);
@@ -330,20 +330,12 @@ public final class ShardStateMachine {
     return reply;
   }
 
-  private Reply runForwarded(
-      List<BatchItem> items,
-      int itemIndex,
-      BatchItem.Forwarded item,
-      @Nullable Command command,
-      int position) {
+  private Reply runForwarded(BatchItem.Forwarded item, @Nullable Command command, int position) {
     Reply known = deduplicator.replyWithoutRunning(item, blocking::withdraw);
     if (known != null) {
       return known;
     }
     Reply reply = runLogged(item.item(), command, position);
-    if (command != null && item.item() instanceof BatchItem.Single single) {
-      reply = withWatchedVersions(items, itemIndex, command, single.argv(), reply);
-    }
     return deduplicator.record(
         item, reply, executor.lastReplyBytes(), new Waiter.Name(state.index, position));
   }
@@ -356,13 +348,8 @@ public final class ShardStateMachine {
     Reply reply =
         readAtReplicatedTime(read.command(), read.argv(), randomSeed, reads.nextLimitBytes());
     reads.charge(executor.lastRead());
-    return withWatchedVersions(items, position, read.command(), read.argv(), reply);
-  }
-
-  private Reply withWatchedVersions(
-      List<BatchItem> items, int position, Command command, byte[][] argv, Reply reply) {
     boolean mayServe = !state.blocked.waiters.isEmpty();
-    return watchedVersions.adjusted(items, position, state.index, mayServe, command, argv, reply);
+    return watchedVersions.adjusted(items, position, state.index, mayServe, read, reply);
   }
 
   private Reply readAtReplicatedTime(

@@ -41,7 +41,8 @@ final class WatchedVersions {
   }
 
   /**
-   * Returns the reply for a read inside a batch, whether it is logged or not.
+   * Returns the reply for a read inside a batch. WATCH is never logged: a plain client's runs
+   * between entries.
    *
    * @param position the read's position in the batch, which is the entry at this index
    * @param mayServe whether a client is blocked, whose command may change keys that no item names
@@ -52,17 +53,17 @@ final class WatchedVersions {
       int position,
       long index,
       boolean mayServe,
-      Command command,
-      byte[][] argv,
+      BatchItem.LocalRead read,
       Reply reply) {
-    if (!(reply instanceof Reply.Array versions) || !WATCH.equals(command.fullName())) {
+    if (!(reply instanceof Reply.Array versions) || !WATCH.equals(read.command().fullName())) {
       return reply;
     }
     List<Reply> adjusted = new ArrayList<>(versions.elements());
     for (int i = 0; i < adjusted.size(); i++) {
       boolean isOfThisEntry =
           adjusted.get(i) instanceof Reply.Int version && version.value() == index;
-      if (isOfThisEntry && (mayServe || lastTouching(items, index, argv[i + 1]) > position)) {
+      if (isOfThisEntry
+          && (mayServe || lastTouching(items, index, read.argv()[i + 1]) > position)) {
         adjusted.set(i, Reply.integer(NO_VERSION));
       }
     }

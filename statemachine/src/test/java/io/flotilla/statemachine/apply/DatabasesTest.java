@@ -132,18 +132,6 @@ final class DatabasesTest {
   }
 
   @Test
-  void loggedWatchSeesALaterWriteOfItsOwnEntry() {
-    Reply[] replies =
-        shard.batch(
-            shard.forwarded(1, "SET k a"),
-            shard.forwarded(1, "WATCH k"),
-            shard.forwarded(1, "SET k b"));
-    long version = ((Reply.Int) ((Reply.Array) replies[1]).elements().getFirst()).value();
-
-    assertThat(shard.isUnchanged(new BatchItem.Watched(Ascii.bytes("k"), version, 1))).isFalse();
-  }
-
-  @Test
   void blockedClientStaysWithItsDatabaseAcrossRestoreAndSwap() throws IOException {
     assertThat(shard.run(1, "BLPOP a b 0")).isEqualTo("blocked");
     shard.restore(shard.snapshot());
