@@ -162,9 +162,9 @@ final class LoopSubscribers {
   }
 
   /** Closes the subscribers that may have missed a message from another node. */
-  void closeAfterLoss(Audience audience) {
+  void closeAfterLoss(Loss loss) {
     for (Subject subject : List.copyOf(subscribers.keySet())) {
-      close(subject, each -> audience.includes(each) && each.dependsOnOtherNodes(subject.topic()));
+      close(subject, each -> loss.affects(subject.topic(), subject.name(), each));
     }
   }
 

@@ -1,14 +1,25 @@
 package io.flotilla.node.pubsub;
 
+import static java.util.Objects.requireNonNull;
+
+import java.util.ArrayDeque;
 import java.util.Arrays;
+import java.util.Queue;
 import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
 
 /**
  * An ordered, numbered buffer of the messages published on this node that other nodes may not have
  * received yet.
  *
  * <p>Long messages are split into parts to keep frames small. Above the size limit the oldest parts
- * are dropped, but never a part of the newest message. Not thread-safe.
+ * are dropped, but never a part of the newest message.
+ *
+ * <p>Every write may cause a keyspace notification, whether or not anyone subscribes to it. So
+ * those that are kept only for disconnected nodes have a lower limit. They then neither displace
+ * other messages nor throttle the publishers after a reconnect, and leave gaps in the numbers.
+ *
+ * <p>Not thread-safe.
  */
 final class MessageLog {
   /** Maximum part size; transferred between two nodes in a fraction of a millisecond. */
@@ -17,16 +28,19 @@ final class MessageLog {
   /** Approximate memory per part, excluding its bytes. */
   private static final long OVERHEAD_BYTES = 200;
 
+  /** Keyspace notifications get a quarter of the log; publishers are throttled at a half. */
+  private static final int EVENT_FRACTION = 4;
+
   /**
    * A message or a part of one.
    *
    * @param begins whether it is the first part of a message
    * @param ends whether it is the last part
+   * @param isEvent whether the message is a keyspace notification
    * @param nanos the {@code nanoTime} at which the message was published
-   * @param costBefore the total cost of all earlier parts, including dropped ones
    */
   @SuppressWarnings("ArrayRecordComponent") // never compared
-  record Part(byte[] bytes, boolean begins, boolean ends, long nanos, long costBefore) {
+  record Part(byte[] bytes, boolean begins, boolean ends, boolean isEvent, long nanos) {
     long cost() {
       return bytes.length + OVERHEAD_BYTES;
     }
@@ -35,16 +49,32 @@ final class MessageLog {
   /**
    * The position at which delivery to a node resumes.
    *
-   * @param lost whether parts that it should have received were dropped
+   * @param loss what was dropped of the parts that it should have received
    */
-  record ResumePoint(long number, boolean lost) {}
+  record ResumePoint(long number, Loss loss) {}
+
+  /** A part that was dropped. */
+  private record Dropped(long number, long nanos) {}
 
   private final long maxBytes;
   private final TreeMap<Long, Part> parts = new TreeMap<>();
+
+  /** The numbers of the retained parts of keyspace notifications, in order. */
+  private final Queue<Long> events = new ArrayDeque<>();
+
   private long end;
-  private long cost;
-  private boolean dropped;
-  private long droppedNanos;
+
+  /** The number of the newest message's first part. */
+  private long newest;
+
+  /** All connected nodes have received the parts before this number. */
+  private long deliveredEnd;
+
+  private long retainedCost;
+  private long eventCost;
+  private long releasedCost;
+  private @Nullable Dropped lastDropped;
+  private @Nullable Dropped lastDroppedEvent;
 
   MessageLog(long maxBytes) {
     this.maxBytes = maxBytes;
@@ -55,29 +85,66 @@ final class MessageLog {
     return length + OVERHEAD_BYTES * Math.max(1, Math.ceilDiv(length, PART_BYTES));
   }
 
-  /** Adds a message. */
-  void append(byte[] message, long nowNanos) {
-    long begin = end;
+  /** Adds a message, which may be a keyspace notification. */
+  void append(byte[] message, boolean isEvent, long nowNanos) {
+    newest = end;
     int offset = 0;
     do {
       int to = Math.min(message.length, offset + PART_BYTES);
       byte[] bytes =
           to - offset == message.length ? message : Arrays.copyOfRange(message, offset, to);
-      Part part = new Part(bytes, offset == 0, to == message.length, nowNanos, cost);
+      Part part = new Part(bytes, offset == 0, to == message.length, isEvent, nowNanos);
+      if (isEvent) {
+        events.add(end);
+        eventCost += part.cost();
+      }
       parts.put(end++, part);
-      cost += part.cost();
+      retainedCost += part.cost();
       offset = to;
     } while (offset < message.length);
-    while (first() < begin && cost - costBefore(first()) > maxBytes) {
-      dropped = true;
-      droppedNanos = part(first()).nanos();
-      parts.remove(first());
+    dropExcess();
+  }
+
+  private void dropExcess() {
+    while (eventCost > maxBytes / EVENT_FRACTION
+        && events.element() < Math.min(deliveredEnd, newest)) {
+      drop(events.element());
     }
+    while (retainedCost > maxBytes && first() < newest) {
+      drop(first());
+    }
+  }
+
+  private void drop(long number) {
+    Part part = remove(number);
+    if (part.isEvent() && number < deliveredEnd) {
+      lastDroppedEvent = new Dropped(number, part.nanos());
+    } else {
+      lastDropped = new Dropped(number, part.nanos());
+    }
+  }
+
+  /** Removes the oldest part, or the oldest one of a keyspace notification. */
+  private Part remove(long number) {
+    Part part = requireNonNull(parts.remove(number));
+    retainedCost -= part.cost();
+    releasedCost += number < deliveredEnd ? 0 : part.cost();
+    if (part.isEvent()) {
+      events.remove();
+      eventCost -= part.cost();
+    }
+    return part;
   }
 
   /** Returns the number of the oldest retained part, or {@link #end} if there is none. */
   long first() {
-    return parts.isEmpty() ? end : parts.firstKey();
+    return firstFrom(0);
+  }
+
+  /** Like {@link #first}, among the parts from this number on. */
+  long firstFrom(long number) {
+    Long retained = parts.ceilingKey(number);
+    return retained == null ? end : retained;
   }
 
   /** Returns the number of the next part to be appended. */
@@ -85,25 +152,45 @@ final class MessageLog {
     return end;
   }
 
-  /** Returns the total cost of all parts ever appended before this one. */
-  long costBefore(long number) {
-    var part = parts.ceilingEntry(number);
-    return part == null ? cost : part.getValue().costBefore();
-  }
-
   /** Returns the part with this number, which must be retained. */
   Part part(long number) {
     Part part = parts.get(number);
     if (part == null) {
-      throw new IllegalArgumentException(
-          "part " + number + " is outside the range " + first() + " to " + end);
+      throw new IllegalArgumentException("part " + number + " is not retained");
     }
     return part;
   }
 
+  /**
+   * Records that all connected nodes have received the parts before this number. It decreases when
+   * a node reconnects.
+   */
+  void deliveredBefore(long number) {
+    long cost = 0;
+    for (Part part :
+        parts.subMap(Math.min(deliveredEnd, number), Math.max(deliveredEnd, number)).values()) {
+      cost += part.cost();
+    }
+    releasedCost += number > deliveredEnd ? cost : -cost;
+    deliveredEnd = number;
+    dropExcess();
+  }
+
+  /** Returns the total cost of the parts ever appended that no connected node still needs. */
+  long releasedCost() {
+    return releasedCost;
+  }
+
   /** Discards the parts before this number, which all nodes have received. */
   void truncateBefore(long number) {
-    parts.headMap(number).clear();
+    while (first() < Math.min(number, end)) {
+      remove(first());
+    }
+  }
+
+  /** Whether a node that has stayed connected, and needs this part next, has lost any. */
+  boolean hasDroppedFrom(long next) {
+    return lastDropped != null && lastDropped.number() >= next;
   }
 
   /**
@@ -113,12 +200,21 @@ final class MessageLog {
    *     skipped
    */
   ResumePoint resumePoint(long next, long sinceNanos) {
-    boolean lost = dropped && next < first() && droppedNanos - sinceNanos >= 0;
+    Loss loss = Loss.NONE;
+    if (wasNeeded(lastDropped, next, sinceNanos)) {
+      loss = Loss.MESSAGES;
+    } else if (wasNeeded(lastDroppedEvent, next, sinceNanos)) {
+      loss = Loss.KEYSPACE_EVENTS;
+    }
     for (var each : parts.tailMap(next).entrySet()) {
       if (each.getValue().nanos() - sinceNanos >= 0) {
-        return new ResumePoint(each.getKey(), lost);
+        return new ResumePoint(each.getKey(), loss);
       }
     }
-    return new ResumePoint(end, lost);
+    return new ResumePoint(end, loss);
+  }
+
+  private static boolean wasNeeded(@Nullable Dropped dropped, long next, long sinceNanos) {
+    return dropped != null && dropped.number() >= next && dropped.nanos() - sinceNanos >= 0;
   }
 }

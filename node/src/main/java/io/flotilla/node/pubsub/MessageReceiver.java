@@ -67,18 +67,26 @@ public final class MessageReceiver {
   private void onPublish(NodeId from, ByteBuffer body, Responder responder) {
     Publisher publisher = publisher(from, body.getLong());
     long number = body.getLong();
-    if (body.get() != 0) {
+    int loss = body.get();
+    if (loss == Loss.KEYSPACE_EVENTS.wireValue) {
+      log.warn(
+          "Keyspace notifications from a peer were lost during a long disconnect, closing their"
+              + " subscriptions; clients must resubscribe: peer={}",
+          from.brief());
+      broker.onMessagesLost(Loss.KEYSPACE_EVENTS);
+    } else if (loss != Loss.NONE.wireValue) {
       log.warn(
           "Pub/Sub messages from a peer were lost during a long disconnect, closing all"
               + " subscriptions; clients must resubscribe: peer={}",
           from.brief());
-      broker.onMessagesLost(Audience.ALL);
+      broker.onMessagesLost(Loss.MESSAGES);
     }
     while (body.hasRemaining()) {
       int length = body.getInt();
       int flags = body.get();
       byte[] part = PubSubPeerFrames.bytes(body, length);
       if (number >= publisher.next) {
+        publisher.begun &= number == publisher.next; // a message with a gap is incomplete
         publisher.next = number + 1;
         onPart(publisher, part, flags);
       }

@@ -23,8 +23,8 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Messages stay in a {@link MessageLog} until every node has acknowledged them. When a link
  * comes up, the other node reports where to resume. If it was away so long that the log dropped
- * messages that it should have received, it is notified and closes its subscriptions. Messages that
- * a node has not sent when it dies are lost.
+ * messages that it should have received, it is notified and closes the affected subscriptions.
+ * Messages that a node has not sent when it dies are lost.
  *
  * <p>The number of frames in flight to a node is limited; messages published in the meantime are
  * batched into the next frame. Publishers are throttled while a connected node is far behind. An
@@ -123,7 +123,7 @@ public final class MessageSender implements PubSubPeers {
     private long requestedNanos;
     private long acked;
     private long next;
-    private boolean lost;
+    private Loss loss = Loss.NONE;
 
     /** The end position of each frame in flight. */
     private final ArrayDeque<Long> inFlight = new ArrayDeque<>();
@@ -141,12 +141,9 @@ public final class MessageSender implements PubSubPeers {
 
     /** The last frame built, cached because all nodes usually get the same one. */
     private PubSubPeerFrames.Published last =
-        new PubSubPeerFrames.Published(-1, -1, false, new byte[0]);
+        new PubSubPeerFrames.Published(-1, -1, Loss.NONE, new byte[0]);
 
-    /**
-     * The position, in {@link MessageLog#costBefore} units, up to which messages have been released
-     * from the backlog.
-     */
+    /** The part of {@link MessageLog#releasedCost} that has been subtracted from the backlog. */
     private long released;
 
     Links(ConnectionLoop loop, PeerMesh mesh, long incarnation) {
@@ -159,7 +156,7 @@ public final class MessageSender implements PubSubPeers {
       posted.set(false);
       long now = System.nanoTime();
       for (byte[] message = queue.poll(); message != null; message = queue.poll()) {
-        log.append(message, now);
+        log.append(message, PubSubPeerFrames.isKeyspaceEvent(message), now);
       }
       peers.forEach(this::sendFrames);
       releaseAcked();
@@ -191,7 +188,7 @@ public final class MessageSender implements PubSubPeers {
         progress.inFlight.clear();
         progress.next = resumePoint.number();
         progress.acked = resumePoint.number();
-        progress.lost = resumePoint.lost();
+        progress.loss = resumePoint.loss();
         progress.connected = true;
         sendFrames(node, progress);
         releaseAcked();
@@ -214,16 +211,16 @@ public final class MessageSender implements PubSubPeers {
       while (progress.connected
           && progress.next < log.end()
           && progress.inFlight.size() < MAX_FRAMES_IN_FLIGHT) {
-        if (progress.next < log.first()) {
-          progress.next = log.first();
-          progress.lost = true;
+        if (log.hasDroppedFrom(progress.next)) {
+          progress.loss = Loss.MESSAGES;
         }
-        if (last.first() != progress.next || last.lost() != progress.lost) {
-          last = PubSubPeerFrames.published(incarnation, log, progress.next, progress.lost);
+        progress.next = log.firstFrom(progress.next); // other gaps were reported at the resume
+        if (last.first() != progress.next || last.loss() != progress.loss) {
+          last = PubSubPeerFrames.published(incarnation, log, progress.next, progress.loss);
         }
         mesh.send(node, FrameKind.PUBLISH, last.bytes());
         progress.next = last.end();
-        progress.lost = false;
+        progress.loss = Loss.NONE;
         progress.inFlight.add(progress.next);
       }
     }
@@ -239,11 +236,12 @@ public final class MessageSender implements PubSubPeers {
         ackedByAll = Math.min(ackedByAll, each.acked);
         ackedByConnected = Math.min(ackedByConnected, each.connected ? each.acked : log.end());
       }
-      long before = released;
-      released = log.costBefore(ackedByConnected);
       if (complete) {
         log.truncateBefore(ackedByAll);
       }
+      log.deliveredBefore(ackedByConnected);
+      long before = released;
+      released = log.releasedCost();
       backlog.add(before - released);
     }
 

@@ -47,7 +47,9 @@ public final class PlainRelay {
     send(Relayed.SHARD_MESSAGE, channel, payload);
   }
 
-  /** Closes the other nodes' plain subscribers, which have missed keyspace notifications. */
+  /**
+   * Closes the other nodes' plain subscribers of keyspace notifications, which have missed some.
+   */
   void eventsLost() {
     send(Relayed.EVENTS_LOST, EMPTY, EMPTY);
   }

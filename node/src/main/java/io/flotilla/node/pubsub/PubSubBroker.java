@@ -228,8 +228,8 @@ public final class PubSubBroker {
    * Handles lost messages from another node. An open subscription must not miss messages, so the
    * affected subscribers are closed and their clients resubscribe.
    */
-  void onMessagesLost(Audience audience) {
+  void onMessagesLost(Loss loss) {
     byLoop.forEach(
-        (loop, loopSubscribers) -> loop.execute(() -> loopSubscribers.closeAfterLoss(audience)));
+        (loop, loopSubscribers) -> loop.execute(() -> loopSubscribers.closeAfterLoss(loss)));
   }
 }

@@ -8,7 +8,7 @@ import java.nio.ByteBuffer;
  * <pre>
  *   publisher ─▶ PUBLISH_ASK      := incarnation:u64
  *             ◀─ PUBLISH_STANDING := incarnation:u64 next:u64 listening:u64
- *             ─▶ PUBLISH          := incarnation:u64 first:u64 lost:u8 part*
+ *             ─▶ PUBLISH          := incarnation:u64 first:u64 loss:u8 part*
  *             ◀─ PUBLISH_HEARD    := incarnation:u64 next:u64
  *   part    := length:u32 flags:u8 bytes         1: first part of a message, 2: last part
  *   message := mark:i32? length:u32 channel payload   a mark is negative; from feature level 3 on
@@ -74,6 +74,11 @@ final class PubSubPeerFrames {
         .array();
   }
 
+  /** Whether an encoded message is a relayed keyspace notification. */
+  static boolean isKeyspaceEvent(byte[] message) {
+    return ByteBuffer.wrap(message).getInt() == Relayed.KEYSPACE_EVENT.mark;
+  }
+
   /** Decodes a received message and delivers it locally. */
   static void deliver(byte[] message, PubSubBroker broker) {
     ByteBuffer in = ByteBuffer.wrap(message);
@@ -87,7 +92,7 @@ final class PubSubPeerFrames {
     } else if (mark == Relayed.SHARD_MESSAGE.mark) {
       broker.publishInShard(channel, payload);
     } else if (mark == Relayed.EVENTS_LOST.mark) {
-      broker.onMessagesLost(Audience.PLAIN);
+      broker.onMessagesLost(Loss.KEYSPACE_EVENTS);
     } else {
       throw new IllegalArgumentException("message has the unknown mark " + mark);
     }
@@ -109,25 +114,25 @@ final class PubSubPeerFrames {
    *
    * @param first the number of its first part
    * @param end the number after its last part
-   * @param lost whether it signals that earlier parts were lost
+   * @param loss what it reports as lost
    */
   @SuppressWarnings("ArrayRecordComponent") // never compared
-  record Published(long first, long end, boolean lost, byte[] bytes) {}
+  record Published(long first, long end, Loss loss, byte[] bytes) {}
 
-  /** Builds a frame with as many of the log's parts as fit, starting at {@code first}. */
-  static Published published(long incarnation, MessageLog log, long first, boolean lost) {
+  /** Builds a frame with as many consecutive parts as fit, starting at {@code first}. */
+  static Published published(long incarnation, MessageLog log, long first, Loss loss) {
     int bytes = HEADER_BYTES;
     long end = first;
-    while (end < log.end() && bytes < FULL_BYTES) {
+    while (end < log.end() && log.firstFrom(end) == end && bytes < FULL_BYTES) {
       bytes += PART_HEADER_BYTES + log.part(end++).bytes().length;
     }
     ByteBuffer frame = ByteBuffer.allocate(bytes);
-    frame.putLong(incarnation).putLong(first).put((byte) (lost ? 1 : 0));
+    frame.putLong(incarnation).putLong(first).put((byte) loss.wireValue);
     for (long number = first; number < end; number++) {
       MessageLog.Part part = log.part(number);
       int flags = (part.begins() ? BEGINS : 0) | (part.ends() ? ENDS : 0);
       frame.putInt(part.bytes().length).put((byte) flags).put(part.bytes());
     }
-    return new Published(first, end, lost, frame.array());
+    return new Published(first, end, loss, frame.array());
   }
 }

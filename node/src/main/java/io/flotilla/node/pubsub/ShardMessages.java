@@ -89,7 +89,7 @@ public final class ShardMessages implements PubSubListener {
   @Override
   public void missedEvents() {
     relay.eventsLost();
-    broker.onMessagesLost(Audience.ALL);
+    broker.onMessagesLost(Loss.MESSAGES);
   }
 
   @Override

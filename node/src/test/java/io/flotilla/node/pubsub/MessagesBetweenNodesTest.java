@@ -19,6 +19,7 @@ import java.net.InetSocketAddress;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -167,18 +168,54 @@ final class MessagesBetweenNodesTest {
   }
 
   @Test
-  void droppedKeyspaceEventsCloseOnlyPlainSubscribersOfOtherNodes() {
+  void droppedKeyspaceEventsCloseOnlyTheirPlainSubscribersOnOtherNodes() {
     relayForPlainClients();
     try (RespClient writer = here.connect();
         RespClient plain = there.connectPlain();
+        RespClient unaffected = there.connectPlain();
         RespClient cluster = there.connect()) {
-      plain.call("SUBSCRIBE other");
-      cluster.call("SUBSCRIBE other");
+      plain.call("SUBSCRIBE __keyevent@0__:del");
+      unaffected.call("SUBSCRIBE other");
+      cluster.call("PSUBSCRIBE *her");
       writer.expect("CONFIG SET notify-keyspace-events Ih", "OK");
       writer.expect("HSET " + "k".repeat(20_000) + " f v".repeat(1000), "1");
       assertThat(plain.isClosedByServer()).isTrue();
       there.broker.publish(Ascii.bytes("other"), Ascii.bytes("end"));
-      cluster.expectNext("[\"message\", \"other\", \"end\"]");
+      unaffected.expectNext("[\"message\", \"other\", \"end\"]");
+      cluster.expectNext("[\"pmessage\", \"*her\", \"other\", \"end\"]");
+    }
+  }
+
+  @Test
+  void keyspaceEventsDuringAnOutageCloseOnlyTheirPlainSubscribers() {
+    MessageSender sender = new MessageSender(40 * MessageLog.cost(100));
+    PlainRelay relay = new PlainRelay(sender, () -> true);
+    sender.connect(loops.home(), links, 7);
+    join();
+    try (RespClient ofEvents = there.connectPlain();
+        RespClient ofPattern = there.connectPlain();
+        RespClient plain = there.connectPlain();
+        RespClient cluster = there.connect()) {
+      ofEvents.call("SUBSCRIBE __keyevent@0__:set");
+      ofPattern.call("PSUBSCRIBE __*:del");
+      plain.call("PSUBSCRIBE n*");
+      cluster.call("SUBSCRIBE news");
+      disconnect();
+      for (int i = 0; i < 100; i++) {
+        if (i % 50 == 0) {
+          sender.publish(Ascii.bytes("news"), Ascii.bytes("" + i));
+        }
+        relay.keyspaceEvent(Ascii.bytes("__keyevent@0__:set"), new byte[100]);
+        CompletableFuture.runAsync(() -> {}, loops.home()::execute).join();
+      }
+      join();
+
+      for (int i : List.of(0, 50)) {
+        cluster.expectNext("[\"message\", \"news\", \"" + i + "\"]");
+        plain.expectNext("[\"pmessage\", \"n*\", \"news\", \"" + i + "\"]");
+      }
+      assertThat(ofEvents.isClosedByServer()).isTrue();
+      assertThat(ofPattern.isClosedByServer()).isTrue();
     }
   }
 
