@@ -8,6 +8,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.command.CommandFlag;
 import io.flotilla.statemachine.command.CommandTable;
+import io.flotilla.statemachine.command.Scope;
 import io.flotilla.statemachine.commands.CommandGroups;
 import io.flotilla.statemachine.log.EntryBudget;
 import io.flotilla.statemachine.reply.Reply;
@@ -18,6 +19,7 @@ import io.flotilla.testing.amplification.Coverage;
 import io.flotilla.testing.amplification.Mode;
 import io.flotilla.testing.amplification.Scale;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Random;
@@ -48,8 +50,11 @@ final class CommandTableBudgetTest {
       List.of(Mode.PIPELINE, Mode.MULTI, Mode.SCRIPT, Mode.BLOCKED);
 
   private static final Pattern OPTION = Pattern.compile("\\b[A-Z][A-Z_-]*\\b");
+  private static final Pattern OVER_BUDGET = Pattern.compile("^OOM|command-max-steps");
   private static final Pattern ONLY = Pattern.compile(System.getProperty("amplification.only", ""));
   private static final List<Case> CASES = CaseGenerator.shardCases(SCALE);
+  private static final List<Case> PLAIN_CASES = CaseGenerator.plainCases(SCALE);
+  private static final Scope PLAIN = new Scope(0, Scope.Mode.PLAIN);
 
   private static final List<Command> COMMANDS =
       new CommandTable(CommandGroups.ALL)
@@ -114,26 +119,58 @@ final class CommandTableBudgetTest {
   @Test
   @Tag("soak")
   void everyCommandStaysWithinBudgetInEveryMode() {
-    forEachCase((trials, testCase) -> {
-      for (Mode mode : REPEATED) {
-        if (testCase.supports(mode)) {
-          trials.run(testCase, mode, TIGHT);
-          trials.run(testCase, mode, GENEROUS);
-        }
-      }
-    });
+    forEachCase(CommandTableBudgetTest::runRepeated);
+    forEachCase(PLAIN, PLAIN_CASES, CommandTableBudgetTest::runRepeated);
     assertNoViolations();
   }
 
+  /** Each of these cases must succeed, or be stopped by a budget. */
+  @Test
+  void formsOfThePlainPortStayWithinBudget() {
+    Random random = new Random(TestSeed.get());
+    Set<String> succeeded = new HashSet<>();
+    forEachCase(
+        PLAIN,
+        PLAIN_CASES,
+        (trials, testCase) -> {
+          if (!testCase.supports(Mode.ALONE)) {
+            trials.run(testCase, Mode.BLOCKED, GENEROUS);
+            return;
+          }
+          if (!(trials.run(testCase, Mode.ALONE, GENEROUS) instanceof Reply.Error error)) {
+            succeeded.add(testCase.command().getFirst());
+          } else if (!OVER_BUDGET.matcher(error.text()).find()) {
+            violations.add(testCase + " is malformed: " + error.text());
+          }
+          trials.run(testCase, Mode.ALONE, TIGHT);
+          trials.run(testCase, REPEATED.get(random.nextInt(REPEATED.size())), GENEROUS);
+        });
+    assertNoViolations();
+    assertThat(succeeded).contains("MOVE", "COPY", "SWAPDB", "SORT");
+  }
+
+  private static void runRepeated(Trials trials, Case testCase) {
+    for (Mode mode : REPEATED) {
+      if (testCase.supports(mode)) {
+        trials.run(testCase, mode, TIGHT);
+        trials.run(testCase, mode, GENEROUS);
+      }
+    }
+  }
+
   private void forEachCase(BiConsumer<Trials, Case> action) {
-    CASES.stream()
+    forEachCase(Scope.CLUSTER, CASES, action);
+  }
+
+  private void forEachCase(Scope scope, List<Case> all, BiConsumer<Trials, Case> action) {
+    all.stream()
         .filter(each -> ONLY.matcher(each.name()).find())
         .collect(
             groupingBy(
                 each -> List.of(each.datasets(), each.prelude()), LinkedHashMap::new, toList()))
         .values()
         .forEach(cases -> {
-          Trials trials = new Trials(setupCommands(cases.getFirst()), violations::add);
+          Trials trials = new Trials(scope, setupCommands(cases.getFirst()), violations::add);
           cases.forEach(each -> action.accept(trials, each));
         });
   }

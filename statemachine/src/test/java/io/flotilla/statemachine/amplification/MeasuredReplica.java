@@ -2,6 +2,7 @@ package io.flotilla.statemachine.amplification;
 
 import com.google.protobuf.ByteString;
 import com.sun.management.ThreadMXBean;
+import io.flotilla.statemachine.acl.Permissions;
 import io.flotilla.statemachine.apply.BlockedClientEffects;
 import io.flotilla.statemachine.apply.ShardStateMachine;
 import io.flotilla.statemachine.apply.StateMachineObserver;
@@ -14,6 +15,7 @@ import io.flotilla.statemachine.command.CommandSpec;
 import io.flotilla.statemachine.command.CommandTable;
 import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.command.Meter;
+import io.flotilla.statemachine.command.Scope;
 import io.flotilla.statemachine.commands.CommandGroups;
 import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.statemachine.keyspace.NotificationClass;
@@ -32,6 +34,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /** A shard's state machine that reports the {@link Usage} of each entry and each read. */
@@ -40,6 +43,11 @@ final class MeasuredReplica implements StateMachineObserver {
   private static final long NOW_MILLIS = 1_700_000_000_000L;
   private static final NodeId NODE = new NodeId("ab".repeat(20));
   private static final int ARGUMENT_OVERHEAD_BYTES = 24;
+
+  /** The ID of the plain clients' sender, which is the index of the entry that opens it. */
+  private static final long SENDER = 3;
+
+  private static final long MAX_ENTRY_ITEMS = 1 << 10;
 
   /**
    * The meter of the state machine that last ran TESTMETER. It is only accessible from a command.
@@ -50,12 +58,14 @@ final class MeasuredReplica implements StateMachineObserver {
 
   private final ShardStateMachine machine =
       new ShardStateMachine(TABLE, 1, check -> digest = check.digest());
+  private final Scope scope;
   private final List<Reply> served = new ArrayList<>();
   private Meter meter = new Meter();
   private String digest = "";
   private long steps;
 
-  private MeasuredReplica() {
+  private MeasuredReplica(Scope scope) {
+    this.scope = scope;
     machine.observer(this);
     machine
         .effects()
@@ -87,12 +97,13 @@ final class MeasuredReplica implements StateMachineObserver {
    * Creates a replica that has run these commands without a budget. Later items are limited to
    * maxSteps.
    */
-  static MeasuredReplica replaying(List<List<String>> commands, long maxSteps) {
-    MeasuredReplica replica = new MeasuredReplica();
+  static MeasuredReplica replaying(Scope scope, List<List<String>> commands, long maxSteps) {
+    MeasuredReplica replica = new MeasuredReplica(scope);
     replica.apply(new LogEntry.Raise(NOW_MILLIS, FeatureLevel.NEWEST));
     replica.apply(new LogEntry.Genesis(NOW_MILLIS, new SipHash(1, 2)));
     replica.apply(
         new LogEntry.Own(NOW_MILLIS, List.of(new LogEntry.SlotRange(0, HashSlot.COUNT - 1, 1))));
+    replica.apply(new LogEntry.OpenSender(NOW_MILLIS, NODE, 1));
     commands.forEach(replica::load);
     replica.apply(
         new LogEntry.Settle(NOW_MILLIS, 1, Map.of(Meter.MAX_STEPS_SETTING, "" + maxSteps)));
@@ -100,8 +111,8 @@ final class MeasuredReplica implements StateMachineObserver {
   }
 
   /** A replica that starts from this snapshot. */
-  static MeasuredReplica restoring(byte[] snapshot) {
-    MeasuredReplica replica = new MeasuredReplica();
+  static MeasuredReplica restoring(Scope scope, byte[] snapshot) {
+    MeasuredReplica replica = new MeasuredReplica(scope);
     try {
       replica.machine.restore(new ByteArrayInputStream(snapshot));
     } catch (IOException e) {
@@ -167,7 +178,8 @@ final class MeasuredReplica implements StateMachineObserver {
     machine.limitReads(limitBytes);
     long bytesBefore = machine.bytes();
     long allocatedBefore = THREADS.getCurrentThreadAllocatedBytes();
-    Reply reply = Objects.requireNonNull(machine.read(read, argv, NOW_MILLIS, 1));
+    Reply reply =
+        Objects.requireNonNull(machine.read(read, argv, Permissions.ALL, scope, NOW_MILLIS, 1));
     long allocated = THREADS.getCurrentThreadAllocatedBytes() - allocatedBefore;
     return new Usage(
         List.of(reply),
@@ -179,6 +191,8 @@ final class MeasuredReplica implements StateMachineObserver {
 
   /** The digest of the whole state, and the counted size of the dataset. */
   String state() {
+    // Raises the sender's floor, which erases its record of the last entry's commands.
+    apply(batch(List.of(single(List.of("TESTMETER"))), EntryBudget.UNLIMITED));
     apply(new LogEntry.Check(NOW_MILLIS, 1));
     finishWalk();
     return digest + " of " + machine.bytes() + " bytes";
@@ -216,7 +230,19 @@ final class MeasuredReplica implements StateMachineObserver {
 
   private LogEntry batch(List<BatchItem> items, EntryBudget budget) {
     return new LogEntry.Batch(
-        new BatchId(NODE, 1, machine.appliedIndex()), NOW_MILLIS, items, budget);
+        new BatchId(NODE, 1, machine.appliedIndex()),
+        NOW_MILLIS,
+        scope.isPlain() ? forwarded(items) : items,
+        budget);
+  }
+
+  /** Numbers the items by their entry, so that a restored replica uses the same numbers. */
+  private List<BatchItem> forwarded(List<BatchItem> items) {
+    long floor = machine.appliedIndex() * MAX_ENTRY_ITEMS;
+    return IntStream.range(0, items.size())
+        .<BatchItem>mapToObj(i ->
+            new BatchItem.Forwarded(SENDER, floor + i, floor, false, floor, scope, items.get(i)))
+        .toList();
   }
 
   private static BatchItem single(List<String> command) {

@@ -1,6 +1,7 @@
 package io.flotilla.statemachine.amplification;
 
 import io.flotilla.statemachine.command.Command;
+import io.flotilla.statemachine.command.Scope;
 import io.flotilla.statemachine.log.EntryBudget;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.testing.amplification.Case;
@@ -30,6 +31,7 @@ final class Trials {
 
   private static final int REPORTED_FRAMES = 8;
 
+  private final Scope scope;
   private final List<List<String>> setupCommands;
   private final Consumer<String> violations;
   private final MeasuredReplica reader;
@@ -40,12 +42,13 @@ final class Trials {
   private final String unchanged;
 
   /** Creates trials that start from the data these commands create. */
-  Trials(List<List<String>> setupCommands, Consumer<String> violations) {
+  Trials(Scope scope, List<List<String>> setupCommands, Consumer<String> violations) {
+    this.scope = scope;
     this.setupCommands = setupCommands;
     this.violations = violations;
-    reader = MeasuredReplica.replaying(setupCommands, MAX_STEPS);
+    reader = MeasuredReplica.replaying(scope, setupCommands, MAX_STEPS);
     snapshot = reader.snapshot();
-    restoredReader = MeasuredReplica.restoring(snapshot);
+    restoredReader = MeasuredReplica.restoring(scope, snapshot);
     reader.run(List.of(), false, EntryBudget.UNLIMITED);
     unchanged = reader.state();
   }
@@ -87,9 +90,9 @@ final class Trials {
     }
 
     Reply runInLog() {
-      replicas.add(MeasuredReplica.restoring(snapshot));
-      replicas.add(MeasuredReplica.replaying(setupCommands, MAX_STEPS).withoutReplies());
-      replicas.add(MeasuredReplica.replaying(setupCommands, MAX_STEPS));
+      replicas.add(MeasuredReplica.restoring(scope, snapshot));
+      replicas.add(MeasuredReplica.replaying(scope, setupCommands, MAX_STEPS).withoutReplies());
+      replicas.add(MeasuredReplica.replaying(scope, setupCommands, MAX_STEPS));
       if (mode == Mode.BLOCKED) {
         replicas.forEach(
             replica -> replica.run(testCase.blocked(mode), false, EntryBudget.UNLIMITED));

@@ -39,6 +39,11 @@ public final class CaseGenerator {
     values.put("$digits", "1." + "1".repeat(huge));
     values.put("$glob", "*" + "a".repeat(scale.arguments()) + "b*");
     values.put("$class", "*[" + "b".repeat(huge) + "]*");
+    values.put("$hugepattern", scale.huge(0) + "*");
+    values.put("$hugefield", "*->" + scale.huge(0));
+    values.put(
+        "$swapin",
+        "redis.call('SELECT',1) redis.call('RPUSH',KEYS[1],ARGV[1]) redis.call('SWAPDB',0,1)");
     values.put("$n", "" + scale.arguments());
     values.put("$max", "" + Long.MAX_VALUE);
     values.put("$million", "1000000");
@@ -69,6 +74,11 @@ public final class CaseGenerator {
   /** Returns the cases of the commands that a shard's state machine executes. */
   public static List<Case> shardCases(Scale scale) {
     return new CaseGenerator(scale).cases(Forms.SHARD);
+  }
+
+  /** Returns the cases of the shard commands' forms that only the plain port accepts. */
+  public static List<Case> plainCases(Scale scale) {
+    return new CaseGenerator(scale).cases(Forms.PLAIN);
   }
 
   /**

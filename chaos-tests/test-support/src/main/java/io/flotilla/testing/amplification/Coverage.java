@@ -14,7 +14,10 @@ public final class Coverage {
   public static final Set<String> EXCLUDED =
       Set.of("shutdown", "cluster|setslot", "cluster|migrateslots");
 
-  /** Commands that always return an error on a healthy cluster with default settings. */
+  /**
+   * Commands that always return an error at the cluster port of a healthy cluster with default
+   * settings.
+   */
   private static final Set<String> ALWAYS_REJECTED =
       Set.of(
           "acl|load",

@@ -244,6 +244,26 @@ final class Forms {
       SCRIPT KILL
       """;
 
+  /** The forms that only the plain port accepts. */
+  static final String PLAIN =
+      """
+      MOVE @string|@@list|@@set|@@hash|@expiring_hash|@@zset|@@stream|@@groups 1
+      SET $hugekey 1 ; MOVE $hugekey 1
+      COPY @string|@hll|@@list|@@set|@@hash|@expiring_hash|@@zset|@@stream|@@groups $new DB 1
+      COPY @string $hugekey DB 1 REPLACE
+      SWAPDB +@@keys 0 1
+      COPY @@list $new DB 1 ; SWAPDB 0 1
+      BLMOVE $new $new LEFT RIGHT 0 <- EVAL $swapin 1 $new $huge
+      RPUSH $other [ string ] ; SORT|SORT_RO $other +@string BY {a}* ALPHA
+      SET {a}1 $digits ; RPUSH $other [ 1 ] ; SORT $other BY {a}*
+      RPUSH $other [ string ] ; SORT $other +@string BY nosort GET {a}* |STORE,$new
+      RPUSH $other [ huge_hash ] ; SORT $other +@huge_hash BY {a}*->m0 GET {a}*->m1 ALPHA
+      SORT @@list|@@set|@@zset BY $hugepattern|{a}*|*->f ALPHA
+      SORT @@list BY nosort GET $hugepattern|$hugefield
+      SORT @@list BY nosort [ GET * ] |STORE,$new
+      RPUSH $other [ # ] ; SORT $other +@tiny_keys BY {a}* GET {a}* DESC
+      """;
+
   /** The commands that a node executes itself. */
   static final String NODE =
       """
