@@ -106,8 +106,10 @@ final class AclCommands {
             "load",
             (session, argv) ->
                 Reply.error(
-                    "ERR ACL LOAD is not supported on Flotilla: users are stored cluster-wide; see"
-                        + " 'flotilla acl import'"),
+                    (session.isPlain()
+                            ? "ERR This Redis instance is not configured to use an ACL file. Users"
+                            : "ERR ACL LOAD is not supported on Flotilla: users")
+                        + " are stored cluster-wide; see 'flotilla acl import'"),
             "log",
             this::log,
             "save",

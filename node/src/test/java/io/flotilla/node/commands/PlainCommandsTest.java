@@ -113,6 +113,13 @@ final class PlainCommandsTest {
   }
 
   @Test
+  void aclLoadFailsAsOnARedisWithoutAnAclFile() {
+    assertThat(plain.call("ACL LOAD"))
+        .startsWith("(error) ERR This Redis instance is not configured to use an ACL file.")
+        .contains("flotilla acl import");
+  }
+
+  @Test
   void slotCommandsAreRejected() {
     String disabled = "(error) ERR This instance has cluster support disabled";
     plain
