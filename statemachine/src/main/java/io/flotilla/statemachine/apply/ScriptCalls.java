@@ -142,7 +142,11 @@ final class ScriptCalls implements Host {
     if (executor.isSelect(argv)) {
       return executor.select(argv);
     }
-    return argv.length > 1 && Ascii.equalsIgnoreCase(argv[0], "CLUSTER") ? NO_CLUSTER : null;
+    if (argv.length < 2 || !Ascii.equalsIgnoreCase(argv[0], "CLUSTER")) {
+      return null;
+    }
+    // Redis checks the noscript flag first, and RESET is the only subcommand that has it.
+    return Ascii.equalsIgnoreCase(argv[1], "RESET") ? NOT_ALLOWED : NO_CLUSTER;
   }
 
   /** Returns null if the node-level command is not available to scripts. */

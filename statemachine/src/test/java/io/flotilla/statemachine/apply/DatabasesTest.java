@@ -4,7 +4,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.tuple;
 
 import io.flotilla.statemachine.acl.Permissions;
-import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.command.CommandTable;
 import io.flotilla.statemachine.command.DatabaseKey;
 import io.flotilla.statemachine.commands.CommandGroups;
@@ -129,6 +128,14 @@ final class DatabasesTest {
 
     assertThat(shard.isUnchanged(watched)).isFalse();
     assertThat(shard.isUnchanged(shard.watch(1, "k"))).isTrue();
+  }
+
+  @Test
+  void scriptGetsTheErrorsOfAStandaloneRedisForClusterCommands() {
+    String script = "EVAL \"return redis.pcall('CLUSTER', ARGV[1])\" 0 ";
+
+    assertThat(shard.run(0, script + "INFO")).endsWith("has cluster support disabled");
+    assertThat(shard.run(0, script + "RESET")).endsWith("is not allowed from script");
   }
 
   @Test
