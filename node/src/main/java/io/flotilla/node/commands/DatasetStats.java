@@ -1,8 +1,8 @@
 package io.flotilla.node.commands;
 
-import io.flotilla.node.clusterwide.PeerQueries;
 import io.flotilla.node.commands.NodeInfo.Replica;
 import io.flotilla.statemachine.apply.DatabaseSize;
+import io.flotilla.statemachine.apply.ScriptCounts;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.ByteSink;
 import io.flotilla.statemachine.bytes.ByteSource;
@@ -22,10 +22,12 @@ import java.util.stream.Stream;
  * of the whole cluster.
  *
  * @param usedBytes the size of the keys on the fullest node covered, since maxmemory is per node
+ * @param scripts the counts of the replica that caches the most scripts
  * @param databases the sizes of the databases, once per shard that stores a part
  */
 record DatasetStats(
     long usedBytes,
+    ScriptCounts scripts,
     long changesSinceSnapshot,
     long expiredKeys,
     long evictedKeys,
@@ -45,31 +47,42 @@ record DatasetStats(
   static DatasetStats ofNode(NodeInfo node) {
     List<Replica> all = node.replicas();
     List<Replica> led = all.stream().filter(Replica::leading).toList();
-    return of(node.memory().used(), led.isEmpty() ? all : led, all);
+    return of(node.memory().used(), node.scripts(), led.isEmpty() ? all : led, all);
   }
 
   /** Covers each shard once, by its most current replica in the nodes' {@link #answer}s. */
   static DatasetStats ofCluster(List<List<byte[]>> answers) {
-    record Reported(Replica replica, long nodeBytes) {}
+    record Reported(Replica replica, long nodeBytes, ScriptCounts scripts) {}
     Map<ShardId, Reported> byShard = new HashMap<>();
     for (List<byte[]> answer : answers) {
-      long nodeBytes = PeerQueries.sum(List.of(answer), 0);
+      ByteSource node = new ByteSource(answer.getFirst());
+      long nodeBytes = node.signed();
+      ScriptCounts scripts =
+          new ScriptCounts(node.u32(), node.signed(), node.u32(), node.u32(), node.signed());
       for (byte[] encoded : answer.subList(1, answer.size())) {
         Replica replica = decode(new ByteSource(encoded));
         byShard.merge(
             replica.shard(),
-            new Reported(replica, nodeBytes),
+            new Reported(replica, nodeBytes, scripts),
             BinaryOperator.maxBy(Comparator.comparing(Reported::replica, RECENCY)));
       }
     }
     List<Replica> current = byShard.values().stream().map(Reported::replica).toList();
     return of(
-        byShard.values().stream().mapToLong(Reported::nodeBytes).max().orElse(0), current, current);
+        byShard.values().stream().mapToLong(Reported::nodeBytes).max().orElse(0),
+        byShard.values().stream()
+            .map(Reported::scripts)
+            .max(Comparator.comparingInt(ScriptCounts::scripts))
+            .orElse(ScriptCounts.NONE),
+        current,
+        current);
   }
 
-  private static DatasetStats of(long usedBytes, List<Replica> writers, List<Replica> readers) {
+  private static DatasetStats of(
+      long usedBytes, ScriptCounts scripts, List<Replica> writers, List<Replica> readers) {
     return new DatasetStats(
         usedBytes,
+        scripts,
         writers.stream().mapToLong(Replica::changesSinceSnapshot).sum(),
         writers.stream().mapToLong(Replica::expiredKeys).sum(),
         writers.stream().mapToLong(Replica::evictedKeys).sum(),
@@ -98,11 +111,19 @@ record DatasetStats(
 
   // ------------------------------------------------------------------ between nodes
 
-  /** Returns a node's answer to the query for statistics: its used memory, then its replicas. */
+  /** Returns a node's answer to the query: its used memory and scripts, then its replicas. */
   static List<byte[]> answer(NodeInfo node) {
+    ScriptCounts scripts = node.scripts();
+    ByteSink totals =
+        new ByteSink(64)
+            .signed(node.memory().used())
+            .u32(scripts.scripts())
+            .signed(scripts.scriptBytes())
+            .u32(scripts.libraries())
+            .u32(scripts.functions())
+            .signed(scripts.libraryBytes());
     return Stream.concat(
-            Stream.of(PeerQueries.element(node.memory().used())),
-            node.replicas().stream().map(DatasetStats::encode))
+            Stream.of(totals.toByteArray()), node.replicas().stream().map(DatasetStats::encode))
         .toList();
   }
 

@@ -309,7 +309,7 @@ final class InfoCommand {
     field(out, "used_memory_startup", startupBytes);
     field(out, "used_memory_dataset_perc", decimal(100.0 * dataset / memory.needed()) + "%");
     allocator(HeapStats.now(), memory.resident(), out);
-    scripts(nodeInfo.scripts(), out);
+    scripts(report.dataset().scripts(), out);
   }
 
   private static void allocator(HeapStats heap, long resident, StringBuilder out) {

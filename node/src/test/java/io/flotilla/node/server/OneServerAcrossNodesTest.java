@@ -1,11 +1,10 @@
 package io.flotilla.node.server;
 
-import java.io.IOException;
-
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import io.flotilla.node.session.RespClient;
+import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -201,6 +200,18 @@ final class OneServerAcrossNodesTest {
         .filteredOn(read -> String.valueOf(read.getString("path")).startsWith("/proc/self/stat"))
         .isNotEmpty()
         .allMatch(read -> read.getThread().isVirtual());
+  }
+
+  /** A follower applies the entry later than the client gets its reply. */
+  @Test
+  void infoCountsAScriptAsSoonAsItIsLoaded() {
+    for (RespClient client : onAllNodes("plain")) {
+      client.expect("SCRIPT FLUSH", "OK");
+      for (int count = 1; count <= 3; count++) {
+        client.call("SCRIPT LOAD return(" + count + ")");
+        assertThat(client.call("INFO memory")).contains("cached_scripts:" + count + "\r\n");
+      }
+    }
   }
 
   @Test
