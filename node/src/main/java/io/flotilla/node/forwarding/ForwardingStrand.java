@@ -242,6 +242,11 @@ public final class ForwardingStrand {
 
   // ------------------------------------------------------------------------------ outcomes
 
+  /** The blocking command in flight no longer waits, so pushes can wait for its reply. */
+  void served() {
+    queue.element().request.orderPushesAfterReply();
+  }
+
   /** Completes the requests of a run that its sender has returned. */
   void finished(Run run) {
     inFlight = null;

@@ -85,6 +85,9 @@ sealed interface Message {
   /** Reports that an attempt's command has blocked; its {@link Result} follows later. */
   record Blocked(GroupId group, long attempt) implements ToOrigin {}
 
+  /** Reports that a blocking command has its reply, ahead of the invalidations that it caused. */
+  record Served(GroupId group, long attempt) implements ToOrigin {}
+
   /** Ends the wait of an attempt that has {@link Blocked}. */
   record Withdraw(GroupId group, long attempt) implements ToLeader {}
 

@@ -55,6 +55,7 @@ final class MessageCodec {
   private static final int TRACK = 9;
   private static final int KEYS_ACCESSED = 10;
   private static final int INVALIDATE_ALL = 11;
+  private static final int SERVED = 12;
 
   private static final int LOGGED = 1;
   private static final int RESENT = 2;
@@ -110,6 +111,7 @@ final class MessageCodec {
       case Message.Execute execute -> encodeExecute(execute, sink, blocks);
       case Message.Result result -> encodeResult(result, sink, blocks);
       case Message.Blocked m -> begin(BLOCKED, m.group(), sink).varint(m.attempt());
+      case Message.Served m -> begin(SERVED, m.group(), sink).varint(m.attempt());
       case Message.Withdraw m -> begin(WITHDRAW, m.group(), sink).varint(m.attempt());
       case Message.OpenSender m -> begin(OPEN_SENDER, m.group(), sink).u64(m.incarnation());
       case Message.SenderOpened m -> begin(SENDER_OPENED, m.group(), sink).varint(m.sender());
@@ -186,6 +188,7 @@ final class MessageCodec {
       case EXECUTE -> decodeExecute(source);
       case RESULT -> decodeResult(source);
       case BLOCKED -> new Message.Blocked(group(source), source.varint());
+      case SERVED -> new Message.Served(group(source), source.varint());
       case WITHDRAW -> new Message.Withdraw(group(source), source.varint());
       case OPEN_SENDER -> new Message.OpenSender(group(source), source.u64());
       case SENDER_OPENED -> new Message.SenderOpened(group(source), source.varint());

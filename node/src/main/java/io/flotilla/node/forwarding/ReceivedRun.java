@@ -313,6 +313,15 @@ final class ReceivedRun implements ConnectionListener {
           () -> origin.link.send(new Message.Blocked(execute.group(), execute.attempt())));
     }
 
+    /** The origin orders the pushes of all other commands by itself. */
+    @Override
+    protected void orderPushesAfterReply() {
+      if (execute.blocking()) {
+        receiver.home.execute(
+            () -> origin.link.send(new Message.Served(execute.group(), execute.attempt())));
+      }
+    }
+
     /** A read beyond the run's limit does not run, and {@link #result} leaves it out. */
     @Override
     protected ReplyCapacity replyCapacity() {

@@ -223,6 +223,13 @@ final class Sender {
     }
   }
 
+  void onServed(long attempt) {
+    Run run = sent.get(attempt);
+    if (run != null) {
+      onStrandLoop(run, run.strand::served);
+    }
+  }
+
   /** Handles a result. One for an attempt that was superseded says nothing about the run. */
   void onResult(Message.Result result) {
     Run run = sent.get(result.attempt());
@@ -298,10 +305,14 @@ final class Sender {
     if (run.blocking && run.mayHaveRun && unreleased.size() < MAX_UNRELEASED) {
       unreleased.add(run.firstNumber);
     }
+    onStrandLoop(run, run);
+  }
+
+  private static void onStrandLoop(Run run, Runnable task) {
     if (run.strand.loop.isOnLoop()) {
-      run.run();
+      task.run();
     } else {
-      run.strand.loop.execute(run);
+      run.strand.loop.execute(task);
     }
   }
 }

@@ -176,6 +176,7 @@ final class FrameLinkTest {
         result(Reply.NoReply.LOST),
         result(new Reply.Unblocked(new byte[][] {Ascii.bytes("BLPOP")}, Reply.NIL_ARRAY)),
         new Message.Blocked(GROUP, 1),
+        new Message.Served(GROUP, 1),
         new Message.Withdraw(GROUP, 1),
         new Message.OpenSender(GROUP, Long.MAX_VALUE),
         new Message.SenderOpened(GROUP, 8),

@@ -215,6 +215,21 @@ final class OneServerAcrossNodesTest {
   }
 
   @Test
+  void blockingCommandGetsItsReplyBeforeTheInvalidationThatItCauses() {
+    RespClient producer = plain("n1").expect("SELECT 5", "OK");
+    for (RespClient client : onAllNodes("plain")) {
+      client.call("HELLO 3");
+      client.expect("SELECT 5", "OK").expect("CLIENT TRACKING ON", "OK").expect("LLEN to", "0");
+      client.pipeline("BLMOVE from to LEFT LEFT 0");
+      await().until(() -> producer.call("CLIENT LIST").contains("cmd=blmove"));
+      producer.expect("RPUSH from job", "1");
+
+      assertThat(client.expectNext("\"job\"").reply()).contains("invalidate", "to");
+      client.expect("CLIENT TRACKING OFF", "OK").expect("DEL to", "1");
+    }
+  }
+
+  @Test
   void waitWorksAtEveryNode() {
     for (RespClient client : onAllNodes("plain")) {
       client.expect("SET a 1", "OK").expect("WAIT 2 0", "2").expect("WAITAOF 1 2 0", "[1, 2]");
