@@ -10,7 +10,7 @@
 
   <artifactId>proto</artifactId>
   <name>Flotilla proto</name>
-  <description>Protobuf messages for the network, the Raft log and the disk. Contains no logic.</description>
+  <description>Protobuf messages for the network, the Raft log and the disk. Its only logic is their JSON form.</description>
 
   <dependencies>
     <dependency>
@@ -25,6 +25,11 @@
     <dependency>
       <groupId>io.grpc</groupId>
       <artifactId>grpc-stub</artifactId>
+      <optional>true</optional>
+    </dependency>
+    <dependency>
+      <groupId>tools.jackson.core</groupId>
+      <artifactId>jackson-core</artifactId>
       <optional>true</optional>
     </dependency>
   </dependencies>

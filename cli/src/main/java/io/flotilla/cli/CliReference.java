@@ -4,7 +4,6 @@ import com.google.protobuf.Descriptors.Descriptor;
 import com.google.protobuf.Descriptors.EnumValueDescriptor;
 import com.google.protobuf.Descriptors.FieldDescriptor;
 import io.flotilla.cli.client.ExitCode;
-import io.flotilla.cli.output.MessageJson;
 import io.flotilla.proto.admin.BackupReport;
 import io.flotilla.proto.admin.ClusterStatus;
 import io.flotilla.proto.admin.DrainResponse;
@@ -26,6 +25,7 @@ import io.flotilla.proto.admin.TakeSnapshotResponse;
 import io.flotilla.proto.admin.TransferLeaderResponse;
 import io.flotilla.proto.admin.UpgradeStatus;
 import io.flotilla.proto.admin.VerifyResponse;
+import io.flotilla.proto.json.JsonMapping;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
@@ -243,6 +243,6 @@ final class CliReference {
   }
 
   private static String enumName(EnumValueDescriptor value) {
-    return "`" + MessageJson.enumName(value) + "`";
+    return "`" + JsonMapping.enumName(value) + "`";
   }
 }

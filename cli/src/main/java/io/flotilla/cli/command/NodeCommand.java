@@ -24,6 +24,7 @@ import io.flotilla.proto.admin.ReplaceNodeState;
 import io.flotilla.proto.admin.StatusRequest;
 import io.flotilla.proto.admin.StopRequest;
 import io.flotilla.proto.admin.StopResponse;
+import io.flotilla.proto.json.JsonMapping;
 import java.time.Duration;
 import java.util.Iterator;
 import java.util.List;
@@ -108,7 +109,7 @@ public final class NodeCommand {
           .column(identity.getName(), 0)
           .row("id", identity.getNodeId())
           .row("cluster", CellFormat.orDash(identity.getClusterId()))
-          .row("state", MessageJson.enumName(identity.getPhase().getValueDescriptor()))
+          .row("state", JsonMapping.enumName(identity.getPhase().getValueDescriptor()))
           .row("version", identity.getVersion())
           .row("feature level", identity.getFeatureLevel())
           .row("client", CellFormat.endpoint(identity.hasClient(), identity.getClient()))
@@ -178,7 +179,7 @@ public final class NodeCommand {
               ExitCode.UNKNOWN_OUTCOME,
               "not-finished",
               "The replacement stopped at "
-                  + MessageJson.enumName(last.getValueDescriptor())
+                  + JsonMapping.enumName(last.getValueDescriptor())
                   + ". Run the same command again to resume.");
         }
         return ExitCode.OK.number();
@@ -193,7 +194,7 @@ public final class NodeCommand {
         context
             .out()
             .println(
-                MessageJson.enumName(progress.getState().getValueDescriptor())
+                JsonMapping.enumName(progress.getState().getValueDescriptor())
                     + (progress.getState() == ReplaceNodeState.REPLACE_NODE_STATE_SHARD_MOVED
                         ? " " + progress.getShardNumber()
                         : "")

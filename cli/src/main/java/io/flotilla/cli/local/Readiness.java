@@ -1,11 +1,11 @@
 package io.flotilla.cli.local;
 
-import io.flotilla.cli.output.MessageJson;
 import io.flotilla.proto.admin.ClusterStatus;
 import io.flotilla.proto.admin.NodePhase;
 import io.flotilla.proto.admin.NodeStatus;
 import io.flotilla.proto.admin.ReplicaStatus;
 import io.flotilla.proto.admin.ShardStatus;
+import io.flotilla.proto.json.JsonMapping;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
@@ -32,7 +32,7 @@ public final class Readiness {
         problems.add(name + " is unreachable from the other nodes");
       } else if (node.getPhase() != NodePhase.NODE_PHASE_SERVING
           && node.getPhase() != NodePhase.NODE_PHASE_DRAINED) { // drained on purpose
-        problems.add(name + " is " + MessageJson.enumName(node.getPhase().getValueDescriptor()));
+        problems.add(name + " is " + JsonMapping.enumName(node.getPhase().getValueDescriptor()));
       } else {
         problems.addAll(problemsOf(node, status, nodeNames));
       }

@@ -6,6 +6,7 @@ import io.flotilla.proto.admin.Health;
 import io.flotilla.proto.admin.NodePhase;
 import io.flotilla.proto.admin.NodeStatus;
 import io.flotilla.proto.admin.SlotRange;
+import io.flotilla.proto.json.JsonMapping;
 import java.util.List;
 import java.util.Locale;
 import java.util.stream.Collectors;
@@ -32,7 +33,7 @@ public final class CellFormat {
     return switch (phase) {
       case NODE_PHASE_SERVING -> new Table.Cell("serving", CellStyle.GOOD);
       case NODE_PHASE_UNFORMED, NODE_PHASE_LOADING, NODE_PHASE_DRAINED, NODE_PHASE_STOPPING ->
-          new Table.Cell(MessageJson.enumName(phase.getValueDescriptor()), CellStyle.WARNING);
+          new Table.Cell(JsonMapping.enumName(phase.getValueDescriptor()), CellStyle.WARNING);
       case NODE_PHASE_UNSPECIFIED, UNRECOGNIZED -> new Table.Cell("unknown", CellStyle.WARNING);
     };
   }

@@ -4,6 +4,7 @@ import io.flotilla.cli.client.DurationText;
 import io.flotilla.cli.client.Terminal;
 import io.flotilla.proto.admin.OperationStatus;
 import io.flotilla.proto.admin.StepStatus;
+import io.flotilla.proto.json.JsonMapping;
 import java.util.Locale;
 import java.util.function.ToLongFunction;
 
@@ -67,7 +68,7 @@ public final class StepViews {
 
   /** Returns the operation's state as it appears in JSON output. */
   public static String state(OperationStatus operation) {
-    return MessageJson.enumName(operation.getState().getValueDescriptor());
+    return JsonMapping.enumName(operation.getState().getValueDescriptor());
   }
 
   /** Formats a duration, rounded up to whole seconds. */

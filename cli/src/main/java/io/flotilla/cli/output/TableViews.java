@@ -19,6 +19,7 @@ import io.flotilla.proto.admin.SlotOwner;
 import io.flotilla.proto.admin.SnapshotResult;
 import io.flotilla.proto.admin.TakeSnapshotResponse;
 import io.flotilla.proto.admin.VerifyResponse;
+import io.flotilla.proto.json.JsonMapping;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
@@ -231,7 +232,7 @@ public final class TableViews {
 
   private static Table.Cell role(ReplicaRole role) {
     return new Table.Cell(
-        MessageJson.enumName(role.getValueDescriptor()),
+        JsonMapping.enumName(role.getValueDescriptor()),
         role == ReplicaRole.REPLICA_ROLE_LEADER ? CellStyle.STRONG : CellStyle.PLAIN);
   }
 
