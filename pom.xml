@@ -48,6 +48,7 @@
     <ratis.version>3.3.0</ratis.version>
     <slf4j.version>2.0.20</slf4j.version>
     <snakeyaml-engine.version>3.2</snakeyaml-engine.version>
+    <uplot.version>1.6.30</uplot.version>
     <hdrhistogram.version>2.2.2</hdrhistogram.version>
 
     <!-- Test and benchmark libraries. -->
@@ -60,6 +61,7 @@
     <jqwik.version>1.9.3</jqwik.version>
     <junit.version>5.14.4</junit.version>
     <lettuce.version>7.7.0.RELEASE</lettuce.version>
+    <selenium.version>4.55.0</selenium.version>
     <testcontainers.version>2.0.5</testcontainers.version>
 
     <!-- Build tools. -->
@@ -220,6 +222,11 @@
         <version>${snakeyaml-engine.version}</version>
       </dependency>
       <dependency>
+        <groupId>org.webjars.npm</groupId>
+        <artifactId>uplot</artifactId>
+        <version>${uplot.version}</version>
+      </dependency>
+      <dependency>
         <groupId>org.hdrhistogram</groupId>
         <artifactId>HdrHistogram</artifactId>
         <version>${hdrhistogram.version}</version>
@@ -264,6 +271,11 @@
         <groupId>io.lettuce</groupId>
         <artifactId>lettuce-core</artifactId>
         <version>${lettuce.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>org.seleniumhq.selenium</groupId>
+        <artifactId>selenium-chrome-driver</artifactId>
+        <version>${selenium.version}</version>
       </dependency>
       <dependency>
         <groupId>org.openjdk.jmh</groupId>

@@ -8,6 +8,14 @@ require_redis() {
   apt_install redis-server redis-tools
 }
 
+# require_chromium: succeeds if Chromium and its driver are on the PATH, and installs them first if that is allowed.
+require_chromium() {
+  command -v chromium >/dev/null && command -v chromedriver >/dev/null && return 0
+  apt_may_install || return 1
+  echo 'Installing chromium and chromium-driver.'
+  apt_install chromium chromium-driver
+}
+
 # newest_redis DIR: installs Redis 8.8 from conda-forge into DIR, once, and prints the path of its server. Needs micromamba.
 newest_redis() {
   if [ ! -x "$1/bin/redis-server" ]; then

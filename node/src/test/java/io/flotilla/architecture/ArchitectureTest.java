@@ -48,6 +48,7 @@ final class ArchitectureTest {
           "config",
           "consensus",
           "consistency",
+          "console",
           "diagnostics",
           "forwarding",
           "guards",
@@ -150,6 +151,8 @@ final class ArchitectureTest {
             "rdbimport", root + ".session..", root + ".raft..", root + ".admin.."),
         ForbiddenDependencies.of("backup", root + ".session..", root + ".admin.."),
         ForbiddenDependencies.of("consistency", root + ".admin.."),
+        ForbiddenDependencies.of(
+            "console", root + ".session..", root + ".raft..", root + ".admin.."),
         ForbiddenDependencies.of("rpc", root + ".admin.."),
         ForbiddenDependencies.of("forwarding", root + ".session..", root + ".raft.."),
         ForbiddenDependencies.of(

@@ -17,8 +17,6 @@ import io.grpc.Status;
 import io.grpc.netty.NettyServerBuilder;
 import java.io.IOException;
 import java.net.InetSocketAddress;
-import java.nio.charset.StandardCharsets;
-import java.security.MessageDigest;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.TimeUnit;
 
@@ -76,19 +74,13 @@ public final class AdminServer implements AutoCloseable {
     }
   }
 
-  /** Rejects calls without a valid token, using a constant-time comparison. */
+  /** Rejects calls without a valid token. */
   private record TokenCheck(ClusterSecret secret) implements ServerInterceptor {
-    private boolean accepts(byte[] given) {
-      return secret.tokens().stream()
-          .anyMatch(token ->
-              MessageDigest.isEqual(("Bearer " + token).getBytes(StandardCharsets.UTF_8), given));
-    }
-
     @Override
     public <Q, R> ServerCall.Listener<Q> interceptCall(
         ServerCall<Q, R> call, Metadata headers, ServerCallHandler<Q, R> next) {
       String given = headers.get(GrpcNodeClient.AUTHORIZATION);
-      if (given == null || !accepts(given.getBytes(StandardCharsets.UTF_8))) {
+      if (!secret.acceptsBearer(given)) {
         secret.recordRejection(
             "an admin call from " + call.getAttributes().get(Grpc.TRANSPORT_ATTR_REMOTE_ADDR));
         call.close(

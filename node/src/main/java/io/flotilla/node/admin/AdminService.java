@@ -13,6 +13,7 @@ import io.flotilla.node.consensus.ShardLog.LeaderHint;
 import io.flotilla.node.consistency.ConsistencyCheckStats;
 import io.flotilla.node.consistency.ReplicaDigests;
 import io.flotilla.node.consistency.ReplicaVerification;
+import io.flotilla.node.console.ConsoleSource;
 import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.node.metadata.ClusterViewBuilder;
 import io.flotilla.node.metadata.MetadataRpc;
@@ -89,6 +90,7 @@ import io.flotilla.proto.admin.TransferLeaderResponse;
 import io.flotilla.proto.admin.UpgradeStatus;
 import io.flotilla.proto.admin.VerifyRequest;
 import io.flotilla.proto.admin.VerifyResponse;
+import io.flotilla.proto.console.EventKind;
 import io.flotilla.proto.identity.FormationPlan;
 import io.flotilla.proto.metadata.MetadataState;
 import io.flotilla.proto.metadata.Node;
@@ -103,6 +105,7 @@ import java.time.Duration;
 import java.util.Iterator;
 import java.util.List;
 import java.util.concurrent.ExecutorService;
+import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -137,6 +140,7 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
   private final OperationHandlers operations;
   private volatile @Nullable ClusterContext joined;
   private volatile Supplier<Diagnostics> diagnostics = Diagnostics::getDefaultInstance;
+  private volatile Consumer<EventKind> events = kind -> {};
 
   public AdminService(
       LocalNode node,
@@ -187,6 +191,16 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
   /** Sets the source of this node's diagnostics. Called before the admin port opens. */
   public void setDiagnostics(Supplier<Diagnostics> source) {
     diagnostics = source;
+  }
+
+  /** Sets the receiver of the backups' events. Called before the admin port opens. */
+  public void setEvents(Consumer<EventKind> receiver) {
+    events = receiver;
+  }
+
+  /** Returns the source of the console's data. */
+  public ConsoleSource consoleSource() {
+    return new ConsoleQueries(this::cluster, nodeRpc, operations);
   }
 
   private ClusterContext cluster() {
@@ -521,6 +535,8 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
         out,
         executor,
         parts -> {
+          events.accept(EventKind.EVENT_KIND_BACKUP_STARTED);
+          EventKind outcome = EventKind.EVENT_KIND_BACKUP_FAILED;
           try {
             new ClusterBackup(
                     request,
@@ -535,11 +551,14 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
                     System::currentTimeMillis,
                     parts)
                 .run();
+            outcome = EventKind.EVENT_KIND_BACKUP_DONE;
           } catch (BackupException e) {
             throw new AdminException(
                 Kind.UNAVAILABLE,
                 e.partial() ? "export-broken" : "no-cut",
                 String.valueOf(e.getMessage()));
+          } finally {
+            events.accept(outcome);
           }
         });
   }

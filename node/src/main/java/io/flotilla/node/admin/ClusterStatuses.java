@@ -23,8 +23,10 @@ import io.flotilla.statemachine.bytes.SlotSet;
 import io.flotilla.statemachine.metadata.SlotRanges;
 import io.flotilla.statemachine.metadata.TopologySteps;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.SortedSet;
 import java.util.TreeSet;
 import java.util.stream.Stream;
@@ -43,6 +45,9 @@ final class ClusterStatuses {
   private final Map<String, LocalStatusResponse> responses;
   private final java.util.function.Function<GroupId, @Nullable LeaderHint> hints;
   private final boolean localOnly;
+
+  /** Finding a leader scans every response, and each node and each shard asks for it. */
+  private final Map<GroupId, Optional<LeaderHint>> leaders = new HashMap<>();
 
   /**
    * Creates the calculator.
@@ -73,63 +78,74 @@ final class ClusterStatuses {
   }
 
   ClusterStatus cluster(String responderId) {
-    List<String> down = new ArrayList<>();
-    List<String> degraded = new ArrayList<>();
+    List<Problem> down = new ArrayList<>();
+    List<Problem> degraded = new ArrayList<>();
     GroupStatus metadata = metadata();
     if (!hasLeader(metadata)) {
       degraded.add(
-          "the metadata group has no reachable leader: the cluster configuration cannot"
-              + " be changed");
+          new Problem(
+              Remedies.NO_LEADER,
+              "the metadata group has no reachable leader: the cluster configuration cannot"
+                  + " be changed"));
     } else if (isStuck(metadata)) {
       degraded.add(
-          "the metadata group has committed nothing for "
-              + waitsMillis(metadata) / 1000
-              + " s despite pending entries: the cluster configuration cannot be changed");
+          new Problem(
+              Remedies.NO_COMMITS,
+              "the metadata group has committed nothing for "
+                  + waitsMillis(metadata) / 1000
+                  + " s despite pending entries: the cluster configuration cannot be changed"));
     }
     List<ShardStatus> shards = shards(state.getShardsList());
     int served = 0;
     for (ShardStatus shard : shards) {
       if (isStuck(shard.getGroup())) {
         down.add(
-            "shard "
-                + shard.getNumber()
-                + " has committed nothing for "
-                + waitsMillis(shard.getGroup()) / 1000
-                + " s despite pending entries: "
-                + shard.getSlotCount()
-                + " slots accept no writes");
+            new Problem(
+                Remedies.NO_COMMITS,
+                "shard "
+                    + shard.getNumber()
+                    + " has committed nothing for "
+                    + waitsMillis(shard.getGroup()) / 1000
+                    + " s despite pending entries: "
+                    + shard.getSlotCount()
+                    + " slots accept no writes"));
       } else if (hasLeader(shard.getGroup())) {
         served += shard.getSlotCount();
       } else {
         down.add(
-            "shard "
-                + shard.getNumber()
-                + " has no reachable leader: "
-                + shard.getSlotCount()
-                + " slots are not served");
+            new Problem(
+                Remedies.NO_LEADER,
+                "shard "
+                    + shard.getNumber()
+                    + " has no reachable leader: "
+                    + shard.getSlotCount()
+                    + " slots are not served"));
       }
     }
     List<NodeStatus> nodes = nodes();
     for (NodeStatus node : nodes) {
       if (!node.getReachable() && !localOnly) {
-        degraded.add("node " + node.getName() + " is unreachable");
+        degraded.add(
+            new Problem(Remedies.unreachable(node), "node " + node.getName() + " is unreachable"));
       }
     }
     degraded.addAll(NodeProblems.availability(nodes, metadata));
     degraded.addAll(NodeProblems.disk(nodes));
-    List<String> memoryProblems = NodeProblems.memory(nodes);
+    List<Problem> memoryProblems = NodeProblems.memory(nodes);
     degraded.addAll(memoryProblems);
     for (ShardStatus shard : shards) {
       long missing = missingReplicas(shard.getGroup());
       if (missing > 0 && !localOnly && hasLeader(shard.getGroup())) {
         degraded.add(
-            "shard "
-                + shard.getNumber()
-                + " has "
-                + (shard.getGroup().getReplicasCount() - missing)
-                + " of "
-                + shard.getGroup().getReplicasCount()
-                + " replicas");
+            new Problem(
+                Remedies.REPLICA_UNAVAILABLE,
+                "shard "
+                    + shard.getNumber()
+                    + " has "
+                    + (shard.getGroup().getReplicasCount() - missing)
+                    + " of "
+                    + shard.getGroup().getReplicasCount()
+                    + " replicas"));
       }
     }
     state.getShardsList().stream()
@@ -137,19 +153,22 @@ final class ClusterStatuses {
             shard -> shard.getMissingReplicas() > 0 && !SlotRanges.ownedBy(shard, state).isEmpty())
         .forEach(shard ->
             degraded.add(
-                "shard "
-                    + shard.getNumber()
-                    + " is missing replicas, which will be added when nodes are available"));
+                new Problem(
+                    Remedies.TOO_FEW_NODES,
+                    "shard "
+                        + shard.getNumber()
+                        + " is missing replicas, which will be added when nodes are available")));
     degraded.addAll(inconsistentSkips());
     Health health =
         down.isEmpty()
             ? degraded.isEmpty() ? Health.HEALTH_OK : Health.HEALTH_DEGRADED
             : Health.HEALTH_DOWN;
+    List<Problem> problems = Stream.concat(down.stream(), degraded.stream()).toList();
     return ClusterStatus.newBuilder()
         .setClusterId(state.getClusterId())
         .setHealth(health)
-        .addAllProblems(down)
-        .addAllProblems(degraded)
+        .addAllProblems(problems.stream().map(Problem::text).toList())
+        .addAllRemedies(problems.stream().map(Problem::remedy).toList())
         .setEpoch(state.getEpoch())
         .setFeatureLevel(state.getFeatureLevel())
         .setSlotsAssigned(shards.stream().mapToInt(ShardStatus::getSlotCount).sum())
@@ -159,7 +178,7 @@ final class ClusterStatuses {
         .addAllShards(shards)
         .setMetadataVersion(state.getVersion())
         .setAnsweredBy(responderId)
-        .addAllMemoryProblems(memoryProblems)
+        .addAllMemoryProblems(memoryProblems.stream().map(Problem::text).toList())
         .build();
   }
 
@@ -167,10 +186,10 @@ final class ClusterStatuses {
    * Reports entries that only some replicas are configured to skip. The other replicas either halt
    * at them or have applied them and diverged.
    */
-  private List<String> inconsistentSkips() {
+  private List<Problem> inconsistentSkips() {
     SortedSet<String> skipped = new TreeSet<>();
     responses.values().forEach(a -> skipped.addAll(a.getNode().getPassEntriesList()));
-    List<String> problems = new ArrayList<>();
+    List<Problem> problems = new ArrayList<>();
     for (String entry : skipped) {
       String group = entry.substring(0, entry.indexOf('/'));
       List<String> others =
@@ -182,11 +201,13 @@ final class ClusterStatuses {
               .toList();
       if (!others.isEmpty()) {
         problems.add(
-            "log entry "
-                + entry
-                + " is skipped by some replicas but not by "
-                + String.join(", ", others)
-                + ": set the same raft.skip-entries (raft.pass-entries on older versions) on all nodes, then run \"flotilla verify\"");
+            new Problem(
+                Remedies.SKIPPED_ENTRY,
+                "log entry "
+                    + entry
+                    + " is skipped by some replicas but not by "
+                    + String.join(", ", others)
+                    + ": set the same raft.skip-entries (raft.pass-entries on older versions) on all nodes, then run \"flotilla verify\""));
       }
     }
     return problems;
@@ -322,7 +343,7 @@ final class ClusterStatuses {
       LocalStatusResponse response = responses.get(member);
       if (response != null) {
         for (LocalStatusResponse.LocalReplica replica : response.getReplicasList()) {
-          if (replica.getGroupId().equals(group.toString())) {
+          if (replica.getGroupId().equals(b.getGroupId())) {
             r.mergeFrom(replica.getStatus()).setReachable(true);
           }
         }
@@ -334,7 +355,13 @@ final class ClusterStatuses {
 
   /** Returns the leader with the highest term among the responses and the local hint. */
   @Nullable LeaderHint leader(GroupId group) {
-    return NodeRpcClient.latestLeader(group, hints.apply(group), responses.values());
+    return leaders
+        .computeIfAbsent(
+            group,
+            g ->
+                Optional.ofNullable(
+                    NodeRpcClient.latestLeader(g, hints.apply(g), responses.values())))
+        .orElse(null);
   }
 
   /** Whether the leader responded or, if it was not queried, whether a leader is known. */

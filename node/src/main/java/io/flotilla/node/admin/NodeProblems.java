@@ -15,17 +15,22 @@ final class NodeProblems {
   private NodeProblems() {}
 
   /** Returns the nodes that are not ready, and the broken links between running nodes. */
-  static List<String> availability(List<NodeStatus> nodes, GroupStatus metadata) {
-    List<String> problems = new ArrayList<>();
+  static List<Problem> availability(List<NodeStatus> nodes, GroupStatus metadata) {
+    List<Problem> problems = new ArrayList<>();
     for (NodeStatus node : nodes) {
       if (!node.getNotReady().isEmpty()) {
-        problems.add("node " + node.getName() + " is not ready: " + node.getNotReady());
+        problems.add(
+            new Problem(
+                Remedies.NOT_READY,
+                "node " + node.getName() + " is not ready: " + node.getNotReady()));
         continue;
       }
       // Readiness ignores the metadata replica, but stopping another node may need its vote.
       for (ReplicaStatus replica : metadata.getReplicasList()) {
         if (replica.getNodeId().equals(node.getNodeId()) && !replica.getProblem().isEmpty()) {
-          problems.add("node " + node.getName() + ": " + replica.getProblem());
+          problems.add(
+              new Problem(
+                  Remedies.NOT_READY, "node " + node.getName() + ": " + replica.getProblem()));
         }
       }
     }
@@ -44,40 +49,49 @@ final class NodeProblems {
       }
       sourcesByReason.forEach((reason, sources) ->
           problems.add(
-              String.join(", ", sources)
-                  + " cannot reach node "
-                  + target.getName()
-                  + ": "
-                  + reason));
+              new Problem(
+                  Remedies.BROKEN_LINK,
+                  String.join(", ", sources)
+                      + " cannot reach node "
+                      + target.getName()
+                      + ": "
+                      + reason)));
     }
     return problems;
   }
 
-  static List<String> disk(List<NodeStatus> nodes) {
-    List<String> problems = new ArrayList<>();
+  static List<Problem> disk(List<NodeStatus> nodes) {
+    List<Problem> problems = new ArrayList<>();
     for (NodeStatus node : nodes) {
       if (!node.getDiskRejection().isEmpty()) {
-        problems.add("node " + node.getName() + " rejects writes: " + node.getDiskRejection());
+        problems.add(
+            new Problem(
+                Remedies.DISK,
+                "node " + node.getName() + " rejects writes: " + node.getDiskRejection()));
       } else if (node.getShortOfList().contains("disk")) {
         problems.add(
-            "node " + node.getName() + " is low on disk space: free some before it is full");
+            new Problem(
+                Remedies.DISK,
+                "node " + node.getName() + " is low on disk space: free some before it is full"));
       }
     }
     return problems;
   }
 
-  static List<String> memory(List<NodeStatus> nodes) {
-    List<String> problems = new ArrayList<>();
+  static List<Problem> memory(List<NodeStatus> nodes) {
+    List<Problem> problems = new ArrayList<>();
     for (NodeStatus node : nodes) {
       if (node.getShortOfList().contains("memory")) {
         List<String> full = node.getFullHeapsList();
         problems.add(
-            "node "
-                + node.getName()
-                + " rejects writes: "
-                + (full.isEmpty() || full.contains(node.getName())
-                    ? "it is low on memory"
-                    : "the heap of its follower " + String.join(", ", full) + " is full"));
+            new Problem(
+                Remedies.MEMORY,
+                "node "
+                    + node.getName()
+                    + " rejects writes: "
+                    + (full.isEmpty() || full.contains(node.getName())
+                        ? "it is low on memory"
+                        : "the heap of its follower " + String.join(", ", full) + " is full")));
       }
     }
     return problems;

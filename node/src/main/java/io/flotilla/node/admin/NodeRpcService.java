@@ -9,6 +9,8 @@ import io.flotilla.node.rpc.LocalNode;
 import io.flotilla.node.rpc.RpcHandlers;
 import io.flotilla.node.rpc.StreamingResponse;
 import io.flotilla.proto.admin.Identity;
+import io.flotilla.proto.console.HistoryRequest;
+import io.flotilla.proto.console.NodeHistory;
 import io.flotilla.proto.metadata.MetadataVerdict;
 import io.flotilla.proto.nodes.AdoptRequest;
 import io.flotilla.proto.nodes.AdoptResponse;
@@ -121,6 +123,11 @@ final class NodeRpcService extends NodeLinkGrpc.NodeLinkImplBase {
   @Override
   public void localStatus(LocalStatusRequest request, StreamObserver<LocalStatusResponse> out) {
     RpcHandlers.respond(self(), out, node.status()::status);
+  }
+
+  @Override
+  public void history(HistoryRequest request, StreamObserver<NodeHistory> out) {
+    RpcHandlers.respond(self(), out, () -> node.status().history(request));
   }
 
   @Override

@@ -145,7 +145,7 @@ public final class ConfigKeys {
           ConfigKey.endpoint(
               "listen.http",
               "127.0.0.1:46379",
-              "Listen address for the HTTP metrics and health endpoints.",
+              "Listen address for the console and the HTTP metrics and health endpoints.",
               "Bound to loopback because it exposes names and counters, though no stored data."));
 
   public static final ConfigKey<List<HostPort>> ADVERTISE_CLIENT =
@@ -162,6 +162,25 @@ public final class ConfigKeys {
       key(advertised("admin", "other nodes and operators"));
   public static final ConfigKey<List<HostPort>> ADVERTISE_HTTP =
       key(advertised("http", "operators"));
+
+  public static final ConfigKey<List<String>> CONSOLE_HOSTS =
+      key(
+          ConfigKey.list(
+              "console.hosts",
+              "host names",
+              "Further host names under which browsers may open the console, such as a proxy's. IP"
+                  + " addresses, localhost and the node's own addresses are always allowed.",
+              "The console rejects other names, so that a foreign web page cannot read it through"
+                  + " DNS rebinding.",
+              ConfigKeys::hostName));
+
+  private static String hostName(String text) {
+    if (!text.matches("[^\\s/:*]+")) {
+      throw new IllegalArgumentException(
+          "\"" + text + "\": expected a host name, without a scheme, port or wildcard");
+    }
+    return HostPort.parse(text + ":1").host();
+  }
 
   private static ConfigKey<List<HostPort>> advertised(String endpoint, String users) {
     return ConfigKey.optionalEndpoint(
@@ -319,8 +338,9 @@ public final class ConfigKeys {
           ConfigKey.bool(
               "tls.http",
               false,
-              "Whether the metrics and health endpoints use HTTPS instead of HTTP.",
-              "The endpoints expose no stored data, and probes are simpler without TLS."));
+              "Whether the console and the metrics and health endpoints use HTTPS instead of HTTP.",
+              "The endpoints expose no stored data, and probes are simpler without TLS. Enable it"
+                  + " if browsers send the admin token over a network."));
 
   // Clients
 

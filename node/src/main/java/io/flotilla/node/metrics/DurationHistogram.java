@@ -1,5 +1,7 @@
 package io.flotilla.node.metrics;
 
+import java.util.Arrays;
+import java.util.List;
 import java.util.concurrent.atomic.AtomicLongArray;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.function.LongConsumer;
@@ -61,9 +63,24 @@ public final class DurationHistogram {
    * Returns the given percentile, rounded up by at most an eighth, or 0 if nothing was recorded.
    */
   public long percentileNanos(double percent) {
-    long remaining = Math.max(1, Math.round(count() * percent / 100));
-    for (int i = 0; i < counts.length(); i++) {
-      remaining -= counts.get(i);
+    return percentileNanos(stepCounts(List.of(this)), percent);
+  }
+
+  /** Returns the count of every step, summed over the histograms. */
+  static long[] stepCounts(List<DurationHistogram> histograms) {
+    long[] sums = new long[BUCKETS * STEPS];
+    for (DurationHistogram histogram : histograms) {
+      for (int i = 0; i < sums.length; i++) {
+        sums[i] += histogram.counts.get(i);
+      }
+    }
+    return sums;
+  }
+
+  static long percentileNanos(long[] stepCounts, double percent) {
+    long remaining = Math.max(1, Math.round(Arrays.stream(stepCounts).sum() * percent / 100));
+    for (int i = 0; i < stepCounts.length; i++) {
+      remaining -= stepCounts[i];
       if (remaining <= 0) {
         return lowerNanos(i / STEPS) + ((i % STEPS + 1L) << stepBits(i / STEPS));
       }

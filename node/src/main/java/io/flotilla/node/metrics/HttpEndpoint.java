@@ -1,6 +1,7 @@
 package io.flotilla.node.metrics;
 
 import com.sun.net.httpserver.HttpExchange;
+import com.sun.net.httpserver.HttpHandler;
 import com.sun.net.httpserver.HttpServer;
 import com.sun.net.httpserver.HttpsConfigurator;
 import com.sun.net.httpserver.HttpsServer;
@@ -15,14 +16,15 @@ import javax.net.ssl.SSLContext;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The node's HTTP server: {@code /metrics}, {@code /health/live} and {@code /health/ready}.
+ * The node's HTTP server: {@code /metrics}, {@code /health/live}, {@code /health/ready}, and the
+ * console at all other paths.
  *
  * <p>The JDK's built-in server is enough for a scrape every few seconds. Live means that the
  * process responds; an orchestrator should restart it otherwise. Ready means that the node serves
  * clients; if it does not, the body gives the reason.
  */
 public final class HttpEndpoint implements AutoCloseable {
-  /** Accept backlog; small because only scrapers and probes connect. */
+  /** Accept backlog; small because only scrapers, probes and a few browsers connect. */
   private static final int BACKLOG = 16;
 
   private final HttpServer server;
@@ -38,6 +40,7 @@ public final class HttpEndpoint implements AutoCloseable {
       InetSocketAddress bind,
       Supplier<String> scrape,
       Readiness readiness,
+      HttpHandler console,
       @Nullable SSLContext tls)
       throws IOException {
     server = tls == null ? HttpServer.create(bind, BACKLOG) : encrypted(bind, tls);
@@ -59,6 +62,7 @@ public final class HttpEndpoint implements AutoCloseable {
               "text/plain",
               notReadyReason.isEmpty() ? "ready\n" : notReadyReason + "\n");
         });
+    server.createContext("/", console);
     server.start();
   }
 
@@ -92,6 +96,7 @@ public final class HttpEndpoint implements AutoCloseable {
   @Override
   public void close() {
     server.stop(0);
+    executor.shutdownNow(); // Interrupts the consoles that wait for a change.
     executor.close();
   }
 }

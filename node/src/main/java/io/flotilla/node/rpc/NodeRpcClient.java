@@ -7,6 +7,8 @@ import io.flotilla.node.metadata.MetadataRpc;
 import io.flotilla.node.rpc.AdminException.Kind;
 import io.flotilla.proto.admin.IdentifyRequest;
 import io.flotilla.proto.admin.Identity;
+import io.flotilla.proto.console.HistoryRequest;
+import io.flotilla.proto.console.NodeHistory;
 import io.flotilla.proto.metadata.MetadataState;
 import io.flotilla.proto.metadata.Node;
 import io.flotilla.proto.nodes.LocalStatusRequest;
@@ -91,7 +93,16 @@ public final class NodeRpcClient {
     return response.build();
   }
 
+  /** Returns the histories of the nodes that respond. Earlier versions have none. */
+  public Collection<NodeHistory> histories(MetadataState state, HistoryRequest request)
+      throws InterruptedException {
+    return callAll(
+            state.getNodesList(), n -> nodeClient.node(admin(n), STATUS_TIMEOUT).history(request))
+        .values();
+  }
+
   private LocalStatusResponse localStatus(Node n) {
+    nodeClient.resetBackoff(admin(n));
     return nodeClient
         .node(admin(n), STATUS_TIMEOUT)
         .localStatus(LocalStatusRequest.getDefaultInstance());
@@ -134,10 +145,10 @@ public final class NodeRpcClient {
   public static @Nullable LeaderHint latestLeader(
       GroupId group, @Nullable LeaderHint hint, Collection<LocalStatusResponse> responses) {
     LeaderHint best = hint;
+    String groupId = group.toString();
     for (LocalStatusResponse response : responses) {
       for (LocalStatusResponse.LocalReplica replica : response.getReplicasList()) {
-        boolean known =
-            replica.getGroupId().equals(group.toString()) && !replica.getLeaderId().isEmpty();
+        boolean known = replica.getGroupId().equals(groupId) && !replica.getLeaderId().isEmpty();
         if (known && (best == null || replica.getLeaderTerm() > best.term())) {
           best = new LeaderHint(replica.getLeaderTerm(), new NodeId(replica.getLeaderId()));
         }

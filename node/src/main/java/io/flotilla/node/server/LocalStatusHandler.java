@@ -5,6 +5,7 @@ import io.flotilla.node.config.ConfigKeys;
 import io.flotilla.node.config.NodeConfig;
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.consensus.ShardLog;
+import io.flotilla.node.console.HistoryBuffer;
 import io.flotilla.node.metadata.DataDirectory;
 import io.flotilla.node.raft.GroupStatus;
 import io.flotilla.node.raft.RaftHost;
@@ -15,6 +16,8 @@ import io.flotilla.proto.admin.NodePhase;
 import io.flotilla.proto.admin.NodeStatus;
 import io.flotilla.proto.admin.ReplicaRole;
 import io.flotilla.proto.admin.ReplicaStatus;
+import io.flotilla.proto.console.HistoryRequest;
+import io.flotilla.proto.console.NodeHistory;
 import io.flotilla.proto.identity.Membership;
 import io.flotilla.proto.metadata.Node;
 import io.flotilla.proto.nodes.LocalStatusResponse;
@@ -42,6 +45,7 @@ final class LocalStatusHandler implements StatusHandler {
   private final DataDirectory directory;
   private final LocalAclUsers users;
   private final HealthStatus health;
+  private final HistoryBuffer history;
   private final Supplier<ClientServer> clientServer;
 
   LocalStatusHandler(
@@ -52,6 +56,7 @@ final class LocalStatusHandler implements StatusHandler {
       DataDirectory directory,
       LocalAclUsers users,
       HealthStatus health,
+      HistoryBuffer history,
       Supplier<ClientServer> clientServer) {
     this.config = config;
     this.self = self;
@@ -60,6 +65,7 @@ final class LocalStatusHandler implements StatusHandler {
     this.directory = directory;
     this.users = users;
     this.health = health;
+    this.history = history;
     this.clientServer = clientServer;
   }
 
@@ -116,6 +122,7 @@ final class LocalStatusHandler implements StatusHandler {
             .setHeapUsedBytes(runtime.totalMemory() - runtime.freeMemory())
             .setHeapMaxBytes(runtime.maxMemory())
             .setClientConnections(clientServer.get().connections())
+            .setHttpTls(config.of(ConfigKeys.TLS_HTTP))
             .setEventLoops(clientServer.get().eventLoopCount())
             .setPid(ProcessHandle.current().pid());
     config.of(ConfigKeys.RAFT_SKIP_ENTRIES).forEach(e -> node.addPassEntries(e.toString()));
@@ -156,6 +163,11 @@ final class LocalStatusHandler implements StatusHandler {
     }
     health.addTo(b, member);
     return b.build();
+  }
+
+  @Override
+  public NodeHistory history(HistoryRequest request) {
+    return history.read(request);
   }
 
   /** Statistics reported by a shard's state machine. */

@@ -402,8 +402,8 @@ final class NodeMeters implements AutoCloseable {
         () -> node.secret().isRequired() ? 1 : 0);
     metrics.counter(
         "flotilla.secret.refusals",
-        "Callers rejected on the raft, peer and admin ports for not knowing the cluster"
-            + " secret.",
+        "Callers rejected on the raft, peer and admin ports and by the console for not knowing"
+            + " the cluster secret.",
         () -> node.secret().rejections());
     metrics.gauge(
         "flotilla.disk.free.bytes",

@@ -111,6 +111,10 @@ final class PeriodicTasks {
     }
   }
 
+  static void startHistory(Runnable tick, ScheduledExecutorService scheduler) {
+    every(scheduler, HOUSEKEEPING_PERIOD, "recording the console's history", tick);
+  }
+
   /**
    * Starts the tasks of a cluster member. Call once.
    *

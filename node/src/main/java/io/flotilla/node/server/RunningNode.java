@@ -14,6 +14,7 @@ import io.flotilla.node.config.NodeConfig;
 import io.flotilla.node.config.RaftTransport;
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.consistency.DivergenceDetector;
+import io.flotilla.node.console.HistoryBuffer;
 import io.flotilla.node.diagnostics.NodeDiagnostics;
 import io.flotilla.node.forwarding.ForwardingLinks;
 import io.flotilla.node.forwarding.Receiver;
@@ -139,6 +140,7 @@ public final class RunningNode implements AutoCloseable {
   private final LeadershipEvacuation evacuation;
   private final NodeMemory memory;
   private final NodeMeters meters;
+  private final NodeConsole console;
   private final ClientServer clientServer;
   private final @Nullable PlainPort plainPort;
   private final @Nullable SentinelPort sentinelPort;
@@ -270,6 +272,8 @@ public final class RunningNode implements AutoCloseable {
       AtomicReference<SlotMovers> moversRef = new AtomicReference<>();
       Supplier<ClientServer> clients = () -> Objects.requireNonNull(clientsRef.get());
       MemberAccess member = new MemberAccess(self, state, clusterJoin);
+      HistoryBuffer history =
+          new HistoryBuffer(self.getId(), self.getName(), System::currentTimeMillis);
       LocalStatusHandler status =
           new LocalStatusHandler(
               config,
@@ -279,6 +283,7 @@ public final class RunningNode implements AutoCloseable {
               directory,
               users,
               new HealthStatus(health, views, peers, memory, disk, diskAdmission),
+              history,
               clients);
       LocalConsistencyCheckHandler localChecks = new LocalConsistencyCheckHandler(member, checks);
       detector =
@@ -340,6 +345,8 @@ public final class RunningNode implements AutoCloseable {
       meters = resources.push(new NodeMeters(sources, newNodeInfo()));
       meters.node();
       meters.clients(clientServer);
+      console = new NodeConsole(config, sources, history, admin.consoleSource());
+      admin.setEvents(history::add);
       admin.setDiagnostics(
           new NodeDiagnostics(health::notReadyReason, meters::scrape, peers::knownAdmins));
       periodicTasks =
@@ -409,6 +416,7 @@ public final class RunningNode implements AutoCloseable {
                 config.of(ConfigKeys.LISTEN_HTTP).bindAddress(),
                 meters::scrape,
                 health::notReadyReason,
+                console.handler(),
                 tls.http()));
     resources.onPort(ConfigKeys.LISTEN_CLIENT, () -> clientServer.listen(tls, directory));
     resources.push(new GcPauseMonitor(clientServer.sessionContext().latency()));
@@ -501,6 +509,7 @@ public final class RunningNode implements AutoCloseable {
       resources.push(plainPort).open(shutdown);
     }
     startSentinel(newMember, scheduler);
+    console.start(cluster, raft.counters(), scheduler);
     state.markStarted();
     log.info(
         "node serves clients on {}: node={} id={} startupMillis={}",

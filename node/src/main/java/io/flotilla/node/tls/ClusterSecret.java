@@ -16,6 +16,7 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.Stream;
 import javax.crypto.Mac;
 import javax.crypto.spec.SecretKeySpec;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -77,6 +78,17 @@ public final class ClusterSecret {
   /** Returns the accepted tokens; the first is this node's own. */
   public List<String> tokens() {
     return tokens;
+  }
+
+  /** Whether an Authorization header has one of the tokens, by a constant-time comparison. */
+  public boolean acceptsBearer(@Nullable String authorization) {
+    if (authorization == null) {
+      return false;
+    }
+    byte[] given = authorization.getBytes(StandardCharsets.UTF_8);
+    return tokens.stream()
+        .anyMatch(token ->
+            MessageDigest.isEqual(("Bearer " + token).getBytes(StandardCharsets.UTF_8), given));
   }
 
   /** Records that the cluster has reached this feature level. */

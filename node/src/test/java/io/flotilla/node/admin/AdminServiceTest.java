@@ -19,6 +19,7 @@ import io.flotilla.proto.admin.Health;
 import io.flotilla.proto.admin.IdentifyRequest;
 import io.flotilla.proto.admin.ListOperationsRequest;
 import io.flotilla.proto.admin.NodeProgram;
+import io.flotilla.proto.admin.NodeStatus;
 import io.flotilla.proto.admin.ReplaceNodeRequest;
 import io.flotilla.proto.admin.ReplicaDigest;
 import io.flotilla.proto.admin.ResetConfigRequest;
@@ -174,6 +175,21 @@ class AdminServiceTest {
     assertThat(status.getShards(1).getHealth()).isEqualTo(Health.HEALTH_DOWN);
     shard.waitsMillis = 0;
     assertThat(status().getHealth()).isEqualTo(Health.HEALTH_OK);
+  }
+
+  @Test
+  void eachProblemHasItsRemedy() {
+    cluster.kill(N2);
+    ClusterStatus status = status();
+    assertThat(status.getRemediesList()).hasSameSizeAs(status.getProblemsList());
+    int index = status.getProblemsList().indexOf("node n2 is unreachable");
+    assertThat(status.getRemedies(index).getCommand()).isEqualTo("flotilla node replace n2");
+  }
+
+  @Test
+  void remedyUsesTheIdOfANodeWhoseNameAShellWouldInterpret() {
+    NodeStatus node = NodeStatus.newBuilder().setName("a; b").setNodeId("0f").build();
+    assertThat(Remedies.unreachable(node).getCommand()).isEqualTo("flotilla node replace 0f");
   }
 
   @Test

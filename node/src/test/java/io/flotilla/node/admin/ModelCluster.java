@@ -27,6 +27,8 @@ import io.flotilla.proto.admin.NodePhase;
 import io.flotilla.proto.admin.ReplicaRole;
 import io.flotilla.proto.admin.ReplicaStatus;
 import io.flotilla.proto.admin.Setting;
+import io.flotilla.proto.console.HistoryRequest;
+import io.flotilla.proto.console.NodeHistory;
 import io.flotilla.proto.identity.FormationPlan;
 import io.flotilla.proto.log.MoveStep;
 import io.flotilla.proto.metadata.FormCluster;
@@ -346,6 +348,11 @@ final class ModelCluster implements AutoCloseable {
     @Override
     public MetadataVerdict propose(MetadataEntry entry, Duration timeout) {
       return apply(entry).message();
+    }
+
+    @Override
+    public NodeHistory history(HistoryRequest request) {
+      return NodeHistory.getDefaultInstance();
     }
 
     @Override

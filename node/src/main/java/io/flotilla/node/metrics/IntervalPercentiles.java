@@ -1,0 +1,38 @@
+package io.flotilla.node.metrics;
+
+import java.util.Arrays;
+import java.util.List;
+import java.util.OptionalLong;
+
+/**
+ * Percentiles of the durations that a set of histograms recorded between two calls of {@link
+ * #advance}. Not thread-safe.
+ */
+public final class IntervalPercentiles {
+  private final List<DurationHistogram> histograms;
+  private long[] totals;
+  private long[] interval = new long[0];
+
+  /** Begins the first interval. */
+  public IntervalPercentiles(List<DurationHistogram> histograms) {
+    this.histograms = List.copyOf(histograms);
+    this.totals = DurationHistogram.stepCounts(this.histograms);
+  }
+
+  /** Ends the current interval and begins the next. */
+  public void advance() {
+    long[] now = DurationHistogram.stepCounts(histograms);
+    interval = new long[now.length];
+    Arrays.setAll(interval, i -> now[i] - totals[i]);
+    if (Arrays.stream(interval).anyMatch(count -> count < 0)) {
+      interval = now; // CONFIG RESETSTAT has reset the histograms.
+    }
+    totals = now;
+  }
+
+  /** Returns a percentile of the interval that ended last; empty if it has no durations. */
+  public OptionalLong micros(double percent) {
+    long nanos = DurationHistogram.percentileNanos(interval, percent);
+    return nanos == 0 ? OptionalLong.empty() : OptionalLong.of(Math.ceilDiv(nanos, 1000));
+  }
+}

@@ -1,0 +1,84 @@
+// Requests to the node, and the parts of their JSON that the page uses. admin.proto and console.proto define the fields.
+
+/**
+ * @typedef {"ok" | "degraded" | "down" | "unspecified"} Health
+ * @typedef {{host: string, port: number}} Endpoint
+ * @typedef {{first: number, last: number}} SlotRange
+ * @typedef {{advice: string, command: string}} Remedy
+ * @typedef {{node_id: string, node_name: string, reachable: boolean, role: string, term: number, committed_index: number,
+ *   applied_index: number, snapshot_index: number, problem: string}} Replica
+ * @typedef {{leader_id: string, leader_name: string, term: number, replicas: Replica[]}} Group
+ * @typedef {{shard_id: string, number: number, health: Health, group: Group, slots: SlotRange[], slot_count: number,
+ *   keys: number}} Shard
+ * @typedef {{node_id: string, name: string, zone: string, reachable: boolean, phase: string, not_ready: string, version: string,
+ *   client: Endpoint, http: Endpoint, http_tls: boolean, uptime_seconds: number, client_connections: number,
+ *   short_of: string[], unreachable_peers: {node_id: string, reason: string}[]}} ClusterNode
+ * @typedef {{cluster_id: string, health: Health, problems: string[], remedies: Remedy[], epoch: number, feature_level: number,
+ *   slots_assigned: number, slots_served: number, metadata: Group, nodes: ClusterNode[], shards: Shard[],
+ *   answered_by: string}} Status
+ * @typedef {{slots: SlotRange[], to_shard_number: number, slot_count: number, slots_moved: number, keys_moved: number,
+ *   bytes_moved: number}} SlotMove
+ * @typedef {{what: string, bytes_moved: number}} Step
+ * @typedef {{number: number, state: string, note: string, took_millis: number, left_millis: number | null,
+ *   move_slots: SlotMove | null, what: string, steps: Step[], steps_done: number, automatic: boolean}} Operation
+ * @typedef {{range: SlotRange, shard_number: number, moving_to_shard_id: string}} MovingSlots
+ * @typedef {{version: number, status: Status, operations: Operation[], moving: MovingSlots[]}} State
+ * @typedef {{millis: number, commands_per_second: number, p50_micros: number | null, p99_micros: number | null,
+ *   fsync_p99_micros: number | null, memory_bytes: number, memory_limit_bytes: number, disk_free_bytes: number,
+ *   disk_total_bytes: number}} Sample
+ * @typedef {{millis: number, kind: string, node_name: string, group: string, term: number, count: number}} NodeEvent
+ * @typedef {{node_id: string, node_name: string, samples: Sample[], events: NodeEvent[]}} NodeHistory
+ * @typedef {{now_millis: number, nodes: NodeHistory[]}} ClusterHistory
+ */
+
+/** A node replies within two seconds plus its timeout for the other nodes, which is 1.5 s. */
+const TIMEOUT_MILLIS = 6000;
+
+const TOKEN_KEY = "flotilla-token";
+
+/** The node has replied with an error. Any other failure means that it did not reply. */
+export class HttpError extends Error {
+  /** @param {number} status @param {string} message */
+  constructor(status, message) {
+    super(message);
+    this.status = status;
+  }
+}
+
+export const hasToken = () => sessionStorage.getItem(TOKEN_KEY) !== null;
+
+/** @param {string} token */
+export const setToken = (token) => sessionStorage.setItem(TOKEN_KEY, token);
+
+export const forgetToken = () => sessionStorage.removeItem(TOKEN_KEY);
+
+/** @param {string} path */
+async function get(path) {
+  const token = sessionStorage.getItem(TOKEN_KEY);
+  if (token !== null && !/^[ -~]+$/.test(token)) {
+    throw new HttpError(401, "a header cannot carry this token");
+  }
+  const response = await fetch(path, {
+    headers: token === null ? {} : { Authorization: `Bearer ${token}` },
+    signal: AbortSignal.timeout(TIMEOUT_MILLIS),
+  });
+  if (!response.ok) {
+    // Only the node's own errors are plain text; a proxy sends a page.
+    const isText = response.headers.get("Content-Type")?.startsWith("text/plain");
+    throw new HttpError(response.status, isText ? (await response.text()).trim() : `HTTP status ${response.status}`);
+  }
+  return response.json();
+}
+
+/**
+ * Waits for a state that is newer than the one already seen; 0 accepts any.
+ * @param {number} seenVersion
+ * @returns {Promise<State>}
+ */
+export const nextState = (seenVersion) => get(`console/state?seen=${seenVersion}`);
+
+/**
+ * @param {number} seconds how far back; 0 for everything
+ * @returns {Promise<ClusterHistory>}
+ */
+export const recentHistory = (seconds) => get(`console/history?seconds=${seconds}`);
