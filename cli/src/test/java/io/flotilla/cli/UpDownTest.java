@@ -100,6 +100,8 @@ final class UpDownTest {
     assertThat(up()).as(() -> err.toString()).isEqualTo(0);
     JsonNode first = JSON.readTree(out.toString());
     assertThat(first.at("/nodes/2/client").asString()).isEqualTo("127.0.0.1:" + (port + 2));
+    assertThat(first.get("console_url").asString())
+        .isEqualTo("http://127.0.0.1:" + (port + 400) + "/");
     assertThat(Path.of(first.at("/nodes/0/log").asString())).content().contains("Serving on");
     assertThat(directory.resolve(".flotilla/n1/node.yaml"))
         .content()

@@ -12,10 +12,8 @@ import io.flotilla.cli.local.NodeProcess;
 import io.flotilla.cli.local.PlainUrls;
 import io.flotilla.cli.local.Ports;
 import io.flotilla.cli.local.Readiness;
-import io.flotilla.cli.output.CellStyle;
 import io.flotilla.cli.output.OutputOptions;
 import io.flotilla.cli.output.StepViews;
-import io.flotilla.cli.output.Table;
 import io.flotilla.proto.admin.ClusterStatus;
 import io.flotilla.proto.admin.GetConfigRequest;
 import io.flotilla.proto.admin.IdentifyRequest;
@@ -40,9 +38,6 @@ import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
-import tools.jackson.databind.node.ArrayNode;
-import tools.jackson.databind.node.JsonNodeFactory;
-import tools.jackson.databind.node.ObjectNode;
 
 /**
  * Starts a cluster of separate node processes on this host and returns when it is ready.
@@ -81,9 +76,6 @@ public final class UpCommand implements Callable<Integer> {
 
   /** How long a node may take to stop when it is restarted; well above its own drain timeouts. */
   private static final Duration STOP_TIMEOUT = Duration.ofSeconds(30);
-
-  /** The feature level from which plain clients are served. */
-  private static final int PLAIN_CLIENTS_LEVEL = 3;
 
   private static final int TAIL_LINES = 15;
 
@@ -644,69 +636,14 @@ public final class UpCommand implements Callable<Integer> {
       List<Running> running,
       List<Running> exited,
       long tookMillis) {
-    int shards = lastStatus.getShardsCount() > 0 ? lastStatus.getShardsCount() : plan.shards();
+    List<UpReport.Node> rows =
+        running.stream()
+            .map(r ->
+                new UpReport.Node(
+                    r.node, statusOf(r.node), r.process.pid(), r.started, !exited.contains(r)))
+            .toList();
     PlainUrls urls = plainUrls(running.stream().filter(r -> !exited.contains(r)).toList());
-    if (output.json()) {
-      ObjectNode root = JsonNodeFactory.instance.objectNode();
-      root.put("directory", cluster.directory().toString());
-      root.put("shards", shards);
-      root.put("replicas", plan.replicas());
-      root.put("took_millis", tookMillis);
-      root.put("plain_url", urls.plain().isEmpty() ? null : urls.plain());
-      root.put("sentinel_url", urls.sentinel().isEmpty() ? null : urls.sentinel());
-      ArrayNode nodes = root.putArray("nodes");
-      for (Running r : running) {
-        ObjectNode node = nodes.addObject();
-        node.put("name", r.node.name());
-        node.put("pid", r.process.pid());
-        node.put("running", !exited.contains(r));
-        node.put("started", r.started);
-        node.put("client", r.node.clientEndpoint().toString());
-        node.put("admin", r.node.adminEndpoint().toString());
-        node.put("http", r.node.httpEndpoint().toString());
-        NodeStatus status = statusOf(r.node);
-        node.put("plain", status.hasPlain() ? HostPort.of(status.getPlain()).toString() : null);
-        node.put(
-            "sentinel", status.hasSentinel() ? HostPort.of(status.getSentinel()).toString() : null);
-        node.put("log", cluster.logOf(r.node).toString());
-      }
-      output.print(context, root);
-      return;
-    }
-    Set<Running> down = Set.copyOf(exited);
-    Table table =
-        new Table()
-            .column("NODE", 0)
-            .column("STATE", 1)
-            .number("PID", 4)
-            .column("CLIENT", 0)
-            .column("ADMIN", 3)
-            .column("HTTP", 5)
-            .column("LOG", 6);
-    for (Running r : running) {
-      table.row(
-          r.node.name(),
-          down.contains(r)
-              ? new Table.Cell("ended", CellStyle.BAD)
-              : new Table.Cell(r.started ? "started" : "running", CellStyle.GOOD),
-          r.process.pid(),
-          r.node.clientEndpoint(),
-          r.node.adminEndpoint(),
-          r.node.httpEndpoint(),
-          context.workingDirectory().relativize(cluster.logOf(r.node)));
-    }
-    context.out().print(table.render(output.terminal(context)));
-    context
-        .out()
-        .printf(
-            "%nCluster ready: %d nodes, %d %s (%.1f s). Connect with: redis-cli -c -p %d%n",
-            running.size() - exited.size(),
-            shards,
-            shards == 1 ? "shard" : "shards",
-            tookMillis / 1000.0,
-            plan.port());
-    printPlainUrls(urls, shards);
-    context.out().flush();
+    new UpReport(cluster, plan, lastStatus, rows, urls, tookMillis).print(context, output);
   }
 
   private PlainUrls plainUrls(List<Running> alive) {
@@ -721,29 +658,5 @@ public final class UpCommand implements Callable<Integer> {
       }
     }
     return PlainUrls.of(lastStatus.getNodesList(), masterName);
-  }
-
-  private void printPlainUrls(PlainUrls urls, int shards) {
-    if (urls.plain().isEmpty()) {
-      return;
-    }
-    context.out().println("Plain clients:    " + urls.plain());
-    if (!urls.sentinel().isEmpty()) {
-      context.out().println("Sentinel clients: " + urls.sentinel());
-    }
-    if (lastStatus.getFeatureLevel() < PLAIN_CLIENTS_LEVEL) {
-      context
-          .out()
-          .println("These ports serve no commands until you run `flotilla upgrade finalize`.");
-    } else if (lastStatus.getShardsList().stream().filter(shard -> shard.getSlotCount() > 0).count()
-        > 1) {
-      context
-          .out()
-          .println(
-              "With "
-                  + shards
-                  + " shards, keys used together in database 0 must share a hash slot."
-                  + " Databases 1 to 15 have no such rule.");
-    }
   }
 }
