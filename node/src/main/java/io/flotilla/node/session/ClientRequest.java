@@ -203,6 +203,12 @@ public final class ClientRequest implements ReplyCallback {
     pendingBytes = bytes;
   }
 
+  /** Counts it as a rejected call, because its shard's leader is out of memory. */
+  void rejectedByLeader() {
+    notRun = true;
+    entry().recordRejection();
+  }
+
   /** Completes a request that was rejected or queued instead of run. */
   void completeNotRun(Reply value) {
     notRun = true;

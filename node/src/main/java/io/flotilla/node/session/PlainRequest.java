@@ -96,6 +96,11 @@ final class PlainRequest implements ForwardedRequest {
   @Override
   public void onReply(Reply reply, long executionNanos, List<Denial> denials) {
     request.clientRequest().addExecutionTime(executionNanos);
+    if (reply instanceof Reply.Error error
+        && error.code().equals("OOM")
+        && request.clientRequest().entry().denyOom()) {
+      request.clientRequest().rejectedByLeader();
+    }
     if (!denials.isEmpty()) {
       request.denied(denials);
     }

@@ -230,6 +230,22 @@ final class OneServerAcrossNodesTest {
   }
 
   @Test
+  void writeOverMaxmemoryCountsAsRejected() {
+    RespClient client = plain("n1").expect("CONFIG SET maxmemory 1", "OK");
+    try {
+      await()
+          .untilAsserted(() -> {
+            client.expect("CONFIG RESETSTAT", "OK");
+            assertThat(client.call("SET a 1")).startsWith("(error) OOM");
+          });
+      assertThat(client.call("INFO commandstats"))
+          .containsPattern("cmdstat_set:calls=0,.*,rejected_calls=1,failed_calls=0");
+    } finally {
+      client.expect("CONFIG SET maxmemory 0", "OK");
+    }
+  }
+
+  @Test
   void waitWorksAtEveryNode() {
     for (RespClient client : onAllNodes("plain")) {
       client.expect("SET a 1", "OK").expect("WAIT 2 0", "2").expect("WAITAOF 1 2 0", "[1, 2]");
