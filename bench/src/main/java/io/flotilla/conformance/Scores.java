@@ -189,6 +189,15 @@ record Scores(String version, SortedMap<Integer, Score> byShards) {
             Exclusion reasons come from [skips.txt](../../bench/conformance/skips.txt) and [skips-plain.txt](../../bench/conformance/skips-plain.txt).
             """
                 .formatted(version));
+    List<String> missing =
+        Units.ALL.stream()
+            .filter(unit -> byShards.values().stream().noneMatch(s -> s.rows().containsKey(unit)))
+            .sorted()
+            .toList();
+    if (!missing.isEmpty()) {
+      page.append("\nThese files have no recorded result, and are not counted below:\n\n");
+      missing.forEach(unit -> page.append("- ").append(unit).append('\n'));
+    }
     byShards.forEach((shards, score) -> addScore(page, shards, score));
     return page.toString();
   }

@@ -1,5 +1,6 @@
 package io.flotilla.conformance;
 
+import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -10,12 +11,17 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
 
 /** The score is published, so it must match the lists it is computed from. */
 final class ScoresTest {
   private static final Path ROOT = Path.of("..");
   private static final Path LISTS = ROOT.resolve("bench/conformance");
-  private static final Path SCORE = LISTS.resolve("score-7.0.15.json");
+
+  private static Path list(String kind, Mode mode) {
+    return LISTS.resolve(kind + "-7.0.15" + mode.suffix() + ".json");
+  }
 
   private static Score.Row row(int of, int passing, int left) {
     return new Score.Row(of, passing, new TreeMap<>(Map.of("needs x", left)));
@@ -44,7 +50,7 @@ final class ScoresTest {
 
   @Test
   void pageAndReadmeMatchScoreFile() throws IOException {
-    Scores scores = Scores.read(SCORE);
+    Scores scores = Scores.read(list("score", Mode.CLUSTER));
     String readme = Files.readString(ROOT.resolve("README.md"));
 
     assertThat(Files.readString(ROOT.resolve("docs/reference/conformance.md")))
@@ -53,24 +59,50 @@ final class ScoresTest {
   }
 
   @Test
+  void plainPageMatchesScoreFile() throws IOException {
+    assertThat(Files.readString(ROOT.resolve("docs/reference/conformance-plain.md")))
+        .isEqualTo(Scores.read(list("score", Mode.PLAIN)).plainPage());
+  }
+
+  @Test
+  void plainPageNamesTheFilesWithoutAResult() {
+    Score score = new Score(new TreeMap<>(Map.of("unit/quit", row(3, 3, 0))));
+
+    assertThat(new Scores("7.0.15", new TreeMap<>(Map.of(1, score))).plainPage())
+        .contains("- unit/sort\n")
+        .doesNotContain("- unit/quit\n");
+  }
+
+  @Test
   void scoreCoversEveryReferenceTest() {
-    Score one = Scores.read(SCORE).byShards().get(1);
-    assertThat(one).isNotNull();
-    if (one != null) {
-      assertThat(one.rows().keySet()).containsAll(Units.ALL);
-      assertThat(one.total()).isGreaterThanOrEqualTo(1746);
-      int left = one.exclusions().values().stream().mapToInt(Integer::intValue).sum();
-      assertThat(one.passing() + left + one.failed()).isEqualTo(one.total());
-    }
+    Score one = requireNonNull(Scores.read(list("score", Mode.CLUSTER)).byShards().get(1));
+
+    assertThat(one.rows().keySet()).containsAll(Units.ALL);
+    assertThat(one.total()).isGreaterThanOrEqualTo(1746);
+  }
+
+  @ParameterizedTest
+  @EnumSource
+  void scoreAgreesWithTheListsOfTests(Mode mode) {
+    NamesByUnit reference = NamesByUnit.read(list("redis", mode));
+    NamesByUnit passing = NamesByUnit.read(list("passing", mode));
+
+    requireNonNull(Scores.read(list("score", mode)).byShards().get(1))
+        .rows()
+        .forEach((unit, row) -> {
+          assertThat(row.total()).as(unit).isEqualTo(reference.of(unit).size());
+          assertThat(row.passing()).as(unit).isLessThanOrEqualTo(passing.of(unit).size());
+        });
   }
 
   /** A stale exclusion would mislead readers. */
-  @Test
-  void passingTestsAreNotExcluded() {
+  @ParameterizedTest
+  @EnumSource
+  void passingTestsAreNotExcluded(Mode mode) {
     SkipList skips =
         SkipList.read(LISTS.resolve("skips.txt"))
-            .and(SkipList.read(LISTS.resolve(Mode.CLUSTER.skipsFile())));
-    NamesByUnit passing = NamesByUnit.read(LISTS.resolve("passing-7.0.15.json"));
+            .and(SkipList.read(LISTS.resolve(mode.skipsFile())));
+    NamesByUnit passing = NamesByUnit.read(list("passing", mode));
     for (SkipList.Line line : skips.lines()) {
       List<String> names = passing.of(line.unit()).stream().filter(line::covers).toList();
       assertThat(names).as(line.toString()).isEmpty();
