@@ -80,7 +80,7 @@ public interface NodeInfo {
 
   /**
    * Returns the counts of the replica that caches the most scripts; loaded scripts are present in
-   * every shard.
+   * every shard. Followers may be behind, so they count only if the node leads no shard.
    */
   ScriptCounts scripts();
 

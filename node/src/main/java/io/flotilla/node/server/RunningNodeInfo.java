@@ -304,10 +304,18 @@ final class RunningNodeInfo implements NodeInfo {
 
   @Override
   public ScriptCounts scripts() {
-    return counts.values().stream()
-        .map(Counts::scripts)
+    List<GroupId> led = counts.keySet().stream().filter(this::leads).toList();
+    return counts.entrySet().stream()
+        .filter(each -> led.isEmpty() || led.contains(each.getKey()))
+        .map(each -> each.getValue().scripts())
         .max(Comparator.comparingInt(ScriptCounts::scripts))
         .orElse(ScriptCounts.NONE);
+  }
+
+  private boolean leads(GroupId group) {
+    ClusterMember member = state.member();
+    ShardReplica replica = member == null ? null : member.shards().shard(group);
+    return replica != null && replica.isLeading();
   }
 
   @Override
