@@ -304,18 +304,12 @@ final class RunningNodeInfo implements NodeInfo {
 
   @Override
   public ScriptCounts scripts() {
-    List<GroupId> led = counts.keySet().stream().filter(this::leads).toList();
+    List<GroupId> led = counts.keySet().stream().filter(state::leads).toList();
     return counts.entrySet().stream()
         .filter(each -> led.isEmpty() || led.contains(each.getKey()))
         .map(each -> each.getValue().scripts())
         .max(Comparator.comparingInt(ScriptCounts::scripts))
         .orElse(ScriptCounts.NONE);
-  }
-
-  private boolean leads(GroupId group) {
-    ClusterMember member = state.member();
-    ShardReplica replica = member == null ? null : member.shards().shard(group);
-    return replica != null && replica.isLeading();
   }
 
   @Override
