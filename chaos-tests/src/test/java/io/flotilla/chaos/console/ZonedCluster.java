@@ -11,6 +11,7 @@ import java.io.UncheckedIOException;
 import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
+import java.net.http.HttpResponse;
 import java.net.http.HttpResponse.BodyHandlers;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -23,7 +24,6 @@ import java.util.Objects;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
-import tools.jackson.core.JacksonException;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 
@@ -125,12 +125,15 @@ final class ZonedCluster implements AutoCloseable {
           .atMost(TestTimeouts.WAIT.plusSeconds(3L * shards))
           .pollInterval(Duration.ofSeconds(1))
           .failFast(() -> processes.forEach(this::requireAlive))
-          .ignoreExceptionsMatching(e -> e instanceof IOException || e instanceof JacksonException)
-          .until(
-              () ->
-                  JsonMapper.shared().readTree(http.send(request, BodyHandlers.ofString()).body()),
-              state -> state.at("/status/health").asString("").equals("ok"));
+          .ignoreExceptionsInstanceOf(IOException.class)
+          .until(() -> http.send(request, BodyHandlers.ofString()), ZonedCluster::isHealthy);
     }
+  }
+
+  private static boolean isHealthy(HttpResponse<String> state) {
+    return state.statusCode() == 200
+        && "ok"
+            .equals(JsonMapper.shared().readTree(state.body()).at("/status/health").asString(""));
   }
 
   private void requireAlive(int node, Process process) {
