@@ -110,6 +110,43 @@ final class TlsTest {
     }
   }
 
+  /** One of the two nodes is a follower, which forwards over TLS. */
+  @Test
+  void plainAndSentinelPortsHaveTheClientPortsRules() throws Exception {
+    try (NodesInProcess nodes =
+        nodes(2)
+            .withPlainPorts()
+            .withLongDeadlines()
+            .with("tls.nodes", "required")
+            .with("tls.clients", "required")
+            .with("tls.auth-clients", "yes")) {
+      nodes.startAll();
+      awaitReply(nodes, "ACL SETUSER app on >secret ~app:* +@all", "OK");
+      for (String name : nodes.names()) {
+        await()
+            .ignoreException(UncheckedIOException.class)
+            .untilAsserted(() -> assertUserIsRestricted(nodes.port(name, "plain")));
+      }
+      try (RespClient sentinel = connect(nodes, "sentinel", application)) {
+        sentinel.expect("PING", "PONG");
+      }
+      for (String listener : List.of("plain", "sentinel")) {
+        assertRejected(nodes, new RespClient(nodes.port("n1", listener)));
+        assertRejected(nodes, connect(nodes, listener, nodeCa.client("node", nodeCa)));
+      }
+    }
+  }
+
+  private void assertUserIsRestricted(int plainPort) {
+    try (RespClient client = new RespClient(plainPort, application.getSocketFactory())) {
+      client.expect("AUTH app secret", "OK").expect("SELECT 3", "OK");
+      client.expect("MSET app:a 1 app:b 2", "OK").expect("GET app:b", "\"2\"");
+      assertThat(client.call("GET other")).startsWith("(error) NOPERM");
+      assertThat(client.call("EVAL redis.call(ARGV[1],ARGV[2]) 0 INCR other"))
+          .contains("ACL failure in script");
+    }
+  }
+
   private static void assertRejected(NodesInProcess nodes, RespClient client) {
     NodeTls tls = nodes.node("n1").tls();
     long before = tls.rejected();
