@@ -46,8 +46,17 @@ final class ConsoleFigures implements Callable<Integer> {
       ConsoleTool.pause(Duration.ofSeconds(seconds));
       measureCpu(cluster, browser);
       measureKills(cluster, browser);
+      saveScreenshots(browser);
     }
     return 0;
+  }
+
+  /** Legibility with many shards cannot be measured, so these images are for review. */
+  private static void saveScreenshots(Browser browser) throws IOException {
+    browser.screenshot(Path.of("target/console-desktop.png"), 1280);
+    browser.prefer("dark");
+    browser.screenshot(Path.of("target/console-phone.png"), 390);
+    System.out.println("Wrote target/console-desktop.png and target/console-phone.png");
   }
 
   /** The first load is also the node's first console request since it started. */

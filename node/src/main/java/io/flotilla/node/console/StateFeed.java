@@ -1,5 +1,6 @@
 package io.flotilla.node.console;
 
+import io.flotilla.proto.console.ConsoleState;
 import io.flotilla.proto.json.JsonMapping;
 import java.time.Duration;
 import java.util.concurrent.ArrayBlockingQueue;
@@ -13,11 +14,14 @@ import org.jspecify.annotations.Nullable;
  * Serves the cluster's state to pages that wait for its next version (long polling).
  *
  * <p>Collecting a state calls every node, so all pages share one. It is collected only while a page
- * waits: after {@link #MAX_INTERVAL}, or sooner if this node has noticed a change. Thread-safe.
+ * waits: after the refresh interval, or sooner if this node has noticed a change. Thread-safe.
  */
 public final class StateFeed {
   /** The refresh interval of counters, and of problems that only other nodes notice. */
-  static final Duration MAX_INTERVAL = Duration.ofSeconds(2);
+  static final Duration REFRESH_INTERVAL = Duration.ofSeconds(2);
+
+  /** The cost of a state grows with the shards, so a large cluster is refreshed less often. */
+  private static final Duration REFRESH_INTERVAL_PER_SHARD = Duration.ofMillis(200);
 
   /** Limits the cost of continuous changes, such as a slot move. */
   static final Duration MIN_INTERVAL = Duration.ofMillis(500);
@@ -51,7 +55,7 @@ public final class StateFeed {
   }
 
   @SuppressWarnings("ArrayRecordComponent") // Never modified or compared.
-  private record Collected(long version, long nanos, byte[] json) {}
+  private record Collected(long version, long nanos, long refreshNanos, byte[] json) {}
 
   private final ConsoleSource source;
   private final Timing timing;
@@ -79,7 +83,7 @@ public final class StateFeed {
   /** Returns the JSON of a current state with another version than {@code seenVersion}. */
   byte[] next(long seenVersion) throws InterruptedException {
     Collected last = latest;
-    if (last != null && last.version != seenVersion && ageNanos(last) < MAX_INTERVAL.toNanos()) {
+    if (last != null && last.version != seenVersion && ageNanos(last) < last.refreshNanos) {
       return last.json;
     }
     collecting.lockInterruptibly();
@@ -97,13 +101,18 @@ public final class StateFeed {
 
   private Collected collectAfter(@Nullable Collected last) throws InterruptedException {
     if (last != null) {
-      timing.awaitChange(changes, MAX_INTERVAL.toNanos() - ageNanos(last));
+      timing.awaitChange(changes, last.refreshNanos - ageNanos(last));
       timing.sleep(MIN_INTERVAL.toNanos() - ageNanos(last));
     }
     changes.clear();
     long version = last == null ? 1 : last.version + 1;
-    byte[] json = JsonMapping.toBytes(source.state().toBuilder().setVersion(version).build());
-    return new Collected(version, timing.nanoTime(), json);
+    ConsoleState state = source.state().toBuilder().setVersion(version).build();
+    long refreshNanos =
+        Math.clamp(
+            state.getStatus().getShardsCount() * REFRESH_INTERVAL_PER_SHARD.toNanos(),
+            REFRESH_INTERVAL.toNanos(),
+            HistoryBuffer.SAMPLE_INTERVAL.toNanos());
+    return new Collected(version, timing.nanoTime(), refreshNanos, JsonMapping.toBytes(state));
   }
 
   private long ageNanos(Collected state) {

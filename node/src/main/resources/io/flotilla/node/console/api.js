@@ -31,8 +31,8 @@
  * @typedef {{now_millis: number, nodes: NodeHistory[]}} ClusterHistory
  */
 
-/** A node replies within two seconds plus its timeout for the other nodes, which is 1.5 s. */
-const TIMEOUT_MILLIS = 6000;
+/** A node replies within five seconds plus its timeout for the other nodes, which is 1.5 s. */
+const TIMEOUT_MILLIS = 9000;
 
 const TOKEN_KEY = "flotilla-token";
 

@@ -45,7 +45,15 @@ final class StateFeedTest {
     assertThat(next(0)).startsWith("{\"version\":1,").contains("\"health\":\"ok\"");
     assertThat(nanos).hasValue(0);
     assertThat(next(1)).startsWith("{\"version\":2,");
-    assertThat(nanos).hasValue(StateFeed.MAX_INTERVAL.toNanos());
+    assertThat(nanos).hasValue(StateFeed.REFRESH_INTERVAL.toNanos());
+  }
+
+  @Test
+  void largeClusterIsCollectedOncePerSample() throws InterruptedException {
+    source.shards = 64;
+    next(0);
+    next(1);
+    assertThat(nanos).hasValue(HistoryBuffer.SAMPLE_INTERVAL.toNanos());
   }
 
   @Test
@@ -56,7 +64,7 @@ final class StateFeedTest {
     next(1);
     assertThat(nanos).hasValue(StateFeed.MIN_INTERVAL.toNanos());
     next(2);
-    assertThat(nanos).hasValue(StateFeed.MIN_INTERVAL.plus(StateFeed.MAX_INTERVAL).toNanos());
+    assertThat(nanos).hasValue(StateFeed.MIN_INTERVAL.plus(StateFeed.REFRESH_INTERVAL).toNanos());
   }
 
   @Test
@@ -70,7 +78,7 @@ final class StateFeedTest {
   @Test
   void newPageGetsTheLastStateOnlyWhileItIsFresh() throws InterruptedException {
     assertThat(next(0)).isEqualTo(next(0)).isEqualTo(next(57));
-    nanos.addAndGet(StateFeed.MAX_INTERVAL.toNanos());
+    nanos.addAndGet(StateFeed.REFRESH_INTERVAL.toNanos());
     assertThat(next(0)).startsWith("{\"version\":2,");
   }
 
