@@ -11,6 +11,7 @@ import org.jspecify.annotations.Nullable;
  * @param item a {@link BatchItem.Single} or a {@link BatchItem.Transaction}
  * @param usesKeys whether it counts as an access to its keys
  * @param cached whether its client caches what it reads
+ * @param monitored whether its origin has MONITOR clients
  * @param scanSlots the slots to which a SCAN is restricted; null for all other commands
  */
 public record Call(
@@ -18,6 +19,7 @@ public record Call(
     Scope scope,
     boolean usesKeys,
     boolean cached,
+    boolean monitored,
     ClusterView.@Nullable SlotRange scanSlots) {
   /** Upper bound on the encoding overhead of an argument. */
   private static final int ARGUMENT_BYTES = 8;
@@ -25,7 +27,12 @@ public record Call(
   /** This call with other arguments. */
   Call withArguments(byte[][] argv) {
     return new Call(
-        new BatchItem.Single(argv, false, item.caller()), scope, usesKeys, cached, scanSlots);
+        new BatchItem.Single(argv, false, item.caller()),
+        scope,
+        usesKeys,
+        cached,
+        monitored,
+        scanSlots);
   }
 
   /** Its approximate encoded size. */

@@ -52,7 +52,8 @@ public interface ForwardedRequest {
   void orderPushesAfterReply();
 
   /** Called with the state machine's reply, which may be an error. */
-  void onReply(Reply reply, long executionNanos, List<Denial> denials);
+  void onReply(
+      Reply reply, long executionNanos, List<Denial> denials, ScriptCallReport scriptCalls);
 
   /** Called if there is no reply. Only {@link Failure.Unknown} means that it may have run. */
   void failed(Failure failure);

@@ -175,7 +175,7 @@ public final class ForwardingStrand {
     Reply known = first.replyWithoutRunning();
     GroupId group = first.request.route();
     if (known != null) {
-      queue.remove().request.onReply(known, 0, List.of());
+      queue.remove().request.onReply(known, 0, List.of(), ScriptCallReport.EMPTY);
       continueAfter(0);
     } else if (group == null) {
       continueAfter(retryOrFail(1, new Failure.NotOwned(-1)));
@@ -283,7 +283,9 @@ public final class ForwardingStrand {
     } else if (outcome.reply() == Reply.NoReply.LOST) {
       fail(1, REPLY_LOST);
     } else {
-      queue.remove().request.onReply(outcome.reply(), outcome.executionNanos(), outcome.denials());
+      ForwardedRequest request = queue.remove().request;
+      request.onReply(
+          outcome.reply(), outcome.executionNanos(), outcome.denials(), outcome.scriptCalls());
     }
   }
 

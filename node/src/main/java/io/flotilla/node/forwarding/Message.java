@@ -59,10 +59,11 @@ sealed interface Message {
       GroupId group, long attempt, long index, List<Outcome> outcomes, End end, String reason)
       implements ToOrigin {}
 
-  /** A command's reply, with its execution time and the calls that ACLs denied to its scripts. */
-  record Outcome(Reply reply, long executionNanos, List<Denial> denials) {
+  /** A command's reply, with its execution time and its scripts' ACL denials and calls. */
+  record Outcome(
+      Reply reply, long executionNanos, List<Denial> denials, ScriptCallReport scriptCalls) {
     static Outcome of(Reply reply) {
-      return new Outcome(reply, 0, List.of());
+      return new Outcome(reply, 0, List.of(), ScriptCallReport.EMPTY);
     }
   }
 

@@ -2,6 +2,9 @@ package io.flotilla.node.forwarding;
 
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.forwarding.Message.Outcome;
+import io.flotilla.node.forwarding.ScriptCallReport.CommandCount;
+import io.flotilla.node.forwarding.ScriptCallReport.ErrorCount;
+import io.flotilla.node.forwarding.ScriptCallReport.Line;
 import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.node.shard.hooks.ClientTrackingListener.KeyUse;
 import io.flotilla.node.shard.hooks.ClientTrackingListener.Use;
@@ -31,9 +34,11 @@ import java.util.function.Supplier;
  *   1 execute   group:16 attempt client flags:u8 max_reply [sender first floor released] count call*
  *               flags: 1 logged, 2 resent, 4 blocking
  *     call      flags:u8 database:u8 [first_slot last_slot] item (see EntryCodec)
- *               flags: 1 database 0 is split, 2 uses keys, 4 cached, 8 restricted SCAN
- *   2 result    group:16 attempt index end:u8 reason:block count (reply nanos count denial*)*
+ *               flags: 1 database 0 is split, 2 uses keys, 4 cached, 8 restricted SCAN, 16 monitored
+ *   2 result    group:16 attempt index end:u8 reason:block count (reply nanos count denial* scripts)*
  *     denial    user:block reason:u8 object:block argument:signed
+ *     scripts   count (command:block calls failed rejected)*, and unless that count is 0:
+ *               count (code:block errors)* count (database:u8 count argument:block*)* lines_lost:u8
  *   3 blocked   group:16 attempt              4 withdraw  group:16 attempt
  *   5 open      group:16 incarnation:u64      6 opened    group:16 sender
  *   7 count     group:16 index:signed         8 counted   group:16 index:signed persisted applied
@@ -65,6 +70,7 @@ final class MessageCodec {
   private static final int USES_KEYS = 2;
   private static final int CACHED = 4;
   private static final int SCAN_SLOTS = 8;
+  private static final int MONITORED = 16;
 
   /** Upper bound on the fixed fields of a message, or of one of its elements. */
   private static final int FIXED_BYTES = 32;
@@ -92,11 +98,23 @@ final class MessageCodec {
         for (Denial denial : outcome.denials()) {
           bytes += FIXED_BYTES + denial.user().length() + denial.object().length();
         }
+        bytes += scriptCallBytes(outcome.scriptCalls());
       }
     } else if (message instanceof Message.KeysAccessed keys) {
       for (KeyUse each : keys.uses()) {
         bytes += FIXED_BYTES + each.key().length;
       }
+    }
+    return bytes;
+  }
+
+  private static long scriptCallBytes(ScriptCallReport report) {
+    if (report.isEmpty()) {
+      return 0;
+    }
+    long bytes = (long) FIXED_BYTES * (report.commands().size() + report.caughtErrors().size());
+    for (Line line : report.lines()) {
+      bytes += line.bytes();
     }
     return bytes;
   }
@@ -154,6 +172,7 @@ final class MessageCodec {
           (call.scope().mode() == Scope.Mode.PLAIN_SPLIT ? SPLIT : 0)
               | (call.usesKeys() ? USES_KEYS : 0)
               | (call.cached() ? CACHED : 0)
+              | (call.monitored() ? MONITORED : 0)
               | (slots == null ? 0 : SCAN_SLOTS));
       sink.u8(call.scope().database());
       if (slots != null) {
@@ -174,7 +193,30 @@ final class MessageCodec {
         sink.block(Ascii.bytes(denial.user())).u8(REASONS.indexOf(denial.reason()));
         sink.block(Ascii.bytes(denial.object())).signed(denial.argIndex());
       }
+      encodeScriptCalls(outcome.scriptCalls(), sink, blocks);
     }
+  }
+
+  private static void encodeScriptCalls(
+      ScriptCallReport report, ByteSink sink, Consumer<byte[]> blocks) {
+    sink.varint(report.commands().size());
+    if (report.isEmpty()) {
+      return;
+    }
+    for (CommandCount each : report.commands()) {
+      sink.block(Ascii.bytes(each.fullName()));
+      sink.varint(each.calls()).varint(each.failed()).varint(each.rejected());
+    }
+    sink.varint(report.caughtErrors().size());
+    for (ErrorCount each : report.caughtErrors()) {
+      sink.block(Ascii.bytes(each.code())).varint(each.count());
+    }
+    sink.varint(report.lines().size());
+    for (Line line : report.lines()) {
+      sink.u8(line.database()).varint(line.arguments().size());
+      line.arguments().forEach(blocks);
+    }
+    sink.u8(report.linesLost() ? 1 : 0);
   }
 
   /**
@@ -251,6 +293,7 @@ final class MessageCodec {
         new Scope(database, (flags & SPLIT) != 0 ? Scope.Mode.PLAIN_SPLIT : Scope.Mode.PLAIN),
         (flags & USES_KEYS) != 0,
         (flags & CACHED) != 0,
+        (flags & MONITORED) != 0,
         slots);
   }
 
@@ -267,8 +310,35 @@ final class MessageCodec {
                 new Outcome(
                     ReplyCodec.decode(source),
                     source.varint(),
-                    list(source, () -> denial(source))));
+                    list(source, () -> denial(source)),
+                    decodeScriptCalls(source)));
     return new Message.Result(group, attempt, index, outcomes, end, reason);
+  }
+
+  private static ScriptCallReport decodeScriptCalls(ByteSource source) {
+    List<CommandCount> commands = list(source, () -> commandCount(source));
+    if (commands.isEmpty()) {
+      return ScriptCallReport.EMPTY;
+    }
+    return new ScriptCallReport(
+        commands,
+        list(source, () -> new ErrorCount(Ascii.text(source.block()), source.varint())),
+        list(source, () -> line(source)),
+        source.u8() != 0);
+  }
+
+  private static CommandCount commandCount(ByteSource source) {
+    return new CommandCount(
+        Ascii.text(source.block()), source.varint(), source.varint(), source.varint());
+  }
+
+  private static Line line(ByteSource source) {
+    int database = below(Databases.COUNT, source.u8());
+    List<byte[]> arguments = list(source, source::block);
+    if (arguments.isEmpty()) {
+      throw new CorruptException("a script's call has no command name");
+    }
+    return new Line(database, arguments);
   }
 
   private static Denial denial(ByteSource source) {

@@ -11,6 +11,7 @@ import io.flotilla.node.shard.ShardReplica;
 import io.flotilla.node.shard.Strand;
 import io.flotilla.node.shard.hooks.ConnectionListener;
 import io.flotilla.node.shard.hooks.ReplyCapacity;
+import io.flotilla.node.shard.hooks.ScriptCallListener;
 import io.flotilla.statemachine.acl.Denial;
 import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.command.CommandFlag;
@@ -50,6 +51,7 @@ final class ReceivedRun implements ConnectionListener {
   private final Message.Execute execute;
   private final Strand strand;
   private final List<Part> parts;
+  private final ScriptCallRecorder.LineBudget lineBudget = new ScriptCallRecorder.LineBudget();
 
   /** The errors of the commands that follow the parts. */
   private List<Outcome> rejections = List.of();
@@ -265,6 +267,7 @@ final class ReceivedRun implements ConnectionListener {
   private final class Part extends Request {
     private final Call call;
     private List<Denial> denials = List.of();
+    private @Nullable ScriptCallRecorder scriptCalls;
     private @Nullable Reply reply;
     private @Nullable Failure failure;
 
@@ -292,7 +295,8 @@ final class ReceivedRun implements ConnectionListener {
                   "ERR the command ran, but its reply of "
                       + size
                       + " bytes is larger than an eighth of the heap and cannot be forwarded");
-      return new Outcome(sent, executionTimeNanos(), denials);
+      ScriptCallReport report = scriptCalls == null ? ScriptCallReport.EMPTY : scriptCalls.report();
+      return new Outcome(sent, executionTimeNanos(), denials, report);
     }
 
     @Override
@@ -366,6 +370,14 @@ final class ReceivedRun implements ConnectionListener {
     @Override
     protected void denied(List<Denial> inScripts) {
       denials = inScripts;
+    }
+
+    @Override
+    protected ScriptCallListener scriptCallListener() {
+      if (scriptCalls == null) {
+        scriptCalls = new ScriptCallRecorder(call.monitored() ? lineBudget : null);
+      }
+      return scriptCalls;
     }
   }
 }

@@ -48,7 +48,6 @@ import io.flotilla.node.routing.Router;
 import io.flotilla.node.rpc.SettingsHandler;
 import io.flotilla.node.scripts.ScriptCommands;
 import io.flotilla.node.session.CommandFeature;
-import io.flotilla.node.session.ScriptCallReporter;
 import io.flotilla.node.session.SessionContext;
 import io.flotilla.node.session.SessionSettings;
 import io.flotilla.node.session.WriteAdmission;
@@ -252,7 +251,7 @@ final class ClientServer {
     TrackingRelay relay = new TrackingRelay(loops().home(), tracked);
     shards.setListeners(new ShardMessages(broker, messages, plainRelay), relay);
     shards.onSlotsChanged(sessionContext.router()::refresh);
-    shards.setScriptCallListener(new ScriptCallReporter(sessionContext));
+    shards.setScriptCallListener(sessionContext.scriptCalls());
     sessionContext.limitRepliesBy(shards::readBytes);
     return new Receiver(
         loops().home(), shards::shard, table, new ForwardedAdmission(admission, blocking), relay);

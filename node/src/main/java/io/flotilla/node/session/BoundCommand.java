@@ -188,6 +188,13 @@ public final class BoundCommand {
     }
   }
 
+  /** Records the calls of a forwarded request's scripts. */
+  void recordNestedCalls(long calls, long failedCalls, long rejectedCalls) {
+    nestedCalls.add(calls);
+    failed.add(failedCalls);
+    rejected.add(rejectedCalls);
+  }
+
   void recordRejection() {
     rejected.increment();
   }

@@ -90,6 +90,7 @@ public final class CommandRegistry {
 
   private final CommandTable table;
   private final IdentityHashMap<Command, BoundCommand> entries = new IdentityHashMap<>();
+  private final Map<String, BoundCommand> byFullName = new HashMap<>();
   private final Authenticator authenticator;
   private final RequestGate[] permissionGates;
   private final RequestGate[] modeGates;
@@ -104,7 +105,9 @@ public final class CommandRegistry {
     bindings.runners.forEach(all::run);
     for (Command command : table.all()) {
       CommandRunner bound = all.runners.remove(command.fullName());
-      entries.put(command, new BoundCommand(command, bound == null ? runner(command) : bound));
+      BoundCommand entry = new BoundCommand(command, bound == null ? runner(command) : bound);
+      entries.put(command, entry);
+      byFullName.put(command.fullName(), entry);
     }
     if (!all.runners.isEmpty()) {
       throw new IllegalStateException(
@@ -208,6 +211,11 @@ public final class CommandRegistry {
       throw new IllegalArgumentException("unknown command: " + Ascii.text(argv[0]));
     }
     return command;
+  }
+
+  /** The entry with this name, such as {@code xgroup|create}; null if there is none. */
+  @Nullable BoundCommand find(String fullName) {
+    return byFullName.get(fullName);
   }
 
   BoundCommand entry(Command command) {

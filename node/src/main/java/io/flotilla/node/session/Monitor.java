@@ -36,12 +36,8 @@ final class Monitor {
     }
   }
 
-  /** Formats a command whose database is not known, and shows it as 0. */
-  static Reply line(long nowMillis, String source, byte[][] argv) {
-    return line(nowMillis, 0, source, argv);
-  }
-
-  private static Reply line(long nowMillis, int database, String source, byte[][] argv) {
+  /** Formats a command. */
+  static Reply line(long nowMillis, int database, String source, byte[][] argv) {
     StringBuilder line = new StringBuilder();
     line.append(String.format(Locale.ROOT, "%d.%06d", nowMillis / 1000, nowMillis % 1000 * 1000));
     line.append(" [").append(database).append(' ').append(source).append(']');

@@ -4,6 +4,7 @@ import io.flotilla.node.consensus.Failure;
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.forwarding.Call;
 import io.flotilla.node.forwarding.ForwardedRequest;
+import io.flotilla.node.forwarding.ScriptCallReport;
 import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.node.routing.Route;
 import io.flotilla.node.shard.hooks.ReplyCapacity;
@@ -40,6 +41,7 @@ final class PlainRequest implements ForwardedRequest {
         PlainRouting.scope(view(), request.clientRequest().database()),
         request.usesKeys(),
         request.isCached(),
+        !request.session.context().clients().monitors().isEmpty(),
         request.scanSlots);
   }
 
@@ -94,9 +96,12 @@ final class PlainRequest implements ForwardedRequest {
   }
 
   @Override
-  public void onReply(Reply reply, long executionNanos, List<Denial> denials) {
+  public void onReply(
+      Reply reply, long executionNanos, List<Denial> denials, ScriptCallReport scriptCalls) {
     request.clientRequest().addExecutionTime(executionNanos);
-    if (reply instanceof Reply.Error error
+    if (!scriptCalls.isEmpty()) {
+      request.session.context().scriptCalls().report(scriptCalls);
+    } else if (reply instanceof Reply.Error error
         && error.code().equals("OOM")
         && request.clientRequest().entry().denyOom()) {
       request.clientRequest().rejectedByLeader();

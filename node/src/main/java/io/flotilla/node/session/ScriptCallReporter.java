@@ -1,5 +1,6 @@
 package io.flotilla.node.session;
 
+import io.flotilla.node.forwarding.ScriptCallReport;
 import io.flotilla.node.shard.hooks.ScriptCallListener;
 import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.reply.Reply;
@@ -22,17 +23,22 @@ public final class ScriptCallReporter implements ScriptCallListener {
   private final SessionContext context;
   private final AtomicLong waitingBytes = new AtomicLong();
 
-  public ScriptCallReporter(SessionContext context) {
+  ScriptCallReporter(SessionContext context) {
     this.context = context;
   }
 
   @Override
-  public void called(Command command, byte[][] argv, boolean failed) {
+  public void called(Command command, int database, byte[][] argv, boolean failed) {
     BoundCommand entry = context.registry().entry(command);
     entry.recordNestedCall(failed);
     if (entry.monitored() && !context.clients().monitors().isEmpty()) {
-      show(argv);
+      show(database, argv);
     }
+  }
+
+  @Override
+  public void rejected(Command command) {
+    context.registry().entry(command).recordRejection();
   }
 
   @Override
@@ -40,14 +46,43 @@ public final class ScriptCallReporter implements ScriptCallListener {
     context.counters().error(error);
   }
 
-  private void show(byte[][] argv) {
+  /** Reports the calls of a forwarded request, except commands that this release does not know. */
+  void report(ScriptCallReport report) {
+    CommandRegistry registry = context.registry();
+    for (ScriptCallReport.CommandCount each : report.commands()) {
+      BoundCommand entry = registry.find(each.fullName());
+      if (entry != null) {
+        entry.recordNestedCalls(each.calls(), each.failed(), each.rejected());
+      }
+    }
+    report.caughtErrors().forEach(each -> context.counters().addErrors(each.code(), each.count()));
+    for (ScriptCallReport.Line line : report.lines()) {
+      byte[][] argv = line.arguments().toArray(byte[][]::new);
+      Command command = registry.table().find(argv);
+      if (command != null && registry.entry(command).monitored()) {
+        show(line.database(), argv);
+      }
+    }
+    if (report.linesLost()) {
+      context.clients().monitors().forEach(this::disconnect);
+    }
+  }
+
+  private void disconnect(Session monitor) {
+    context.clients().stopMonitor(monitor);
+    context.counters().outputLimitDisconnections.increment();
+    monitor.kill();
+  }
+
+  private void show(int database, byte[][] argv) {
     long bytes = LINE_BYTES + Monitor.quotedBytes(argv);
-    Reply line = bytes > MAX_WAITING_BYTES ? null : Monitor.line(context.wallMillis(), "lua", argv);
+    Reply line =
+        bytes > MAX_WAITING_BYTES
+            ? null
+            : Monitor.line(context.wallMillis(), database, "lua", argv);
     for (Session monitor : context.clients().monitors()) {
       if (line == null || waitingBytes.get() + bytes > MAX_WAITING_BYTES) {
-        context.clients().stopMonitor(monitor);
-        context.counters().outputLimitDisconnections.increment();
-        monitor.kill();
+        disconnect(monitor);
       } else {
         waitingBytes.addAndGet(bytes);
         monitor

@@ -51,6 +51,7 @@ public final class SessionContext implements RespServer.Sessions {
   private final LongSupplier nanoTime;
   private final LongSupplier wallMillis;
   private final ClientRegistry clients = new ClientRegistry();
+  private final ScriptCallReporter scriptCalls = new ScriptCallReporter(this);
   private final ClientMemory clientMemory = new ClientMemory(this);
   private final SessionCounters counters = new SessionCounters();
   private final SlowLog slowLog = new SlowLog();
@@ -149,6 +150,11 @@ public final class SessionContext implements RespServer.Sessions {
   /** The connected clients. */
   public ClientRegistry clients() {
     return clients;
+  }
+
+  /** The reporter for the commands that the scripts of this node's clients call. */
+  public ScriptCallReporter scriptCalls() {
+    return scriptCalls;
   }
 
   /** The session counters. */

@@ -108,6 +108,7 @@ final class ReadPass {
   }
 
   private @Nullable Reply run(Request request, long nowMillis, ReplyCapacity capacity) {
+    shard.onReadStarted(request);
     machine.trackAccess(request.usesKeys());
     Reply reply =
         machine.read(

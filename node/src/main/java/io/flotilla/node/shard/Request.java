@@ -3,6 +3,7 @@ package io.flotilla.node.shard;
 import io.flotilla.node.consensus.Failure;
 import io.flotilla.node.shard.hooks.ClientTrackingListener;
 import io.flotilla.node.shard.hooks.ReplyCapacity;
+import io.flotilla.node.shard.hooks.ScriptCallListener;
 import io.flotilla.statemachine.acl.Denial;
 import io.flotilla.statemachine.acl.Permissions;
 import io.flotilla.statemachine.apply.CostEstimate;
@@ -359,6 +360,14 @@ public abstract class Request {
    * the reply is delivered.
    */
   protected void denied(List<Denial> denials) {}
+
+  /**
+   * The listener for the calls of its scripts; null if they are reported to this node. Called on
+   * the shard loop.
+   */
+  protected @Nullable ScriptCallListener scriptCallListener() {
+    return null;
+  }
 
   /** Whether it is written to the log. A read that piggybacks on a batch is not. */
   final boolean isLogged() {

@@ -89,6 +89,12 @@ final class ShardEventPublisher implements StateMachineObserver {
   private boolean reading;
   private byte @Nullable [] lastMissed;
 
+  /** The running item's position in its batch. */
+  private int runningPosition;
+
+  /** The running request. That of an item is looked up only once its script makes a call. */
+  private @Nullable Request running;
+
   /** The error from a script's last call, kept until it is known whether it ends the script. */
   private Reply.@Nullable Error callError;
 
@@ -149,9 +155,15 @@ final class ShardEventPublisher implements StateMachineObserver {
     }
   }
 
+  /** Called before a read outside the log runs. */
+  void onReadStarted(Request read) {
+    running = read;
+  }
+
   /** Called when a read outside the log has finished. Without a reply it will run again. */
   void onReadFinished(Request read, @Nullable Reply reply) {
     reportCaughtError(reply);
+    running = null;
     if (!hasEvents()) {
       return;
     }
@@ -268,16 +280,38 @@ final class ShardEventPublisher implements StateMachineObserver {
   }
 
   @Override
-  public void scriptCalled(Command command, byte[][] argv, Reply reply) {
+  public void scriptCalled(Command command, int database, byte[][] argv, Reply reply) {
     eventsLost |= eventBytes > MAX_SCRIPT_EVENT_BYTES;
     if (useBytes > MAX_SCRIPT_EVENT_BYTES) {
       invalidateAllInstead();
     }
-    if (own && scriptCallListener != null) {
+    ScriptCallListener listener = currentScriptCallListener();
+    if (listener != null) {
       reportCaughtError(Reply.OK);
       callError = reply instanceof Reply.Error error ? error : null;
-      scriptCallListener.called(command, argv, callError != null);
+      listener.called(command, database, argv, callError != null);
     }
+  }
+
+  @Override
+  public void scriptCallRejected(Command command, Reply.Error error) {
+    ScriptCallListener listener = currentScriptCallListener();
+    if (listener != null) {
+      reportCaughtError(Reply.OK);
+      callError = error;
+      listener.rejected(command);
+    }
+  }
+
+  private @Nullable ScriptCallListener currentScriptCallListener() {
+    if (!own) {
+      return null;
+    }
+    if (running == null) {
+      running = requestAt.apply(runningPosition);
+    }
+    ScriptCallListener ofRequest = running == null ? null : running.scriptCallListener();
+    return ofRequest == null ? scriptCallListener : ofRequest;
   }
 
   /** Keeps one read, so that the originating client's cache is registered with this shard. */
@@ -294,8 +328,9 @@ final class ShardEventPublisher implements StateMachineObserver {
     if (callError == null) {
       return;
     }
-    if (scriptCallListener != null && outcome != null && !(outcome instanceof Reply.Error)) {
-      scriptCallListener.caught(callError);
+    ScriptCallListener listener = currentScriptCallListener();
+    if (listener != null && outcome != null && !(outcome instanceof Reply.Error)) {
+      listener.caught(callError);
     }
     callError = null;
   }
@@ -332,8 +367,14 @@ final class ShardEventPublisher implements StateMachineObserver {
   }
 
   @Override
+  public void itemStarted(int position) {
+    runningPosition = position;
+  }
+
+  @Override
   public void itemEnded(int position, Reply reply) {
     reportCaughtError(reply);
+    running = null;
     if (hasEvents()) {
       publish(requestAt.apply(position), !(reply instanceof Reply.Waits));
     }

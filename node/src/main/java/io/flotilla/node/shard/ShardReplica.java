@@ -763,6 +763,11 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
     return clock.nowMillis();
   }
 
+  /** Called on the loop before a read runs. */
+  void onReadStarted(Request read) {
+    events.onReadStarted(read);
+  }
+
   /**
    * Called on the loop after a read has run. A read that outlived the leadership must not stay in a
    * client's cache.

@@ -117,6 +117,14 @@ final class NodeViewsTest {
   }
 
   @Test
+  void scriptCallThatMayNotRunCountsAsRejected() {
+    client.expect("EVAL_RO redis.pcall('set','a',1)redis.pcall('set')return(1) 1 a", "1");
+    assertThat(client.call("INFO all"))
+        .contains("errorstat_ERR:count=2\r")
+        .containsPattern("cmdstat_set:calls=0,.*rejected_calls=2,failed_calls=0");
+  }
+
+  @Test
   void clientMustMatchAllFilters() {
     other
         .expect("CLIENT SETNAME worker", "OK")

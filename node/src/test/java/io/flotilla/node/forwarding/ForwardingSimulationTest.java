@@ -304,7 +304,7 @@ final class ForwardingSimulationTest {
       public Call call() {
         byte[][] argv = Arrays.stream(line.split(" ", -1)).map(Ascii::bytes).toArray(byte[][]::new);
         return new Call(
-            new BatchItem.Single(argv), new Scope(0, Scope.Mode.PLAIN), true, false, null);
+            new BatchItem.Single(argv), new Scope(0, Scope.Mode.PLAIN), true, false, false, null);
       }
 
       @Override
@@ -336,7 +336,8 @@ final class ForwardingSimulationTest {
       public void orderPushesAfterReply() {}
 
       @Override
-      public void onReply(Reply value, long executionNanos, List<Denial> denials) {
+      public void onReply(
+          Reply value, long executionNanos, List<Denial> denials, ScriptCallReport scriptCalls) {
         complete();
         if (value instanceof Reply.Error error) { // The simulated budgets are tiny.
           failure = new Failure.TooLarge(error.text());

@@ -64,7 +64,7 @@ final class FrameLinkTest {
             GROUP, 5, 7, List.of(Message.Outcome.of(Reply.ONE)), Message.End.SKIPPED, "x");
 
     assertThat(hex(execute)).isEqualTo("01" + GROUP_HEX + "0506037f04ac02aa020901" + "0203020161");
-    assertThat(hex(result)).isEqualTo("02" + GROUP_HEX + "0507010178" + "0103020000");
+    assertThat(hex(result)).isEqualTo("02" + GROUP_HEX + "0507010178" + "010302000000");
   }
 
   @Test
@@ -141,7 +141,8 @@ final class FrameLinkTest {
     Scope split = new Scope(0, Scope.Mode.PLAIN_SPLIT);
     List<Call> calls =
         List.of(
-            call("GET"), new Call(exec, split, false, true, new ClusterView.SlotRange(1, 16383)));
+            call("GET"),
+            new Call(exec, split, false, true, true, new ClusterView.SlotRange(1, 16383)));
     List<Reply> two = List.of(Reply.bulk("a"), Reply.integer(-5));
     Reply nested =
         Reply.array(
@@ -161,6 +162,12 @@ final class FrameLinkTest {
             new Reply.BigNumber("123"),
             new Reply.Verbatim("txt", Ascii.bytes("v")));
     Denial denial = new Denial("ada", Denial.Reason.CHANNEL, "news", 1);
+    ScriptCallReport scriptCalls =
+        new ScriptCallReport(
+            List.of(new ScriptCallReport.CommandCount("xgroup|create", 300, 2, 1)),
+            List.of(new ScriptCallReport.ErrorCount("OOM", 3)),
+            List.of(new ScriptCallReport.Line(15, List.of(Ascii.bytes("get"), new byte[0]))),
+            true);
     var use = new ClientTrackingListener.KeyUse(ClientTrackingListener.Use.EXPIRED, new byte[1]);
     return List.of(
         new Message.Execute(GROUP, 1, 2, null, false, 3, calls),
@@ -170,7 +177,7 @@ final class FrameLinkTest {
             GROUP,
             1,
             2,
-            List.of(new Message.Outcome(nested, 99, List.of(denial))),
+            List.of(new Message.Outcome(nested, 99, List.of(denial), scriptCalls)),
             Message.End.UNKNOWN,
             "why"),
         result(Reply.NoReply.LOST),
@@ -189,7 +196,7 @@ final class FrameLinkTest {
 
   private static Call call(String name) {
     BatchItem item = new BatchItem.Single(new byte[][] {Ascii.bytes(name)});
-    return new Call(item, new Scope(3, Scope.Mode.PLAIN), true, false, null);
+    return new Call(item, new Scope(3, Scope.Mode.PLAIN), true, false, false, null);
   }
 
   private static Message result(Reply reply) {

@@ -87,6 +87,31 @@ final class PlainPortTest {
   }
 
   @Test
+  void scriptCallsAreReportedOnlyAtTheirOrigin() throws InterruptedException {
+    start(1);
+    RespClient client = connect(follower()).expect("SELECT 2", "OK");
+    RespClient monitor = connect(follower()).expect("MONITOR", "OK");
+
+    client.expect("EVAL redis.call('set','a',1)redis.pcall('lpop','a') 0", "nil");
+    client.expect("EVAL_RO redis.pcall('set','a',2)return(redis.call('get','a')) 0", "\"1\"");
+
+    for (String line :
+        List.of("EVAL", "[2 lua] \"set\"", "[2 lua] \"lpop\"", "EVAL_RO", "[2 lua] \"get\"")) {
+      assertThat(monitor.reply()).contains(line);
+    }
+    assertThat(client.call("INFO all"))
+        .contains("errorstat_WRONGTYPE:count=1\r", "errorstat_ERR:count=1\r")
+        .containsPattern("cmdstat_set:calls=1,.*rejected_calls=1,failed_calls=0")
+        .containsPattern("cmdstat_lpop:calls=1,.*rejected_calls=0,failed_calls=1");
+    assertThat(connect(leader()).call("INFO all")).doesNotContain("cmdstat_lpop", "WRONGTYPE");
+
+    // A call that is too large to show closes the monitor, and is still counted.
+    client.expect("EVAL return(redis.call('append','b',string.rep('x',5e6))) 0", "5000000");
+    assertThat(monitor.readToEnd()).doesNotContain("[2 lua]");
+    assertThat(client.call("INFO commandstats")).contains("cmdstat_append:calls=1,");
+  }
+
+  @Test
   void splitDatabaseHasTheOneSlotRule() throws InterruptedException {
     start(3);
     RespClient client = connect("n1");

@@ -107,6 +107,7 @@ final class NodeCommandLimitsTest {
   @Test
   void monitorLineIsTruncatedWhenBuilt() {
     byte[][] argv = {Ascii.bytes("ECHO"), new byte[1 << 20]};
-    assertThat(((Reply.Simple) Monitor.line(0, "here", argv)).text().length()).isLessThan(40_000);
+    assertThat(((Reply.Simple) Monitor.line(0, 0, "here", argv)).text().length())
+        .isLessThan(40_000);
   }
 }

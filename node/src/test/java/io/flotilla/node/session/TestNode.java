@@ -262,7 +262,7 @@ public final class TestNode implements AutoCloseable, NodeInfo {
             this::nanoTime,
             wallMillis::get);
     parameters.subscribe("latency-monitor-threshold", context.latency()::thresholdMillis);
-    shards.forEach(shard -> shard.setScriptCallListener(new ScriptCallReporter(context)));
+    shards.forEach(shard -> shard.setScriptCallListener(context.scriptCalls()));
     options =
         new RespServer.Options(
             new InetSocketAddress(InetAddress.getLoopbackAddress(), 0),

@@ -81,14 +81,14 @@ final class ScriptCalls implements Host {
     Command command = executor.find(argv);
     Denial denial =
         command != null && command.acceptsCount(argv.length) ? denial(command, argv) : null;
-    if (denial != null) {
+    if (command != null && denial != null) {
       executor.observer().denied(denial);
-      return new Reply.Error("ERR ACL failure in script: " + denial.message());
+      return rejected(command, new Reply.Error("ERR ACL failure in script: " + denial.message()));
     }
     Reply plainReply = executor.scope().isPlain() ? plainReply(argv) : null;
     if (plainReply != null) {
       if (command != null) {
-        executor.observer().scriptCalled(command, argv, plainReply);
+        called(command, argv, plainReply);
       }
       return plainReply;
     }
@@ -105,7 +105,7 @@ final class ScriptCalls implements Host {
       }
       if (nodeReply != null) {
         if (command != null) {
-          executor.observer().scriptCalled(command, argv, nodeReply);
+          called(command, argv, nodeReply);
         }
         return nodeReply;
       }
@@ -118,16 +118,18 @@ final class ScriptCalls implements Host {
       return new Reply.Error("ERR Unknown Redis command called from script");
     }
     if (!command.acceptsCount(argv.length)) {
-      return new Reply.Error("ERR Wrong number of args calling Redis command from script");
+      return rejected(
+          command, new Reply.Error("ERR Wrong number of args calling Redis command from script"));
     }
     if (command.has(CommandFlag.NOSCRIPT) || command.body() instanceof Body.Node) {
-      return NOT_ALLOWED;
+      return rejected(command, NOT_ALLOWED);
     }
     if (command.writes() && !mayWrite) {
-      return new Reply.Error("ERR Write commands are not allowed from read-only scripts.");
+      return rejected(
+          command, new Reply.Error("ERR Write commands are not allowed from read-only scripts."));
     }
     if (!mayAdd && command.has(CommandFlag.DENYOOM)) {
-      return Meter.OUT_OF_MEMORY;
+      return rejected(command, Meter.OUT_OF_MEMORY);
     }
     mayAdd |= command.writes();
     Reply reply = scriptBudget.runAndCharge(command, argv, () -> run(command, argv));
@@ -135,6 +137,15 @@ final class ScriptCalls implements Host {
       return executor.scope().isPlain() ? ON_ANOTHER_SHARD : NON_LOCAL_KEY;
     }
     return reply;
+  }
+
+  private void called(Command command, byte[][] argv, Reply reply) {
+    executor.observer().scriptCalled(command, executor.scope().database(), argv, reply);
+  }
+
+  private Reply rejected(Command command, Reply.Error error) {
+    executor.observer().scriptCallRejected(command, error);
+    return error;
   }
 
   /** Runs the commands that differ at the plain port, and returns null for all others. */
@@ -166,7 +177,7 @@ final class ScriptCalls implements Host {
     Reply reply = executor.callFromScript(context, command, argv);
     if (!(reply instanceof Reply.Elsewhere)
         && !MeteredScript.isLimitError(context.meter(), reply)) {
-      executor.observer().scriptCalled(command, argv, reply);
+      called(command, argv, reply);
     }
     return reply;
   }

@@ -281,6 +281,7 @@ public final class ShardStateMachine {
         prefetch();
       }
       executor.caller(item.caller());
+      executor.observer().itemStarted(i);
       trackAccess(executor.observer().usesKeys(i));
       if (item instanceof BatchItem.Forwarded forwarded) {
         executor.scope(forwarded.scope());

@@ -28,8 +28,11 @@ public interface StateMachineObserver extends KeyspaceEventListener {
   /** Called before a script that is not a function runs. */
   default void scriptStarted(String sha1, byte[] source) {}
 
-  /** Called after a command invoked by a script has run. */
-  default void scriptCalled(Command command, byte[][] argv, Reply reply) {}
+  /** Called after a command invoked by a script has run in this database. */
+  default void scriptCalled(Command command, int database, byte[][] argv, Reply reply) {}
+
+  /** Called when a known command invoked by a script is rejected before it runs. */
+  default void scriptCallRejected(Command command, Reply.Error error) {}
 
   /** Called when a script calls PUBLISH or SPUBLISH. */
   default void published(byte[] channel, byte[] text, boolean inShard) {}
@@ -46,6 +49,9 @@ public interface StateMachineObserver extends KeyspaceEventListener {
 
   /** Called when the caller's ACL permissions deny a script's command. */
   default void denied(Denial denial) {}
+
+  /** Called before the item at this position in the batch runs. */
+  default void itemStarted(int position) {}
 
   /** Called after the item at this position in the batch has run. */
   default void itemEnded(int position, Reply reply) {}

@@ -52,14 +52,18 @@ public final class SessionCounters {
 
   /** Counts an error reply under its code. */
   public void error(Reply.Error error) {
-    String code = codeOf(error.text());
-    errorReplies.increment();
+    addErrors(codeOf(error.text()), 1);
+  }
+
+  /** Counts errors with this code, which must be valid in an INFO field name. */
+  public void addErrors(String code, long count) {
+    errorReplies.add(count);
     LongAdder counter = errors.get(code);
     if (counter == null && errors.size() < MAX_ERROR_CODES) {
       counter = errors.computeIfAbsent(code, key -> new LongAdder());
     }
     if (counter != null) {
-      counter.increment();
+      counter.add(count);
     }
   }
 

@@ -4,12 +4,15 @@ import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.reply.Reply;
 
 /**
- * Receives the commands called by the scripts of this node's clients, for MONITOR and statistics.
- * Called on a shard loop; must not block.
+ * Receives the commands called by scripts, for MONITOR and statistics. Called on a shard loop; must
+ * not block.
  */
 public interface ScriptCallListener {
   /** Called after a script has run a command. */
-  void called(Command command, byte[][] argv, boolean failed);
+  void called(Command command, int database, byte[][] argv, boolean failed);
+
+  /** Called when a script's command is rejected before it runs. */
+  void rejected(Command command);
 
   /** Called when a script has caught a command's error instead of returning it to its client. */
   void caught(Reply.Error error);
