@@ -18,6 +18,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Predicate;
 import java.util.function.UnaryOperator;
@@ -38,7 +39,7 @@ import org.jspecify.annotations.Nullable;
  * first node makes the change for the whole cluster. Each other node finds it already done and
  * reports success once; repeating the command on the same node is rejected, as in Redis.
  *
- * <p>All calls block. Failures are thrown as {@link CommandException}.
+ * <p>Calls block unless noted. Failures are thrown as {@link CommandException}.
  */
 final class ClusterLibraries {
   /** Every shard holds the compiled libraries, and dense code is 30 times the size of its text. */
@@ -72,6 +73,10 @@ final class ClusterLibraries {
   private final Map<String, Long> requestedHere = new HashMap<>();
 
   private volatile Compiled compiled = new Compiled(0, LibrarySet.EMPTY);
+
+  /** The latest background compilation. Guarded by this. */
+  private CompletableFuture<LibrarySet> compilation =
+      CompletableFuture.completedFuture(LibrarySet.EMPTY);
 
   /**
    * A version known to be on every shard. Cached because applications reload the same library on
@@ -112,6 +117,24 @@ final class ClusterLibraries {
   /** Returns the libraries, including every change acknowledged by any node. */
   LibrarySet read() {
     return isUnsupported() ? LibrarySet.EMPTY : setOf(editor.latest(new RetryBudget(timeout)));
+  }
+
+  /**
+   * Returns the libraries that this node has applied, without blocking. If they must be compiled
+   * first, returns null and runs the task afterward.
+   */
+  synchronized @Nullable LibrarySet appliedIfCompiled(Runnable whenCompiled) {
+    MetadataState metadata = cluster.metadata();
+    Compiled last = compiled;
+    if (last.version() == metadata.getLibrariesVersion()) {
+      return last.set();
+    }
+    if (compilation.isDone()) {
+      compilation =
+          CompletableFuture.supplyAsync(() -> setOf(metadata), Thread::startVirtualThread);
+    }
+    var unused = compilation.thenRun(whenCompiled); // Committed libraries have compiled before.
+    return null;
   }
 
   /**

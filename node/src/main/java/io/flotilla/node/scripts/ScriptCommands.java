@@ -33,12 +33,14 @@ public final class ScriptCommands implements CommandFeature {
   private final ClusterAccess cluster;
   private final Duration timeout;
   private final ClusterLibraries libraries;
+  private final ReadOnlyScripts readOnlyScripts;
 
   /** Creates the commands with the given timeout per command. */
   public ScriptCommands(ClusterAccess cluster, Duration timeout) {
     this.cluster = cluster;
     this.timeout = timeout;
     this.libraries = new ClusterLibraries(cluster, timeout);
+    this.readOnlyScripts = new ReadOnlyScripts(libraries);
   }
 
   @Override
@@ -46,13 +48,16 @@ public final class ScriptCommands implements CommandFeature {
     new FunctionCommands(libraries).bind(bindings);
     bindings
         .gate(new ScriptTextLimit())
+        .pauseExemption(readOnlyScripts)
         .run("script|load", new ClusterWideCommand(Target.SHARDS, this::load))
         .run("script|flush", new ClusterWideCommand(Target.SHARDS, this::flush));
   }
 
   private Reply load(byte[][] argv) {
     onEveryShard(argv);
-    return Reply.bulk(Sha1.hex(argv[2]));
+    String sha1 = Sha1.hex(argv[2]);
+    readOnlyScripts.loaded(sha1, argv[2]);
+    return Reply.bulk(sha1);
   }
 
   private Reply flush(byte[][] argv) {

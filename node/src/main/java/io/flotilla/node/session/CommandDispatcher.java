@@ -136,7 +136,7 @@ final class CommandDispatcher {
     }
     if (rejection != null) {
       reject(request, rejection);
-    } else if (isPaused(entry)) {
+    } else if (isPaused(request)) {
       pause(request);
     } else if (transactions.isOpen() && entry.isQueued()) {
       transactions.queue(request);
@@ -339,11 +339,25 @@ final class CommandDispatcher {
     waits.begin(reason);
   }
 
-  private boolean isPaused(BoundCommand entry) {
+  private boolean isPaused(ClientRequest request) {
     ClientRegistry.Pause pause = context.clients().pause();
     return pause.untilMillis() > 0
         && pause.untilMillis() > context.wallMillis()
-        && (pause.all() || entry.changes() || (entry.isExec() && transactions.changes()));
+        && (pause.all() || isPausedAsWrite(request));
+  }
+
+  /** Redis documents that PFCOUNT is paused too, because there it caches its result. */
+  private boolean isPausedAsWrite(ClientRequest request) {
+    BoundCommand entry = request.entry();
+    if (entry.isExec()) {
+      return transactions.anyQueued(this::isPausedAsWrite);
+    }
+    Command command = entry.command();
+    if (!entry.changes()) {
+      return command.fullName().equals("pfcount");
+    }
+    PauseExemption exemption = registry.pauseExemption();
+    return !exemption.exempts(command, request.arguments(), session::scheduleRecheck);
   }
 
   private void pause(ClientRequest request) {

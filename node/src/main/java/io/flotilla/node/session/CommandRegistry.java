@@ -31,6 +31,7 @@ public final class CommandRegistry {
     private final Map<String, ClientFilter> clientFilters = new HashMap<>();
     private final Map<String, LongSupplier> gauges = new HashMap<>();
     private @Nullable Authenticator authenticator;
+    private PauseExemption pauseExemption = (command, argv, recheck) -> false;
 
     /**
      * Binds a command that runs once all earlier replies of the connection are ready. Use it for
@@ -71,6 +72,12 @@ public final class CommandRegistry {
       return this;
     }
 
+    /** Sets the exemption from CLIENT PAUSE WRITE. */
+    public Bindings pauseExemption(PauseExemption value) {
+      pauseExemption = value;
+      return this;
+    }
+
     /** Adds a CLIENT LIST or KILL filter for this uppercase keyword, replacing any built-in one. */
     public Bindings clientFilter(String keyword, ClientFilter filter) {
       clientFilters.put(keyword, filter);
@@ -92,6 +99,7 @@ public final class CommandRegistry {
   private final IdentityHashMap<Command, BoundCommand> entries = new IdentityHashMap<>();
   private final Map<String, BoundCommand> byFullName = new HashMap<>();
   private final Authenticator authenticator;
+  private final PauseExemption pauseExemption;
   private final RequestGate[] permissionGates;
   private final RequestGate[] modeGates;
   private final Map<String, ClientFilter> clientFilters;
@@ -114,6 +122,7 @@ public final class CommandRegistry {
           "bound commands are missing from the table: " + all.runners.keySet());
     }
     authenticator = Objects.requireNonNull(bindings.authenticator, "no authenticator is bound");
+    pauseExemption = bindings.pauseExemption;
     permissionGates = gates(bindings, Stage.PERMISSIONS);
     modeGates = gates(bindings, Stage.MODE);
     clientFilters = Map.copyOf(bindings.clientFilters);
@@ -153,6 +162,10 @@ public final class CommandRegistry {
   /** The authenticator. */
   public Authenticator authenticator() {
     return authenticator;
+  }
+
+  PauseExemption pauseExemption() {
+    return pauseExemption;
   }
 
   /** The table. */

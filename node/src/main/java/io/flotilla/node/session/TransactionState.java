@@ -28,6 +28,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Queue;
 import java.util.Set;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -260,8 +261,13 @@ final class TransactionState {
   }
 
   /** Whether EXEC would change something. */
-  boolean changes() {
-    return queue != null && queue.stream().anyMatch(each -> each.entry().changes());
+  private boolean changes() {
+    return anyQueued(each -> each.entry().changes());
+  }
+
+  /** Whether any command that MULTI has queued matches. */
+  boolean anyQueued(Predicate<ClientRequest> condition) {
+    return queue != null && queue.stream().anyMatch(condition);
   }
 
   // ------------------------------------------------------------------ WATCH

@@ -152,6 +152,33 @@ class NodeCommandsTest {
   }
 
   @Test
+  void writePauseExemptsOnlyScriptsFlaggedNoWrites() {
+    String script = "\"#!lua flags=no-writes\\nreturn 1\"";
+    try (RespClient client = node.connect();
+        RespClient other = node.connect()) {
+      client.raw(
+          "FUNCTION LOAD \"#!lua name=lib\\nlocal function f() return 0 end"
+              + " redis.register_function('rw', f) redis.register_function{"
+              + "function_name='ro', callback=f, flags={'no-writes'}}\"\r\n");
+      client.expectNext("\"lib\"").expect("CLIENT PAUSE 100000 WRITE", "OK");
+
+      client.raw("MULTI\r\nEVAL " + script + " 0\r\nEXEC\r\nSCRIPT LOAD " + script + "\r\n");
+      client.expectNext("OK").expectNext("QUEUED").expectNext("[1]");
+      String sha1 = client.reply().replace("\"", "");
+      client.expect("EVALSHA " + sha1 + " 0", "1").expect("FCALL ro 0", "0");
+
+      String writer = client.call("SCRIPT LOAD return(0)").replace("\"", "");
+      for (String held : List.of("FCALL rw 0", "EVALSHA " + writer + " 0", "PFCOUNT a")) {
+        client.expect("CLIENT PAUSE 100000 WRITE", "OK");
+        other.pipeline(held);
+        await().until(() -> node.context.clients().pausedCount() == 1);
+        client.expect("CLIENT UNPAUSE", "OK");
+        other.expectNext("0");
+      }
+    }
+  }
+
+  @Test
   void pausedTransactionWaitsAtExec() {
     try (RespClient client = node.connect();
         RespClient other = node.connect()) {
