@@ -259,6 +259,8 @@ public final class ConfigParameters {
     stored("save", ConfigParameters::savePoints, "");
     stored("stop-writes-on-bgsave-error", YES_NO, "yes");
     stored("repl-backlog-size", memory(1), "1048576");
+    stored("masterauth", value -> value, "");
+    stored("masteruser", value -> value, "");
     stored("key-load-delay", integer(Integer.MIN_VALUE, INT_MAX), "0");
     stored("tcp-keepalive", integer(0, INT_MAX), "300");
     stored("maxmemory-eviction-tenacity", integer(0, 100), "10");

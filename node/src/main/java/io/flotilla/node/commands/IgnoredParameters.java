@@ -25,6 +25,7 @@ final class IgnoredParameters {
     add(
         "Replicas catch up from the Raft log; see the node setting snapshot.keep-entries",
         "repl-backlog-size");
+    add("Nodes do not authenticate to each other as Redis users", "masterauth", "masteruser");
     add(
         "A write always needs a majority of its shard's replicas, and WAIT can wait for more",
         "min-replicas-to-write",

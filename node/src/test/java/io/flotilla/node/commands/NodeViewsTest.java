@@ -125,6 +125,13 @@ final class NodeViewsTest {
   }
 
   @Test
+  void replicationCredentialsAreAcceptedAndRedacted() {
+    client.expect("CONFIG SET slowlog-log-slower-than 0", "OK");
+    client.expect("CONFIG SET masteruser ada masterauth hunter2", "OK");
+    assertThat(client.call("SLOWLOG GET")).contains("masterauth").doesNotContain("ada", "hunter2");
+  }
+
+  @Test
   void clientMustMatchAllFilters() {
     other
         .expect("CLIENT SETNAME worker", "OK")
