@@ -29,9 +29,15 @@ final class PlainRequest implements ForwardedRequest {
     if (request.needsLog()) {
       return Kind.WRITE;
     }
-    return request.scanSlots != null || request.clientRequest().entry().isWatch()
-        ? Kind.UNLOGGED_READ
-        : Kind.READ;
+    return request.scanSlots != null || differsWhenLogged() ? Kind.UNLOGGED_READ : Kind.READ;
+  }
+
+  /** A version is ambiguous inside an entry, and access statistics are not replicated. */
+  private boolean differsWhenLogged() {
+    return switch (request.clientRequest().entry().command().fullName()) {
+      case "watch", "object|idletime", "object|freq" -> true;
+      default -> false;
+    };
   }
 
   @Override

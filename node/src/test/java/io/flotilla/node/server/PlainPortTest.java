@@ -112,6 +112,19 @@ final class PlainPortTest {
   }
 
   @Test
+  void accessStatisticsAreReportedInAPipelineWithWrites() throws InterruptedException {
+    start(1);
+    RespClient client = connect(follower());
+    client.expect("SET idle v", "OK");
+    await("the key is idle").until(() -> !client.call("OBJECT IDLETIME idle").equals("0"));
+
+    client.pipeline("INCR n", "OBJECT IDLETIME idle", "INCR n");
+
+    assertThat(Long.parseLong(client.expectNext("1").reply())).isPositive();
+    client.expectNext("2");
+  }
+
+  @Test
   void splitDatabaseHasTheOneSlotRule() throws InterruptedException {
     start(3);
     RespClient client = connect("n1");
