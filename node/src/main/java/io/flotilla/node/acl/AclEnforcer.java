@@ -14,8 +14,11 @@ import io.flotilla.statemachine.acl.Denial;
 import io.flotilla.statemachine.acl.Permissions;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.Printable;
+import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.command.CommandException;
 import io.flotilla.statemachine.command.CommandGroup;
+import io.flotilla.statemachine.command.Scope;
+import io.flotilla.statemachine.command.SortPatterns;
 import io.flotilla.statemachine.reply.Reply;
 import java.time.Duration;
 import java.util.HashMap;
@@ -208,7 +211,7 @@ public final class AclEnforcer implements CommandFeature, Authenticator, Request
       if (denial != null) {
         logDenial(session, denial, true);
         rejections.put(i, deniedInExec(denial));
-      } else if (!each.entry().command().runsScript()) {
+      } else if (!isCheckedByShard(session, each)) {
         changes.add(each);
       } else if (ofScripts == null) {
         ofScripts = permissions;
@@ -218,6 +221,14 @@ public final class AclEnforcer implements CommandFeature, Authenticator, Request
     }
     return new TransactionAccess(
         rejections, Objects.requireNonNullElse(ofScripts, current), changesAccess);
+  }
+
+  /** Scripts and SORT's patterns use keys that they do not name. */
+  private static boolean isCheckedByShard(Session session, ClientRequest queued) {
+    Command command = queued.entry().command();
+    Scope scope = session.isPlain() ? new Scope(0, Scope.Mode.PLAIN) : Scope.CLUSTER;
+    return command.runsScript()
+        || SortPatterns.firstOption(scope, command, queued.arguments()) != null;
   }
 
   private static Reply deniedInExec(Denial denial) {

@@ -150,6 +150,19 @@ final class PlainPortTest {
   }
 
   @Test
+  void sortPatternsFollowALoginInsideTheTransaction() throws InterruptedException {
+    start(1);
+    RespClient client = connect(follower());
+    client.expect("ACL SETUSER limited on >pw +@all ~ids", "OK");
+    client.expect("RPUSH ids 1", "1").expect("SET secret1 hidden", "OK");
+
+    client.expect("MULTI", "OK").expect("SORT ids", "QUEUED").expect("AUTH limited pw", "QUEUED");
+    client.expect("SORT ids GET secret*", "QUEUED");
+
+    assertThat(client.call("EXEC")).contains("GET option of SORT denied").doesNotContain("hidden");
+  }
+
+  @Test
   void lossOfTheLeaderIsOnlyAPause() throws InterruptedException {
     start(1);
     String leader = leader();
