@@ -217,7 +217,8 @@ final class CommandDispatcher {
     return switch (entry.ordering()) {
       case IMMEDIATE ->
           entry.target() == Target.NODE && session.flow().pendingBytes() > MAX_AHEAD_BYTES;
-      case AFTER_WATCHES -> transactions.awaitsVersions();
+      case AFTER_WATCHES ->
+          transactions.awaitsVersions() || (entry.isExec() && transactions.hasOnlyNodeCommands());
       case IN_ORDER -> true;
     };
   }

@@ -260,6 +260,11 @@ final class TransactionState {
     unwatch();
   }
 
+  /** Whether no queued command runs on a shard, which would order EXEC after earlier requests. */
+  boolean hasOnlyNodeCommands() {
+    return queue != null && queue.stream().noneMatch(this::runsOnShard);
+  }
+
   /** Whether EXEC would change something. */
   private boolean changes() {
     return anyQueued(each -> each.entry().changes());

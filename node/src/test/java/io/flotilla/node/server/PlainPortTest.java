@@ -186,6 +186,19 @@ final class PlainPortTest {
   }
 
   @Test
+  void transactionOfNodeCommandsFollowsEarlierWrites() throws InterruptedException {
+    start(1);
+    RespClient subscriber = connect(leader());
+    subscriber.call("SUBSCRIBE c");
+
+    connect(leader())
+        .pipeline("EVAL redis.call(unpack(ARGV)) 0 PUBLISH c 1", "MULTI", "PUBLISH c 2", "EXEC");
+
+    subscriber.expectNext("[\"message\", \"c\", \"1\"]");
+    subscriber.expectNext("[\"message\", \"c\", \"2\"]");
+  }
+
+  @Test
   void nodeThatIsCutOffClosesItsPort() throws InterruptedException {
     nodes.with("write.deadline-millis", "3000");
     start(1);
