@@ -32,8 +32,16 @@ final class Deduplicator {
   /** A larger reply ends its run, so that the sender can wait for its client to read it. */
   private static final long MAX_REPLY_BYTES_WITHIN_RUN = 64 << 10;
 
+  /** A run also ends when its replies in one entry exceed this, because the leader holds them. */
+  private static final long MAX_RUN_REPLY_BYTES = 256 << 10;
+
   private final KeptReplies kept = new KeptReplies();
   private ShardState state;
+
+  /** The current run's replies in the entry at {@link #runIndex}. No later entry depends on it. */
+  private long runReplyBytes;
+
+  private long runIndex;
 
   Deduplicator(ShardState state) {
     this.state = state;
@@ -42,6 +50,7 @@ final class Deduplicator {
   /** Switches to this state. */
   void rebind(ShardState newState) {
     state = newState;
+    runReplyBytes = 0;
   }
 
   KeptReplies keptReplies() {
@@ -104,7 +113,11 @@ final class Deduplicator {
       return Reply.NoReply.SKIPPED;
     }
     boolean blocked = reply instanceof Reply.Waits;
-    boolean endsRun = blocked || replyBytes > MAX_REPLY_BYTES_WITHIN_RUN;
+    boolean continues = item.continuesRun() && runIndex == state.index;
+    runReplyBytes = (continues ? runReplyBytes : 0) + replyBytes;
+    runIndex = state.index;
+    boolean endsRun =
+        blocked || replyBytes > MAX_REPLY_BYTES_WITHIN_RUN || runReplyBytes > MAX_RUN_REPLY_BYTES;
     window.set(item.number(), endsRun ? Outcome.ENDED_RUN : Outcome.RAN);
     if (blocked) {
       state.senders.addWaiter(waiter, new CommandId(item.sender(), item.number()));

@@ -100,6 +100,26 @@ final class DeduplicatorTest {
   }
 
   @Test
+  void manySmallerRepliesEndTheirRun() {
+    run(1, "SETRANGE b 60000 x");
+    String[] reads = new String[8];
+    Arrays.fill(reads, "GETRANGE b 1 60000");
+
+    assertThat(run(2, reads).indexOf("SKIPPED")).isEqualTo(5);
+    assertThat(run(10, reads).indexOf("SKIPPED")).isEqualTo(5);
+  }
+
+  /** A replica that restores a snapshot between two entries must reach the same decision. */
+  @Test
+  void repliesOfAnEarlierEntryDoNotEndARun() {
+    run(1, "SETRANGE b 60000 x");
+    for (int number = 2; number < 10; number++) {
+      assertThat(replies(List.of(forwarded(number, true, single("GETRANGE b 1 60000")))))
+          .doesNotContain(Reply.NoReply.SKIPPED);
+    }
+  }
+
+  @Test
   void abandonedCommandNeverRunsBehindTheFloor() {
     BatchItem late = forwarded(1, false, new BatchItem.Single(argv("SET n old")));
     floor = 2;
