@@ -24,6 +24,8 @@ from compare import ask, wait_until
 HERE = pathlib.Path(__file__).resolve().parent
 BUILT = HERE.parent.parent / "target/frameworks"
 INTERVAL_MILLIS = 50
+# RQ forks for each job, so one worker runs only a few per second.
+RQ_INTERVAL_MILLIS = 400
 DOWN_SECONDS = 5
 UP_SECONDS = 3
 STUCK_SECONDS = 10
@@ -61,7 +63,8 @@ class Application:
         self.logs = logs
         self.ledger = logs / f"{name}.ledger"
         self.ledger.touch()
-        self.environment = dict(os.environ, REDIS_URL=url, LEDGER=self.ledger, INTERVAL_MILLIS=str(INTERVAL_MILLIS))
+        interval = RQ_INTERVAL_MILLIS if name == "RQ" else INTERVAL_MILLIS
+        self.environment = dict(os.environ, REDIS_URL=url, LEDGER=self.ledger, INTERVAL_MILLIS=str(interval))
         self.restarts = 0
         self.processes = {role: self.launch(role) for role in self.roles if role != "check"}
 
