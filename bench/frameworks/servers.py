@@ -39,6 +39,19 @@ class Flotilla(compare.Flotilla):
         return wait_until("a node leads", lambda: next((port for port in self.ports if ask(port, "EXISTS", self.anchor_key) == "0"), None))
 
 
+class FlotillaAtSurvivor(Flotilla):
+    """All clients use the last node, which is never killed."""
+
+    def __init__(self, directory, port):
+        super().__init__(directory, port, shards=1, database=0)
+        self.backends = self.backends[-1:]
+
+    def leader(self):
+        while (port := super().leader()) == self.ports[-1]:
+            self.flotilla("transfer-leader", "0", "--to", "n1")
+        return port
+
+
 class RedisWithSentinel:
     """A master, two replicas and three Sentinels, which suspect a master after 1 s instead of 30 s. HAProxy looks for the master."""
 
