@@ -139,7 +139,8 @@ final class HealthTest {
     Future<RunningNode> first = nodes.startAsync("n1", nodes.names());
     awaitReadiness("n1", "503 \\S.*");
     assertLiveWithMetrics("n1");
-    assertThat(get("n1", "/")).startsWith("404 ");
+    assertThat(get("n1", "/")).startsWith("200 <!doctype html>");
+    assertThat(get("n1", "/unknown")).startsWith("404 ");
     assertThat(send("HEAD", "n1", "/health/live").statusCode()).isEqualTo(200);
     HttpResponse<String> head = send("HEAD", "n1", "/health/ready");
     assertThat(head.statusCode()).isEqualTo(503);
