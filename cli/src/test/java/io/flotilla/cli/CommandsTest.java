@@ -55,6 +55,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
@@ -302,6 +303,20 @@ final class CommandsTest {
     assertThat(
             execute("slots", "-e", "127.0.0.1:7301", "-e", "127.0.0.1:7302", "-e", "127.0.0.1:1"))
         .isEqualTo(0);
+    assertThat(admin.requests).hasSize(1);
+    assertThat(unformed.requests).isEmpty();
+  }
+
+  @Test
+  void prefersSlowMemberToNodeOutsideTheCluster() throws IOException {
+    FakeAdmin unformed = new FakeAdmin();
+    unformed.identity =
+        unformed.identity.toBuilder().setPhase(NodePhase.NODE_PHASE_UNFORMED).build();
+    admin.identity = admin.identity.toBuilder().setPhase(NodePhase.NODE_PHASE_DRAINED).build();
+    admin.identifyExecutor = CompletableFuture.delayedExecutor(1, TimeUnit.SECONDS);
+    serve(7301, unformed);
+    serve(7302, admin);
+    assertThat(execute("slots", "-e", "127.0.0.1:7301", "-e", "127.0.0.1:7302")).isZero();
     assertThat(admin.requests).hasSize(1);
     assertThat(unformed.requests).isEmpty();
   }

@@ -47,6 +47,7 @@ import io.grpc.stub.StreamObserver;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
 
@@ -68,6 +69,7 @@ final class FakeAdmin extends AdminGrpc.AdminImplBase {
           .setVersion("0.1.0")
           .setPid(4711)
           .build();
+  volatile Executor identifyExecutor = Runnable::run;
   volatile ClusterStatus status = Examples.status();
   volatile UpgradeStatus upgrade = UpgradeStatus.getDefaultInstance();
   volatile VerifyResponse verification = VerifyResponse.getDefaultInstance();
@@ -107,8 +109,10 @@ final class FakeAdmin extends AdminGrpc.AdminImplBase {
 
   @Override
   public void identify(IdentifyRequest request, StreamObserver<Identity> to) {
-    to.onNext(identity);
-    to.onCompleted();
+    identifyExecutor.execute(() -> {
+      to.onNext(identity);
+      to.onCompleted();
+    });
   }
 
   @Override

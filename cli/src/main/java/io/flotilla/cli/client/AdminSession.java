@@ -34,9 +34,9 @@ import org.jspecify.annotations.Nullable;
  * A connection to the admin API of one node: the first of the given endpoints to respond.
  *
  * <p>All endpoints are probed in parallel, so a stopped node causes no delay. A serving node is
- * preferred over one that is not serving yet. All later calls go to the chosen node. Calls are
- * never retried: a mutating call without a response has an unknown outcome, and only the operator
- * may decide to repeat it.
+ * preferred over other members, and any member over a node outside the cluster. All later calls go
+ * to the chosen node. Calls are never retried: a mutating call without a response has an unknown
+ * outcome, and only the operator may decide to repeat it.
  *
  * <p>Not thread-safe.
  */
@@ -47,7 +47,7 @@ public final class AdminSession implements AutoCloseable {
       Metadata.Key.of(
           "flotilla-error-bin", ProtoUtils.metadataMarshaller(AdminError.getDefaultInstance()));
 
-  /** How long to wait for a serving node after one that is not serving has responded. */
+  /** How long to wait for a serving node after a member that is not serving has responded. */
   private static final Duration SERVING_NODE_WAIT = Duration.ofMillis(500);
 
   /**
@@ -130,6 +130,7 @@ public final class AdminSession implements AutoCloseable {
   private static Candidate best(
       List<HostPort> endpoints, BlockingQueue<Candidate> responses, Duration timeout) {
     @Nullable Candidate best = null;
+    @Nullable Candidate unformed = null;
     List<Candidate> failures = new ArrayList<>();
     try {
       long waitMillis = timeout.plus(DEADLINE_MARGIN).toMillis();
@@ -142,6 +143,9 @@ public final class AdminSession implements AutoCloseable {
           failures.add(next);
         } else if (next.identity.getPhase() == NodePhase.NODE_PHASE_SERVING) {
           return next;
+        } else if (next.identity.getPhase() == NodePhase.NODE_PHASE_UNFORMED) {
+          // It rejects most calls, so a member is worth the full timeout.
+          unformed = unformed == null ? next : unformed;
         } else {
           best = best == null ? next : best;
           waitMillis = SERVING_NODE_WAIT.toMillis();
@@ -152,6 +156,9 @@ public final class AdminSession implements AutoCloseable {
     }
     if (best != null) {
       return best;
+    }
+    if (unformed != null) {
+      return unformed;
     }
     for (Candidate failure : failures) {
       Status status = statusOf(failure);
