@@ -24,9 +24,17 @@ final class PortGate implements RequestGate {
   }
 
   @Override
+  public boolean appliesTo(Command command) {
+    return rejection(command, true) != null || rejection(command, false) != null;
+  }
+
+  @Override
   public @Nullable Reply rejection(Session session, ClientRequest request) {
-    Command command = request.entry().command();
-    if (!session.isPlain()) {
+    return rejection(request.entry().command(), session.isPlain());
+  }
+
+  private static @Nullable Reply rejection(Command command, boolean plain) {
+    if (!plain) {
       return command.fullName().equals("swapdb") ? UnsupportedCommands.errorOf("swapdb") : null;
     }
     if (command.group().equals("cluster")) {

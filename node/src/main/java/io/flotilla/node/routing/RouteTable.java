@@ -152,6 +152,12 @@ public final class RouteTable {
     return leader == null ? NO_LEADER : new Route.Moved(slot, leader.client());
   }
 
+  /** Like {@link ClusterView#shardOf}, without its cache miss. */
+  public @Nullable Shard shardOf(int slot) {
+    ShardRoutes shardRoutes = owners[runOf(slot)];
+    return shardRoutes == null ? null : shardRoutes.shard();
+  }
+
   private int runOf(int slot) {
     int low = 0;
     int high = runs.length;

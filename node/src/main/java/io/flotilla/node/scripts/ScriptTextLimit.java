@@ -3,6 +3,7 @@ package io.flotilla.node.scripts;
 import io.flotilla.node.session.ClientRequest;
 import io.flotilla.node.session.RequestGate;
 import io.flotilla.node.session.Session;
+import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.scripting.compiler.Compiler;
 import io.flotilla.statemachine.scripting.functions.Shebang;
@@ -18,19 +19,23 @@ final class ScriptTextLimit implements RequestGate {
   }
 
   @Override
+  public boolean appliesTo(Command command) {
+    return textIndex(command) > 0;
+  }
+
+  @Override
   public @Nullable Reply rejection(Session session, ClientRequest request) {
-    byte[][] argv = request.arguments();
-    // Check the lengths first, so that other commands do not pay for a name comparison.
-    if (argv.length < 3 || Math.max(argv[1].length, argv[2].length) <= Compiler.MAX_TOKENS) {
-      return null;
-    }
-    boolean tooLong =
-        switch (request.entry().command().fullName()) {
-          case "eval", "eval_ro" -> isTooLong(argv[1]);
-          case "script|load" -> isTooLong(argv[2]);
-          default -> false;
-        };
-    return tooLong ? TOO_LONG : null;
+    byte[] text = request.arguments()[textIndex(request.entry().command())];
+    return text.length > Compiler.MAX_TOKENS && isTooLong(text) ? TOO_LONG : null;
+  }
+
+  /** The index of the argument that holds a script; 0 if there is none. */
+  private static int textIndex(Command command) {
+    return switch (command.fullName()) {
+      case "eval", "eval_ro" -> 1;
+      case "script|load" -> 2;
+      default -> 0;
+    };
   }
 
   static boolean isTooLong(byte[] text) {

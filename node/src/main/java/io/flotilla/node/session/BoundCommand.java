@@ -3,9 +3,11 @@ package io.flotilla.node.session;
 import io.flotilla.node.metrics.DurationHistogram;
 import io.flotilla.node.session.CommandRunner.Ordering;
 import io.flotilla.node.session.CommandRunner.Target;
+import io.flotilla.node.session.RequestGate.Stage;
 import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.command.Command.Body;
 import io.flotilla.statemachine.command.CommandFlag;
+import java.util.List;
 import java.util.Set;
 import java.util.concurrent.atomic.LongAdder;
 import org.jspecify.annotations.Nullable;
@@ -23,6 +25,8 @@ public final class BoundCommand {
 
   private final Command command;
   private final @Nullable CommandRunner runner;
+  private final RequestGate[] permissionGates;
+  private final RequestGate[] modeGates;
   private final Target target;
   private final Ordering ordering;
   private final int onlyKeyIndex;
@@ -41,7 +45,9 @@ public final class BoundCommand {
   private final LongAdder rejected = new LongAdder();
   private final LongAdder failed = new LongAdder();
 
-  BoundCommand(Command command, @Nullable CommandRunner runner) {
+  BoundCommand(Command command, @Nullable CommandRunner runner, List<RequestGate> gates) {
+    this.permissionGates = gatesOf(command, Stage.PERMISSIONS, gates);
+    this.modeGates = gatesOf(command, Stage.MODE, gates);
     this.command = command;
     this.runner = runner;
     this.target = runner == null ? Target.NODE : runner.target();
@@ -64,6 +70,12 @@ public final class BoundCommand {
     this.monitored =
         command.runsScript()
             || (!command.has(CommandFlag.SKIP_MONITOR) && !command.has(CommandFlag.ADMIN));
+  }
+
+  private static RequestGate[] gatesOf(Command command, Stage stage, List<RequestGate> gates) {
+    return gates.stream()
+        .filter(gate -> gate.stage() == stage && gate.appliesTo(command))
+        .toArray(RequestGate[]::new);
   }
 
   /** The command. */
@@ -106,6 +118,10 @@ public final class BoundCommand {
           command.fullName() + " is a container command and has no runner");
     }
     return runner;
+  }
+
+  RequestGate[] gates(Stage stage) {
+    return stage == Stage.PERMISSIONS ? permissionGates : modeGates;
   }
 
   Target target() {

@@ -261,9 +261,10 @@ final class CommandDispatcher {
     if (transactions.isOpen() || !entry.isShardCommand()) {
       return true;
     }
-    ClusterView view = context.router().table().view();
-    int slot = PlainRouting.slotOfKeys(view, request.database(), entry, request.arguments());
-    ClusterView.Shard shard = view.shardOf(Math.max(0, slot));
+    RouteTable table = context.router().table();
+    int slot =
+        PlainRouting.slotOfKeys(table.view(), request.database(), entry, request.arguments());
+    ClusterView.Shard shard = table.shardOf(Math.max(0, slot));
     if (slot == KeySlot.CROSS_SLOT || shard == null) {
       reject(request, shard == null ? ErrorReplies.NOT_SERVED : PlainRouting.CROSS_SLOT);
       return false;

@@ -100,8 +100,6 @@ public final class CommandRegistry {
   private final Map<String, BoundCommand> byFullName = new HashMap<>();
   private final Authenticator authenticator;
   private final PauseExemption pauseExemption;
-  private final RequestGate[] permissionGates;
-  private final RequestGate[] modeGates;
   private final Map<String, ClientFilter> clientFilters;
   private final Map<String, LongSupplier> gauges;
 
@@ -113,7 +111,8 @@ public final class CommandRegistry {
     bindings.runners.forEach(all::run);
     for (Command command : table.all()) {
       CommandRunner bound = all.runners.remove(command.fullName());
-      BoundCommand entry = new BoundCommand(command, bound == null ? runner(command) : bound);
+      BoundCommand entry =
+          new BoundCommand(command, bound == null ? runner(command) : bound, bindings.gates);
       entries.put(command, entry);
       byFullName.put(command.fullName(), entry);
     }
@@ -123,16 +122,8 @@ public final class CommandRegistry {
     }
     authenticator = Objects.requireNonNull(bindings.authenticator, "no authenticator is bound");
     pauseExemption = bindings.pauseExemption;
-    permissionGates = gates(bindings, Stage.PERMISSIONS);
-    modeGates = gates(bindings, Stage.MODE);
     clientFilters = Map.copyOf(bindings.clientFilters);
     gauges = Map.copyOf(bindings.gauges);
-  }
-
-  private static RequestGate[] gates(Bindings bindings, Stage stage) {
-    return bindings.gates.stream()
-        .filter(gate -> gate.stage() == stage)
-        .toArray(RequestGate[]::new);
   }
 
   /** The default runner of an unbound command; null for a command that never runs. */
@@ -204,17 +195,13 @@ public final class CommandRegistry {
 
   /** The first error from the gates of a stage; null if the request may proceed. */
   @Nullable Reply rejection(Stage stage, Session session, ClientRequest request) {
-    for (RequestGate gate : gatesOf(stage)) {
+    for (RequestGate gate : request.entry().gates(stage)) {
       Reply rejection = gate.rejection(session, request);
       if (rejection != null) {
         return rejection;
       }
     }
     return null;
-  }
-
-  private RequestGate[] gatesOf(Stage stage) {
-    return stage == Stage.PERMISSIONS ? permissionGates : modeGates;
   }
 
   /** The command that these arguments name. */

@@ -56,7 +56,7 @@ final class PlainRequest implements ForwardedRequest {
     if (request.slot == ShardRequest.NO_SLOT || request.watches()) {
       return request.shard.group();
     }
-    ClusterView.Shard owner = view().shardOf(request.slot);
+    ClusterView.Shard owner = request.session.context().router().table().shardOf(request.slot);
     if (owner != null && !owner.id().equals(request.shard.id())) {
       request.shard = owner;
       request.clientRequest().setRoute(request.slot, new Route.Local(owner, true));

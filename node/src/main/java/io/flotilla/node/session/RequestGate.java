@@ -1,5 +1,6 @@
 package io.flotilla.node.session;
 
+import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.reply.Reply;
 import org.jspecify.annotations.Nullable;
 
@@ -25,6 +26,11 @@ public interface RequestGate {
   }
 
   Stage stage();
+
+  /** Whether this command's requests need the check. Called once per command, at startup. */
+  default boolean appliesTo(Command command) {
+    return true;
+  }
 
   /** The error for the client, with Redis's text; null if the request may proceed. */
   @Nullable Reply rejection(Session session, ClientRequest request);

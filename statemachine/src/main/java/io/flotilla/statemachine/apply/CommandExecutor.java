@@ -208,8 +208,9 @@ final class CommandExecutor {
   }
 
   /** Sets the client's database and rules for the next item or read. */
+  @SuppressWarnings("ReferenceEquality") // only a shortcut: the cluster port has one instance
   void scope(Scope value) {
-    if (!value.equals(scope)) {
+    if (value != scope && !value.equals(scope)) {
       scope = value;
       context.scope(value);
       readContext.scope(value);
@@ -520,6 +521,12 @@ final class CommandExecutor {
 
   /** Returns null if this shard serves all that the command needs, and otherwise its reply. */
   private @Nullable Reply ownershipRejection(Command command, byte[][] argv) {
+    int keyIndex = command.singleKeyIndex();
+    if (keyIndex > 0
+        && !scope.isPlain()
+        && state.ownership.owns(databases.at(Databases.FIRST).slotOf(argv[keyIndex]))) {
+      return null; // the common case
+    }
     requiredSlots.clear();
     requiredSlots.addCommand(scope, command, argv, withinScript);
     return requiredSlots.rejection(scope);

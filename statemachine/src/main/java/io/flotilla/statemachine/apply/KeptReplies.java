@@ -3,12 +3,15 @@ package io.flotilla.statemachine.apply;
 import io.flotilla.statemachine.blocking.Waiter;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.reply.ReplySize;
+import java.util.ArrayDeque;
+import java.util.Deque;
 import java.util.Iterator;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.SequencedMap;
 import java.util.TreeMap;
 import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The replies to forwarded commands that their senders may not have received yet.
@@ -30,13 +33,46 @@ public final class KeptReplies {
 
   private record Kept(long number, Reply reply, long bytes, long sinceMillis) {}
 
-  /** One sender's replies by number, oldest first. */
+  /** One sender's replies, oldest first. */
   private static final class OfSender {
     /** Released by the sender's floor. */
-    final SequencedMap<Long, Kept> immediate = new LinkedHashMap<>();
+    final Deque<Kept> immediate = new ArrayDeque<>();
+
+    /** The same by number. Only resent commands need it, so it is built on demand. */
+    @Nullable Map<Long, Kept> index;
 
     /** Replies to commands that blocked, which the floor passes while they wait. */
     final SequencedMap<Long, Kept> afterWait = new LinkedHashMap<>();
+
+    void addImmediate(Kept kept) {
+      immediate.addLast(kept);
+      if (index != null) {
+        index.put(kept.number(), kept);
+      }
+    }
+
+    /** Removes immediate replies while the oldest meets the condition; returns their size. */
+    long removeImmediate(Predicate<Kept> condition) {
+      long removedBytes = 0;
+      while (!immediate.isEmpty() && condition.test(immediate.getFirst())) {
+        Kept kept = immediate.removeFirst();
+        removedBytes += kept.bytes();
+        if (index != null) {
+          index.remove(kept.number());
+        }
+      }
+      return removedBytes;
+    }
+
+    @Nullable Kept find(long number) {
+      if (index == null) {
+        index = new LinkedHashMap<>();
+        for (Kept kept : immediate) {
+          index.put(kept.number(), kept);
+        }
+      }
+      return index.getOrDefault(number, afterWait.get(number));
+    }
   }
 
   private final Map<Long, OfSender> senders = new TreeMap<>();
@@ -62,8 +98,12 @@ public final class KeptReplies {
     long size = OVERHEAD_BYTES + sizeOf(reply);
     if (size <= maxBytes - bytes) {
       OfSender replies = senders.computeIfAbsent(sender, id -> new OfSender());
-      (afterWait ? replies.afterWait : replies.immediate)
-          .put(number, new Kept(number, reply, size, nowMillis));
+      Kept kept = new Kept(number, reply, size, nowMillis);
+      if (afterWait) {
+        replies.afterWait.put(number, kept);
+      } else {
+        replies.addImmediate(kept);
+      }
       bytes += size;
     }
   }
@@ -77,10 +117,7 @@ public final class KeptReplies {
   /** The reply to this command, or {@link Reply.NoReply#LOST}. */
   Reply find(long sender, long number) {
     OfSender replies = senders.get(sender);
-    Kept kept =
-        replies == null
-            ? null
-            : replies.immediate.getOrDefault(number, replies.afterWait.get(number));
+    Kept kept = replies == null ? null : replies.find(number);
     return kept == null ? Reply.NoReply.LOST : kept.reply();
   }
 
@@ -88,7 +125,7 @@ public final class KeptReplies {
   void releaseBelow(long sender, long floor) {
     OfSender replies = senders.get(sender);
     if (replies != null) {
-      removeOldest(replies.immediate, kept -> kept.number() < floor);
+      bytes -= replies.removeImmediate(kept -> kept.number() < floor);
     }
   }
 
@@ -106,7 +143,8 @@ public final class KeptReplies {
     nowMillis += elapsedMillis;
     Predicate<Kept> isExpired = kept -> nowMillis - kept.sinceMillis() > RETENTION_MILLIS;
     for (OfSender replies : senders.values()) {
-      removeOldest(replies.immediate, isExpired);
+      replies.index = null;
+      bytes -= replies.removeImmediate(isExpired);
       removeOldest(replies.afterWait, isExpired);
     }
     senders.values().removeIf(each -> each.immediate.isEmpty() && each.afterWait.isEmpty());

@@ -49,11 +49,15 @@ final class Senders implements SnapshotHeaderSection {
   private final NavigableMap<Waiter.Name, CommandId> commandsByWaiter = new TreeMap<>();
   private final Map<CommandId, Waiter.Name> waitersByCommand = new LinkedHashMap<>();
 
+  /** Saves a lookup per command, since consecutive commands usually have the same sender. */
+  private @Nullable Sender lastFound;
+
   /** Registers a process in place of its node's earlier one, unless it is already registered. */
   void open(NodeId node, long incarnation, long index) {
     if (idOf(node, incarnation) != 0) {
       return;
     }
+    lastFound = null;
     byId.values().removeIf(sender -> sender.node.equals(node));
     if (byId.size() >= MAX_SENDERS) {
       byId.remove(
@@ -73,7 +77,10 @@ final class Senders implements SnapshotHeaderSection {
   }
 
   @Nullable Sender find(long id) {
-    return byId.get(id);
+    if (lastFound == null || lastFound.id != id) {
+      lastFound = byId.get(id);
+    }
+    return lastFound;
   }
 
   void addWaiter(Waiter.Name name, CommandId command) {
@@ -122,6 +129,7 @@ final class Senders implements SnapshotHeaderSection {
 
   @Override
   public void restore(ShardHead header) {
+    lastFound = null;
     for (var saved : header.getSendersList()) {
       SenderWindow window = SenderWindow.of(saved.getFloor(), saved.getOutcomes());
       Sender sender =

@@ -121,7 +121,7 @@ public final class Databases {
 
   /** Releases all keys without events. The databases must not be used afterwards. */
   public void discard() {
-    shared.allocated.forEach(Keyspace::discard);
+    Arrays.stream(shared.allocated).forEach(Keyspace::discard);
   }
 
   // ---------------------------------------------------------------- totals
@@ -161,8 +161,8 @@ public final class Databases {
   /** The approximate heap size of the keys and values; the same on all replicas. */
   public long bytes() {
     long bytes = KeyspaceBytes.EMPTY_BYTES;
-    for (int i = 0; i < shared.allocated.size(); i++) { // twice per command: no iterator
-      bytes += shared.allocated.get(i).bytesOfAllSlots();
+    for (Keyspace keyspace : shared.allocated) {
+      bytes += keyspace.bytesOfAllSlots();
     }
     return bytes;
   }

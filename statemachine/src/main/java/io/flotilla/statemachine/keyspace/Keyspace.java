@@ -910,7 +910,7 @@ public final class Keyspace {
       tables = new SlotTable[HashSlot.COUNT];
       onlyRanges = new KeyRange[HashSlot.COUNT];
       lastDeletions = new long[HashSlot.COUNT];
-      shared.allocated.add(this);
+      shared.addAllocated(this);
     }
   }
 

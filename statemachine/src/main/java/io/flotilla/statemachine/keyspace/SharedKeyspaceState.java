@@ -1,7 +1,6 @@
 package io.flotilla.statemachine.keyspace;
 
-import java.util.ArrayList;
-import java.util.List;
+import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -19,7 +18,7 @@ final class SharedKeyspaceState {
    * The keyspaces that have allocated their per-slot arrays; all others are empty. Its content and
    * order differ between replicas, so use it only for sums and the like.
    */
-  final List<Keyspace> allocated = new ArrayList<>();
+  Keyspace[] allocated = {};
 
   KeyspaceEventListener events = KeyspaceEventListener.NO_OP;
   @Nullable KeyChangeListener changeListener;
@@ -29,6 +28,11 @@ final class SharedKeyspaceState {
   long replicatedTime;
   long version;
   boolean needsClockAdvance;
+
+  void addAllocated(Keyspace keyspace) {
+    allocated = Arrays.copyOf(allocated, allocated.length + 1);
+    allocated[allocated.length - 1] = keyspace;
+  }
 
   void beginWrite(long replicatedTimeMillis, long logIndex) {
     writing = true;
