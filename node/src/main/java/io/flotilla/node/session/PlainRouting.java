@@ -29,7 +29,7 @@ final class PlainRouting {
   private PlainRouting() {}
 
   static Scope scope(ClusterView view, int database) {
-    return new Scope(database, view.isSplit() ? Scope.Mode.PLAIN_SPLIT : Scope.Mode.PLAIN);
+    return Scope.plain(database, view.isSplit());
   }
 
   /** The slot for a command's keys; {@link KeySlot#CROSS_SLOT}, or another negative if none. */

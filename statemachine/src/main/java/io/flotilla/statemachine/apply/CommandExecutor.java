@@ -208,7 +208,7 @@ final class CommandExecutor {
   }
 
   /** Sets the client's database and rules for the next item or read. */
-  @SuppressWarnings("ReferenceEquality") // only a shortcut: the cluster port has one instance
+  @SuppressWarnings("ReferenceEquality") // only a shortcut: instances are usually shared
   void scope(Scope value) {
     if (value != scope && !value.equals(scope)) {
       scope = value;

@@ -1,5 +1,8 @@
 package io.flotilla.statemachine.command;
 
+import io.flotilla.statemachine.keyspace.Databases;
+import java.util.Arrays;
+
 /**
  * The database that a client has selected, and the port whose rules its commands follow.
  *
@@ -8,6 +11,9 @@ package io.flotilla.statemachine.command;
 public record Scope(int database, Mode mode) {
   /** The scope of every command at the cluster port. */
   public static final Scope CLUSTER = new Scope(0, Mode.CLUSTER);
+
+  private static final Scope[] PLAIN_SCOPES = ofAllDatabases(Mode.PLAIN);
+  private static final Scope[] SPLIT_SCOPES = ofAllDatabases(Mode.PLAIN_SPLIT);
 
   /** The rules that apply to a command. */
   public enum Mode {
@@ -23,6 +29,17 @@ public record Scope(int database, Mode mode) {
     if (!DatabaseArguments.exists(database) || (mode == Mode.CLUSTER && database != 0)) {
       throw new IllegalArgumentException("invalid database " + database + " in mode " + mode);
     }
+  }
+
+  private static Scope[] ofAllDatabases(Mode mode) {
+    Scope[] scopes = new Scope[Databases.COUNT];
+    Arrays.setAll(scopes, database -> new Scope(database, mode));
+    return scopes;
+  }
+
+  /** The shared scope of plain clients in this database, which must exist. */
+  public static Scope plain(int database, boolean split) {
+    return (split ? SPLIT_SCOPES : PLAIN_SCOPES)[database];
   }
 
   /** Whether the client uses the plain port. */

@@ -204,8 +204,7 @@ public final class EntryCodec {
       throw new CorruptException("forwarded item has unknown flags " + flags);
     }
     Scope scope =
-        new Scope(
-            database(source), (flags & SPLIT) != 0 ? Scope.Mode.PLAIN_SPLIT : Scope.Mode.PLAIN);
+        Scope.plain(database(source), (flags & SPLIT) != 0);
     long sender = source.varint();
     long number = source.varint();
     long floor = number - source.signed();
