@@ -7,15 +7,19 @@ import java.util.Set;
  * A node's judgement of itself, sent to the other nodes so that leaders can choose a successor.
  *
  * @param outOfDisk whether its disk is almost full, which a drain would hide in {@code fitness}
+ * @param plainPortClosed whether it has a plain port that accepts no clients; false below feature
+ *     level 3
  * @param unhealthy the groups whose replica has a {@link ReplicaReadiness.Problem}
  */
-public record HealthReport(LeaderFitness fitness, boolean outOfDisk, Set<GroupId> unhealthy) {
+public record HealthReport(
+    LeaderFitness fitness, boolean outOfDisk, boolean plainPortClosed, Set<GroupId> unhealthy) {
   public HealthReport {
     unhealthy = Set.copyOf(unhealthy);
   }
 
   /** The assumed report of a node that sends none, as older versions do. */
   public static HealthReport assumed(boolean draining) {
-    return new HealthReport(draining ? LeaderFitness.DRAINED : LeaderFitness.FIT, false, Set.of());
+    return new HealthReport(
+        draining ? LeaderFitness.DRAINED : LeaderFitness.FIT, false, false, Set.of());
   }
 }

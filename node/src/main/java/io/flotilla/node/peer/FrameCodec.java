@@ -47,6 +47,10 @@ final class FrameCodec {
   private static final int CAUGHT_UP = 2;
   private static final int WANTS_HURRY = 4;
 
+  // The flags of a health report.
+  private static final int OUT_OF_DISK = 1;
+  private static final int PLAIN_PORT_CLOSED = 2;
+
   private FrameCodec() {}
 
   static byte[] confirm(TermCheckRequest frame) {
@@ -234,7 +238,10 @@ final class FrameCodec {
     int count = report.unhealthy().size();
     ByteBuffer out = ByteBuffer.allocate(2 + Short.BYTES + count * 2 * Long.BYTES);
     out.put((byte) report.fitness().number())
-        .put((byte) (report.outOfDisk() ? 1 : 0))
+        .put(
+            (byte)
+                ((report.outOfDisk() ? OUT_OF_DISK : 0)
+                    | (report.plainPortClosed() ? PLAIN_PORT_CLOSED : 0)))
         .putShort((short) count);
     report.unhealthy().forEach(group -> put(out, group));
     return out.array();
@@ -243,13 +250,14 @@ final class FrameCodec {
   static HealthReport health(ByteBuffer in) {
     try {
       LeaderFitness fitness = LeaderFitness.ofNumber(in.get());
-      boolean outOfDisk = in.get() != 0;
+      int flags = in.get();
       Set<GroupId> unhealthy = new HashSet<>();
       for (int left = Short.toUnsignedInt(in.getShort()); left > 0; left--) {
         unhealthy.add(group(in));
       }
       requireEnd(in);
-      return new HealthReport(fitness, outOfDisk, unhealthy);
+      return new HealthReport(
+          fitness, (flags & OUT_OF_DISK) != 0, (flags & PLAIN_PORT_CLOSED) != 0, unhealthy);
     } catch (BufferUnderflowException e) {
       throw truncated(FrameKind.HEALTH);
     }

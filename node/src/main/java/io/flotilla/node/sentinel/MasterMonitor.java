@@ -23,13 +23,14 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Watches the named master, and replaces it when it is silent, drained or stopping.
+ * Watches the named master, and replaces it when it is silent, drained or stopping, or has closed
+ * its plain port.
  *
- * <p>The metadata leader proposes the replacement, and so does a master that is drained or
- * stopping. Each proposal is a compare-and-set on the master's epoch. If a silent master is not
- * replaced in time, a node that is in contact with a shard's quorum names a substitute of its own
- * until the metadata names a usable master again. A node without that contact never does, because
- * it would send the clients that listen to every Sentinel to the wrong side of a partition.
+ * <p>The metadata leader proposes the replacement, and so does the master itself. Each proposal is
+ * a compare-and-set on the master's epoch. If a silent master is not replaced in time, a node that
+ * is in contact with a shard's quorum names a substitute of its own until the metadata names a
+ * usable master again. A node without that contact never does, because it would send the clients
+ * that listen to every Sentinel to the wrong side of a partition.
  *
  * <p>Runs on every node, so that a new metadata leader already knows how long the master has been
  * silent. It does nothing while no node has a Sentinel port. Thread-safe; never blocks.
@@ -150,15 +151,17 @@ public final class MasterMonitor {
         && proposal.isDone()
         && view.isConnected()) {
       String cause =
-          master == null
-              ? "there is no master"
-              : master.name()
-                  + " "
-                  + (view.isDown(master)
-                      ? "is silent"
-                      : host.reportOf(master.id()).fitness().description());
+          master == null ? "there is no master" : master.name() + " " + problemOf(view, master);
       successor(view, master, suitability).ifPresent(node -> propose(view, node, cause));
     }
+  }
+
+  private String problemOf(SentinelView view, Node master) {
+    if (view.isDown(master)) {
+      return "is silent";
+    }
+    HealthReport report = host.reportOf(master.id());
+    return report.plainPortClosed() ? "has closed its plain port" : report.fitness().description();
   }
 
   private @Nullable Node masterToName(SentinelView view, @Nullable Node recorded) {
@@ -221,7 +224,10 @@ public final class MasterMonitor {
 
   private Suitability suitability(SentinelView view, Node node) {
     HealthReport report = host.reportOf(node.id());
-    if (node.plain() == null || view.isDown(node) || report.fitness() == LeaderFitness.STOPPING) {
+    if (node.plain() == null
+        || view.isDown(node)
+        || report.plainPortClosed()
+        || report.fitness() == LeaderFitness.STOPPING) {
       return Suitability.UNAVAILABLE;
     }
     if (report.fitness() == LeaderFitness.DRAINED) {

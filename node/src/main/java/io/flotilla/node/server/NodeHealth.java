@@ -15,6 +15,7 @@ import io.flotilla.statemachine.ids.NodeId;
 import java.time.Duration;
 import java.util.List;
 import java.util.Set;
+import java.util.function.BooleanSupplier;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
@@ -42,6 +43,7 @@ final class NodeHealth {
   private final PeerLinks peers;
   private final DiskGuard disk;
   private final NodeMemory memory;
+  private final BooleanSupplier plainPortClosed;
   private @Nullable HealthReport sent;
   private long sentNanos;
 
@@ -53,7 +55,8 @@ final class NodeHealth {
       ClusterJoin clusterJoin,
       PeerLinks peers,
       DiskGuard disk,
-      NodeMemory memory) {
+      NodeMemory memory,
+      BooleanSupplier plainPortClosed) {
     this.state = state;
     this.replicas = replicas;
     this.views = views;
@@ -62,6 +65,7 @@ final class NodeHealth {
     this.peers = peers;
     this.disk = disk;
     this.memory = memory;
+    this.plainPortClosed = plainPortClosed;
   }
 
   /**
@@ -96,6 +100,7 @@ final class NodeHealth {
         new HealthReport(
             fitness(),
             disk.isCritical(),
+            plainPortClosed.getAsBoolean(),
             problems.stream().map(Problem::group).collect(Collectors.toSet()));
     if (!report.equals(sent) || now - sentNanos >= REPORT_EVERY.toNanos()) {
       sent = report;
@@ -123,6 +128,7 @@ final class NodeHealth {
     if (last == null
         || !last.unhealthy().isEmpty()
         || last.fitness() != fitness()
+        || last.plainPortClosed() != plainPortClosed.getAsBoolean()
         || System.nanoTime() - sentNanos >= REPORT_EVERY.toNanos()) {
       Verdict unused = evaluate(member);
     }
@@ -153,7 +159,8 @@ final class NodeHealth {
   /** Returns a node's latest report. That of this node lists no unhealthy replicas. */
   HealthReport reportOf(ClusterMember member, NodeId node) {
     if (node.equals(directory.nodeId())) {
-      return new HealthReport(fitness(), disk.isCritical(), Set.of());
+      return new HealthReport(
+          fitness(), disk.isCritical(), plainPortClosed.getAsBoolean(), Set.of());
     }
     HealthReport report = peers.healthOf(node);
     return report != null

@@ -59,6 +59,8 @@ final class PlainPort implements AutoCloseable {
   private @Nullable RespServer server;
   private boolean stopping;
 
+  private volatile boolean closedAtLastCheck;
+
   PlainPort(
       NodeConfig config,
       HostPort address,
@@ -142,8 +144,14 @@ final class PlainPort implements AutoCloseable {
         log.error("cannot open the plain port, retrying: {}", e.getMessage());
       }
     } finally {
+      closedAtLastCheck = server == null;
       lock.unlock();
     }
+  }
+
+  /** Whether the port accepts no clients although the feature level allows them. Never blocks. */
+  boolean isClosed() {
+    return closedAtLastCheck && views.get().featureLevel() >= FeatureLevel.PLAIN_CLIENTS;
   }
 
   /** Stops accepting and reading, and waits until the connections have their replies. */

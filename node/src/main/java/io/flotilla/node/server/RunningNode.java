@@ -263,7 +263,8 @@ public final class RunningNode implements AutoCloseable {
               clusterJoin,
               peers,
               disk,
-              memory);
+              memory,
+              this::isPlainPortClosed);
       DiskAdmission diskAdmission = new DiskAdmission(self.getName());
       evacuation = new LeadershipEvacuation(state, health, views, peers, disk, diskAdmission);
       // The client server and the slot movers send requests through the admin service, whose local
@@ -517,6 +518,10 @@ public final class RunningNode implements AutoCloseable {
         self.getName(),
         self.getId(),
         System.currentTimeMillis() - state.startedMillis());
+  }
+
+  private boolean isPlainPortClosed() {
+    return plainPort != null && plainPort.isClosed();
   }
 
   /** Every node watches the named master, because any may come to lead the metadata group. */

@@ -31,7 +31,7 @@ final class DiskAdmissionTest {
       voters.add(
           new Voter(
               "n" + (voters.size() + 1),
-              new HealthReport(fitness, fitness == OUT_OF_DISK, Set.of())));
+              new HealthReport(fitness, fitness == OUT_OF_DISK, false, Set.of())));
     }
     return new LedShard(group, 3, voters);
   }

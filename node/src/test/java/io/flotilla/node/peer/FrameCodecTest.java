@@ -56,13 +56,16 @@ final class FrameCodecTest {
       new MemoryReport(9, 7, 8, 1, true, false, Map.of(GROUP, 5L));
 
   private static final HealthReport HEALTH =
-      new HealthReport(LeaderFitness.DRAINED, true, Set.of(GROUP));
+      new HealthReport(LeaderFitness.DRAINED, true, false, Set.of(GROUP));
+  private static final HealthReport PORT_CLOSED =
+      new HealthReport(LeaderFitness.DRAINED, false, true, Set.of());
 
   private static final String GROUP_HEX = "0102030405060708090a0b0c0d0e0f10";
 
   static Stream<Arguments> golden() {
     return Stream.of(
         golden(FrameCodec.health(HEALTH), "04010001" + GROUP_HEX, FrameCodec::health, HEALTH),
+        golden(FrameCodec.health(PORT_CLOSED), "04020000", FrameCodec::health, PORT_CLOSED),
         golden(
             FrameCodec.memory(MEMORY),
             "0000000000000009000000000000000700000000000000080000000000000001"

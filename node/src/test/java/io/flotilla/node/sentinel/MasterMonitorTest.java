@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.flotilla.node.guards.LeaderFitness;
 import io.flotilla.statemachine.command.FeatureLevel;
+import java.util.List;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
@@ -76,6 +77,17 @@ final class MasterMonitorTest {
 
     assertThat(cluster.masters()).containsExactly(2, 2, 2);
     assertThat(cluster.monitor(1).awaitsSuccessor()).isFalse();
+  }
+
+  @Test
+  void masterWithAClosedPlainPortIsReplacedOnceAnotherIsOpen() {
+    cluster.closedPorts.addAll(List.of(1, 2, 3));
+    cluster.advance(10_000);
+    assertThat(cluster.epoch()).isEqualTo(1);
+
+    cluster.closedPorts.remove(3);
+    cluster.advance(200);
+    assertThat(cluster.masters()).containsExactly(3, 3, 3);
   }
 
   @Test

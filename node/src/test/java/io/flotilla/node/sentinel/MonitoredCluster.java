@@ -33,6 +33,9 @@ final class MonitoredCluster {
   /** Nodes that exchange nothing with the others. */
   final Set<Integer> isolated = new HashSet<>();
 
+  /** Nodes that have closed their plain ports. */
+  final Set<Integer> closedPorts = new HashSet<>();
+
   final Map<Integer, LeaderFitness> fitness = new HashMap<>();
   int shardLeader = 1;
 
@@ -150,7 +153,10 @@ final class MonitoredCluster {
     @Override
     public HealthReport reportOf(NodeId node) {
       return new HealthReport(
-          fitness.getOrDefault(number(node), LeaderFitness.FIT), false, Set.of());
+          fitness.getOrDefault(number(node), LeaderFitness.FIT),
+          false,
+          closedPorts.contains(number(node)),
+          Set.of());
     }
 
     @Override

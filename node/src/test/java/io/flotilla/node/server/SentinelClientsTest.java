@@ -6,12 +6,14 @@ import static org.awaitility.Awaitility.await;
 import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.node.raft.RaftHost;
 import io.flotilla.node.replicas.ReplicaRegistry;
+import io.flotilla.node.session.RespClient;
 import io.flotilla.statemachine.ids.NodeId;
 import io.lettuce.core.RedisClient;
 import io.lettuce.core.RedisURI;
 import io.lettuce.core.api.StatefulRedisConnection;
 import java.io.IOException;
 import java.net.InetAddress;
+import java.net.ServerSocket;
 import java.net.Socket;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -90,6 +92,39 @@ final class SentinelClientsTest {
       }
       assertThat(nodes.halted()).isNull();
     }
+  }
+
+  @Test
+  void nodeWhosePlainPortStaysClosedIsNotNamed() throws Exception {
+    try (NodesInProcess nodes =
+            new NodesInProcess(directory, 3)
+                .withPlainPorts()
+                .with("cluster.shards", "1")
+                .with("stop.drain-millis", "0");
+        NodeFirewall firewall = new NodeFirewall(nodes)) {
+      nodes.startAll();
+      firewall.isolate("n1");
+      firewall.isolate("n2");
+      try (ServerSocket first = occupyOnceClosed(nodes.port("n1", "plain"));
+          ServerSocket second = occupyOnceClosed(nodes.port("n2", "plain"))) {
+        firewall.heal();
+
+        Set<Integer> taken = Set.of(first.getLocalPort(), second.getLocalPort());
+        await()
+            .until(() -> !taken.contains(nodes.port(awaitMaster(nodes, nodes.names()), "plain")));
+        try (RespClient sentinel = new RespClient(nodes.port("n3", "sentinel"))) {
+          await().until(() -> sentinel.call("SENTINEL FAILOVER " + NAME).contains("NOGOODSLAVE"));
+        }
+      }
+    }
+  }
+
+  private static ServerSocket occupyOnceClosed(int port) {
+    return await("the port closes")
+        .ignoreExceptions()
+        .until(
+            () -> new ServerSocket(port, 1, InetAddress.getLoopbackAddress()),
+            ServerSocket::isBound);
   }
 
   private static RedisSentinelClient jedis(NodesInProcess nodes) {
