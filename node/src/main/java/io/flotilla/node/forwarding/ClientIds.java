@@ -1,6 +1,8 @@
 package io.flotilla.node.forwarding;
 
 import io.flotilla.statemachine.ids.NodeId;
+import java.util.function.LongPredicate;
+import java.util.function.LongSupplier;
 
 /**
  * The IDs of plain clients, which differ between nodes because all nodes look like one server.
@@ -15,8 +17,19 @@ public final class ClientIds {
 
   private ClientIds() {}
 
+  /**
+   * Returns the ID for a new client of the node. The counter wraps around, and skips IDs in use.
+   */
+  public static long next(NodeId node, LongSupplier counter, LongPredicate isInUse) {
+    long id;
+    do {
+      id = baseOf(node) + counter.getAsLong() % (1L << COUNTER_BITS);
+    } while (isInUse.test(id));
+    return id;
+  }
+
   /** The number that a node adds to its counter. */
-  public static long baseOf(NodeId node) {
+  private static long baseOf(NodeId node) {
     return (1 + Long.parseLong(node.hex(), 0, NODE_DIGITS, 16)) << COUNTER_BITS;
   }
 

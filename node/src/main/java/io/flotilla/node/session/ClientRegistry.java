@@ -1,5 +1,7 @@
 package io.flotilla.node.session;
 
+import io.flotilla.node.forwarding.ClientIds;
+import io.flotilla.statemachine.ids.NodeId;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
@@ -54,6 +56,10 @@ public final class ClientRegistry {
 
   long nextId() {
     return lastId.incrementAndGet();
+  }
+
+  long nextPlainId(NodeId self) {
+    return ClientIds.next(self, this::nextId, sessions::containsKey);
   }
 
   /** Registers a client; returns false if the client limit is reached. */

@@ -2,7 +2,6 @@ package io.flotilla.node.session;
 
 import static java.util.Objects.requireNonNull;
 
-import io.flotilla.node.forwarding.ClientIds;
 import io.flotilla.node.forwarding.ReplicaCounts;
 import io.flotilla.node.resp.Connection;
 import io.flotilla.node.resp.ConnectionHandler;
@@ -78,8 +77,9 @@ public final class Session implements ConnectionHandler, ConnectionListener {
     this.connection = connection;
     this.plain = plain;
     this.id =
-        context.clients().nextId()
-            + (plain ? ClientIds.baseOf(context.router().table().self()) : 0);
+        plain
+            ? context.clients().nextPlainId(context.router().table().self())
+            : context.clients().nextId();
     this.client = new ClientState(context);
     this.flow = new ReplyFlowControl(this);
     this.replyQueue = new ReplyQueue(context, connection, client, flow);
@@ -356,7 +356,7 @@ public final class Session implements ConnectionHandler, ConnectionListener {
     return connection;
   }
 
-  /** The client ID, which is never reused. Thread-safe. */
+  /** The client ID, which only the plain port reuses, after 2^32 connections. Thread-safe. */
   public long id() {
     return id;
   }
