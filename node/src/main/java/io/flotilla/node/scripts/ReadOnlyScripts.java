@@ -1,6 +1,7 @@
 package io.flotilla.node.scripts;
 
 import io.flotilla.node.session.PauseExemption;
+import io.flotilla.statemachine.apply.ShardStateMachine;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.command.CommandException;
@@ -18,9 +19,6 @@ import java.util.Set;
  * the script was loaded through it. Thread-safe.
  */
 final class ReadOnlyScripts implements PauseExemption {
-  /** As many as a shard caches. */
-  private static final int MAX_DIGESTS = 4096;
-
   private final ClusterLibraries libraries;
 
   /** The digests of read-only scripts, least recently loaded first. Guarded by this. */
@@ -34,7 +32,7 @@ final class ReadOnlyScripts implements PauseExemption {
   synchronized void loaded(String sha1, byte[] source) {
     if (isReadOnlySource(source)) {
       digests.addLast(sha1);
-      if (digests.size() > MAX_DIGESTS) {
+      if (digests.size() > ShardStateMachine.MAX_CACHED_SCRIPTS) {
         digests.removeFirst();
       }
     }

@@ -1,6 +1,7 @@
 package io.flotilla.node.shard;
 
 import io.flotilla.node.shard.hooks.PubSubListener;
+import io.flotilla.statemachine.apply.ShardStateMachine;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.log.BatchItem;
 import io.flotilla.statemachine.log.SubscriberCounts;
@@ -38,9 +39,6 @@ final class SubscriberCounter {
   /** A batch with more source than this is assumed to use Pub/Sub instead of being searched. */
   private static final int MAX_SEARCHED_BYTES = 1 << 20;
 
-  /** As many as a shard caches. */
-  private static final int MAX_REMEMBERED_SCRIPTS = 4096;
-
   /** The index of the first key or argument in EVAL, FCALL and their variants. */
   private static final int FIRST_ARGUMENT = 3;
 
@@ -66,7 +64,7 @@ final class SubscriberCounter {
   /** Examines a script's source, which later calls by EVALSHA do not contain. */
   void remember(String sha1, byte[] source) {
     if (hasSubscribers() && !namesPubSub.containsKey(sha1)) {
-      if (namesPubSub.size() >= MAX_REMEMBERED_SCRIPTS) {
+      if (namesPubSub.size() >= ShardStateMachine.MAX_CACHED_SCRIPTS) {
         namesPubSub.clear();
       }
       namesPubSub.put(sha1, namesPubSub(source));

@@ -65,6 +65,9 @@ public final class ShardStateMachine {
   /** A forwarded command runs only if its number is less than this far above its sender's floor. */
   public static final int SENDER_WINDOW = 1 << 18;
 
+  /** The number of scripts that a shard caches for EVALSHA. */
+  public static final int MAX_CACHED_SCRIPTS = ScriptCache.MAX_SCRIPTS;
+
   private static final Reply[] NO_REPLIES = {};
 
   /** Reply to a chunked command with missing chunks. The command was not run. */
