@@ -101,12 +101,31 @@ final class Deduplicator {
   }
 
   /**
+   * Whether the item's run has ended, so that it cannot run and needs no budget. Deferring it would
+   * make the leader hold the run's replies while all other clients take their turns.
+   */
+  boolean followsEndOfRun(BatchItem item) {
+    if (!(item instanceof BatchItem.Forwarded forwarded) || !forwarded.continuesRun()) {
+      return false;
+    }
+    Sender sender = state.senders.find(forwarded.sender());
+    Outcome previous = sender == null ? null : sender.window.get(forwarded.number() - 1);
+    return previous == Outcome.ENDED_RUN || previous == Outcome.SKIPPED;
+  }
+
+  /**
    * Records the outcome of an item that was allowed to run, and returns the reply for its sender.
    *
    * @param replyBytes the metered size of the reply, which is the same on all replicas
+   * @param endsEntry whether it has exhausted the entry's budget, which also ends its run
    * @param waiter the name of its client if it blocked
    */
-  Reply record(BatchItem.Forwarded item, Reply reply, long replyBytes, Waiter.Name waiter) {
+  Reply record(
+      BatchItem.Forwarded item,
+      Reply reply,
+      long replyBytes,
+      boolean endsEntry,
+      Waiter.Name waiter) {
     SenderWindow window = requireNonNull(state.senders.find(item.sender())).window;
     if (reply instanceof Reply.Elsewhere) {
       window.set(item.number(), Outcome.SKIPPED);
@@ -117,7 +136,10 @@ final class Deduplicator {
     runReplyBytes = (continues ? runReplyBytes : 0) + replyBytes;
     runIndex = state.index;
     boolean endsRun =
-        blocked || replyBytes > MAX_REPLY_BYTES_WITHIN_RUN || runReplyBytes > MAX_RUN_REPLY_BYTES;
+        blocked
+            || endsEntry
+            || replyBytes > MAX_REPLY_BYTES_WITHIN_RUN
+            || runReplyBytes > MAX_RUN_REPLY_BYTES;
     window.set(item.number(), endsRun ? Outcome.ENDED_RUN : Outcome.RAN);
     if (blocked) {
       state.senders.addWaiter(waiter, new CommandId(item.sender(), item.number()));

@@ -272,7 +272,7 @@ public final class ShardStateMachine {
         }
         prefetch();
       }
-      if (executor.isExhausted()) {
+      if (executor.isExhausted() && !deduplicator.followsEndOfRun(items.get(i))) {
         Arrays.fill(replies, i, replies.length, Reply.DEFERRED);
         break;
       }
@@ -341,7 +341,11 @@ public final class ShardStateMachine {
     }
     Reply reply = runLogged(item.item(), command, position);
     return deduplicator.record(
-        item, reply, executor.lastReplyBytes(), new Waiter.Name(state.index, position));
+        item,
+        reply,
+        executor.lastReplyBytes(),
+        executor.isExhausted(),
+        new Waiter.Name(state.index, position));
   }
 
   private Reply readInBatch(List<BatchItem> items, int position, BatchItem.LocalRead read) {
@@ -368,7 +372,8 @@ public final class ShardStateMachine {
 
   /**
    * The position of the item that exhausted the budget of the last applied batch, or −1 if none
-   * did. All later items were deferred.
+   * did. All later items were deferred. The skipped rest of a forwarded run counts as part of the
+   * item.
    */
   public int exhaustedAt() {
     return executor.isExhausted() ? lastLoggedPosition : -1;

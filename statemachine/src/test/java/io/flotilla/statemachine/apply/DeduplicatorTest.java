@@ -42,6 +42,7 @@ final class DeduplicatorTest {
   private long sender;
   private long floor = 1;
   private long released;
+  private EntryBudget budget = EntryBudget.UNLIMITED;
 
   DeduplicatorTest() {
     apply(new LogEntry.Genesis(1, new SipHash(1, 2)));
@@ -107,6 +108,25 @@ final class DeduplicatorTest {
 
     assertThat(run(2, reads).indexOf("SKIPPED")).isEqualTo(5);
     assertThat(run(10, reads).indexOf("SKIPPED")).isEqualTo(5);
+  }
+
+  /** The leader holds a run's replies until every command has an outcome. */
+  @Test
+  void runThatExhaustsTheBudgetEndsInThatEntry() throws IOException {
+    run(1, "SETRANGE b 60000 x");
+    budget = new EntryBudget(1 << 20, 1 << 20, 100_000, EntryBudget.DEFAULT_STEPS);
+    List<BatchItem> items =
+        List.of(
+            forwarded(2, false, single("GET b")),
+            forwarded(3, true, single("INCR n")),
+            forwarded(4, true, single("INCR n")),
+            forwarded(5, false, single("INCR n")),
+            forwarded(6, true, single("INCR n")));
+
+    assertThat(inline(items).subList(1, 5))
+        .containsExactly("SKIPPED", "SKIPPED", "deferred", "deferred");
+    restore();
+    assertThat(inline(items)).containsExactly("LOST", "SKIPPED", "SKIPPED", "1", "2");
   }
 
   /** A replica that restores a snapshot between two entries must reach the same decision. */
@@ -321,7 +341,7 @@ final class DeduplicatorTest {
   }
 
   private Reply[] replies(List<BatchItem> items) {
-    return apply(new LogEntry.Batch(new BatchId(ORIGIN, 1, 1), 1, items, EntryBudget.UNLIMITED));
+    return apply(new LogEntry.Batch(new BatchId(ORIGIN, 1, 1), 1, items, budget));
   }
 
   private static BatchItem single(String line) {
