@@ -14,7 +14,10 @@ interface Link {
   /** Whether the other end is so far behind that large replies should wait. Thread-safe. */
   boolean isCongested();
 
-  /** Whether so much is unsent that no further run should start, because its replies add to it. */
+  /**
+   * Whether so much is unsent that no further run should start, because its replies add to it.
+   * Thread-safe.
+   */
   default boolean hasBacklog() {
     return false;
   }

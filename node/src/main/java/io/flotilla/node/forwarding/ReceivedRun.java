@@ -40,6 +40,9 @@ final class ReceivedRun implements ConnectionListener {
   /** After this many bytes of replies, the remaining reads return to their origin. */
   private static final long MAX_READ_REPLY_BYTES = 1 << 20;
 
+  /** After this many bytes of replies, the remaining reads wait while the link has a backlog. */
+  private static final long MAX_BACKLOG_READ_BYTES = 64 << 10;
+
   /** How often work that waits for a congested link checks it. */
   private static final long CONGESTION_POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(5);
 
@@ -332,7 +335,15 @@ final class ReceivedRun implements ConnectionListener {
       if (!origin.link.isOpen() || readBytes > MAX_READ_REPLY_BYTES) {
         return ReplyCapacity.CLOSED;
       }
+      if (readBytes > MAX_BACKLOG_READ_BYTES && origin.link.hasBacklog()) {
+        return ReplyCapacity.NONE;
+      }
       return origin.link.isCongested() ? ReplyCapacity.SMALL : ReplyCapacity.ANY;
+    }
+
+    @Override
+    protected boolean hasSharedBacklog() {
+      return origin.link.isOpen() && origin.link.hasBacklog();
     }
 
     @Override

@@ -289,6 +289,14 @@ public abstract class Request {
     return ReplyCapacity.ANY;
   }
 
+  /**
+   * Whether its reply would join a backlog that it shares with other connections, so that
+   * suspending only the costly ones would not bound it. May be called from any thread.
+   */
+  protected boolean hasSharedBacklog() {
+    return false;
+  }
+
   /** Whether it may run with this capacity, given what is known about the size of its reply. */
   public final boolean fits(ReplyCapacity capacity) {
     return capacity != ReplyCapacity.NONE && !(capacity == ReplyCapacity.SMALL && hasLargeReply);

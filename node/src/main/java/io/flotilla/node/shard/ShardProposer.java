@@ -18,6 +18,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.function.IntSupplier;
 import java.util.function.LongSupplier;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -437,7 +438,7 @@ final class ShardProposer {
 
   /**
    * Requeues an applied batch's deferred requests, and suspends the connections that used up its
-   * budgets. Requires the lock.
+   * budgets or share a backlog of replies. Requires the lock.
    *
    * @param outOfOrder receives the deferred requests that can no longer run in order. Only a batch
    *     whose outcome was temporarily unknown can have any.
@@ -462,6 +463,9 @@ final class ShardProposer {
         (closed || ahead.contains(request.strand()) ? outOfOrder : deferred).add(request);
       }
     }
+    Stream.concat(deferred.stream(), queue.batchedRequests())
+        .filter(Request::hasSharedBacklog)
+        .forEach(request -> costly.add(request.strand()));
     return queue.putBack(deferred, costly, nanoTime.getAsLong());
   }
 

@@ -9,6 +9,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -89,6 +90,12 @@ final class WriteQueue {
   /** Replies to the abandoned blocking commands in the batches and removes them. */
   void removeAbandoned(long nowNanos) {
     putBack(List.of(), Set.of(), nowNanos);
+  }
+
+  /** The requests that are not suspended. */
+  Stream<Request> batchedRequests() {
+    return Stream.concat(full.stream(), Stream.ofNullable(openBatch))
+        .flatMap(batch -> batch.requests().stream());
   }
 
   /** The first batch, which may still be open. */

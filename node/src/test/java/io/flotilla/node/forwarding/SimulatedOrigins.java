@@ -1,5 +1,7 @@
 package io.flotilla.node.forwarding;
 
+import static org.assertj.core.api.Assertions.assertThat;
+
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.consensus.ShardLog;
 import io.flotilla.node.metadata.LeaderHints;
@@ -111,6 +113,27 @@ final class SimulatedOrigins {
     }
   }
 
+  void step(int count) {
+    for (int i = 0; i < count; i++) {
+      step();
+    }
+  }
+
+  void stepUntil(BooleanSupplier condition) {
+    for (int i = 0; !condition.getAsBoolean(); i++) {
+      assertThat(i).as("steps until the condition holds").isLessThan(200_000);
+      if (i % 500 == 0) {
+        replicas.campaignIfLeaderless();
+      }
+      step();
+    }
+  }
+
+  /** Breaks every link, so that the origins send their open runs again. */
+  void breakLinks() {
+    wires.stream().filter(wire -> wire.originOpen).toList().forEach(Wire::breakAtOrigin);
+  }
+
   Node anyNode() {
     return nodes.get(random.nextInt(nodes.size()));
   }
@@ -186,6 +209,11 @@ final class SimulatedOrigins {
     @Override
     public boolean isCongested() {
       return faults && random.nextInt(50) == 0;
+    }
+
+    @Override
+    public boolean hasBacklog() {
+      return isCongested();
     }
   }
 }

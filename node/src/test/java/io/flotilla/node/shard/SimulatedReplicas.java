@@ -5,10 +5,12 @@ import static java.util.Objects.requireNonNull;
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.consensus.ShardLog;
 import io.flotilla.node.shard.hooks.ConnectionLoop;
+import io.flotilla.node.shard.hooks.EntryBudgets;
 import io.flotilla.statemachine.apply.ShardStateMachine;
 import io.flotilla.statemachine.command.CommandTable;
 import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.ids.NodeId;
+import io.flotilla.statemachine.log.EntryBudget;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.Collections;
 import java.util.Comparator;
@@ -74,6 +76,11 @@ public final class SimulatedReplicas {
   /** Runs one step of Raft, or of a node's loops. */
   public void step() {
     world.step();
+  }
+
+  /** Gives every further entry this budget. */
+  public void budget(EntryBudget budget) {
+    world.order.forEach(node -> node.shards.setBudgets(EntryBudgets.fixed(budget)));
   }
 
   /** Starts or stops injecting faults. */

@@ -1,0 +1,125 @@
+package io.flotilla.node.forwarding;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.flotilla.node.consensus.GroupId;
+import io.flotilla.statemachine.bytes.Ascii;
+import io.flotilla.statemachine.command.Scope;
+import io.flotilla.statemachine.log.BatchItem;
+import io.flotilla.statemachine.log.EntryBudget;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Collections;
+import java.util.List;
+import java.util.Optional;
+import java.util.Random;
+import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.Test;
+
+/** A leader stops building replies for an origin whose link has a backlog. */
+final class ReceiverTest {
+  private static final int CLIENTS = 30;
+
+  private final SimulatedOrigins origins =
+      new SimulatedOrigins(1, new Random(1), message -> message);
+  private final GroupId group = origins.replicas.group();
+  private final SlowLink link = new SlowLink();
+  private final SimulatedOrigins.Node leader;
+  private final Receiver.Origin origin;
+
+  ReceiverTest() {
+    origins.replicas.budget(new EntryBudget(1 << 20, 1 << 20, 64 << 10, EntryBudget.DEFAULT_STEPS));
+    origins.stepUntil(() -> findLeader().isPresent());
+    origins.step(5_000);
+    leader = findLeader().orElseThrow();
+    origin = leader.receiver().open(leader.host().id(), link);
+    for (int attempt = 0; link.sender == 0; attempt++) { // until the shard has its feature level
+      assertThat(attempt).as("attempts to register").isLessThan(200);
+      origins.replicas.campaignIfLeaderless();
+      send(new Message.OpenSender(group, 1));
+      origins.step(1_000);
+    }
+    execute(numbers(1), 1, "SETRANGE b 15000 x");
+    origins.stepUntil(() -> !link.results.isEmpty());
+    link.results.clear();
+  }
+
+  @Test
+  void loggedRunsThatHaveStartedWaitForTheLink() {
+    link.capacity = 1;
+    for (int client = 0; client < CLIENTS; client++) {
+      execute(numbers(2 + client), 1, "GETEX b");
+    }
+    origins.step(20_000);
+    assertThat(link.results.size()).isBetween(1, CLIENTS / 3);
+
+    link.capacity = Integer.MAX_VALUE;
+    origins.stepUntil(() -> link.results.size() == CLIENTS);
+  }
+
+  @Test
+  void manySmallReadsWaitForTheLinkWhileASingleOnePasses() {
+    link.capacity = 0;
+    execute(null, 20, "GET b");
+    execute(null, 1, "GET b");
+    origins.step(20_000);
+    assertThat(link.results).map(result -> result.outcomes().size()).containsExactly(1);
+
+    link.capacity = Integer.MAX_VALUE;
+    origins.step(20_000);
+    assertThat(link.results).map(result -> result.outcomes().size()).containsExactly(1, 20);
+  }
+
+  private Optional<SimulatedOrigins.Node> findLeader() {
+    return origins.nodes.stream().filter(node -> node.host().shard().isLeading()).findFirst();
+  }
+
+  private Message.Numbers numbers(long first) {
+    return new Message.Numbers(link.sender, first, 1, 0, false);
+  }
+
+  private void execute(Message.@Nullable Numbers numbers, int count, String line) {
+    byte[][] argv = Arrays.stream(line.split(" ", -1)).map(Ascii::bytes).toArray(byte[][]::new);
+    Call call =
+        new Call(
+            new BatchItem.Single(argv), new Scope(0, Scope.Mode.PLAIN), true, false, false, null);
+    send(
+        new Message.Execute(
+            group, 1, 1, numbers, false, 1 << 20, Collections.nCopies(count, call)));
+  }
+
+  private void send(Message.ToLeader message) {
+    leader.host().home().execute(() -> origin.onMessage(message));
+  }
+
+  /** A link that has a backlog once it holds {@link #capacity} results. */
+  private static final class SlowLink implements Link {
+    final List<Message.Result> results = new ArrayList<>();
+    int capacity = Integer.MAX_VALUE;
+    long sender;
+
+    @Override
+    public void send(Message message) {
+      if (message instanceof Message.Result result) {
+        results.add(result);
+      } else if (message instanceof Message.SenderOpened opened) {
+        sender = opened.sender();
+      }
+    }
+
+    @Override
+    public boolean isOpen() {
+      return true;
+    }
+
+    @Override
+    public boolean isCongested() {
+      return hasBacklog();
+    }
+
+    @Override
+    public boolean hasBacklog() {
+      return results.size() >= capacity;
+    }
+  }
+}
