@@ -3,6 +3,7 @@ package io.flotilla.node.forwarding;
 import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.statemachine.command.Scope;
 import io.flotilla.statemachine.log.BatchItem;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -33,6 +34,14 @@ public record Call(
         cached,
         monitored,
         scanSlots);
+  }
+
+  /** A call that changes nothing and returns a null array: a transaction whose WATCH fails. */
+  Call withoutEffect() {
+    BatchItem.Watched changed =
+        new BatchItem.Watched(new byte[0], Long.MAX_VALUE, scope.database());
+    return new Call(
+        new BatchItem.Transaction(List.of(changed), List.of()), scope, false, false, false, null);
   }
 
   /** Its approximate encoded size. */

@@ -154,8 +154,8 @@ public final class Forwarder implements AutoCloseable {
     }
   }
 
-  void withdraw(Run run) {
-    onHome(() -> senderOf(run.group).withdraw(run));
+  void withdraw(Run run, boolean clientLeft) {
+    onHome(() -> senderOf(run.group).withdraw(run, clientLeft));
   }
 
   /** Returns the last known counts for an entry, and asks its leader for newer ones. */

@@ -140,7 +140,7 @@ public final class ForwardingStrand {
     if (last != null && last.request.kind() == Kind.BLOCKING) {
       last.withdrawn = true;
       if (inFlight != null && inFlight.blocking) {
-        forwarder.withdraw(inFlight);
+        forwarder.withdraw(inFlight, last.request.hasClientLeft());
       }
     }
   }
@@ -223,6 +223,7 @@ public final class ForwardingStrand {
     }
     Run run = new Run(this, group, calls, bytes, writes, blocking, deadlineNanos());
     run.withdrawn = first.withdrawn;
+    run.clientLeft = first.withdrawn && first.request.hasClientLeft();
     first.attempted = true;
     inFlight = run;
     forwarder.submit(run);

@@ -44,6 +44,9 @@ final class Run implements Runnable {
   /** Whether its client should stop blocking. */
   boolean withdrawn;
 
+  /** Whether it was withdrawn because its client has closed the connection or its sending side. */
+  boolean clientLeft;
+
   /** The outcomes of its first commands. */
   List<Outcome> outcomes = List.of();
 
@@ -68,6 +71,14 @@ final class Run implements Runnable {
     this.logged = logged;
     this.blocking = blocking;
     this.deadlineNanos = deadlineNanos;
+  }
+
+  /**
+   * The calls of the next attempt. If the client has left, the attempt only fetches the reply of an
+   * earlier copy, which has the same number, and does not take an element itself.
+   */
+  List<Call> callsToSend() {
+    return clientLeft && mayHaveRun ? List.of(calls.getFirst().withoutEffect()) : calls;
   }
 
   /** Adds the outcomes that earlier attempts did not return. */

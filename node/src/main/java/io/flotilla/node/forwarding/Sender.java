@@ -86,8 +86,9 @@ final class Sender {
   }
 
   /** Ends the wait of a blocking run, now or as soon as it has blocked. */
-  void withdraw(Run run) {
+  void withdraw(Run run, boolean clientLeft) {
     run.withdrawn = true;
+    run.clientLeft = clientLeft;
     if (run.blocked && sent.containsKey(run.attempt)) {
       send(new Message.Withdraw(group, run.attempt));
     } else if (!run.mayHaveRun && waiting.remove(run)) {
@@ -150,7 +151,7 @@ final class Sender {
               run.logged ? numbersOf(run) : null,
               run.blocking,
               Forwarder.MAX_REPLY_BYTES,
-              run.calls));
+              run.callsToSend()));
     }
     if (!waiting.isEmpty() && !ticking) {
       ticking = true;

@@ -22,6 +22,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.BiFunction;
 import java.util.function.UnaryOperator;
 import java.util.stream.LongStream;
@@ -68,6 +69,39 @@ final class ForwardingSimulationTest {
     assertDetected(
         "replies lost",
         (n, attempt) -> new Message.Numbers(n.sender(), n.first(), n.first(), 0, true));
+  }
+
+  @Test
+  void resentPopTakesNothingForAClientThatHasLeft() {
+    AtomicBoolean lost = new AtomicBoolean();
+    History history =
+        new History(
+            1,
+            message ->
+                message instanceof Message.Execute e && e.blocking() && !lost.getAndSet(true)
+                    ? new Message.Track(false)
+                    : message);
+    SimulatedOrigins origins = history.origins;
+    history.writeWithoutFaults("RPUSH jobs a");
+    History.Client client =
+        history
+        .new Client(
+            origins.nodes.stream()
+                .filter(n -> !n.host().shard().isLeading())
+                .findFirst()
+                .orElseThrow());
+    history.clients.add(client);
+    History.Operation pop = history.new Operation(client, Kind.BLOCKING, "BLPOP jobs 0");
+    client.loop.execute(() -> client.submit(pop));
+    origins.stepUntil(lost::get);
+    client.loop.execute(client::leave);
+    origins.step(1_000);
+
+    origins.breakLinks();
+    history.settle();
+
+    assertThat(origins.replicas.readLatest("LLEN", "jobs")).isEqualTo(Reply.ONE);
+    assertThat(pop.reply).isEqualTo(Reply.NIL_ARRAY);
   }
 
   /** Checks that changing the numbers of each attempt in this way gives the symptom. */
@@ -134,7 +168,7 @@ final class ForwardingSimulationTest {
     }
 
     void run() {
-      writeWithoutFaults("DEL other");
+      writeWithoutFaults("SETRANGE large 60000 x");
       origins.faults(true);
       for (int i = 0; i < FAULTY_STEPS; i++) {
         origins.step();
@@ -239,6 +273,9 @@ final class ForwardingSimulationTest {
       int open;
       boolean blocked;
 
+      /** Whether it has closed its sending side while blocked, so that it still gets the reply. */
+      boolean left;
+
       Client(SimulatedOrigins.Node node) {
         loop = random.nextBoolean() ? node.host().home() : node.host().second();
         strand = node.forwarder().strand(loop, this, 1);
@@ -247,6 +284,12 @@ final class ForwardingSimulationTest {
       void act() {
         if (blocked && random.nextInt(4) == 0) {
           strand.withdrawBlocking();
+        } else if (blocked && random.nextInt(4) == 0) {
+          leave();
+        } else if (!blocked && random.nextInt(50) == 0) {
+          for (int i = 0; i < 5; i++) { // These replies together end their run.
+            submit(new Operation(this, Kind.READ, "GET large"));
+          }
         }
         for (int n = random.nextInt(6); n > 0 && !blocked && open < 20; n--) {
           String token = "%05d,".formatted(all.size());
@@ -258,11 +301,21 @@ final class ForwardingSimulationTest {
                 case 5 -> new Operation(this, Kind.UNLOGGED_READ, "STRLEN log");
                 default -> new Operation(this, Kind.WRITE, "APPEND log " + token);
               };
-          all.add(op);
-          open++;
-          blocked = op.kind == Kind.BLOCKING;
-          var unused = strand.submit(op);
+          submit(op);
         }
+      }
+
+      void submit(Operation op) {
+        all.add(op);
+        open++;
+        blocked = op.kind == Kind.BLOCKING;
+        left = false;
+        var unused = strand.submit(op);
+      }
+
+      void leave() {
+        left = true;
+        strand.withdrawBlocking();
       }
 
       @Override
@@ -319,7 +372,7 @@ final class ForwardingSimulationTest {
 
       @Override
       public boolean hasClientLeft() {
-        return false;
+        return client.left;
       }
 
       @Override
