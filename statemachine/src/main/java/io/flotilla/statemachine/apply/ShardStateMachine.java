@@ -273,6 +273,10 @@ public final class ShardStateMachine {
         prefetch();
       }
       if (executor.isExhausted() && !deduplicator.followsEndOfRun(items.get(i))) {
+        if (items.get(i) instanceof BatchItem.LocalRead) {
+          replies[i] = Reply.DEFERRED; // Followers do not see it, so it must not end the entry.
+          continue;
+        }
         Arrays.fill(replies, i, replies.length, Reply.DEFERRED);
         break;
       }

@@ -203,8 +203,7 @@ public final class EntryCodec {
     if ((flags & ~(CONTINUES_RUN | SPLIT)) != 0) {
       throw new CorruptException("forwarded item has unknown flags " + flags);
     }
-    Scope scope =
-        Scope.plain(database(source), (flags & SPLIT) != 0);
+    Scope scope = Scope.plain(database(source), (flags & SPLIT) != 0);
     long sender = source.varint();
     long number = source.varint();
     long floor = number - source.signed();

@@ -1,5 +1,6 @@
 package io.flotilla.statemachine.apply;
 
+import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
@@ -33,6 +34,7 @@ import org.junit.jupiter.api.Test;
 /** A forwarded command runs at most once and in its run's order, on every replica. */
 final class DeduplicatorTest {
   private static final NodeId ORIGIN = new NodeId("ab".repeat(20));
+  private static final CommandTable TABLE = new CommandTable(CommandGroups.ALL);
   private static final Scope PLAIN = new Scope(0, Scope.Mode.PLAIN);
 
   private final List<Effect> effects = new ArrayList<>();
@@ -127,6 +129,25 @@ final class DeduplicatorTest {
         .containsExactly("SKIPPED", "SKIPPED", "deferred", "deferred");
     restore();
     assertThat(inline(items)).containsExactly("LOST", "SKIPPED", "SKIPPED", "1", "2");
+  }
+
+  /** Only the leader's copy of an entry contains the read. */
+  @Test
+  void deferredReadDoesNotChangeWhatIsSkipped() {
+    run(1, "SETRANGE b 60000 x");
+    byte[][] get = {Ascii.bytes("GET"), Ascii.bytes("n")};
+    List<BatchItem> items =
+        List.of(
+            forwarded(2, false, single("GET b")),
+            new BatchItem.LocalRead(requireNonNull(TABLE.find(get)), get),
+            forwarded(3, true, single("INCR n")));
+    budget = new EntryBudget(1 << 20, 1 << 20, 100_000, EntryBudget.DEFAULT_STEPS);
+
+    Reply[] replies =
+        machine.apply(
+            term, ++index, new LogEntry.Batch(new BatchId(ORIGIN, 1, 1), 1, items, budget));
+
+    assertThat(replies).endsWith(Reply.DEFERRED, Reply.NoReply.SKIPPED);
   }
 
   /** A replica that restores a snapshot between two entries must reach the same decision. */
@@ -293,8 +314,7 @@ final class DeduplicatorTest {
   }
 
   private ShardStateMachine newFollower() {
-    ShardStateMachine fresh =
-        new ShardStateMachine(new CommandTable(CommandGroups.ALL), 1, check -> {});
+    ShardStateMachine fresh = new ShardStateMachine(TABLE, 1, check -> {});
     fresh.repliesNeeded(false);
     fresh.effects().setListener(effects::add);
     return fresh;
