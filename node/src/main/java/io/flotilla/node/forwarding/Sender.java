@@ -66,6 +66,7 @@ final class Sender {
   private @Nullable Link link;
   private long senderId;
   private boolean opening;
+  private long openingSinceNanos;
   private long nextNumber = 1;
   private long lastAttempt;
   private long sentBytes;
@@ -170,8 +171,10 @@ final class Sender {
       return true;
     }
     if (senderId == 0) {
-      if (!opening) {
+      // Registration is idempotent, so a request without a response is repeated.
+      if (!opening || nowNanos - openingSinceNanos >= forwarder.deadlineNanos() / 2) {
         opening = true;
+        openingSinceNanos = nowNanos;
         send(new Message.OpenSender(group, forwarder.incarnation));
       }
       return false;

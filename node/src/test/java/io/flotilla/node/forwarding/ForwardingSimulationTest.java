@@ -24,6 +24,7 @@ import java.util.Map;
 import java.util.Random;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.BiFunction;
+import java.util.function.Supplier;
 import java.util.function.UnaryOperator;
 import java.util.stream.LongStream;
 import org.jspecify.annotations.Nullable;
@@ -69,6 +70,22 @@ final class ForwardingSimulationTest {
     assertDetected(
         "replies lost",
         (n, attempt) -> new Message.Numbers(n.sender(), n.first(), n.first(), 0, true));
+  }
+
+  @Test
+  void registrationWithoutResponseIsRepeated() {
+    AtomicBoolean lost = new AtomicBoolean();
+    History history =
+        new History(
+            1,
+            message ->
+                message instanceof Message.OpenSender && !lost.getAndSet(true)
+                    ? new Message.Track(false)
+                    : message);
+
+    history.origins.nodes.forEach(node -> history.writeWithoutFaults(() -> node, "SET a b"));
+
+    assertThat(lost).isTrue();
   }
 
   @Test
@@ -202,8 +219,12 @@ final class ForwardingSimulationTest {
     }
 
     void writeWithoutFaults(String line) {
+      writeWithoutFaults(origins::anyNode, line);
+    }
+
+    void writeWithoutFaults(Supplier<SimulatedOrigins.Node> nodes, String line) {
       for (int attempt = 0; attempt < 200; attempt++) {
-        Client client = new Client(origins.anyNode());
+        Client client = new Client(nodes.get());
         Operation op = new Operation(client, Kind.WRITE, line);
         clients.add(client);
         client.open++;
