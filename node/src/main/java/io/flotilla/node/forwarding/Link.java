@@ -5,7 +5,10 @@ package io.flotilla.node.forwarding;
  * link closes. A large message may be overtaken by later ones; all others stay in order.
  */
 interface Link {
-  /** Sends a message. Called on the home loop; never calls back before it returns. */
+  /**
+   * Sends a message. Called on the home loop. It never calls back before it returns, except that
+   * the local origin may react to a result by sending its next runs.
+   */
   void send(Message message);
 
   /** Whether the link has not closed yet. Thread-safe. */

@@ -5,17 +5,21 @@ import java.util.function.BooleanSupplier;
 
 /** The link from an origin to the shards that it leads itself. Messages are not encoded. */
 final class LocalLink implements Link {
+  private final Forwarder forwarder;
   private final Receiver.Origin origin;
 
+  /** The messages in either direction that are queued or being handled. */
+  private int inTransit;
+
   LocalLink(NodeId self, Forwarder forwarder, Receiver receiver, BooleanSupplier repliesAreFull) {
+    this.forwarder = forwarder;
     this.origin =
         receiver.open(
             self,
             new Link() {
               @Override
               public void send(Message message) {
-                forwarder.home.execute(
-                    () -> forwarder.onMessage((Message.ToOrigin) message, LocalLink.this));
+                sendToOrigin((Message.ToOrigin) message);
               }
 
               @Override
@@ -32,7 +36,32 @@ final class LocalLink implements Link {
 
   @Override
   public void send(Message message) {
-    origin.onMessage((Message.ToLeader) message);
+    inTransit++;
+    try {
+      origin.onMessage((Message.ToLeader) message);
+    } finally {
+      inTransit--;
+    }
+  }
+
+  /**
+   * Delivers a result immediately, unless that would reorder messages or reenter the sender. The
+   * shard starts its linger when it has completed a batch, and expects the replies to be written.
+   */
+  private void sendToOrigin(Message.ToOrigin message) {
+    if (inTransit++ == 0 && message instanceof Message.Result) {
+      deliver(message);
+    } else {
+      forwarder.home.execute(() -> deliver(message));
+    }
+  }
+
+  private void deliver(Message.ToOrigin message) {
+    try {
+      forwarder.onMessage(message, this);
+    } finally {
+      inTransit--;
+    }
   }
 
   @Override
