@@ -1,19 +1,34 @@
-# A three-node cluster that can be scaled out. See docs/deployment.md and docs/scaling.md.
+# A three-node cluster that can be scaled out. See docs/kubernetes.md.
+# Generated from the Helm chart by deploy/helm/manifest. Edit a copy of this file.
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: flotilla
+  labels: { app.kubernetes.io/name: flotilla }
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: { app.kubernetes.io/name: flotilla }
+---
 apiVersion: v1
 kind: Service
 metadata:
   name: flotilla-nodes
+  labels: { app.kubernetes.io/name: flotilla, app.kubernetes.io/component: nodes }
 spec:
   clusterIP: None
   # Nodes must find one another in order to become ready.
   publishNotReadyAddresses: true
   selector: { app.kubernetes.io/name: flotilla }
+  ports:
+    - { name: http, port: 46379 }
 ---
 # Cluster and Sentinel clients discover the addresses of the individual nodes through this address. Plain clients stay connected to it.
 apiVersion: v1
 kind: Service
 metadata:
   name: flotilla
+  labels: { app.kubernetes.io/name: flotilla }
 spec:
   selector: { app.kubernetes.io/name: flotilla }
   ports:
@@ -21,19 +36,11 @@ spec:
     - { name: plain, port: 6380 }
     - { name: sentinel, port: 26380 }
 ---
-apiVersion: policy/v1
-kind: PodDisruptionBudget
-metadata:
-  name: flotilla
-spec:
-  maxUnavailable: 1
-  selector:
-    matchLabels: { app.kubernetes.io/name: flotilla }
----
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: flotilla
+  labels: { app.kubernetes.io/name: flotilla }
 spec:
   serviceName: flotilla-nodes
   replicas: 3
@@ -46,16 +53,18 @@ spec:
     matchLabels: { app.kubernetes.io/name: flotilla }
   template:
     metadata:
-      labels: { app.kubernetes.io/name: flotilla }
+      labels:
+        app.kubernetes.io/name: flotilla
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
       terminationGracePeriodSeconds: 60
       securityContext:
+        fsGroup: 10001
         runAsNonRoot: true
         runAsUser: 10001
-        fsGroup: 10001
-        seccompProfile: { type: RuntimeDefault }
+        seccompProfile:
+          type: RuntimeDefault
       affinity:
         podAntiAffinity:
           requiredDuringSchedulingIgnoredDuringExecution:
@@ -70,17 +79,21 @@ spec:
             matchLabels: { app.kubernetes.io/name: flotilla }
       containers:
         - name: node
-          image: flotilla:dev
-          # The first three pods form the cluster; later ones wait for `flotilla node add`.
+          image: "flotilla:dev"
+          imagePullPolicy: IfNotPresent
+          # The initial members form the cluster; later pods wait for `flotilla node add`.
           command:
             - bash
             - -c
-            - '[[ $POD == flotilla-[012] ]] || unset FLOTILLA_SET_CLUSTER_MEMBERS; exec /opt/flotilla/container/entrypoint node'
+            - >-
+              (( ${POD##*-} < 3 )) || unset "${!FLOTILLA_SET_CLUSTER_@}";
+              exec /opt/flotilla/container/entrypoint node
           env:
             - { name: POD, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
             - { name: NAMESPACE, valueFrom: { fieldRef: { fieldPath: metadata.namespace } } }
             - { name: DOMAIN, value: "flotilla-nodes.$(NAMESPACE).svc" }
             - { name: FLOTILLA_HOST, value: "$(POD).$(DOMAIN)" }
+            - { name: FLOTILLA_NODE_OPTS, value: "-XX:MaxRAMPercentage=60" }
             - name: FLOTILLA_SET_CLUSTER_MEMBERS
               value: flotilla-0=flotilla-0.$(DOMAIN):36379,flotilla-1=flotilla-1.$(DOMAIN):36379,flotilla-2=flotilla-2.$(DOMAIN):36379
             - name: FLOTILLA_SET_NODE_ZONE
@@ -99,19 +112,33 @@ spec:
             - { name: admin, containerPort: 36379 }
             - { name: http, containerPort: 46379 }
           resources:
-            requests: { cpu: "1", memory: 2Gi }
-            limits: { memory: 2Gi }
-          startupProbe: { httpGet: { path: /health/live, port: http }, periodSeconds: 2, failureThreshold: 60 }
-          livenessProbe: { httpGet: { path: /health/live, port: http }, timeoutSeconds: 5, failureThreshold: 6 }
-          readinessProbe: { httpGet: { path: /health/ready, port: http }, periodSeconds: 2, timeoutSeconds: 2 }
+            limits:
+              memory: 2Gi
+            requests:
+              cpu: "1"
+          startupProbe:
+            httpGet: { path: /health/live, port: http, scheme: HTTP }
+            periodSeconds: 2
+            failureThreshold: 60
+          livenessProbe:
+            httpGet: { path: /health/live, port: http, scheme: HTTP }
+            timeoutSeconds: 5
+            failureThreshold: 6
+          readinessProbe:
+            httpGet: { path: /health/ready, port: http, scheme: HTTP }
+            periodSeconds: 2
+            timeoutSeconds: 2
           securityContext:
             allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
             capabilities: { drop: [ALL] }
           volumeMounts:
             - { name: data, mountPath: /var/lib/flotilla }
+            - { name: tmp, mountPath: /tmp }
             - { name: secrets, mountPath: /etc/flotilla/secrets, readOnly: true }
       volumes:
-        - { name: secrets, secret: { secretName: flotilla } }
+        - { name: tmp, emptyDir: {} }
+        - { name: secrets, secret: { secretName: "flotilla" } }
   volumeClaimTemplates:
     - metadata: { name: data }
       spec:

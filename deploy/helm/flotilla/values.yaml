@@ -1,0 +1,109 @@
+# See docs/kubernetes.md. Quote "off", "no" and "yes", which YAML would otherwise read as booleans.
+
+# Name of the StatefulSet, and prefix of the other objects. Default: the release's name, with "-flotilla" unless it contains "flotilla".
+fullnameOverride: ""
+
+# The image that deploy/image builds. Push it to a registry that the cluster can reach.
+image:
+  repository: flotilla
+  tag: dev
+  pullPolicy: IfNotPresent
+imagePullSecrets: []
+
+# Number of pods. Run `flotilla node add` after you raise it, and `flotilla node remove` before you lower it.
+replicaCount: 3
+
+# These values apply once, when the cluster is formed.
+cluster:
+  # Number of pods that form the cluster. Do not raise it afterward.
+  initialMembers: 3
+  # 0 means one shard per initial member, or a single shard with plain.enabled.
+  shards: 0
+  # Replicas per shard. 0 means three, or the number of initial members if there are fewer.
+  replicasPerShard: 0
+
+auth:
+  # An existing Secret with the keys `token` and `password`. Default: the name of the StatefulSet.
+  secretName: ""
+
+# The memory request defaults to the limit. There is no CPU limit, because a throttled leader can lose its leadership.
+resources:
+  requests:
+    cpu: "1"
+  limits:
+    memory: 2Gi
+
+jvm:
+  # Maximum heap, as a percentage of resources.limits.memory. The rest is for network buffers, the JVM and the page cache.
+  heapPercent: 60
+  # Additional JVM flags.
+  options: []
+
+# Kubernetes does not allow these values to change after the installation.
+persistence:
+  size: 10Gi
+  # Default: the cluster's default class.
+  storageClass: ""
+
+# Whether pods must run on different hosts and be spread evenly across zones: required or preferred.
+spread:
+  hosts: required
+  zones: preferred
+
+# Allows one voluntary eviction at a time.
+podDisruptionBudget:
+  enabled: true
+
+# Port 6380, for clients that expect one standalone Redis. Its Service also works from outside Kubernetes, as there are no redirects.
+plain:
+  enabled: false
+  service:
+    type: ClusterIP
+    port: 6379
+    annotations: {}
+    loadBalancerSourceRanges: []
+
+# Port 26380, with the password of the client port. Requires plain.enabled.
+sentinel:
+  enabled: false
+
+tls:
+  enabled: false
+  # An existing Secret with the keys `tls.crt`, `tls.key` and `ca.crt`. Default: the name of the StatefulSet, with "-tls".
+  secretName: ""
+  # "off", accepted, used or required. A running cluster must pass through each in turn.
+  clients: required
+  nodes: required
+  # HTTPS for the console, the metrics and the probes.
+  http: false
+  # Whether clients must present a certificate: "no", optional or "yes".
+  authClients: "no"
+  # An existing Secret whose key `ca.crt` holds the CAs of the clients' certificates.
+  clientCaSecretName: ""
+
+# Requires the Prometheus Operator.
+serviceMonitor:
+  enabled: false
+  interval: 15s
+  # The labels by which your Prometheus selects ServiceMonitors.
+  labels: {}
+
+# Other node settings, by their keys in docs/reference/config.md. For example: { log.format: json, sentinel.names: [jobs, cache] }
+settings: {}
+
+# Time for a node to open its HTTP port, and to stop. The latter must exceed the node setting stop.drain-millis.
+startupTimeoutSeconds: 120
+terminationGracePeriodSeconds: 60
+
+podSecurityContext:
+  runAsNonRoot: true
+  runAsUser: 10001
+  fsGroup: 10001
+  seccompProfile:
+    type: RuntimeDefault
+
+podAnnotations: {}
+podLabels: {}
+nodeSelector: {}
+tolerations: []
+priorityClassName: ""
