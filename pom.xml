@@ -26,6 +26,7 @@
     <module>node</module>
     <module>cli</module>
     <module>chaos-tests</module>
+    <module>deploy/testcontainers</module>
     <module>bench</module>
   </modules>
 
