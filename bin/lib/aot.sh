@@ -59,7 +59,9 @@ train_distribution() {
     return 1
   fi
   # -UsePerfData: the build leaves nothing in the system's temporary directory.
-  local node_flags=(-XX:-UsePerfData) cli_flags=(-XX:-UsePerfData) flag
+  # -AOTAdapterCaching: adapters are machine code for this host's CPU, and the caches are copied to hosts with other CPUs.
+  local shared=(-XX:-UsePerfData -XX:+UnlockDiagnosticVMOptions -XX:-AOTAdapterCaching)
+  local node_flags=("${shared[@]}") cli_flags=("${shared[@]}") flag
   while IFS= read -r flag; do
     node_flags+=("$flag")
   done < <(jvm_flags node "$version")
