@@ -3,6 +3,7 @@ package io.flotilla.cli.local;
 import io.flotilla.cli.client.CliContext;
 import io.flotilla.cli.client.CliException;
 import io.flotilla.cli.client.ExitCode;
+import io.flotilla.cli.output.PendingFile;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.channels.FileChannel;
@@ -233,7 +234,8 @@ public final class LocalCluster {
       throw new CliException(
           ExitCode.LOCAL_FAILURE,
           "cannot-write",
-          "Cannot use directory " + directory + ": " + e + ".",
+          "Cannot use directory %s: %s. Choose a writable one with --dir."
+              .formatted(directory, PendingFile.describe(e)),
           e);
     }
   }

@@ -15,6 +15,7 @@ import java.nio.channels.FileChannel;
 import java.nio.channels.FileLock;
 import java.nio.channels.OverlappingFileLockException;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.AccessDeniedException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
@@ -91,6 +92,12 @@ public final class DataDirectory implements AutoCloseable {
               StandardOpenOption.CREATE,
               StandardOpenOption.READ,
               StandardOpenOption.WRITE);
+    } catch (AccessDeniedException e) {
+      throw new UnusableDirectoryException(
+          directory,
+          "it cannot be created or written: permission denied for "
+              + e.getFile()
+              + "; the directory must exist and belong to the user that runs the node");
     } catch (IOException e) {
       throw new UnusableDirectoryException(directory, "it cannot be created or written: " + e);
     }
