@@ -61,6 +61,26 @@ newest_jdk() {
   }
 }
 
+# host_platform: prints this host's platform as it appears in package names, such as linux-amd64.
+host_platform() {
+  jdk_platform="$(uname -sm | tr 'A-Z ' 'a-z-')"
+  case "${OSTYPE-}" in
+    *musl*) jdk_platform="linux-musl-${jdk_platform#*-}" ;;
+  esac
+  case "$jdk_platform" in
+    *-x86_64) echo "${jdk_platform%-*}-amd64" ;;
+    *-aarch64) echo "${jdk_platform%-*}-arm64" ;;
+    *) echo "$jdk_platform" ;;
+  esac
+}
+
+# require_platform PLATFORM: fails with a message unless this host can run a runtime that was built for PLATFORM.
+require_platform() {
+  [ "$1" != "$(host_platform)" ] || return 0
+  echo "flotilla: this package is for $1, but this host is $(host_platform); install the matching package or the portable archive" >&2
+  return 1
+}
+
 # explain_missing_jdk: prints installation advice to standard error after newest_jdk has failed.
 explain_missing_jdk() {
   if [ -n "${FLOTILLA_JAVA_HOME-}" ]; then
