@@ -1,12 +1,8 @@
-# Locates the runnable distribution, checks whether it is up to date, and builds it. Sourced by bin/flotilla.
+# Locates the runnable distribution, checks whether it is up to date, and builds it. Sourced by bin/flotilla and bin/package.
 #
 #   target/dist/current -> target/dist/<time>-<pid>/
-#     bin/             a copy of the launcher, so that the directory runs wherever it is copied; no development scripts,
-#                      because the container image puts this directory on its PATH
-#     docs/            the manual, with README.md, CHANGELOG.md and CONTRIBUTING.md next to it
-#     deploy/          Compose and Kubernetes manifests, alert rules and a dashboard
-#     flotilla-node.jar  flotilla-cli.jar     their manifests list their dependencies in lib/
-#     lib/
+#     bin/  docs/  deploy/                          listed in deploy/package/common.xml
+#     flotilla-node.jar  flotilla-cli.jar  lib/     listed in deploy/package/program.xml
 #     aot/             startup caches for the JDK that built it (aot.sh)
 #     .built           its modification time is the start of the build
 #     .commit          the source commit, if known
@@ -16,7 +12,7 @@
 
 # Prints the inputs of a distribution. Directories are included so that a deleted file is detected.
 distribution_sources() {
-  printf '%s\n' "$1/pom.xml" "$1/bin"
+  printf '%s\n' "$1/pom.xml" "$1/bin" "$1"/deploy/package/{common,program}.xml
   for module in proto statemachine node/ratis node cli; do
     printf '%s\n' "$1/$module/pom.xml" "$1/$module/src/main"
   done
@@ -48,9 +44,9 @@ distribution_is_current() {
 has_packaged_jars() {
   local dist="$1/target/dist/current" module jar
   for module in node cli; do
-    cmp -s "$1/$module/target/$module"-*.jar "$dist/flotilla-$module.jar" || return 1
+    cmp -s "$1/$module/target/assembly/flotilla-$module.jar" "$dist/flotilla-$module.jar" || return 1
   done
-  for jar in "$1"/node/target/lib/{proto,statemachine,ratis-server-patched}-*.jar; do
+  for jar in "$1"/node/target/assembly/lib/{proto,statemachine,ratis-server-patched}-*.jar; do
     cmp -s "$jar" "$dist/lib/${jar##*/}" || return 1
   done
 }
@@ -64,7 +60,7 @@ make_distribution() {
     started="$root/target/dist/.started"
     : >"$started"
     if [ -n "${FLOTILLA_PACKAGED-}" ]; then
-      if ! ls "$root"/node/target/node-*.jar "$root"/cli/target/cli-*.jar >/dev/null 2>&1; then
+      if [ ! -f "$root/node/target/assembly/flotilla-node.jar" ] || [ ! -f "$root/cli/target/assembly/flotilla-cli.jar" ]; then
         echo 'flotilla: FLOTILLA_PACKAGED is set, but the node and cli jars are missing; package them with Maven or unset it' >&2
         made=1
       fi
@@ -85,32 +81,31 @@ assemble_distribution() {
   previous="$(readlink "$root/target/dist/current")" || previous=''
   name="$(date -u +%Y%m%dT%H%M%SZ)-$$"
   place="$root/target/dist/$name"
-  mkdir -p "$place/lib" \
-    && copy_scripts_and_manual "$root" "$place" \
-    && cp "$root/node/$output"/node-*.jar "$place/flotilla-node.jar" \
-    && cp "$root/cli/$output"/cli-*.jar "$place/flotilla-cli.jar" \
-    && cp "$root/node/$output"/lib/*.jar "$place/lib/" \
-    && cp "$root/cli/$output"/lib/*.jar "$place/lib/" \
-    && { git -C "$root" describe --always --dirty >"$place/.commit" 2>/dev/null || rm -f "$place/.commit"; } \
+  merge_assemblies "$root" "$output" "$place" \
     && train_new_distribution "$place" \
     && cp -p "$started" "$place/.built" \
     && ln -sfn "$name" "$root/target/dist/current" \
     && remove_old_distributions "$root/target/dist" "$name" "$previous"
 }
 
-# copy_scripts_and_manual ROOT DIST: copies everything that needs no build. Links to files that stay behind become plain text.
-copy_scripts_and_manual() {
-  local root="$1" place="$2" page
-  local source_link='\[([^]]*)\]\((\.\./)*((bench|chaos-tests|cli|node|proto|statemachine)/[^)]*|deploy/Dockerfile)\)'
-  mkdir -p "$place/bin/lib" "$place/docs" "$place/deploy" \
-    && cp "$root/bin/flotilla" "$place/bin/" \
-    && cp "$root"/bin/lib/{jdk,jvm-flags,aot}.sh "$place/bin/lib/" \
-    && cp -R "$root/docs/." "$place/docs/" \
-    && cp -R "$root"/deploy/{monitoring,compose.yaml,kubernetes.yaml} "$place/deploy/" \
-    && cp "$root"/{LICENSE,README.md,CHANGELOG.md,CONTRIBUTING.md} "$place/" || return 1
+# merge_assemblies ROOT OUTPUT DIST: copies the Maven Assembly Plugin's output to DIST, and records the commit.
+merge_assemblies() {
+  local module
+  mkdir -p "$3" || return 1
+  for module in . node cli; do
+    cp -R "$1/$module/$2/assembly/." "$3/" || return 1
+  done
+  git -C "$1" describe --always --dirty >"$3/.commit" 2>/dev/null || rm -f "$3/.commit"
+  replace_source_links "$3"
+}
+
+# replace_source_links DIST: turns the manual's links to files that are not distributed into plain text.
+replace_source_links() {
+  local omitted='(\.ci|\.github|bench|chaos-tests|cli|node|proto|statemachine)/|deploy/(Dockerfile|package|testcontainers)' page text
   while IFS= read -r page; do
-    sed -E "s#$source_link#\\1 (\\3 in the source tree)#g" "$root/$page" >"$place/$page" || return 1
-  done < <(cd "$place" && find . -name '*.md')
+    text="$(sed -E "s#\[([^]]*)\]\((\.\./)*(($omitted)[^)]*)\)#\1 (\3 in the source tree)#g" "$page")" || return 1
+    printf '%s\n' "$text" >"$page" || return 1
+  done < <(find "$1" -name '*.md')
 }
 
 # train_new_distribution DIST: creates the startup caches if the JDK supports them. A node reports a missing cache when it starts.

@@ -6,10 +6,8 @@ import static org.awaitility.Awaitility.await;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.BeforeEach;
@@ -20,26 +18,15 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.MethodSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/**
- * Tests the scripts and pages of an installed distribution, with a JVM that prints its arguments.
- */
+/** Tests the scripts of an installed distribution, with a JVM that prints its arguments. */
 final class InstallationTest {
-  private static final Pattern LOCAL_LINK = Pattern.compile("]\\((?!https?:)([^)#\\s]+)");
-
   @TempDir Path scratch;
   @TempDir Path dist;
 
   @BeforeEach
   void install() throws Exception {
-    Script copy =
-        Script.run(
-            scratch,
-            Map.of(),
-            "bash",
-            "-c",
-            ". \"$0/bin/lib/distribution.sh\" && copy_scripts_and_manual \"$0\" \"$1\"",
-            Script.ROOT.toString(),
-            dist.toString());
+    String scripts = Script.ROOT.resolve("bin").toString();
+    Script copy = Script.run(scratch, Map.of(), "cp", "-R", scripts, dist.toString());
     assertThat(copy.exitCode()).as(copy.err()).isZero();
     Files.createFile(dist.resolve("flotilla-node.jar"));
     Files.createFile(dist.resolve("flotilla-cli.jar"));
@@ -63,20 +50,46 @@ final class InstallationTest {
         scratch, environment, "sh", "-c", "\"$FLOTILLA_DIST/bin/flotilla\" " + arguments);
   }
 
-  @Test
-  void pagesHaveNoDeadLinks() throws IOException {
-    List<Path> targets = new ArrayList<>();
-    try (Stream<Path> files = Files.walk(dist)) {
-      for (Path page : files.filter(file -> file.toString().endsWith(".md")).toList()) {
-        Matcher link = LOCAL_LINK.matcher(Files.readString(page));
-        while (link.find()) {
-          targets.add(page.resolveSibling(link.group(1)).normalize());
-        }
-      }
-    }
+  /** Bundles a runtime whose platform is the output of this shell command. */
+  private void bundleRuntime(String platformCommand) throws Exception {
+    writeProgram(dist.resolve("runtime/bin/java"), "echo bundled");
+    Files.copy(scratch.resolve("jdk/release"), dist.resolve("runtime/release"));
+    Script platform = Script.run(dist, Map.of(), "bash", "-c", platformCommand);
+    Files.writeString(dist.resolve("runtime/platform"), platform.out());
+  }
 
-    assertThat(targets).contains(dist.resolve("docs/scaling.md"), dist.resolve("CHANGELOG.md"));
-    assertThat(targets.stream().filter(target -> !Files.exists(target))).isEmpty();
+  private Script launchWithDefaultJava() throws Exception {
+    Map<String, String> environment = Map.of("FLOTILLA_DIST", "", "FLOTILLA_JAVA_HOME", "");
+    return Script.run(scratch, environment, dist.resolve("bin/flotilla").toString(), "status");
+  }
+
+  @Test
+  void bundledRuntimeIsUsedUnlessOverridden() throws Exception {
+    bundleRuntime(". bin/lib/jdk.sh && host_platform");
+
+    assertThat(launchWithDefaultJava().out()).isEqualTo("bundled\n");
+    assertThat(launch("", "status").out()).contains("io.flotilla.cli.Main");
+  }
+
+  @Test
+  void runtimeOfAnotherPlatformIsReported() throws Exception {
+    bundleRuntime("echo linux-vax");
+
+    Script rejected = launchWithDefaultJava();
+
+    assertThat(rejected.exitCode()).isEqualTo(78);
+    assertThat(rejected.err()).hasLineCount(1).contains("is for linux-vax", "portable archive");
+  }
+
+  @Test
+  void runtimeWithoutExecutePermissionIsReported() throws Exception {
+    bundleRuntime(". bin/lib/jdk.sh && host_platform");
+    assertThat(dist.resolve("runtime/bin/java").toFile().setExecutable(false, false)).isTrue();
+
+    Script rejected = launchWithDefaultJava();
+
+    assertThat(rejected.exitCode()).isEqualTo(69);
+    assertThat(rejected.err()).hasLineCount(1).contains("runtime/bin/java");
   }
 
   @ParameterizedTest
@@ -120,7 +133,7 @@ final class InstallationTest {
 
   /** Starts the image's entry point, as Compose does, with a node that exits with this code. */
   private Process startContainer(int exitCode, String arguments) throws IOException {
-    assertThat(dist.resolve("deploy/compose.yaml"))
+    assertThat(Script.ROOT.resolve("deploy/compose.yaml"))
         .content()
         .contains("FLOTILLA_HOLD_ON_ERROR: \"true\"");
     writeProgram(dist.resolve("bin/flotilla"), "exit " + exitCode);
@@ -132,10 +145,10 @@ final class InstallationTest {
     return container.redirectError(scratch.resolve("log").toFile()).start();
   }
 
-  /** Returns the exit codes after which the manual's systemd unit does not restart a node. */
+  /** Returns the exit codes after which the systemd unit does not restart a node. */
   static Stream<Integer> codesThatNeedOperator() throws IOException {
     String setting = "RestartPreventExitStatus=";
-    return Files.readAllLines(Script.ROOT.resolve("docs/deployment.md")).stream()
+    return Files.readAllLines(Script.ROOT.resolve("deploy/systemd/flotilla.service")).stream()
         .filter(line -> line.startsWith(setting))
         .flatMap(line -> Pattern.compile(" ").splitAsStream(line.substring(setting.length())))
         .map(Integer::valueOf);

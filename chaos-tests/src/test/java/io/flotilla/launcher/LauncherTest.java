@@ -6,7 +6,12 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.FileTime;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Map;
+import java.util.jar.JarFile;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
@@ -20,6 +25,7 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("slow")
 final class LauncherTest {
   private static final String LAUNCHER = Script.ROOT.resolve("bin/flotilla").toString();
+  private static final Pattern LOCAL_LINK = Pattern.compile("]\\((?!https?:)([^)#\\s]+)");
 
   @TempDir Path scratch;
 
@@ -66,6 +72,39 @@ final class LauncherTest {
       assertThat(programs.map(p -> p.getFileName().toString())).containsExactly("flotilla");
     }
     assertThat(dist.resolve("docs/reference/config.md")).exists();
+  }
+
+  @Test
+  void pagesHaveNoDeadLinks() throws IOException {
+    Path dist = Script.ROOT.resolve("target/dist/current").toRealPath();
+    List<Path> targets = new ArrayList<>();
+    try (Stream<Path> files = Files.walk(dist)) {
+      for (Path page : files.filter(file -> file.toString().endsWith(".md")).toList()) {
+        Matcher link = LOCAL_LINK.matcher(Files.readString(page));
+        while (link.find()) {
+          targets.add(page.resolveSibling(link.group(1)).normalize());
+        }
+      }
+    }
+
+    assertThat(targets).contains(dist.resolve("docs/scaling.md"), dist.resolve("CHANGELOG.md"));
+    assertThat(targets.stream().filter(target -> !Files.exists(target))).isEmpty();
+  }
+
+  @Test
+  void librariesAreExactlyThoseInManifests() throws IOException {
+    Path dist = Script.ROOT.resolve("target/dist/current").toRealPath();
+    List<String> listed = new ArrayList<>();
+    for (String program : List.of("flotilla-node.jar", "flotilla-cli.jar")) {
+      try (JarFile jar = new JarFile(dist.resolve(program).toFile())) {
+        String classPath = jar.getManifest().getMainAttributes().getValue("Class-Path");
+        listed.addAll(List.of(classPath.split(" ", -1)));
+      }
+    }
+
+    try (Stream<Path> libraries = Files.list(dist.resolve("lib"))) {
+      assertThat(libraries.map(jar -> "lib/" + jar.getFileName())).hasSameElementsAs(listed);
+    }
   }
 
   /** As in cron, systemd and many containers. */

@@ -1,0 +1,37 @@
+# Settings of one Flotilla node. The manual's configuration reference lists all of them. To validate this file, run:
+#   sudo -u flotilla flotilla node --config /etc/flotilla/node.yaml --check
+#
+# Unchanged, it forms a one-node cluster that only this host can reach. A cluster forms once, so list its members before the first start.
+
+node:
+  # Must be unique in the cluster.
+  name: n1
+  directory: /var/lib/flotilla
+  # A rack or an availability zone. The replicas of a shard are placed in different zones.
+  # zone: a
+
+# For a cluster on several hosts, replace 127.0.0.1 with this host's address, and set both secrets below.
+listen:
+  # Redis Cluster clients.
+  client: 127.0.0.1:6379
+  # Clients that expect one standalone Redis.
+  # plain: 127.0.0.1:6380
+  # Other nodes.
+  raft: 127.0.0.1:16379
+  peer: 127.0.0.1:26379
+  # The CLI and other nodes.
+  admin: 127.0.0.1:36379
+  # The console, metrics and health checks.
+  http: 127.0.0.1:46379
+
+cluster:
+  # The name and admin address of each initial member, identical on all of them. Use [] on a node that joins an existing cluster.
+  members: ["n1=127.0.0.1:36379"]
+
+# Without a password, the node rejects remote clients. The user flotilla must be able to read the file.
+# client:
+#   password-file: /etc/flotilla/password
+
+# The token must be the same on all nodes. It is required unless the admin port listens on loopback.
+# admin:
+#   token-file: /etc/flotilla/token
