@@ -31,7 +31,7 @@
         <include>docs/**</include>
         <include>deploy/compose.yaml</include>
         <include>deploy/kubernetes.yaml</include>
-        <include>deploy/helm/**</include>
+        <include>deploy/helm/flotilla/**</include>
         <include>deploy/monitoring/**</include>
         <include>deploy/systemd/**</include>
       </includes>
