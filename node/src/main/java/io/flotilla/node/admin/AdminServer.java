@@ -47,6 +47,7 @@ public final class AdminServer implements AutoCloseable {
             .executor(executor)
             .maxInboundMessageSize(GrpcNodeClient.MAX_MESSAGE_BYTES + ELEMENT_BYTES)
             .addService(admin)
+            .addService(admin.followService())
             .addService(new NodeRpcService(node, executor));
     if (secret.exists()) {
       b.intercept(new TokenCheck(secret));

@@ -123,7 +123,7 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
   private static final String THIS_NODE = "";
 
   /** How long a leader may take for an import batch before its outcome is considered unknown. */
-  private static final Duration LOAD_TIMEOUT = Duration.ofSeconds(15);
+  static final Duration LOAD_TIMEOUT = Duration.ofSeconds(15);
 
   private final LocalNode node;
   private final GrpcNodeClient nodeClient;
@@ -201,6 +201,11 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
   /** Returns the source of the console's data. */
   public ConsoleSource consoleSource() {
     return new ConsoleQueries(this::cluster, nodeRpc, operations);
+  }
+
+  /** Returns the service for {@code flotilla follow}, which shares this one's clients. */
+  FollowService followService() {
+    return new FollowService(this::cluster, shardLeaders, placementRpc, node.imports(), executor);
   }
 
   private ClusterContext cluster() {

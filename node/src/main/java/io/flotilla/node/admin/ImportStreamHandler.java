@@ -103,7 +103,7 @@ final class ImportStreamHandler {
     }
   }
 
-  private static AdminException failure(ImportException e) {
+  static AdminException failure(ImportException e) {
     String message = String.valueOf(e.getMessage());
     return switch (e.kind()) {
       case DAMAGED -> new AdminException(Kind.INVALID, "damaged-file", message);

@@ -31,9 +31,9 @@ import java.util.function.Supplier;
  */
 final class KeyBatchLoader {
   /** Size of one RPC to a leader: a few log entries. */
-  private static final long CALL_BYTES = 512 * 1024;
+  static final long CALL_BYTES = 512 * 1024;
 
-  private static final int CALL_KEYS = 1_024;
+  static final int CALL_KEYS = 1_024;
 
   private static final String BUSY = "BUSYKEY";
 

@@ -55,7 +55,7 @@ final class LargeKeyLoader {
   private static final int MAX_TEMP_KEY_LOSSES = 5;
 
   /** Prefix of the temporary keys in which large values are assembled. */
-  private static final String TEMP_KEY_PREFIX = "flotilla:import:";
+  static final String TEMP_KEY_PREFIX = "flotilla:import:";
 
   private static final Pattern TEMP_KEY_PATTERN =
       Pattern.compile(TEMP_KEY_PREFIX + "[0-9a-f]{1,16}:\\{[0-9]{1,6}\\}");

@@ -5,7 +5,6 @@ import io.flotilla.node.consensus.Failure;
 import io.flotilla.node.shard.LocalShard;
 import io.flotilla.node.shard.Request;
 import io.flotilla.node.shard.Strand;
-import io.flotilla.node.shard.hooks.ConnectionListener;
 import io.flotilla.node.shard.hooks.ConnectionLoop;
 import io.flotilla.proto.nodes.LoadCommand;
 import io.flotilla.proto.nodes.LoadOutcome;
@@ -16,9 +15,11 @@ import io.flotilla.proto.nodes.LoadWork;
 import io.flotilla.statemachine.bytes.ByteSource.CorruptException;
 import io.flotilla.statemachine.bytes.SipHash;
 import io.flotilla.statemachine.command.Command;
+import io.flotilla.statemachine.command.CommandFlag;
 import io.flotilla.statemachine.command.CommandTable;
 import io.flotilla.statemachine.command.Scope;
 import io.flotilla.statemachine.datatypes.EncodingLimits;
+import io.flotilla.statemachine.datatypes.Value;
 import io.flotilla.statemachine.keyspace.Databases;
 import io.flotilla.statemachine.log.BatchItem;
 import io.flotilla.statemachine.rdb.DumpPayload;
@@ -30,7 +31,6 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Executes import work on the shard's leader, acting as a connection without a socket.
@@ -42,15 +42,6 @@ import org.jspecify.annotations.Nullable;
 public final class LocalImportExecutor {
   /** Values are only read and discarded, so any hash key works. */
   private static final SipHash ANY_HASH = new SipHash(0, 0);
-
-  private static final ConnectionListener NO_OP_LISTENER =
-      new ConnectionListener() {
-        @Override
-        public void onRequestsCompleted() {}
-
-        @Override
-        public void onBackpressureReleased() {}
-      };
 
   /** A request and its outcome: a reply or a failure. */
   private static final class PendingRequest extends Request {
@@ -87,15 +78,15 @@ public final class LocalImportExecutor {
     }
   }
 
-  private LocalImportExecutor() {}
+  private final LoadFences fences = new LoadFences();
 
   /**
    * Executes the work on this node's replica and waits; returns one outcome per work item.
    *
-   * @param loop a connection event loop
+   * @param loop a connection event loop, the same in every call
    * @param table the command table
    */
-  public static LoadResponse run(
+  public LoadResponse run(
       LocalShard shard,
       ConnectionLoop loop,
       CommandTable table,
@@ -105,16 +96,22 @@ public final class LocalImportExecutor {
     List<List<PendingRequest>> all =
         request.getWorkList().stream().map(work -> toRequests(table, work)).toList();
     loop.execute(() -> {
-      Strand strand = shard.strand(loop, NO_OP_LISTENER);
+      Strand strand = fences.admit(shard, loop, request);
+      if (strand == null) {
+        Failure stale = new Failure.NotReady("the shard has a new leader or a newer fencing token");
+        all.forEach(work -> work.forEach(pending -> pending.failed(stale)));
+        return;
+      }
       for (List<PendingRequest> work : all) {
         work.forEach(strand::submit); // the proposer's own limits reject any excess
       }
     });
     long deadlineNanos = System.nanoTime() + timeout.toNanos();
-    LoadResponse.Builder b = LoadResponse.newBuilder();
+    LoadResponse.Builder b = LoadResponse.newBuilder().setSupportsFences(true);
     for (int i = 0; i < all.size(); i++) {
       b.addOutcomes(outcome(request.getWork(i), all.get(i), deadlineNanos));
     }
+    loop.execute(fences::releaseIdle);
     return b.build();
   }
 
@@ -122,9 +119,12 @@ public final class LocalImportExecutor {
       LoadWork work, List<PendingRequest> requests, long deadlineNanos)
       throws InterruptedException {
     Object first = await(requests.getFirst(), deadlineNanos);
+    if (work.getRead()) {
+      return readOutcome(first);
+    }
     return requests.size() == 1
         ? writeOutcome(work, first)
-        : compareOutcome(List.of(first, await(requests.getLast(), deadlineNanos)));
+        : compareOutcome(work, List.of(first, await(requests.getLast(), deadlineNanos)));
   }
 
   private static Object await(PendingRequest pending, long deadlineNanos)
@@ -149,6 +149,13 @@ public final class LocalImportExecutor {
       return List.of(
           read(table, database, ImportBatch.command(ImportBatch.arg("DUMP"), key)),
           read(table, database, ImportBatch.command(ImportBatch.arg("PEXPIRETIME"), key)));
+    }
+    if (work.getRead()) {
+      byte[][] argv = argv(work.getCommands(0));
+      if (!command(table, argv).has(CommandFlag.READONLY)) {
+        throw new IllegalArgumentException("a read in an import request is not read-only");
+      }
+      return List.of(read(table, database, argv));
     }
     List<byte[][]> commands = commands(work);
     if (commands.size() == 1) {
@@ -226,6 +233,24 @@ public final class LocalImportExecutor {
     return b.build();
   }
 
+  /** Converts the reply or failure of a read into an outcome. */
+  static LoadOutcome readOutcome(Object outcome) {
+    if (outcome instanceof Failure failure) {
+      return failedOutcome(failure).build();
+    }
+    LoadOutcome.Builder b = LoadOutcome.newBuilder().setVerdict(LoadVerdict.LOAD_VERDICT_DONE);
+    flatten(b, (Reply) outcome);
+    return b.build();
+  }
+
+  private static void flatten(LoadOutcome.Builder b, Reply reply) {
+    switch (reply) {
+      case Reply.Array array -> array.elements().forEach(each -> flatten(b, each));
+      case Reply.Bulk bulk -> b.addStrings(ByteString.copyFrom(bulk.bytes()));
+      default -> add(b, reply);
+    }
+  }
+
   private static void add(LoadOutcome.Builder b, Reply reply) {
     b.addNumbers(reply instanceof Reply.Int number ? number.value() : 0);
     if (reply instanceof Reply.Error error && b.getError().isEmpty()) {
@@ -234,7 +259,7 @@ public final class LocalImportExecutor {
   }
 
   /** Converts the replies to DUMP and PEXPIRETIME into an outcome. */
-  static LoadOutcome compareOutcome(List<Object> outcomes) {
+  static LoadOutcome compareOutcome(LoadWork work, List<Object> outcomes) {
     for (Object outcome : outcomes) {
       if (outcome instanceof Failure failure) {
         return failedOutcome(failure).build();
@@ -248,22 +273,23 @@ public final class LocalImportExecutor {
     if (outcomes.get(1) instanceof Reply.Int expiresAt) {
       b.setDeadlineMillis(expiresAt.value());
     }
-    byte[] fingerprint = fingerprint(outcomes.get(0));
-    if (fingerprint != null) { // otherwise the value is too large to dump and matches nothing
+    if (outcomes.get(0) instanceof Reply.Bulk dumped) {
+      byte[] fingerprint = ValueFingerprint.of(decode(dumped.bytes()), work.getHorizonMillis());
       b.setFingerprint(ByteString.copyFrom(fingerprint));
+    } else if (outcomes.get(0) instanceof Reply.Error tooLarge) {
+      b.setError(tooLarge.text());
     }
     return b.build();
   }
 
-  private static byte @Nullable [] fingerprint(Object reply) {
-    return reply instanceof Reply.Bulk dumped ? fingerprint(dumped.bytes()) : null;
-  }
-
   /** Returns the fingerprint of the value in a DUMP payload. */
   static byte[] fingerprint(byte[] payload) {
+    return ValueFingerprint.of(decode(payload));
+  }
+
+  private static Value decode(byte[] payload) {
     try {
-      return ValueFingerprint.of(
-          DumpPayload.restore(payload, ANY_HASH, EncodingLimits.DEFAULT).value());
+      return DumpPayload.restore(payload, ANY_HASH, EncodingLimits.DEFAULT).value();
     } catch (CorruptException e) {
       throw new AssertionError("locally created payload is corrupt", e);
     }

@@ -10,6 +10,7 @@ import io.flotilla.statemachine.datatypes.Value;
 import io.flotilla.statemachine.keyspace.Databases;
 import io.flotilla.statemachine.metadata.SlotRanges;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.function.IntToLongFunction;
 import java.util.function.Supplier;
@@ -38,6 +39,15 @@ public final class MemoryEstimate {
 
   void add(int database, byte[] key, long valueBytes) {
     slotBytes[Databases.owningSlot(database, key)] += KEY_OVERHEAD_BYTES + key.length + valueBytes;
+  }
+
+  /** Adds a database whose keys are unknown, assuming that they are spread evenly. */
+  public void addDatabase(int database, long bytes) {
+    if (database == Databases.FIRST) {
+      Arrays.setAll(slotBytes, slot -> slotBytes[slot] + bytes / HashSlot.COUNT);
+    } else {
+      slotBytes[Databases.anchorSlot(database)] += bytes;
+    }
   }
 
   /**
@@ -80,7 +90,7 @@ public final class MemoryEstimate {
       for (SurveyResponse survey : surveys) {
         if (survey.getNodeId().equals(node.getId()) && needed > survey.getRoomBytes()) {
           warnings.add(
-              "node %s has %d MiB free for data, but the file's keys need about %d MiB there"
+              "node %s has %d MiB free for data, but the keys need about %d MiB there"
                   .formatted(
                       node.getName(), survey.getRoomBytes() >> 20, Math.ceilDiv(needed, 1L << 20)));
         }

@@ -15,12 +15,10 @@ import io.flotilla.statemachine.bytes.ByteSource.CorruptException;
 import io.flotilla.statemachine.bytes.SipHash;
 import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.datatypes.EncodingLimits;
-import io.flotilla.statemachine.datatypes.StreamId;
 import io.flotilla.statemachine.datatypes.StreamValue;
 import io.flotilla.statemachine.datatypes.Value;
 import io.flotilla.statemachine.expiry.Expirable;
 import io.flotilla.statemachine.keyspace.Databases;
-import io.flotilla.statemachine.rdb.DumpPayload;
 import io.flotilla.statemachine.rdb.RdbFile;
 import io.flotilla.statemachine.rdb.UnindexedCollection;
 import java.io.IOException;
@@ -62,15 +60,6 @@ public final class RdbImport {
   /** Chunks between progress reports: a few megabytes. */
   private static final int CHUNKS_PER_HEARTBEAT = 16;
 
-  /** Values above this size are split into chunks. */
-  private static final long LARGE_BYTES = 512 * 1024;
-
-  /**
-   * A stream with consumer groups is restored exactly only in one RESTORE, so streams are sent
-   * whole up to this size. That blocks the shard once, for tens of milliseconds.
-   */
-  private static final int LARGE_STREAM_BYTES = 4 << 20;
-
   /** Window size: a few hundred milliseconds of work for a cluster. */
   private static final long WINDOW_BYTES = 4 << 20;
 
@@ -78,12 +67,6 @@ public final class RdbImport {
 
   /** In check-only mode, progress is reported after this many bytes. */
   private static final long PROGRESS_INTERVAL_BYTES = 8 << 20;
-
-  /** Space that a command needs in addition to its largest argument. */
-  private static final int COMMAND_OVERHEAD_BYTES = 1 << 10;
-
-  /** Elements are less than this many times as long as their packed form. */
-  private static final int MAX_UNPACKED_RATIO = 4;
 
   /** Values are only passed through, so any hash key works. */
   private static final SipHash ANY_HASH = new SipHash(0, 0);
@@ -114,8 +97,7 @@ public final class RdbImport {
 
   private final KeyBatchLoader smallKeys;
   private final IntFunction<LargeKeyLoader> largeKeys; // by database
-  private final int maxCommandBytes;
-  private int maxElementBytes;
+  private ValueLimits limits;
   private final LongSupplier wallMillis;
   private final ExecutorService executor;
   private final Output output;
@@ -162,8 +144,7 @@ public final class RdbImport {
     this.largeKeys =
         database ->
             new LargeKeyLoader(database, leaders, view, conflicts, wallMillis, this::reportWait);
-    this.maxCommandBytes = maxCommandBytes;
-    this.maxElementBytes = maxCommandBytes;
+    this.limits = new ValueLimits(maxCommandBytes, maxCommandBytes);
     this.wallMillis = wallMillis;
     this.executor = executor;
     this.output = output;
@@ -207,7 +188,8 @@ public final class RdbImport {
                 begin.getFrom().getDatabase())
             : RdbFile.Position.START;
     RdbFile reader =
-        new RdbFile(file, from, ANY_HASH, EncodingLimits.DEFAULT).withStringsUpTo(maxElementBytes);
+        new RdbFile(file, from, ANY_HASH, EncodingLimits.DEFAULT)
+            .withStringsUpTo(limits.maxElementBytes());
     reported = from;
     nextKeyPosition = from;
     try {
@@ -267,7 +249,7 @@ public final class RdbImport {
         stream.dropRedis8State();
       }
       if (beginKey(database, key, expiresAtMillis)) {
-        if (isTooLong(value)) {
+        if (limits.isTooLong(value)) {
           window.counters.tooLong(key);
         } else {
           memory.add(target(database), key, value);
@@ -284,8 +266,8 @@ public final class RdbImport {
     @Override
     public void collection(
         long database, byte[] key, UnindexedCollection collection, long fileExpiresAtMillis) {
-      if (collection.bytes() <= LARGE_BYTES
-          || collection.longest() + COMMAND_OVERHEAD_BYTES > maxElementBytes) {
+      if (collection.bytes() <= ValueLimits.LARGE_BYTES
+          || collection.longest() + ValueLimits.COMMAND_OVERHEAD_BYTES > limits.maxElementBytes()) {
         key(database, key, collection.index(), fileExpiresAtMillis);
         return;
       }
@@ -438,17 +420,11 @@ public final class RdbImport {
 
   /** Counts a value as if it had been loaded. */
   private void count(Value value) {
-    if (isLarge(value) || value.bytesUpTo(maxCommandBytes) > maxCommandBytes) {
+    if (ValueLimits.isLarge(value)
+        || value.bytesUpTo(limits.maxCommandBytes()) > limits.maxCommandBytes()) {
       window.counters.chunked();
     }
     window.counters.loaded(value.type().toString(), value.weight());
-  }
-
-  /** Whether the value has an element too large for any command. */
-  private boolean isTooLong(Value value) {
-    long harmlessBytes = Math.max(maxCommandBytes, maxElementBytes / MAX_UNPACKED_RATIO);
-    return value.bytesUpTo(harmlessBytes) > harmlessBytes
-        && LargeValueSplitter.longest(value) + COMMAND_OVERHEAD_BYTES > maxElementBytes;
   }
 
   /**
@@ -456,41 +432,16 @@ public final class RdbImport {
    * chunked commands.
    */
   public RdbImport withElementsUpTo(int bytes) {
-    maxElementBytes = bytes;
+    limits = new ValueLimits(limits.maxCommandBytes(), bytes);
     return this;
-  }
-
-  private static boolean isLarge(Value value) {
-    return !(value instanceof StreamValue) && value.bytesUpTo(LARGE_BYTES) > LARGE_BYTES;
-  }
-
-  /** Whether the value is a stream whose entries alone make its payload larger than the limit. */
-  private static boolean hasEntriesOver(Value value, long limitBytes) {
-    long[] bytes = {0};
-    if (value instanceof StreamValue stream) {
-      stream.visit(
-          StreamId.MIN,
-          StreamId.MAX,
-          false,
-          entry -> {
-            bytes[0] += entry.bytes();
-            return bytes[0] <= limitBytes;
-          });
-    }
-    return bytes[0] > limitBytes;
   }
 
   // ---------------------------------------------------------------- windows
 
   private void importKey(
       int database, byte[] key, Value value, long expiresAtMillis, RdbFile.Position endPosition) {
-    int payloadMax =
-        value instanceof StreamValue
-            ? Math.min(LARGE_STREAM_BYTES, maxCommandBytes)
-            : maxCommandBytes;
-    byte[] payload =
-        isLarge(value) || hasEntriesOver(value, payloadMax) ? null : DumpPayload.of(value);
-    if (payload == null || payload.length + COMMAND_OVERHEAD_BYTES > payloadMax) {
+    byte[] payload = limits.wholePayload(value);
+    if (payload == null) {
       importLargeKey(database, key, new LargeValue.Built(value), expiresAtMillis, endPosition);
       return;
     }

@@ -11,6 +11,7 @@ import io.flotilla.statemachine.datatypes.StreamId;
 import io.flotilla.statemachine.datatypes.StreamValue;
 import io.flotilla.statemachine.datatypes.StringValue;
 import io.flotilla.statemachine.datatypes.Value;
+import io.flotilla.statemachine.expiry.Expirable;
 import java.nio.ByteBuffer;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
@@ -42,10 +43,20 @@ final class ValueFingerprint {
 
   /** Returns the fingerprint of a value. */
   static byte[] of(Value value) {
-    return new ValueFingerprint().digest(value);
+    return of(value, 0);
   }
 
-  private byte[] digest(Value value) {
+  /**
+   * Returns the fingerprint that a value will have at a later time, when hash fields have expired.
+   * It is empty if no field will remain.
+   */
+  static byte[] of(Value value, long horizonMillis) {
+    ValueFingerprint fingerprint = new ValueFingerprint();
+    byte[] bytes = fingerprint.digest(value, horizonMillis);
+    return value instanceof HashValue && fingerprint.count == 0 ? new byte[0] : bytes;
+  }
+
+  private byte[] digest(Value value, long horizonMillis) {
     add(digest, ImportBatch.arg(value.type().toString()));
     switch (value) {
       case StringValue string -> digest.update(string.array(), 0, string.length());
@@ -63,10 +74,13 @@ final class ValueFingerprint {
           });
       case HashValue hash ->
           hash.forEach((field, content) -> {
-            add(elementDigest, field);
-            add(elementDigest, content);
-            add(elementDigest, hash.expiresAtMillis(field));
-            addUnordered();
+            long expiresAtMillis = hash.expiresAtMillis(field);
+            if (expiresAtMillis == Expirable.NEVER || expiresAtMillis > horizonMillis) {
+              add(elementDigest, field);
+              add(elementDigest, content);
+              add(elementDigest, expiresAtMillis);
+              addUnordered();
+            }
           });
       case StreamValue stream -> stream(stream);
     }

@@ -1,4 +1,4 @@
-/** Imports the keys of Redis RDB files into the shards, through each shard's current leader. */
+/** Loads keys into a running cluster, from RDB files or from the DUMP payloads of a server. */
 @NullMarked
 package io.flotilla.node.rdbimport;
 

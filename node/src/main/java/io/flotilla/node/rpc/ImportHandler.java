@@ -3,6 +3,7 @@ package io.flotilla.node.rpc;
 import io.flotilla.proto.admin.ImportUsersResponse;
 import io.flotilla.proto.nodes.LoadRequest;
 import io.flotilla.proto.nodes.LoadResponse;
+import io.flotilla.statemachine.command.CommandTable;
 import java.time.Duration;
 
 /**
@@ -14,6 +15,12 @@ public interface ImportHandler {
    * Executes an import batch in a group that this node leads, and returns an outcome for each item.
    */
   LoadResponse load(LoadRequest request, Duration timeout);
+
+  /** Returns the commands that clients can use. */
+  CommandTable commands();
+
+  /** Returns the setting maxmemory; 0 for no limit. */
+  long maxMemoryBytes();
 
   /** Returns the maximum argument length of a command forwarded to another node. */
   int commandBytesMax();

@@ -97,6 +97,21 @@ final class ClusterLibraries {
     return texts.stream().map(text -> new FunctionLibrary(ByteString.copyFrom(text))).toList();
   }
 
+  /** Throws if a cluster cannot have these libraries together. */
+  static void checkLimits(LibrarySet set) {
+    checkSize(set.all().size(), set.texts().stream().mapToLong(ByteString::size).sum());
+    checkCodeSize(set);
+  }
+
+  private static void checkCodeSize(LibrarySet set) {
+    if (set.all().stream().mapToLong(FunctionLibrary::codeBytes).sum() > MAX_CODE_BYTES) {
+      throw new CommandException(
+          "ERR the compiled size of all function libraries must not exceed "
+              + MAX_CODE_BYTES
+              + " bytes");
+    }
+  }
+
   private static void checkSize(int count, long bytes) {
     if (count > MetadataLimits.MAX_LIBRARIES || bytes > MetadataLimits.MAX_LIBRARY_BYTES) {
       throw new CommandException(
@@ -156,12 +171,7 @@ final class ClusterLibraries {
             }
           }
           LibrarySet updated = (policy == Policy.FLUSH ? LibrarySet.EMPTY : set).with(libraries);
-          if (updated.all().stream().mapToLong(FunctionLibrary::codeBytes).sum() > MAX_CODE_BYTES) {
-            throw new CommandException(
-                "ERR the compiled size of all function libraries must not exceed "
-                    + MAX_CODE_BYTES
-                    + " bytes");
-          }
+          checkCodeSize(updated);
           return updated;
         });
   }

@@ -39,13 +39,18 @@ public final class LibraryImport implements LibraryLoader {
       }
       return null;
     } catch (CommandException e) {
-      String error = e.reply().text();
-      if (!error.startsWith("ERR ")) {
-        throw new ImportException(
-            ImportException.Kind.NO_PROGRESS, "could not load a function library: " + error);
-      }
-      return error.substring("ERR ".length());
+      return rejection(e);
     }
+  }
+
+  /** Returns the reason of a permanent rejection, and throws for any other error. */
+  static String rejection(CommandException e) {
+    String error = e.reply().text();
+    if (!error.startsWith("ERR ")) {
+      throw new ImportException(
+          ImportException.Kind.NO_PROGRESS, "could not load a function library: " + error);
+    }
+    return error.substring("ERR ".length());
   }
 
   private LibrarySet with(LibrarySet set, FunctionLibrary library) {

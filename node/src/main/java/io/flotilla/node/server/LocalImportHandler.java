@@ -15,6 +15,7 @@ import io.flotilla.proto.admin.ImportUsersResponse;
 import io.flotilla.proto.metadata.Node;
 import io.flotilla.proto.nodes.LoadRequest;
 import io.flotilla.proto.nodes.LoadResponse;
+import io.flotilla.statemachine.command.CommandTable;
 import io.flotilla.statemachine.command.FeatureLevel;
 import java.time.Duration;
 import java.util.function.Supplier;
@@ -28,6 +29,7 @@ final class LocalImportHandler implements ImportHandler {
   private final NodeMemory memory;
   private final DiskAdmission disk;
   private final Supplier<ClientServer> clientServer;
+  private final LocalImportExecutor executor = new LocalImportExecutor();
 
   LocalImportHandler(
       NodeConfig config,
@@ -60,7 +62,7 @@ final class LocalImportHandler implements ImportHandler {
           "the memory of node " + self.getName() + " is nearly full: raise -Xmx");
     }
     try {
-      return LocalImportExecutor.run(
+      return executor.run(
           shard(access.member(), ReplicaRegistry.groupId(request.getGroupId())),
           clientServer.get().loops().home(),
           clientServer.get().table(),
@@ -70,6 +72,16 @@ final class LocalImportHandler implements ImportHandler {
       Thread.currentThread().interrupt();
       throw new AdminException(Kind.UNKNOWN_OUTCOME, "interrupted", "the node is shutting down");
     }
+  }
+
+  @Override
+  public CommandTable commands() {
+    return clientServer.get().table();
+  }
+
+  @Override
+  public long maxMemoryBytes() {
+    return memory.dataLimit().maxBytes();
   }
 
   @Override

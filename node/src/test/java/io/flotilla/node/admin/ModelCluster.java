@@ -50,6 +50,7 @@ import io.flotilla.proto.nodes.MoveStanding;
 import io.flotilla.proto.nodes.SurveyResponse;
 import io.flotilla.proto.nodes.WeighResponse;
 import io.flotilla.statemachine.bytes.SlotSet;
+import io.flotilla.statemachine.command.CommandTable;
 import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.statemachine.metadata.ApplyResult;
 import io.flotilla.statemachine.metadata.MetadataStateMachine;
@@ -519,6 +520,16 @@ final class ModelCluster implements AutoCloseable {
 
     @Override
     public SurveyResponse survey(boolean load, Duration timeout) {
+      throw new UnsupportedOperationException();
+    }
+
+    @Override
+    public CommandTable commands() {
+      throw new UnsupportedOperationException();
+    }
+
+    @Override
+    public long maxMemoryBytes() {
       throw new UnsupportedOperationException();
     }
 

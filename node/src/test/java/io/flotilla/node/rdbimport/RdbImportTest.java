@@ -58,7 +58,7 @@ final class RdbImportTest {
   private static final CommandTable TABLE = new CommandTable(CommandGroups.ALL);
   private static final long NOW = 1_700_000_000_000L;
   private static final String TEMP_KEY_PREFIX = "flotilla:import:";
-  private static final GroupId GROUP = new GroupId(new UUID(7, 7));
+  static final GroupId GROUP = new GroupId(new UUID(7, 7));
   private static final int COMMAND_BYTES = 1 << 20;
 
   private final ExecutorService executor = Executors.newVirtualThreadPerTaskExecutor();
@@ -107,6 +107,7 @@ final class RdbImportTest {
         byte[] key = work.getCompare().toByteArray();
         int database = work.getDatabase();
         return LocalImportExecutor.compareOutcome(
+            work,
             List.of(
                 read(database, Ascii.bytes("DUMP"), key),
                 read(database, Ascii.bytes("PEXPIRETIME"), key)));
@@ -227,7 +228,7 @@ final class RdbImportTest {
     return file.toByteArray();
   }
 
-  private static final ClusterView VIEW =
+  static final ClusterView VIEW =
       new ClusterView.Builder()
           .clusterId("c")
           .shard(

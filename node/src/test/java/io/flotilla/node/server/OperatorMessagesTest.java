@@ -130,7 +130,7 @@ final class OperatorMessagesTest {
           .untilAsserted(() ->
               assertThat(memoryWarnings(channel))
                   .containsExactly(
-                      "node n1 has 1 MiB free for data, but the file's keys need about 3 MiB there"));
+                      "node n1 has 1 MiB free for data, but the keys need about 3 MiB there"));
     }
   }
 

@@ -86,6 +86,11 @@ public final class InMemoryShard implements LocalShard {
     machine.apply(1, ++index, new LogEntry.Settle(nowMillis, version, new TreeMap<>(settings)));
   }
 
+  /** Sets the time, which advances by a millisecond with each request. */
+  public synchronized void clock(long millis) {
+    nowMillis = millis;
+  }
+
   /** From now on requests wait for {@link #release}. */
   public synchronized void hold() {
     holding = true;

@@ -1,0 +1,214 @@
+package io.flotilla.node.admin;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import io.flotilla.node.metadata.ClusterViewBuilder;
+import io.flotilla.node.placement.PlacementRpc;
+import io.flotilla.node.rdbimport.FencedShards;
+import io.flotilla.node.rdbimport.ImportException;
+import io.flotilla.node.rdbimport.KeyListing;
+import io.flotilla.node.rdbimport.KeySync;
+import io.flotilla.node.rdbimport.MemoryEstimate;
+import io.flotilla.node.rdbimport.SourcePayloads;
+import io.flotilla.node.rdbimport.ValueLimits;
+import io.flotilla.node.rpc.AdminException;
+import io.flotilla.node.rpc.ClusterContext;
+import io.flotilla.node.rpc.ImportHandler;
+import io.flotilla.node.rpc.LeaderRpcClient;
+import io.flotilla.node.rpc.RpcHandlers;
+import io.flotilla.node.scripts.LibrarySync;
+import io.flotilla.proto.admin.Measure;
+import io.flotilla.proto.follow.CountKeysRequest;
+import io.flotilla.proto.follow.DescribeTargetRequest;
+import io.flotilla.proto.follow.FenceToken;
+import io.flotilla.proto.follow.FollowGrpc;
+import io.flotilla.proto.follow.KeyCounts;
+import io.flotilla.proto.follow.KeyPage;
+import io.flotilla.proto.follow.ScanKeysRequest;
+import io.flotilla.proto.follow.SetFenceRequest;
+import io.flotilla.proto.follow.SyncKeysRequest;
+import io.flotilla.proto.follow.SyncKeysResponse;
+import io.flotilla.proto.follow.SyncLibrariesRequest;
+import io.flotilla.proto.follow.SyncLibrariesResponse;
+import io.flotilla.proto.follow.TargetDescription;
+import io.flotilla.proto.metadata.MetadataState;
+import io.flotilla.proto.nodes.SurveyResponse;
+import io.flotilla.statemachine.command.Command;
+import io.flotilla.statemachine.command.FeatureLevel;
+import io.flotilla.statemachine.keyspace.Databases;
+import io.grpc.stub.StreamObserver;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.UUID;
+import java.util.concurrent.ExecutorService;
+import java.util.function.Function;
+import java.util.function.Supplier;
+import java.util.stream.IntStream;
+
+/**
+ * The node's side of {@code flotilla follow}. Calls are independent, so any node can serve the
+ * next.
+ */
+final class FollowService extends FollowGrpc.FollowImplBase {
+  private final Supplier<ClusterContext> cluster;
+  private final LeaderRpcClient leaders;
+  private final PlacementRpc placement;
+  private final ImportHandler imports;
+  private final ExecutorService executor;
+
+  FollowService(
+      Supplier<ClusterContext> cluster,
+      LeaderRpcClient leaders,
+      PlacementRpc placement,
+      ImportHandler imports,
+      ExecutorService executor) {
+    this.cluster = cluster;
+    this.leaders = leaders;
+    this.placement = placement;
+    this.imports = imports;
+    this.executor = executor;
+  }
+
+  @Override
+  public void describeTarget(DescribeTargetRequest request, StreamObserver<TargetDescription> out) {
+    respond(
+        out,
+        state ->
+            TargetDescription.newBuilder()
+                .setDatabases(databases(state))
+                .setLibraries(state.getLibrariesCount())
+                .setMaxPayloadBytes(SourcePayloads.maxBytes(limits()))
+                .addAllUnknownCommands(
+                    request.getCommandsList().stream()
+                        .filter(name -> !isKnown(name, state))
+                        .toList())
+                .addAllMemoryShortages(memoryShortages(request.getDatabaseBytesList(), state))
+                .setTimeMillis(System.currentTimeMillis())
+                .build());
+  }
+
+  private boolean isKnown(String name, MetadataState state) {
+    byte[][] argv =
+        Arrays.stream(name.split("\\|", 2))
+            .map(part -> part.getBytes(UTF_8))
+            .toArray(byte[][]::new);
+    Command command = imports.commands().find(argv[0]);
+    if (command != null && command.hasSubcommands() && argv.length > 1) {
+      command = command.subcommands().get(name.substring(name.indexOf('|') + 1));
+    }
+    return command != null && command.isAvailableAt(state.getFeatureLevel());
+  }
+
+  private List<String> memoryShortages(List<Long> databaseBytes, MetadataState state) {
+    if (databaseBytes.isEmpty()) {
+      return List.of();
+    }
+    MemoryEstimate estimate = new MemoryEstimate();
+    for (int database = 0; database < databaseBytes.size(); database++) {
+      checkDatabase(database, state);
+      estimate.addDatabase(database, databaseBytes.get(database));
+    }
+    // Existing keys will be replaced, and evicting keys would leave the copy incomplete.
+    long maxBytes = imports.maxMemoryBytes();
+    List<SurveyResponse> capacities = new ArrayList<>();
+    for (SurveyResponse node : placement.survey(state.getNodesList(), Measure.MEASURE_BYTES)) {
+      long bytes =
+          node.getRoomBytes() + node.getBytesList().stream().mapToLong(Long::longValue).sum();
+      capacities.add(
+          node.toBuilder().setRoomBytes(maxBytes == 0 ? bytes : Math.min(bytes, maxBytes)).build());
+    }
+    return estimate.warnings(state, capacities);
+  }
+
+  @Override
+  public void countKeys(CountKeysRequest request, StreamObserver<KeyCounts> out) {
+    respond(
+        out,
+        state -> {
+          KeyListing listing = new KeyListing(shards(state, 0));
+          return KeyCounts.newBuilder()
+              .addAllKeys(IntStream.range(0, databases(state)).mapToObj(listing::count).toList())
+              .build();
+        });
+  }
+
+  @Override
+  public void setFence(SetFenceRequest request, StreamObserver<FenceToken> out) {
+    respond(
+        out,
+        state -> {
+          long token = UUID.randomUUID().getLeastSignificantBits(); // never 0
+          shards(state, token).setFence();
+          return FenceToken.newBuilder().setToken(token).build();
+        });
+  }
+
+  @Override
+  public void syncKeys(SyncKeysRequest request, StreamObserver<SyncKeysResponse> out) {
+    respond(
+        out,
+        state -> {
+          request
+              .getValuesList()
+              .forEach(value -> checkDatabase(value.getKey().getDatabase(), state));
+          return new KeySync(shards(state, request.getFence()), limits(), System::currentTimeMillis)
+              .run(request);
+        });
+  }
+
+  @Override
+  public void syncLibraries(
+      SyncLibrariesRequest request, StreamObserver<SyncLibrariesResponse> out) {
+    respond(
+        out,
+        state ->
+            new LibrarySync(leaders).run(request, shards(state, request.getFence())::checkFence));
+  }
+
+  @Override
+  public void scanKeys(ScanKeysRequest request, StreamObserver<KeyPage> out) {
+    respond(
+        out,
+        state -> {
+          checkDatabase(request.getDatabase(), state);
+          return new KeyListing(shards(state, 0)).scan(request, state, leaders::metadata);
+        });
+  }
+
+  private static int databases(MetadataState state) {
+    return state.getFeatureLevel() >= FeatureLevel.PLAIN_CLIENTS ? Databases.COUNT : 1;
+  }
+
+  private static void checkDatabase(int database, MetadataState state) {
+    if (database < 0 || database >= databases(state)) {
+      throw new AdminException(
+          AdminException.Kind.INVALID, "bad-database", "the cluster has no database " + database);
+    }
+  }
+
+  private ValueLimits limits() {
+    return new ValueLimits(imports.commandBytesMax(), imports.elementBytesMax());
+  }
+
+  private FencedShards shards(MetadataState state, long token) {
+    return new FencedShards(
+        (group, request) -> leaders.load(cluster.get(), group, request, AdminService.LOAD_TIMEOUT),
+        ClusterViewBuilder.of(state),
+        token,
+        executor);
+  }
+
+  private <R> void respond(StreamObserver<R> out, Function<MetadataState, R> body) {
+    RpcHandlers.respond(
+        "",
+        out,
+        () -> {
+          try {
+            return body.apply(cluster.get().state().get());
+          } catch (ImportException e) {
+            throw ImportStreamHandler.failure(e);
+          }
+        });
+  }
+}

@@ -1,0 +1,213 @@
+package io.flotilla.node.rdbimport;
+
+import com.google.protobuf.ByteString;
+import io.flotilla.proto.admin.ImportCounts;
+import io.flotilla.proto.admin.ImportExisting;
+import io.flotilla.proto.admin.ImportLeftOut;
+import io.flotilla.proto.follow.KeyName;
+import io.flotilla.proto.follow.KeyProblem;
+import io.flotilla.proto.follow.SourceValue;
+import io.flotilla.proto.follow.SyncKeysRequest;
+import io.flotilla.proto.follow.SyncKeysResponse;
+import io.flotilla.proto.nodes.LoadOutcome;
+import io.flotilla.proto.nodes.LoadWork;
+import io.flotilla.statemachine.bytes.ByteSource.CorruptException;
+import io.flotilla.statemachine.datatypes.Value;
+import io.flotilla.statemachine.expiry.Expirable;
+import io.flotilla.statemachine.keyspace.Databases;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Makes one batch of keys equal to their values on another server, for {@code flotilla follow}.
+ *
+ * <p>The two sides are read at different times, so a key or hash field can expire in between. A
+ * comparison therefore ignores, on both sides, whatever expires by its <em>horizon</em>. Before a
+ * write the horizon is the current time, since a false difference costs only that write.
+ */
+public final class KeySync {
+  /** The horizons after a write. The second covers a stalled leader, or one with a fast clock. */
+  private static final List<Duration> READ_BACK_HORIZONS =
+      List.of(Duration.ofSeconds(1), Duration.ofSeconds(30));
+
+  /** A key and its decoded value, which is null if the key must not exist. */
+  private record Item(SourceValue source, @Nullable Value value) {
+    byte[] name() {
+      return source.getKey().getName().toByteArray();
+    }
+
+    int database() {
+      return source.getKey().getDatabase();
+    }
+
+    long expiresAtMillis() {
+      return source.getExpiresAtMillis() == 0 ? Expirable.NEVER : source.getExpiresAtMillis();
+    }
+
+    FencedShards.Routed route(LoadWork work) {
+      return new FencedShards.Routed(
+          Databases.owningSlot(database(), name()), ImportBatch.inDatabase(database(), work));
+    }
+  }
+
+  private record Difference(Item item, String reason) {}
+
+  private final FencedShards shards;
+  private final ValueLimits limits;
+  private final LongSupplier wallMillis;
+  private final Map<KeyName, String> problems = new LinkedHashMap<>();
+
+  /** Creates an instance for one request. */
+  public KeySync(FencedShards shards, ValueLimits limits, LongSupplier wallMillis) {
+    this.shards = shards;
+    this.limits = limits;
+    this.wallMillis = wallMillis;
+  }
+
+  /**
+   * Runs the request. A key whose value cannot be stored is deleted and reported.
+   *
+   * @throws ImportException if a shard does not reply or rejects a write
+   */
+  public SyncKeysResponse run(SyncKeysRequest request) {
+    List<Item> items = request.getValuesList().stream().map(this::decode).toList();
+    if (request.getCompareBefore()) {
+      items = itemsOf(compare(items, Duration.ZERO));
+    }
+    write(items);
+    if (request.getCompareAfter()) {
+      readBack(items);
+    }
+    SyncKeysResponse.Builder response = SyncKeysResponse.newBuilder().setWritten(items.size());
+    problems.forEach((key, reason) ->
+        response.addProblems(KeyProblem.newBuilder().setKey(key).setReason(reason)));
+    return response.build();
+  }
+
+  private Item decode(SourceValue source) {
+    if (source.getPayload().isEmpty()) {
+      return new Item(source, null);
+    }
+    try {
+      Value value =
+          SourcePayloads.decode(
+              source.getPayload().toByteArray(), limits, shards.view().featureLevel());
+      return new Item(source, value.isEmpty() ? null : value);
+    } catch (CorruptException e) {
+      problems.put(source.getKey(), String.valueOf(e.getMessage()));
+      return new Item(source, null);
+    }
+  }
+
+  private void write(List<Item> items) {
+    List<Item> small = new ArrayList<>();
+    List<FencedShards.Routed> work = new ArrayList<>();
+    for (Item item : items) {
+      Value value = item.value();
+      byte[] payload = value == null ? null : limits.wholePayload(value);
+      if (value != null && payload == null) {
+        writeInChunks(item, value);
+      } else {
+        small.add(item);
+        work.add(item.route(ImportBatch.of(List.<byte[][]>of(command(item, payload)))));
+      }
+    }
+    List<LoadOutcome> outcomes = shards.run(work);
+    for (int i = 0; i < small.size(); i++) {
+      ImportException.throwIfRejected(small.get(i).name(), outcomes.get(i));
+    }
+  }
+
+  private static byte[][] command(Item item, byte @Nullable [] payload) {
+    return payload == null
+        ? ImportBatch.command(ImportBatch.arg("DEL"), item.name())
+        : ImportBatch.command(
+            ImportBatch.arg("RESTORE"),
+            item.name(),
+            ImportBatch.arg(item.source().getExpiresAtMillis()),
+            payload,
+            ImportBatch.arg("ABSTTL"),
+            ImportBatch.arg("REPLACE"));
+  }
+
+  private void writeInChunks(Item item, Value value) {
+    ImportCounters counters = new ImportCounters();
+    ConflictPolicy replace = new ConflictPolicy(ImportExisting.IMPORT_EXISTING_REPLACE);
+    new LargeKeyLoader(item.database(), shards, shards::view, replace, wallMillis, reason -> {})
+        .load(item.name(), new LargeValue.Built(value), item.expiresAtMillis(), counters, () -> {});
+    ImportCounts counts = counters.toProto();
+    if (counts.getExpired() > 0) { // The loader has left the previous value in place.
+      write(List.of(new Item(item.source(), null)));
+    }
+    for (ImportLeftOut part : counts.getLeftOutList()) {
+      problems.put(
+          item.source().getKey(), "copied without " + part.getCount() + " " + part.getWhat());
+    }
+  }
+
+  private void readBack(List<Item> written) {
+    List<Item> suspects = written;
+    List<Difference> differences = List.of();
+    for (Duration horizon : READ_BACK_HORIZONS) {
+      differences = compare(suspects, horizon);
+      suspects = itemsOf(differences);
+    }
+    differences.forEach(each -> problems.putIfAbsent(each.item().source().getKey(), each.reason()));
+  }
+
+  private static List<Item> itemsOf(List<Difference> differences) {
+    return differences.stream().map(Difference::item).toList();
+  }
+
+  private List<Difference> compare(List<Item> items, Duration horizon) {
+    long horizonMillis = wallMillis.getAsLong() + horizon.toMillis();
+    List<FencedShards.Routed> work = new ArrayList<>();
+    for (Item item : items) {
+      work.add(
+          item.route(
+              ImportBatch.compare(item.name()).toBuilder()
+                  .setHorizonMillis(horizonMillis)
+                  .build()));
+    }
+    List<LoadOutcome> outcomes = shards.run(work);
+    List<Difference> differences = new ArrayList<>();
+    for (int i = 0; i < items.size(); i++) {
+      String reason = difference(items.get(i), outcomes.get(i), horizonMillis);
+      if (reason != null) {
+        differences.add(new Difference(items.get(i), reason));
+      }
+    }
+    return differences;
+  }
+
+  private static @Nullable String difference(Item item, LoadOutcome stored, long horizonMillis) {
+    if (!stored.getError().isEmpty()) {
+      return "copied, but not compared: " + stored.getError();
+    }
+    Value value = item.value();
+    ByteString expected =
+        value != null && outlives(item.expiresAtMillis(), horizonMillis)
+            ? ByteString.copyFrom(ValueFingerprint.of(value, horizonMillis))
+            : ByteString.EMPTY;
+    ByteString actual =
+        outlives(stored.getDeadlineMillis(), horizonMillis)
+            ? stored.getFingerprint()
+            : ByteString.EMPTY;
+    if (!expected.equals(actual)) {
+      return actual.isEmpty() ? "missing after it was copied" : "different after it was copied";
+    }
+    long offByMillis = Math.abs(stored.getDeadlineMillis() - item.expiresAtMillis());
+    return expected.isEmpty() || offByMillis <= item.source().getToleranceMillis()
+        ? null
+        : "a different expiration time after it was copied";
+  }
+
+  private static boolean outlives(long expiresAtMillis, long horizonMillis) {
+    return expiresAtMillis == Expirable.NEVER || expiresAtMillis > horizonMillis;
+  }
+}

@@ -1,0 +1,68 @@
+package io.flotilla.node.rdbimport;
+
+import io.flotilla.statemachine.datatypes.StreamId;
+import io.flotilla.statemachine.datatypes.StreamValue;
+import io.flotilla.statemachine.datatypes.Value;
+import io.flotilla.statemachine.rdb.DumpPayload;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The sizes that decide whether a value is loaded with one RESTORE, in chunks, or not at all.
+ *
+ * @param maxCommandBytes the maximum size of a command argument
+ * @param maxElementBytes the maximum size of an indivisible element with its command
+ */
+public record ValueLimits(int maxCommandBytes, int maxElementBytes) {
+  /** Values above this size are split into chunks. */
+  static final long LARGE_BYTES = 512 * 1024;
+
+  /**
+   * A stream with consumer groups is restored exactly only in one RESTORE, so streams are sent
+   * whole up to this size. That blocks the shard once, for tens of milliseconds.
+   */
+  private static final int LARGE_STREAM_BYTES = 4 << 20;
+
+  /** Space that a command needs in addition to its largest argument. */
+  static final int COMMAND_OVERHEAD_BYTES = 1 << 10;
+
+  /** Elements are less than this many times as long as their packed form. */
+  private static final int MAX_UNPACKED_RATIO = 4;
+
+  /** Returns the payload for one RESTORE, or null if the value must be sent in chunks. */
+  byte @Nullable [] wholePayload(Value value) {
+    int payloadMax =
+        value instanceof StreamValue
+            ? Math.min(LARGE_STREAM_BYTES, maxCommandBytes)
+            : maxCommandBytes;
+    byte[] payload =
+        isLarge(value) || hasEntriesOver(value, payloadMax) ? null : DumpPayload.of(value);
+    return payload == null || payload.length + COMMAND_OVERHEAD_BYTES > payloadMax ? null : payload;
+  }
+
+  /** Whether the value has an element too large for any command. */
+  boolean isTooLong(Value value) {
+    long harmlessBytes = Math.max(maxCommandBytes, maxElementBytes / MAX_UNPACKED_RATIO);
+    return value.bytesUpTo(harmlessBytes) > harmlessBytes
+        && LargeValueSplitter.longest(value) + COMMAND_OVERHEAD_BYTES > maxElementBytes;
+  }
+
+  static boolean isLarge(Value value) {
+    return !(value instanceof StreamValue) && value.bytesUpTo(LARGE_BYTES) > LARGE_BYTES;
+  }
+
+  /** Whether the value is a stream whose entries alone make its payload larger than the limit. */
+  private static boolean hasEntriesOver(Value value, long limitBytes) {
+    long[] bytes = {0};
+    if (value instanceof StreamValue stream) {
+      stream.visit(
+          StreamId.MIN,
+          StreamId.MAX,
+          false,
+          entry -> {
+            bytes[0] += entry.bytes();
+            return bytes[0] <= limitBytes;
+          });
+    }
+    return bytes[0] > limitBytes;
+  }
+}
