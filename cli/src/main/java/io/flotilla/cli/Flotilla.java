@@ -13,6 +13,7 @@ import io.flotilla.cli.command.CompletionCommand;
 import io.flotilla.cli.command.ConfigCommand;
 import io.flotilla.cli.command.DebugBundleCommand;
 import io.flotilla.cli.command.DownCommand;
+import io.flotilla.cli.command.FollowCommand;
 import io.flotilla.cli.command.ImportCommand;
 import io.flotilla.cli.command.NodeCommand;
 import io.flotilla.cli.command.OperationCommands;
@@ -92,6 +93,7 @@ final class Flotilla implements Runnable {
             .addSubcommand(new BackupCommand(context))
             .addSubcommand(new RestoreCommand(context))
             .addSubcommand(new ImportCommand(context))
+            .addSubcommand(new FollowCommand(context))
             .addSubcommand(
                 new CommandLine(new ConfigCommand())
                     .addSubcommand(new ConfigCommand.Get(context))
@@ -205,7 +207,8 @@ final class Flotilla implements Runnable {
   }
 
   private static int usageError(CliContext context, ParameterException e, String[] args) {
-    String message = Objects.requireNonNullElse(e.getMessage(), "Invalid command line");
+    String message =
+        withoutPasswords(Objects.requireNonNullElse(e.getMessage(), "Invalid command line"));
     if (wantsJson(args)) {
       context.err().println(json("usage", message, ExitCode.USAGE));
       context.err().flush();
@@ -225,6 +228,13 @@ final class Flotilla implements Runnable {
             "Run `" + e.getCommandLine().getCommandSpec().qualifiedName() + " --help` for usage.");
     context.err().flush();
     return ExitCode.USAGE.number();
+  }
+
+  /** Usage errors quote arguments, which can be a URL or follow a guessed password option. */
+  private static String withoutPasswords(String message) {
+    return message
+        .replaceAll("(?s)://.*@", "://***@")
+        .replaceAll("(?s)('(?:-a|--[a-z-]*pass(?:word)?))(?:=|', ').*", "$1'");
   }
 
   private static int failure(CliContext context, Exception e, ParseResult parsed) {

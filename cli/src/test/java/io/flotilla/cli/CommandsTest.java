@@ -755,6 +755,17 @@ final class CommandsTest {
   }
 
   @Test
+  void usageErrorsOfFollowHidePasswords() {
+    assertThat(execute("folow", "redis://:secret@127.0.0.1")).isEqualTo(2);
+    assertThat(execute("follow", "url", "--password", "secret")).isEqualTo(2);
+    assertThat(execute("follow", "url", "--source-password=secret")).isEqualTo(2);
+    assertThat(execute("follow", "url", "--check", "--cut-over")).isEqualTo(2);
+    assertThat(err.toString())
+        .contains("redis://***@", "--password", "cannot be used together")
+        .doesNotContain("secret");
+  }
+
+  @Test
   void usageErrorsPrintAsJson() {
     assertThat(execute("status", "--nonsense", "-o", "json")).isEqualTo(2);
     JsonNode error = JSON.readTree(err.toString());

@@ -2,13 +2,9 @@ package io.flotilla.cli.cert;
 
 import io.flotilla.cli.client.CliException;
 import io.flotilla.cli.client.ExitCode;
-import io.flotilla.cli.output.PendingFile;
 import java.io.IOException;
-import java.io.StringReader;
 import java.math.BigInteger;
 import java.net.IDN;
-import java.nio.charset.StandardCharsets;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.GeneralSecurityException;
 import java.security.KeyPair;
@@ -23,7 +19,6 @@ import java.util.Date;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.regex.Pattern;
-import org.bouncycastle.asn1.pkcs.PrivateKeyInfo;
 import org.bouncycastle.asn1.x500.X500Name;
 import org.bouncycastle.asn1.x500.X500NameBuilder;
 import org.bouncycastle.asn1.x500.style.BCStyle;
@@ -41,13 +36,9 @@ import org.bouncycastle.cert.X509v3CertificateBuilder;
 import org.bouncycastle.cert.jcajce.JcaX509CertificateHolder;
 import org.bouncycastle.cert.jcajce.JcaX509ExtensionUtils;
 import org.bouncycastle.cert.jcajce.JcaX509v3CertificateBuilder;
-import org.bouncycastle.openssl.PEMKeyPair;
-import org.bouncycastle.openssl.PEMParser;
-import org.bouncycastle.openssl.jcajce.JcaPEMKeyConverter;
 import org.bouncycastle.operator.OperatorCreationException;
 import org.bouncycastle.operator.jcajce.JcaContentSignerBuilder;
 import org.bouncycastle.util.IPAddress;
-import org.bouncycastle.util.encoders.DecoderException;
 
 /** A CA that issues node or client certificates. */
 final class CertificateAuthority {
@@ -112,21 +103,10 @@ final class CertificateAuthority {
   }
 
   private static PrivateKey readKey(Path file) {
-    String problem = "it has no PEM key without a passphrase";
-    try (PEMParser parser =
-        new PEMParser(new StringReader(Files.readString(file, StandardCharsets.ISO_8859_1)))) {
-      for (Object block = parser.readObject(); block != null; block = parser.readObject()) {
-        if ((block instanceof PEMKeyPair pair ? pair.getPrivateKeyInfo() : block)
-            instanceof PrivateKeyInfo info) {
-          return new JcaPEMKeyConverter().getPrivateKey(info);
-        }
-      }
-    } catch (IOException e) {
-      problem = PendingFile.describe(e);
-    } catch (DecoderException e) {
-      problem = "it is damaged";
-    }
-    throw badCa("Cannot read the CA key " + file + ": " + problem + ". Restore the file.");
+    return PrivateKeyFile.read(
+        file,
+        problem ->
+            badCa("Cannot read the CA key " + file + ": " + problem + ". Restore the file."));
   }
 
   private static boolean isKeyPair(PrivateKey key, PublicKey publicKey) {

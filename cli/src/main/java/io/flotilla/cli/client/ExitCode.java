@@ -17,7 +17,8 @@ public enum ExitCode {
   UNREACHABLE(
       3, "The cluster or a required node is unreachable; nothing was changed, safe to retry"),
   UNKNOWN_OUTCOME(4, "No response, outcome unknown; check the cluster's state before retrying"),
-  DIVERGED(5, "verify: replicas of a shard hold different data"),
+  DIVERGED(
+      5, "verify: replicas of a shard hold different data; follow: keys differ from the source"),
   INCOMPLETE(
       6,
       "verify, snapshot, node drain: a node did not respond or could not complete the"
@@ -26,13 +27,13 @@ public enum ExitCode {
   DOWN(8, "status: some slots are not served"),
   LOCAL_FAILURE(
       9,
-      "up, down, backup, restore, import, cert, debug-bundle: error with a local process, port"
+      "up, down, backup, restore, import, follow, cert, debug-bundle: error with a local process, port"
           + " or file"),
   ITEMS_SKIPPED(
-      10, "import, restore: completed, but some data could not be loaded; see the report"),
+      10, "import, restore, follow: completed, but some data could not be loaded; see the report"),
   PARTIALLY_APPLIED(
       11,
-      "import, restore, slots move, restart: stopped partway; completed work is kept."
+      "import, restore, follow, slots move, restart: stopped partway; completed work is kept."
           + " Continue an import or restore with --resume"),
   BAD_FILE(
       12,

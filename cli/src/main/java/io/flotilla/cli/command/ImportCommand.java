@@ -151,11 +151,16 @@ public class ImportCommand extends ClusterCommand {
       throw new CliException(
           ExitCode.USAGE, "bad-options", "--resume and --restart cannot be used together.");
     }
+    checkDatabaseOptions(databases, allDatabases, keepDatabases);
+  }
+
+  static void checkDatabaseOptions(
+      List<Long> databases, boolean allDatabases, boolean keepDatabases) {
     if (allDatabases && !databases.isEmpty()) {
       throw new CliException(
           ExitCode.USAGE, "bad-options", "--database and --all-databases cannot be used together.");
     }
-    if (keepDatabases && selectsDatabases()) {
+    if (keepDatabases && (allDatabases || !databases.isEmpty())) {
       throw new CliException(
           ExitCode.USAGE,
           "bad-options",

@@ -1,0 +1,134 @@
+package io.flotilla.cli.command;
+
+import io.flotilla.cli.client.CliContext;
+import io.flotilla.cli.client.CliException;
+import io.flotilla.cli.client.ExitCode;
+import io.flotilla.cli.follow.DatabaseMapping;
+import io.flotilla.cli.follow.FollowOptions;
+import io.flotilla.cli.follow.FollowReports;
+import io.flotilla.cli.follow.Migration;
+import io.flotilla.proto.follow.FollowReport;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+
+/** {@code flotilla follow}: holds the options of a {@link Migration}. */
+@Command(
+    name = "follow",
+    description = {
+      "Copy a running Redis (5 to 8), Valkey or Redis Cluster, and keep the copy current.",
+      "Runs until it is stopped; the same command resumes. Clients must not write to Flotilla before --cut-over has succeeded.",
+      "With --cut-over, exits with 0 if all keys are equal, 10 if all but the skipped ones are, 5 if keys differ, or 11 if it stopped partway."
+    })
+public final class FollowCommand extends ClusterCommand {
+  /** Longer than a node waits for a shard's leader. */
+  private static final Duration RPC_TIMEOUT = Duration.ofSeconds(30);
+
+  private static final Duration DEFAULT_MAX_PAUSE = Duration.ofSeconds(5);
+
+  @Mixin private SourceOptions source = new SourceOptions();
+
+  @Option(
+      names = "--cut-over",
+      description =
+          "Compare every key, make the source refuse writes, copy the last changes and exit. Takes over from a running `flotilla follow` with the same checkpoint.")
+  private boolean cutOver;
+
+  @Option(
+      names = "--max-pause",
+      paramLabel = "TIME",
+      description =
+          "Abort the cut-over and allow writes again if it is not complete this long after stopping them. Default: 5s.")
+  private @Nullable Duration maxPause;
+
+  @Option(
+      names = "--writes-stopped",
+      description = "Cut over without CONFIG SET, because you have stopped all writers.")
+  private boolean writesStopped;
+
+  @Option(
+      names = "--check",
+      description = "Check both sides and print the compatibility report without copying anything.")
+  private boolean checkOnly;
+
+  @Option(
+      names = "--database",
+      paramLabel = "N",
+      description = "Copy only this database, into database 0. Repeatable.")
+  private List<Long> databases = new ArrayList<>();
+
+  @Option(names = "--all-databases", description = "Merge all databases into database 0.")
+  private boolean allDatabases;
+
+  @Option(
+      names = "--keep-databases",
+      description =
+          "Copy databases 0 to 15 under their own numbers, for clients of the plain port.")
+  private boolean keepDatabases;
+
+  @Option(
+      names = "--replace",
+      description =
+          "Start over, even if the cluster is not empty. Its keys and function libraries are overwritten, or deleted if the source does not have them.")
+  private boolean replace;
+
+  @Option(
+      names = "--skip-invalid",
+      description = "Continue although some data, such as module values, cannot be copied exactly.")
+  private boolean skipInvalid;
+
+  @Option(
+      names = "--skip-memory-check",
+      description = "Start although the source uses more memory than the cluster has.")
+  private boolean skipMemoryCheck;
+
+  @Option(
+      names = "--checkpoint",
+      paramLabel = "PATH",
+      description =
+          "File that records progress and the cut-over. Default: flotilla-follow.checkpoint.")
+  private Path checkpoint = Path.of("flotilla-follow.checkpoint");
+
+  public FollowCommand(CliContext context) {
+    super(context);
+  }
+
+  @Override
+  public Integer call() {
+    ImportCommand.checkDatabaseOptions(databases, allDatabases, keepDatabases);
+    if (checkOnly && cutOver) {
+      throw new CliException(
+          ExitCode.USAGE, "bad-options", "--check and --cut-over cannot be used together.");
+    }
+    if (!cutOver && (writesStopped || maxPause != null)) {
+      throw new CliException(
+          ExitCode.USAGE, "bad-options", "--max-pause and --writes-stopped need --cut-over.");
+    }
+    FollowOptions options =
+        new FollowOptions(
+            new DatabaseMapping(databases, allDatabases, keepDatabases),
+            cutOver,
+            maxPause == null ? DEFAULT_MAX_PAUSE : maxPause,
+            writesStopped,
+            replace,
+            skipInvalid,
+            skipMemoryCheck);
+    FollowReport report;
+    try (Migration migration =
+        new Migration(
+            context,
+            source.connector(context),
+            () -> connection.open(context, RPC_TIMEOUT),
+            options,
+            context.workingDirectory().resolve(checkpoint))) {
+      report = checkOnly ? migration.check() : migration.run();
+    }
+    ViewCommands.show(context, output, report, views -> FollowReports.format(report));
+    return (report.getSkippedCount() > 0 ? ExitCode.ITEMS_SKIPPED : ExitCode.OK).number();
+  }
+}

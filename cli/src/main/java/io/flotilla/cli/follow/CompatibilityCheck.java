@@ -1,0 +1,221 @@
+package io.flotilla.cli.follow;
+
+import io.flotilla.cli.client.HostPort;
+import io.flotilla.cli.redis.RedisConnection;
+import io.flotilla.cli.redis.RedisSource;
+import io.flotilla.cli.redis.ValueReader;
+import io.flotilla.proto.admin.ClusterStatus;
+import io.flotilla.proto.follow.Compatibility;
+import io.flotilla.proto.follow.DescribeTargetRequest;
+import io.flotilla.proto.follow.TargetDescription;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+
+/**
+ * Finds what the application does that would behave differently on Flotilla. The replication stream
+ * shows the keys of writes; the source's command statistics show only names, but include reads.
+ */
+final class CompatibilityCheck {
+  /** Commands of replicas, operators and this tool. */
+  private static final Pattern ADMINISTRATIVE =
+      Pattern.compile(
+          "(p?sync|replconf|replicaof|slaveof|failover|cluster|module|debug|restore-asking)(\\|.*)?");
+
+  /** Flotilla knows these commands, but only to explain what replaces them. */
+  private static final Pattern REJECTED =
+      Pattern.compile("save|bgsave|bgrewriteaof|acl\\|load|hotkeys.*");
+
+  private static final Set<String> MULTI_KEY_READS =
+      Set.of(
+          "mget",
+          "sinter",
+          "sintercard",
+          "sunion",
+          "sdiff",
+          "zinter",
+          "zintercard",
+          "zunion",
+          "zdiff",
+          "lcs",
+          "blpop",
+          "brpop",
+          "blmpop",
+          "bzpopmin",
+          "bzpopmax",
+          "bzmpop",
+          "xread",
+          "xreadgroup",
+          "eval",
+          "evalsha",
+          "fcall",
+          "watch");
+
+  private static final List<String> SETTINGS =
+      List.of("maxmemory-policy", "notify-keyspace-events");
+  private static final long MAX_CLOCK_OFFSET_MILLIS = 1_000;
+
+  private final RedisSource source;
+  private final FollowTarget target;
+  private final DatabaseMapping mapping;
+  private final Compatibility.Builder report = Compatibility.newBuilder();
+
+  /** Creates an instance for one report. */
+  CompatibilityCheck(RedisSource source, FollowTarget target, DatabaseMapping mapping) {
+    this.source = source;
+    this.target = target;
+    this.mapping = mapping;
+  }
+
+  Compatibility run(Map<String, Long> multiSlotWrites, List<String> problems) throws IOException {
+    ClusterStatus status = target.status();
+    Set<String> used = source.usedCommands();
+    RedisConnection master = source.connection(source.masters().getFirst().address());
+    port(status, multiSlotWrites);
+    slots(status, used, multiSlotWrites);
+    databases();
+    commandsAndClocks(master, used);
+    scripts(used);
+    settings(master);
+    problems.forEach(problem -> report.addFindings("Not copied exactly: " + problem + "."));
+    return report.build();
+  }
+
+  private void port(ClusterStatus status, Map<String, Long> multiSlotWrites) {
+    if (source.databases().stream().anyMatch(database -> mapping.target(database) > 0)) {
+      report.setPort("plain").setPortReason("the application uses numbered databases");
+    } else if (source.isCluster()) {
+      report.setPort("cluster").setPortReason("the source is a Redis Cluster");
+    } else if (!multiSlotWrites.isEmpty()) {
+      report
+          .setPort("plain")
+          .setPortReason("the application writes keys of several slots together");
+    } else {
+      report
+          .setPort("plain")
+          .setPortReason("the clients of a standalone server do not follow redirections");
+    }
+    status.getNodesList().stream()
+        .map(node -> report.getPort().equals("plain") ? node.getPlain() : node.getClient())
+        .filter(endpoint -> endpoint.getPort() != 0)
+        .forEach(endpoint -> report.addAddresses(HostPort.of(endpoint).toString()));
+    if (report.getAddressesCount() == 0) {
+      report.addFindings(
+          "No node has a plain port. Set listen.plain, or change the application to a cluster client.");
+    }
+  }
+
+  private void slots(ClusterStatus status, Set<String> used, Map<String, Long> multiSlotWrites)
+      throws IOException {
+    if (source.isCluster()) {
+      return;
+    }
+    boolean split =
+        status.getShardsCount() > 1 || target.setting("flotilla-plain-split").equals("yes");
+    if (!multiSlotWrites.isEmpty()) {
+      report.addFindings(
+          "Writes to several slots of database 0: "
+              + new TreeMap<>(multiSlotWrites)
+                  .entrySet().stream()
+                      .map(each -> each.getKey() + " (" + each.getValue() + ")")
+                      .collect(Collectors.joining(", "))
+              + (split
+                  ? ". They will fail with CROSSSLOT. Use one shard, hash tags or another database."
+                  : ". They work at the plain port while the cluster has one shard."));
+    }
+    List<String> reads = used.stream().filter(MULTI_KEY_READS::contains).toList();
+    if (split && !reads.isEmpty()) {
+      report.addFindings(
+          "Commands that fail with CROSSSLOT if they read several slots of database 0, which replication does not show: "
+              + names(reads)
+              + ".");
+    }
+  }
+
+  private void databases() {
+    for (int database : source.databases()) {
+      if (mapping.target(database) == DatabaseMapping.NOT_COPIED) {
+        report.addFindings("Database " + database + " is not copied.");
+      } else if (mapping.target(database) != database) {
+        report.addFindings(
+            "Database " + database + " becomes database 0. Change its clients' URL.");
+      }
+    }
+  }
+
+  private void commandsAndClocks(RedisConnection master, Set<String> used) throws IOException {
+    long before = ValueReader.millis(master.call("TIME"));
+    TargetDescription description =
+        target.describe(
+            DescribeTargetRequest.newBuilder()
+                .addAllCommands(
+                    used.stream().filter(ADMINISTRATIVE.asMatchPredicate().negate()).toList()));
+    long after = ValueReader.millis(master.call("TIME"));
+    List<String> unsupported =
+        used.stream()
+            .filter(REJECTED.asMatchPredicate().or(description.getUnknownCommandsList()::contains))
+            .toList();
+    if (!unsupported.isEmpty()) {
+      report.addFindings("Commands that Flotilla does not support: " + names(unsupported) + ".");
+    }
+    long offsetMillis =
+        Math.max(before - description.getTimeMillis(), description.getTimeMillis() - after);
+    if (offsetMillis > MAX_CLOCK_OFFSET_MILLIS) {
+      report.addFindings(
+          "The clocks differ by "
+              + Stopwatch.seconds(Duration.ofMillis(offsetMillis))
+              + ", which changes every remaining TTL by as much. Synchronize them.");
+    }
+    if (description.getLibraries() > 0) {
+      report.addFindings(
+          "Function libraries ("
+              + description.getLibraries()
+              + ") run on Flotilla's own Lua engine; see docs/scripts.md.");
+    }
+  }
+
+  private void scripts(Set<String> used) {
+    if (used.contains("evalsha") || used.contains("evalsha_ro")) {
+      report.addFindings(
+          "The script cache is not copied. Clients must load a script again when EVALSHA returns NOSCRIPT.");
+    }
+    if (!source.isRedis7() && (used.contains("eval") || used.contains("evalsha"))) {
+      report.addFindings(
+          "Before Redis 7.0, scripts can write although the source refuses writes. Stop the clients that run them before the cut-over.");
+    }
+  }
+
+  private void settings(RedisConnection master) throws IOException {
+    for (String name : SETTINGS) {
+      String theirs = master.setting(name);
+      if (theirs == null) {
+        report.addFindings(
+            "The source refuses CONFIG, so settings were not compared and the cut-over needs --writes-stopped.");
+        break;
+      }
+      String ours = target.setting(name);
+      // The order of notification flags is irrelevant.
+      if (!Arrays.equals(theirs.chars().sorted().toArray(), ours.chars().sorted().toArray())) {
+        report.addFindings(
+            "%s is '%s' at the source and '%s' here. Use `flotilla config set` after the copy is complete."
+                .formatted(name, theirs, ours));
+      }
+    }
+    if (!source.connector().url().password().isEmpty()
+        || master.tryCall("ACL", "USERS").elements().size() > 1) {
+      report.addFindings(
+          "Users and passwords are not copied. Load them with `flotilla acl import`.");
+    }
+  }
+
+  private static String names(List<String> commands) {
+    return String.join(", ", commands).replace('|', ' ').toUpperCase(Locale.ROOT);
+  }
+}

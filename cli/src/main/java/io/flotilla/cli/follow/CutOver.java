@@ -1,0 +1,233 @@
+package io.flotilla.cli.follow;
+
+import io.flotilla.cli.client.CliException;
+import io.flotilla.cli.client.ExitCode;
+import io.flotilla.cli.redis.RedisSource;
+import io.flotilla.cli.redis.ServerInfo;
+import io.flotilla.proto.follow.FollowReport;
+import io.flotilla.proto.follow.OriginalSettings;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.TimeUnit;
+
+/**
+ * Ends a migration. A full scan compares every key while the source still accepts writes, and every
+ * copy during this run is read back. Each key has thus been compared since its last change as soon
+ * as the pending keys are drained, and only that step needs the source to refuse writes.
+ */
+final class CutOver {
+  /** A cut-over is attended, so it does not wait forever for either side. */
+  private static final Duration MAX_LAG = Duration.ofMinutes(5);
+
+  private static final int MAX_SCANS = 5;
+
+  /** Rounds get shorter quickly, unless they are dominated by a large key. */
+  private static final int MAX_REHEARSALS = 30;
+
+  /** Writes are stopped only after a round that was this many times shorter than the limit. */
+  private static final int SAFETY_FACTOR = 3;
+
+  /** How long the streams must stay free of writes if the source cannot refuse all of them. */
+  private static final Duration QUIET_PERIOD = Duration.ofSeconds(1);
+
+  /** The counts can differ until Flotilla has removed its expired keys. */
+  private static final int MAX_COUNTS = 10;
+
+  private final RedisSource source;
+  private final FollowTarget target;
+  private final Follower follower;
+  private final FollowOptions options;
+  private final WriteRefusal refusal;
+  private final FollowProgress progress;
+
+  CutOver(
+      RedisSource source,
+      FollowTarget target,
+      Follower follower,
+      FollowOptions options,
+      WriteRefusal refusal,
+      FollowProgress progress) {
+    this.source = source;
+    this.target = target;
+    this.follower = follower;
+    this.options = options;
+    this.refusal = refusal;
+    this.progress = progress;
+  }
+
+  /** Compares all keys while the source accepts writes. */
+  void catchUp() {
+    do {
+      try {
+        follower.step();
+      } catch (IOException e) {
+        follower.recover(e);
+      }
+      if (follower.lag().compareTo(MAX_LAG) > 0 || follower.scansStarted() > MAX_SCANS) {
+        throw failure(
+            "no-progress",
+            "The copy does not catch up: the lag is "
+                + Stopwatch.seconds(follower.lag())
+                + " after "
+                + follower.scansStarted()
+                + " scans. Remove the cause that is shown above.");
+      }
+    } while (!follower.isCaughtUp());
+    requireAllCopied();
+  }
+
+  /** Stops writes and compares the remaining keys. On any failure, writes are allowed again. */
+  void complete(FollowReport.Builder report) throws IOException {
+    rehearse();
+    List<OriginalSettings> masters =
+        options.writesStopped() ? List.of() : WriteRefusal.readSettings(source);
+    progress.event(
+        options.writesStopped()
+            ? "Checking that writes have stopped."
+            : "Stopping writes at the source.");
+    Stopwatch pause = new Stopwatch();
+    ScheduledExecutorService timer = Executors.newSingleThreadScheduledExecutor();
+    Future<?> timeout =
+        timer.schedule(refusal::abort, options.maxPause().toMillis(), TimeUnit.MILLISECONDS);
+    try {
+      for (OriginalSettings master : masters) {
+        refusal.begin(master, source);
+      }
+      report.setKeys(verify(pause));
+      if (!refusal.commit()) {
+        throw timedOut();
+      }
+      report
+          .setRefusedMillis(pause.elapsed().toMillis())
+          .addAllSkipped(follower.problems().lines())
+          .addAllUndoCommands(WriteRefusal.undoCommands(masters, source.connector().url()));
+    } finally {
+      timeout.cancel(false);
+      timer.shutdown();
+      refusal.abort();
+    }
+  }
+
+  /** Runs rounds until one is short enough to predict that the last will fit into the pause. */
+  private void rehearse() {
+    Duration took = Duration.ZERO;
+    for (int i = 0; i < MAX_REHEARSALS; i++) {
+      Stopwatch round = new Stopwatch();
+      boolean drained = tryDrain();
+      took = round.elapsed();
+      if (!drained) {
+        catchUp();
+      } else if (took.multipliedBy(SAFETY_FACTOR).compareTo(options.maxPause()) <= 0) {
+        requireAllCopied();
+        return;
+      }
+    }
+    throw failure(
+        "pause-too-long",
+        "Writes were not stopped, because copying the latest changes takes "
+            + took.toMillis()
+            + " ms, more than a third of --max-pause. Raise it, or reduce the writes, especially to large keys.");
+  }
+
+  /** Returns the number of keys in Flotilla, once they are known to equal the source's. */
+  private long verify(Stopwatch pause) throws IOException {
+    source.refresh();
+    List<ServerInfo> stopped = source.masters();
+    long maxKeys = options.databases().sum(source, ServerInfo::keys);
+    drain(pause);
+    if (options.writesStopped() || !source.isRedis7()) { // Older scripts ignore the refusal.
+      Pause.of(QUIET_PERIOD.minus(pause.elapsed()));
+    }
+    for (int count = 1; ; count++) {
+      long keys = target.countKeys(options.databases());
+      drain(pause);
+      requireStopped(stopped);
+      requireAllCopied();
+      // The count reveals keys that were added to Flotilla or evicted after their comparison.
+      long minKeys =
+          options.databases().sum(source, ServerInfo::persistentKeys) - follower.problems().count();
+      if (keys >= minKeys && keys <= maxKeys) {
+        return keys;
+      }
+      if (count == MAX_COUNTS) {
+        throw new CliException(
+            ExitCode.DIVERGED,
+            "different-count",
+            "Flotilla has "
+                + keys
+                + " keys, but the source has "
+                + maxKeys
+                + ". Make sure that no client writes to Flotilla and that it evicts no keys.");
+      }
+      Pause.of(Pause.RETRY);
+    }
+  }
+
+  private void drain(Stopwatch pause) {
+    boolean drained = false;
+    while (!drained) {
+      drained = tryDrain();
+      if (pause.exceeds(options.maxPause())) {
+        throw timedOut();
+      }
+      if (follower.needsScan()) {
+        throw failure(
+            "source-changed",
+            "The source failed over or its replication restarted during the cut-over.");
+      }
+    }
+  }
+
+  private boolean tryDrain() {
+    try {
+      return follower.drain();
+    } catch (IOException e) {
+      follower.recover(e);
+      return false;
+    }
+  }
+
+  private void requireStopped(List<ServerInfo> stopped) throws IOException {
+    boolean holds = follower.links().areUnchangedSince(stopped);
+    for (ServerInfo master : stopped) {
+      holds =
+          holds
+              && (options.writesStopped()
+                  || WriteRefusal.isInForce(source.connection(master.address())));
+    }
+    if (!holds) {
+      throw failure(
+          "still-writing",
+          "The source still accepted writes during the cut-over. Stop the clients that write"
+              + (source.isRedis7()
+                  ? "."
+                  : ": before Redis 7.0, scripts can write although other writes are refused."));
+    }
+  }
+
+  private void requireAllCopied() {
+    options.databases().requireComplete(source);
+    if (!options.skipInvalid()) {
+      follower.problems().requireNone(ExitCode.DIVERGED);
+    }
+  }
+
+  private CliException timedOut() {
+    return failure(
+        "pause-too-long",
+        "The last changes were not compared within --max-pause ("
+            + Stopwatch.seconds(options.maxPause())
+            + ").");
+  }
+
+  private static CliException failure(String reason, String message) {
+    return new CliException(
+        ExitCode.PARTIALLY_APPLIED,
+        reason,
+        message + " Keep the clients at the source, and run the command again.");
+  }
+}

@@ -1,0 +1,17 @@
+package io.flotilla.cli.follow;
+
+import java.time.Duration;
+
+/**
+ * The choices of one run; {@code FollowCommand} describes them.
+ *
+ * @param maxPause the time for which the source may refuse writes before the cut-over is complete
+ */
+public record FollowOptions(
+    DatabaseMapping databases,
+    boolean cutOver,
+    Duration maxPause,
+    boolean writesStopped,
+    boolean replace,
+    boolean skipInvalid,
+    boolean skipMemoryCheck) {}

@@ -1,0 +1,207 @@
+package io.flotilla.cli.follow;
+
+import io.flotilla.cli.client.AdminSession;
+import io.flotilla.cli.client.CliException;
+import io.flotilla.cli.client.ExitCode;
+import io.flotilla.proto.admin.AdminGrpc;
+import io.flotilla.proto.admin.ClusterStatus;
+import io.flotilla.proto.admin.GetConfigRequest;
+import io.flotilla.proto.admin.IdentifyRequest;
+import io.flotilla.proto.admin.StatusRequest;
+import io.flotilla.proto.follow.CountKeysRequest;
+import io.flotilla.proto.follow.DescribeTargetRequest;
+import io.flotilla.proto.follow.FollowGrpc;
+import io.flotilla.proto.follow.KeyPage;
+import io.flotilla.proto.follow.ScanKeysRequest;
+import io.flotilla.proto.follow.SetFenceRequest;
+import io.flotilla.proto.follow.SyncKeysRequest;
+import io.flotilla.proto.follow.SyncKeysResponse;
+import io.flotilla.proto.follow.SyncLibrariesRequest;
+import io.flotilla.proto.follow.SyncLibrariesResponse;
+import io.flotilla.proto.follow.TargetDescription;
+import io.grpc.Status;
+import io.grpc.StatusRuntimeException;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.Set;
+import java.util.function.Function;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The Flotilla cluster, reached through any of its nodes. A failure that a retry may cure is an
+ * {@link IOException}; the next call then picks a node again, and the next write needs a new fence.
+ *
+ * <p>Not thread-safe.
+ */
+final class FollowTarget implements AutoCloseable {
+  /** A large value extends a call's timeout at this rate, far below that of a loaded cluster. */
+  private static final int MIN_BYTES_PER_MILLI = 500;
+
+  /** Enough for an election. */
+  private static final Duration COUNT_TIMEOUT = Duration.ofSeconds(15);
+
+  private static final Set<Status.Code> TEMPORARY =
+      Set.of(Status.Code.UNAVAILABLE, Status.Code.DEADLINE_EXCEEDED, Status.Code.CANCELLED);
+
+  private final Supplier<AdminSession> sessions;
+  private @Nullable AdminSession session;
+  private String clusterId = "";
+  private long fence;
+  private long fencesSet;
+
+  FollowTarget(Supplier<AdminSession> sessions) {
+    this.sessions = sessions;
+  }
+
+  String clusterId() throws IOException {
+    connect();
+    return clusterId;
+  }
+
+  ClusterStatus status() throws IOException {
+    return call(
+        0, stub -> admin(stub).status(StatusRequest.newBuilder().setLocalOnly(true).build()));
+  }
+
+  /** Returns the value of a cluster setting. */
+  String setting(String name) throws IOException {
+    return call(
+            0,
+            stub -> admin(stub).getConfig(GetConfigRequest.newBuilder().setPattern(name).build()))
+        .getSettingsList()
+        .stream()
+        .map(setting -> setting.getValue())
+        .findFirst()
+        .orElse("");
+  }
+
+  TargetDescription describe(DescribeTargetRequest.Builder request) throws IOException {
+    return call(0, stub -> stub.describeTarget(request.build()));
+  }
+
+  /** Counts the keys in the databases that the migration owns. Waits for an election to end. */
+  long countKeys(DatabaseMapping mapping) throws IOException {
+    Stopwatch waiting = new Stopwatch();
+    while (true) {
+      try {
+        return call(0, stub -> stub.countKeys(CountKeysRequest.getDefaultInstance()))
+            .getKeysList()
+            .stream()
+            .limit(mapping.targetCount())
+            .mapToLong(Long::longValue)
+            .sum();
+      } catch (IOException e) {
+        if (waiting.exceeds(COUNT_TIMEOUT)) {
+          throw e;
+        }
+        Pause.of(Pause.RETRY);
+      }
+    }
+  }
+
+  /** Returns the fencing token for a write. Call it before reading the values from the source. */
+  long fence() throws IOException {
+    if (fence == 0) {
+      fence = call(0, stub -> stub.setFence(SetFenceRequest.getDefaultInstance())).getToken();
+      fencesSet++;
+    }
+    return fence;
+  }
+
+  /** The number of fences so far. Each may have cut off the copy of a large value. */
+  long fencesSet() {
+    return fencesSet;
+  }
+
+  SyncKeysResponse sync(SyncKeysRequest request, long valueBytes) throws IOException {
+    return call(valueBytes, stub -> stub.syncKeys(request));
+  }
+
+  SyncLibrariesResponse syncLibraries(SyncLibrariesRequest.Builder request) throws IOException {
+    return call(0, stub -> stub.syncLibraries(request.build()));
+  }
+
+  KeyPage scan(ScanKeysRequest request) throws IOException {
+    return call(0, stub -> stub.scanKeys(request));
+  }
+
+  private static AdminGrpc.AdminBlockingStub admin(FollowGrpc.FollowBlockingStub stub) {
+    return AdminGrpc.newBlockingStub(stub.getChannel())
+        .withDeadline(stub.getCallOptions().getDeadline());
+  }
+
+  private <T> T call(long valueBytes, Function<FollowGrpc.FollowBlockingStub, T> call)
+      throws IOException {
+    AdminSession node = connect();
+    Duration timeout = Duration.ofMillis(node.timeoutMillis() + valueBytes / MIN_BYTES_PER_MILLI);
+    try {
+      return call.apply(
+          FollowGrpc.newBlockingStub(node.stream().getChannel()).withDeadlineAfter(timeout));
+    } catch (StatusRuntimeException e) {
+      close();
+      Status.Code code = e.getStatus().getCode();
+      if (code == Status.Code.UNIMPLEMENTED) {
+        throw new CliException(
+            ExitCode.REFUSED,
+            "old-program",
+            "The node at "
+                + node.endpoint()
+                + " does not support `flotilla follow`. Upgrade all nodes.",
+            e);
+      }
+      CliException failure = node.failure(e, false);
+      // gRPC reports some broken connections as UNKNOWN or INTERNAL, with a local cause.
+      if (TEMPORARY.contains(code) || e.getCause() != null || failure.reason().equals("unformed")) {
+        throw unavailable(failure);
+      }
+      throw failure;
+    }
+  }
+
+  private AdminSession connect() throws IOException {
+    if (session != null) {
+      return session;
+    }
+    try {
+      AdminSession node = sessions.get();
+      session = node;
+      String id =
+          node.query(stub -> stub.identify(IdentifyRequest.getDefaultInstance())).getClusterId();
+      if (id.isEmpty()) {
+        throw new CliException(
+            ExitCode.UNREACHABLE,
+            "unformed",
+            "The node at " + node.endpoint() + " is not serving yet.");
+      }
+      if (!clusterId.isEmpty() && !id.equals(clusterId)) {
+        throw new CliException(
+            ExitCode.REFUSED,
+            "other-cluster",
+            "The node at " + node.endpoint() + " belongs to another cluster. Check --endpoint.");
+      }
+      clusterId = id;
+      return node;
+    } catch (CliException e) {
+      close();
+      if (e.exitCode() == ExitCode.UNREACHABLE && !clusterId.isEmpty()) {
+        throw unavailable(e);
+      }
+      throw e;
+    }
+  }
+
+  private static IOException unavailable(CliException cause) {
+    return new IOException(
+        "Flotilla is unavailable: " + cause.userMessage().replaceFirst("\\.$", ""), cause);
+  }
+
+  @Override
+  public void close() {
+    fence = 0;
+    if (session != null) {
+      session.close();
+      session = null;
+    }
+  }
+}

@@ -1,0 +1,291 @@
+package io.flotilla.cli.follow;
+
+import static java.util.Objects.requireNonNull;
+
+import io.flotilla.cli.client.CliException;
+import io.flotilla.cli.client.ExitCode;
+import io.flotilla.cli.redis.RedisSource;
+import io.flotilla.cli.redis.ServerInfo;
+import io.flotilla.proto.follow.FollowCheckpoint;
+import io.flotilla.proto.follow.KeyName;
+import io.flotilla.proto.follow.StreamPosition;
+import io.flotilla.proto.follow.SyncLibrariesRequest;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.stream.Collectors;
+
+/**
+ * Keeps Flotilla equal to the source, by alternating between rounds and pages of a full scan.
+ *
+ * <pre>
+ *   PSYNC ─▶ ReplicationLink ─▶ PendingChanges ─▶ round ─┐
+ *                                                        ├─▶ KeyCopier: DUMP ─▶ SyncKeys
+ *   SCAN of both sides ─────────────────────▶ FullScan ──┘
+ * </pre>
+ *
+ * <p>A <em>round</em> notes the streams' positions and copies all keys that are pending by then.
+ *
+ * <p>Invariant: a key that differs is pending, or its change is still in a stream, or a running or
+ * requested scan will visit it, or it is among the {@link Problems}. The checkpoint has the same
+ * property.
+ */
+final class Follower implements AutoCloseable {
+  /** The minimum time between rounds. Repeated writes to a key within it cost one copy. */
+  private static final Duration ROUND_INTERVAL = Duration.ofMillis(200);
+
+  /** The time that a scan gets between two rounds. */
+  private static final Duration SCAN_SLICE = Duration.ofSeconds(1);
+
+  /** After this time, a round starts without the rest of the streams. */
+  private static final Duration STREAM_WAIT = Duration.ofSeconds(1);
+
+  private static final int KEYS_PER_COPY = 3_000;
+
+  private final RedisSource source;
+  private final FollowTarget target;
+  private final FollowOptions options;
+  private final CheckpointFile checkpoint;
+  private final FollowProgress progress;
+  private final PendingChanges changes;
+  private final Problems problems;
+  private final KeyCopier copier;
+  private final FullScan scan;
+  private final ReplicationLinks links;
+
+  /** Pending large keys that wait for their cool-down. */
+  private Set<KeyName> postponed;
+
+  /** The positions at the start of the last completed round. */
+  private List<StreamPosition> copiedUpTo;
+
+  private Stopwatch lag = new Stopwatch();
+  private boolean roundWasComplete;
+  private long librariesVersion;
+  private long cleanedUpToFence;
+  private int scansStarted;
+
+  Follower(
+      RedisSource source,
+      FollowTarget target,
+      FollowOptions options,
+      CheckpointFile checkpoint,
+      FollowCheckpoint from,
+      FollowProgress progress)
+      throws IOException {
+    this.source = source;
+    this.target = target;
+    this.options = options;
+    this.checkpoint = checkpoint;
+    this.progress = progress;
+    this.changes =
+        new PendingChanges(
+            options.databases(), PendingChanges.DEFAULT_MAX_BYTES, from.getMultiSlotWritesMap());
+    this.problems = new Problems(progress::event);
+    this.copier = new KeyCopier(source, target, options, changes, problems);
+    this.scan = new FullScan(source, target, copier, options.databases(), from.getScansList());
+    this.links = new ReplicationLinks(source, changes, from.getPositionsList());
+    this.postponed = new HashSet<>(from.getPendingList());
+    this.copiedUpTo = from.getPositionsList();
+    if (options.cutOver() || from.getRescan()) {
+      changes.unknownKeysChanged(
+          options.cutOver()
+              ? "the cut-over compares every key"
+              : "the previous run missed changes");
+    }
+  }
+
+  /** Starts replication. Changes nothing in Flotilla. */
+  void connect() throws IOException {
+    refresh();
+    links.awaitStreaming(progress);
+    if (changes.needsScan()) {
+      scan.cancel();
+    }
+  }
+
+  /** Runs a round, and a part of the scan if there is one. */
+  void step() throws IOException {
+    Stopwatch step = new Stopwatch();
+    if (!scan.isRunning() && changes.needsScan()) {
+      startScan();
+    }
+    round(true);
+    if (cleanedUpToFence != target.fencesSet()) {
+      cleanedUpToFence = target.fencesSet();
+      scan.addCleanup();
+    }
+    Stopwatch slice = new Stopwatch();
+    while (scan.isRunning() && !slice.exceeds(SCAN_SLICE)) {
+      scan.advance();
+    }
+    checkpoint.update(state ->
+        state
+            .clearPositions()
+            .addAllPositions(copiedUpTo)
+            .clearPending()
+            .addAllPending(postponed)
+            .clearScans()
+            .addAllScans(scan.remaining())
+            .setRescan(changes.needsScan())
+            .putAllMultiSlotWrites(changes.multiSlotWrites()));
+    progress.recovered();
+    showStatus(0);
+    Pause.of(ROUND_INTERVAL.minus(step.elapsed()));
+  }
+
+  /** Runs a round that postpones no key. Returns whether it left Flotilla {@link #isCaughtUp}. */
+  boolean drain() throws IOException {
+    round(false);
+    return isCaughtUp();
+  }
+
+  /** Whether Flotilla has all writes from before the last round, except to postponed keys. */
+  boolean isCaughtUp() {
+    return roundWasComplete && !needsScan();
+  }
+
+  /** Whether a scan is running or requested. */
+  boolean needsScan() {
+    return scan.isRunning() || changes.needsScan();
+  }
+
+  /** Prepares another attempt after a failure. */
+  void recover(IOException failure) {
+    roundWasComplete = false;
+    source.disconnect();
+    progress.failed(String.valueOf(failure.getMessage()));
+    showStatus(0);
+    Pause.of(Pause.RETRY);
+  }
+
+  private void refresh() throws IOException {
+    source.refresh();
+    if (links.hasLostMaster()) {
+      requireDataSurvived();
+      // Even if the new master could continue the stream, values that were read from the old one
+      // may include writes that the new one never received.
+      scan.cancel();
+      changes.unknownKeysChanged("a master of the source has changed");
+    }
+    links.update();
+  }
+
+  /** After a restart without persistence, Flotilla may have the only copy of the data. */
+  private void requireDataSurvived() throws IOException {
+    long sourceKeys = options.databases().sum(source, ServerInfo::keys);
+    long targetKeys = target.countKeys(options.databases());
+    if (2 * sourceKeys < targetKeys) {
+      throw new CliException(
+          ExitCode.REFUSED,
+          "source-lost-data",
+          "The source has restarted or failed over, and now has "
+              + sourceKeys
+              + " keys while Flotilla has "
+              + targetKeys
+              + ". Flotilla's keys were kept. To make them equal to the source's, pass --replace.");
+    }
+  }
+
+  private void startScan() throws IOException {
+    String cause = requireNonNull(changes.takeScanCause());
+    try {
+      refresh();
+      if (links.areStreaming()) {
+        scan.start(target.countKeys(options.databases()) == 0);
+        problems.clearKeys();
+        scansStarted++;
+        progress.event("Scanning all keys, because " + cause + ".");
+      }
+    } finally {
+      if (!scan.isRunning()) {
+        changes.unknownKeysChanged(cause);
+      }
+    }
+  }
+
+  private void round(boolean mayPostpone) throws IOException {
+    Stopwatch started = new Stopwatch();
+    long fence = target.fence();
+    refresh();
+    boolean complete = links.awaitOffsets(STREAM_WAIT);
+    List<StreamPosition> positions = links.positions();
+    Set<KeyName> keys = changes.take();
+    keys.addAll(postponed);
+    postponed = mayPostpone ? copier.coolingDown() : new HashSet<>();
+    postponed.retainAll(keys);
+    keys.removeAll(postponed);
+    try {
+      copyAndRemove(keys);
+    } finally {
+      keys.forEach(changes::add);
+    }
+    long version = changes.librariesVersion();
+    if (version != librariesVersion && source.isRedis7()) {
+      problems.setLibraries(
+          target
+              .syncLibraries(
+                  SyncLibrariesRequest.newBuilder()
+                      .setFence(fence)
+                      .addAllPayloads(source.libraries()))
+              .getProblemsList());
+      librariesVersion = version;
+    }
+    copiedUpTo = positions;
+    roundWasComplete = complete;
+    if (complete) {
+      lag = started;
+    }
+  }
+
+  private void copyAndRemove(Set<KeyName> keys) throws IOException {
+    while (!keys.isEmpty()) {
+      Map<Integer, List<KeyName>> byDatabase =
+          keys.stream().limit(KEYS_PER_COPY).collect(Collectors.groupingBy(KeyName::getDatabase));
+      for (Map.Entry<Integer, List<KeyName>> each : byDatabase.entrySet()) {
+        copier.copy(each.getKey(), each.getValue().stream().map(KeyName::getName).toList(), false);
+        each.getValue().forEach(keys::remove);
+      }
+      showStatus(keys.size());
+    }
+  }
+
+  private void showStatus(int keysInRound) {
+    String phase = scan.isRunning() ? scan.progress() : isCaughtUp() ? "following" : "waiting";
+    progress.status(
+        phase
+            + ", lag "
+            + Stopwatch.seconds(lag.elapsed())
+            + ", "
+            + (keysInRound + postponed.size() + changes.size())
+            + " pending, "
+            + copier.written()
+            + " written"
+            + (problems.count() == 0 ? "" : ", " + problems.count() + " invalid"));
+  }
+
+  /** The age of the newest state of the source whose changes have all been copied. */
+  Duration lag() {
+    return lag.elapsed();
+  }
+
+  int scansStarted() {
+    return scansStarted;
+  }
+
+  Problems problems() {
+    return problems;
+  }
+
+  ReplicationLinks links() {
+    return links;
+  }
+
+  @Override
+  public void close() {
+    links.close();
+  }
+}

@@ -1,0 +1,126 @@
+package io.flotilla.cli.follow;
+
+import io.flotilla.cli.redis.RedisSource;
+import io.flotilla.cli.redis.ServerInfo;
+import io.flotilla.proto.follow.KeyPage;
+import io.flotilla.proto.follow.ScanKeysRequest;
+import io.flotilla.proto.follow.ScanSegment;
+import java.io.IOException;
+import java.util.ArrayDeque;
+import java.util.Deque;
+import java.util.List;
+
+/**
+ * Visits all keys, one page at a time: Flotilla's, to delete those that the source lacks, and then
+ * the source's, to copy them. SCAN can miss only keys that are created, deleted or moved meanwhile,
+ * and those appear in the replication streams.
+ */
+final class FullScan {
+  private final RedisSource source;
+  private final FollowTarget target;
+  private final KeyCopier copier;
+  private final DatabaseMapping mapping;
+  private final Deque<ScanSegment> segments;
+  private boolean compareFirst = true;
+  private long scannedKeys;
+
+  FullScan(
+      RedisSource source,
+      FollowTarget target,
+      KeyCopier copier,
+      DatabaseMapping mapping,
+      List<ScanSegment> remaining) {
+    this.source = source;
+    this.target = target;
+    this.copier = copier;
+    this.mapping = mapping;
+    this.segments = new ArrayDeque<>(remaining);
+  }
+
+  /**
+   * Starts again. The source must have been refreshed since its streams started.
+   *
+   * @param targetIsEmpty whether comparing keys before writing them would be useless
+   */
+  void start(boolean targetIsEmpty) {
+    cancel();
+    compareFirst = !targetIsEmpty;
+    addTargetSegments(false);
+    for (ServerInfo master : source.masters()) {
+      for (int database : mapping.copied(master.databases())) {
+        segments.add(
+            ScanSegment.newBuilder()
+                .setRunId(master.runId())
+                .setNext(ScanKeysRequest.newBuilder().setDatabase(database))
+                .build());
+      }
+    }
+  }
+
+  /** Appends a search for the temporary keys that an interrupted copy of a large value leaves. */
+  void addCleanup() {
+    segments.removeIf(segment -> segment.getNext().getTemporaryOnly());
+    addTargetSegments(true);
+  }
+
+  private void addTargetSegments(boolean temporaryOnly) {
+    for (int database = 0; database < mapping.targetCount(); database++) {
+      segments.add(
+          ScanSegment.newBuilder()
+              .setNext(
+                  ScanKeysRequest.newBuilder()
+                      .setDatabase(database)
+                      .setTemporaryOnly(temporaryOnly))
+              .build());
+    }
+  }
+
+  void cancel() {
+    segments.clear();
+    scannedKeys = 0;
+  }
+
+  boolean isRunning() {
+    return !segments.isEmpty();
+  }
+
+  List<ScanSegment> remaining() {
+    return List.copyOf(segments);
+  }
+
+  /** Describes the progress of a running scan. */
+  String progress() {
+    return segments.getFirst().getRunId().isEmpty()
+        ? "scanning Flotilla for extra keys"
+        : (compareFirst ? "compared " : "copied ")
+            + scannedKeys
+            + " of "
+            + mapping.sum(source, ServerInfo::keys)
+            + " keys";
+  }
+
+  /** Processes one page of a running scan. After a failure, the next call repeats it. */
+  void advance() throws IOException {
+    ScanSegment segment = segments.getFirst();
+    ScanKeysRequest next = segment.getNext();
+    KeyPage page;
+    if (segment.getRunId().isEmpty()) {
+      page = target.scan(next);
+      copier.deleteExtra(next.getDatabase(), page.getNamesList());
+    } else {
+      ServerInfo master =
+          source.masters().stream()
+              .filter(each -> each.runId().equals(segment.getRunId()))
+              .findAny()
+              .orElseThrow();
+      page = source.scan(master, next.getDatabase(), next.getCursor());
+      copier.copy(mapping.target(next.getDatabase()), page.getNamesList(), compareFirst);
+      scannedKeys += page.getNamesCount();
+    }
+    segments.removeFirst();
+    if (!page.getCursor().isEmpty()) {
+      segments.addFirst(
+          segment.toBuilder().setNext(next.toBuilder().setCursor(page.getCursor())).build());
+    }
+  }
+}

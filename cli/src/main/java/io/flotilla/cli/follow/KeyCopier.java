@@ -1,0 +1,198 @@
+package io.flotilla.cli.follow;
+
+import com.google.protobuf.ByteString;
+import io.flotilla.cli.output.CellFormat;
+import io.flotilla.cli.redis.RedisSource;
+import io.flotilla.cli.redis.ValueReader;
+import io.flotilla.proto.follow.DescribeTargetRequest;
+import io.flotilla.proto.follow.KeyName;
+import io.flotilla.proto.follow.SourceValue;
+import io.flotilla.proto.follow.SyncKeysRequest;
+import io.flotilla.proto.follow.SyncKeysResponse;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.stream.Stream;
+
+/**
+ * Copies the current values of keys, in batches of bounded size. Only one batch exists at a time,
+ * so a key's writes reach Flotilla in the order in which its values were read.
+ */
+final class KeyCopier {
+  /** A fraction of a second of work for either side. */
+  private static final long BATCH_BYTES = 4 << 20;
+
+  /** A key of this size is copied alone, so that its cost is known. */
+  private static final long LARGE_BYTES = 1 << 20;
+
+  /** A large key that changes all the time gets about a tenth of the time. */
+  private static final int COOL_DOWN_FACTOR = 10;
+
+  private final RedisSource source;
+  private final ValueReader reader;
+  private final FollowTarget target;
+  private final FollowOptions options;
+  private final PendingChanges changes;
+  private final Problems problems;
+  private final int maxPayloadBytes;
+  private final Map<KeyName, Long> coolUntilNanos = new HashMap<>();
+  private long written;
+
+  KeyCopier(
+      RedisSource source,
+      FollowTarget target,
+      FollowOptions options,
+      PendingChanges changes,
+      Problems problems)
+      throws IOException {
+    this.source = source;
+    this.reader = new ValueReader(source);
+    this.target = target;
+    this.options = options;
+    this.changes = changes;
+    this.problems = problems;
+    // A payload is held twice while it is sent.
+    this.maxPayloadBytes =
+        (int)
+            Math.min(
+                target.describe(DescribeTargetRequest.newBuilder()).getMaxPayloadBytes(),
+                Runtime.getRuntime().maxMemory() / 4);
+  }
+
+  /** The number of writes and deletions so far. */
+  long written() {
+    return written;
+  }
+
+  /** The large keys that were copied so recently that another copy should wait. */
+  Set<KeyName> coolingDown() {
+    coolUntilNanos.values().removeIf(until -> until - System.nanoTime() < 0);
+    return new HashSet<>(coolUntilNanos.keySet());
+  }
+
+  /**
+   * Makes keys of one of Flotilla's databases equal to the source's.
+   *
+   * @param compareFirst whether most of them are probably equal already
+   */
+  void copy(int database, List<ByteString> names, boolean compareFirst) throws IOException {
+    Map<ByteString, Long> sizes = sizes(database, names);
+    List<ByteString> batch = new ArrayList<>();
+    long bytes = 0;
+    for (ByteString name : new LinkedHashSet<>(names)) {
+      long size = sizes.getOrDefault(name, (long) name.size());
+      if (size >= LARGE_BYTES) {
+        copyLarge(database, name, size, compareFirst);
+        continue;
+      }
+      batch.add(name);
+      bytes += size;
+      if (bytes >= BATCH_BYTES) {
+        copyBatch(database, batch, bytes, compareFirst);
+        batch.clear();
+        bytes = 0;
+      }
+    }
+    if (!batch.isEmpty()) {
+      copyBatch(database, batch, bytes, compareFirst);
+    }
+  }
+
+  /** Deletes those of Flotilla's keys that the source does not have. */
+  void deleteExtra(int database, List<ByteString> names) throws IOException {
+    Map<ByteString, Long> existing = sizes(database, names);
+    copy(database, names.stream().filter(name -> !existing.containsKey(name)).toList(), false);
+  }
+
+  private void copyLarge(int database, ByteString name, long bytes, boolean compareFirst)
+      throws IOException {
+    Stopwatch copying = new Stopwatch();
+    copyBatch(database, List.of(name), bytes, compareFirst);
+    coolUntilNanos.put(
+        key(database, name), System.nanoTime() + COOL_DOWN_FACTOR * copying.elapsed().toNanos());
+  }
+
+  private void copyBatch(int database, List<ByteString> names, long bytes, boolean compareFirst)
+      throws IOException {
+    SyncKeysRequest.Builder request =
+        SyncKeysRequest.newBuilder()
+            .setFence(target.fence())
+            .setCompareBefore(compareFirst)
+            .setCompareAfter(options.cutOver());
+    Map<ByteString, String> reasons = new HashMap<>();
+    Map<ByteString, ValueReader.Dump> dumps = dumps(database, names, reasons);
+    Map<ByteString, Long> underestimated = new LinkedHashMap<>();
+    for (ByteString name : names) {
+      ValueReader.Dump dump =
+          dumps.getOrDefault(name, new ValueReader.Dump(SourceValue.getDefaultInstance(), 0));
+      SourceValue value = dump.value();
+      if (value != null) {
+        request.addValues(value.toBuilder().setKey(key(database, name)));
+      } else if (names.size() > 1) {
+        underestimated.put(name, dump.payloadBytes());
+      } else {
+        reasons.put(
+            name,
+            "a value of "
+                + CellFormat.bytes(dump.payloadBytes())
+                + ", but the limit is "
+                + CellFormat.bytes(maxPayloadBytes));
+        request.addValues(SourceValue.newBuilder().setKey(key(database, name)));
+      }
+    }
+    SyncKeysRequest sent = request.build();
+    SyncKeysResponse response = target.sync(sent, Math.max(bytes, sent.getSerializedSize()));
+    written += response.getWritten();
+    response
+        .getProblemsList()
+        .forEach(each -> reasons.put(each.getKey().getName(), each.getReason()));
+    sent.getValuesList()
+        .forEach(each -> problems.update(each.getKey(), reasons.get(each.getKey().getName())));
+    for (Map.Entry<ByteString, Long> each : underestimated.entrySet()) {
+      copyLarge(database, each.getKey(), each.getValue(), compareFirst);
+    }
+  }
+
+  /** Reads the values. Where merged databases share a name, the lowest one wins. */
+  private Map<ByteString, ValueReader.Dump> dumps(
+      int database, List<ByteString> names, Map<ByteString, String> reasons) throws IOException {
+    Map<ByteString, ValueReader.Dump> dumps = new HashMap<>();
+    long remainingBytes = names.size() == 1 ? maxPayloadBytes : 2 * BATCH_BYTES;
+    for (int from : sourceDatabases(database)) {
+      for (var each : reader.dumps(from, names, (int) Math.max(0, remainingBytes)).entrySet()) {
+        remainingBytes -= each.getValue().payloadBytes();
+        if (dumps.putIfAbsent(each.getKey(), each.getValue()) != null) {
+          reasons.put(each.getKey(), "database " + from + " and a lower one both have this name");
+        }
+      }
+    }
+    return dumps;
+  }
+
+  private Map<ByteString, Long> sizes(int database, List<ByteString> names) throws IOException {
+    Map<ByteString, Long> sizes = new HashMap<>();
+    for (int from : sourceDatabases(database)) {
+      reader.sizes(from, names).forEach((name, size) -> sizes.merge(name, size, Long::sum));
+    }
+    return sizes;
+  }
+
+  /** A database that was empty at the last refresh can have keys only through the stream. */
+  private List<Integer> sourceDatabases(int database) {
+    return Stream.concat(source.databases().stream(), changes.writtenDatabases().stream())
+        .filter(from -> options.databases().target(from) == database)
+        .distinct()
+        .sorted()
+        .toList();
+  }
+
+  private static KeyName key(int database, ByteString name) {
+    return KeyName.newBuilder().setDatabase(database).setName(name).build();
+  }
+}

@@ -1,0 +1,161 @@
+package io.flotilla.cli.follow;
+
+import io.flotilla.cli.client.AdminSession;
+import io.flotilla.cli.client.CliContext;
+import io.flotilla.cli.client.CliException;
+import io.flotilla.cli.client.ExitCode;
+import io.flotilla.cli.redis.Connector;
+import io.flotilla.cli.redis.RedisSource;
+import io.flotilla.proto.follow.Compatibility;
+import io.flotilla.proto.follow.FollowCheckpoint;
+import io.flotilla.proto.follow.FollowReport;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.function.Supplier;
+
+/** One run of {@code flotilla follow}: the checks, the copy and optionally the cut-over. */
+public final class Migration implements AutoCloseable {
+  /** The lag below which the copy is announced as current. */
+  private static final Duration CAUGHT_UP_LAG = Duration.ofSeconds(2);
+
+  private final RedisSource source;
+  private final FollowTarget target;
+  private final FollowOptions options;
+  private final Path checkpointPath;
+  private final FollowProgress progress;
+  private final FollowReport.Builder report;
+  private boolean copying;
+
+  public Migration(
+      CliContext context,
+      Connector connector,
+      Supplier<AdminSession> sessions,
+      FollowOptions options,
+      Path checkpointPath) {
+    this.source = new RedisSource(connector);
+    this.target = new FollowTarget(sessions);
+    this.options = options;
+    this.checkpointPath = checkpointPath;
+    this.progress = new FollowProgress(context);
+    this.report = FollowReport.newBuilder().setSource(connector.url().toString());
+  }
+
+  /** Runs only the checks and the compatibility report. Another process may be following. */
+  public FollowReport check() {
+    CheckpointFile checkpoint = new CheckpointFile(checkpointPath);
+    try {
+      FollowCheckpoint from = new Preflight(source, target, options, progress).run(checkpoint);
+      if (from.getPositionsCount() == 0) {
+        try (Follower follower =
+            new Follower(source, target, options, checkpoint, from, progress)) {
+          follower.connect();
+        }
+      }
+      return report
+          .setState(FollowReports.CHECKED)
+          .setCompatibility(compatibility(from, List.of()))
+          .build();
+    } catch (IOException e) {
+      throw unreachable(e);
+    }
+  }
+
+  /** Follows until the cut-over is complete, or until another process takes over for it. */
+  public FollowReport run() {
+    try (CheckpointLock lock = new CheckpointLock(checkpointPath)) {
+      lock.acquire(options.cutOver(), progress);
+      CheckpointFile checkpoint = new CheckpointFile(checkpointPath);
+      new WriteRefusal(source.connector(), checkpoint, progress).abort(); // that of a killed run
+      FollowCheckpoint from = new Preflight(source, target, options, progress).run(checkpoint);
+      progress.event(
+          (from.getPositionsCount() == 0 ? "Following " : "Resuming ")
+              + report.getSource()
+              + " ("
+              + source.masters().getFirst().product()
+              + (source.isCluster() ? ", " + source.masters().size() + " masters" : "")
+              + "). Checkpoint: "
+              + checkpointPath);
+      try (Follower follower = new Follower(source, target, options, checkpoint, from, progress)) {
+        follower.connect();
+        checkpoint.update(previous -> from.toBuilder());
+        copying = true;
+        if (options.cutOver()) {
+          cutOver(follower, checkpoint);
+        } else {
+          follow(follower, checkpoint, lock);
+        }
+      }
+      return report.build();
+    } catch (IOException e) {
+      throw unreachable(e);
+    } catch (CliException e) {
+      // These two codes promise that nothing was changed.
+      boolean misleading =
+          copying && (e.exitCode() == ExitCode.REFUSED || e.exitCode() == ExitCode.USAGE);
+      throw misleading
+          ? new CliException(ExitCode.PARTIALLY_APPLIED, e.reason(), e.userMessage(), e)
+          : e;
+    }
+  }
+
+  private void follow(Follower follower, CheckpointFile checkpoint, CheckpointLock lock) {
+    int announcedScans = -1;
+    while (!lock.isWanted()) {
+      try {
+        follower.step();
+        if (announcedScans != follower.scansStarted()
+            && follower.isCaughtUp()
+            && follower.lag().compareTo(CAUGHT_UP_LAG) < 0) {
+          showCompatibility(follower, checkpoint);
+          progress.event("Caught up. To finish, run the same command with --cut-over.");
+          announcedScans = follower.scansStarted();
+        }
+      } catch (IOException e) {
+        follower.recover(e);
+      }
+    }
+    report.setState(FollowReports.HANDED_OVER);
+  }
+
+  private void cutOver(Follower follower, CheckpointFile checkpoint) throws IOException {
+    WriteRefusal refusal = new WriteRefusal(source.connector(), checkpoint, progress);
+    // The hook stays registered: it has no effect once the cut-over has completed or failed.
+    Runtime.getRuntime().addShutdownHook(new Thread(refusal::abort, "abort-cut-over"));
+    CutOver cutOver = new CutOver(source, target, follower, options, refusal, progress);
+    cutOver.catchUp();
+    showCompatibility(follower, checkpoint);
+    cutOver.complete(report);
+    report.setState(FollowReports.CUT_OVER);
+  }
+
+  private void showCompatibility(Follower follower, CheckpointFile checkpoint) throws IOException {
+    Compatibility current = compatibility(checkpoint.get(), follower.problems().lines());
+    if (!current.equals(report.getCompatibility())) {
+      report.setCompatibility(current);
+      progress.event(FollowReports.compatibility(current));
+    }
+  }
+
+  private Compatibility compatibility(FollowCheckpoint state, List<String> problems)
+      throws IOException {
+    return new CompatibilityCheck(source, target, options.databases())
+        .run(state.getMultiSlotWritesMap(), problems);
+  }
+
+  private CliException unreachable(IOException e) {
+    return new CliException(
+        copying ? ExitCode.PARTIALLY_APPLIED : ExitCode.UNREACHABLE,
+        "unreachable",
+        (copying ? "The cut-over failed: " : "Nothing was copied: ") + e.getMessage() + ".",
+        e);
+  }
+
+  @Override
+  public void close() {
+    progress.clear();
+    source.close();
+    target.close();
+  }
+}

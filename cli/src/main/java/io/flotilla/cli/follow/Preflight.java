@@ -1,0 +1,224 @@
+package io.flotilla.cli.follow;
+
+import com.google.protobuf.ByteString;
+import io.flotilla.cli.client.CliException;
+import io.flotilla.cli.client.ExitCode;
+import io.flotilla.cli.redis.RedisReply;
+import io.flotilla.cli.redis.RedisSource;
+import io.flotilla.cli.redis.RedisUrl;
+import io.flotilla.cli.redis.ServerInfo;
+import io.flotilla.cli.redis.ValueReader;
+import io.flotilla.proto.follow.DescribeTargetRequest;
+import io.flotilla.proto.follow.FollowCheckpoint;
+import io.flotilla.proto.follow.KeyName;
+import io.flotilla.proto.follow.KeyPage;
+import io.flotilla.proto.follow.SyncLibrariesRequest;
+import io.flotilla.proto.follow.TargetDescription;
+import java.io.IOException;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Set;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
+/** The checks that run before anything changes at either side. */
+final class Preflight {
+  private static final Set<String> SUPPORTED_TYPES =
+      Set.of("string", "list", "set", "zset", "hash", "stream");
+
+  private final RedisSource source;
+  private final FollowTarget target;
+  private final FollowOptions options;
+  private final FollowProgress progress;
+
+  Preflight(
+      RedisSource source, FollowTarget target, FollowOptions options, FollowProgress progress) {
+    this.source = source;
+    this.target = target;
+    this.options = options;
+    this.progress = progress;
+  }
+
+  /** Runs the checks, and returns the state to start from. */
+  FollowCheckpoint run(CheckpointFile checkpoint) throws IOException {
+    FollowCheckpoint saved = checkpoint.get();
+    RedisUrl url = source.connector().url();
+    if (saved.getCutOver()) {
+      throw refused(
+          "already-cut-over",
+          "The cut-over from "
+              + saved.getSource()
+              + " is complete, and following again would overwrite what clients have written to Flotilla since. To start a new migration, delete "
+              + checkpoint.path()
+              + "."
+              + WriteRefusal.undoCommands(saved.getRefusingList(), url).stream()
+                  .map(command -> "\nTo let the source accept writes: " + command)
+                  .collect(Collectors.joining()));
+    }
+    source.refresh();
+    checkSource();
+    boolean resumes = !saved.getClusterId().isEmpty() && !options.replace();
+    if (resumes) {
+      requireSameMigration(checkpoint);
+    } else {
+      checkTarget();
+      if (!options.skipInvalid()) {
+        checkData();
+      }
+    }
+    return (resumes
+            ? saved.toBuilder()
+            : FollowCheckpoint.newBuilder().addAllRefusing(saved.getRefusingList()))
+        .setClusterId(target.clusterId())
+        .setSource(url.toString())
+        .setDatabases(options.databases().options())
+        .build();
+  }
+
+  private void checkSource() throws IOException {
+    for (ServerInfo master : source.masters()) {
+      if (WriteRefusal.isInForce(source.connection(master.address()))) {
+        throw refused(
+            "already-cut-over",
+            "A cut-over has made the source at "
+                + master.address()
+                + " refuse writes, so Flotilla may have newer data. If it does not, reset min-replicas-to-write at the source.");
+      }
+    }
+    options.databases().requireComplete(source);
+    if (options.cutOver() && !options.writesStopped()) {
+      WriteRefusal.readSettings(source);
+    }
+    // Reading a key that does not exist reveals a missing permission.
+    List<ByteString> absent = List.of(ByteString.copyFromUtf8("flotilla:follow:probe"));
+    new ValueReader(source).sizes(0, absent);
+    new ValueReader(source).dumps(0, absent, 0);
+    source.scan(source.masters().getFirst(), 0, "");
+  }
+
+  private void requireSameMigration(CheckpointFile checkpoint) throws IOException {
+    FollowCheckpoint saved = checkpoint.get();
+    String other = "";
+    if (!saved.getClusterId().equals(target.clusterId())) {
+      other = "into another cluster";
+    } else if (!saved.getDatabases().equals(options.databases().options())) {
+      other = "with " + saved.getDatabases();
+    } else if (!saved.getSource().equals(source.connector().url().toString())
+        && !sharesHistory(saved)) {
+      other = "from " + saved.getSource();
+    }
+    if (!other.isEmpty()) {
+      throw new CliException(
+          ExitCode.USAGE,
+          "other-migration",
+          checkpoint.path()
+              + " belongs to a migration "
+              + other
+              + ". Choose another --checkpoint, or pass --replace to start over and overwrite the cluster's keys.");
+    }
+  }
+
+  /** Whether a master is one that was followed, or a former replica of it. */
+  private boolean sharesHistory(FollowCheckpoint saved) {
+    Set<String> known =
+        saved.getPositionsList().stream()
+            .flatMap(position -> Stream.of(position.getRunId(), position.getReplicationId()))
+            .filter(id -> !id.isEmpty())
+            .collect(Collectors.toSet());
+    return source.masters().stream()
+        .flatMap(master -> Stream.of(master.runId(), master.text("master_replid2")))
+        .anyMatch(known::contains);
+  }
+
+  private void checkTarget() throws IOException {
+    TargetDescription description = target.describe(DescribeTargetRequest.newBuilder());
+    if (description.getDatabases() < options.databases().targetCount()) {
+      throw refused(
+          "old-level", "--keep-databases needs feature level 3. Run `flotilla upgrade finalize`.");
+    }
+    long keys = target.countKeys(options.databases());
+    int libraries = source.isRedis7() ? description.getLibraries() : 0;
+    if (!options.replace() && keys + libraries > 0) {
+      throw refused(
+          "target-not-empty",
+          "The cluster is not empty (keys: "
+              + keys
+              + ", function libraries: "
+              + libraries
+              + "). To resume a migration, name its --checkpoint. To overwrite this data and delete whatever the source does not have, pass --replace.");
+    }
+    List<String> shortages =
+        options.skipMemoryCheck()
+            ? List.of()
+            : target
+                .describe(DescribeTargetRequest.newBuilder().addAllDatabaseBytes(databaseBytes()))
+                .getMemoryShortagesList();
+    if (!shortages.isEmpty()) {
+      throw refused(
+          "target-too-small",
+          "The cluster is too small: "
+              + String.join("; ", shortages)
+              + ". Raise -Xmx or maxmemory, or add nodes. The estimate is the source's memory use; --skip-memory-check ignores it.");
+    }
+  }
+
+  /** Divides the source's memory among Flotilla's databases by their numbers of keys. */
+  private List<Long> databaseBytes() {
+    long[] bytes = new long[options.databases().targetCount()];
+    for (ServerInfo master : source.masters()) {
+      double bytesPerKey =
+          master.number("used_memory_dataset")
+              / Math.max(1, master.databases().stream().mapToDouble(master::keys).sum());
+      for (int database : options.databases().copied(master.databases())) {
+        bytes[options.databases().target(database)] +=
+            Math.round(bytesPerKey * (double) master.keys(database));
+      }
+    }
+    return Arrays.stream(bytes).boxed().toList();
+  }
+
+  private void checkData() throws IOException {
+    Problems problems = new Problems(warning -> {});
+    if (source.isRedis7()) {
+      problems.setLibraries(
+          target
+              .syncLibraries(
+                  SyncLibrariesRequest.newBuilder()
+                      .setCheckOnly(true)
+                      .addAllPayloads(source.libraries()))
+              .getProblemsList());
+    }
+    for (ServerInfo master : source.masters()) {
+      RedisReply modules = source.connection(master.address()).tryCall("MODULE", "LIST");
+      if (master.majorVersion() >= 8 || modules.isError() || !modules.elements().isEmpty()) {
+        for (int database : options.databases().copied(master.databases())) {
+          checkTypes(master, database, problems);
+        }
+      }
+    }
+    problems.requireNone(ExitCode.REFUSED);
+  }
+
+  private void checkTypes(ServerInfo master, int database, Problems problems) throws IOException {
+    long checked = 0;
+    KeyPage page = KeyPage.getDefaultInstance();
+    do {
+      page = source.scan(master, database, page.getCursor());
+      new ValueReader(source)
+          .types(database, page.getNamesList())
+          .forEach((name, type) -> {
+            if (!SUPPORTED_TYPES.contains(type)) {
+              problems.update(
+                  KeyName.newBuilder().setDatabase(database).setName(name).build(),
+                  "a value of type " + type + ", which Flotilla does not support");
+            }
+          });
+      checked += page.getNamesCount();
+      progress.status("checked the types of " + checked + " of " + master.keys(database) + " keys");
+    } while (!page.getCursor().isEmpty());
+  }
+
+  private static CliException refused(String reason, String message) {
+    return new CliException(ExitCode.REFUSED, reason, message);
+  }
+}

@@ -1,0 +1,108 @@
+package io.flotilla.cli.follow;
+
+import com.google.protobuf.ByteString;
+import com.google.protobuf.TextFormat;
+import io.flotilla.cli.client.CliException;
+import io.flotilla.cli.client.ExitCode;
+import io.flotilla.cli.output.TerminalText;
+import io.flotilla.proto.follow.KeyName;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.function.Consumer;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/** The keys and libraries that currently cannot be made equal to the source's. */
+final class Problems {
+  /** Further keys are only counted, until the next full scan. */
+  private static final int MAX_TRACKED_BYTES = 8 << 20;
+
+  private static final int ENTRY_OVERHEAD_BYTES = 256;
+  private static final int MAX_SHOWN = 20;
+  private static final int MAX_NAME_BYTES = 80;
+
+  private final Consumer<String> warnings;
+  private final Map<KeyName, String> keys = new LinkedHashMap<>();
+  private List<String> libraries = List.of();
+  private long trackedBytes;
+  private long untracked;
+  private int warned;
+
+  /** Creates an empty list that passes the first problems to {@code warnings}. */
+  Problems(Consumer<String> warnings) {
+    this.warnings = warnings;
+  }
+
+  /** Records the outcome of a key's latest copy: why it failed, or null. */
+  void update(KeyName key, @Nullable String reason) {
+    int bytes = ENTRY_OVERHEAD_BYTES + key.getName().size();
+    if (reason == null) {
+      trackedBytes -= keys.remove(key) == null ? 0 : bytes;
+    } else if (trackedBytes >= MAX_TRACKED_BYTES && !keys.containsKey(key)) {
+      untracked++;
+    } else if (keys.put(key, reason) == null) {
+      trackedBytes += bytes;
+      warn(describe(key, reason));
+    }
+  }
+
+  void setLibraries(List<String> reasons) {
+    List<String> current =
+        reasons.stream().map(reason -> "function library " + TerminalText.line(reason)).toList();
+    current.stream().filter(each -> !libraries.contains(each)).forEach(this::warn);
+    libraries = current;
+  }
+
+  private void warn(String problem) {
+    if (warned < MAX_SHOWN) {
+      warned++;
+      warnings.accept("Warning: " + problem + ".");
+    }
+  }
+
+  void clearKeys() {
+    keys.clear();
+    trackedBytes = 0;
+    untracked = 0;
+  }
+
+  long count() {
+    return keys.size() + untracked + libraries.size();
+  }
+
+  /** Describes the first problems, and counts the rest. */
+  List<String> lines() {
+    Stream<String> shown =
+        Stream.concat(
+                libraries.stream(),
+                keys.entrySet().stream().map(each -> describe(each.getKey(), each.getValue())))
+            .limit(MAX_SHOWN);
+    return (count() > MAX_SHOWN
+            ? Stream.concat(shown, Stream.of("and " + (count() - MAX_SHOWN) + " more"))
+            : shown)
+        .toList();
+  }
+
+  /** Throws if there are any problems. */
+  void requireNone(ExitCode exitCode) {
+    if (count() > 0) {
+      throw new CliException(
+          exitCode,
+          "invalid-data",
+          "Some of the source's data cannot be copied exactly:\n  "
+              + String.join("\n  ", lines())
+              + "\nChange or delete it at the source, or accept the difference with --skip-invalid.");
+    }
+  }
+
+  private static String describe(KeyName key, String reason) {
+    ByteString name = key.getName();
+    return "key \""
+        + TextFormat.escapeBytes(name.substring(0, Math.min(name.size(), MAX_NAME_BYTES)))
+        + (name.size() > MAX_NAME_BYTES ? "\"…" : "\"")
+        + (key.getDatabase() == 0 ? "" : " of database " + key.getDatabase())
+        + ": "
+        + TerminalText.line(reason);
+  }
+}

@@ -1,0 +1,159 @@
+package io.flotilla.cli.follow;
+
+import io.flotilla.cli.client.CliException;
+import io.flotilla.cli.client.ExitCode;
+import io.flotilla.cli.client.HostPort;
+import io.flotilla.cli.redis.Connector;
+import io.flotilla.cli.redis.RedisConnection;
+import io.flotilla.cli.redis.RedisSource;
+import io.flotilla.cli.redis.RedisUrl;
+import io.flotilla.cli.redis.ServerInfo;
+import io.flotilla.proto.follow.OriginalSettings;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+
+/**
+ * Makes the source refuse writes, by requiring more replicas than it has, and undoes that. CLIENT
+ * PAUSE would only delay writes: they would run at the source after the cut-over.
+ *
+ * <p>Invariant: the checkpoint has a master's original settings before they change, so that the
+ * next run can restore them after a SIGKILL. Of {@link #commit} and {@link #abort}, only the first
+ * has an effect. Thread-safe: a timer and a shutdown hook can abort.
+ */
+final class WriteRefusal {
+  private static final String MIN_REPLICAS = "min-replicas-to-write";
+
+  /** Redis ignores the other setting while this one is 0. */
+  private static final String MAX_LAG = "min-replicas-max-lag";
+
+  private static final String IMPOSSIBLE_REPLICAS = "10000";
+  private static final String DEFAULT_MAX_LAG = "10";
+  private static final Duration RESTORE_TIMEOUT = Duration.ofSeconds(10);
+
+  private final Connector connector;
+  private final CheckpointFile checkpoint;
+  private final FollowProgress progress;
+  private boolean aborted;
+
+  WriteRefusal(Connector connector, CheckpointFile checkpoint, FollowProgress progress) {
+    this.connector = connector;
+    this.checkpoint = checkpoint;
+    this.progress = progress;
+  }
+
+  static boolean isInForce(RedisConnection master) throws IOException {
+    return IMPOSSIBLE_REPLICAS.equals(master.setting(MIN_REPLICAS));
+  }
+
+  /** Returns the masters' settings, and checks that this user may change them. */
+  static List<OriginalSettings> readSettings(RedisSource source) throws IOException {
+    List<OriginalSettings> all = new ArrayList<>();
+    for (ServerInfo master : source.masters()) {
+      RedisConnection connection = source.connection(master.address());
+      String replicas = connection.setting(MIN_REPLICAS);
+      String lag = connection.setting(MAX_LAG);
+      if (replicas == null
+          || lag == null
+          || connection.tryCall("CONFIG", "SET", MAX_LAG, lag).isError()) {
+        throw new CliException(
+            ExitCode.REFUSED,
+            "source-refused",
+            "The source at "
+                + master.address()
+                + " refused CONFIG, which the cut-over needs to stop writes. Allow CONFIG GET and CONFIG SET for this user, or stop all writers yourself and pass --writes-stopped.");
+      }
+      all.add(
+          OriginalSettings.newBuilder()
+              .setAddress(master.address().toString())
+              .setMinReplicasToWrite(replicas)
+              .setMinReplicasMaxLag(lag)
+              .build());
+    }
+    return all;
+  }
+
+  /** Makes one master refuse writes, unless the cut-over has been aborted. */
+  void begin(OriginalSettings master, RedisSource source) throws IOException {
+    RedisConnection connection = source.connection(HostPort.parse(master.getAddress()));
+    String lag = master.getMinReplicasMaxLag();
+    synchronized (this) {
+      if (aborted) {
+        return;
+      }
+      checkpoint.update(state -> state.addRefusing(master));
+      connection.sendNow("CONFIG", "SET", MIN_REPLICAS, IMPOSSIBLE_REPLICAS);
+      connection.sendNow("CONFIG", "SET", MAX_LAG, lag.equals("0") ? DEFAULT_MAX_LAG : lag);
+    }
+    // A master that does not reply must not delay an abort.
+    connection.awaitSuccess("CONFIG");
+    connection.awaitSuccess("CONFIG");
+  }
+
+  /** Makes the refusal permanent. Returns false if it has been aborted. */
+  synchronized boolean commit() {
+    if (!aborted) {
+      checkpoint.update(state -> state.setCutOver(true));
+    }
+    return !aborted;
+  }
+
+  /** Restores the settings in the checkpoint, unless the cut-over is complete. */
+  synchronized void abort() {
+    boolean first = !aborted;
+    aborted = true;
+    List<OriginalSettings> left = new ArrayList<>(checkpoint.get().getRefusingList());
+    if (!first || left.isEmpty() || checkpoint.get().getCutOver()) {
+      return;
+    }
+    Stopwatch trying = new Stopwatch();
+    left.removeIf(this::restore);
+    while (!left.isEmpty() && !trying.exceeds(RESTORE_TIMEOUT)) {
+      Pause.of(Pause.RETRY);
+      left.removeIf(this::restore);
+    }
+    progress.event(
+        left.isEmpty()
+            ? "The cut-over did not complete. The source accepts writes again."
+            : "Warning: the source may still refuse writes. Run `flotilla follow` again, or:\n  "
+                + String.join("\n  ", undoCommands(left, connector.url())));
+    checkpoint.update(state -> state.clearRefusing().addAllRefusing(left));
+  }
+
+  private boolean restore(OriginalSettings master) {
+    try (RedisConnection connection = connector.open(HostPort.parse(master.getAddress()))) {
+      // Any other value was set by an operator or a restart.
+      if (connection.call("CONFIG", "GET", MIN_REPLICAS).at(1).text().equals(IMPOSSIBLE_REPLICAS)) {
+        connection.call("CONFIG", "SET", MAX_LAG, master.getMinReplicasMaxLag());
+        connection.call("CONFIG", "SET", MIN_REPLICAS, master.getMinReplicasToWrite());
+      }
+      return true;
+    } catch (IOException | CliException e) {
+      progress.failed(String.valueOf(e.getMessage()));
+      return false;
+    }
+  }
+
+  /** Returns the shell commands that restore these settings. */
+  static List<String> undoCommands(List<OriginalSettings> masters, RedisUrl url) {
+    List<String> commands = new ArrayList<>();
+    for (OriginalSettings master : masters) {
+      HostPort address = HostPort.parse(master.getAddress());
+      String set =
+          "redis-cli -h "
+              + address.host()
+              + " -p "
+              + address.port()
+              + (url.tls() ? " --tls" : "")
+              + (url.user().isEmpty() ? "" : " --user " + url.user())
+              + (url.password().isEmpty() ? "" : " --askpass")
+              + " CONFIG SET ";
+      commands.add(set + MIN_REPLICAS + " " + master.getMinReplicasToWrite());
+      if (master.getMinReplicasMaxLag().equals("0")) {
+        commands.add(set + MAX_LAG + " 0");
+      }
+    }
+    return commands;
+  }
+}

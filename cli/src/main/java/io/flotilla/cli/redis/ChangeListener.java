@@ -1,0 +1,19 @@
+package io.flotilla.cli.redis;
+
+import com.google.protobuf.ByteString;
+
+/** Receives what a master's replication stream reveals. Called on that stream's thread. */
+public interface ChangeListener {
+  /** A key may have been written or deleted. */
+  void keyChanged(int database, ByteString key);
+
+  void databaseFlushed(int database);
+
+  /** Any key may have changed. */
+  void unknownKeysChanged(String cause);
+
+  void librariesChanged();
+
+  /** A command, transaction or script used keys of several slots. */
+  void multiSlotWrite(int database, String command);
+}

@@ -1,0 +1,213 @@
+package io.flotilla.cli.redis;
+
+import com.google.protobuf.ByteString;
+import io.flotilla.cli.client.CliException;
+import io.flotilla.cli.client.ExitCode;
+import io.flotilla.cli.client.HostPort;
+import io.flotilla.proto.follow.KeyPage;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeSet;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The masters of a source, and one connection to each. After an {@link IOException}, call {@link
+ * #disconnect} and {@link #refresh}, because another process may then have the same address.
+ *
+ * <p>Not thread-safe.
+ */
+public final class RedisSource implements AutoCloseable {
+  private static final int OLDEST_MAJOR_VERSION = 5;
+  private static final String SCAN_COUNT = "2000";
+
+  private final Connector connector;
+  private final Map<HostPort, RedisConnection> connections = new HashMap<>();
+  private List<ServerInfo> masters = List.of();
+  private List<Integer> databases = List.of();
+  private @Nullable SlotMap slots;
+  private HostPort entry;
+
+  public RedisSource(Connector connector) {
+    this.connector = connector;
+    this.entry = connector.url().address();
+  }
+
+  public Connector connector() {
+    return connector;
+  }
+
+  /** The masters as of the last refresh. */
+  public List<ServerInfo> masters() {
+    return masters;
+  }
+
+  /** The databases that had keys at the last refresh. */
+  public List<Integer> databases() {
+    return databases;
+  }
+
+  public boolean isCluster() {
+    return slots != null;
+  }
+
+  /** Whether all masters have functions, exact expiration times and the other changes of 7.0. */
+  public boolean isRedis7() {
+    return masters.stream().allMatch(master -> master.majorVersion() >= 7);
+  }
+
+  /** Finds the current masters, and reads their state. */
+  public void refresh() throws IOException {
+    ServerInfo first = anyServer();
+    if (first.majorVersion() < OLDEST_MAJOR_VERSION || first.text("role").isEmpty()) {
+      throw new CliException(
+          ExitCode.REFUSED,
+          "unsupported-source",
+          entry
+              + " is not a data server of Redis 5 or later. Give the address of the master, not of a Sentinel or proxy; for an older Redis, use `flotilla import`.");
+    }
+    List<ServerInfo> found = new ArrayList<>();
+    for (HostPort address : masterAddresses(first)) {
+      ServerInfo server = address.equals(entry) ? first : info(address, "default");
+      if (!server.isMaster()) {
+        throw new IOException("the source at " + address + " is no longer a master");
+      }
+      if (server.number("loading") == 1) {
+        throw new IOException("the source at " + address + " is loading its data");
+      }
+      found.add(server);
+    }
+    if (found.isEmpty()) {
+      throw new IOException("the source has no master");
+    }
+    masters = List.copyOf(found);
+    databases =
+        found.stream().flatMap(master -> master.databases().stream()).distinct().sorted().toList();
+  }
+
+  private ServerInfo anyServer() throws IOException {
+    Set<HostPort> candidates = new LinkedHashSet<>(List.of(entry, connector.url().address()));
+    candidates.addAll(
+        slots == null ? masters.stream().map(ServerInfo::address).toList() : slots.nodes());
+    List<IOException> failures = new ArrayList<>();
+    for (HostPort candidate : candidates) {
+      try {
+        ServerInfo server = info(candidate, "default");
+        entry = candidate;
+        return server;
+      } catch (IOException e) {
+        disconnect();
+        failures.add(e);
+      }
+    }
+    throw failures.getFirst();
+  }
+
+  private List<HostPort> masterAddresses(ServerInfo server) throws IOException {
+    if (server.number("cluster_enabled") == 1) {
+      slots = new SlotMap(entry, connection(entry).call("CLUSTER", "NODES").text());
+      return slots.masters();
+    }
+    slots = null;
+    if (server.isMaster()) {
+      return List.of(entry);
+    }
+    HostPort master = new HostPort(server.text("master_host"), (int) server.number("master_port"));
+    if (masters.isEmpty()) {
+      throw new CliException(
+          ExitCode.REFUSED,
+          "source-is-replica",
+          "The source at " + entry + " is a replica. Follow its master, " + master + ".");
+    }
+    return List.of(master);
+  }
+
+  private ServerInfo info(HostPort address, String section) throws IOException {
+    return ServerInfo.parse(address, connection(address).call("INFO", section).text());
+  }
+
+  /**
+   * Returns the names of the commands that the masters have run since their counters were reset.
+   */
+  public Set<String> usedCommands() throws IOException {
+    Set<String> names = new TreeSet<>();
+    for (ServerInfo master : masters) {
+      ServerInfo stats = info(master.address(), "commandstats");
+      stats.fields().keySet().stream()
+          .filter(field -> stats.counter(field, "calls") > 0)
+          .forEach(
+              field -> names.add(field.replaceFirst("^cmdstat_", "").toLowerCase(Locale.ROOT)));
+    }
+    return names;
+  }
+
+  /** Returns the distinct replies of the masters to FUNCTION DUMP. Requires Redis 7. */
+  public Set<ByteString> libraries() throws IOException {
+    Set<ByteString> payloads = new LinkedHashSet<>();
+    for (ServerInfo master : masters) {
+      payloads.add(connection(master.address()).call("FUNCTION", "DUMP").bytes());
+    }
+    return payloads;
+  }
+
+  /** Returns a page of a master's keys. The first and the last cursor are empty. */
+  public KeyPage scan(ServerInfo master, int database, String cursor) throws IOException {
+    RedisConnection connection = connection(master.address());
+    connection.select(database);
+    RedisReply reply =
+        connection.call("SCAN", cursor.isEmpty() ? "0" : cursor, "COUNT", SCAN_COUNT);
+    String next = reply.at(0).text();
+    KeyPage.Builder page = KeyPage.newBuilder().setCursor(next.equals("0") ? "" : next);
+    for (RedisReply name : reply.at(1).elements()) {
+      if (name.type() == RedisReply.Type.SKIPPED) {
+        throw new CliException(
+            ExitCode.REFUSED,
+            "key-too-long",
+            "The source has a key whose name has "
+                + name.text()
+                + " bytes, but the limit is "
+                + RedisConnection.MAX_STRING_BYTES
+                + ". Rename or delete it.");
+      }
+      page.addNames(name.bytes());
+    }
+    return page.build();
+  }
+
+  HostPort owner(ByteString key) throws IOException {
+    return slots == null ? masters.getFirst().address() : slots.owner(key);
+  }
+
+  HostPort redirection(String error, HostPort replier) throws IOException {
+    if (slots == null) {
+      throw RespReader.malformed();
+    }
+    return slots.redirection(error, replier);
+  }
+
+  /** Returns the shared connection to a server. */
+  public RedisConnection connection(HostPort address) throws IOException {
+    RedisConnection connection = connections.get(address);
+    if (connection == null) {
+      connection = connector.open(address);
+      connections.put(address, connection);
+    }
+    return connection;
+  }
+
+  /** Closes all connections. Later calls open new ones. */
+  public void disconnect() {
+    connections.values().forEach(RedisConnection::close);
+    connections.clear();
+  }
+
+  @Override
+  public void close() {
+    disconnect();
+  }
+}

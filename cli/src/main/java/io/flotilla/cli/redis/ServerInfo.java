@@ -1,0 +1,92 @@
+package io.flotilla.cli.redis;
+
+import io.flotilla.cli.client.HostPort;
+import java.util.Arrays;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.regex.Pattern;
+
+/** One server's reply to INFO. */
+public record ServerInfo(HostPort address, Map<String, String> fields) {
+  /** The counters of keys that can expire: by their own TTL, and by those of their fields. */
+  private static final List<String> EXPIRING =
+      List.of("expires", "subexpiry", "keys_with_volatile_items");
+
+  private static final Pattern DATABASE = Pattern.compile("db\\d{1,9}");
+
+  static ServerInfo parse(HostPort address, String text) {
+    Map<String, String> fields = new HashMap<>();
+    text.lines()
+        .map(line -> line.split(":", 2))
+        .filter(pair -> pair.length == 2)
+        .forEach(pair -> fields.put(pair[0], pair[1]));
+    return new ServerInfo(address, fields);
+  }
+
+  /** Returns a field, or an empty string. */
+  public String text(String name) {
+    return fields.getOrDefault(name, "");
+  }
+
+  /** Returns a numeric field, or 0. */
+  public long number(String name) {
+    return numberOrZero(text(name));
+  }
+
+  /** Returns a part of a field such as {@code keys=3,expires=1}, or 0. */
+  public long counter(String name, String part) {
+    return Arrays.stream(text(name).split(",", -1))
+        .filter(each -> each.startsWith(part + "="))
+        .mapToLong(each -> numberOrZero(each.substring(part.length() + 1)))
+        .sum();
+  }
+
+  private static long numberOrZero(String text) {
+    return text.matches("\\d{1,18}") ? Long.parseLong(text) : 0;
+  }
+
+  /** Identifies the process. */
+  public String runId() {
+    return text("run_id");
+  }
+
+  public boolean isMaster() {
+    return text("role").equals("master");
+  }
+
+  public long replicationOffset() {
+    return number("master_repl_offset");
+  }
+
+  /** Valkey reports itself as Redis 7.2. */
+  public long majorVersion() {
+    return numberOrZero(text("redis_version").split("\\.", 2)[0]);
+  }
+
+  public String product() {
+    return fields.containsKey("valkey_version")
+        ? "Valkey " + text("valkey_version")
+        : "Redis " + text("redis_version");
+  }
+
+  /** The databases that have keys. */
+  public List<Integer> databases() {
+    return fields.keySet().stream()
+        .filter(DATABASE.asMatchPredicate())
+        .map(name -> Integer.valueOf(name.substring(2)))
+        .sorted()
+        .toList();
+  }
+
+  public long keys(int database) {
+    return counter("db" + database, "keys");
+  }
+
+  /** A lower bound on the number of keys that cannot expire. */
+  public long persistentKeys(int database) {
+    return Math.max(
+        0,
+        keys(database) - EXPIRING.stream().mapToLong(part -> counter("db" + database, part)).sum());
+  }
+}
