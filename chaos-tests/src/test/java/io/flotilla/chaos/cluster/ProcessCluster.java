@@ -101,7 +101,10 @@ public final class ProcessCluster implements AutoCloseable {
   }
 
   private void firstUp(String... upOptions) {
-    port = TestPorts.cluster(nodes + 1);
+    port =
+        List.of(upOptions).contains("--plain")
+            ? TestPorts.plainCluster(nodes + 1)
+            : TestPorts.cluster(nodes + 1);
     String[] args =
         Stream.concat(
                 Stream.of(

@@ -1,0 +1,117 @@
+package io.flotilla.chaos.follow;
+
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.ServerSocket;
+import java.net.Socket;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.atomic.AtomicReference;
+import org.awaitility.Awaitility;
+import org.jspecify.annotations.Nullable;
+
+/** A TCP proxy in front of a source that can cut connections and hold back requests. */
+final class Relay implements AutoCloseable {
+  private final ServerSocket listener = new ServerSocket(0, 0, InetAddress.getLoopbackAddress());
+  private final Set<Socket> sockets = ConcurrentHashMap.newKeySet();
+  private final AtomicReference<@Nullable String> trigger = new AtomicReference<>();
+  private final Semaphore releases = new Semaphore(0);
+  private final int sourcePort;
+  private volatile Runnable beforeInfo = () -> {};
+  private boolean cut;
+
+  Relay(Source source) throws IOException {
+    sourcePort = source.port;
+    Thread.startVirtualThread(this::accept);
+  }
+
+  String url() {
+    return "redis://127.0.0.1:" + listener.getLocalPort();
+  }
+
+  /** Holds the connection that next sends this text, at its first INFO afterward. */
+  void holdAfter(String text) {
+    trigger.set(text);
+  }
+
+  /** Runs an action before each INFO, with which every round starts. */
+  void beforeEachInfo(Runnable action) {
+    beforeInfo = action;
+  }
+
+  void awaitHeld() {
+    Awaitility.await("a request is held").until(releases::hasQueuedThreads);
+  }
+
+  void release() {
+    releases.release();
+  }
+
+  synchronized void cut() throws IOException {
+    cut = true;
+    for (Socket socket : sockets) {
+      socket.close();
+    }
+  }
+
+  synchronized void heal() {
+    cut = false;
+  }
+
+  private void accept() {
+    try {
+      while (true) {
+        connect(listener.accept());
+      }
+    } catch (IOException e) {
+      assertThat(listener.isClosed()).as("the relay failed: %s", e).isTrue();
+    }
+  }
+
+  private synchronized void connect(Socket client) throws IOException {
+    if (cut) {
+      client.close();
+      return;
+    }
+    Socket server = new Socket(InetAddress.getLoopbackAddress(), sourcePort);
+    sockets.addAll(List.of(client, server));
+    Thread.startVirtualThread(() -> forward(client, server, true));
+    Thread.startVirtualThread(() -> forward(server, client, false));
+  }
+
+  private void forward(Socket from, Socket to, boolean requests) {
+    byte[] buffer = new byte[64 << 10];
+    boolean armed = false;
+    try (from;
+        to) {
+      to.setTcpNoDelay(true);
+      for (int count = 0; count >= 0; count = from.getInputStream().read(buffer)) {
+        String text = requests ? new String(buffer, 0, count, ISO_8859_1) : "";
+        if (text.contains("INFO")) {
+          beforeInfo.run();
+        }
+        if (armed && text.contains("INFO")) {
+          armed = false;
+          releases.acquireUninterruptibly();
+        }
+        String wanted = trigger.get();
+        armed |= wanted != null && text.contains(wanted) && trigger.compareAndSet(wanted, null);
+        to.getOutputStream().write(buffer, 0, count);
+      }
+    } catch (IOException closed) {
+      sockets.remove(from);
+    }
+  }
+
+  @Override
+  public void close() throws IOException {
+    listener.close();
+    cut();
+    release();
+  }
+}
