@@ -33,6 +33,7 @@ import picocli.CommandLine.Mixin;
       ScriptsBenchmark.class,
       BackupBenchmark.class,
       RestoreBenchmark.class,
+      FollowBenchmark.class,
       SlotMoveBenchmark.class,
       TopologyBenchmark.class,
       ValuesBenchmark.class,

@@ -145,7 +145,7 @@ public enum DataSet {
     }
   }
 
-  private static String text(Random random, int length) {
+  static String text(Random random, int length) {
     char[] text = new char[length];
     for (int i = 0; i < length; i++) {
       text[i] = (char) ('a' + random.nextInt(26));

@@ -1,0 +1,167 @@
+package io.flotilla.bench;
+
+import io.flotilla.bench.load.MixedWrites;
+import io.flotilla.bench.server.BenchException;
+import io.flotilla.bench.server.FlotillaTarget;
+import io.flotilla.bench.server.RedisTarget;
+import io.flotilla.bench.server.RespConnection;
+import io.flotilla.bench.server.Subprocesses;
+import io.flotilla.bench.server.Workspace;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.Callable;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.FutureTask;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+import tools.jackson.databind.json.JsonMapper;
+
+/**
+ * Times a live migration under load and faults. The result is checked independently of the
+ * cut-over's own comparison: a second Redis loads Flotilla's backup, and must have the source's
+ * DEBUG DIGEST.
+ */
+@Command(
+    name = "follow",
+    description =
+        "Migrate a redis-server under load, with a killed leader and a cut link, and cut over.")
+final class FollowBenchmark implements Callable<Integer> {
+  private static final Duration TIMEOUT = Duration.ofMinutes(30);
+  private static final String REDIS_OPTIONS = "--enable-debug-command yes --repl-backlog-size 64mb";
+
+  @Mixin private Options options = new Options();
+
+  @Option(
+      names = "--megabytes",
+      paramLabel = "N",
+      description = "Size of the data as an RDB file. Default: 1000, or 50 with --quick.")
+  private int megabytes;
+
+  @Option(
+      names = "--rate",
+      paramLabel = "N",
+      description = "Writes per second. Default: 10000, or 1000 with --quick.")
+  private int rate;
+
+  @Override
+  public Integer call() throws IOException, InterruptedException, ExecutionException {
+    int size = megabytes > 0 ? megabytes : options.quick() ? 50 : 1000;
+    int perSecond = rate > 0 ? rate : options.quick() ? 1000 : 10_000;
+    Report report = new Report("follow", Map.of("megabytes", "" + size, "rate", "" + perSecond));
+    try (Workspace workspace = new Workspace();
+        RedisTarget source = RedisTarget.standalone(workspace, "source", REDIS_OPTIONS)) {
+      command(source.port(), "CONFIG", "SET", "save", "");
+      MixedWrites writes = new MixedWrites(source.port(), size * 1_000_000L);
+      writes.fill();
+      Path backup = workspace.directory("copy").resolve("dump.rdb");
+      try (FlotillaTarget cluster = FlotillaTarget.start(workspace, 3)) {
+        cluster.awaitHealthy();
+        FutureTask<Double> load = new FutureTask<>(() -> writes.runUntilRefused(perSecond));
+        Thread.ofPlatform().daemon().start(load);
+        migrate(source, cluster, workspace.directory("follow"), report);
+        report.addResult("source", "writes_per_second", load.get());
+        cluster.flotilla("backup", backup.toString());
+      }
+      report.addResult("backup", "megabytes", Files.size(backup) / 1e6);
+      try (RedisTarget copy = RedisTarget.standalone(workspace, "copy", REDIS_OPTIONS)) {
+        if (!command(copy.port(), "DEBUG", "DIGEST")
+            .equals(command(source.port(), "DEBUG", "DIGEST"))) {
+          throw new BenchException("Flotilla's backup and the source have different digests");
+        }
+      }
+      report.addResult("backup", "different_keys", 0);
+    }
+    report.write(options.results());
+    return 0;
+  }
+
+  private static void migrate(
+      RedisTarget source, FlotillaTarget cluster, Path directory, Report report)
+      throws IOException {
+    List<String> follow =
+        new ArrayList<>(
+            List.of(
+                FlotillaTarget.launcher().toString(),
+                "follow",
+                "redis://127.0.0.1:" + source.port()));
+    cluster
+        .status()
+        .getNodesList()
+        .forEach(node -> follow.add("--endpoint=127.0.0.1:" + node.getAdmin().getPort()));
+    long keys = Long.parseLong(command(source.port(), "DBSIZE").substring(1));
+    report.addResult("source", "keys", (double) keys);
+    Path log = directory.resolve("follow.log");
+    long startNanos = System.nanoTime();
+    Process process =
+        new ProcessBuilder(follow)
+            .directory(directory.toFile())
+            .redirectErrorStream(true)
+            .redirectOutput(log.toFile())
+            .start();
+    try {
+      Workspace.await(
+          "a quarter is copied",
+          TIMEOUT,
+          () -> !process.isAlive() || copiedKeys(cluster) > keys / 4);
+      ProcessHandle leader = cluster.process(cluster.leaderOf(1));
+      leader.destroyForcibly();
+      Workspace.await("the leader has exited", TIMEOUT, () -> !leader.isAlive());
+      cluster.up();
+      command(source.port(), "CLIENT", "KILL", "TYPE", "replica");
+      Workspace.await(
+          "the copy has caught up",
+          TIMEOUT,
+          () -> !process.isAlive() || read(log).contains("Caught up"));
+      if (!process.isAlive()) {
+        throw new BenchException("flotilla follow has exited");
+      }
+      long caughtUpNanos = System.nanoTime();
+      report.addResult(cluster.name(), "catch_up_seconds", (caughtUpNanos - startNanos) / 1e9);
+      follow.addAll(List.of("--cut-over", "--output=json"));
+      String output = Subprocesses.run(TIMEOUT, directory, follow);
+      System.out.println(output);
+      report.addResult(
+          cluster.name(), "cut_over_seconds", (System.nanoTime() - caughtUpNanos) / 1e9);
+      report.addResult(
+          cluster.name(),
+          "writes_refused_seconds",
+          JsonMapper.shared()
+                  .readTree(output.substring(output.indexOf("{\n")))
+                  .required("refused_millis")
+                  .asDouble()
+              / 1000);
+    } finally {
+      process.destroyForcibly();
+      System.out.println(read(log));
+    }
+  }
+
+  private static long copiedKeys(FlotillaTarget cluster) {
+    Workspace.pause(Duration.ofSeconds(1));
+    return cluster.status().getShardsList().stream().mapToLong(shard -> shard.getKeys()).sum();
+  }
+
+  private static String read(Path log) {
+    try {
+      return Files.readString(log);
+    } catch (IOException e) {
+      throw new BenchException("cannot read " + log, e);
+    }
+  }
+
+  private static String command(int port, String... arguments) throws IOException {
+    try (RespConnection connection = new RespConnection(port, TIMEOUT)) {
+      String reply = connection.call(arguments);
+      if (reply.startsWith("-")) {
+        throw new BenchException(arguments[0] + " failed: " + reply);
+      }
+      return reply;
+    }
+  }
+}
