@@ -49,11 +49,21 @@ final class FollowBenchmark implements Callable<Integer> {
       description = "Writes per second. Default: 10000, or 1000 with --quick.")
   private int rate;
 
+  @Option(
+      names = "--hot-percent",
+      paramLabel = "N",
+      description =
+          "Share of the writes that go to 1,000 hot keys; the rest go to any key. Default: 90.")
+  private int hotPercent = 90;
+
   @Override
   public Integer call() throws IOException, InterruptedException, ExecutionException {
     int size = megabytes > 0 ? megabytes : options.quick() ? 50 : 1000;
     int perSecond = rate > 0 ? rate : options.quick() ? 1000 : 10_000;
-    Report report = new Report("follow", Map.of("megabytes", "" + size, "rate", "" + perSecond));
+    Report report =
+        new Report(
+            "follow",
+            Map.of("megabytes", "" + size, "rate", "" + perSecond, "hot percent", "" + hotPercent));
     try (Workspace workspace = new Workspace();
         RedisTarget source = RedisTarget.standalone(workspace, "source", REDIS_OPTIONS)) {
       command(source.port(), "CONFIG", "SET", "save", "");
@@ -62,7 +72,8 @@ final class FollowBenchmark implements Callable<Integer> {
       Path backup = workspace.directory("copy").resolve("dump.rdb");
       try (FlotillaTarget cluster = FlotillaTarget.start(workspace, 3)) {
         cluster.awaitHealthy();
-        FutureTask<Double> load = new FutureTask<>(() -> writes.runUntilRefused(perSecond));
+        FutureTask<Double> load =
+            new FutureTask<>(() -> writes.runUntilRefused(perSecond, hotPercent));
         Thread.ofPlatform().daemon().start(load);
         migrate(source, cluster, workspace.directory("follow"), report);
         report.addResult("source", "writes_per_second", load.get());

@@ -3,7 +3,10 @@ package io.flotilla.bench.load;
 import io.flotilla.bench.server.RespConnection;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.HashSet;
+import java.util.Map;
 import java.util.Random;
+import java.util.Set;
 import java.util.concurrent.locks.LockSupport;
 
 /** Fills a standalone server with keys of six types, and writes to random ones at a fixed rate. */
@@ -14,8 +17,16 @@ public final class MixedWrites {
   private static final int TYPES = 6;
   private static final int ELEMENTS = 20;
   private static final int ELEMENT_BYTES = 48;
+
+  /** About 1,000 keys. */
+  private static final int HOT_GROUPS = 167;
+
   private static final int BATCH = 100;
 
+  private static final Map<String, String> REMOVALS =
+      Map.of("RPUSH", "LPOP", "SADD", "SPOP", "ZADD", "ZPOPMIN");
+
+  private final Set<String> grown = new HashSet<>();
   private final Random random = new Random(42);
   private final int port;
   private final int groups;
@@ -38,15 +49,18 @@ public final class MixedWrites {
     }
   }
 
-  /** Writes until the server refuses, and returns the achieved rate per second. */
-  public double runUntilRefused(int perSecond) throws IOException {
+  /**
+   * Writes until the server refuses, and returns the achieved rate per second.
+   *
+   * @param hotPercent the share of writes that go to the hot keys; the rest go to any key
+   */
+  public double runUntilRefused(int perSecond, int hotPercent) throws IOException {
     long startNanos = System.nanoTime();
     try (RespConnection connection = new RespConnection(port, Duration.ofMinutes(1))) {
       for (long sent = 0; ; sent += BATCH) {
         LockSupport.parkNanos(startNanos + sent * 1_000_000_000 / perSecond - System.nanoTime());
         for (int i = 0; i < BATCH; i++) {
-          connection.write(
-              write(random.nextInt(TYPES), random.nextInt(groups), random.nextInt(ELEMENTS)));
+          connection.write(randomWrite(hotPercent));
         }
         connection.flush();
         for (int i = 0; i < BATCH; i++) {
@@ -61,6 +75,19 @@ public final class MixedWrites {
     }
   }
 
+  /** Returns a write that keeps the size of its key about constant. */
+  private String[] randomWrite(int hotPercent) {
+    int group =
+        random.nextInt(random.nextInt(100) < hotPercent ? Math.min(groups, HOT_GROUPS) : groups);
+    String[] write = write(random.nextInt(TYPES), group, random.nextInt(ELEMENTS));
+    String removal = REMOVALS.get(write[0]);
+    if (removal == null || grown.add(write[1])) {
+      return write;
+    }
+    grown.remove(write[1]);
+    return new String[] {removal, write[1]};
+  }
+
   private String[] write(int type, int group, int element) {
     String text = DataSet.text(random, type == 0 ? ELEMENTS * ELEMENT_BYTES : ELEMENT_BYTES);
     return switch (type) {
@@ -69,7 +96,7 @@ public final class MixedWrites {
       case 2 -> new String[] {"RPUSH", "list:" + group, text};
       case 3 -> new String[] {"SADD", "set:" + group, text};
       case 4 -> new String[] {"ZADD", "zset:" + group, "" + element, text};
-      default -> new String[] {"XADD", "stream:" + group, "*", "f", text};
+      default -> new String[] {"XADD", "stream:" + group, "MAXLEN", "" + ELEMENTS, "*", "f", text};
     };
   }
 }

@@ -58,6 +58,8 @@ final class FollowFaultsTest extends FollowFixture {
     FollowProcess following = follow(source.url());
     following.awaitOutput("Caught up");
     assertThat(follow(source.url()).awaitExit(1)).contains("Another `flotilla follow`");
+    assertThat(cutOver(source.url(), "--database=1").awaitExit(2)).contains("with --database 0");
+    assertThat(following.output()).doesNotContain("has taken over");
     inFlotilla("SET extra v");
     inFlotilla("LSET large-list 30000 damaged");
     inFlotilla("PEXPIREAT expiring 4100000000000");

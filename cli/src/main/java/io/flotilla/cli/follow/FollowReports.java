@@ -44,7 +44,11 @@ public final class FollowReports {
   private static String cutOver(FollowReport report) {
     Compatibility clients = report.getCompatibility();
     StringBuilder text =
-        new StringBuilder("Cut-over complete: " + report.getKeys() + " keys in Flotilla");
+        new StringBuilder(
+            "Cut-over complete: "
+                + report.getKeys()
+                + (report.getKeys() == 1 ? " key" : " keys")
+                + " in Flotilla");
     text.append(
         report.getSkippedCount() == 0
             ? ", 0 differ from the source."

@@ -37,12 +37,16 @@ final class Follower implements AutoCloseable {
   /** The minimum time between rounds. Repeated writes to a key within it cost one copy. */
   private static final Duration ROUND_INTERVAL = Duration.ofMillis(200);
 
-  /** The time that a scan gets between two rounds. */
-  private static final Duration SCAN_SLICE = Duration.ofSeconds(1);
+  /** A scan gets this multiple of a round's time: lag is harmless until the scan has ended. */
+  private static final int SCAN_SHARE = 4;
+
+  private static final long MIN_SCAN_SLICE_MILLIS = 1_000;
+  private static final long MAX_SCAN_SLICE_MILLIS = 15_000;
 
   /** After this time, a round starts without the rest of the streams. */
   private static final Duration STREAM_WAIT = Duration.ofSeconds(1);
 
+  private static final Duration SLOW_ROUND = Duration.ofSeconds(20);
   private static final int KEYS_PER_COPY = 3_000;
 
   private final RedisSource source;
@@ -118,10 +122,7 @@ final class Follower implements AutoCloseable {
       cleanedUpToFence = target.fencesSet();
       scan.addCleanup();
     }
-    Stopwatch slice = new Stopwatch();
-    while (scan.isRunning() && !slice.exceeds(SCAN_SLICE)) {
-      scan.advance();
-    }
+    advanceScan(step.elapsed());
     checkpoint.update(state ->
         state
             .clearPositions()
@@ -207,6 +208,21 @@ final class Follower implements AutoCloseable {
     }
   }
 
+  private void advanceScan(Duration roundTime) throws IOException {
+    Duration limit =
+        Duration.ofMillis(
+            Math.clamp(
+                SCAN_SHARE * roundTime.toMillis(), MIN_SCAN_SLICE_MILLIS, MAX_SCAN_SLICE_MILLIS));
+    Stopwatch slice = new Stopwatch();
+    while (scan.isRunning()) {
+      scan.advance();
+      showStatus(0);
+      if (slice.exceeds(limit) || changes.isHalfFull()) {
+        return;
+      }
+    }
+  }
+
   private void round(boolean mayPostpone) throws IOException {
     Stopwatch started = new Stopwatch();
     long fence = target.fence();
@@ -218,10 +234,19 @@ final class Follower implements AutoCloseable {
     postponed = mayPostpone ? copier.coolingDown() : new HashSet<>();
     postponed.retainAll(keys);
     keys.removeAll(postponed);
+    int count = keys.size();
     try {
       copyAndRemove(keys);
     } finally {
       keys.forEach(changes::add);
+    }
+    if (started.exceeds(SLOW_ROUND) && count > KEYS_PER_COPY && changes.size() > count) {
+      progress.event(
+          "Warning: the copy is falling behind: "
+              + changes.size()
+              + " keys changed while "
+              + count
+              + " were copied. If this repeats, reduce the writes or add shards and CPUs.");
     }
     long version = changes.librariesVersion();
     if (version != librariesVersion && source.isRedis7()) {

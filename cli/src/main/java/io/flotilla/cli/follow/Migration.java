@@ -65,6 +65,7 @@ public final class Migration implements AutoCloseable {
   /** Follows until the cut-over is complete, or until another process takes over for it. */
   public FollowReport run() {
     try (CheckpointLock lock = new CheckpointLock(checkpointPath)) {
+      checkBeforeTakingOver();
       lock.acquire(options.cutOver(), progress);
       CheckpointFile checkpoint = new CheckpointFile(checkpointPath);
       new WriteRefusal(source.connector(), checkpoint, progress).abort(); // that of a killed run
@@ -97,6 +98,16 @@ public final class Migration implements AutoCloseable {
       throw misleading
           ? new CliException(ExitCode.PARTIALLY_APPLIED, e.reason(), e.userMessage(), e)
           : e;
+    }
+  }
+
+  /** A cut-over with a wrong option must not stop the process that is following. */
+  private void checkBeforeTakingOver() throws IOException {
+    CheckpointFile checkpoint = new CheckpointFile(checkpointPath);
+    FollowCheckpoint saved = checkpoint.get();
+    if (options.cutOver() && !saved.getClusterId().isEmpty() && saved.getRefusingCount() == 0) {
+      new Preflight(source, target, options, progress).run(checkpoint);
+      source.disconnect(); // The wait for the lock can exceed the source's idle timeout.
     }
   }
 

@@ -90,6 +90,10 @@ final class PendingChanges implements ChangeListener {
     return keys.size();
   }
 
+  synchronized boolean isHalfFull() {
+    return bytes > maxBytes / 2;
+  }
+
   synchronized boolean needsScan() {
     return scanCause != null;
   }

@@ -130,7 +130,7 @@ public final class FencedShards implements ShardLeaders {
     LoadResponse response = leaders.load(group, request.toBuilder().setFence(token).build());
     for (LoadOutcome outcome : response.getOutcomesList()) {
       if (outcome.getVerdict() != LoadVerdict.LOAD_VERDICT_DONE) {
-        throw unavailable(outcome.getError());
+        throw unavailable("a request to a shard's leader failed: " + outcome.getError());
       }
     }
     if (!response.getSupportsFences()) {

@@ -12,6 +12,7 @@ import io.flotilla.proto.follow.SyncKeysResponse;
 import io.flotilla.proto.nodes.LoadOutcome;
 import io.flotilla.proto.nodes.LoadWork;
 import io.flotilla.statemachine.bytes.ByteSource.CorruptException;
+import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.datatypes.Value;
 import io.flotilla.statemachine.expiry.Expirable;
 import io.flotilla.statemachine.keyspace.Databases;
@@ -34,6 +35,9 @@ public final class KeySync {
   /** The horizons after a write. The second covers a stalled leader, or one with a fast clock. */
   private static final List<Duration> READ_BACK_HORIZONS =
       List.of(Duration.ofSeconds(1), Duration.ofSeconds(30));
+
+  /** A payload up to this size is not encoded again, if the shards accept all formats. */
+  private static final int MAX_FORWARDED_BYTES = 16 << 10;
 
   /** A key and its decoded value, which is null if the key must not exist. */
   private record Item(SourceValue source, @Nullable Value value) {
@@ -109,7 +113,7 @@ public final class KeySync {
     List<FencedShards.Routed> work = new ArrayList<>();
     for (Item item : items) {
       Value value = item.value();
-      byte[] payload = value == null ? null : limits.wholePayload(value);
+      byte[] payload = value == null ? null : wholePayload(item.source().getPayload(), value);
       if (value != null && payload == null) {
         writeInChunks(item, value);
       } else {
@@ -121,6 +125,15 @@ public final class KeySync {
     for (int i = 0; i < small.size(); i++) {
       ImportException.throwIfRejected(small.get(i).name(), outcomes.get(i));
     }
+  }
+
+  /** Returns the payload for one RESTORE, or null if the value must be sent in chunks. */
+  private byte @Nullable [] wholePayload(ByteString original, Value value) {
+    boolean usable =
+        original.size() <= MAX_FORWARDED_BYTES
+            && shards.view().featureLevel() >= FeatureLevel.REDIS_8
+            && !ValueLimits.isLarge(value);
+    return usable ? original.toByteArray() : limits.wholePayload(value);
   }
 
   private static byte[][] command(Item item, byte @Nullable [] payload) {
