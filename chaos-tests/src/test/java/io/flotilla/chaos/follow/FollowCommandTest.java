@@ -47,16 +47,27 @@ final class FollowCommandTest extends FollowFixture {
     follow(relay.url()).awaitOutput("accepts writes again");
     assertRestored(source);
 
-    relay.holdAfter(REFUSAL);
+    relay.hold(REFUSAL, REFUSAL); // The setting arrives after the timer has restored it.
     FollowProcess late = follow(relay.url(), "--cut-over", "--max-pause=3s");
-    late.awaitOutput("accepts writes again");
-    assertRestored(source);
+    late.awaitOutput("may still refuse writes");
     relay.release();
-    assertThat(late.awaitExit(11)).contains("--max-pause");
+    assertThat(late.awaitExit(11)).contains("--max-pause", "accepts writes again");
+    assertRestored(source);
+  }
+
+  @Test
+  void followerWithAnotherCheckpointCannotOutliveTheCutOver() throws IOException {
+    Source source = source();
+    FollowProcess other = follow(source.url(), "--checkpoint=other");
+    other.awaitOutput("Caught up");
+    assertThat(cutOver(source.url(), "--replace").awaitExit(1)).contains("with another checkpoint");
+
+    source.call("CONFIG SET min-replicas-to-write 10000");
+    assertThat(other.awaitExit(11)).contains("may have newer data");
   }
 
   private FollowProcess heldCutOver(Source source, Relay relay) throws IOException {
-    relay.holdAfter(REFUSAL);
+    relay.hold(REFUSAL, "INFO");
     FollowProcess process = cutOver(relay.url());
     relay.awaitHeld();
     assertThatThrownBy(() -> source.call("SET key v")).hasMessageContaining("NOREPLICAS");
@@ -91,12 +102,16 @@ final class FollowCommandTest extends FollowFixture {
     source.call("MSET a 1 b 2 c 3");
     FollowProcess follow = follow(source.url());
     follow.awaitOutput("Caught up");
+    source.call("INCR a");
 
     source.restartEmpty();
     assertThat(follow.awaitExit(11)).contains("has 0 keys while Flotilla has 3");
     assertThat(follow(source().url()).awaitExit(2)).contains("belongs to a migration from");
     assertThat(inFlotilla("DBSIZE")).isEqualTo("3");
 
+    assertThat(follow(source.url(), "--replace").awaitExit(1)).contains("keys were kept");
+
+    Files.delete(checkpoint());
     source.call("SET d 4");
     follow(source.url(), "--replace");
     awaitSameContent(source);
@@ -110,6 +125,7 @@ final class FollowCommandTest extends FollowFixture {
     inFlotilla("CONFIG SET maxmemory 10mb maxmemory-policy allkeys-lru");
     closeLater(() -> inFlotilla("CONFIG SET maxmemory 0 maxmemory-policy noeviction"));
     assertThat(follow(source.url()).awaitExit(1)).contains("too small", "10 MiB");
+    assertThat(cutOver(source.url()).awaitExit(1)).contains("could evict");
     source.call("CONFIG SET requirepass right-secret");
     assertThat(follow(source.url()).awaitExit(1)).contains("requires a password");
     assertThat(follow(source.url().replace("//", "//:wrong-secret@")).awaitExit(1))
@@ -156,6 +172,10 @@ final class FollowCommandTest extends FollowFixture {
     assertThat(cutOver(source.url(), "--all-databases", "--replace").awaitExit(5))
         .contains("\"same\\033name\": database 5")
         .doesNotContain("Stopping writes", "\u001b");
+    assertThat(follow(source.url(), "--all-databases", "--check").awaitExit(0))
+        .contains("Not copied exactly");
+    source.call("MOVE same\u001bname 7");
+    source.call("SET same\u001bname zero");
     assertThat(cutOver(source.url(), "--all-databases", "--skip-invalid").awaitExit(10))
         .contains("except for");
     assertThat(inFlotilla("MGET same\u001bname moved")).isEqualTo("[zero, v]");
@@ -220,6 +240,10 @@ final class FollowCommandTest extends FollowFixture {
     Relay relay = closeLater(new Relay(source));
     relay.beforeEachInfo(() -> source.call("INCR counter"));
     assertThat(cutOver(relay.url()).awaitExit(1)).contains("refused CONFIG", "--writes-stopped");
+    assertThat(cutOver(relay.url(), "--writes-stopped").awaitExit(11))
+        .contains("still accepted writes");
+
+    relay.beforeEachInfo(() -> source.call("DEL other"));
     assertThat(cutOver(relay.url(), "--writes-stopped").awaitExit(11))
         .contains("still accepted writes");
 

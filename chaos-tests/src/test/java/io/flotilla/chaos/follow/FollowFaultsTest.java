@@ -80,7 +80,7 @@ final class FollowFaultsTest extends FollowFixture {
     awaitInFlotilla("GET counter", "" + writer.awaitRefusal());
     awaitSameContent(source);
     assertThat(Long.parseLong(inFlotilla("PEXPIRETIME expiring")) - 4_000_000_000_000L)
-        .isBetween(0L, source.supports("PEXPIRETIME") ? 0L : 60_000L);
+        .isBetween(0L, source.supports("PEXPIRETIME") ? 0L : 10L);
   }
 
   @Test

@@ -23,6 +23,7 @@ final class Relay implements AutoCloseable {
   private final Semaphore releases = new Semaphore(0);
   private final int sourcePort;
   private volatile Runnable beforeInfo = () -> {};
+  private volatile String heldText = "";
   private boolean cut;
 
   Relay(Source source) throws IOException {
@@ -34,9 +35,10 @@ final class Relay implements AutoCloseable {
     return "redis://127.0.0.1:" + listener.getLocalPort();
   }
 
-  /** Holds the connection that next sends this text, at its first INFO afterward. */
-  void holdAfter(String text) {
-    trigger.set(text);
+  /** Holds the connection that next sends the first text, when it sends the second. */
+  void hold(String after, String at) {
+    heldText = at;
+    trigger.set(after);
   }
 
   /** Runs an action before each INFO, with which every round starts. */
@@ -95,12 +97,12 @@ final class Relay implements AutoCloseable {
         if (text.contains("INFO")) {
           beforeInfo.run();
         }
-        if (armed && text.contains("INFO")) {
+        String wanted = trigger.get();
+        armed |= wanted != null && text.contains(wanted) && trigger.compareAndSet(wanted, null);
+        if (armed && text.contains(heldText)) {
           armed = false;
           releases.acquireUninterruptibly();
         }
-        String wanted = trigger.get();
-        armed |= wanted != null && text.contains(wanted) && trigger.compareAndSet(wanted, null);
         to.getOutputStream().write(buffer, 0, count);
       }
     } catch (IOException closed) {

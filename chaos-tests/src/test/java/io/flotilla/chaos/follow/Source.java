@@ -78,8 +78,13 @@ final class Source implements AutoCloseable {
     }
   }
 
+  /** Shuts down gracefully, which waits for replicas from Redis 7.0 on, and starts without data. */
   void restartEmpty() throws IOException {
-    close();
+    if (supports("FUNCTION")) {
+      call("CONFIG SET shutdown-timeout 3600");
+    }
+    process.destroy();
+    Awaitility.await("redis-server exits").until(() -> !process.isAlive());
     process = builder.start();
     await("PING", "PONG");
   }

@@ -74,7 +74,7 @@ public final class FollowCommand extends ClusterCommand {
   @Option(
       names = "--replace",
       description =
-          "Start over, even if the cluster is not empty. Its keys and function libraries are overwritten, or deleted if the source does not have them.")
+          "Start even if the cluster is not empty. Its keys and function libraries are overwritten, or deleted if the source does not have them.")
   private boolean replace;
 
   @Option(

@@ -204,7 +204,7 @@ final class CompatibilityCheck {
       // The order of notification flags is irrelevant.
       if (!Arrays.equals(theirs.chars().sorted().toArray(), ours.chars().sorted().toArray())) {
         report.addFindings(
-            "%s is '%s' at the source and '%s' here. Use `flotilla config set` after the copy is complete."
+            "%s is '%s' at the source and '%s' here. Set it after the cut-over."
                 .formatted(name, theirs, ours));
       }
     }

@@ -59,6 +59,32 @@ final class CutOver {
     this.progress = progress;
   }
 
+  /** Throws if the cut-over would fail, or could not prove its result. */
+  static void requirePossible(RedisSource source, FollowTarget target, FollowOptions options)
+      throws IOException {
+    if (!options.writesStopped()) {
+      WriteRefusal.readSettings(source);
+    }
+    if (!target.setting("maxmemory-policy").equals("noeviction")) {
+      throw new CliException(
+          ExitCode.REFUSED,
+          "target-evicts",
+          "Flotilla could evict keys after they have been compared. Run `flotilla config set maxmemory-policy noeviction`, and change it back after the cut-over.");
+    }
+    if (needsQuietPeriod(source, options)
+        && options.maxPause().compareTo(QUIET_PERIOD.multipliedBy(2)) < 0) {
+      throw new CliException(
+          ExitCode.USAGE,
+          "bad-options",
+          "--max-pause must be at least 2s with --writes-stopped or before Redis 7.0.");
+    }
+  }
+
+  /** Before Redis 7.0, scripts ignore the refusal. */
+  private static boolean needsQuietPeriod(RedisSource source, FollowOptions options) {
+    return options.writesStopped() || !source.isRedis7();
+  }
+
   /** Compares all keys while the source accepts writes. */
   void catchUp() {
     do {
@@ -82,6 +108,7 @@ final class CutOver {
 
   /** Stops writes and compares the remaining keys. On any failure, writes are allowed again. */
   void complete(FollowReport.Builder report) throws IOException {
+    requirePossible(source, target, options);
     rehearse();
     List<OriginalSettings> masters =
         options.writesStopped() ? List.of() : WriteRefusal.readSettings(source);
@@ -137,19 +164,22 @@ final class CutOver {
   private long verify(Stopwatch pause) throws IOException {
     source.refresh();
     List<ServerInfo> stopped = source.masters();
+    long deletions = source.deletionCalls();
     long maxKeys = options.databases().sum(source, ServerInfo::keys);
     drain(pause);
-    if (options.writesStopped() || !source.isRedis7()) { // Older scripts ignore the refusal.
+    if (needsQuietPeriod(source, options)) {
       Pause.of(QUIET_PERIOD.minus(pause.elapsed()));
     }
     for (int count = 1; ; count++) {
       long keys = target.countKeys(options.databases());
       drain(pause);
-      requireStopped(stopped);
+      requireStopped(stopped, deletions);
       requireAllCopied();
-      // The count reveals keys that were added to Flotilla or evicted after their comparison.
+      // The count reveals keys that a client added to Flotilla or deleted after the scan.
+      // A problem can stand for one key in each merged database.
       long minKeys =
-          options.databases().sum(source, ServerInfo::persistentKeys) - follower.problems().count();
+          options.databases().sum(source, ServerInfo::persistentKeys)
+              - follower.problems().count() * source.databases().size();
       if (keys >= minKeys && keys <= maxKeys) {
         return keys;
       }
@@ -161,7 +191,7 @@ final class CutOver {
                 + keys
                 + " keys, but the source has "
                 + maxKeys
-                + ". Make sure that no client writes to Flotilla and that it evicts no keys.");
+                + ". Make sure that no client writes to Flotilla.");
       }
       Pause.of(Pause.RETRY);
     }
@@ -191,8 +221,9 @@ final class CutOver {
     }
   }
 
-  private void requireStopped(List<ServerInfo> stopped) throws IOException {
-    boolean holds = follower.links().areUnchangedSince(stopped);
+  private void requireStopped(List<ServerInfo> stopped, long deletions) throws IOException {
+    boolean holds =
+        follower.links().areUnchangedSince(stopped) && source.deletionCalls() == deletions;
     for (ServerInfo master : stopped) {
       holds =
           holds

@@ -31,7 +31,7 @@ import java.util.stream.Collectors;
  *
  * <p>Invariant: a key that differs is pending, or its change is still in a stream, or a running or
  * requested scan will visit it, or it is among the {@link Problems}. The checkpoint has the same
- * property.
+ * property, but keeps only the first problems; the cut-over finds all of them again.
  */
 final class Follower implements AutoCloseable {
   /** The minimum time between rounds. Repeated writes to a key within it cost one copy. */
@@ -129,6 +129,9 @@ final class Follower implements AutoCloseable {
             .addAllPositions(copiedUpTo)
             .clearPending()
             .addAllPending(postponed)
+            .addAllPending(problems.firstKeys())
+            .clearProblems()
+            .addAllProblems(problems.lines())
             .clearScans()
             .addAllScans(scan.remaining())
             .setRescan(changes.needsScan())
@@ -165,6 +168,10 @@ final class Follower implements AutoCloseable {
 
   private void refresh() throws IOException {
     source.refresh();
+    links.leaveStoppingMasters();
+    if (!options.cutOver()) { // A process with another checkpoint may have cut over.
+      WriteRefusal.requireAbsent(source);
+    }
     if (links.hasLostMaster()) {
       requireDataSurvived();
       // Even if the new master could continue the stream, values that were read from the old one
@@ -179,7 +186,7 @@ final class Follower implements AutoCloseable {
   private void requireDataSurvived() throws IOException {
     long sourceKeys = options.databases().sum(source, ServerInfo::keys);
     long targetKeys = target.countKeys(options.databases());
-    if (2 * sourceKeys < targetKeys) {
+    if (2 * (targetKeys - sourceKeys) > targetKeys / source.masters().size()) {
       throw new CliException(
           ExitCode.REFUSED,
           "source-lost-data",
@@ -187,7 +194,9 @@ final class Follower implements AutoCloseable {
               + sourceKeys
               + " keys while Flotilla has "
               + targetKeys
-              + ". Flotilla's keys were kept. To make them equal to the source's, pass --replace.");
+              + ". Flotilla's keys were kept. To make them equal to the source's, delete "
+              + checkpoint.path()
+              + " and pass --replace.");
     }
   }
 

@@ -12,7 +12,6 @@ import io.flotilla.proto.follow.FollowReport;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.List;
 import java.util.function.Supplier;
 
 /** One run of {@code flotilla follow}: the checks, the copy and optionally the cut-over. */
@@ -53,10 +52,7 @@ public final class Migration implements AutoCloseable {
           follower.connect();
         }
       }
-      return report
-          .setState(FollowReports.CHECKED)
-          .setCompatibility(compatibility(from, List.of()))
-          .build();
+      return report.setState(FollowReports.CHECKED).setCompatibility(compatibility(from)).build();
     } catch (IOException e) {
       throw unreachable(e);
     }
@@ -69,7 +65,11 @@ public final class Migration implements AutoCloseable {
       lock.acquire(options.cutOver(), progress);
       CheckpointFile checkpoint = new CheckpointFile(checkpointPath);
       new WriteRefusal(source.connector(), checkpoint, progress).abort(); // that of a killed run
-      FollowCheckpoint from = new Preflight(source, target, options, progress).run(checkpoint);
+      Preflight preflight = new Preflight(source, target, options, progress);
+      if (options.cutOver()) {
+        preflight.requireNoOtherFollower();
+      }
+      FollowCheckpoint from = preflight.run(checkpoint);
       progress.event(
           (from.getPositionsCount() == 0 ? "Following " : "Resuming ")
               + report.getSource()
@@ -119,7 +119,7 @@ public final class Migration implements AutoCloseable {
         if (announcedScans != follower.scansStarted()
             && follower.isCaughtUp()
             && follower.lag().compareTo(CAUGHT_UP_LAG) < 0) {
-          showCompatibility(follower, checkpoint);
+          showCompatibility(checkpoint);
           progress.event("Caught up. To finish, run the same command with --cut-over.");
           announcedScans = follower.scansStarted();
         }
@@ -136,23 +136,22 @@ public final class Migration implements AutoCloseable {
     Runtime.getRuntime().addShutdownHook(new Thread(refusal::abort, "abort-cut-over"));
     CutOver cutOver = new CutOver(source, target, follower, options, refusal, progress);
     cutOver.catchUp();
-    showCompatibility(follower, checkpoint);
+    showCompatibility(checkpoint);
     cutOver.complete(report);
     report.setState(FollowReports.CUT_OVER);
   }
 
-  private void showCompatibility(Follower follower, CheckpointFile checkpoint) throws IOException {
-    Compatibility current = compatibility(checkpoint.get(), follower.problems().lines());
+  private void showCompatibility(CheckpointFile checkpoint) throws IOException {
+    Compatibility current = compatibility(checkpoint.get());
     if (!current.equals(report.getCompatibility())) {
       report.setCompatibility(current);
       progress.event(FollowReports.compatibility(current));
     }
   }
 
-  private Compatibility compatibility(FollowCheckpoint state, List<String> problems)
-      throws IOException {
+  private Compatibility compatibility(FollowCheckpoint state) throws IOException {
     return new CompatibilityCheck(source, target, options.databases())
-        .run(state.getMultiSlotWritesMap(), problems);
+        .run(state.getMultiSlotWritesMap(), state.getProblemsList());
   }
 
   private CliException unreachable(IOException e) {

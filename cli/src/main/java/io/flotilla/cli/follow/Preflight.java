@@ -15,6 +15,7 @@ import io.flotilla.proto.follow.KeyPage;
 import io.flotilla.proto.follow.SyncLibrariesRequest;
 import io.flotilla.proto.follow.TargetDescription;
 import java.io.IOException;
+import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Set;
@@ -25,6 +26,9 @@ import java.util.stream.Stream;
 final class Preflight {
   private static final Set<String> SUPPORTED_TYPES =
       Set.of("string", "list", "set", "zset", "hash", "stream");
+
+  /** The time for a master to notice that the previous process has exited. */
+  private static final Duration DISCONNECT_WAIT = Duration.ofSeconds(3);
 
   private final RedisSource source;
   private final FollowTarget target;
@@ -57,10 +61,8 @@ final class Preflight {
     }
     source.refresh();
     checkSource();
-    boolean resumes = !saved.getClusterId().isEmpty() && !options.replace();
-    if (resumes) {
-      requireSameMigration(checkpoint);
-    } else {
+    boolean resumes = !saved.getClusterId().isEmpty() && isSameMigration(checkpoint);
+    if (!resumes) {
       checkTarget();
       if (!options.skipInvalid()) {
         checkData();
@@ -75,19 +77,25 @@ final class Preflight {
         .build();
   }
 
-  private void checkSource() throws IOException {
-    for (ServerInfo master : source.masters()) {
-      if (WriteRefusal.isInForce(source.connection(master.address()))) {
+  /** Throws if another process follows the source: it could overwrite keys after the cut-over. */
+  void requireNoOtherFollower() throws IOException {
+    source.refresh();
+    Stopwatch waiting = new Stopwatch();
+    while (source.isFollowed()) {
+      if (waiting.exceeds(DISCONNECT_WAIT)) {
         throw refused(
-            "already-cut-over",
-            "A cut-over has made the source at "
-                + master.address()
-                + " refuse writes, so Flotilla may have newer data. If it does not, reset min-replicas-to-write at the source.");
+            "already-running",
+            "A `flotilla follow` with another checkpoint is replicating from the source. Name its --checkpoint, or stop it first.");
       }
+      Pause.of(Pause.RETRY);
     }
+  }
+
+  private void checkSource() throws IOException {
+    WriteRefusal.requireAbsent(source);
     options.databases().requireComplete(source);
-    if (options.cutOver() && !options.writesStopped()) {
-      WriteRefusal.readSettings(source);
+    if (options.cutOver()) {
+      CutOver.requirePossible(source, target, options);
     }
     // Reading a key that does not exist reveals a missing permission.
     List<ByteString> absent = List.of(ByteString.copyFromUtf8("flotilla:follow:probe"));
@@ -96,7 +104,8 @@ final class Preflight {
     source.scan(source.masters().getFirst(), 0, "");
   }
 
-  private void requireSameMigration(CheckpointFile checkpoint) throws IOException {
+  /** Another migration is an error, unless it is to be replaced. */
+  private boolean isSameMigration(CheckpointFile checkpoint) throws IOException {
     FollowCheckpoint saved = checkpoint.get();
     String other = "";
     if (!saved.getClusterId().equals(target.clusterId())) {
@@ -107,7 +116,7 @@ final class Preflight {
         && !sharesHistory(saved)) {
       other = "from " + saved.getSource();
     }
-    if (!other.isEmpty()) {
+    if (!other.isEmpty() && !options.replace()) {
       throw new CliException(
           ExitCode.USAGE,
           "other-migration",
@@ -116,6 +125,7 @@ final class Preflight {
               + other
               + ". Choose another --checkpoint, or pass --replace to start over and overwrite the cluster's keys.");
     }
+    return other.isEmpty();
   }
 
   /** Whether a master is one that was followed, or a former replica of it. */

@@ -67,6 +67,11 @@ final class Problems {
     untracked = 0;
   }
 
+  /** The keys that {@link #lines} can name. */
+  List<KeyName> firstKeys() {
+    return keys.keySet().stream().limit(MAX_SHOWN).toList();
+  }
+
   long count() {
     return keys.size() + untracked + libraries.size();
   }

@@ -26,7 +26,7 @@ final class ReplicationLinks implements AutoCloseable {
   /** By run ID. */
   private final Map<String, ReplicationLink> links = new LinkedHashMap<>();
 
-  /** The positions from the checkpoint, until the first links start. */
+  /** The positions of the masters that have no link at the moment. */
   private final Map<String, StreamPosition> saved = new HashMap<>();
 
   ReplicationLinks(RedisSource source, ChangeListener listener, List<StreamPosition> from) {
@@ -42,6 +42,26 @@ final class ReplicationLinks implements AutoCloseable {
   /** Whether a process that was followed is missing from the source's last refresh. */
   boolean hasLostMaster() {
     return !runIds().containsAll(links.keySet()) || !runIds().containsAll(saved.keySet());
+  }
+
+  /**
+   * Disconnects from a master that is shutting down: it would pause writes and wait for the link.
+   */
+  void leaveStoppingMasters() throws IOException {
+    List<ServerInfo> stopping =
+        source.masters().stream()
+            .filter(master -> master.fields().containsKey("shutdown_in_milliseconds"))
+            .toList();
+    for (ServerInfo master : stopping) {
+      ReplicationLink link = links.remove(master.runId());
+      if (link != null) {
+        saved.put(master.runId(), link.position());
+        link.close();
+      }
+    }
+    if (!stopping.isEmpty()) {
+      throw new IOException("the source at " + stopping.getFirst().address() + " is shutting down");
+    }
   }
 
   /** Starts and stops links to match the source's last refresh. */

@@ -13,6 +13,7 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Makes the source refuse writes, by requiring more replicas than it has, and undoes that. CLIENT
@@ -37,6 +38,9 @@ final class WriteRefusal {
   private final FollowProgress progress;
   private boolean aborted;
 
+  /** The master whose CONFIG SET has no reply yet, and so may take effect after an abort. */
+  private @Nullable OriginalSettings unconfirmed;
+
   WriteRefusal(Connector connector, CheckpointFile checkpoint, FollowProgress progress) {
     this.connector = connector;
     this.checkpoint = checkpoint;
@@ -45,6 +49,22 @@ final class WriteRefusal {
 
   static boolean isInForce(RedisConnection master) throws IOException {
     return IMPOSSIBLE_REPLICAS.equals(master.setting(MIN_REPLICAS));
+  }
+
+  /** Throws if a cut-over had stopped writes by the source's last refresh. */
+  static void requireAbsent(RedisSource source) throws IOException {
+    for (ServerInfo master : source.masters()) {
+      // INFO has this field only while the master requires replicas.
+      if (master.fields().containsKey("min_slaves_good_slaves")
+          && isInForce(source.connection(master.address()))) {
+        throw new CliException(
+            ExitCode.REFUSED,
+            "already-cut-over",
+            "A cut-over has made the source at "
+                + master.address()
+                + " refuse writes, so Flotilla may have newer data. If it does not, reset min-replicas-to-write at the source.");
+      }
+    }
   }
 
   /** Returns the masters' settings, and checks that this user may change them. */
@@ -83,12 +103,16 @@ final class WriteRefusal {
         return;
       }
       checkpoint.update(state -> state.addRefusing(master));
+      unconfirmed = master;
       connection.sendNow("CONFIG", "SET", MIN_REPLICAS, IMPOSSIBLE_REPLICAS);
       connection.sendNow("CONFIG", "SET", MAX_LAG, lag.equals("0") ? DEFAULT_MAX_LAG : lag);
     }
     // A master that does not reply must not delay an abort.
     connection.awaitSuccess("CONFIG");
     connection.awaitSuccess("CONFIG");
+    synchronized (this) {
+      unconfirmed = null;
+    }
   }
 
   /** Makes the refusal permanent. Returns false if it has been aborted. */
@@ -99,12 +123,11 @@ final class WriteRefusal {
     return !aborted;
   }
 
-  /** Restores the settings in the checkpoint, unless the cut-over is complete. */
+  /** Restores the settings in the checkpoint, unless the cut-over is complete. Can be repeated. */
   synchronized void abort() {
-    boolean first = !aborted;
     aborted = true;
     List<OriginalSettings> left = new ArrayList<>(checkpoint.get().getRefusingList());
-    if (!first || left.isEmpty() || checkpoint.get().getCutOver()) {
+    if (left.isEmpty() || checkpoint.get().getCutOver()) {
       return;
     }
     Stopwatch trying = new Stopwatch();
@@ -112,6 +135,9 @@ final class WriteRefusal {
     while (!left.isEmpty() && !trying.exceeds(RESTORE_TIMEOUT)) {
       Pause.of(Pause.RETRY);
       left.removeIf(this::restore);
+    }
+    if (unconfirmed != null && !left.contains(unconfirmed)) {
+      left.add(unconfirmed);
     }
     progress.event(
         left.isEmpty()

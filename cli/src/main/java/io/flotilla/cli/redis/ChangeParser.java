@@ -39,6 +39,9 @@ final class ChangeParser {
   private int commandSlot = NO_SLOT;
   private int transactionSlot = NO_SLOT;
 
+  /** The keys that one SCAN expires also arrive as a transaction. */
+  private boolean transactionWrites;
+
   ChangeParser(
       RespReader in, CommandKeys table, KeyLookup lookup, ChangeListener listener, int database) {
     this.in = in;
@@ -77,11 +80,13 @@ final class ChangeParser {
     if (commandSlot == SEVERAL_SLOTS) {
       listener.multiSlotWrite(database, name.toUpperCase(Locale.ROOT));
     }
-    if (commandSlot == NO_SLOT || HOUSEKEEPING.contains(name)) {
+    if (commandSlot == NO_SLOT) {
       return false;
     }
+    boolean isWrite = !HOUSEKEEPING.contains(name);
     transactionSlot = merge(transactionSlot, commandSlot);
-    return true;
+    transactionWrites |= isWrite;
+    return isWrite;
   }
 
   private String readName(List<ByteString> command) throws IOException {
@@ -120,9 +125,12 @@ final class ChangeParser {
   private void interpret(String name, List<ByteString> command) throws IOException {
     switch (name) {
       case "select" -> database = databaseAt(command, 1);
-      case "multi" -> transactionSlot = NO_SLOT;
+      case "multi" -> {
+        transactionSlot = NO_SLOT;
+        transactionWrites = false;
+      }
       case "exec" -> {
-        if (transactionSlot == SEVERAL_SLOTS) {
+        if (transactionWrites && transactionSlot == SEVERAL_SLOTS) {
           listener.multiSlotWrite(database, "MULTI or a script");
         }
       }

@@ -19,6 +19,8 @@ import org.jspecify.annotations.Nullable;
  * @param tls null for connections without TLS
  */
 public record Connector(RedisUrl url, @Nullable SSLSocketFactory tls) {
+  static final String CLIENT_NAME = "flotilla-follow";
+
   private static final int HANDSHAKE_TIMEOUT_MILLIS = 10_000;
 
   /** Redis's own repl-timeout. A master pings its replicas every 10 s. */
@@ -74,7 +76,7 @@ public record Connector(RedisUrl url, @Nullable SSLSocketFactory tls) {
         throw unauthenticated(address, "rejected the user or password");
       }
     }
-    RedisReply named = connection.tryCall("CLIENT", "SETNAME", "flotilla-follow");
+    RedisReply named = connection.tryCall("CLIENT", "SETNAME", CLIENT_NAME);
     if (named.isError() && named.text().startsWith("NOAUTH")) {
       throw unauthenticated(address, "requires a password");
     }

@@ -25,6 +25,8 @@ import org.jspecify.annotations.Nullable;
 public final class RedisSource implements AutoCloseable {
   private static final int OLDEST_MAJOR_VERSION = 5;
   private static final String SCAN_COUNT = "2000";
+  private static final List<String> DELETIONS =
+      List.of("del", "unlink", "hdel", "getdel", "hgetdel", "delex", "delifeq");
 
   private final Connector connector;
   private final Map<HostPort, RedisConnection> connections = new HashMap<>();
@@ -144,6 +146,29 @@ public final class RedisSource implements AutoCloseable {
               field -> names.add(field.replaceFirst("^cmdstat_", "").toLowerCase(Locale.ROOT)));
     }
     return names;
+  }
+
+  /** Counts the deletions that clients have requested. In the stream they look like expirations. */
+  public long deletionCalls() throws IOException {
+    long calls = 0;
+    for (ServerInfo master : masters) {
+      ServerInfo stats = info(master.address(), "commandstats");
+      calls +=
+          DELETIONS.stream().mapToLong(name -> stats.counter("cmdstat_" + name, "calls")).sum();
+    }
+    return calls;
+  }
+
+  /** Whether a master lists a {@code flotilla follow} among its replicas. */
+  public boolean isFollowed() throws IOException {
+    for (ServerInfo master : masters) {
+      RedisReply replicas =
+          connection(master.address()).tryCall("CLIENT", "LIST", "TYPE", "replica");
+      if (replicas.text().contains(" name=" + Connector.CLIENT_NAME + " ")) {
+        return true;
+      }
+    }
+    return false;
   }
 
   /** Returns the distinct replies of the masters to FUNCTION DUMP. Requires Redis 7. */

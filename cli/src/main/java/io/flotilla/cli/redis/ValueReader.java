@@ -4,6 +4,7 @@ import com.google.protobuf.ByteString;
 import io.flotilla.proto.follow.SourceValue;
 import java.io.IOException;
 import java.net.ProtocolException;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -79,22 +80,33 @@ public final class ValueReader {
             key ->
                 exact
                     ? List.of(List.of(DUMP, key), List.of(PEXPIRETIME, key))
-                    : List.of(List.of(DUMP, key), List.of(PTTL, key), List.of(TIME)));
+                    : List.of(
+                        List.of(DUMP, key), List.of(TIME), List.of(PTTL, key), List.of(TIME)));
     Map<ByteString, Dump> dumps = new HashMap<>();
+    List<ByteString> imprecise = new ArrayList<>();
     for (var each : pipeline.run(database, keys).entrySet()) {
-      RedisReply payload = each.getValue().get(0);
-      long ttl = each.getValue().get(1).number();
+      List<RedisReply> replies = each.getValue();
+      RedisReply payload = replies.getFirst();
+      long ttl = replies.get(exact ? 1 : 2).number();
       if (payload.type() == RedisReply.Type.SKIPPED) {
         dumps.put(each.getKey(), new Dump(null, payload.number()));
+      } else if (!exact
+          && ttl >= 0
+          && millis(replies.get(3)) - millis(replies.get(1)) > INEXACT_TOLERANCE_MILLIS) {
+        imprecise.add(each.getKey()); // The server stalled around PTTL.
       } else if (payload.type() != RedisReply.Type.NIL && ttl != NO_SUCH_KEY) {
         SourceValue.Builder value = SourceValue.newBuilder().setPayload(payload.bytes());
         if (ttl != NO_TTL) {
           value
-              .setExpiresAtMillis(exact ? ttl : ttl + millis(each.getValue().get(2)))
+              .setExpiresAtMillis(exact ? ttl : ttl + millis(replies.get(3)))
               .setToleranceMillis(exact ? 0 : INEXACT_TOLERANCE_MILLIS);
         }
         dumps.put(each.getKey(), new Dump(value.build(), payload.bytes().size()));
       }
+    }
+    if (!imprecise.isEmpty()) {
+      long usedBytes = dumps.values().stream().mapToLong(Dump::payloadBytes).sum();
+      dumps.putAll(dumps(database, imprecise, (int) Math.max(0, maxBytes - usedBytes)));
     }
     return dumps;
   }

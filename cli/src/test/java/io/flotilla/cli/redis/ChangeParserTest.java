@@ -91,10 +91,13 @@ final class ChangeParserTest {
                 "MSET a 1 b 2",
                 "MULTI",
                 "DEL b",
+                "DEL a",
+                "EXEC",
+                "MULTI",
                 "MSET a 1 {a}x 2",
                 "EXEC",
                 "MULTI",
-                "MSET a 1",
+                "DEL a",
                 "MSET b 1",
                 "EXEC"))
         .filteredOn(event -> event.startsWith("slots"))
