@@ -163,7 +163,9 @@ final class FollowFaultsTest extends FollowFixture {
     replica.await("CLUSTER SLOTS", secondId);
     replica.await("DBSIZE", "100");
     replica.call("CLUSTER FAILOVER TAKEOVER");
-    first.await("ROLE", "slave");
+    // A cut-over does not start while the cluster lists an unreachable master as healthy.
+    String demoted = "slave " + replica.call("CLUSTER MYID");
+    Stream.of(second, replica).forEach(node -> node.await("CLUSTER NODES", demoted));
     first.close();
     replica.await("SET key:1 new", "OK");
     awaitSameContent(replica, second);
