@@ -175,9 +175,9 @@ record SeededFault(
             "replicas serve reads on connections that did not send READONLY",
             List.of(
                 new Edit(
-                    NODE + "session/CommandDispatcher.java",
-                    "entry.readsReplicas() && client.isReadOnly());",
-                    "entry.readsReplicas());")),
+                    NODE + "session/LocalShardAccess.java",
+                    "entry.readsReplicas() && session.client().isReadOnly();",
+                    "entry.readsReplicas();")),
             List.of("isolate", "transfer"),
             List.of("append", "register", "set"),
             60,

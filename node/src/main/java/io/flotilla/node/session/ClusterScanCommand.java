@@ -115,7 +115,7 @@ public final class ClusterScanCommand extends ShardQueryRunner {
 
   private void scan(Session session, ClientRequest request, ScanCursor cursor, Options options) {
     RouteTable routes = session.context().router().table();
-    ShardRequests requests = session.shards();
+    ShardAccess requests = session.shards();
     Route route = routes.route(cursor.slot(), session.client().isReadOnly());
     if (route instanceof Route.Local here
         && !here.leader()

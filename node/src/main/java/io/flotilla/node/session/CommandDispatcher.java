@@ -1,14 +1,11 @@
 package io.flotilla.node.session;
 
 import io.flotilla.node.metadata.ClusterView;
-import io.flotilla.node.routing.Route;
-import io.flotilla.node.routing.RouteTable;
 import io.flotilla.node.session.CommandRunner.Target;
 import io.flotilla.node.session.RequestGate.Stage;
 import io.flotilla.node.session.SessionPauseReasons.Reason;
 import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.command.FeatureLevel;
-import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.command.RedisErrors;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.concurrent.TimeUnit;
@@ -40,7 +37,7 @@ final class CommandDispatcher {
   private final ClientState client;
   private final ReplyQueue replyQueue;
   private final SessionPauseReasons waits;
-  private final ShardRequests shards;
+  private final ShardAccess shards;
   private final TransactionState transactions;
 
   /** The registry entry of the most recent command. */
@@ -52,9 +49,6 @@ final class CommandDispatcher {
   /** Whether requests are being dispatched. Their replies are written when that finishes. */
   private boolean busy;
 
-  /** The slot ownership epoch under which the queued requests were routed. */
-  private long slotsEpoch;
-
   CommandDispatcher(Session session) {
     this.session = session;
     this.context = session.context();
@@ -64,7 +58,6 @@ final class CommandDispatcher {
     this.waits = session.waits();
     this.shards = session.shards();
     this.transactions = session.transactions();
-    this.slotsEpoch = context.router().table().view().slotsEpoch();
   }
 
   boolean isBusy() {
@@ -124,10 +117,10 @@ final class CommandDispatcher {
     BoundCommand entry = request.entry();
     client.lastCommand(entry.command().fullName());
     if ((entry.target() == Target.KEYS || entry.target() == Target.SLOT)
-        && !(session.isPlain() ? findPlainShard(request, entry) : findShard(request, entry))) {
+        && !shards.route(request, entry)) {
       return;
     }
-    rejection = entry.denyOom() ? growthRejection(request) : null;
+    rejection = entry.denyOom() ? shards.growthRejection(request) : null;
     if (rejection == null && request.cost() > WriteAdmission.LARGE_BYTES) {
       rejection = context.admission().largeRequestRejection();
     }
@@ -149,29 +142,6 @@ final class CommandDispatcher {
       }
       entry.runner().run(session, request);
     }
-  }
-
-  /**
-   * Only its shard can determine whether a script adds data, and one that releases a lock or drains
-   * a queue must run even when memory is short.
-   */
-  private @Nullable Reply growthRejection(ClientRequest request) {
-    if (session.isPlain() && !transactions.isOpen()) {
-      return null; // The shard's leader checks it.
-    }
-    Command command = request.entry().command();
-    Reply rejection = context.admission().rejection(command, request.group());
-    if (session.isPlain()) { // Redis rejects a command for lack of memory when it is queued.
-      return Meter.OUT_OF_MEMORY.equals(rejection) ? rejection : null;
-    }
-    if (rejection instanceof Reply.Error error
-        && error.code().equals("OOM")
-        && command.runsScriptThatWrites()
-        && !transactions.isOpen()) {
-      request.overLimit();
-      return null;
-    }
-    return rejection;
   }
 
   /**
@@ -223,120 +193,10 @@ final class CommandDispatcher {
     };
   }
 
-  // ------------------------------------------------------------------ routing
-
-  /**
-   * Finds the shard of the request's keys; returns false if the request has completed or is
-   * waiting.
-   */
-  private boolean findShard(ClientRequest request, BoundCommand entry) {
-    boolean named = entry.target() == Target.SLOT;
-    byte[][] argv = request.arguments();
-    int slot = named ? KeySlot.named(argv) : KeySlot.of(entry, argv);
-    if (slot == KeySlot.CROSS_SLOT) {
-      reject(request, ErrorReplies.CROSS_SLOT);
-      return false;
-    }
-    if (slot < 0) {
-      return named || routesToAnyShard(request);
-    }
-    if (named && !isCovered(slot)) {
-      replyQueue.add(request);
-      request.complete(KeyedCommand.emptyReply(request));
-      return false;
-    }
-    Route.Local local = routeLocally(request, slot, entry.readsReplicas() && client.isReadOnly());
-    if (local == null) {
-      return false;
-    }
-    request.setRoute(slot, local);
-    return true;
-  }
-
-  /**
-   * Like {@link #findShard}, for a plain client. A transaction is routed as a whole by EXEC, and a
-   * shard channel needs no shard.
-   */
-  private boolean findPlainShard(ClientRequest request, BoundCommand entry) {
-    if (transactions.isOpen() || !entry.isShardCommand()) {
-      return true;
-    }
-    RouteTable table = context.router().table();
-    int slot =
-        PlainRouting.slotOfKeys(table.view(), request.database(), entry, request.arguments());
-    ClusterView.Shard shard = table.shardOf(Math.max(0, slot));
-    if (slot == KeySlot.CROSS_SLOT || shard == null) {
-      reject(request, shard == null ? ErrorReplies.NOT_SERVED : PlainRouting.CROSS_SLOT);
-      return false;
-    }
-    request.setRoute(Math.max(0, slot), new Route.Local(shard, true));
-    return true;
-  }
-
-  /**
-   * A script without keys runs on any shard. A node that leads none redirects it to the leader of
-   * the first slot; in a transaction the other commands determine the shard.
-   */
-  private boolean routesToAnyShard(ClientRequest request) {
-    return !context.router().table().led().isEmpty()
-        || transactions.isOpen()
-        || routeLocally(request, 0, false) != null;
-  }
-
-  /** Whether the slot's keys count as this node's, for this connection. */
-  private boolean isCovered(int slot) {
-    RouteTable routes = context.router().table();
-    return routes.route(slot, shards.coversReplicas(routes)) instanceof Route.Local;
-  }
-
-  /**
-   * Returns the slot's shard if it is served here. Otherwise the request has been redirected, or
-   * waits until a route is known.
-   *
-   * @param allowReplica whether a replica may serve it
-   */
-  Route.@Nullable Local routeLocally(ClientRequest request, int slot, boolean allowReplica) {
-    RouteTable routes = context.router().table();
-    Route route = routes.route(slot, allowReplica);
-    if (allowReplica && route instanceof Route.Local here && shards.isCatchingUp(here.shard())) {
-      route = routes.route(slot, false);
-    }
-    if (route instanceof Route.Down && request.entry().target() == Target.KEYS) {
-      route = context.router().redirectIfStarting(route, slot);
-    }
-    boolean inCutOver =
-        route instanceof Route.Local local && shards.isInCutOver(local.shard(), slot);
-    // In-flight requests may still bounce back from the slot's previous shard, and must not be
-    // overtaken.
-    if ((inCutOver || routes.view().slotsEpoch() != slotsEpoch) && !replyQueue.isEmpty()) {
-      hold(request, Reason.IN_ORDER);
-      return null;
-    }
-    slotsEpoch = routes.view().slotsEpoch();
-    if (route instanceof Route.Local local && !inCutOver) {
-      return local;
-    }
-    boolean outdated =
-        inCutOver || (route instanceof Route.Moved && shards.isOutdated(routes, slot));
-    if ((outdated || isTransient(route))
-        && context.nanoTime() - request.sinceNanos() < context.settings().parkNanos()) {
-      hold(request, Reason.NO_LEADER);
-      context.router().onChange(routes, session::scheduleRecheck);
-    } else {
-      reject(
-          request,
-          outdated ? ErrorReplies.CLUSTER_DOWN : KeyedCommand.notServedReply(request, route));
-    }
-    return null;
-  }
-
-  private static boolean isTransient(Route route) {
-    return route instanceof Route.Down down && down.reason() != Route.Reason.NOT_SERVED;
-  }
-
   // ------------------------------------------------------------------ waiting
 
-  private void hold(ClientRequest request, Reason reason) {
+  /** Makes a request wait, to be dispatched again from the start. */
+  void hold(ClientRequest request, Reason reason) {
     held = request;
     waits.begin(reason);
   }
@@ -409,7 +269,7 @@ final class CommandDispatcher {
       return;
     }
     ParkedRequests parked = shards.parked();
-    if (!parked.isEmpty()) {
+    if (parked != null) {
       boolean outer = busy;
       busy = true; // replies are written after all requests have been rechecked
       parked.recheck();
@@ -417,7 +277,7 @@ final class CommandDispatcher {
       session.flushCompleted();
     }
     // The held request arrived after the parked ones, and must not overtake them.
-    if (!session.isClosed() && parked.isEmpty() && !waits.has(Reason.IN_ORDER) && held != null) {
+    if (!session.isClosed() && shards.parked() == null && !waits.has(Reason.IN_ORDER) && held != null) {
       dispatchHeld();
       session.flushCompleted();
     }
@@ -426,13 +286,13 @@ final class CommandDispatcher {
 
   /** Called periodically to recheck requests whose wait may have timed out. */
   void tick(long nowNanos) {
-    shards.parked().removeCompleted();
+    shards.tick();
     ClientRequest request = held;
     boolean timedOut =
         request != null
             && waits.has(Reason.NO_LEADER)
             && nowNanos - request.sinceNanos() >= context.settings().parkNanos();
-    if (timedOut || !shards.parked().isEmpty()) {
+    if (timedOut || shards.parked() != null) {
       recheck();
     }
   }
@@ -440,6 +300,6 @@ final class CommandDispatcher {
   /** Called when the connection has closed. Waiting requests will not run. */
   void close() {
     clearHeld();
-    shards.parked().close();
+    shards.close();
   }
 }

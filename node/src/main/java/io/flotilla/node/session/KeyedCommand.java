@@ -25,7 +25,7 @@ final class KeyedCommand implements CommandRunner {
     if (route == null) {
       ANY_SHARD.run(session, request);
     } else {
-      session.shards().submit(request, route, null);
+      session.shards().submitRouted(request, route, null);
     }
   }
 

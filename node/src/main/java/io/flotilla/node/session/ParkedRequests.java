@@ -73,7 +73,7 @@ final class ParkedRequests {
   private record Parked(ShardRequest request, Failure cause, long notBeforeNanos) {}
 
   private final Session session;
-  private final ShardRequests shards;
+  private final LocalShardAccess shards;
   private List<Parked> waiting = new ArrayList<>();
 
   /**
@@ -85,7 +85,7 @@ final class ParkedRequests {
   private boolean recheckPosted;
   private boolean timerArmed;
 
-  ParkedRequests(Session session, ShardRequests shards) {
+  ParkedRequests(Session session, LocalShardAccess shards) {
     this.session = session;
     this.shards = shards;
   }

@@ -120,6 +120,6 @@ final class PlainRequest implements ForwardedRequest {
 
   @Override
   public void failed(Failure failure) {
-    request.complete(ErrorReplies.of(failure));
+    request.failed(failure);
   }
 }

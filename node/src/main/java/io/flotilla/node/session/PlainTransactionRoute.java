@@ -26,11 +26,6 @@ final class PlainTransactionRoute {
     this.database = database;
   }
 
-  /** Whether a queued command is part of the shard's transaction. SELECT is, for later commands. */
-  static boolean runsOnShard(BoundCommand entry) {
-    return entry.isShardCommand() || isSelect(entry);
-  }
-
   static boolean isSelect(BoundCommand entry) {
     return entry.command().fullName().equals("select");
   }
@@ -41,7 +36,7 @@ final class PlainTransactionRoute {
   }
 
   /**
-   * Adds a command that {@link #runsOnShard}.
+   * Adds a command that runs on the shard.
    *
    * @param allowed whether the client's permissions let it run
    */

@@ -26,19 +26,19 @@ import org.jspecify.annotations.Nullable;
  * continues after getting a read index from the leader.
  *
  * @param shard the shard to query
- * @param allHeld whether the walk covers all shards with a local replica, not just those that the
- *     node leads
+ * @param isScanned whether the walk covers a slot
  * @param ofReplica whether the node no longer leads the shard
  * @param first the first slot of the range
  * @param last the last slot of the range
  */
-record ScanStep(Shard shard, boolean allHeld, boolean ofReplica, int first, int last) {
+record ScanStep(Shard shard, IntPredicate isScanned, boolean ofReplica, int first, int last) {
   /** The reply that ends a walk over no slots. */
   static final Reply EMPTY_REPLY = Reply.array(Reply.bulk("0"), Reply.EMPTY_ARRAY);
 
   /**
    * The step that starts at this cursor; null if this node scans no slot from there on.
    *
+   * @param allHeld whether the walk also covers the local replicas that do not lead
    * @throws CommandException if the walk cannot continue on this node
    */
   static @Nullable ScanStep from(RouteTable routes, boolean allHeld, byte[][] argv) {
@@ -53,7 +53,8 @@ record ScanStep(Shard shard, boolean allHeld, boolean ofReplica, int first, int 
     if (shard == null) {
       return null;
     }
-    return new ScanStep(shard, allHeld, ofReplica, first, lastAdjacent(shard, routes, first));
+    IntPredicate isScanned = slot -> isWalked(routes, allHeld, slot) || (ofReplica && isOf(shard, routes, slot));
+    return new ScanStep(shard, isScanned, ofReplica, first, lastAdjacent(shard, routes, first));
   }
 
   /** The step of a plain client, whose walk covers all shards; null at the end. */
@@ -62,7 +63,7 @@ record ScanStep(Shard shard, boolean allHeld, boolean ofReplica, int first, int 
     Shard shard = first >= HashSlot.COUNT ? null : routes.view().shardOf(first);
     return shard == null
         ? null
-        : new ScanStep(shard, false, false, first, lastAdjacent(shard, routes, first));
+        : new ScanStep(shard, slot -> true, false, first, lastAdjacent(shard, routes, first));
   }
 
   /** The last of the shard's consecutive slots that begin with this one. */
@@ -94,18 +95,8 @@ record ScanStep(Shard shard, boolean allHeld, boolean ofReplica, int first, int 
     return ScanCommand.within(first, last);
   }
 
-  /** The shard's reply, with its cursor advanced to the next slots that this node scans. */
-  Reply next(RouteTable routes, Reply reply) {
-    return continuedAt(
-        reply, slot -> isWalked(routes, allHeld, slot) || (ofReplica && isOf(shard, routes, slot)));
-  }
-
-  /** The shard's reply, with its cursor advanced to the next slots of any shard. */
-  Reply nextInCluster(Reply reply) {
-    return continuedAt(reply, slot -> true);
-  }
-
-  private Reply continuedAt(Reply reply, IntPredicate isScanned) {
+  /** The shard's reply, with its cursor advanced to the next slots of the walk. */
+  Reply next(Reply reply) {
     if (!(reply instanceof Reply.Array array)
         || array.elements().size() != 2
         || !(array.elements().get(0) instanceof Reply.Bulk cursor)

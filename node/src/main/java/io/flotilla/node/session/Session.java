@@ -2,7 +2,6 @@ package io.flotilla.node.session;
 
 import static java.util.Objects.requireNonNull;
 
-import io.flotilla.node.forwarding.ReplicaCounts;
 import io.flotilla.node.resp.Connection;
 import io.flotilla.node.resp.ConnectionHandler;
 import io.flotilla.node.resp.Protocol;
@@ -10,7 +9,6 @@ import io.flotilla.node.resp.ProtocolException;
 import io.flotilla.node.resp.RequestLimits;
 import io.flotilla.node.routing.Route;
 import io.flotilla.node.session.SessionPauseReasons.Reason;
-import io.flotilla.node.shard.LocalShard;
 import io.flotilla.node.shard.hooks.ConnectionListener;
 import io.flotilla.statemachine.acl.Permissions;
 import io.flotilla.statemachine.reply.Reply;
@@ -25,7 +23,7 @@ import org.jspecify.annotations.Nullable;
  * them to its components.
  *
  * <pre>
- *   socket ─▶ Session ─▶ CommandDispatcher ─▶ CommandRunner ─▶ ShardRequests ─▶ shards
+ *   socket ─▶ Session ─▶ CommandDispatcher ─▶ CommandRunner ─▶ ShardAccess ───▶ shards
  *     ▲                          │                  │                             │
  *     └──── ReplyQueue ◀─────────┴──────────────────┴─────────────────────────────┘
  * </pre>
@@ -49,7 +47,7 @@ public final class Session implements ConnectionHandler, ConnectionListener {
   private final OutputLimits outputLimits;
   private final ClientMemory.Account memory;
   private final TransactionState transactions;
-  private final ShardRequests shards;
+  private final ShardAccess shards;
   private final CommandDispatcher dispatcher;
   private final FeatureStates features = new FeatureStates();
 
@@ -87,7 +85,7 @@ public final class Session implements ConnectionHandler, ConnectionListener {
     this.outputLimits = new OutputLimits(this);
     this.memory = context.clientMemory().new Account(this);
     this.transactions = new TransactionState(this);
-    this.shards = new ShardRequests(this);
+    this.shards = plain ? new ForwardingShardAccess(this) : new LocalShardAccess(this);
     this.dispatcher = new CommandDispatcher(this);
     authenticate(context.registry().authenticator().isOpen(context));
   }
@@ -205,7 +203,6 @@ public final class Session implements ConnectionHandler, ConnectionListener {
     long now = context.nanoTime();
     reportTraffic();
     dispatcher.tick(now);
-    shards().releaseClosedReplicas();
     if (isIdleTooLong(now)
         || (!authenticated
             && connection.outputBytes() > RequestLimits.MAX_UNAUTHENTICATED_OUTPUT_BYTES)) {
@@ -329,7 +326,7 @@ public final class Session implements ConnectionHandler, ConnectionListener {
     return transactions;
   }
 
-  ShardRequests shards() {
+  ShardAccess shards() {
     return shards;
   }
 
@@ -444,7 +441,7 @@ public final class Session implements ConnectionHandler, ConnectionListener {
     if (route == null) {
       throw new IllegalArgumentException("a request without keys has no shard");
     }
-    shards.submit(request, route, replyMapper);
+    shards.submitRouted(request, route, replyMapper);
   }
 
   /** Runs the request like any ordinary shard command. */
@@ -537,16 +534,12 @@ public final class Session implements ConnectionHandler, ConnectionListener {
    * shards it wrote to or, if there are none, those that this node leads.
    */
   public int replicasPersisted() {
-    return plain
-        ? shards.forwarded().minReplicas(ReplicaCounts::persisted)
-        : shards.minReplicas(LocalShard::replicasPersisted);
+    return shards.replicasPersisted();
   }
 
   /** Like {@link #replicasPersisted}, counting only replicas that have also applied the writes. */
   public int replicasApplied() {
-    return plain
-        ? shards.forwarded().minReplicas(ReplicaCounts::applied)
-        : shards.minReplicas(LocalShard::replicasApplied);
+    return shards.replicasApplied();
   }
 
   /** Asks the shards' leaders to report changed keys, because this plain client tracks keys. */

@@ -1,7 +1,6 @@
 package io.flotilla.node.session;
 
 import io.flotilla.node.metadata.ClusterView.Shard;
-import io.flotilla.node.routing.RouteTable;
 import io.flotilla.statemachine.commands.scripts.ScriptingCommands;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.ArrayList;
@@ -182,13 +181,8 @@ enum ShardCoverage {
     return this == SUM || this == CONCATENATION || this == CHOICE || this == WALK;
   }
 
-  /** The shards to query; empty if this node leads none. */
-  List<Shard> shards(RouteTable routes) {
-    List<Shard> led = routes.led();
-    return switch (this) {
-      case ANY -> led.isEmpty() ? led : led.subList(0, 1);
-      case SUM, ALL, CONCATENATION, CHOICE, MIN, SCRIPT -> led;
-      case WALK -> throw new IllegalStateException("SCAN queries one shard at a time");
-    };
+  /** The shards to query, out of those that the client sees. */
+  List<Shard> select(List<Shard> shards) {
+    return this == ANY && !shards.isEmpty() ? shards.subList(0, 1) : shards;
   }
 }

@@ -2,7 +2,6 @@ package io.flotilla.node.session;
 
 import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.node.metadata.ClusterView.Shard;
-import io.flotilla.node.routing.Route;
 import io.flotilla.node.routing.RouteTable;
 import io.flotilla.node.shard.Request.Kind;
 import io.flotilla.statemachine.bytes.Ascii;
@@ -10,7 +9,6 @@ import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.command.Command.Body;
 import io.flotilla.statemachine.command.CommandException;
 import io.flotilla.statemachine.reply.Reply;
-import java.util.List;
 import java.util.function.Consumer;
 
 /**
@@ -39,23 +37,17 @@ final class ShardFanOut implements CommandRunner {
 
   @Override
   public void run(Session session, ClientRequest request) {
-    if (!session.isPlain()) {
-      fanOut(session, request, request::complete);
-    } else if (!runsOnOneShard(session, request, session.context().router().table().view())) {
-      session.hold(true); // It may be repeated, and later commands must not overtake it.
-      fanOut(
-          session,
-          request,
-          reply -> {
-            request.complete(reply);
-            session.hold(false);
-          });
-    }
+    session.shards().runKeyless(request, this);
   }
 
-  private void fanOut(Session session, ClientRequest request, Consumer<Reply> done) {
+  /**
+   * Sends the command to the shards, and again if slots have moved meanwhile and it reads keys.
+   *
+   * @param repeatAny whether to repeat other commands too
+   */
+  void fanOut(Session session, ClientRequest request, boolean repeatAny, Consumer<Reply> done) {
     RouteTable routes = session.context().router().table();
-    ShardRequests shards = session.shards();
+    ShardAccess shards = session.shards();
     boolean useReplicas = coverage.readsKeys() && shards.coversReplicas(routes);
     if (useReplicas && routes.held().stream().anyMatch(shards::isCatchingUp)) {
       done.accept(ErrorReplies.LOADING);
@@ -71,8 +63,8 @@ final class ShardFanOut implements CommandRunner {
             session,
             request,
             replies -> {
-              if ((coverage.readsKeys() || session.isPlain()) && haveSlotsMoved(session, routes)) {
-                fanOut(session, request, done);
+              if ((coverage.readsKeys() || repeatAny) && haveSlotsMoved(session, routes)) {
+                fanOut(session, request, repeatAny, done);
               } else {
                 done.accept(
                     replies.isEmpty()
@@ -82,8 +74,7 @@ final class ShardFanOut implements CommandRunner {
             });
     Command command = request.entry().command();
     Kind kind = command.body() instanceof Body.Write ? Kind.WRITE : read;
-    List<Shard> covered = useReplicas ? routes.held() : coverage.shards(routes);
-    for (Shard shard : session.isPlain() ? routes.view().shardsWithSlots() : covered) {
+    for (Shard shard : useReplicas ? routes.held() : coverage.select(shards.coveredShards(routes))) {
       group.add(shard, ShardRequest.NO_SLOT, kind, command, request.arguments());
       if (coverage == ShardCoverage.CHOICE) {
         Command size = session.context().registry().command(DBSIZE);
@@ -91,22 +82,6 @@ final class ShardFanOut implements CommandRunner {
       }
     }
     group.begin();
-  }
-
-  /** Submits a plain client's command if one shard has all of its keys, as it usually does. */
-  private static boolean runsOnOneShard(Session session, ClientRequest request, ClusterView view) {
-    int slot =
-        PlainRouting.slotOfKeyless(view, request.database(), request.entry(), request.arguments());
-    // Once database 0 is split, its slots may move to a second shard while the command is sent.
-    boolean mayMove =
-        view.isSplit() && PlainRouting.coversDatabase0(request.database(), request.entry());
-    Shard shard = slot == ShardRequest.NO_SLOT || mayMove ? null : view.shardOf(slot);
-    if (shard != null) {
-      Route.Local route = new Route.Local(shard, true);
-      request.setRoute(slot, route);
-      session.shards().submit(request, route, null);
-    }
-    return shard != null;
   }
 
   /**
@@ -122,10 +97,7 @@ final class ShardFanOut implements CommandRunner {
     byte[][] argv = request.arguments();
     ScanStep step;
     try {
-      step =
-          session.isPlain()
-              ? ScanStep.ofCluster(routes, argv)
-              : ScanStep.from(routes, read != Kind.READ, argv);
+      step = session.shards().scanStep(routes, read != Kind.READ, argv);
     } catch (CommandException e) {
       done.accept(e.reply());
       return;
@@ -148,7 +120,7 @@ final class ShardFanOut implements CommandRunner {
                 walk(session, request, session.context().router().table(), read, done);
               } else {
                 done.accept(
-                    session.isPlain() ? step.nextInCluster(reply) : step.next(routes, reply));
+                    step.next(reply));
               }
             });
     scan.scanSlots = new ClusterView.SlotRange(step.first(), step.last());

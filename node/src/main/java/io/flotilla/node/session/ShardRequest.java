@@ -8,7 +8,6 @@ import io.flotilla.node.shard.hooks.ReplyCapacity;
 import io.flotilla.statemachine.acl.Denial;
 import io.flotilla.statemachine.acl.Permissions;
 import io.flotilla.statemachine.command.Command;
-import io.flotilla.statemachine.command.SortPatterns;
 import io.flotilla.statemachine.log.BatchItem;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.reply.ReplySize;
@@ -50,7 +49,7 @@ abstract class ShardRequest extends Request {
         kind,
         command,
         argv,
-        command.runsScript() || (session.isPlain() && SortPatterns.isSort(command))
+        session.shards().needsPermissions(command)
             ? session.permissions()
             : Permissions.ALL);
     this.session = session;

@@ -46,7 +46,7 @@ public final class SlotStatsCommand extends ShardQueryRunner {
   void query(Session session, ClientRequest request, Arguments arguments) {
     Selection selection = parse(arguments);
     RouteTable routes = session.context().router().table();
-    ShardRequests requests = session.shards();
+    ShardAccess requests = session.shards();
     boolean useReplicas = requests.coversReplicas(routes);
     List<Shard> shards = useReplicas ? routes.held() : routes.led();
     if (useReplicas && shards.stream().anyMatch(requests::isCatchingUp)) {

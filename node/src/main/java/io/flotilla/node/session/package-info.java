@@ -7,7 +7,7 @@
  * {@link io.flotilla.node.session.Session} receives the calls from the socket and the shards. It
  * passes each request to the {@link io.flotilla.node.session.CommandDispatcher}, which runs all
  * checks in Redis's order and calls the command's {@link io.flotilla.node.session.CommandRunner}.
- * Most requests go to a shard through {@link io.flotilla.node.session.ShardRequests}; the reply
+ * Most requests go to a shard through {@link io.flotilla.node.session.ShardAccess}; the reply
  * completes the request at its position in the {@link io.flotilla.node.session.ReplyQueue}. {@link
  * io.flotilla.node.session.SessionContext} holds the state shared by all sessions.
  *

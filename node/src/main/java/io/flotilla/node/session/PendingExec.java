@@ -1,0 +1,257 @@
+package io.flotilla.node.session;
+
+import io.flotilla.node.resp.RequestMemoryLimit;
+import io.flotilla.node.session.SessionPauseReasons.Reason;
+import io.flotilla.statemachine.acl.Denial;
+import io.flotilla.statemachine.acl.Permissions;
+import io.flotilla.statemachine.command.CommandFlag;
+import io.flotilla.statemachine.command.DatabaseArguments;
+import io.flotilla.statemachine.reply.Reply;
+import io.flotilla.statemachine.reply.ReplySize;
+import java.util.List;
+import java.util.Queue;
+import java.util.Set;
+
+/**
+ * Builds EXEC's reply by interleaving the shard's replies with those of the node commands, which
+ * run at this point.
+ */
+final class PendingExec {
+  /** Assumed size of a pending node command reply: about the size of INFO. */
+  private static final long AWAITED_REPLY_BYTES = 16 << 10;
+
+  /** These would register a closed connection, and nothing would remove it again. */
+  private static final Set<String> NEED_OPEN_CONNECTION =
+      Set.of("subscribe", "psubscribe", "ssubscribe", "client|tracking", "monitor");
+
+  private final Session session;
+  private final SessionContext context;
+
+  /** The session's transactions with node commands left to run. Only the first one runs. */
+  private final Queue<PendingExec> pendingExecs;
+
+  private final ClientRequest exec;
+  private final List<ClientRequest> commands;
+  private final TransactionAccess access;
+  private final Reply[] replies;
+
+  /** Whether later requests wait for its reply, because it may change how they are handled. */
+  private final boolean changesSession;
+
+  private int missing;
+  private long nodeReplyBytes;
+  private List<? extends Reply> shardReplies = List.of();
+  private int nextShardReply;
+  private int nextCommand;
+  private boolean startingCommand;
+
+  /** The node commands that have started and not yet replied. */
+  private int running;
+
+  /** Whether the next pass waits for the reply to a command that may change permissions. */
+  private boolean paused;
+
+  /** The permissions that the commands were checked against. */
+  private final Permissions checkedPermissions;
+
+  /** The bytes added to the node's request memory while it waits for another pass. */
+  private long heldBytes;
+
+  PendingExec(
+ Session session, Queue<PendingExec> pendingExecs,
+      ClientRequest exec,
+      List<ClientRequest> commands,
+      TransactionAccess access,
+      boolean selects) {
+    this.session = session;
+    this.context = session.context();
+    this.pendingExecs = pendingExecs;
+    this.checkedPermissions = session.permissions();
+    this.exec = exec;
+    this.commands = commands;
+    this.access = access;
+    this.replies = new Reply[commands.size()];
+    this.missing = replies.length + 1;
+    this.changesSession = selects || access.changesAccess();
+    if (changesSession) {
+      session.waits().begin(Reason.CHANGING_SESSION);
+    }
+  }
+
+  /** Receives the shard's replies, or a single reply that replaces them all. */
+  void onShardReply(Reply fromShard) {
+    if (fromShard instanceof Reply.Array array) {
+      begin(array.elements());
+    } else {
+      finish(fromShard);
+    }
+  }
+
+  void begin(List<? extends Reply> fromShard) {
+    exec.replyStarted();
+    session.replyQueue().recordTransaction(exec, commands);
+    shardReplies = fromShard;
+    pendingExecs.add(this);
+    if (pendingExecs.size() == 1) {
+      run();
+    } else {
+      holdMemory();
+    }
+  }
+
+  boolean isStartingCommand() {
+    return startingCommand;
+  }
+
+  /**
+   * Runs this EXEC, the oldest, for one pass of the loop, and schedules the next pass if needed.
+   */
+  private void run() {
+    boolean finished = runPass();
+    if (finished) {
+      pendingExecs.remove().releaseMemory();
+    } else {
+      holdMemory();
+    }
+    SessionPauseReasons waits = session.waits();
+    boolean resumes = pendingExecs.isEmpty() && waits.has(Reason.EXECUTING);
+    if (resumes) {
+      waits.end(Reason.EXECUTING);
+    } else if (!pendingExecs.isEmpty()) {
+      waits.begin(Reason.EXECUTING);
+      if (!paused) {
+        session.connection().loop().schedule(pendingExecs.element()::run, 1);
+      }
+    }
+    if (finished) {
+      countDown();
+    }
+    if (resumes) {
+      waits.resume();
+    }
+  }
+
+  /**
+   * Continues for about {@link Session#MAX_BUSY_NANOS}; returns whether all commands have
+   * started.
+   */
+  @SuppressWarnings("ReferenceEquality") // permissions are immutable, and replaced on each change
+  private boolean runPass() {
+    long busyNanos = 0;
+    while (nextCommand < replies.length && busyNanos < Session.MAX_BUSY_NANOS) {
+      if (running > 0 && access.changesAccess()) {
+        paused = true;
+        break;
+      }
+      int i = nextCommand++;
+      ClientRequest each = commands.get(i);
+      Reply rejection = access.rejection(i);
+      if (rejection != null) {
+        each.entry().recordRejection();
+        put(i, rejection);
+      } else if (session.shards().runsOnShard(each.entry())) {
+        Reply reply = shardReplies.get(nextShardReply++);
+        if (PlainTransactionRoute.isSelect(each.entry()) && !(reply instanceof Reply.Error)) {
+          session.client().database(DatabaseArguments.parse(each.arguments()[1]));
+        }
+        onReply(i, reply);
+      } else if (session.isClosed()
+          && NEED_OPEN_CONNECTION.contains(each.entry().command().fullName())) {
+        put(i, Reply.NIL);
+      } else {
+        long startNanos = context.nanoTime();
+        Permissions permissions = session.permissions();
+        Denial denial =
+            permissions == checkedPermissions
+                ? null
+                : permissions.denial(each.entry().command(), each.arguments());
+        if (denial == null) {
+          runOnNode(i, each);
+        } else {
+          each.entry().recordRejection();
+          put(i, denial.reply());
+        }
+        busyNanos += context.nanoTime() - startNanos;
+      }
+    }
+    session.addBusyTime(busyNanos);
+    return nextCommand == replies.length;
+  }
+
+  /** Charges its commands to the node, not the connection, because it outlives a close. */
+  private void holdMemory() {
+    if (heldBytes == 0) {
+      for (ClientRequest each : commands) {
+        heldBytes += each.cost() + RequestMemoryLimit.REQUEST_OVERHEAD_BYTES;
+      }
+      context.requestMemory().add(heldBytes);
+    }
+  }
+
+  private void releaseMemory() {
+    if (heldBytes > 0) {
+      context.requestMemory().add(-heldBytes);
+    }
+  }
+
+  /** A fast command's reply is no larger than its request, so it is not limited. */
+  private void runOnNode(int at, ClientRequest command) {
+    boolean limited = !command.entry().command().has(CommandFlag.FAST);
+    if (limited && nodeReplyBytes > NodeReplyLimit.MAX_BYTES) {
+      command.entry().recordRejection();
+      put(at, NodeReplyLimit.EXCEEDED);
+      return;
+    }
+    nodeReplyBytes += limited ? AWAITED_REPLY_BYTES : 0;
+    NodeCommand.ReplyCallback callback =
+        reply -> {
+          nodeReplyBytes += limited ? ReplySize.of(reply) - AWAITED_REPLY_BYTES : 0;
+          running--;
+          onReply(at, reply);
+          if (paused) {
+            paused = false;
+            session.connection().loop().execute(this::run);
+          }
+        };
+    running++;
+    startingCommand = true;
+    command.entry().runner().runInExec(session, command, callback);
+    startingCommand = false;
+  }
+
+  private void onReply(int at, Reply reply) {
+    ClientRequest command = commands.get(at);
+    command.entry().recordNestedCall(reply instanceof Reply.Error);
+    if (!command.entry().isShardCommand()) {
+      session.replyQueue().recordTime(command);
+    }
+    put(at, reply);
+  }
+
+  private void put(int at, Reply reply) {
+    if (reply instanceof Reply.Error error) {
+      context.counters().error(error);
+    }
+    replies[at] = reply;
+    countDown();
+  }
+
+  private void countDown() {
+    if (--missing == 0) {
+      finish(Reply.array(List.of(replies)));
+    }
+  }
+
+  private void finish(Reply reply) {
+    exec.complete(reply);
+    if (changesSession) {
+      session
+          .connection()
+          .loop()
+          .execute(() -> {
+            session.waits().end(Reason.CHANGING_SESSION);
+            session.waits().resume();
+          });
+    }
+  }
+}
