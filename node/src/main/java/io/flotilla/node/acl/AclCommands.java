@@ -47,6 +47,7 @@ final class AclCommands {
           adminSpec(
                   "DRYRUN username command [arg [arg ...]]",
                   "Checks whether a user may run a command.")
+              .secrets((argv, index) -> index > 1)
               .since("7.0.0"),
           spec("GENPASS [bits]", "Generates a random password."),
           adminSpec("GETUSER username", "Shows the rules of a user."),
@@ -58,6 +59,7 @@ final class AclCommands {
               .tips(ALL_NODES_TIPS),
           adminSpec(
                   "SETUSER username [rule [rule ...]]", "Creates or modifies a user on all nodes.")
+              .secrets((argv, index) -> index > 1)
               .tips(ALL_NODES_TIPS),
           adminSpec("USERS", "Lists all usernames."),
           spec("WHOAMI", "Returns the username of the connection."));

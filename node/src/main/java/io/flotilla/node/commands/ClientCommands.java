@@ -11,6 +11,7 @@ import io.flotilla.node.session.CommandRegistry.Bindings;
 import io.flotilla.node.session.Session;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.command.CommandSpec;
+import io.flotilla.statemachine.command.CommandTrait;
 import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.command.RedisErrors;
 import io.flotilla.statemachine.reply.Reply;
@@ -81,9 +82,10 @@ final class ClientCommands {
           spec("CLIENT SETNAME connection-name", "2.6.9", "Sets the connection name.")
               .tips("request_policy:all_nodes", "response_policy:all_succeeded"),
           spec(
-              "CLIENT TRACKING <ON | OFF> [option ...]",
-              "6.0.0",
-              "Controls server-assisted client-side caching for the connection."),
+                  "CLIENT TRACKING <ON | OFF> [option ...]",
+                  "6.0.0",
+                  "Controls server-assisted client-side caching for the connection.")
+              .traits(CommandTrait.NEEDS_OPEN_CONNECTION),
           spec(
               "CLIENT TRACKINGINFO",
               "6.2.0",

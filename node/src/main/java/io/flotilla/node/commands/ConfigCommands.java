@@ -46,6 +46,8 @@ final class ConfigCommands {
           spec(
                   "CONFIG SET parameter value [parameter value ...]",
                   "Sets configuration parameters in-flight.")
+              .secrets((argv, index) ->
+                  Ascii.text(argv[index - 1]).matches("(?i).*pass|masterauth|masteruser"))
               .tips("request_policy:all_nodes", "response_policy:all_succeeded"),
           spec("CONFIG RESETSTAT", "Resets the server's statistics.")
               .tips("request_policy:all_nodes", "response_policy:all_succeeded"),

@@ -16,6 +16,7 @@ import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.command.Arguments;
 import io.flotilla.statemachine.command.CommandException;
 import io.flotilla.statemachine.command.CommandSpec;
+import io.flotilla.statemachine.command.CommandTrait;
 import io.flotilla.statemachine.command.DatabaseArguments;
 import io.flotilla.statemachine.command.RedisErrors;
 import io.flotilla.statemachine.reply.Reply;
@@ -36,11 +37,13 @@ final class ConnectionCommands {
               .complexity("O(1)")
               .flags(LOADING, STALE, FAST),
           CommandSpec.node("HELLO [protover [AUTH username password] [SETNAME clientname]]")
+              .secrets((argv, index) -> true)
               .summary("Handshakes with the server.")
               .since("6.0.0")
               .complexity("O(1)")
               .flags(NOSCRIPT, LOADING, STALE, FAST, NO_AUTH, ALLOW_BUSY),
           CommandSpec.node("AUTH [username] password")
+              .secrets((argv, index) -> true)
               .summary("Authenticates the connection.")
               .complexity("O(N) where N is the number of passwords defined for the user")
               .flags(NOSCRIPT, LOADING, STALE, FAST, NO_AUTH, ALLOW_BUSY),
@@ -49,11 +52,13 @@ final class ConnectionCommands {
               .complexity("O(1)")
               .flags(LOADING, STALE, FAST),
           CommandSpec.node("QUIT")
+              .traits(CommandTrait.NEVER_QUEUED)
               .arity(-1)
               .summary("Closes the connection.")
               .complexity("O(1)")
               .flags(NOSCRIPT, LOADING, STALE, FAST, NO_AUTH, ALLOW_BUSY),
           CommandSpec.node("RESET")
+              .traits(CommandTrait.NEVER_QUEUED)
               .summary("Resets the connection.")
               .since("6.2.0")
               .complexity("O(1)")

@@ -23,6 +23,11 @@ final class MigrateCommand {
           CommandSpec.node(
                   "MIGRATE host port <key | \"\"> destination-db timeout [COPY] [REPLACE]"
                       + " [AUTH password | AUTH2 username password] [KEYS key [key ...]]")
+              .secrets((argv, index) ->
+                  index > 6
+                      && (Ascii.equalsIgnoreCase(argv[index - 1], "AUTH")
+                          || Ascii.equalsIgnoreCase(argv[index - 1], "AUTH2")
+                          || Ascii.equalsIgnoreCase(argv[index - 2], "AUTH2")))
               .summary("Waits until the migration of the keys' slot completes.")
               .since("2.6.0")
               .complexity("O(1)")

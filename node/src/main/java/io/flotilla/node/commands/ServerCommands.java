@@ -14,6 +14,7 @@ import io.flotilla.node.session.Session;
 import io.flotilla.node.session.stats.SlowLog;
 import io.flotilla.statemachine.command.AclCategory;
 import io.flotilla.statemachine.command.CommandSpec;
+import io.flotilla.statemachine.command.CommandTrait;
 import io.flotilla.statemachine.command.RedisErrors;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.List;
@@ -49,6 +50,7 @@ final class ServerCommands {
               .flags(READONLY, FAST)
               .categories(AclCategory.READ),
           CommandSpec.node("MONITOR")
+              .traits(CommandTrait.NEEDS_OPEN_CONNECTION)
               .summary("Listens for all requests received by the server in real-time.")
               .complexity("O(1) per request")
               .flags(ADMIN, NOSCRIPT, LOADING, STALE),

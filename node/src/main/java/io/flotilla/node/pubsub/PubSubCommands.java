@@ -13,6 +13,7 @@ import io.flotilla.node.session.NodeCommand;
 import io.flotilla.node.session.Session;
 import io.flotilla.statemachine.command.CommandGroup;
 import io.flotilla.statemachine.command.CommandSpec;
+import io.flotilla.statemachine.command.CommandTrait;
 import io.flotilla.statemachine.command.KeySpec;
 import io.flotilla.statemachine.command.KeySpec.KeyFlag;
 import io.flotilla.statemachine.reply.Reply;
@@ -23,6 +24,7 @@ public final class PubSubCommands implements CommandFeature {
   private static final List<CommandSpec> SPECS =
       List.of(
           subscriptionSpec("SUBSCRIBE channel [channel ...]")
+              .traits(CommandTrait.SUBSCRIBES_TO_CHANNELS, CommandTrait.NEEDS_OPEN_CONNECTION)
               .since("2.0.0")
               .summary("Listens for messages published to channels.")
               .complexity("O(N) where N is the number of channels to subscribe to."),
@@ -31,6 +33,7 @@ public final class PubSubCommands implements CommandFeature {
               .summary("Unsubscribes from the given channels, or from all.")
               .complexity("O(N) where N is the number of channels to unsubscribe."),
           subscriptionSpec("PSUBSCRIBE pattern [pattern ...]")
+              .traits(CommandTrait.SUBSCRIBES_TO_PATTERNS, CommandTrait.NEEDS_OPEN_CONNECTION)
               .since("2.0.0")
               .summary("Listens for messages published to channels that match patterns.")
               .complexity("O(N) where N is the number of patterns to subscribe to."),
@@ -39,6 +42,7 @@ public final class PubSubCommands implements CommandFeature {
               .summary("Unsubscribes from the given patterns, or from all.")
               .complexity("O(N) where N is the number of patterns to unsubscribe."),
           subscriptionSpec("SSUBSCRIBE shardchannel [shardchannel ...]")
+              .traits(CommandTrait.SUBSCRIBES_TO_CHANNELS, CommandTrait.NEEDS_OPEN_CONNECTION)
               .keys(KeySpec.range(1, -1, 1, KeyFlag.NOT_KEY))
               .since("7.0.0")
               .summary("Listens for messages published to shard channels.")
@@ -49,12 +53,14 @@ public final class PubSubCommands implements CommandFeature {
               .summary("Unsubscribes from the given shard channels, or from all.")
               .complexity("O(N) where N is the number of shard channels to unsubscribe."),
           CommandSpec.node("PUBLISH channel message")
+              .traits(CommandTrait.PUBLISHES)
               .since("2.0.0")
               .summary("Posts a message to a channel.")
               .complexity(
                   "O(N+M) where N is the number of clients subscribed to the channel and M is the number of subscribed patterns.")
               .flags(PUBSUB, LOADING, STALE, FAST),
           CommandSpec.node("SPUBLISH shardchannel message")
+              .traits(CommandTrait.PUBLISHES)
               .keys(KeySpec.at(1, KeyFlag.NOT_KEY))
               .since("7.0.0")
               .summary("Posts a message to a shard channel.")

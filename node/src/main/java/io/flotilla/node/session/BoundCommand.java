@@ -7,22 +7,13 @@ import io.flotilla.node.session.RequestGate.Stage;
 import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.command.Command.Body;
 import io.flotilla.statemachine.command.CommandFlag;
+import io.flotilla.statemachine.command.CommandTrait;
 import java.util.List;
-import java.util.Set;
 import java.util.concurrent.atomic.LongAdder;
 import org.jspecify.annotations.Nullable;
 
 /** A command with its dispatch attributes and statistics. */
 public final class BoundCommand {
-  /** Commands that run immediately even after MULTI, as in {@code processCommand}. */
-  private static final Set<String> NEVER_QUEUED =
-      Set.of("exec", "discard", "multi", "watch", "quit", "reset");
-
-  /**
-   * Commands that count as writes, as for CLIENT PAUSE WRITE, although COMMAND shows no such flag.
-   */
-  private static final Set<String> PUBLISHING = Set.of("publish", "spublish");
-
   private final Command command;
   private final @Nullable CommandRunner runner;
   private final RequestGate[] permissionGates;
@@ -60,11 +51,11 @@ public final class BoundCommand {
         command.has(CommandFlag.WRITE)
             || command.has(CommandFlag.MAY_REPLICATE)
             || command.writes()
-            || PUBLISHING.contains(command.fullName());
+            || command.has(CommandTrait.PUBLISHES);
     this.isClientReply = command.fullName().equals("client|reply");
     this.exec = command.fullName().equals("exec");
     this.watch = command.fullName().equals("watch");
-    this.queued = !NEVER_QUEUED.contains(command.fullName());
+    this.queued = !command.has(CommandTrait.NEVER_QUEUED);
     this.shardCommand = command.body() instanceof Body.Write || command.body() instanceof Body.Read;
     // Redis skips a script here only to show it earlier, ahead of the commands it calls.
     this.monitored =

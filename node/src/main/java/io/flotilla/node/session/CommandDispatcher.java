@@ -5,6 +5,7 @@ import io.flotilla.node.session.CommandRunner.Target;
 import io.flotilla.node.session.RequestGate.Stage;
 import io.flotilla.node.session.SessionPauseReasons.Reason;
 import io.flotilla.statemachine.command.Command;
+import io.flotilla.statemachine.command.CommandTrait;
 import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.command.RedisErrors;
 import io.flotilla.statemachine.reply.Reply;
@@ -208,7 +209,6 @@ final class CommandDispatcher {
         && (pause.all() || isPausedAsWrite(request));
   }
 
-  /** Redis documents that PFCOUNT is paused too, because there it caches its result. */
   private boolean isPausedAsWrite(ClientRequest request) {
     BoundCommand entry = request.entry();
     if (entry.isExec()) {
@@ -216,7 +216,7 @@ final class CommandDispatcher {
     }
     Command command = entry.command();
     if (!entry.changes()) {
-      return command.fullName().equals("pfcount");
+      return command.has(CommandTrait.PAUSED_AS_WRITE);
     }
     PauseExemption exemption = registry.pauseExemption();
     return !exemption.exempts(command, request.arguments(), session::scheduleRecheck);
@@ -277,7 +277,10 @@ final class CommandDispatcher {
       session.flushCompleted();
     }
     // The held request arrived after the parked ones, and must not overtake them.
-    if (!session.isClosed() && shards.parked() == null && !waits.has(Reason.IN_ORDER) && held != null) {
+    if (!session.isClosed()
+        && shards.parked() == null
+        && !waits.has(Reason.IN_ORDER)
+        && held != null) {
       dispatchHeld();
       session.flushCompleted();
     }

@@ -13,7 +13,6 @@ import java.util.IdentityHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import java.util.Set;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
@@ -91,10 +90,6 @@ public final class CommandRegistry {
     }
   }
 
-  /** Commands that take a slot instead of a key. */
-  private static final Set<String> BY_SLOT =
-      Set.of("cluster|countkeysinslot", "cluster|getkeysinslot");
-
   private final CommandTable table;
   private final IdentityHashMap<Command, BoundCommand> entries = new IdentityHashMap<>();
   private final Map<String, BoundCommand> byFullName = new HashMap<>();
@@ -142,12 +137,12 @@ public final class CommandRegistry {
   }
 
   private static CommandRunner shardRunner(Command command) {
-    if (BY_SLOT.contains(command.fullName())) {
-      return KeyedCommand.BY_SLOT;
-    }
-    return command.keySpecs().isEmpty()
-        ? new ShardFanOut(ShardCoverage.of(command.fullName()))
-        : KeyedCommand.BY_KEYS;
+    return switch (command.coverage()) {
+      case NAMED_KEYS -> KeyedCommand.BY_KEYS;
+      case NAMED_SLOT -> KeyedCommand.BY_SLOT;
+      case NAMED_DATABASES, DATABASE, ALL_DATABASES, ALL_SHARDS, ANY_SHARD ->
+          new ShardFanOut(command.merge());
+    };
   }
 
   /** The authenticator. */

@@ -40,7 +40,9 @@ final class ForwardingShardAccess extends ShardAccess {
         PlainRouting.slotOfKeys(table.view(), request.database(), entry, request.arguments());
     Shard shard = table.shardOf(Math.max(0, slot));
     if (slot == KeySlot.CROSS_SLOT || shard == null) {
-      session.dispatcher().reject(request, shard == null ? ErrorReplies.NOT_SERVED : PlainRouting.CROSS_SLOT);
+      session
+          .dispatcher()
+          .reject(request, shard == null ? ErrorReplies.NOT_SERVED : PlainRouting.CROSS_SLOT);
       return false;
     }
     request.setRoute(Math.max(0, slot), new Route.Local(shard, true));
@@ -122,10 +124,14 @@ final class ForwardingShardAccess extends ShardAccess {
       return;
     }
     session.hold(true); // It may be repeated, and later commands must not overtake it.
-    fanOut.fanOut(session, request, /* repeatAny= */ true, reply -> {
-      request.complete(reply);
-      session.hold(false);
-    });
+    fanOut.fanOut(
+        session,
+        request,
+        /* repeatAny= */ true,
+        reply -> {
+          request.complete(reply);
+          session.hold(false);
+        });
   }
 
   @Override

@@ -1,7 +1,9 @@
 package io.flotilla.node.session;
 
 import io.flotilla.node.routing.Route;
+import io.flotilla.statemachine.command.ReplyMerge;
 import io.flotilla.statemachine.reply.Reply;
+import java.util.List;
 
 /** Runs a command on the shard of its keys, as most commands do. */
 final class KeyedCommand implements CommandRunner {
@@ -11,7 +13,7 @@ final class KeyedCommand implements CommandRunner {
   static final KeyedCommand BY_SLOT = new KeyedCommand(Target.SLOT);
 
   /** For requests whose arguments contain no key, or none that can be located. */
-  private static final ShardFanOut ANY_SHARD = new ShardFanOut(ShardCoverage.ANY);
+  private static final ShardFanOut ANY_SHARD = new ShardFanOut(ReplyMerge.NONE);
 
   private final Target target;
 
@@ -38,9 +40,7 @@ final class KeyedCommand implements CommandRunner {
 
   /** The empty reply to a slot command when this node does not lead the slot. */
   static Reply emptyReply(ClientRequest request) {
-    return request.entry().command().fullName().equals("cluster|countkeysinslot")
-        ? Reply.ZERO
-        : Reply.EMPTY_ARRAY;
+    return ShardReplies.merge(request.entry().command().merge(), List.of(), request.arguments());
   }
 
   @Override

@@ -108,7 +108,8 @@ final class LocalShardAccess extends ShardAccess {
    *
    * @param allowReplica whether a replica may serve it
    */
-  private Route.@Nullable Local routeLocally(ClientRequest request, int slot, boolean allowReplica) {
+  private Route.@Nullable Local routeLocally(
+      ClientRequest request, int slot, boolean allowReplica) {
     RouteTable routes = context.router().table();
     Route route = routes.route(slot, allowReplica);
     if (allowReplica && route instanceof Route.Local here && isCatchingUp(here.shard())) {
@@ -117,11 +118,11 @@ final class LocalShardAccess extends ShardAccess {
     if (route instanceof Route.Down && request.entry().target() == Target.KEYS) {
       route = context.router().redirectIfStarting(route, slot);
     }
-    boolean inCutOver =
-        route instanceof Route.Local local && isInCutOver(local.shard(), slot);
+    boolean inCutOver = route instanceof Route.Local local && isInCutOver(local.shard(), slot);
     // In-flight requests may still bounce back from the slot's previous shard, and must not be
     // overtaken.
-    if ((inCutOver || routes.view().slotsEpoch() != slotsEpoch) && !session.replyQueue().isEmpty()) {
+    if ((inCutOver || routes.view().slotsEpoch() != slotsEpoch)
+        && !session.replyQueue().isEmpty()) {
       session.dispatcher().hold(request, Reason.IN_ORDER);
       return null;
     }
@@ -129,16 +130,17 @@ final class LocalShardAccess extends ShardAccess {
     if (route instanceof Route.Local local && !inCutOver) {
       return local;
     }
-    boolean outdated =
-        inCutOver || (route instanceof Route.Moved && isOutdated(routes, slot));
+    boolean outdated = inCutOver || (route instanceof Route.Moved && isOutdated(routes, slot));
     if ((outdated || isTransient(route))
         && context.nanoTime() - request.sinceNanos() < context.settings().parkNanos()) {
       session.dispatcher().hold(request, Reason.NO_LEADER);
       context.router().onChange(routes, session::scheduleRecheck);
     } else {
-      session.dispatcher().reject(
-          request,
-          outdated ? ErrorReplies.CLUSTER_DOWN : KeyedCommand.notServedReply(request, route));
+      session
+          .dispatcher()
+          .reject(
+              request,
+              outdated ? ErrorReplies.CLUSTER_DOWN : KeyedCommand.notServedReply(request, route));
     }
     return null;
   }

@@ -15,7 +15,10 @@ final class Monitor {
   /** Sends a command that is about to run to the monitors. */
   static void feed(Session source, ClientRequest request) {
     if (!source.context().clients().monitors().isEmpty() && request.entry().monitored()) {
-      feed(source, databaseOf(source, request), SecretRedaction.redacted(request));
+      feed(
+          source,
+          databaseOf(source, request),
+          request.entry().command().redacted(request.arguments()));
     }
   }
 

@@ -5,12 +5,12 @@ import io.flotilla.node.session.SessionPauseReasons.Reason;
 import io.flotilla.statemachine.acl.Denial;
 import io.flotilla.statemachine.acl.Permissions;
 import io.flotilla.statemachine.command.CommandFlag;
+import io.flotilla.statemachine.command.CommandTrait;
 import io.flotilla.statemachine.command.DatabaseArguments;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.reply.ReplySize;
 import java.util.List;
 import java.util.Queue;
-import java.util.Set;
 
 /**
  * Builds EXEC's reply by interleaving the shard's replies with those of the node commands, which
@@ -19,10 +19,6 @@ import java.util.Set;
 final class PendingExec {
   /** Assumed size of a pending node command reply: about the size of INFO. */
   private static final long AWAITED_REPLY_BYTES = 16 << 10;
-
-  /** These would register a closed connection, and nothing would remove it again. */
-  private static final Set<String> NEED_OPEN_CONNECTION =
-      Set.of("subscribe", "psubscribe", "ssubscribe", "client|tracking", "monitor");
 
   private final Session session;
   private final SessionContext context;
@@ -58,7 +54,8 @@ final class PendingExec {
   private long heldBytes;
 
   PendingExec(
- Session session, Queue<PendingExec> pendingExecs,
+      Session session,
+      Queue<PendingExec> pendingExecs,
       ClientRequest exec,
       List<ClientRequest> commands,
       TransactionAccess access,
@@ -132,8 +129,7 @@ final class PendingExec {
   }
 
   /**
-   * Continues for about {@link Session#MAX_BUSY_NANOS}; returns whether all commands have
-   * started.
+   * Continues for about {@link Session#MAX_BUSY_NANOS}; returns whether all commands have started.
    */
   @SuppressWarnings("ReferenceEquality") // permissions are immutable, and replaced on each change
   private boolean runPass() {
@@ -156,7 +152,7 @@ final class PendingExec {
         }
         onReply(i, reply);
       } else if (session.isClosed()
-          && NEED_OPEN_CONNECTION.contains(each.entry().command().fullName())) {
+          && each.entry().command().has(CommandTrait.NEEDS_OPEN_CONNECTION)) {
         put(i, Reply.NIL);
       } else {
         long startNanos = context.nanoTime();

@@ -9,6 +9,7 @@ import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.node.routing.Route;
 import io.flotilla.node.shard.hooks.ReplyCapacity;
 import io.flotilla.statemachine.acl.Denial;
+import io.flotilla.statemachine.command.CommandTrait;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -29,15 +30,9 @@ final class PlainRequest implements ForwardedRequest {
     if (request.needsLog()) {
       return Kind.WRITE;
     }
-    return request.scanSlots != null || differsWhenLogged() ? Kind.UNLOGGED_READ : Kind.READ;
-  }
-
-  /** A version is ambiguous inside an entry, and access statistics are not replicated. */
-  private boolean differsWhenLogged() {
-    return switch (request.clientRequest().entry().command().fullName()) {
-      case "watch", "object|idletime", "object|freq" -> true;
-      default -> false;
-    };
+    boolean differs =
+        request.clientRequest().entry().command().has(CommandTrait.DIFFERS_WHEN_LOGGED);
+    return request.scanSlots != null || differs ? Kind.UNLOGGED_READ : Kind.READ;
   }
 
   @Override

@@ -4,6 +4,7 @@ import static java.util.Objects.requireNonNull;
 
 import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.statemachine.bytes.HashSlot;
+import io.flotilla.statemachine.command.Coverage;
 import io.flotilla.statemachine.command.DatabaseArguments;
 import io.flotilla.statemachine.command.Scope;
 import io.flotilla.statemachine.keyspace.Databases;
@@ -47,21 +48,18 @@ final class PlainRouting {
   /** The slot for a command without keys; {@link ShardRequest#NO_SLOT} if it needs all shards. */
   static int slotOfKeyless(ClusterView view, int database, BoundCommand entry, byte[][] argv) {
     boolean oneShard = view.shardsWithSlots().size() == 1;
-    return switch (entry.command().fullName()) {
-      case "flushall", "script|exists", "script|show" -> oneShard ? 0 : ShardRequest.NO_SLOT;
-      case "swapdb" -> Databases.anchorSlot(Math.max(0, DatabaseArguments.parse(argv[1])));
-      case "dbsize", "keys", "scan", "randomkey", "flushdb" ->
+    return switch (entry.command().coverage()) {
+      case ALL_DATABASES, ALL_SHARDS -> oneShard ? 0 : ShardRequest.NO_SLOT;
+      case NAMED_DATABASES -> Databases.anchorSlot(Math.max(0, DatabaseArguments.parse(argv[1])));
+      case DATABASE ->
           database != 0 || oneShard ? Databases.anchorSlot(database) : ShardRequest.NO_SLOT;
-      default -> Databases.anchorSlot(database);
+      case NAMED_KEYS, NAMED_SLOT, ANY_SHARD -> Databases.anchorSlot(database);
     };
   }
 
   /** Whether a command without keys reads or deletes all keys of database 0. */
   static boolean coversDatabase0(int database, BoundCommand entry) {
-    return switch (entry.command().fullName()) {
-      case "flushall" -> true;
-      case "dbsize", "keys", "scan", "randomkey", "flushdb" -> database == 0;
-      default -> false;
-    };
+    Coverage coverage = entry.command().coverage();
+    return coverage == Coverage.ALL_DATABASES || (coverage == Coverage.DATABASE && database == 0);
   }
 }

@@ -130,7 +130,8 @@ final class ReplyQueue {
   }
 
   private void recordSize(SlowLog log, SizeLogSettings limits, ClientRequest request, long bytes) {
-    addEntry(log, bytes, SecretRedaction.redacted(request), limits.maxLength());
+    addEntry(
+        log, bytes, request.entry().command().redacted(request.arguments()), limits.maxLength());
   }
 
   /** Reports an executed request to SLOWLOG and LATENCY. */
@@ -143,7 +144,7 @@ final class ReplyQueue {
               fast ? LatencyEvent.FAST_COMMAND : LatencyEvent.COMMAND, request.executionNanos());
     }
     if (isSlow(request) && !request.entry().command().has(CommandFlag.SKIP_SLOWLOG)) {
-      recordSlow(request, SecretRedaction.redacted(request));
+      recordSlow(request, request.entry().command().redacted(request.arguments()));
     }
   }
 

@@ -53,7 +53,8 @@ record ScanStep(Shard shard, IntPredicate isScanned, boolean ofReplica, int firs
     if (shard == null) {
       return null;
     }
-    IntPredicate isScanned = slot -> isWalked(routes, allHeld, slot) || (ofReplica && isOf(shard, routes, slot));
+    IntPredicate isScanned =
+        slot -> isWalked(routes, allHeld, slot) || (ofReplica && isOf(shard, routes, slot));
     return new ScanStep(shard, isScanned, ofReplica, first, lastAdjacent(shard, routes, first));
   }
 

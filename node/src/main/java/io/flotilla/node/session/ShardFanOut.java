@@ -6,23 +6,24 @@ import io.flotilla.node.routing.RouteTable;
 import io.flotilla.node.shard.Request.Kind;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.command.Command;
-import io.flotilla.statemachine.command.Command.Body;
 import io.flotilla.statemachine.command.CommandException;
+import io.flotilla.statemachine.command.Coverage;
+import io.flotilla.statemachine.command.ReplyMerge;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.function.Consumer;
 
 /**
- * Runs a command without keys: sends it to the shards selected by its {@link ShardCoverage} and
- * merges their replies.
+ * Runs a command without keys: sends it to the shards selected by its {@link Coverage} and merges
+ * their replies.
  */
 final class ShardFanOut implements CommandRunner {
   /** The command that returns a shard's key count. */
   private static final byte[][] DBSIZE = {Ascii.bytes("DBSIZE")};
 
-  private final ShardCoverage coverage;
+  private final ReplyMerge merge;
 
-  ShardFanOut(ShardCoverage coverage) {
-    this.coverage = coverage;
+  ShardFanOut(ReplyMerge merge) {
+    this.merge = merge;
   }
 
   @Override
@@ -48,13 +49,16 @@ final class ShardFanOut implements CommandRunner {
   void fanOut(Session session, ClientRequest request, boolean repeatAny, Consumer<Reply> done) {
     RouteTable routes = session.context().router().table();
     ShardAccess shards = session.shards();
-    boolean useReplicas = coverage.readsKeys() && shards.coversReplicas(routes);
+    Command command = request.entry().command();
+    boolean readsKeys =
+        !command.writes() && merge != ReplyMerge.NONE && command.coverage().hasUnnamedKeys();
+    boolean useReplicas = readsKeys && shards.coversReplicas(routes);
     if (useReplicas && routes.held().stream().anyMatch(shards::isCatchingUp)) {
       done.accept(ErrorReplies.LOADING);
       return;
     }
     Kind read = useReplicas ? shards.replicaRead() : Kind.READ;
-    if (coverage == ShardCoverage.WALK) {
+    if (merge == ReplyMerge.CURSOR) {
       walk(session, request, routes, read, done);
       return;
     }
@@ -63,20 +67,18 @@ final class ShardFanOut implements CommandRunner {
             session,
             request,
             replies -> {
-              if ((coverage.readsKeys() || repeatAny) && haveSlotsMoved(session, routes)) {
+              if ((readsKeys || repeatAny) && haveSlotsMoved(session, routes)) {
                 fanOut(session, request, repeatAny, done);
               } else {
-                done.accept(
-                    replies.isEmpty()
-                        ? coverage.replyWithoutShards(request.arguments())
-                        : coverage.fold(replies));
+                done.accept(ShardReplies.merge(merge, replies, request.arguments()));
               }
             });
-    Command command = request.entry().command();
-    Kind kind = command.body() instanceof Body.Write ? Kind.WRITE : read;
-    for (Shard shard : useReplicas ? routes.held() : coverage.select(shards.coveredShards(routes))) {
+    Kind kind = command.writes() ? Kind.WRITE : read;
+    for (Shard shard : useReplicas ? routes.held() : shards.coveredShards(routes)) {
       group.add(shard, ShardRequest.NO_SLOT, kind, command, request.arguments());
-      if (coverage == ShardCoverage.CHOICE) {
+      if (merge == ReplyMerge.NONE) {
+        break;
+      } else if (merge == ReplyMerge.RANDOM) {
         Command size = session.context().registry().command(DBSIZE);
         group.add(shard, ShardRequest.NO_SLOT, read, size, DBSIZE);
       }
@@ -119,8 +121,7 @@ final class ShardFanOut implements CommandRunner {
               if (haveSlotsMoved(session, routes)) {
                 walk(session, request, session.context().router().table(), read, done);
               } else {
-                done.accept(
-                    step.next(reply));
+                done.accept(step.next(reply));
               }
             });
     scan.scanSlots = new ClusterView.SlotRange(step.first(), step.last());

@@ -49,9 +49,7 @@ abstract class ShardRequest extends Request {
         kind,
         command,
         argv,
-        session.shards().needsPermissions(command)
-            ? session.permissions()
-            : Permissions.ALL);
+        session.shards().needsPermissions(command) ? session.permissions() : Permissions.ALL);
     this.session = session;
     this.shard = shard;
     this.slot = slot;

@@ -354,7 +354,8 @@ final class TransactionState {
     Monitor.feed(session, request);
     end();
     session.replyQueue().add(request);
-    PendingExec pendingExec = new PendingExec(session, pendingExecs, request, commands, access, selects);
+    PendingExec pendingExec =
+        new PendingExec(session, pendingExecs, request, commands, access, selects);
     if (shard == null) {
       pendingExec.begin(List.of());
     } else if (ofReplica) {
@@ -403,11 +404,11 @@ final class TransactionState {
       return RedisErrors.execAbort(error);
     }
     for (ClientRequest each : commands) {
-      if (each.entry().denyOom() && session.shards().growthRejectionAtExec(each) instanceof Reply.Error error) {
+      if (each.entry().denyOom()
+          && session.shards().growthRejectionAtExec(each) instanceof Reply.Error error) {
         return RedisErrors.execAbort(error);
       }
     }
     return null;
   }
-
 }

@@ -10,6 +10,7 @@ import io.flotilla.statemachine.apply.CostEstimate;
 import io.flotilla.statemachine.blocking.Waiter;
 import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.command.CommandFlag;
+import io.flotilla.statemachine.command.CommandTrait;
 import io.flotilla.statemachine.command.Scope;
 import io.flotilla.statemachine.log.BatchItem;
 import io.flotilla.statemachine.reply.Reply;
@@ -224,7 +225,7 @@ public abstract class Request {
         && mayBeSlow
         && logBytes <= MAX_LOGGED_READ_BYTES
         && (command().has(CommandFlag.READONLY) || command().runsScript())
-        && !command().fullName().startsWith("object|");
+        && !command().has(CommandTrait.DIFFERS_WHEN_LOGGED);
   }
 
   /** Whether the leader estimates its cost first, below feature level 3. */

@@ -1,12 +1,18 @@
 package io.flotilla.node.commands;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.flotilla.node.session.TestNode;
 import io.flotilla.statemachine.command.Command;
+import io.flotilla.statemachine.command.CommandGroup;
+import io.flotilla.statemachine.command.CommandSpec;
 import io.flotilla.statemachine.command.CommandTable;
+import io.flotilla.statemachine.command.Coverage;
+import io.flotilla.statemachine.command.ReplyMerge;
 import io.flotilla.statemachine.commands.CommandFacts;
 import io.flotilla.statemachine.commands.CommandGroups;
+import io.flotilla.statemachine.reply.Reply;
 import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Test;
@@ -52,5 +58,21 @@ final class CommandTableTest {
       }
     }
     assertThat(unclear).isEmpty();
+  }
+
+  @Test
+  void keylessShardCommandMustDeclareCoverageAndMerge() {
+    CommandSpec spec =
+        CommandSpec.read("SEARCH query", (context, arguments) -> Reply.NIL).summary("Searches.");
+    List<CommandGroup> groups = List.of(CommandGroup.of("test", List.of(List.of(spec))));
+    assertThatThrownBy(() -> new CommandTable(groups))
+        .hasMessage("command search has no [coverage]");
+
+    spec.covers(Coverage.DATABASE, ReplyMerge.NONE);
+    assertThatThrownBy(() -> new CommandTable(groups))
+        .hasMessage("command search has no [reply merge]");
+
+    spec.covers(Coverage.DATABASE, ReplyMerge.CONCATENATION);
+    assertThat(new CommandTable(groups).all()).hasSize(1);
   }
 }

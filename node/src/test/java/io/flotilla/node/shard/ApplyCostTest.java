@@ -1,7 +1,6 @@
 package io.flotilla.node.shard;
 
 import static io.flotilla.node.consensus.ReplicatedStateMachine.UNBOUNDED_COST;
-import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.flotilla.node.consensus.GroupId;
@@ -9,13 +8,13 @@ import io.flotilla.node.shard.ScriptedNode.Client;
 import io.flotilla.node.shard.ScriptedNode.Shard;
 import io.flotilla.node.shard.hooks.ClientTrackingListener;
 import io.flotilla.node.shard.hooks.PubSubListener;
+import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.command.CommandTable;
 import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.commands.CommandGroups;
 import io.flotilla.statemachine.keyspace.NotificationConfig;
 import io.flotilla.statemachine.log.LogEntry;
 import io.flotilla.statemachine.log.SubscriberCounts;
-import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -33,9 +32,17 @@ final class ApplyCostTest {
   @Test
   void boundedCommandsExistAndAreQuick() {
     CommandTable table = new CommandTable(CommandGroups.ALL);
-    assertThat(ApplyCost.BOUNDED_COMMANDS)
-        .allMatch(
-            name -> requireNonNull(table.find(name.getBytes(StandardCharsets.UTF_8))).isQuick());
+    assertThat(table.all())
+        .filteredOn(command -> command.hasBoundedCost(new byte[0][]))
+        .allMatch(Command::isQuick)
+        .extracting(Command::fullName)
+        .containsExactlyInAnyOrder(
+            """
+            set setnx setex psetex incr incrby decr decrby exists expire expireat pexpire pexpireat
+            persist ttl pttl hset hsetnx hmset lpush rpush sadd srem sismember zadd zincrby zrem zscore
+            """
+                .strip()
+                .split("\\s", -1));
   }
 
   @Test

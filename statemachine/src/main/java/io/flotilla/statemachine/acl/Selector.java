@@ -4,6 +4,7 @@ import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.Glob;
 import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.command.CommandFlag;
+import io.flotilla.statemachine.command.CommandTrait;
 import io.flotilla.statemachine.command.KeySpec.KeyFlag;
 import io.flotilla.statemachine.command.KeyUses;
 import java.util.LinkedHashMap;
@@ -157,14 +158,11 @@ public final class Selector {
         }
       }
     }
-    int lastChannel =
-        switch (command.fullName()) {
-          case "publish", "spublish" -> 1;
-          case "subscribe", "ssubscribe", "psubscribe" -> argv.length - 1;
-          default -> 0;
-        };
+    boolean patterns = command.has(CommandTrait.SUBSCRIBES_TO_PATTERNS);
+    boolean subscribes = patterns || command.has(CommandTrait.SUBSCRIBES_TO_CHANNELS);
+    int lastChannel = subscribes ? argv.length - 1 : command.has(CommandTrait.PUBLISHES) ? 1 : 0;
     for (int argIndex = 1; argIndex <= lastChannel; argIndex++) {
-      if (!allowsChannel(argv[argIndex], command.fullName().equals("psubscribe"), budget)) {
+      if (!allowsChannel(argv[argIndex], patterns, budget)) {
         return new Denial(user, Denial.Reason.CHANNEL, "", argIndex);
       }
     }

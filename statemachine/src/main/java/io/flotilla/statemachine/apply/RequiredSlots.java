@@ -3,6 +3,7 @@ package io.flotilla.statemachine.apply;
 import io.flotilla.statemachine.bytes.HashSlot;
 import io.flotilla.statemachine.bytes.SlotSet;
 import io.flotilla.statemachine.command.Command;
+import io.flotilla.statemachine.command.Coverage;
 import io.flotilla.statemachine.command.DatabaseArguments;
 import io.flotilla.statemachine.command.Scope;
 import io.flotilla.statemachine.command.SortPatterns;
@@ -64,8 +65,8 @@ final class RequiredSlots {
     if (scope.isPlain() && addUnnamedKeys(scope, command, argv)) {
       return;
     }
-    if (database != Databases.FIRST && !command.fullName().equals("flushall")) {
-      if (!command.keySpecs().isEmpty() || coversKeys(command)) {
+    if (database != Databases.FIRST && command.coverage() != Coverage.ALL_DATABASES) {
+      if (!command.keySpecs().isEmpty() || command.coverage().hasUnnamedKeys()) {
         addSlot(Databases.anchorSlot(database));
       }
       return;
@@ -83,7 +84,9 @@ final class RequiredSlots {
     }
     SlotSet inCutOver = state.moving.inCutOver();
     // A script cannot pause midway, so its listings omit the slots that it cannot access.
-    if (!inCutOver.isEmpty() && coversKeys(command) && (command.writes() || !withinScript)) {
+    if (!inCutOver.isEmpty()
+        && command.coverage().hasUnnamedKeys()
+        && (command.writes() || !withinScript)) {
       addSlot(inCutOver.first());
     }
   }
@@ -93,6 +96,15 @@ final class RequiredSlots {
    * whether that is all it needs.
    */
   private boolean addUnnamedKeys(Scope scope, Command command, byte[][] argv) {
+    if (command.coverage() == Coverage.NAMED_DATABASES) {
+      int one = DatabaseArguments.parse(argv[1]);
+      int other = DatabaseArguments.parse(argv[2]);
+      if (one != DatabaseArguments.INVALID && other != DatabaseArguments.INVALID && one != other) {
+        addDatabase(one);
+        addDatabase(other);
+      }
+      return true;
+    }
     return switch (command.fullName()) {
       case "move", "copy" -> {
         addKey(scope.database(), argv[1]);
@@ -101,42 +113,12 @@ final class RequiredSlots {
             argv[command.fullName().equals("move") ? 1 : 2]);
         yield true;
       }
-      case "swapdb" -> {
-        int one = DatabaseArguments.parse(argv[1]);
-        int other = DatabaseArguments.parse(argv[2]);
-        if (one != DatabaseArguments.INVALID
-            && other != DatabaseArguments.INVALID
-            && one != other) {
-          addDatabase(one);
-          addDatabase(other);
-        }
-        yield true;
-      }
       default -> {
         if (SortPatterns.firstOption(scope, command, argv) != null) {
           addDatabase(scope.database());
         }
         yield false;
       }
-    };
-  }
-
-  /**
-   * Whether a command accesses keys that it does not name, and so depends on which slots the shard
-   * owns.
-   */
-  static boolean coversKeys(Command command) {
-    return switch (command.fullName()) {
-      case "flushall",
-          "flushdb",
-          "dbsize",
-          "keys",
-          "scan",
-          "randomkey",
-          "cluster|countkeysinslot",
-          "cluster|getkeysinslot" ->
-          true;
-      default -> false;
     };
   }
 

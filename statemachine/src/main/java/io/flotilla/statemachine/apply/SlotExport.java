@@ -7,6 +7,7 @@ import io.flotilla.proto.snapshot.MoveState.Phase;
 import io.flotilla.statemachine.bytes.ByteSink;
 import io.flotilla.statemachine.bytes.SlotSet;
 import io.flotilla.statemachine.command.Command;
+import io.flotilla.statemachine.command.Coverage;
 import io.flotilla.statemachine.command.DatabaseArguments;
 import io.flotilla.statemachine.command.Scope;
 import io.flotilla.statemachine.command.SortPatterns;
@@ -176,7 +177,7 @@ public final class SlotExport {
     if (failure != null || keyIndexes == null) {
       return;
     }
-    if (command.fullName().equals("swapdb")) {
+    if (command.coverage() == Coverage.NAMED_DATABASES) {
       int one = DatabaseArguments.parse(argv[1]);
       int other = DatabaseArguments.parse(argv[2]);
       if (one != other && (hasKeysOf(one) || hasKeysOf(other))) {

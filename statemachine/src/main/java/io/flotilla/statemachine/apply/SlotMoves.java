@@ -8,6 +8,7 @@ import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.ByteSource;
 import io.flotilla.statemachine.bytes.SlotSet;
 import io.flotilla.statemachine.command.Command;
+import io.flotilla.statemachine.command.Coverage;
 import io.flotilla.statemachine.command.Scope;
 import io.flotilla.statemachine.datatypes.EncodingLimits;
 import io.flotilla.statemachine.keyspace.Databases;
@@ -215,11 +216,11 @@ public final class SlotMoves {
 
   private void called(Scope scope, long timeMillis, long randomSeed, byte[][] argv, Reply reply) {
     Command command = Objects.requireNonNull(executor.find(argv));
-    if (scope.database() != Databases.FIRST && command.fullName().equals("flushdb")) {
+    if (scope.database() != Databases.FIRST && command.coverage() == Coverage.DATABASE) {
       if (export != null && export.hasKeysOf(scope.database())) {
         export.fail("a migrating database was flushed");
       }
-    } else if (RequiredSlots.coversKeys(command)) {
+    } else if (command.coverage().hasUnnamedKeys()) {
       flushed();
     } else if (export != null && !command.runsScript()) {
       export.called(

@@ -1,12 +1,16 @@
 package io.flotilla.statemachine.command;
 
+import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.command.KeySpec.Begin;
 import io.flotilla.statemachine.command.KeySpec.Find;
 import io.flotilla.statemachine.reply.Reply;
+import java.util.Arrays;
 import java.util.Collections;
+import java.util.EnumSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -17,6 +21,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class Command {
   private static final int[] NO_KEY_INDEXES = {};
+  private static final byte[] REDACTED = Ascii.bytes("(redacted)");
 
   /** A quick command with up to this many arguments takes no noticeable time. */
   private static final int FEW_ARGUMENTS = 16;
@@ -41,6 +46,12 @@ public final class Command {
   private final boolean quick;
   private final int singleKeyIndex;
   private final @Nullable KeyFinder keyFinder;
+  private final EnumSet<CommandTrait> traits;
+  private final Coverage coverage;
+  private final ReplyMerge merge;
+  private final boolean boundedCost;
+  private final @Nullable Predicate<byte[][]> unboundedIf;
+  private final SecretFinder secrets;
 
   Command(CommandSpec commandSpec, Map<String, Command> subcommands) {
     this.fullName = commandSpec.fullName();
@@ -59,6 +70,12 @@ public final class Command {
     this.subcommands = Collections.unmodifiableMap(subcommands);
     this.hasSubcommands = !subcommands.isEmpty();
     this.keyFinder = commandSpec.keyFinder();
+    this.traits = commandSpec.traits.clone();
+    this.coverage = commandSpec.coverage;
+    this.merge = commandSpec.merge;
+    this.boundedCost = commandSpec.boundedCost;
+    this.unboundedIf = commandSpec.unboundedIf;
+    this.secrets = commandSpec.secrets;
     this.writes = body instanceof Body.Write;
     this.runsScript = categories.contains(AclCategory.SCRIPTING) && !keySpecs.isEmpty();
     this.quick = commandSpec.isQuick();
@@ -79,6 +96,12 @@ public final class Command {
      * locate them.
      */
     boolean find(byte[][] argv, KeySpec.IndexList indexes);
+  }
+
+  /** Recognizes the arguments after a command's name that may be passwords. */
+  @FunctionalInterface
+  public interface SecretFinder {
+    boolean isSecret(byte[][] argv, int index);
   }
 
   /** A command's implementation, by where it runs. */
@@ -225,6 +248,33 @@ public final class Command {
   /** Whether it has this flag. */
   public boolean has(CommandFlag flag) {
     return flags.contains(flag);
+  }
+
+  /** Whether it has this trait. */
+  public boolean has(CommandTrait trait) {
+    return traits.contains(trait);
+  }
+
+  /** The state that it uses, if it is a shard command. */
+  public Coverage coverage() {
+    return coverage;
+  }
+
+  /** How the replies of several shards become one. */
+  public ReplyMerge merge() {
+    return merge;
+  }
+
+  /** See {@link CommandSpec#boundedCost}. */
+  public boolean hasBoundedCost(byte[][] argv) {
+    return boundedCost && (unboundedIf == null || !unboundedIf.test(argv));
+  }
+
+  /** Returns a copy of the arguments without the secrets. */
+  public byte[][] redacted(byte[][] argv) {
+    byte[][] shown = new byte[argv.length][];
+    Arrays.setAll(shown, i -> i > 0 && secrets.isSecret(argv, i) ? REDACTED : argv[i]);
+    return shown;
   }
 
   /**

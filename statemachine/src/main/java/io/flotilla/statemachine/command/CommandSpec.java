@@ -12,6 +12,7 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
@@ -51,6 +52,12 @@ public final class CommandSpec {
   private int level = FeatureLevel.FIRST;
   private List<KeySpec> keySpecs;
   private @Nullable KeyFinder keyFinder;
+  final EnumSet<CommandTrait> traits = EnumSet.noneOf(CommandTrait.class);
+  Coverage coverage = Coverage.NAMED_KEYS;
+  ReplyMerge merge = ReplyMerge.NONE;
+  boolean boundedCost;
+  @Nullable Predicate<byte[][]> unboundedIf;
+  Command.SecretFinder secrets = (argv, index) -> false;
 
   private CommandSpec(String reference, Body body) {
     this.reference = reference;
@@ -124,6 +131,40 @@ public final class CommandSpec {
   /** Marks a command as not quick despite Redis's FAST flag, because it scans a whole value. */
   public CommandSpec scansValue() {
     scansValue = true;
+    return this;
+  }
+
+  /** Declares what a shard command without keys uses, and how its shards' replies are merged. */
+  public CommandSpec covers(Coverage state, ReplyMerge replies) {
+    coverage = state;
+    merge = replies;
+    return this;
+  }
+
+  /**
+   * Declares that its work depends on the size of its arguments, and at most logarithmically on the
+   * data. FAST does not imply this: GET may copy a value of any size, and SPOP may have any count.
+   */
+  public CommandSpec boundedCost() {
+    boundedCost = true;
+    return this;
+  }
+
+  /** Like {@link #boundedCost}, except for calls with such arguments. */
+  public CommandSpec boundedCostUnless(Predicate<byte[][]> condition) {
+    unboundedIf = condition;
+    return boundedCost();
+  }
+
+  /** Declares the arguments that MONITOR and the command logs must not show. */
+  public CommandSpec secrets(Command.SecretFinder finder) {
+    secrets = finder;
+    return this;
+  }
+
+  /** Adds traits. */
+  public CommandSpec traits(CommandTrait... more) {
+    traits.addAll(Arrays.asList(more));
     return this;
   }
 
@@ -386,6 +427,14 @@ public final class CommandSpec {
     }
     if (group.isEmpty()) {
       missing.add("group");
+    }
+    boolean runsOnShard = body instanceof Body.Read || body instanceof Body.Write;
+    if (runsOnShard && keySpecs.isEmpty() && coverage == Coverage.NAMED_KEYS) {
+      missing.add("coverage");
+    }
+    if (merge == ReplyMerge.NONE
+        && (coverage.hasUnnamedKeys() || coverage == Coverage.ALL_SHARDS)) {
+      missing.add("reply merge");
     }
     return missing;
   }

@@ -13,8 +13,10 @@ import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.command.CommandGroup;
 import io.flotilla.statemachine.command.CommandSpec;
 import io.flotilla.statemachine.command.CommandTable;
+import io.flotilla.statemachine.command.Coverage;
 import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.command.Meter;
+import io.flotilla.statemachine.command.ReplyMerge;
 import io.flotilla.statemachine.command.Scope;
 import io.flotilla.statemachine.commands.CommandGroups;
 import io.flotilla.statemachine.ids.NodeId;
@@ -86,6 +88,7 @@ final class MeasuredReplica implements StateMachineObserver {
                   LAST_METER.set(context.meter());
                   return Reply.OK;
                 })
+            .covers(Coverage.ANY_SHARD, ReplyMerge.NONE)
             .summary("Exposes the meter to the test.")
             .since("1.0.0")
             .complexity("O(1)");

@@ -25,18 +25,21 @@ final class HashSetCommands {
   static List<CommandSpec> specs() {
     return List.of(
         write("HSET key field value [field value ...]", HashSetCommands::hset)
+            .boundedCost()
             .summary("Writes hash fields, creating the hash if needed.")
             .since("2.0.0")
             .complexity("O(N) for N field-value pairs")
             .flags(DENYOOM, FAST)
             .keyFlags(RW, UPDATE),
         write("HMSET key field value [field value ...]", HashSetCommands::hmset)
+            .boundedCost()
             .summary("Writes hash fields, like HSET.")
             .since("2.0.0")
             .complexity("O(N) for N field-value pairs")
             .flags(DENYOOM, FAST)
             .keyFlags(RW, UPDATE),
         write("HSETNX key field value", HashSetCommands::hsetnx)
+            .boundedCost()
             .summary("Writes a hash field unless it already exists.")
             .since("2.0.0")
             .complexity("O(1)")

@@ -11,6 +11,7 @@ import static io.flotilla.statemachine.command.KeySpec.KeyFlag.RW;
 
 import io.flotilla.statemachine.command.Arguments;
 import io.flotilla.statemachine.command.CommandSpec;
+import io.flotilla.statemachine.command.CommandTrait;
 import io.flotilla.statemachine.command.KeySpec;
 import io.flotilla.statemachine.command.ReadContext;
 import io.flotilla.statemachine.command.WriteContext;
@@ -39,6 +40,7 @@ final class CardinalityCommands {
             .flags(DENYOOM, FAST)
             .keyFlags(RW, INSERT),
         read("PFCOUNT key [key ...]", CardinalityCommands::pfcount)
+            .traits(CommandTrait.PAUSED_AS_WRITE)
             .summary("Estimates how many distinct elements were added to any of the HyperLogLogs.")
             .since("2.8.9")
             .complexity("O(N) for N keys with 16384 registers each")

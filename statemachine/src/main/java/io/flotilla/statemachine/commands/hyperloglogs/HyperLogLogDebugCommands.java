@@ -12,9 +12,11 @@ import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.command.Arguments;
 import io.flotilla.statemachine.command.CommandException;
 import io.flotilla.statemachine.command.CommandSpec;
+import io.flotilla.statemachine.command.Coverage;
 import io.flotilla.statemachine.command.KeySpec;
 import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.command.ReadContext;
+import io.flotilla.statemachine.command.ReplyMerge;
 import io.flotilla.statemachine.command.WriteContext;
 import io.flotilla.statemachine.datatypes.HyperLogLog;
 import io.flotilla.statemachine.reply.Reply;
@@ -42,6 +44,7 @@ final class HyperLogLogDebugCommands {
             .flags(ADMIN, DENYOOM)
             .keys(KeySpec.at(2, RW, ACCESS)),
         read("PFSELFTEST", HyperLogLogDebugCommands::pfselftest)
+            .covers(Coverage.ANY_SHARD, ReplyMerge.NONE)
             .summary("Checks that the sparse and dense encodings give the same estimates.")
             .since("2.8.9")
             .complexity("O(1)")

@@ -48,16 +48,19 @@ final class ExpireCommands {
             .summary("Makes a key expire at a Unix time in milliseconds.")
             .since("2.6.0"),
         write("PERSIST key", ExpireCommands::persist)
+            .boundedCost()
             .summary("Clears the TTL of a key.")
             .since("2.2.0")
             .complexity("O(1)")
             .flags(FAST),
         read("TTL key", (c, a) -> ttl(c, a, SECOND, c.nowMillis()))
+            .boundedCost()
             .summary("Reports the seconds left until a key expires.")
             .complexity("O(1)")
             .flags(FAST)
             .tips("nondeterministic_output"),
         read("PTTL key", (c, a) -> ttl(c, a, MILLISECOND, c.nowMillis()))
+            .boundedCost()
             .summary("Reports the milliseconds left until a key expires.")
             .since("2.6.0")
             .complexity("O(1)")
@@ -76,7 +79,10 @@ final class ExpireCommands {
   }
 
   private static CommandSpec setter(String syntax, WriteFunction function) {
-    return write(syntax + " [NX | XX | GT | LT]", function).complexity("O(1)").flags(FAST);
+    return write(syntax + " [NX | XX | GT | LT]", function)
+        .boundedCost()
+        .complexity("O(1)")
+        .flags(FAST);
   }
 
   private ExpireCommands() {}

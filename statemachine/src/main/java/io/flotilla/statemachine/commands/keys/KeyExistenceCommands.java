@@ -35,6 +35,7 @@ final class KeyExistenceCommands {
             .keyFlags(RM, DELETE)
             .tips("request_policy:multi_shard", "response_policy:agg_sum"),
         read("EXISTS key [key ...]", KeyExistenceCommands::exists)
+            .boundedCost()
             .summary("Counts how many of the keys exist; a repeated key is counted each time.")
             .complexity("O(N) for N keys")
             .flags(FAST)

@@ -7,10 +7,12 @@ import io.flotilla.statemachine.bytes.Glob;
 import io.flotilla.statemachine.bytes.HashSlot;
 import io.flotilla.statemachine.command.Arguments;
 import io.flotilla.statemachine.command.CommandSpec;
+import io.flotilla.statemachine.command.Coverage;
 import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.command.ReadContext;
 import io.flotilla.statemachine.command.ReplyElements;
+import io.flotilla.statemachine.command.ReplyMerge;
 import io.flotilla.statemachine.keyspace.KeyVisitor;
 import io.flotilla.statemachine.keyspace.Keyspace;
 import io.flotilla.statemachine.reply.Reply;
@@ -29,11 +31,13 @@ final class KeyListingCommands {
   static List<CommandSpec> specs() {
     return List.of(
         read("KEYS pattern", KeyListingCommands::keys)
+            .covers(Coverage.DATABASE, ReplyMerge.CONCATENATION)
             .summary("Lists the keys that match a glob pattern.")
             .complexity("O(N) for N keys in the shard")
             .categories(DANGEROUS)
             .tips("request_policy:all_shards", "nondeterministic_output_order"),
         read("RANDOMKEY", KeyListingCommands::randomkey)
+            .covers(Coverage.DATABASE, ReplyMerge.RANDOM)
             .summary("Picks a key at random.")
             .complexity("O(1)")
             .tips(

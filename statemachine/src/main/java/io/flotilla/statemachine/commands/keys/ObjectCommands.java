@@ -11,6 +11,7 @@ import io.flotilla.statemachine.bytes.Integers;
 import io.flotilla.statemachine.command.Arguments;
 import io.flotilla.statemachine.command.CommandException;
 import io.flotilla.statemachine.command.CommandSpec;
+import io.flotilla.statemachine.command.CommandTrait;
 import io.flotilla.statemachine.command.Help;
 import io.flotilla.statemachine.command.ReadContext;
 import io.flotilla.statemachine.command.ReadFunction;
@@ -42,9 +43,11 @@ final class ObjectCommands {
             .summary("Reports how a value is encoded.")
             .since("2.2.3"),
         inspection("OBJECT FREQ key", ObjectCommands::freq)
+            .traits(CommandTrait.DIFFERS_WHEN_LOGGED)
             .summary("Reports a key's LFU counter.")
             .since("4.0.0"),
         inspection("OBJECT IDLETIME key", ObjectCommands::idletime)
+            .traits(CommandTrait.DIFFERS_WHEN_LOGGED)
             .summary("Reports the seconds since a key was last accessed.")
             .since("2.2.3"),
         inspection("OBJECT REFCOUNT key", ObjectCommands::refcount)

@@ -9,11 +9,13 @@ import io.flotilla.statemachine.command.Arguments;
 import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.command.CommandException;
 import io.flotilla.statemachine.command.CommandSpec;
+import io.flotilla.statemachine.command.Coverage;
 import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.command.ReadContext;
 import io.flotilla.statemachine.command.ReadFunction;
 import io.flotilla.statemachine.command.RedisErrors;
 import io.flotilla.statemachine.command.ReplyElements;
+import io.flotilla.statemachine.command.ReplyMerge;
 import io.flotilla.statemachine.command.ScanOptions;
 import io.flotilla.statemachine.datatypes.Value;
 import io.flotilla.statemachine.keyspace.Keyspace;
@@ -54,6 +56,7 @@ public final class ScanCommand {
 
   private static CommandSpec spec(ReadFunction function) {
     return read(SYNTAX, function)
+        .covers(Coverage.DATABASE, ReplyMerge.CURSOR)
         .summary("Returns a page of keys and the cursor for the next page.")
         .since("2.8.0")
         .complexity("O(1) per call, O(N) for a full iteration over N keys")

@@ -12,11 +12,13 @@ import io.flotilla.statemachine.bytes.Integers;
 import io.flotilla.statemachine.command.Arguments;
 import io.flotilla.statemachine.command.CommandException;
 import io.flotilla.statemachine.command.CommandSpec;
+import io.flotilla.statemachine.command.Coverage;
 import io.flotilla.statemachine.command.DatabaseArguments;
 import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.command.ReadContext;
 import io.flotilla.statemachine.command.ReplyElements;
+import io.flotilla.statemachine.command.ReplyMerge;
 import io.flotilla.statemachine.command.WriteContext;
 import io.flotilla.statemachine.command.WriteFunction;
 import io.flotilla.statemachine.keyspace.Keyspace;
@@ -39,16 +41,20 @@ final class ShardWideCommands {
   static List<CommandSpec> serverSpecs() {
     return List.of(
         read("DBSIZE", (context, arguments) -> Reply.integer(context.keyspace().size()))
+            .covers(Coverage.DATABASE, ReplyMerge.SUM)
             .summary("Returns the number of keys.")
             .complexity("O(1)")
             .flags(FAST)
             .tips("request_policy:all_shards", "response_policy:agg_sum"),
-        flush("FLUSHALL [ASYNC | SYNC]", "Removes all keys.", ShardWideCommands::flushall),
+        flush("FLUSHALL [ASYNC | SYNC]", "Removes all keys.", ShardWideCommands::flushall)
+            .covers(Coverage.ALL_DATABASES, ReplyMerge.ALL_SUCCEEDED),
         flush(
-            "FLUSHDB [ASYNC | SYNC]",
-            "Removes all keys of the selected database.",
-            ShardWideCommands::flushdb),
+                "FLUSHDB [ASYNC | SYNC]",
+                "Removes all keys of the selected database.",
+                ShardWideCommands::flushdb)
+            .covers(Coverage.DATABASE, ReplyMerge.ALL_SUCCEEDED),
         write("SWAPDB index1 index2", ShardWideCommands::swapdb)
+            .covers(Coverage.NAMED_DATABASES, ReplyMerge.NONE)
             .summary("Exchanges the keys of two databases. Only at the plain port.")
             .since("4.0.0")
             .complexity("O(N) for the N keys of both databases that clients are blocked on")
@@ -76,12 +82,14 @@ final class ShardWideCommands {
             .since("3.0.0")
             .complexity("Depends on subcommand."),
         read("CLUSTER COUNTKEYSINSLOT slot", ShardWideCommands::countKeysInSlot)
+            .covers(Coverage.NAMED_SLOT, ReplyMerge.SUM)
             .summary("Returns the number of keys in a hash slot.")
             .since("3.0.0")
             .complexity("O(1)")
             .withoutFlags(READONLY)
             .flags(STALE),
         read("CLUSTER GETKEYSINSLOT slot count", ShardWideCommands::keysInSlot)
+            .covers(Coverage.NAMED_SLOT, ReplyMerge.CONCATENATION)
             .summary("Returns the key names in a hash slot.")
             .since("3.0.0")
             .complexity("O(N) where N is the number of requested keys")

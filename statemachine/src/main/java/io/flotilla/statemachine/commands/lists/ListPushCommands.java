@@ -21,15 +21,17 @@ final class ListPushCommands {
   static List<CommandSpec> specs() {
     return List.of(
         push(
-            "LPUSH key element [element ...]",
-            "Pushes elements onto the head of a list, creating it if needed.",
-            "1.0.0",
-            (context, arguments) -> push(context, arguments, ListEnd.LEFT, true)),
+                "LPUSH key element [element ...]",
+                "Pushes elements onto the head of a list, creating it if needed.",
+                "1.0.0",
+                (context, arguments) -> push(context, arguments, ListEnd.LEFT, true))
+            .boundedCost(),
         push(
-            "RPUSH key element [element ...]",
-            "Pushes elements onto the tail of a list, creating it if needed.",
-            "1.0.0",
-            (context, arguments) -> push(context, arguments, ListEnd.RIGHT, true)),
+                "RPUSH key element [element ...]",
+                "Pushes elements onto the tail of a list, creating it if needed.",
+                "1.0.0",
+                (context, arguments) -> push(context, arguments, ListEnd.RIGHT, true))
+            .boundedCost(),
         push(
             "LPUSHX key element [element ...]",
             "Pushes elements onto the head of an existing list.",

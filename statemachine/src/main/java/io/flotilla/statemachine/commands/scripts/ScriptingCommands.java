@@ -15,10 +15,12 @@ import io.flotilla.statemachine.command.Arguments;
 import io.flotilla.statemachine.command.CommandException;
 import io.flotilla.statemachine.command.CommandGroup;
 import io.flotilla.statemachine.command.CommandSpec;
+import io.flotilla.statemachine.command.Coverage;
 import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.command.Help;
 import io.flotilla.statemachine.command.KeySpec.KeyFlag;
 import io.flotilla.statemachine.command.ReadContext;
+import io.flotilla.statemachine.command.ReplyMerge;
 import io.flotilla.statemachine.command.ScriptRunner;
 import io.flotilla.statemachine.command.WriteContext;
 import io.flotilla.statemachine.reply.Reply;
@@ -127,6 +129,7 @@ public final class ScriptingCommands {
   private static List<CommandSpec> scriptCacheSpecs() {
     return List.of(
         CommandSpec.write("SCRIPT LOAD script", ScriptingCommands::load)
+            .covers(Coverage.ANY_SHARD, ReplyMerge.NONE)
             .summary("Caches a script so that it can be run by digest.")
             .since("2.6.0")
             .complexity("O(N) where N is the length in bytes of the script")
@@ -135,6 +138,7 @@ public final class ScriptingCommands {
             .flags(NOSCRIPT, STALE)
             .tips("request_policy:all_nodes", "response_policy:all_succeeded"),
         CommandSpec.read("SCRIPT EXISTS sha1 [sha1 ...]", ScriptingCommands::exists)
+            .covers(Coverage.ALL_SHARDS, ReplyMerge.MIN)
             .summary("Checks for each digest whether its script is cached.")
             .since("2.6.0")
             .complexity("O(N) where N is the number of digests")
@@ -142,6 +146,7 @@ public final class ScriptingCommands {
             .flags(NOSCRIPT)
             .tips("request_policy:all_shards", "response_policy:agg_logical_and"),
         CommandSpec.read("SCRIPT SHOW sha1", ScriptingCommands::show)
+            .covers(Coverage.ALL_SHARDS, ReplyMerge.SCRIPT)
             .summary("Returns the source of a cached script.")
             .since("8.0.0")
             .complexity("O(N) where N is the length in bytes of the script")
@@ -149,6 +154,7 @@ public final class ScriptingCommands {
             .withoutFlags(READONLY)
             .flags(NOSCRIPT, STALE),
         CommandSpec.write("SCRIPT FLUSH [ASYNC | SYNC]", ScriptingCommands::flush)
+            .covers(Coverage.ANY_SHARD, ReplyMerge.NONE)
             .summary("Empties the script cache.")
             .since("2.6.0")
             .complexity("O(N) where N is the number of scripts")
@@ -164,6 +170,7 @@ public final class ScriptingCommands {
             .flags(NOSCRIPT, ALLOW_BUSY)
             .tips("request_policy:all_shards", "response_policy:one_succeeded"),
         CommandSpec.read("SCRIPT DEBUG <YES | SYNC | NO>", ScriptingCommands::debug)
+            .covers(Coverage.ANY_SHARD, ReplyMerge.NONE)
             .summary("Accepts only NO: there is no debugger.")
             .since("3.2.0")
             .complexity("O(1)")

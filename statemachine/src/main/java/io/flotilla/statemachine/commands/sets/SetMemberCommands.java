@@ -32,11 +32,13 @@ final class SetMemberCommands {
   static List<CommandSpec> specs() {
     return List.of(
         write("SADD key member [member ...]", SetMemberCommands::sadd)
+            .boundedCost()
             .summary("Inserts members into a set, creating it if needed.")
             .complexity("O(N) for N members to add")
             .flags(DENYOOM, FAST)
             .keyFlags(RW, INSERT),
         write("SREM key member [member ...]", SetMemberCommands::srem)
+            .boundedCost()
             .summary("Removes members from a set; an empty set is deleted.")
             .complexity("O(N) for N members to remove")
             .flags(FAST)
@@ -52,6 +54,7 @@ final class SetMemberCommands {
             .flags(FAST)
             .keyFlags(RO),
         read("SISMEMBER key member", SetMemberCommands::sismember)
+            .boundedCost()
             .summary("Checks whether a set contains a member.")
             .complexity("O(1)")
             .flags(FAST)

@@ -33,6 +33,7 @@ final class SortedSetAddCommands {
         write(
                 "ZADD key [NX | XX] [GT | LT] [CH] [INCR] score member [score member ...]",
                 SortedSetAddCommands::zadd)
+            .boundedCost()
             .summary("Inserts members into a sorted set or changes their scores.")
             .since("1.2.0")
             .complexity("O(log(N)) for each member, in a set of N members")
@@ -40,6 +41,7 @@ final class SortedSetAddCommands {
             .flags(DENYOOM, FAST)
             .keyFlags(RW, UPDATE),
         write("ZINCRBY key increment member", SortedSetAddCommands::zincrby)
+            .boundedCost()
             .summary("Adds a number to a member's score.")
             .since("1.2.0")
             .complexity("O(log(N)) in a set of N members")

@@ -39,6 +39,7 @@ final class SortedSetMemberCommands {
             .flags(FAST)
             .keyFlags(RO),
         read("ZSCORE key member", SortedSetMemberCommands::zscore)
+            .boundedCost()
             .summary("Reads a member's score.")
             .since("1.2.0")
             .complexity("O(1)")
@@ -63,6 +64,7 @@ final class SortedSetMemberCommands {
             .complexity("O(log(N)) in a set of N members")
             .flags(FAST),
         write("ZREM key member [member ...]", SortedSetMemberCommands::zrem)
+            .boundedCost()
             .summary("Removes members from a sorted set; an empty set is deleted.")
             .since("1.2.0")
             .complexity("O(M*log(N)) for M members to remove from a set of N")

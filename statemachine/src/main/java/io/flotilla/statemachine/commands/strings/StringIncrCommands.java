@@ -27,16 +27,19 @@ final class StringIncrCommands {
 
   static List<CommandSpec> specs() {
     return List.of(
-        counter("INCR key", "Adds 1 to an integer value.", StringIncrCommands::incr),
-        counter("DECR key", "Subtracts 1 from an integer value.", StringIncrCommands::decr),
+        counter("INCR key", "Adds 1 to an integer value.", StringIncrCommands::incr).boundedCost(),
+        counter("DECR key", "Subtracts 1 from an integer value.", StringIncrCommands::decr)
+            .boundedCost(),
         counter(
-            "INCRBY key increment",
-            "Adds a number to an integer value.",
-            StringIncrCommands::incrby),
+                "INCRBY key increment",
+                "Adds a number to an integer value.",
+                StringIncrCommands::incrby)
+            .boundedCost(),
         counter(
-            "DECRBY key decrement",
-            "Subtracts a number from an integer value.",
-            StringIncrCommands::decrby),
+                "DECRBY key decrement",
+                "Subtracts a number from an integer value.",
+                StringIncrCommands::decrby)
+            .boundedCost(),
         counter(
                 "INCRBYFLOAT key increment",
                 "Adds a float to a numeric value.",

@@ -10,6 +10,7 @@ import static io.flotilla.statemachine.command.KeySpec.KeyFlag.RW;
 import static io.flotilla.statemachine.command.KeySpec.KeyFlag.UPDATE;
 import static io.flotilla.statemachine.command.KeySpec.KeyFlag.VARIABLE_FLAGS;
 
+import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.command.Arguments;
 import io.flotilla.statemachine.command.CommandSpec;
 import io.flotilla.statemachine.command.FeatureLevel;
@@ -29,22 +30,26 @@ final class StringSetCommands {
                     + "] [GET] "
                     + SetOptions.EXPIRATION_SYNTAX,
                 StringSetCommands::set)
+            .boundedCostUnless(StringSetCommands::readsStoredValue)
             .summary("Writes a string, replacing any existing value.")
             .complexity("O(1)")
             .flags(DENYOOM)
             .keyFlags(RW, ACCESS, UPDATE, VARIABLE_FLAGS),
         write("SETNX key value", StringSetCommands::setnx)
+            .boundedCost()
             .summary("Writes a string unless the key already exists.")
             .complexity("O(1)")
             .flags(DENYOOM, FAST)
             .keyFlags(OW, INSERT),
         write("SETEX key seconds value", StringSetCommands::setex)
+            .boundedCost()
             .summary("Writes a string with a TTL in seconds.")
             .since("2.0.0")
             .complexity("O(1)")
             .flags(DENYOOM)
             .keyFlags(OW, UPDATE),
         write("PSETEX key milliseconds value", StringSetCommands::psetex)
+            .boundedCost()
             .summary("Writes a string with a TTL in milliseconds.")
             .since("2.6.0")
             .complexity("O(1)")
@@ -118,5 +123,17 @@ final class StringSetCommands {
   /** Replaces any existing value with a string, as SET does. */
   static void put(WriteContext context, byte[] key, byte[] value) {
     context.put(key, StringValue.of(value), NotificationClass.STRING, "set");
+  }
+
+  /** Whether SET copies or hashes the previous value, which may have any size. */
+  private static boolean readsStoredValue(byte[][] argv) {
+    for (int i = 3; i < argv.length; i++) {
+      if (Ascii.equalsIgnoreCase(argv[i], "GET")
+          || Ascii.equalsIgnoreCase(argv[i], "IFDEQ")
+          || Ascii.equalsIgnoreCase(argv[i], "IFDNE")) {
+        return true;
+      }
+    }
+    return false;
   }
 }

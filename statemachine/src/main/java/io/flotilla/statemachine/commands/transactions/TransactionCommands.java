@@ -13,6 +13,7 @@ import io.flotilla.statemachine.command.AclCategory;
 import io.flotilla.statemachine.command.Arguments;
 import io.flotilla.statemachine.command.CommandGroup;
 import io.flotilla.statemachine.command.CommandSpec;
+import io.flotilla.statemachine.command.CommandTrait;
 import io.flotilla.statemachine.command.KeySpec.KeyFlag;
 import io.flotilla.statemachine.command.ReadContext;
 import io.flotilla.statemachine.reply.Reply;
@@ -37,21 +38,25 @@ public final class TransactionCommands {
   private static List<CommandSpec> specs() {
     return List.of(
         CommandSpec.node("MULTI")
+            .traits(CommandTrait.NEVER_QUEUED)
             .summary("Opens a transaction; later commands are queued.")
             .since("1.2.0")
             .complexity("O(1)")
             .flags(NOSCRIPT, LOADING, STALE, FAST, ALLOW_BUSY),
         CommandSpec.node("EXEC")
+            .traits(CommandTrait.NEVER_QUEUED)
             .summary("Applies the queued commands atomically.")
             .since("1.2.0")
             .complexity("Depends on commands in the transaction")
             .flags(NOSCRIPT, LOADING, STALE, SKIP_SLOWLOG),
         CommandSpec.node("DISCARD")
+            .traits(CommandTrait.NEVER_QUEUED)
             .summary("Drops the queued commands and ends the transaction.")
             .since("2.0.0")
             .complexity("O(N) where N is the number of queued commands")
             .flags(NOSCRIPT, LOADING, STALE, FAST, ALLOW_BUSY),
         CommandSpec.read("WATCH key [key ...]", TransactionCommands::watch)
+            .traits(CommandTrait.NEVER_QUEUED, CommandTrait.DIFFERS_WHEN_LOGGED)
             .summary("Makes the next EXEC abort if any of the keys changes first.")
             .since("2.2.0")
             .complexity("O(1) for every key.")
