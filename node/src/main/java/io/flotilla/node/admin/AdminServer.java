@@ -2,6 +2,7 @@ package io.flotilla.node.admin;
 
 import io.flotilla.node.resp.RequestLimits;
 import io.flotilla.node.resp.RequestMemoryLimit;
+import io.flotilla.node.rpc.ClusterClients;
 import io.flotilla.node.rpc.GrpcNodeClient;
 import io.flotilla.node.rpc.LocalNode;
 import io.flotilla.node.tls.ClusterSecret;
@@ -39,6 +40,7 @@ public final class AdminServer implements AutoCloseable {
       InetSocketAddress bind,
       ClusterSecret secret,
       LocalNode node,
+      ClusterClients clients,
       AdminService admin,
       ExecutorService executor,
       PortTls tls) {
@@ -47,7 +49,7 @@ public final class AdminServer implements AutoCloseable {
             .executor(executor)
             .maxInboundMessageSize(GrpcNodeClient.MAX_MESSAGE_BYTES + ELEMENT_BYTES)
             .addService(admin)
-            .addService(admin.followService())
+            .addService(new FollowService(admin::cluster, clients, node.imports(), executor))
             .addService(new NodeRpcService(node, executor));
     if (secret.exists()) {
       b.intercept(new TokenCheck(secret));

@@ -6,7 +6,6 @@ import io.flotilla.node.acl.ClusterUsers;
 import io.flotilla.node.backup.BackupException;
 import io.flotilla.node.backup.BackupMetadataFields;
 import io.flotilla.node.backup.ClusterBackup;
-import io.flotilla.node.clusterwide.ClusterAccess;
 import io.flotilla.node.config.TextFile;
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.consensus.ShardLog.LeaderHint;
@@ -17,7 +16,6 @@ import io.flotilla.node.console.ConsoleSource;
 import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.node.metadata.ClusterViewBuilder;
 import io.flotilla.node.metadata.MetadataRpc;
-import io.flotilla.node.migration.MigrationRpc;
 import io.flotilla.node.migration.SlotOperations;
 import io.flotilla.node.placement.PlacementRpc;
 import io.flotilla.node.rdbimport.ClusterStateImporter;
@@ -26,14 +24,13 @@ import io.flotilla.node.rdbimport.RdbImport;
 import io.flotilla.node.rpc.AdminException;
 import io.flotilla.node.rpc.AdminException.Kind;
 import io.flotilla.node.rpc.BackupRpcClient;
+import io.flotilla.node.rpc.ClusterClients;
 import io.flotilla.node.rpc.ClusterContext;
 import io.flotilla.node.rpc.DisplayNames;
 import io.flotilla.node.rpc.GrpcNodeClient;
 import io.flotilla.node.rpc.LeaderRpcClient;
 import io.flotilla.node.rpc.LocalNode;
-import io.flotilla.node.rpc.MigrationRpcClient;
 import io.flotilla.node.rpc.NodeRpcClient;
-import io.flotilla.node.rpc.PlacementRpcClient;
 import io.flotilla.node.rpc.RpcErrors;
 import io.flotilla.node.rpc.RpcHandlers;
 import io.flotilla.node.rpc.StreamingResponse;
@@ -108,7 +105,6 @@ import java.util.concurrent.ExecutorService;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Supplier;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Admin service for cluster-wide operations, implemented by calling the nodes involved.
@@ -126,6 +122,7 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
   static final Duration LOAD_TIMEOUT = Duration.ofSeconds(15);
 
   private final LocalNode node;
+  private final ClusterClients clients;
   private final GrpcNodeClient nodeClient;
   private final ExecutorService executor;
   private final NodeRpcClient nodeRpc;
@@ -135,22 +132,25 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
   private final ClusterSettings settings;
   private final NodeDrain draining;
   private final LeaderRpcClient shardLeaders;
-  private final MigrationRpc migrationRpc;
   private final PlacementRpc placementRpc;
   private final OperationHandlers operations;
-  private volatile @Nullable ClusterContext joined;
-  private volatile Supplier<Diagnostics> diagnostics = Diagnostics::getDefaultInstance;
-  private volatile Consumer<EventKind> events = kind -> {};
+  private final Supplier<Diagnostics> diagnostics;
+  private final Consumer<EventKind> events;
 
   public AdminService(
       LocalNode node,
-      GrpcNodeClient nodeClient,
+      ClusterClients clients,
       ExecutorService executor,
-      Function<GroupId, ConsistencyCheckStats> checks) {
+      Function<GroupId, ConsistencyCheckStats> checks,
+      Supplier<Diagnostics> diagnostics,
+      Consumer<EventKind> events) {
     this.node = node;
-    this.nodeClient = nodeClient;
+    this.clients = clients;
+    this.diagnostics = diagnostics;
+    this.events = events;
+    this.nodeClient = clients.grpc();
     this.executor = executor;
-    this.nodeRpc = new NodeRpcClient(node.status(), nodeClient, executor);
+    this.nodeRpc = clients.nodes();
     this.leaders = new LeaderTransfer(nodeRpc, nodeClient);
     this.snapshots = new RequestedSnapshots(nodeRpc, nodeClient, executor);
     this.verification =
@@ -158,44 +158,12 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
             nodeRpc, nodeClient, new ReplicaDigests(nodeClient, executor), executor, checks);
     this.settings = new ClusterSettings(node.settings());
     this.draining = new NodeDrain(node.membership(), nodeRpc);
-    this.shardLeaders =
-        new LeaderRpcClient(node.status(), node.imports(), nodeClient, () -> joined);
-    this.migrationRpc = new MigrationRpcClient(node.migration(), nodeClient, nodeRpc, shardLeaders);
-    this.placementRpc = new PlacementRpcClient(nodeClient, nodeRpc, shardLeaders);
-    SlotOperations records = new SlotOperations(migrationRpc, System::currentTimeMillis);
+    this.shardLeaders = clients.leaders();
+    this.placementRpc = clients.placement();
+    SlotOperations records = new SlotOperations(clients.migration(), System::currentTimeMillis);
     this.operations =
         new OperationHandlers(
             records, new TopologyChangeHandler(node.settings(), nodeClient, placementRpc, records));
-  }
-
-  /** Returns the RPC client for topology changes. */
-  public PlacementRpc placementRpc() {
-    return placementRpc;
-  }
-
-  /** Returns the RPC client for slot migration. */
-  public MigrationRpc migrationRpc() {
-    return migrationRpc;
-  }
-
-  /** Returns access to the leaders of all groups, for cluster-wide client commands. */
-  public ClusterAccess clusterAccess() {
-    return shardLeaders;
-  }
-
-  /** Called once the node belongs to a cluster. */
-  public void joined(ClusterContext cluster) {
-    joined = cluster;
-  }
-
-  /** Sets the source of this node's diagnostics. Called before the admin port opens. */
-  public void setDiagnostics(Supplier<Diagnostics> source) {
-    diagnostics = source;
-  }
-
-  /** Sets the receiver of the backups' events. Called before the admin port opens. */
-  public void setEvents(Consumer<EventKind> receiver) {
-    events = receiver;
   }
 
   /** Returns the source of the console's data. */
@@ -203,13 +171,9 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
     return new ConsoleQueries(this::cluster, nodeRpc, operations);
   }
 
-  /** Returns the service for {@code flotilla follow}, which shares this one's clients. */
-  FollowService followService() {
-    return new FollowService(this::cluster, shardLeaders, placementRpc, node.imports(), executor);
-  }
-
-  private ClusterContext cluster() {
-    ClusterContext j = joined;
+  /** Returns the cluster, or rejects the request if this node has not joined one yet. */
+  ClusterContext cluster() {
+    ClusterContext j = clients.context();
     if (j == null || j.state().get().getClusterId().isEmpty()) {
       throw new AdminException(
           Kind.FAILED_PRECONDITION,
@@ -327,7 +291,8 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
 
   @Override
   public void getConfig(GetConfigRequest request, StreamObserver<GetConfigResponse> out) {
-    RpcHandlers.respond(THIS_NODE, out, () -> settings.matching(joined, request.getPattern()));
+    RpcHandlers.respond(
+        THIS_NODE, out, () -> settings.matching(clients.context(), request.getPattern()));
   }
 
   @Override
@@ -349,7 +314,7 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
 
   private ImportUsersResponse users(ImportUsersRequest request) {
     try {
-      return node.imports().importUsers(TextFile.text(request.getFile().toByteArray()));
+      return node.settings().importUsers(TextFile.text(request.getFile().toByteArray()));
     } catch (CharacterCodingException e) {
       throw new AdminException(Kind.INVALID, "bad-users", String.valueOf(e.getMessage()));
     } catch (CommandException e) {

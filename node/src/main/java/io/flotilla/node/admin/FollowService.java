@@ -12,6 +12,7 @@ import io.flotilla.node.rdbimport.MemoryEstimate;
 import io.flotilla.node.rdbimport.SourcePayloads;
 import io.flotilla.node.rdbimport.ValueLimits;
 import io.flotilla.node.rpc.AdminException;
+import io.flotilla.node.rpc.ClusterClients;
 import io.flotilla.node.rpc.ClusterContext;
 import io.flotilla.node.rpc.ImportHandler;
 import io.flotilla.node.rpc.LeaderRpcClient;
@@ -59,13 +60,12 @@ final class FollowService extends FollowGrpc.FollowImplBase {
 
   FollowService(
       Supplier<ClusterContext> cluster,
-      LeaderRpcClient leaders,
-      PlacementRpc placement,
+      ClusterClients clients,
       ImportHandler imports,
       ExecutorService executor) {
     this.cluster = cluster;
-    this.leaders = leaders;
-    this.placement = placement;
+    this.leaders = clients.leaders();
+    this.placement = clients.placement();
     this.imports = imports;
     this.executor = executor;
   }

@@ -1,6 +1,5 @@
 package io.flotilla.node.rpc;
 
-import io.flotilla.proto.admin.ImportUsersResponse;
 import io.flotilla.proto.nodes.LoadRequest;
 import io.flotilla.proto.nodes.LoadResponse;
 import io.flotilla.statemachine.command.CommandTable;
@@ -29,10 +28,4 @@ public interface ImportHandler {
   default int elementBytesMax() {
     return commandBytesMax();
   }
-
-  /**
-   * Creates the users of an ACL file and reports on them, or throws the error that a client would
-   * receive.
-   */
-  ImportUsersResponse importUsers(String file);
 }

@@ -1,15 +1,22 @@
 package io.flotilla.node.rpc;
 
+import io.flotilla.proto.admin.ImportUsersResponse;
 import io.flotilla.proto.admin.Setting;
 import java.util.List;
 
-/** Lists the settings that this node knows. Works before the node belongs to a cluster. */
+/** Lists the settings that this node knows, even before it joins a cluster, and imports users. */
 public interface SettingsHandler {
   /** Returns this node's own settings. */
   List<Setting> nodeSettings();
 
   /** Returns the cluster settings known to this version, with their defaults. */
   List<ClusterSetting> clusterSettings();
+
+  /**
+   * Creates the users of an ACL file and reports on them, or throws the error that a client would
+   * receive.
+   */
+  ImportUsersResponse importUsers(String file);
 
   /** A cluster-wide setting. */
   interface ClusterSetting {

@@ -4,7 +4,6 @@ import io.flotilla.node.acl.AclEnforcer;
 import io.flotilla.node.acl.ClusterUsers;
 import io.flotilla.node.acl.LocalAclUsers;
 import io.flotilla.node.blocking.BlockingCommands;
-import io.flotilla.node.clusterwide.ClusterAccess;
 import io.flotilla.node.clusterwide.PeerQueries;
 import io.flotilla.node.commands.ClientList;
 import io.flotilla.node.commands.ConfigParameters;
@@ -28,7 +27,6 @@ import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.node.metadata.ClusterViews;
 import io.flotilla.node.metadata.DataDirectory;
 import io.flotilla.node.metadata.LeaderHints;
-import io.flotilla.node.migration.MigrationRpc;
 import io.flotilla.node.migration.SlotOperations;
 import io.flotilla.node.peer.PeerCalls;
 import io.flotilla.node.peer.PeerMesh;
@@ -45,12 +43,15 @@ import io.flotilla.node.resp.RequestMemoryLimit;
 import io.flotilla.node.resp.RespServer;
 import io.flotilla.node.resp.SocketSettings;
 import io.flotilla.node.routing.Router;
+import io.flotilla.node.rpc.ClusterClients;
 import io.flotilla.node.rpc.SettingsHandler;
 import io.flotilla.node.scripts.ScriptCommands;
+import io.flotilla.node.session.ClientRegistry;
 import io.flotilla.node.session.CommandFeature;
 import io.flotilla.node.session.SessionContext;
 import io.flotilla.node.session.SessionSettings;
 import io.flotilla.node.session.WriteAdmission;
+import io.flotilla.node.session.stats.SlotLoad;
 import io.flotilla.node.shard.LocalShards;
 import io.flotilla.node.tls.NodeTls;
 import io.flotilla.node.tracking.TrackingCommands;
@@ -61,7 +62,6 @@ import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.command.CommandTable;
 import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.command.RedisVersion;
-import io.flotilla.statemachine.commands.CommandGroups;
 import io.flotilla.statemachine.reply.Reply;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -108,8 +108,10 @@ final class ClientServer {
       DiskAdmission disk,
       ClusterViews views,
       LeaderHints hints,
-      ClusterAccess clusterAccess,
-      MigrationRpc migrationRpc)
+      CommandTable table,
+      ClientRegistry connections,
+      SlotLoad slotLoad,
+      ClusterClients rpc)
       throws ConfigException {
     this.config = config;
     this.views = views;
@@ -117,7 +119,7 @@ final class ClientServer {
     String password = config.secret(ConfigKeys.CLIENT_PASSWORD_FILE);
     hasPasswordFile = password != null;
 
-    table = NodeCommands.table(CommandGroups.ALL);
+    this.table = table;
     parameters =
         new ConfigParameters(
             listen.host(),
@@ -144,15 +146,16 @@ final class ClientServer {
     parameters.subscribe("client-query-buffer-limit", sockets::setQueryBufferBytes);
     users =
         new ClusterUsers(
-            clusterAccess,
+            rpc.leaders(),
             NodeCommands.names(table),
             () -> sessionContext().settings().password(),
             ClusterUsers.TIMEOUT);
     access = new AclEnforcer(nodeUsers, users, ClientList::line);
     sessionContext =
         new SessionContext(
-            NodeCommands.registry(
-                table, nodeInfo, parameters, queries, features(clusterAccess, migrationRpc)),
+            connections,
+            slotLoad,
+            NodeCommands.registry(table, nodeInfo, parameters, queries, features(rpc)),
             new Router(views, hints, nodeInfo.self()),
             hints,
             node::replicaOf,
@@ -196,7 +199,7 @@ final class ClientServer {
   RespServer.Options options(HostPort listen, NodeTls tls) {
     return new RespServer.Options(
         listen.bindAddress(),
-        eventLoopCount(),
+        eventLoopCount(config),
         limits,
         sessionContext.requestMemory(),
         sessionContext.replyMemory(),
@@ -214,14 +217,14 @@ final class ClientServer {
   }
 
   /** Creates the features that have their own packages, passing each its dependencies. */
-  private List<CommandFeature> features(ClusterAccess clusterAccess, MigrationRpc migrationRpc) {
+  private List<CommandFeature> features(ClusterClients rpc) {
     return List.of(
         access,
-        new ScriptCommands(clusterAccess, ScriptCommands.TIMEOUT),
+        new ScriptCommands(rpc.leaders(), ScriptCommands.TIMEOUT),
         blocking,
         new PubSubCommands(broker, messages, plainRelay, queries),
         new TrackingCommands(tracked, plainTracked),
-        new SlotMoveCommands(new SlotOperations(migrationRpc, System::currentTimeMillis)));
+        new SlotMoveCommands(new SlotOperations(rpc.migration(), System::currentTimeMillis)));
   }
 
   private static long bytes(NodeConfig config, ConfigKey<Integer> mebibytes) {
@@ -320,11 +323,6 @@ final class ClientServer {
     }
   }
 
-  /** Returns all commands, both node commands and data commands. */
-  CommandTable table() {
-    return table;
-  }
-
   ClusterUsers users() {
     return users;
   }
@@ -341,7 +339,7 @@ final class ClientServer {
     return Objects.requireNonNull(server, "the client port is not open").loops();
   }
 
-  int eventLoopCount() {
+  static int eventLoopCount(NodeConfig config) {
     int configured = config.of(ConfigKeys.CLIENT_EVENT_LOOPS);
     return configured == 0
         ? Math.max(1, Runtime.getRuntime().availableProcessors() / 2)

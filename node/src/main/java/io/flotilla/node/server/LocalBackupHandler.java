@@ -14,7 +14,6 @@ import io.flotilla.node.rpc.BackupHandler;
 import io.flotilla.node.shard.ShardReplica;
 import java.io.IOException;
 import java.time.Duration;
-import java.util.function.Supplier;
 
 /** Takes backup snapshots of the running node's replicas. */
 final class LocalBackupHandler implements BackupHandler {
@@ -26,10 +25,9 @@ final class LocalBackupHandler implements BackupHandler {
 
   private final MemberAccess access;
   private final LocalBackupSnapshots backupSnapshots;
-  private final Supplier<SlotMovers> movers;
+  private final SlotMovers movers;
 
-  LocalBackupHandler(
-      MemberAccess access, LocalBackupSnapshots backupSnapshots, Supplier<SlotMovers> movers) {
+  LocalBackupHandler(MemberAccess access, LocalBackupSnapshots backupSnapshots, SlotMovers movers) {
     this.access = access;
     this.backupSnapshots = backupSnapshots;
     this.movers = movers;
@@ -52,7 +50,7 @@ final class LocalBackupHandler implements BackupHandler {
 
   @Override
   public long holdWrites(GroupId group, long snapshotId, Duration maxDuration) {
-    movers.get().pauseCutOvers(shard(access.member(), group));
+    movers.pauseCutOvers(shard(access.member(), group));
     long term = shard(access.member(), group).pauseWrites(snapshotId, maxDuration.toNanos());
     if (term < 0) {
       throw new AdminException(

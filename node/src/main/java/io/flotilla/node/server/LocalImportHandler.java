@@ -8,17 +8,16 @@ import io.flotilla.node.guards.NodeMemory;
 import io.flotilla.node.metadata.ClusterViews;
 import io.flotilla.node.rdbimport.LocalImportExecutor;
 import io.flotilla.node.replicas.ReplicaRegistry;
+import io.flotilla.node.resp.RequestMemoryLimit;
 import io.flotilla.node.rpc.AdminException;
 import io.flotilla.node.rpc.AdminException.Kind;
 import io.flotilla.node.rpc.ImportHandler;
-import io.flotilla.proto.admin.ImportUsersResponse;
 import io.flotilla.proto.metadata.Node;
 import io.flotilla.proto.nodes.LoadRequest;
 import io.flotilla.proto.nodes.LoadResponse;
 import io.flotilla.statemachine.command.CommandTable;
 import io.flotilla.statemachine.command.FeatureLevel;
 import java.time.Duration;
-import java.util.function.Supplier;
 
 /** Executes imports and forwarded commands on the running node. */
 final class LocalImportHandler implements ImportHandler {
@@ -28,7 +27,7 @@ final class LocalImportHandler implements ImportHandler {
   private final ClusterViews views;
   private final NodeMemory memory;
   private final DiskAdmission disk;
-  private final Supplier<ClientServer> clientServer;
+  private final CommandTable table;
   private final LocalImportExecutor executor = new LocalImportExecutor();
 
   LocalImportHandler(
@@ -38,14 +37,14 @@ final class LocalImportHandler implements ImportHandler {
       ClusterViews views,
       NodeMemory memory,
       DiskAdmission disk,
-      Supplier<ClientServer> clientServer) {
+      CommandTable table) {
     this.config = config;
     this.self = self;
     this.access = access;
     this.views = views;
     this.memory = memory;
     this.disk = disk;
-    this.clientServer = clientServer;
+    this.table = table;
   }
 
   @Override
@@ -64,8 +63,8 @@ final class LocalImportHandler implements ImportHandler {
     try {
       return executor.run(
           shard(access.member(), ReplicaRegistry.groupId(request.getGroupId())),
-          clientServer.get().loops().home(),
-          clientServer.get().table(),
+          access.member().shards().home(),
+          table,
           request,
           timeout);
     } catch (InterruptedException e) {
@@ -76,7 +75,7 @@ final class LocalImportHandler implements ImportHandler {
 
   @Override
   public CommandTable commands() {
-    return clientServer.get().table();
+    return table;
   }
 
   @Override
@@ -96,12 +95,7 @@ final class LocalImportHandler implements ImportHandler {
         ? (int)
             Math.min(
                 SettingsMapping.commandBytesMax(config),
-                clientServer.get().sessionContext().requestMemory().maxBytes())
+                RequestMemoryLimit.forHeap(Runtime.getRuntime().maxMemory()).maxBytes())
         : commandBytesMax();
-  }
-
-  @Override
-  public ImportUsersResponse importUsers(String file) {
-    return clientServer.get().users().load(file);
   }
 }

@@ -9,6 +9,7 @@ import io.flotilla.node.guards.NodeMemory;
 import io.flotilla.node.rpc.AdminException;
 import io.flotilla.node.rpc.AdminException.Kind;
 import io.flotilla.node.rpc.MigrationHandler;
+import io.flotilla.node.session.stats.SlotLoad;
 import io.flotilla.node.shard.ShardReplica;
 import io.flotilla.proto.log.MoveStep;
 import io.flotilla.proto.metadata.Node;
@@ -20,7 +21,6 @@ import io.flotilla.statemachine.bytes.SlotSet;
 import java.time.Duration;
 import java.util.Collections;
 import java.util.List;
-import java.util.function.Supplier;
 
 /** Measures slots and commits slot migration steps on the running node. */
 final class LocalMigrationHandler implements MigrationHandler {
@@ -29,7 +29,7 @@ final class LocalMigrationHandler implements MigrationHandler {
   private final MemberAccess access;
   private final NodeMemory memory;
   private final DiskGuard disk;
-  private final Supplier<ClientServer> clientServer;
+  private final SlotLoad slotLoad;
 
   LocalMigrationHandler(
       Node self,
@@ -37,13 +37,13 @@ final class LocalMigrationHandler implements MigrationHandler {
       MemberAccess access,
       NodeMemory memory,
       DiskGuard disk,
-      Supplier<ClientServer> clientServer) {
+      SlotLoad slotLoad) {
     this.self = self;
     this.state = state;
     this.access = access;
     this.memory = memory;
     this.disk = disk;
-    this.clientServer = clientServer;
+    this.slotLoad = slotLoad;
   }
 
   @Override
@@ -79,10 +79,7 @@ final class LocalMigrationHandler implements MigrationHandler {
     SurveyResponse.Builder survey =
         SurveyResponse.newBuilder().setNodeId(self.getId()).setRoomBytes(freeBytes());
     List<Long> zeros = Collections.nCopies(HashSlot.COUNT, 0L);
-    survey
-        .addAllKeys(zeros)
-        .addAllBytes(zeros)
-        .addAllCommands(load ? clientServer.get().sessionContext().slotLoad().measure() : zeros);
+    survey.addAllKeys(zeros).addAllBytes(zeros).addAllCommands(load ? slotLoad.measure() : zeros);
     ClusterMember member = state.member();
     for (ShardReplica shard : member == null ? List.<ShardReplica>of() : member.shards().shards()) {
       var unused =

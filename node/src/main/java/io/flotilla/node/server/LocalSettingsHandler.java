@@ -4,18 +4,18 @@ import io.flotilla.node.config.ConfigKey;
 import io.flotilla.node.config.ConfigKeys;
 import io.flotilla.node.config.NodeConfig;
 import io.flotilla.node.rpc.SettingsHandler;
+import io.flotilla.proto.admin.ImportUsersResponse;
 import io.flotilla.proto.admin.Setting;
 import io.flotilla.proto.admin.SettingScope;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.function.Supplier;
 
-/** Lists the settings of the running node. */
+/** Lists the settings of the running node, and imports users. */
 final class LocalSettingsHandler implements SettingsHandler {
   private final NodeConfig config;
-  private final Supplier<ClientServer> clientServer;
+  private final ClientServer clientServer;
 
-  LocalSettingsHandler(NodeConfig config, Supplier<ClientServer> clientServer) {
+  LocalSettingsHandler(NodeConfig config, ClientServer clientServer) {
     this.config = config;
     this.clientServer = clientServer;
   }
@@ -43,6 +43,11 @@ final class LocalSettingsHandler implements SettingsHandler {
 
   @Override
   public List<ClusterSetting> clusterSettings() {
-    return clientServer.get().clusterSettings();
+    return clientServer.clusterSettings();
+  }
+
+  @Override
+  public ImportUsersResponse importUsers(String file) {
+    return clientServer.users().load(file);
   }
 }

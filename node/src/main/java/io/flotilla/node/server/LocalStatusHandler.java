@@ -10,6 +10,7 @@ import io.flotilla.node.metadata.DataDirectory;
 import io.flotilla.node.raft.GroupStatus;
 import io.flotilla.node.raft.RaftHost;
 import io.flotilla.node.rpc.StatusHandler;
+import io.flotilla.node.session.ClientRegistry;
 import io.flotilla.node.shard.ShardReplica;
 import io.flotilla.proto.admin.Identity;
 import io.flotilla.proto.admin.NodePhase;
@@ -28,7 +29,6 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
-import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /** Reports the identity and status of the running node. */
@@ -46,7 +46,7 @@ final class LocalStatusHandler implements StatusHandler {
   private final LocalAclUsers users;
   private final HealthStatus health;
   private final HistoryBuffer history;
-  private final Supplier<ClientServer> clientServer;
+  private final ClientRegistry clients;
 
   LocalStatusHandler(
       NodeConfig config,
@@ -57,7 +57,7 @@ final class LocalStatusHandler implements StatusHandler {
       LocalAclUsers users,
       HealthStatus health,
       HistoryBuffer history,
-      Supplier<ClientServer> clientServer) {
+      ClientRegistry clients) {
     this.config = config;
     this.self = self;
     this.state = state;
@@ -66,7 +66,7 @@ final class LocalStatusHandler implements StatusHandler {
     this.users = users;
     this.health = health;
     this.history = history;
-    this.clientServer = clientServer;
+    this.clients = clients;
   }
 
   @Override
@@ -121,9 +121,9 @@ final class LocalStatusHandler implements StatusHandler {
             .setUptimeSeconds(state.uptimeSeconds())
             .setHeapUsedBytes(runtime.totalMemory() - runtime.freeMemory())
             .setHeapMaxBytes(runtime.maxMemory())
-            .setClientConnections(clientServer.get().connections())
+            .setClientConnections(clients.count())
             .setHttpTls(config.of(ConfigKeys.TLS_HTTP))
-            .setEventLoops(clientServer.get().eventLoopCount())
+            .setEventLoops(ClientServer.eventLoopCount(config))
             .setPid(ProcessHandle.current().pid());
     config.of(ConfigKeys.RAFT_SKIP_ENTRIES).forEach(e -> node.addPassEntries(e.toString()));
     if (self.hasPlain()) {

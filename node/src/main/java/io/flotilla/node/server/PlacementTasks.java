@@ -1,12 +1,12 @@
 package io.flotilla.node.server;
 
-import io.flotilla.node.admin.AdminService;
 import io.flotilla.node.metadata.MetadataUnavailableException;
 import io.flotilla.node.migration.SlotOperations;
 import io.flotilla.node.placement.LocalGroups;
 import io.flotilla.node.placement.PlacementSupervisor;
 import io.flotilla.node.placement.PlanExecutor;
 import io.flotilla.node.placement.ReplicaReconciler;
+import io.flotilla.node.rpc.ClusterClients;
 import java.time.Duration;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
@@ -24,11 +24,10 @@ final class PlacementTasks implements AutoCloseable {
 
   private final ExecutorService threads = Executors.newVirtualThreadPerTaskExecutor();
 
-  PlacementTasks(AdminService admin, LocalGroups groups) {
-    SlotOperations metadata = new SlotOperations(admin.migrationRpc(), System::currentTimeMillis);
-    PlacementSupervisor supervisor =
-        new PlacementSupervisor(metadata, groups, admin.placementRpc());
-    every(PERIOD, new PlanExecutor(metadata, groups, admin.placementRpc())::tick);
+  PlacementTasks(ClusterClients clients, LocalGroups groups) {
+    SlotOperations metadata = new SlotOperations(clients.migration(), System::currentTimeMillis);
+    PlacementSupervisor supervisor = new PlacementSupervisor(metadata, groups, clients.placement());
+    every(PERIOD, new PlanExecutor(metadata, groups, clients.placement())::tick);
     every(PERIOD, new ReplicaReconciler(metadata, groups)::tick);
     every(SUPERVISOR_PERIOD, () -> supervisor.tick(SUPERVISOR_PERIOD));
   }

@@ -6,6 +6,7 @@ import io.flotilla.node.acl.LocalAclUsers;
 import io.flotilla.node.admin.AdminServer;
 import io.flotilla.node.admin.AdminService;
 import io.flotilla.node.backup.LocalBackupSnapshots;
+import io.flotilla.node.commands.NodeCommands;
 import io.flotilla.node.config.ConfigException;
 import io.flotilla.node.config.ConfigKey;
 import io.flotilla.node.config.ConfigKeys;
@@ -49,11 +50,14 @@ import io.flotilla.node.raft.storage.CorruptStorageException;
 import io.flotilla.node.raft.transport.RaftLinks;
 import io.flotilla.node.replicas.DigestResults;
 import io.flotilla.node.replicas.ReplicaRegistry;
+import io.flotilla.node.rpc.ClusterClients;
 import io.flotilla.node.rpc.ClusterContext;
 import io.flotilla.node.rpc.GrpcNodeClient;
 import io.flotilla.node.rpc.LocalNode;
 import io.flotilla.node.sentinel.MasterMonitor;
 import io.flotilla.node.server.PeerLinks.Dialer;
+import io.flotilla.node.session.ClientRegistry;
+import io.flotilla.node.session.stats.SlotLoad;
 import io.flotilla.node.shard.LocalShards;
 import io.flotilla.node.shard.ProposalSettings;
 import io.flotilla.node.shard.hooks.Clocks;
@@ -61,7 +65,9 @@ import io.flotilla.node.tls.ClusterSecret;
 import io.flotilla.node.tls.NodeTls;
 import io.flotilla.proto.identity.Membership;
 import io.flotilla.proto.metadata.Node;
+import io.flotilla.statemachine.command.CommandTable;
 import io.flotilla.statemachine.command.FeatureLevel;
+import io.flotilla.statemachine.commands.CommandGroups;
 import io.flotilla.statemachine.ids.NodeId;
 import java.io.IOException;
 import java.net.BindException;
@@ -69,13 +75,10 @@ import java.net.SocketException;
 import java.security.SecureRandom;
 import java.time.Duration;
 import java.util.List;
-import java.util.Objects;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
-import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.locks.LockSupport;
-import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -120,12 +123,15 @@ public final class RunningNode implements AutoCloseable {
   private final DigestResults checks = new DigestResults();
   private final long incarnation = new SecureRandom().nextLong() & Long.MAX_VALUE;
   private final NodeRuntimeState state = new NodeRuntimeState();
+  private final CommandTable table = NodeCommands.table(CommandGroups.ALL);
+  private final ClientRegistry connections = new ClientRegistry();
+  private final SlotLoad slotLoad = new SlotLoad();
   private final DataDirectory directory;
   private final Node self;
   private final GrpcNodeClient nodeClient;
   private final ClusterJoin clusterJoin;
   private final LocalNode localNode;
-  private final AdminService admin;
+  private final ClusterClients rpc;
   private final AdminServer adminServer;
   private final SlotMovers movers;
   private final DivergenceDetector detector;
@@ -267,11 +273,6 @@ public final class RunningNode implements AutoCloseable {
               this::isPlainPortClosed);
       DiskAdmission diskAdmission = new DiskAdmission(self.getName());
       evacuation = new LeadershipEvacuation(state, health, views, peers, disk, diskAdmission);
-      // The client server and the slot movers send requests through the admin service, whose local
-      // operations use them in turn. Both references are set below, before any port opens.
-      AtomicReference<ClientServer> clientsRef = new AtomicReference<>();
-      AtomicReference<SlotMovers> moversRef = new AtomicReference<>();
-      Supplier<ClientServer> clients = () -> Objects.requireNonNull(clientsRef.get());
       MemberAccess member = new MemberAccess(self, state, clusterJoin);
       HistoryBuffer history =
           new HistoryBuffer(self.getId(), self.getName(), System::currentTimeMillis);
@@ -285,7 +286,14 @@ public final class RunningNode implements AutoCloseable {
               users,
               new HealthStatus(health, views, peers, memory, disk, diskAdmission),
               history,
-              clients);
+              connections);
+      LocalImportHandler imports =
+          new LocalImportHandler(config, self, member, views, memory, diskAdmission, table);
+      LocalMigrationHandler migration =
+          new LocalMigrationHandler(self, state, member, memory, disk, slotLoad);
+      rpc = new ClusterClients(status, imports, migration, nodeClient, calls);
+      movers = new SlotMovers(rpc.migration(), calls);
+      clientServer = newClientServer(diskAdmission);
       LocalConsistencyCheckHandler localChecks = new LocalConsistencyCheckHandler(member, checks);
       detector =
           new DivergenceDetector(
@@ -302,16 +310,10 @@ public final class RunningNode implements AutoCloseable {
               new LocalReplicaHandler(member),
               localChecks,
               localChecks.verification(detector),
-              new LocalImportHandler(config, self, member, views, memory, diskAdmission, clients),
-              new LocalBackupHandler(
-                  member, backupSnapshots, () -> Objects.requireNonNull(moversRef.get())),
-              new LocalMigrationHandler(self, state, member, memory, disk, clients),
-              new LocalSettingsHandler(config, clients));
-      admin = new AdminService(localNode, nodeClient, calls, detector::counts);
-      movers = new SlotMovers(admin.migrationRpc(), calls);
-      moversRef.set(movers);
-      clientServer = newClientServer(diskAdmission);
-      clientsRef.set(clientServer);
+              imports,
+              new LocalBackupHandler(member, backupSnapshots, movers),
+              migration,
+              new LocalSettingsHandler(config, clientServer));
       plainPort =
           plain.isEmpty()
               ? null
@@ -321,14 +323,6 @@ public final class RunningNode implements AutoCloseable {
           sentinel.isEmpty()
               ? null
               : new SentinelPort(config, sentinel.getFirst(), clientServer, tls, this::isProtected);
-      adminServer =
-          new AdminServer(
-              config.of(ConfigKeys.LISTEN_ADMIN).bindAddress(),
-              secret,
-              localNode,
-              admin,
-              calls,
-              tls.admin());
       NodeMeters.Sources sources =
           new NodeMeters.Sources(
               self,
@@ -346,10 +340,24 @@ public final class RunningNode implements AutoCloseable {
       meters = resources.push(new NodeMeters(sources, newNodeInfo()));
       meters.node();
       meters.clients(clientServer);
+      AdminService admin =
+          new AdminService(
+              localNode,
+              rpc,
+              calls,
+              detector::counts,
+              new NodeDiagnostics(health::notReadyReason, meters::scrape, peers::knownAdmins),
+              history::add);
+      adminServer =
+          new AdminServer(
+              config.of(ConfigKeys.LISTEN_ADMIN).bindAddress(),
+              secret,
+              localNode,
+              rpc,
+              admin,
+              calls,
+              tls.admin());
       console = new NodeConsole(config, sources, history, admin.consoleSource());
-      admin.setEvents(history::add);
-      admin.setDiagnostics(
-          new NodeDiagnostics(health::notReadyReason, meters::scrape, peers::knownAdmins));
       periodicTasks =
           new PeriodicTasks(
               self,
@@ -389,8 +397,10 @@ public final class RunningNode implements AutoCloseable {
                 disk,
                 views,
                 hints,
-                admin.clusterAccess(),
-                admin.migrationRpc()));
+                table,
+                connections,
+                slotLoad,
+                rpc));
   }
 
   /** The Sentinel port is protected even in a cluster that is older than protected mode. */
@@ -459,7 +469,7 @@ public final class RunningNode implements AutoCloseable {
     peers.awaitPeers(membership);
     NodeStateMachineFactory machineFactory =
         new NodeStateMachineFactory(
-            config, directory, views, hints, checks, clientServer.table(), metadataId, shards);
+            config, directory, views, hints, checks, table, metadataId, shards);
     RaftHost raft = openRaft(membership, machineFactory);
     views.subscribe(view -> startJournalIfFinalized(raft, view.featureLevel()));
     startJournalIfFinalized(
@@ -492,11 +502,11 @@ public final class RunningNode implements AutoCloseable {
     resources.<AutoCloseable>push(transfers::shutdownNow);
     periodicTasks.start(newMember, scheduler, transfers);
     ClusterContext cluster = new ClusterContext(metadataId, metadata::state, hints, client);
-    admin.joined(cluster);
+    rpc.joined(cluster);
     if (config.of(ConfigKeys.RAFT_TRANSPORT) == RaftTransport.LINKS) {
       resources.push(
           new PlacementTasks(
-              admin,
+              rpc,
               new RunningGroups(newMember, self, localNode.replicas(), peers::isAlive, health)));
     }
     views.subscribe(view -> movers.wake(shards));

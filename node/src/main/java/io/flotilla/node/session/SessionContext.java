@@ -50,14 +50,14 @@ public final class SessionContext implements RespServer.Sessions {
   private final RequestMemoryLimit requestMemory;
   private final LongSupplier nanoTime;
   private final LongSupplier wallMillis;
-  private final ClientRegistry clients = new ClientRegistry();
+  private final ClientRegistry clients;
   private final ScriptCallReporter scriptCalls = new ScriptCallReporter(this);
   private final ClientMemory clientMemory = new ClientMemory(this);
   private final SessionCounters counters = new SessionCounters();
   private final SlowLog slowLog = new SlowLog();
   private final SlowLog largeRequestLog = new SlowLog();
   private final SlowLog largeReplyLog = new SlowLog();
-  private final SlotLoad slotLoad = new SlotLoad();
+  private final SlotLoad slotLoad;
   private final LatencyEvents latency;
   private final CrossProtocolGuard crossProtocolGuard = new CrossProtocolGuard();
   private final RateMeter commandRate = new RateMeter();
@@ -75,6 +75,8 @@ public final class SessionContext implements RespServer.Sessions {
    * @param wallMillis {@code System::currentTimeMillis}, except in tests
    */
   public SessionContext(
+      ClientRegistry clients,
+      SlotLoad slotLoad,
       CommandRegistry registry,
       Router router,
       LeaderHints hints,
@@ -85,6 +87,8 @@ public final class SessionContext implements RespServer.Sessions {
       SessionSettings settings,
       LongSupplier nanoTime,
       LongSupplier wallMillis) {
+    this.clients = clients;
+    this.slotLoad = slotLoad;
     this.registry = registry;
     this.router = router;
     this.hints = hints;

@@ -119,6 +119,10 @@ public final class LocalShards implements AutoCloseable {
         new ReadIndexCoordinator(self, incarnation, home, peers, settings, clocks, counters);
   }
 
+  public ConnectionLoop home() {
+    return home;
+  }
+
   // ------------------------------------------------------------------------------ groups
 
   /**

@@ -73,7 +73,7 @@ class AdminServiceTest {
             node -> new Endpoint("127.0.0.1", entryNode.port),
             cluster.nodeClient,
             executor);
-    entryNode.service.joined(
+    entryNode.clients.joined(
         new ClusterContext(ModelCluster.METADATA, cluster::state, cluster.hints, client));
     admin =
         cluster.nodeClient.admin(new Endpoint("127.0.0.1", entryNode.port), Duration.ofSeconds(30));

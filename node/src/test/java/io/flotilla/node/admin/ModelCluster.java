@@ -9,6 +9,7 @@ import io.flotilla.node.metadata.LeaderHints;
 import io.flotilla.node.rpc.AdminException;
 import io.flotilla.node.rpc.AdminException.Kind;
 import io.flotilla.node.rpc.BackupHandler;
+import io.flotilla.node.rpc.ClusterClients;
 import io.flotilla.node.rpc.ConsistencyCheckHandler;
 import io.flotilla.node.rpc.DivergenceReportHandler;
 import io.flotilla.node.rpc.GrpcNodeClient;
@@ -21,6 +22,7 @@ import io.flotilla.node.rpc.SettingsHandler;
 import io.flotilla.node.rpc.StatusHandler;
 import io.flotilla.node.tls.ClusterSecret;
 import io.flotilla.node.tls.PortTls;
+import io.flotilla.proto.admin.Diagnostics;
 import io.flotilla.proto.admin.Identity;
 import io.flotilla.proto.admin.ImportUsersResponse;
 import io.flotilla.proto.admin.NodePhase;
@@ -254,7 +256,7 @@ final class ModelCluster implements AutoCloseable {
     final ConsistencyCheckStats verified = new ConsistencyCheckStats();
     final Node node;
     final int port;
-    final AdminService service;
+    final ClusterClients clients;
     private final AdminServer server;
     volatile boolean member;
 
@@ -297,12 +299,21 @@ final class ModelCluster implements AutoCloseable {
               .setFeatureLevel(1)
               .build();
       LocalNode local = new LocalNode(this, this, this, this, this, this, this, this, this);
-      this.service = new AdminService(local, nodeClient, executor, group -> verified);
+      this.clients = new ClusterClients(this, this, this, nodeClient, executor);
+      AdminService service =
+          new AdminService(
+              local,
+              clients,
+              executor,
+              group -> verified,
+              Diagnostics::getDefaultInstance,
+              kind -> {});
       this.server =
           new AdminServer(
               new InetSocketAddress(InetAddress.getLoopbackAddress(), port),
               ClusterSecret.NONE,
               local,
+              clients,
               service,
               executor,
               PortTls.PLAIN);

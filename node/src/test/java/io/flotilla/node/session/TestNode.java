@@ -41,6 +41,7 @@ import io.flotilla.node.resp.SocketTransport;
 import io.flotilla.node.routing.Router;
 import io.flotilla.node.scripts.MachineCluster;
 import io.flotilla.node.scripts.ScriptCommands;
+import io.flotilla.node.session.stats.SlotLoad;
 import io.flotilla.node.shard.InMemoryShard;
 import io.flotilla.node.shard.LocalShard;
 import io.flotilla.node.tls.PortTls;
@@ -251,6 +252,8 @@ public final class TestNode implements AutoCloseable, NodeInfo {
     RequestMemoryLimit requestMemory = new RequestMemoryLimit(1 << 24, 1 << 28);
     context =
         new SessionContext(
+            new ClientRegistry(),
+            new SlotLoad(),
             NodeCommands.registry(table, this, parameters, queries, all),
             router,
             hints,

@@ -1,0 +1,62 @@
+package io.flotilla.node.rpc;
+
+import io.flotilla.node.migration.MigrationRpc;
+import io.flotilla.node.placement.PlacementRpc;
+import java.util.concurrent.ExecutorService;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The clients through which this node calls the nodes of its cluster, including itself. They exist
+ * before the node joins a cluster, and fail until then.
+ */
+public final class ClusterClients {
+  private final GrpcNodeClient grpc;
+  private final NodeRpcClient nodes;
+  private final LeaderRpcClient leaders;
+  private final MigrationRpc migration;
+  private final PlacementRpc placement;
+  private volatile @Nullable ClusterContext context;
+
+  public ClusterClients(
+      StatusHandler status,
+      ImportHandler imports,
+      MigrationHandler migration,
+      GrpcNodeClient grpc,
+      ExecutorService executor) {
+    this.grpc = grpc;
+    this.nodes = new NodeRpcClient(status, grpc, executor);
+    this.leaders = new LeaderRpcClient(status, imports, grpc, () -> context);
+    this.migration = new MigrationRpcClient(migration, grpc, nodes, leaders);
+    this.placement = new PlacementRpcClient(grpc, nodes, leaders);
+  }
+
+  /** Called once the node belongs to a cluster. */
+  public void joined(ClusterContext cluster) {
+    context = cluster;
+  }
+
+  /** Returns null until the node belongs to a cluster. */
+  public @Nullable ClusterContext context() {
+    return context;
+  }
+
+  public GrpcNodeClient grpc() {
+    return grpc;
+  }
+
+  public NodeRpcClient nodes() {
+    return nodes;
+  }
+
+  public LeaderRpcClient leaders() {
+    return leaders;
+  }
+
+  public MigrationRpc migration() {
+    return migration;
+  }
+
+  public PlacementRpc placement() {
+    return placement;
+  }
+}
