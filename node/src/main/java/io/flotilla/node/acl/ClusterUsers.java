@@ -13,6 +13,7 @@ import io.flotilla.proto.metadata.PutUser;
 import io.flotilla.proto.metadata.User;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.command.CommandException;
+import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.metadata.MetadataLimits;
 import io.flotilla.statemachine.metadata.PlainSplit;
 import java.nio.charset.StandardCharsets;
@@ -38,9 +39,6 @@ import java.util.function.UnaryOperator;
 public final class ClusterUsers {
   /** Timeout for the metadata update, and then again for the nodes' confirmations. */
   public static final Duration TIMEOUT = Duration.ofSeconds(5);
-
-  /** Minimum feature level; older versions do not enforce ACL users. */
-  public static final int MIN_FEATURE_LEVEL = 2;
 
   private final ClusterAccess cluster;
   private final MetadataEditor editor;
@@ -107,7 +105,7 @@ public final class ClusterUsers {
     if (password.isEmpty() && find(state, AclUser.DEFAULT_NAME).isEmpty()) {
       return;
     }
-    if (state.getFeatureLevel() < MIN_FEATURE_LEVEL) {
+    if (state.getFeatureLevel() < FeatureLevel.ACL_USERS) {
       throw new CommandException(
           "ERR a cluster-wide password requires a newer feature level; run 'flotilla upgrade"
               + " finalize', or set client.password-file on every node");
@@ -131,7 +129,7 @@ public final class ClusterUsers {
   /** Drops unknown names after one read of the metadata, instead of one read for each. */
   private List<String> existing(List<String> names) {
     MetadataState state = editor.latest(new RetryBudget(timeout));
-    if (state.getFeatureLevel() < MIN_FEATURE_LEVEL) {
+    if (state.getFeatureLevel() < FeatureLevel.ACL_USERS) {
       return names; // the first deletion reports the error
     }
     Set<String> known = new HashSet<>();
@@ -225,7 +223,7 @@ public final class ClusterUsers {
     RetryBudget budget = new RetryBudget(timeout);
     while (!budget.remaining().isZero()) {
       MetadataState state = editor.latest(budget);
-      if (state.getFeatureLevel() < MIN_FEATURE_LEVEL) {
+      if (state.getFeatureLevel() < FeatureLevel.ACL_USERS) {
         throw new CommandException(
             "ERR ACL users require a newer feature level; run 'flotilla upgrade finalize'");
       }

@@ -93,6 +93,7 @@ import io.flotilla.proto.metadata.MetadataState;
 import io.flotilla.proto.metadata.Node;
 import io.flotilla.proto.metadata.Shard;
 import io.flotilla.statemachine.command.CommandException;
+import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.metadata.ApplyResult;
 import io.grpc.StatusRuntimeException;
 import io.grpc.stub.ServerCallStreamObserver;
@@ -540,7 +541,7 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
         entry -> {
           if (enabled) {
             if (entry.hasPutUser()
-                && cluster.state().get().getFeatureLevel() < ClusterUsers.MIN_FEATURE_LEVEL) {
+                && cluster.state().get().getFeatureLevel() < FeatureLevel.ACL_USERS) {
               throw new AdminException(
                   Kind.FAILED_PRECONDITION,
                   "old-level",

@@ -206,7 +206,7 @@ final class NodeReplacement {
     Node member = DisplayNames.maybeNode(state.get(), newId);
     if (member != null
         && member.getReplaces().isEmpty()
-        && state.get().getFeatureLevel() > FeatureLevel.FIRST) {
+        && state.get().getFeatureLevel() >= FeatureLevel.TOPOLOGY_CHANGES) {
       throw new AdminException(
           Kind.FAILED_PRECONDITION,
           "member",

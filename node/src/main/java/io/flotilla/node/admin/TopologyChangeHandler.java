@@ -107,7 +107,7 @@ final class TopologyChangeHandler {
   }
 
   private void checkPreconditions(MetadataState state) {
-    if (state.getFeatureLevel() <= FeatureLevel.FIRST) {
+    if (state.getFeatureLevel() < FeatureLevel.TOPOLOGY_CHANGES) {
       throw new MoveException(
           "old-level",
           "adding or removing nodes and shards requires a finalized upgrade: see"

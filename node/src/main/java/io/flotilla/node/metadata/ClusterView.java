@@ -121,10 +121,10 @@ public final class ClusterView {
     return nodes.get(id);
   }
 
-  /** Whether the node is known to support only the first feature level. */
+  /** Whether the node is known to support only the first level, without progress reports. */
   public boolean runsFirstLevel(NodeId id) {
     Node node = nodes.get(id);
-    return node != null && node.featureLevel() <= 1;
+    return node != null && node.featureLevel() < FeatureLevel.PROGRESS_REPORTS;
   }
 
   /** All shards, by number. */

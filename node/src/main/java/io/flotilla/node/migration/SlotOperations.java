@@ -11,6 +11,7 @@ import io.flotilla.proto.metadata.Reshaping;
 import io.flotilla.proto.metadata.Shard;
 import io.flotilla.proto.metadata.StopOperation;
 import io.flotilla.statemachine.bytes.SlotSet;
+import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.metadata.ApplyResult;
 import io.flotilla.statemachine.metadata.SlotRanges;
 import java.util.UUID;
@@ -19,7 +20,6 @@ import java.util.stream.Stream;
 
 /** Starts, lists and cancels operations from any node. Calls block. */
 public final class SlotOperations {
-  private static final int LEVEL = 2;
 
   private final MigrationRpc rpc;
   private final LongSupplier wallMillis;
@@ -46,7 +46,7 @@ public final class SlotOperations {
    * @throws MoveException if it is rejected; nothing has started
    */
   public Operation begin(SlotSet slots, Shard to, boolean freezeFirst) {
-    if (known().getFeatureLevel() < LEVEL) {
+    if (known().getFeatureLevel() < FeatureLevel.SLOT_MOVES) {
       throw new MoveException(
           "old-level",
           "moving slots requires a finalized upgrade: see 'flotilla upgrade finalize'");

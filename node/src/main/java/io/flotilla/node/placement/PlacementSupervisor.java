@@ -65,7 +65,7 @@ public final class PlacementSupervisor {
   public void tick(Duration elapsed) {
     MetadataState state = metadata.known();
     LeaderView leaderView = groups.leaderView(groups.metadataGroup());
-    if (leaderView == null || state.getFeatureLevel() <= FeatureLevel.FIRST) {
+    if (leaderView == null || state.getFeatureLevel() < FeatureLevel.TOPOLOGY_CHANGES) {
       downtimes.clear();
       return;
     }

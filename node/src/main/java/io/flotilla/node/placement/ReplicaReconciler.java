@@ -41,7 +41,7 @@ public final class ReplicaReconciler {
 
   private Optional<Runnable> next(MetadataState state, Set<GroupId> held) {
     String self = groups.self();
-    if (state.getFeatureLevel() <= FeatureLevel.FIRST
+    if (state.getFeatureLevel() < FeatureLevel.TOPOLOGY_CHANGES
         || TopologySteps.successor(state.getNodesList()).isPresent()
         || state.getRetiredNodesList().contains(self)) {
       return Optional.empty();

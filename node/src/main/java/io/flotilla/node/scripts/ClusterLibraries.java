@@ -9,6 +9,7 @@ import io.flotilla.proto.metadata.MetadataEntry;
 import io.flotilla.proto.metadata.MetadataState;
 import io.flotilla.proto.metadata.ReplaceLibraries;
 import io.flotilla.statemachine.command.CommandException;
+import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.metadata.ApplyResult;
 import io.flotilla.statemachine.metadata.MetadataLimits;
 import io.flotilla.statemachine.scripting.functions.FunctionLibrary;
@@ -44,9 +45,6 @@ import org.jspecify.annotations.Nullable;
 final class ClusterLibraries {
   /** Every shard holds the compiled libraries, and dense code is 30 times the size of its text. */
   private static final long MAX_CODE_BYTES = 8 << 20;
-
-  /** The feature level that introduced scripts and functions. */
-  static final int MIN_FEATURE_LEVEL = 2;
 
   /**
    * How existing libraries are treated when others are loaded; the policies of FUNCTION RESTORE.
@@ -126,7 +124,7 @@ final class ClusterLibraries {
   /** Whether the cluster is known to be at a feature level without scripts and functions. */
   boolean isUnsupported() {
     MetadataState metadata = cluster.metadata();
-    return metadata.getVersion() != 0 && metadata.getFeatureLevel() < MIN_FEATURE_LEVEL;
+    return metadata.getVersion() != 0 && metadata.getFeatureLevel() < FeatureLevel.SCRIPTS;
   }
 
   /** Returns the libraries, including every change acknowledged by any node. */
@@ -232,7 +230,7 @@ final class ClusterLibraries {
   /** Makes one attempt; returns false on a conflict. */
   private boolean commit(List<String> names, Edit edit, RetryBudget budget) {
     MetadataState before = editor.latest(budget);
-    if (before.getFeatureLevel() < MIN_FEATURE_LEVEL) {
+    if (before.getFeatureLevel() < FeatureLevel.SCRIPTS) {
       throw new CommandException(
           "ERR functions require a newer feature level; run 'flotilla upgrade finalize'");
     }

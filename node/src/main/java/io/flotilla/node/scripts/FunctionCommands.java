@@ -17,6 +17,7 @@ import io.flotilla.statemachine.bytes.ByteSource.CorruptException;
 import io.flotilla.statemachine.bytes.Glob;
 import io.flotilla.statemachine.command.CommandException;
 import io.flotilla.statemachine.command.CommandSpec;
+import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.metadata.MetadataLimits;
 import io.flotilla.statemachine.rdb.DumpPayload;
 import io.flotilla.statemachine.reply.Reply;
@@ -45,14 +46,14 @@ final class FunctionCommands {
               .since("7.0.0")
               .summary("Loads a function library on every shard.")
               .complexity("O(N) where N is the size in bytes of all libraries")
-              .level(ClusterLibraries.MIN_FEATURE_LEVEL)
+              .level(FeatureLevel.SCRIPTS)
               .flags(NOSCRIPT, WRITE, DENYOOM)
               .tips(ALL_SHARDS_TIP, ALL_SUCCEEDED_TIP),
           CommandSpec.node("FUNCTION DELETE library-name")
               .since("7.0.0")
               .summary("Deletes a library and its functions.")
               .complexity("O(N) where N is the size in bytes of all libraries")
-              .level(ClusterLibraries.MIN_FEATURE_LEVEL)
+              .level(FeatureLevel.SCRIPTS)
               .flags(NOSCRIPT, WRITE)
               .tips(ALL_SHARDS_TIP, ALL_SUCCEEDED_TIP),
           CommandSpec.node("FUNCTION FLUSH [ASYNC | SYNC]")
@@ -65,7 +66,7 @@ final class FunctionCommands {
               .since("7.0.0")
               .summary("Restores libraries from a FUNCTION DUMP payload.")
               .complexity("O(N) where N is the size in bytes of all libraries")
-              .level(ClusterLibraries.MIN_FEATURE_LEVEL)
+              .level(FeatureLevel.SCRIPTS)
               .flags(NOSCRIPT, WRITE, DENYOOM)
               .tips(ALL_SHARDS_TIP, ALL_SUCCEEDED_TIP),
           CommandSpec.node("FUNCTION DUMP")

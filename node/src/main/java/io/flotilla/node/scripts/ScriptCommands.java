@@ -13,6 +13,7 @@ import io.flotilla.statemachine.bytes.Sha1;
 import io.flotilla.statemachine.command.AclCategory;
 import io.flotilla.statemachine.command.CommandException;
 import io.flotilla.statemachine.command.CommandGroup;
+import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.reply.Reply;
 import java.time.Duration;
 import java.util.List;
@@ -73,8 +74,7 @@ public final class ScriptCommands implements CommandFeature {
   /** Both commands are idempotent, so an unknown outcome is retried. */
   private void onEveryShard(byte[][] argv) {
     RetryBudget budget = new RetryBudget(timeout);
-    if (!budget.retryUntil(
-        () -> cluster.metadata().getFeatureLevel() >= ClusterLibraries.MIN_FEATURE_LEVEL)) {
+    if (!budget.retryUntil(() -> cluster.metadata().getFeatureLevel() >= FeatureLevel.SCRIPTS)) {
       throw new CommandException("CLUSTERDOWN The cluster is down");
     }
     MultiStepChange shards = new MultiStepChange();

@@ -90,7 +90,7 @@ final class LocalImportHandler implements ImportHandler {
 
   @Override
   public int elementBytesMax() {
-    boolean chunked = views.get().featureLevel() > FeatureLevel.FIRST;
+    boolean chunked = views.get().featureLevel() >= FeatureLevel.CHUNKED_COMMANDS;
     return chunked
         ? (int)
             Math.min(

@@ -62,7 +62,7 @@ public final class SettingsMapping {
   private static int entryBytesMax(NodeConfig config, Membership cluster) {
     boolean small =
         cluster.getSmallEntries()
-            || cluster.getPlan().getCluster().getFeatureLevel() > FeatureLevel.FIRST;
+            || cluster.getPlan().getCluster().getFeatureLevel() >= FeatureLevel.CHUNKED_COMMANDS;
     return (small ? ProposalSettings.CHUNK_BYTES : wholeValueBytesMax(config))
         + COMMAND_MARGIN_BYTES;
   }

@@ -252,7 +252,7 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
 
   /** Publishes the state machine's served slots and feature level to other threads. */
   private void publish() {
-    supportsChunking = machine.featureLevel() > FeatureLevel.FIRST;
+    supportsChunking = machine.featureLevel() >= FeatureLevel.CHUNKED_COMMANDS;
     hasBudgets = machine.featureLevel() >= FeatureLevel.ENTRY_BUDGET;
     ServedSlots before = slots;
     slots = machine.moves().served();

@@ -6,6 +6,7 @@ import io.flotilla.node.config.NodeConfig;
 import io.flotilla.node.config.PeerAuthentication;
 import io.flotilla.node.config.TlsMode;
 import io.flotilla.node.metrics.LogThrottle;
+import io.flotilla.statemachine.command.FeatureLevel;
 import java.nio.charset.StandardCharsets;
 import java.security.GeneralSecurityException;
 import java.security.MessageDigest;
@@ -31,9 +32,6 @@ public final class ClusterSecret {
       new ClusterSecret(List.of(), PeerAuthentication.ACCEPTED);
 
   private static final Logger log = LoggerFactory.getLogger(ClusterSecret.class);
-
-  /** Versions at lower feature levels send no proof. */
-  private static final int MIN_FEATURE_LEVEL = 2;
 
   private static final String ALGORITHM = "HmacSHA256";
 
@@ -96,7 +94,7 @@ public final class ClusterSecret {
     if (!required
         && mode == PeerAuthentication.AUTO
         && exists()
-        && featureLevel >= MIN_FEATURE_LEVEL) {
+        && featureLevel >= FeatureLevel.PEER_AUTHENTICATION) {
       required = true;
       log.info("peers must now authenticate with the admin token");
     }

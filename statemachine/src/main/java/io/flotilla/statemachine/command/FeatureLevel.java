@@ -23,6 +23,39 @@ public final class FeatureLevel {
   /** The level of every command spec that does not declare one. */
   public static final int FIRST = 1;
 
+  /** From this level on, commands can block their clients. */
+  public static final int BLOCKING = 2;
+
+  /** From this level on, there are scripts and function libraries. */
+  public static final int SCRIPTS = 2;
+
+  /** From this level on, the metadata holds ACL users. */
+  public static final int ACL_USERS = 2;
+
+  /** From this level on, slots can move between shards. */
+  public static final int SLOT_MOVES = 2;
+
+  /** From this level on, nodes, shards and replicas can be added and removed. */
+  public static final int TOPOLOGY_CHANGES = 2;
+
+  /** From this level on, a large command is replicated in several entries. */
+  public static final int CHUNKED_COMMANDS = 2;
+
+  /** From this level on, maxmemory-policy takes effect. */
+  public static final int EVICTION = 2;
+
+  /** From this level on, every node can prove that it knows the cluster secret. */
+  public static final int PEER_AUTHENTICATION = 2;
+
+  /** From this level on, every node reports its replicas' applied indexes. */
+  public static final int PROGRESS_REPORTS = 2;
+
+  /** From this level on, hash-max-listpack-entries has Redis's default. */
+  public static final int LARGER_COMPACT_HASHES = 2;
+
+  /** From this level on, RANDOMKEY picks keys uniformly. */
+  public static final int UNIFORM_RANDOMKEY = 2;
+
   /** From this level on, every kind of entry serves the blocked clients whose keys it changed. */
   public static final int SERVE_AFTER_EVERY_ENTRY = 3;
 

@@ -190,7 +190,7 @@ public final class MetadataStateMachine {
     }
     clusterId = request.getClusterId();
     featureLevel = request.getFeatureLevel();
-    smallEntries = featureLevel > FeatureLevel.FIRST;
+    smallEntries = featureLevel >= FeatureLevel.CHUNKED_COMMANDS;
     hashKey0 = request.getHashKey0();
     hashKey1 = request.getHashKey1();
     nodes.form(request);

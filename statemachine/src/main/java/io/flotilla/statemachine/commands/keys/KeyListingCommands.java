@@ -83,7 +83,7 @@ final class KeyListingCommands {
     int chosen = slotOfRank(keyspace, context.random().below(keyspace.size()));
     long hash = context.random().next();
     byte[] key =
-        context.featureLevel() > FeatureLevel.FIRST
+        context.featureLevel() >= FeatureLevel.UNIFORM_RANDOMKEY
             ? oneOfNext(context, chosen, hash)
             : firstKey(keyspace, chosen, hash);
     for (int slot = chosen; key == null; ) { // only expired keys follow that position

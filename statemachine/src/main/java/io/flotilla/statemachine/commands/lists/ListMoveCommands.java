@@ -42,7 +42,7 @@ final class ListMoveCommands {
         write(
                 "BLMOVE source destination <LEFT | RIGHT> <LEFT | RIGHT> timeout",
                 (context, arguments) -> moveOrBlock(context, arguments, 5, ListMoveCommands::lmove))
-            .level(2)
+            .level(FeatureLevel.BLOCKING)
             .summary("Like LMOVE, but blocks while the source list is empty.")
             .since("6.2.0")
             .complexity("O(1)")
@@ -52,7 +52,7 @@ final class ListMoveCommands {
                 "BRPOPLPUSH source destination timeout",
                 (context, arguments) ->
                     moveOrBlock(context, arguments, 3, ListMoveCommands::rpoplpush))
-            .level(2)
+            .level(FeatureLevel.BLOCKING)
             .summary("Like RPOPLPUSH, but blocks while the source list is empty.")
             .since("2.2.0")
             .complexity("O(1)")

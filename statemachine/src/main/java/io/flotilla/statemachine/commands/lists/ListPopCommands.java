@@ -12,6 +12,7 @@ import io.flotilla.statemachine.command.Arguments;
 import io.flotilla.statemachine.command.BlockingCondition;
 import io.flotilla.statemachine.command.CommandException;
 import io.flotilla.statemachine.command.CommandSpec;
+import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.command.KeySpec;
 import io.flotilla.statemachine.command.RedisErrors;
 import io.flotilla.statemachine.command.WriteContext;
@@ -42,7 +43,7 @@ final class ListPopCommands {
         write(
                 "BLPOP key [key ...] timeout",
                 (context, arguments) -> blockingPop(context, arguments, ListEnd.LEFT))
-            .level(2)
+            .level(FeatureLevel.BLOCKING)
             .summary("Pops the head of the first non-empty list, or blocks until there is one.")
             .since("2.0.0")
             .complexity("O(N) for N keys")
@@ -51,7 +52,7 @@ final class ListPopCommands {
         write(
                 "BRPOP key [key ...] timeout",
                 (context, arguments) -> blockingPop(context, arguments, ListEnd.RIGHT))
-            .level(2)
+            .level(FeatureLevel.BLOCKING)
             .summary("Pops the tail of the first non-empty list, or blocks until there is one.")
             .since("2.0.0")
             .complexity("O(N) for N keys")
@@ -60,7 +61,7 @@ final class ListPopCommands {
         write(
                 "BLMPOP timeout numkeys key [key ...] <LEFT | RIGHT> [COUNT count]",
                 ListPopCommands::blmpop)
-            .level(2)
+            .level(FeatureLevel.BLOCKING)
             .summary("Like LMPOP, but blocks while all the lists are empty.")
             .since("7.0.0")
             .complexity("O(N+M) for N keys and M elements popped")

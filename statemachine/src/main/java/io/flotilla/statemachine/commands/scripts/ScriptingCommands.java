@@ -69,7 +69,7 @@ public final class ScriptingCommands {
             .summary("Runs a Lua script.")
             .since("2.6.0")
             .complexity(COMPLEXITY)
-            .level(2)
+            .level(FeatureLevel.SCRIPTS)
             .withoutFlags(WRITE)
             .flags(NOSCRIPT, SKIP_MONITOR, STALE, NO_MANDATORY_KEYS)
             .keyFlags(KeyFlag.RW, KeyFlag.ACCESS, KeyFlag.UPDATE),
@@ -80,7 +80,7 @@ public final class ScriptingCommands {
             .summary("Runs a cached Lua script, identified by its digest.")
             .since("2.6.0")
             .complexity(COMPLEXITY)
-            .level(2)
+            .level(FeatureLevel.SCRIPTS)
             .withoutFlags(WRITE)
             .flags(NOSCRIPT, SKIP_MONITOR, STALE, NO_MANDATORY_KEYS)
             .keyFlags(KeyFlag.RW, KeyFlag.ACCESS, KeyFlag.UPDATE),
@@ -91,7 +91,7 @@ public final class ScriptingCommands {
             .summary("Runs a Lua script that may not write.")
             .since("7.0.0")
             .complexity(COMPLEXITY)
-            .level(2)
+            .level(FeatureLevel.SCRIPTS)
             .flags(NOSCRIPT, SKIP_MONITOR, STALE, NO_MANDATORY_KEYS),
         CommandSpec.read(
                 "EVALSHA_RO sha1 numkeys [key [key ...]] [arg [arg ...]]",
@@ -100,7 +100,7 @@ public final class ScriptingCommands {
             .summary("Runs a cached Lua script that may not write, identified by its digest.")
             .since("7.0.0")
             .complexity(COMPLEXITY)
-            .level(2)
+            .level(FeatureLevel.SCRIPTS)
             .flags(NOSCRIPT, SKIP_MONITOR, STALE, NO_MANDATORY_KEYS));
   }
 
@@ -112,7 +112,7 @@ public final class ScriptingCommands {
             .summary("Calls a function from a function library.")
             .since("7.0.0")
             .complexity(COMPLEXITY)
-            .level(2)
+            .level(FeatureLevel.SCRIPTS)
             .withoutFlags(WRITE)
             .flags(NOSCRIPT, SKIP_MONITOR, STALE, NO_MANDATORY_KEYS)
             .keyFlags(KeyFlag.RW, KeyFlag.ACCESS, KeyFlag.UPDATE),
@@ -122,7 +122,7 @@ public final class ScriptingCommands {
             .summary("Calls a library function that may not write.")
             .since("7.0.0")
             .complexity(COMPLEXITY)
-            .level(2)
+            .level(FeatureLevel.SCRIPTS)
             .flags(NOSCRIPT, SKIP_MONITOR, STALE, NO_MANDATORY_KEYS));
   }
 
@@ -133,7 +133,7 @@ public final class ScriptingCommands {
             .summary("Caches a script so that it can be run by digest.")
             .since("2.6.0")
             .complexity("O(N) where N is the length in bytes of the script")
-            .level(2)
+            .level(FeatureLevel.SCRIPTS)
             .withoutFlags(WRITE)
             .flags(NOSCRIPT, STALE)
             .tips("request_policy:all_nodes", "response_policy:all_succeeded"),

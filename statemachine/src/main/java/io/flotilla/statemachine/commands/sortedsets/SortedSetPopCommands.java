@@ -11,6 +11,7 @@ import io.flotilla.statemachine.blocking.Timeouts;
 import io.flotilla.statemachine.command.Arguments;
 import io.flotilla.statemachine.command.BlockingCondition;
 import io.flotilla.statemachine.command.CommandSpec;
+import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.command.KeySpec;
 import io.flotilla.statemachine.command.RedisErrors;
 import io.flotilla.statemachine.command.WriteContext;
@@ -47,7 +48,7 @@ final class SortedSetPopCommands {
         write(
                 "BZPOPMIN key [key ...] timeout",
                 (context, arguments) -> blockingPop(context, arguments, false))
-            .level(2)
+            .level(FeatureLevel.BLOCKING)
             .summary(
                 "Pops the minimum of the first non-empty sorted set, or blocks until there is one.")
             .since("5.0.0")
@@ -57,7 +58,7 @@ final class SortedSetPopCommands {
         write(
                 "BZPOPMAX key [key ...] timeout",
                 (context, arguments) -> blockingPop(context, arguments, true))
-            .level(2)
+            .level(FeatureLevel.BLOCKING)
             .summary(
                 "Pops the maximum of the first non-empty sorted set, or blocks until there is one.")
             .since("5.0.0")
@@ -67,7 +68,7 @@ final class SortedSetPopCommands {
         write(
                 "BZMPOP timeout numkeys key [key ...] <MIN | MAX> [COUNT count]",
                 SortedSetPopCommands::bzmpop)
-            .level(2)
+            .level(FeatureLevel.BLOCKING)
             .summary("Like ZMPOP, but blocks while all the sorted sets are empty.")
             .since("7.0.0")
             .complexity("O(K)+O(M*log(N)) for K keys and M members popped from a set of N")

@@ -34,8 +34,6 @@ import org.jspecify.annotations.Nullable;
  * entry is released or has been idle long enough.
  */
 final class StreamReadCommands {
-  /** The feature level that enables blocking. */
-  private static final int BLOCKING_LEVEL = 2;
 
   private static final Reply.Error TIMEOUT_NO_INTEGER =
       new Reply.Error("ERR timeout is not an integer or out of range");
@@ -200,7 +198,7 @@ final class StreamReadCommands {
     if (!options.blocks || context.isInTransaction()) {
       return Reply.NIL_ARRAY;
     }
-    if (context.featureLevel() < BLOCKING_LEVEL) {
+    if (context.featureLevel() < FeatureLevel.BLOCKING) {
       throw new CommandException(
           "ERR "
               + (isGroupRead ? "XREADGROUP" : "XREAD")
@@ -280,7 +278,7 @@ final class StreamReadCommands {
       reads.add(new ConsumerGroupRead(key, stream, group, consumerName, after, !options.noack));
       served |= after != null || stream.lastEntryId().isAfter(group.lastId());
     }
-    if (!served && options.blocks && context.featureLevel() < BLOCKING_LEVEL) {
+    if (!served && options.blocks && context.featureLevel() < FeatureLevel.BLOCKING) {
       // before any change
       return nilOrBlock(
           context, arguments, options, true, arguments.all(), BlockingCondition.NEVER);
