@@ -7,40 +7,57 @@ import io.flotilla.chaos.cluster.ProcessCluster;
 import io.flotilla.chaos.ledger.LoadGenerator;
 import io.flotilla.testing.TestSeed;
 import io.flotilla.testing.TestTimeouts;
-import java.util.List;
+import java.util.function.BiConsumer;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * Black-box durability test: no acknowledged write is lost or duplicated, whatever is killed.
  *
- * <p>Six clients write continuously. The leader of each shard is killed with SIGKILL and restarted;
- * then one serving node is killed twice in a row; then all nodes at once; then each in a rolling
- * restart; then all are stopped gracefully and restarted. After each fault every key must accept
- * writes again. Finally all keys are read and checked, and all replicas' digests are compared.
+ * <p>Six clients write continuously. After each fault every key must accept writes again. Finally
+ * all keys are read and checked, and all replicas' digests are compared.
  */
 @Tag("cluster")
-@Tag("smoke")
 final class LedgerUnderFaultsTest {
   private static final int NODES = 3;
 
   @Test
-  void noAcknowledgedWriteIsLostOrDuplicated() throws Exception {
-    long seed = TestSeed.get();
+  @Tag("smoke")
+  void writesSurviveTwoLeaderKills() throws Exception {
+    assertDurable("links", (cluster, generator) -> killLeaders(cluster, generator, 2));
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"links", "grpc"})
+  void noAcknowledgedWriteIsLostOrDuplicated(String transport) throws Exception {
+    assertDurable(transport, LedgerUnderFaultsTest::injectAllFaults);
+  }
+
+  private static void assertDurable(
+      String transport, BiConsumer<ProcessCluster, LoadGenerator> faults) throws Exception {
     // Snapshot every few hundred entries: most known bugs in Redis-on-Raft systems involve
     // snapshots, purged logs and restarts together.
     try (ProcessCluster cluster =
-            ProcessCluster.start(NODES, "--set", "snapshot.every-entries=300");
-        LoadGenerator generator = LoadGenerator.start(cluster.clients(), seed)) {
-      cluster.run(() -> injectFaults(cluster, generator));
+            ProcessCluster.start(
+                NODES, "--set", "snapshot.every-entries=300", "--set", "raft.transport=" + transport);
+        LoadGenerator generator = LoadGenerator.start(cluster.clients(), TestSeed.get())) {
+      cluster.run(() -> {
+        generator.awaitProgress(TestTimeouts.WAIT);
+        faults.accept(cluster, generator);
+        generator.stop();
+        step("finished", generator);
+        cluster.awaitHealthy();
+        assertThat(generator.violations()).as(generator.summary()).isEmpty();
+        cluster.assertReplicasAgree();
+      });
     }
   }
 
-  private static void injectFaults(ProcessCluster cluster, LoadGenerator generator) {
-    generator.awaitProgress(TestTimeouts.WAIT);
-
-    for (int shard = 0; shard < NODES; shard++) {
+  private static void killLeaders(ProcessCluster cluster, LoadGenerator generator, int shards) {
+    for (int shard = 0; shard < shards; shard++) {
       int leader = cluster.leaderOf(shard);
       step("SIGKILL of " + ProcessCluster.nameOf(leader) + ", leader of shard " + shard, generator);
       cluster.kill(leader);
@@ -49,6 +66,10 @@ final class LedgerUnderFaultsTest {
       generator.awaitProgress(TestTimeouts.WAIT);
       cluster.awaitHealthy();
     }
+  }
+
+  private static void injectAllFaults(ProcessCluster cluster, LoadGenerator generator) {
+    killLeaders(cluster, generator, NODES);
 
     int leader = cluster.leaderOf(0);
     step("SIGKILL of " + ProcessCluster.nameOf(leader) + " during its restart", generator);
@@ -73,13 +94,6 @@ final class LedgerUnderFaultsTest {
     cluster.down();
     cluster.up();
     generator.awaitProgress(TestTimeouts.WAIT);
-
-    generator.stop();
-    step("finished", generator);
-    cluster.awaitHealthy();
-    List<String> violations = generator.violations();
-    assertThat(violations).as(generator.summary()).isEmpty();
-    cluster.assertReplicasAgree();
   }
 
   private static void step(String description, LoadGenerator generator) {
