@@ -12,7 +12,7 @@ import java.util.function.LongSupplier;
  * The liveness rule: a group whose live voters form a connected quorum serves within a time limit.
  */
 public final class Liveness {
-  /** Covers several elections. */
+  /** The default limit, which covers several elections. */
   public static final Duration LIMIT = Duration.ofSeconds(10);
 
   /** Delay between two attempts. */
@@ -46,16 +46,16 @@ public final class Liveness {
    *
    * @param write one attempt of bounded duration; returns whether it was acknowledged
    * @param pause waits for {@link #PAUSE}
-   * @return the time until the acknowledgment, or empty if none came within {@link #LIMIT}
+   * @return the time until the acknowledgment, or empty if none came within the limit
    */
   public static Optional<Duration> timeToServe(
-      BooleanSupplier write, Runnable pause, LongSupplier nanoTime) {
+      Duration limit, BooleanSupplier write, Runnable pause, LongSupplier nanoTime) {
     Duration elapsed = Duration.ZERO;
     while (true) {
       long startNanos = nanoTime.getAsLong();
       boolean acknowledged = write.getAsBoolean();
       elapsed = elapsed.plusNanos(nanoTime.getAsLong() - startNanos);
-      if (elapsed.compareTo(LIMIT) > 0) {
+      if (elapsed.compareTo(limit) > 0) {
         return Optional.empty();
       }
       if (acknowledged) {

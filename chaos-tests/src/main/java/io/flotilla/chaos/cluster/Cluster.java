@@ -219,6 +219,10 @@ public interface Cluster extends AutoCloseable {
   /** Calls the nodes in order until one responds; empty if none does. */
   <T> Optional<T> tryCall(Duration timeout, Function<AdminBlockingStub, T> call);
 
+  /** Calls only these nodes, in order, until one responds; empty if none does. */
+  <T> Optional<T> tryCall(
+      List<Integer> among, Duration timeout, Function<AdminBlockingStub, T> call);
+
   /** Calls a node's node-to-node service; empty if the call fails. */
   <T> Optional<T> tryNodeCall(int node, Duration timeout, Function<NodeLinkBlockingStub, T> call);
 

@@ -40,6 +40,7 @@ public final class ContainerNetwork implements NodeNetwork {
   private final ContainerEngine.Subnet subnet;
   private final List<String> pods;
   private final Set<Direction> blocked = new HashSet<>();
+  private final Set<Flow> blockedFlows = new HashSet<>();
   private final Map<Integer, Integer> lossPercent = new HashMap<>();
   private final Map<Integer, Dropped> clientDrops = new HashMap<>();
   private final Set<Integer> unplugged = new TreeSet<>();
@@ -58,6 +59,12 @@ public final class ContainerNetwork implements NodeNetwork {
   @Override
   public synchronized void partition(Collection<Direction> directions) {
     blocked.addAll(directions);
+    applyRules();
+  }
+
+  @Override
+  public synchronized void block(Collection<Flow> flows) {
+    blockedFlows.addAll(flows);
     applyRules();
   }
 
@@ -99,6 +106,7 @@ public final class ContainerNetwork implements NodeNetwork {
     }
     unplugged.clear();
     blocked.clear();
+    blockedFlows.clear();
     lossPercent.clear();
     clientDrops.clear();
     kilobits = null;
@@ -119,6 +127,18 @@ public final class ContainerNetwork implements NodeNetwork {
     changed.forEach(node -> applied.put(node, wanted.getOrDefault(node, "")));
   }
 
+  private String dropRule(Flow flow) {
+    int port =
+        switch (flow.port()) {
+          case RAFT -> NodeContainers.RAFT_PORT;
+          case PEER -> NodeContainers.PEER_PORT;
+          case ADMIN -> ADMIN_PORT;
+        };
+    String end = flow.listener() == flow.direction().to() ? "dport" : "sport";
+    return "-A INPUT -s %s -p tcp --%s %d -j DROP\n"
+        .formatted(subnet.node(flow.direction().from()), end, port);
+  }
+
   private String script(int node) {
     StringBuilder rules =
         new StringBuilder(
@@ -128,6 +148,11 @@ public final class ContainerNetwork implements NodeNetwork {
     blocked.stream()
         .filter(direction -> direction.to() == node)
         .map(direction -> "-A INPUT -s %s -j DROP\n".formatted(subnet.node(direction.from())))
+        .sorted()
+        .forEach(rules::append);
+    blockedFlows.stream()
+        .filter(flow -> flow.direction().to() == node)
+        .map(this::dropRule)
         .sorted()
         .forEach(rules::append);
     Dropped dropped = clientDrops.get(node);

@@ -50,8 +50,8 @@ public final class NodeContainers implements Cluster {
   private static final System.Logger logger = System.getLogger(NodeContainers.class.getName());
 
   private static final int CLIENT_PORT = 6379;
-  private static final int RAFT_PORT = 16379;
-  private static final int PEER_PORT = 26379;
+  static final int RAFT_PORT = 16379;
+  static final int PEER_PORT = 26379;
   private static final int ADMIN_PORT = 36379;
   private static final int HTTP_PORT = 46379;
 
@@ -395,6 +395,12 @@ public final class NodeContainers implements Cluster {
   public <T> Optional<T> tryCall(Duration timeout, Function<AdminBlockingStub, T> call) {
     return admin.tryCall(
         IntStream.range(0, nodes).filter(this::isRunning).toArray(), timeout, call);
+  }
+
+  @Override
+  public <T> Optional<T> tryCall(
+      List<Integer> among, Duration timeout, Function<AdminBlockingStub, T> call) {
+    return admin.tryCall(among.stream().mapToInt(node -> node).toArray(), timeout, call);
   }
 
   @Override

@@ -32,6 +32,27 @@ public interface NodeNetwork {
     }
   }
 
+  /** A port at which a node accepts connections from other nodes. */
+  enum Port {
+    RAFT,
+    PEER,
+    ADMIN
+  }
+
+  /**
+   * One direction of the connections to one port.
+   *
+   * @param listener the node that owns the port, at either end of the direction
+   */
+  record Flow(int listener, Port port, Direction direction) {
+    Flow reversed() {
+      return new Flow(listener, port, new Direction(direction.to(), direction.from()));
+    }
+  }
+
+  /** Blocks only these flows. */
+  void block(Collection<Flow> flows);
+
   /** Blocks all traffic in these directions. */
   void partition(Collection<Direction> directions);
 

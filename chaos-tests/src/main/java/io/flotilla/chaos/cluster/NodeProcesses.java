@@ -105,13 +105,17 @@ public final class NodeProcesses implements Cluster {
       boolean relayed,
       Map<String, String> environment,
       Set<Extra> extras) {
+    Map<String, String> variables = new HashMap<>(environment);
+    if (extras.contains(Extra.FAULTY_DISKS)) {
+      variables.putAll(FaultyDisk.environment());
+    }
     NodeProcesses cluster =
         new NodeProcesses(
             directory,
             nodes,
             extras.contains(Extra.PLAIN_PORTS),
             new TreeMap<>(settings),
-            Map.copyOf(environment));
+            variables);
     try {
       cluster.prepare(extras);
       for (int node = 0; node <= cluster.spare(); node++) {
@@ -156,6 +160,8 @@ public final class NodeProcesses implements Cluster {
     CLOCKS,
     /** The nodes run a build whose disks can be stalled: {@link Cluster#stallDisk}. */
     STALLED_DISKS,
+    /** The nodes' fsyncs can hang, slow down or fail: {@link #faultyDisk}. */
+    FAULTY_DISKS,
     /** The nodes run a build whose slot moves can be stopped at each step. */
     FAIL_POINTS,
     /** The nodes run a build that records its fsyncs: {@link #syncRecords}. */
@@ -171,7 +177,15 @@ public final class NodeProcesses implements Cluster {
         SmallDisks.mount(disk, DISK_MEBIBYTES);
         mounted.add(disk);
       }
+      if (extras.contains(Extra.FAULTY_DISKS)) {
+        faultyDisk(node).install();
+      }
     }
+  }
+
+  /** Returns the control of a node's fsyncs. Requires {@link Extra#FAULTY_DISKS}. */
+  public FaultyDisk faultyDisk(int node) {
+    return new FaultyDisk(home(node));
   }
 
   @Override
@@ -302,9 +316,9 @@ public final class NodeProcesses implements Cluster {
   /** Starts relays at these ports. */
   private AdvertisedPorts advertise(int node, AdvertisedPorts at) throws IOException {
     return new AdvertisedPorts(
-        network.relay(node, port + RAFT + node, at.raft()),
-        network.relay(node, port + PEER + node, at.peer()),
-        network.relay(node, port + ADMIN + node, at.admin()));
+        network.relay(node, NodeNetwork.Port.RAFT, port + RAFT + node, at.raft()),
+        network.relay(node, NodeNetwork.Port.PEER, port + PEER + node, at.peer()),
+        network.relay(node, NodeNetwork.Port.ADMIN, port + ADMIN + node, at.admin()));
   }
 
   @Override
@@ -495,6 +509,12 @@ public final class NodeProcesses implements Cluster {
   }
 
   @Override
+  public <T> Optional<T> tryCall(
+      List<Integer> among, Duration timeout, Function<AdminBlockingStub, T> call) {
+    return admin.tryCall(among.stream().mapToInt(node -> node).toArray(), timeout, call);
+  }
+
+  @Override
   public <T> Optional<T> tryNodeCall(
       int node, Duration timeout, Function<NodeLinkBlockingStub, T> call) {
     return admin.tryNodeCall(node, timeout, call);
@@ -505,6 +525,7 @@ public final class NodeProcesses implements Cluster {
     resume(node);
     freeDisk(node);
     unstallDisk(node);
+    faultyDisk(node).heal();
   }
 
   @Override

@@ -47,6 +47,7 @@ public final class PeerNetwork implements NodeNetwork, Closeable {
   private final Map<Integer, Long> pids = new ConcurrentHashMap<>();
   private final SocketOwners sockets = new SocketOwners(pids);
   private final Set<Direction> blockedDirections = new HashSet<>();
+  private final Set<Flow> blockedFlows = new HashSet<>();
   private final List<Closeable> open = new ArrayList<>();
   private final Map<Integer, Relay> relays = new ConcurrentHashMap<>();
   private Duration delay = Duration.ZERO;
@@ -58,12 +59,12 @@ public final class PeerNetwork implements NodeNetwork, Closeable {
   private record Relay(ServerSocket server, CompletableFuture<Void> accepting) {}
 
   /** Starts a relay to a node's port and returns the port to advertise. */
-  int relay(int node, int port) throws IOException {
-    return relay(node, port, TestPorts.one());
+  int relay(int node, Port kind, int port) throws IOException {
+    return relay(node, kind, port, TestPorts.one());
   }
 
   /** Starts a relay at a given port, which may be that of a stopped relay to another node. */
-  int relay(int node, int port, int at) throws IOException {
+  int relay(int node, Port kind, int port, int at) throws IOException {
     ServerSocket server = new ServerSocket(at, 128, InetAddress.getLoopbackAddress());
     track(server);
     relays.put(
@@ -71,7 +72,7 @@ public final class PeerNetwork implements NodeNetwork, Closeable {
         new Relay(
             server,
             CompletableFuture.runAsync(
-                () -> accept(server, node, port), Thread::startVirtualThread)));
+                () -> accept(server, node, kind, port), Thread::startVirtualThread)));
     return server.getLocalPort();
   }
 
@@ -100,6 +101,11 @@ public final class PeerNetwork implements NodeNetwork, Closeable {
     blockedDirections.addAll(directions);
   }
 
+  @Override
+  public synchronized void block(Collection<Flow> flows) {
+    blockedFlows.addAll(flows);
+  }
+
   /** Blocks traffic from one node to another. */
   void partition(int from, int to) {
     partition(List.of(new Direction(from, to)));
@@ -124,6 +130,7 @@ public final class PeerNetwork implements NodeNetwork, Closeable {
   @Override
   public synchronized void heal() {
     blockedDirections.clear();
+    blockedFlows.clear();
     delay = Duration.ZERO;
     jitter = Duration.ZERO;
     breaksPerMille = 0;
@@ -135,8 +142,8 @@ public final class PeerNetwork implements NodeNetwork, Closeable {
     return stalled.get();
   }
 
-  private synchronized boolean isBlocked(int from, int to) {
-    return blockedDirections.contains(new Direction(from, to));
+  private synchronized boolean isBlocked(Flow flow) {
+    return blockedDirections.contains(flow.direction()) || blockedFlows.contains(flow);
   }
 
   private synchronized Duration delay() {
@@ -148,33 +155,34 @@ public final class PeerNetwork implements NodeNetwork, Closeable {
     return breaksPerMille > 0 && ThreadLocalRandom.current().nextInt(1000) < breaksPerMille;
   }
 
-  private synchronized void awaitOpen(int from, int to) throws InterruptedException {
-    while (!closed && blockedDirections.contains(new Direction(from, to))) {
+  private synchronized void awaitOpen(Flow flow) throws InterruptedException {
+    while (!closed && isBlocked(flow)) {
       wait();
     }
   }
 
-  private void accept(ServerSocket server, int node, int port) {
+  private void accept(ServerSocket server, int node, Port kind, int port) {
     int relay = server.getLocalPort();
     while (true) {
       try {
         Socket caller = server.accept();
-        Thread.ofVirtual().start(() -> serve(caller, relay, node, port));
+        Thread.ofVirtual().start(() -> serve(caller, relay, node, kind, port));
       } catch (IOException e) {
         return; // closed
       }
     }
   }
 
-  private void serve(Socket caller, int relay, int node, int port) {
+  private void serve(Socket caller, int relay, int node, Port kind, int port) {
     track(caller);
     try {
       int from = callerOf(caller.getPort(), relay);
-      boolean blocked = from != NOT_A_NODE && (isBlocked(from, node) || isBlocked(node, from));
-      if (blocked) {
+      Flow inbound = new Flow(node, kind, new Direction(from, node));
+      Flow outbound = inbound.reversed();
+      if (isBlocked(inbound) || isBlocked(outbound)) {
         stalled.incrementAndGet();
-        awaitOpen(from, node);
-        awaitOpen(node, from);
+        awaitOpen(inbound);
+        awaitOpen(outbound);
         stalled.decrementAndGet();
         caller.close(); // the caller has to reconnect
         return;
@@ -186,8 +194,8 @@ public final class PeerNetwork implements NodeNetwork, Closeable {
       callee.connect(
           new InetSocketAddress(InetAddress.getLoopbackAddress(), port),
           Math.toIntExact(CONNECT_TIMEOUT.toMillis()));
-      Thread.ofVirtual().start(() -> pump(callee, caller, node, from));
-      pump(caller, callee, from, node);
+      Thread.ofVirtual().start(() -> pump(callee, caller, outbound));
+      pump(caller, callee, inbound);
     } catch (IOException e) {
       close(caller);
     } catch (InterruptedException e) {
@@ -211,7 +219,9 @@ public final class PeerNetwork implements NodeNetwork, Closeable {
     throw new IOException("the caller disconnected");
   }
 
-  private void pump(Socket source, Socket sink, int from, int to) {
+  private void pump(Socket source, Socket sink, Flow flow) {
+    boolean betweenNodes =
+        flow.direction().from() != NOT_A_NODE && flow.direction().to() != NOT_A_NODE;
     byte[] buffer = new byte[BUFFER_BYTES];
     try (source;
         sink) {
@@ -219,11 +229,11 @@ public final class PeerNetwork implements NodeNetwork, Closeable {
       OutputStream out = sink.getOutputStream();
       for (int read = in.read(buffer); read >= 0; read = in.read(buffer)) {
         Duration wait = delay();
-        if (!wait.isZero() && from != NOT_A_NODE && to != NOT_A_NODE) {
+        if (!wait.isZero() && betweenNodes) {
           pause(wait);
         }
-        awaitOpen(from, to);
-        if (from != NOT_A_NODE && to != NOT_A_NODE && breaks()) {
+        awaitOpen(flow);
+        if (betweenNodes && breaks()) {
           return;
         }
         out.write(buffer, 0, read);

@@ -1,17 +1,23 @@
 package io.flotilla.chaos.harness;
 
+import io.flotilla.chaos.check.Liveness;
 import io.flotilla.chaos.cluster.Launcher;
+import io.flotilla.chaos.cluster.NodeProcesses;
 import io.flotilla.chaos.nemesis.Faults;
 import io.flotilla.chaos.workload.Workloads;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
+import java.util.TreeMap;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ThreadLocalRandom;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
@@ -75,6 +81,27 @@ public final class Chaos implements Callable<Integer> {
           "With --plain: kill the leader N times while clients of the other nodes increment"
               + " counters, print errors, doubles, losses and pauses, and exit.")
   private @Nullable Integer leaderKills;
+
+  @Option(
+      names = "--hung-disks",
+      paramLabel = "N",
+      description = "Hang the leader's disk N times, print the time until writes resume, and exit.")
+  private @Nullable Integer hungDisks;
+
+  @Option(
+      names = "--count-elections",
+      description =
+          "Write at full speed for --time seconds without faults, print the number of"
+              + " elections, and exit.")
+  private boolean countElections;
+
+  @Option(
+      names = "--liveness-limit",
+      paramLabel = "S",
+      description =
+          "Seconds within which a connected quorum must serve. Raise it on a busy host."
+              + " Default: ${DEFAULT-VALUE}.")
+  private long livenessSeconds = Liveness.LIMIT.toSeconds();
 
   @Option(
       names = "--containers",
@@ -157,6 +184,12 @@ public final class Chaos implements Callable<Integer> {
     if (leaderKills != null) {
       return runLeaderKills(leaderKills);
     }
+    if (hungDisks != null) {
+      return runHungDisks(hungDisks);
+    }
+    if (countElections) {
+      return runElectionCount();
+    }
     if (workloads.isEmpty()) {
       workloads = Plan.defaultWorkloads(plain, settings);
     }
@@ -181,7 +214,8 @@ public final class Chaos implements Callable<Integer> {
               faults.equals(List.of("none")) ? List.of() : List.copyOf(faults),
               List.copyOf(workloads),
               seed != null ? seed : ThreadLocalRandom.current().nextLong(1L << 31),
-              settings);
+              settings,
+              Duration.ofSeconds(livenessSeconds));
     } catch (IllegalArgumentException e) {
       System.out.println(e.getMessage());
       return USAGE;
@@ -223,9 +257,60 @@ public final class Chaos implements Callable<Integer> {
           "--leader-kills needs a positive number, --plain and at least three node processes");
       return USAGE;
     }
+    return measure(
+        withOneShard(), Set.of(), cluster -> new LeaderKills(cluster, System.out).run(kills));
+  }
+
+  private int runHungDisks(int rounds) throws IOException {
+    if (containers || rounds < 1 || nodes < 3) {
+      System.out.println("--hung-disks needs a positive number and at least three node processes");
+      return USAGE;
+    }
+    return measure(
+        withOneShard(),
+        Set.of(NodeProcesses.Extra.FAULTY_DISKS),
+        cluster -> new HungLeaderDisks(cluster, plain, System.out).run(rounds));
+  }
+
+  private int runElectionCount() throws IOException {
+    if (containers || seconds < 1 || nodes < 1) {
+      System.out.println("--count-elections needs a positive --time and node processes");
+      return USAGE;
+    }
+    Duration time = Duration.ofSeconds(seconds);
+    return measure(
+        settings,
+        Set.of(),
+        cluster -> new ElectionsUnderLoad(cluster, plain, System.out).run(time));
+  }
+
+  private Map<String, String> withOneShard() {
+    Map<String, String> all = new TreeMap<>(settings);
+    all.put(Plan.SHARDS, "1");
+    return all;
+  }
+
+  /** Runs a measurement on a new cluster, and keeps the nodes' files unless it passes. */
+  private int measure(
+      Map<String, String> nodeSettings,
+      Set<NodeProcesses.Extra> needed,
+      Predicate<NodeProcesses> measurement)
+      throws IOException {
     Files.createDirectories(report);
     Path directory = Files.createTempDirectory(report.toAbsolutePath(), "nodes-");
-    if (LeaderKills.run(directory, nodes, kills, settings, System.out)) {
+    Set<NodeProcesses.Extra> extras = new HashSet<>(needed);
+    if (plain) {
+      extras.add(NodeProcesses.Extra.PLAIN_PORTS);
+    }
+    boolean passed;
+    try (NodeProcesses cluster =
+        NodeProcesses.start(directory, nodes, nodeSettings, false, Map.of(), extras)) {
+      Thread atExit = new Thread(cluster::close);
+      Runtime.getRuntime().addShutdownHook(atExit);
+      passed = measurement.test(cluster);
+      Runtime.getRuntime().removeShutdownHook(atExit);
+    }
+    if (passed) {
       Directories.remove(directory);
       return 0;
     }

@@ -189,7 +189,9 @@ final class ChaosRun {
   private Result run(Cluster cluster, BooleanSupplier isDecided) {
     createWorkloads(cluster);
     @Nullable LogArchive archive = archive(cluster);
-    NemesisContext context = new NemesisContext(cluster, clients, transcript, this::violation);
+    NemesisContext context =
+        new NemesisContext(
+            cluster, clients, transcript, plan.plain(), plan.livenessLimit(), this::violation);
     Random random = new Random(plan.seed());
     startWorkers(context, random);
     startMonitor(cluster, context);
@@ -410,6 +412,7 @@ final class ChaosRun {
     } else {
       names.removeIf(Faults::runsAlone);
     }
+    context.setOverlapping(together > 1 && names.size() > 1);
     Map<Fault.Injected, String> injected = new LinkedHashMap<>();
     workloadStats.values().forEach(WorkloadStats::takeLongestGapNanos);
     long from = millis();

@@ -1,7 +1,6 @@
 package io.flotilla.chaos.harness;
 
 import io.flotilla.chaos.cluster.Cluster;
-import io.flotilla.chaos.cluster.NodeProcesses;
 import io.flotilla.chaos.history.Completion;
 import io.flotilla.chaos.ledger.IncrLedger;
 import io.flotilla.chaos.resp.RespValue;
@@ -9,16 +8,12 @@ import io.flotilla.chaos.witness.Transcript;
 import io.flotilla.chaos.workload.RawClient;
 import java.io.PrintStream;
 import java.net.InetSocketAddress;
-import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
-import java.util.Map;
 import java.util.OptionalInt;
 import java.util.Random;
-import java.util.Set;
-import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
@@ -51,31 +46,21 @@ final class LeaderKills {
   private final List<Duration> pauses = new ArrayList<>();
   private volatile boolean roundEnded;
 
-  private LeaderKills(Cluster cluster, PrintStream out) {
+  LeaderKills(Cluster cluster, PrintStream out) {
     this.cluster = cluster;
     this.out = out;
   }
 
   /**
-   * Starts a cluster with one shard, runs the rounds and prints the totals.
+   * Runs the rounds on a cluster with one shard, and prints the totals.
    *
    * @return whether no client saw an error, a double or a loss
    */
-  static boolean run(
-      Path directory, int nodes, int kills, Map<String, String> settings, PrintStream out) {
-    Map<String, String> all = new TreeMap<>(settings);
-    all.put(Plan.SHARDS, "1");
-    Set<NodeProcesses.Extra> extras = Set.of(NodeProcesses.Extra.PLAIN_PORTS);
-    try (Cluster cluster = NodeProcesses.start(directory, nodes, all, false, Map.of(), extras)) {
-      Thread atExit = new Thread(cluster::close);
-      Runtime.getRuntime().addShutdownHook(atExit);
-      LeaderKills run = new LeaderKills(cluster, out);
-      while (run.pauses.size() < kills) {
-        run.round();
-      }
-      Runtime.getRuntime().removeShutdownHook(atExit);
-      return run.report();
+  boolean run(int kills) {
+    while (pauses.size() < kills) {
+      round();
     }
+    return report();
   }
 
   /** A round in which leadership moves before the kill does not count. */

@@ -1,5 +1,6 @@
 package io.flotilla.chaos.harness;
 
+import io.flotilla.chaos.check.Liveness;
 import io.flotilla.chaos.nemesis.Faults;
 import io.flotilla.chaos.workload.Workloads;
 import java.time.Duration;
@@ -17,6 +18,7 @@ import java.util.stream.Collectors;
  * @param seed determines the faults, their timing and targets, and the clients' operations, but not
  *     how threads and processes interleave
  * @param settings additional node settings, by configuration key
+ * @param livenessLimit the time within which a connected quorum must serve
  */
 record Plan(
     boolean containers,
@@ -26,11 +28,15 @@ record Plan(
     List<String> faults,
     List<String> workloads,
     long seed,
-    Map<String, String> settings) {
+    Map<String, String> settings,
+    Duration livenessLimit) {
   /** The setting for the number of shards; by default there is one per node. */
   static final String SHARDS = "cluster.shards";
 
   Plan {
+    if (!livenessLimit.isPositive()) {
+      throw new IllegalArgumentException("--liveness-limit needs a positive number");
+    }
     if (plain) {
       settings = new TreeMap<>(settings);
       settings.putIfAbsent(SHARDS, "1");
@@ -63,7 +69,7 @@ record Plan(
       List<String> workloads,
       long seed,
       Map<String, String> settings) {
-    this(false, false, nodes, time, faults, workloads, seed, settings);
+    this(false, false, nodes, time, faults, workloads, seed, settings, Liveness.LIMIT);
   }
 
   static Plan withDefaults(Duration time, int nodes, long seed) {
@@ -113,7 +119,7 @@ record Plan(
 
   /** Returns the command line that repeats this run. */
   String command() {
-    return "bin/chaos%s --nodes %d --time %d --faults %s --workloads %s --seed %d%s"
+    return "bin/chaos%s --nodes %d --time %d --faults %s --workloads %s --seed %d%s%s"
         .formatted(
             containers ? " --containers" : plain ? " --plain" : "",
             nodes,
@@ -121,6 +127,9 @@ record Plan(
             faults.isEmpty() ? "none" : String.join(",", faults),
             String.join(",", workloads),
             seed,
+            livenessLimit.equals(Liveness.LIMIT)
+                ? ""
+                : " --liveness-limit " + livenessLimit.toSeconds(),
             new TreeMap<>(settings)
                 .entrySet().stream()
                     .map(s -> " --set " + s.getKey() + "=" + s.getValue())

@@ -1,5 +1,6 @@
 package io.flotilla.chaos.harness;
 
+import io.flotilla.chaos.check.Liveness;
 import io.flotilla.chaos.nemesis.Faults;
 import java.io.IOException;
 import java.io.PrintStream;
@@ -76,7 +77,8 @@ final class SelfTest {
               fault.faults(),
               fault.workloads(),
               seed + attempt,
-              settings);
+              settings,
+              Liveness.LIMIT);
       Path nodes = Files.createDirectories(faultDirectory.resolve("nodes-" + attempt));
       Result result = new ChaosRun(plan, nodes, environment, out).runUntil(fault::isDetectedBy);
       Optional<String> proof = result.violations().stream().filter(fault::isDetectedBy).findFirst();

@@ -68,6 +68,14 @@ public final class Faults {
   private static final String LOSE_NAME = "lose";
   private static final String LOSE_DURING_CHANGE_NAME = "lose-during-change";
   private static final String LOSE_AFTER_CHANGE_NAME = "lose-after-change";
+  private static final String HUNG_DISK_NAME = "hung-disk";
+  private static final String ALL_DISKS_HUNG_NAME = "all-disks-hung";
+  private static final String SLOW_DISK_NAME = "slow-disk";
+  private static final String FAILED_FSYNC_NAME = "failed-fsync";
+  private static final String BIT_FLIP_NAME = "bit-flip";
+
+  private static final List<String> FSYNC_FAULTS =
+      List.of(HUNG_DISK_NAME, ALL_DISKS_HUNG_NAME, SLOW_DISK_NAME, FAILED_FSYNC_NAME);
 
   private static final Duration ADMIN_TIMEOUT = Duration.ofSeconds(10);
   private static final int TRANSFER_MILLIS = 5_000;
@@ -133,7 +141,8 @@ public final class Faults {
             new Named("isolate", Faults::isolate),
             new Named("halves", Faults::halves),
             new Named("ring", Faults::ring),
-            new Named("one-way", Faults::oneWay),
+            new Named("one-way", PartialPartitions::oneWay),
+            new Named("one-port", PartialPartitions::onePort),
             new Named("slow", Faults::slow),
             new Named("lossy", ClusterType.PROCESSES, Faults::lossy),
             new Named("install", ClusterType.PROCESSES, Faults::install),
@@ -146,6 +155,11 @@ public final class Faults {
             new Named(DRAIN_NAME, ClusterType.PROCESSES, TopologyFaults::drain),
             new Named(STILL_DISK_NAME, ClusterType.PROCESSES, StalledDisk::inject),
             new Named(STALLED_TRUNCATION_NAME, ClusterType.PROCESSES, StalledTruncation::inject),
+            new Named(HUNG_DISK_NAME, ClusterType.PROCESSES, DiskFaults::hang),
+            new Named(ALL_DISKS_HUNG_NAME, ClusterType.PROCESSES, DiskFaults::hangAll),
+            new Named(SLOW_DISK_NAME, ClusterType.PROCESSES, DiskFaults::slowDown),
+            new Named(FAILED_FSYNC_NAME, ClusterType.PROCESSES, DiskFaults::failFsync),
+            new Named(BIT_FLIP_NAME, ClusterType.PROCESSES, BitFlip::inject),
             new Named(POWER_LOSS_NAME, ClusterType.PROCESSES, PowerLoss::inject),
             new Named(LOSE_NAME, ClusterType.PROCESSES, PermanentLoss::lose),
             new Named(
@@ -239,13 +253,15 @@ public final class Faults {
 
   /** Whether a fault must control the whole cluster, so that no other is injected with it. */
   public static boolean runsAlone(String name) {
-    return List.of(
-            POWER_LOSS_NAME,
-            STALLED_TRUNCATION_NAME,
-            LOSE_NAME,
-            LOSE_DURING_CHANGE_NAME,
-            LOSE_AFTER_CHANGE_NAME)
-        .contains(name);
+    return FSYNC_FAULTS.contains(name)
+        || List.of(
+                BIT_FLIP_NAME,
+                POWER_LOSS_NAME,
+                STALLED_TRUNCATION_NAME,
+                LOSE_NAME,
+                LOSE_DURING_CHANGE_NAME,
+                LOSE_AFTER_CHANGE_NAME)
+            .contains(name);
   }
 
   /** Returns the capabilities that the cluster must be started with for these faults. */
@@ -263,6 +279,9 @@ public final class Faults {
     if (names.contains(STILL_DISK_NAME) || names.contains(STALLED_TRUNCATION_NAME)) {
       extras.add(NodeProcesses.Extra.STALLED_DISKS);
     }
+    if (!Collections.disjoint(names, FSYNC_FAULTS)) {
+      extras.add(NodeProcesses.Extra.FAULTY_DISKS);
+    }
     if (names.contains(FAIL_POINT_NAME)) {
       extras.add(NodeProcesses.Extra.FAIL_POINTS);
     }
@@ -276,6 +295,7 @@ public final class Faults {
             "halves",
             "ring",
             "one-way",
+            "one-port",
             "slow",
             "lossy",
             "install",
@@ -285,7 +305,7 @@ public final class Faults {
         .contains(name);
   }
 
-  private static Duration seconds(Random random, int min, int max) {
+  static Duration seconds(Random random, int min, int max) {
     return Duration.ofMillis(1000L * min + random.nextInt(1000 * (max - min)));
   }
 
@@ -394,7 +414,7 @@ public final class Faults {
             .orElse("no node responded"));
   }
 
-  private static Injected transfer(NemesisContext context, Random random) {
+  static Injected transfer(NemesisContext context, Random random) {
     Optional<ShardStatus> shard =
         context
             .cluster()
@@ -467,24 +487,6 @@ public final class Faults {
     context.cluster().network().partition(directions);
     return networkFault(
         context, String.join("-", order.stream().map(Cluster::nameOf).toList()), random);
-  }
-
-  private static Injected oneWay(NemesisContext context, Random random) {
-    Target target = Target.any(random, ONE, LEADER, METADATA_LEADER);
-    int node = target.choose(context.cluster(), random).getFirst();
-    boolean outward = random.nextBoolean();
-    context
-        .cluster()
-        .network()
-        .partition(
-            IntStream.range(0, context.cluster().nodes())
-                .filter(other -> other != node)
-                .mapToObj(other -> new Direction(outward ? node : other, outward ? other : node))
-                .toList());
-    return networkFault(
-        context,
-        target.describe(List.of(node)) + (outward ? " cannot send" : " cannot receive"),
-        random);
   }
 
   private static Injected slow(NemesisContext context, Random random) {

@@ -35,7 +35,7 @@ import org.jspecify.annotations.Nullable;
  * shows no damage. A torn tail is a different case, which the node repairs.
  */
 final class FileCorruption {
-  private static final int CORRUPT_STORAGE = 65;
+  static final int CORRUPT_STORAGE = 65;
 
   /** Startup can take a minute on a busy host. */
   private static final Duration START_TIMEOUT = Duration.ofMinutes(4);

@@ -6,6 +6,8 @@ import io.flotilla.chaos.history.Completion;
 import io.flotilla.chaos.resp.RespValue;
 import io.flotilla.chaos.workload.RawClient;
 import io.flotilla.proto.admin.ClusterStatus;
+import io.flotilla.proto.admin.GroupStatus;
+import io.flotilla.proto.admin.ReplicaStatus;
 import io.flotilla.proto.admin.SetConfigRequest;
 import io.flotilla.proto.admin.ShardStatus;
 import io.flotilla.proto.nodes.LocalStatusRequest;
@@ -23,6 +25,7 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
 import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 
 /**
  * Applies {@link Liveness} to a cluster: each shard with a live quorum must acknowledge a SET, and
@@ -42,13 +45,15 @@ public final class LivenessCheck {
   private static final String SETTING = "flotilla-balance-budget";
 
   private final NemesisContext context;
+  private final Duration limit;
   private final AtomicLong settingValue = new AtomicLong(1L << 30);
   private int checks;
   private int failures;
   private Duration slowest = Duration.ZERO;
 
-  LivenessCheck(NemesisContext context) {
+  LivenessCheck(NemesisContext context, Duration limit) {
     this.context = context;
+    this.limit = limit;
   }
 
   /**
@@ -72,7 +77,7 @@ public final class LivenessCheck {
     }
     Map<String, CompletableFuture<Optional<Duration>>> probes = new LinkedHashMap<>();
     if (hasMajority(status.getFirst().getMetadata().getGroupId(), nodes)) {
-      probes.put("the metadata group", probe(this::changeSetting));
+      probes.put("the metadata group", probe(() -> changeSetting(live)));
     }
     for (ShardStatus shard : status.getFirst().getShardsList()) {
       if (shard.getSlotsCount() > 0 && hasMajority(shard.getGroup().getGroupId(), nodes)) {
@@ -82,6 +87,62 @@ public final class LivenessCheck {
     if (probes.isEmpty()) {
       return fail("no group reports a live majority " + situation);
     }
+    return allServe(probes, situation);
+  }
+
+  /**
+   * Checks, while one node is faulty but may still be running, that every group with a quorum of
+   * other nodes serves. The clients of each other node must be able to write and to read.
+   *
+   * @param before the status of the healthy cluster; a new one would wait for the faulty node
+   * @param replyTimeout the time after which a shard's reply does not count
+   */
+  void checkDespite(int faulty, ClusterStatus before, Duration replyTimeout, String situation) {
+    checks++;
+    List<Integer> others =
+        IntStream.range(0, context.cluster().nodes()).filter(n -> n != faulty).boxed().toList();
+    Map<String, CompletableFuture<Optional<Duration>>> probes = new LinkedHashMap<>();
+    if (hasMajorityWithout(faulty, before.getMetadata())) {
+      probes.put("the metadata group", probe(() -> changeSetting(others)));
+    }
+    for (ShardStatus shard : before.getShardsList()) {
+      if (shard.getSlotsCount() > 0 && hasMajorityWithout(faulty, shard.getGroup())) {
+        for (int node : others) {
+          probes.put(
+              "shard " + shard.getNumber() + " through " + Cluster.nameOf(node),
+              probe(() -> writeAndRead(shard, node, replyTimeout)));
+        }
+      }
+    }
+    boolean unused = allServe(probes, situation);
+  }
+
+  private static boolean hasMajorityWithout(int node, GroupStatus group) {
+    List<String> voters =
+        group.getReplicasList().stream()
+            .filter(ReplicaStatus::getVoter)
+            .map(ReplicaStatus::getNodeName)
+            .toList();
+    return voters.size() >= 3 || !voters.contains(Cluster.nameOf(node));
+  }
+
+  /** The first GET only finds the leader. Reads use another port between nodes than writes do. */
+  private boolean writeAndRead(ShardStatus shard, int node, Duration timeout) {
+    String key = ShardKeys.next(shard);
+    try (RawClient client = context.workloadClientOf(node, timeout)) {
+      return !(client.send("GET", key) instanceof Completion.Info<RespValue>)
+          && succeeded(client.send("SET", key, "1"))
+          && succeeded(client.send("GET", key));
+    }
+  }
+
+  private static boolean succeeded(Completion<RespValue> completion) {
+    return completion instanceof Completion.Ok<RespValue> ok
+        && !(ok.result() instanceof RespValue.Failure);
+  }
+
+  private boolean allServe(
+      Map<String, CompletableFuture<Optional<Duration>>> probes, String situation) {
     List<String> unavailable = new ArrayList<>();
     probes.forEach((group, probe) ->
         probe
@@ -93,10 +154,7 @@ public final class LivenessCheck {
         || fail(
             "%s within %d s %s: %s"
                 .formatted(
-                    NO_SERVICE,
-                    Liveness.LIMIT.toSeconds(),
-                    situation,
-                    String.join(", ", unavailable)));
+                    NO_SERVICE, limit.toSeconds(), situation, String.join(", ", unavailable)));
   }
 
   /** Returns the totals for the run's report. */
@@ -140,18 +198,22 @@ public final class LivenessCheck {
         nodes.stream().map(node -> node.getNode().getNodeId()).collect(Collectors.toSet()));
   }
 
-  private static CompletableFuture<Optional<Duration>> probe(BooleanSupplier write) {
+  private CompletableFuture<Optional<Duration>> probe(BooleanSupplier write) {
     return CompletableFuture.supplyAsync(
         () ->
             Liveness.timeToServe(
-                write, () -> LockSupport.parkNanos(Liveness.PAUSE.toNanos()), System::nanoTime),
+                limit,
+                write,
+                () -> LockSupport.parkNanos(Liveness.PAUSE.toNanos()),
+                System::nanoTime),
         task -> Thread.ofPlatform().name("liveness").daemon(true).start(task));
   }
 
-  private boolean changeSetting() {
+  private boolean changeSetting(List<Integer> nodes) {
     return context
         .cluster()
         .tryCall(
+            nodes,
             ATTEMPT_TIMEOUT,
             admin ->
                 admin.setConfig(

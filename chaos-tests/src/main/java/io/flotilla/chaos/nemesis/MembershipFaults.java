@@ -66,7 +66,7 @@ final class MembershipFaults {
     return Injected.instant("skipped: another node is still waiting to be replaced");
   }
 
-  private static void loseDisk(NemesisContext context, int node) {
+  static void loseDisk(NemesisContext context, int node) {
     context.markDegraded();
     context.allowExit(node);
     context.cluster().kill(node);
@@ -74,7 +74,7 @@ final class MembershipFaults {
     context.cluster().start(node);
   }
 
-  private static void replaceAndRestart(NemesisContext context, int node) {
+  static void replaceAndRestart(NemesisContext context, int node) {
     context
         .cluster()
         .replace(node, REPLACE_TIMEOUT)

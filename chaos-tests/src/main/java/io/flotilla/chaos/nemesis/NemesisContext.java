@@ -8,6 +8,7 @@ import io.flotilla.chaos.workload.RawClient;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.OptionalInt;
 import java.util.Random;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
@@ -21,7 +22,7 @@ import java.util.function.Consumer;
  */
 public final class NemesisContext {
   /** Exit code of a node that halts on a fatal error. */
-  private static final int HALTED = 70;
+  static final int HALTED = 70;
 
   /** Exit code of a node whose disk fills up while it starts. */
   private static final int DIRECTORY_UNUSABLE = 73;
@@ -33,13 +34,15 @@ public final class NemesisContext {
   private final List<RawClient> clients;
   private final Transcript transcript;
   private final Consumer<String> violations;
-  private final LivenessCheck liveness = new LivenessCheck(this);
+  private final LivenessCheck liveness;
+  private final boolean plain;
 
   /** For each node, the number of faults that expect its exit and have not restarted it yet. */
   private final Map<Integer, Integer> expectedExits = new ConcurrentHashMap<>();
 
   private final Set<Integer> expectedHalts = ConcurrentHashMap.newKeySet();
   private boolean intact = true;
+  private boolean overlapping;
   private int caseCounter;
   private volatile boolean clientsPaused;
 
@@ -47,7 +50,11 @@ public final class NemesisContext {
       Cluster cluster,
       List<RawClient> clients,
       Transcript transcript,
+      boolean plain,
+      Duration livenessLimit,
       Consumer<String> violations) {
+    this.plain = plain;
+    this.liveness = new LivenessCheck(this, livenessLimit);
     this.transcript = transcript;
     this.cluster = cluster;
     this.clients = clients;
@@ -82,6 +89,25 @@ public final class NemesisContext {
   /** Returns a new client that knows only this node. The log checker covers its commands too. */
   RawClient clientOf(int node, Duration timeout) {
     return new RawClient(List.of(processes().client(node)), timeout, new Random(0), transcript);
+  }
+
+  /** Like {@link #clientOf}, but at the plain port if the workloads use it. */
+  RawClient workloadClientOf(int node, Duration timeout) {
+    return new RawClient(
+        List.of((plain ? cluster.plainClients() : cluster.clients()).get(node)),
+        plain ? OptionalInt.of(0) : OptionalInt.empty(),
+        timeout,
+        new Random(0),
+        transcript);
+  }
+
+  /** Records whether the next faults are injected together, so that a quorum may be affected. */
+  public void setOverlapping(boolean overlapping) {
+    this.overlapping = overlapping;
+  }
+
+  boolean isOverlapping() {
+    return overlapping;
   }
 
   /** Stops or resumes the workloads, for a fault that must control what the logs contain. */

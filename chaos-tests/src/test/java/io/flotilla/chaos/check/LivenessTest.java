@@ -58,6 +58,7 @@ final class LivenessTest {
     AtomicLong nanos = new AtomicLong();
     AtomicInteger attempts = new AtomicInteger();
     return Liveness.timeToServe(
+        Liveness.LIMIT,
         () -> {
           nanos.addAndGet(attempt.toNanos());
           return attempts.incrementAndGet() >= firstSuccess;

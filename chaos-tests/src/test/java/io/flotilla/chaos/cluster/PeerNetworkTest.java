@@ -3,6 +3,9 @@ package io.flotilla.chaos.cluster;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.flotilla.chaos.cluster.NodeNetwork.Direction;
+import io.flotilla.chaos.cluster.NodeNetwork.Flow;
+import io.flotilla.chaos.cluster.NodeNetwork.Port;
 import io.flotilla.testing.TestTimeouts;
 import java.io.IOException;
 import java.net.ConnectException;
@@ -11,6 +14,7 @@ import java.net.ServerSocket;
 import java.net.Socket;
 import java.net.SocketTimeoutException;
 import java.time.Duration;
+import java.util.List;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -30,7 +34,7 @@ final class PeerNetworkTest {
 
   PeerNetworkTest() throws IOException {
     callee = new ServerSocket(0, 8, InetAddress.getLoopbackAddress());
-    relay = network.relay(1, callee.getLocalPort());
+    relay = network.relay(1, Port.RAFT, callee.getLocalPort());
   }
 
   @BeforeEach
@@ -90,6 +94,24 @@ final class PeerNetworkTest {
   }
 
   @Test
+  void blockedFlowStallsOnlyItsPortListenerAndDirection() throws IOException {
+    try (Socket caller = connect();
+        Socket called = accept()) {
+      network.block(
+          List.of(
+              new Flow(1, Port.PEER, new Direction(0, 1)),
+              new Flow(0, Port.RAFT, new Direction(0, 1)),
+              new Flow(1, Port.RAFT, new Direction(1, 0))));
+      caller.getOutputStream().write(7);
+      assertThat(called.getInputStream().read()).isEqualTo(7);
+      called.getOutputStream().write(8);
+      assertSilent(caller);
+      network.heal();
+      assertThat(caller.getInputStream().read()).isEqualTo(8);
+    }
+  }
+
+  @Test
   void partitionInEitherDirectionStallsNewConnections() throws IOException {
     network.partition(1, 0);
     try (Socket caller = connect()) {
@@ -135,7 +157,7 @@ final class PeerNetworkTest {
     network.stopRelay(relay);
     assertThatThrownBy(this::connect).isInstanceOf(ConnectException.class);
     try (ServerSocket other = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
-      assertThat(network.relay(2, other.getLocalPort(), relay)).isEqualTo(relay);
+      assertThat(network.relay(2, Port.RAFT, other.getLocalPort(), relay)).isEqualTo(relay);
       try (Socket caller = connect();
           Socket called = other.accept()) {
         caller.getOutputStream().write(7);

@@ -42,7 +42,11 @@ final class LedgerUnderFaultsTest {
     // snapshots, purged logs and restarts together.
     try (ProcessCluster cluster =
             ProcessCluster.start(
-                NODES, "--set", "snapshot.every-entries=300", "--set", "raft.transport=" + transport);
+                NODES,
+                "--set",
+                "snapshot.every-entries=300",
+                "--set",
+                "raft.transport=" + transport);
         LoadGenerator generator = LoadGenerator.start(cluster.clients(), TestSeed.get())) {
       cluster.run(() -> {
         generator.awaitProgress(TestTimeouts.WAIT);

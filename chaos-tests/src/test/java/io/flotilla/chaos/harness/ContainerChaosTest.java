@@ -1,5 +1,6 @@
 package io.flotilla.chaos.harness;
 
+import io.flotilla.chaos.check.Liveness;
 import io.flotilla.chaos.nemesis.Faults;
 import io.flotilla.chaos.workload.Workloads;
 import io.flotilla.testing.TestSeed;
@@ -39,7 +40,8 @@ final class ContainerChaosTest {
             Faults.defaults(true),
             List.copyOf(Workloads.all().keySet()),
             seed,
-            Map.of());
+            Map.of(),
+            Liveness.LIMIT);
     CheckedRun.assertPasses(plan, directory, "chaos-containers");
   }
 }
