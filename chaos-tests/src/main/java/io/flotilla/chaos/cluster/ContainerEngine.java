@@ -1,16 +1,9 @@
 package io.flotilla.chaos.cluster;
 
-import static org.awaitility.Awaitility.await;
-
 import com.github.dockerjava.api.DockerClient;
-import com.github.dockerjava.api.async.ResultCallback;
-import com.github.dockerjava.api.command.CreateContainerCmd;
-import com.github.dockerjava.api.command.InspectContainerResponse;
 import com.github.dockerjava.api.exception.DockerException;
-import com.github.dockerjava.api.exception.NotFoundException;
 import com.github.dockerjava.api.model.ContainerNetwork;
-import com.github.dockerjava.api.model.Frame;
-import com.github.dockerjava.api.model.Network;
+import com.github.dockerjava.api.model.Network.Ipam;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
@@ -20,26 +13,30 @@ import java.nio.file.StandardOpenOption;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import org.testcontainers.DockerClientFactory;
+import org.testcontainers.containers.Container.ExecResult;
+import org.testcontainers.containers.GenericContainer;
+import org.testcontainers.containers.Network;
+import org.testcontainers.containers.startupcheck.StartupCheckStrategy;
+import org.testcontainers.utility.DockerImageName;
 
 /**
- * Access to the container engine through the Testcontainers client. Every resource carries the
- * run's label, and {@link #removeAll} removes them. The Testcontainers resource reaper is not used,
- * because its image is not available everywhere.
+ * The Testcontainers containers and networks of one run, which {@link #removeAll} removes. Faults
+ * use the Docker client, because Testcontainers cannot signal, pause or restart a container.
  */
 final class ContainerEngine {
   private static final System.Logger logger = System.getLogger(ContainerEngine.class.getName());
 
   private static final String LABEL = "io.flotilla.chaos";
-  private static final Duration SCRIPT_TIMEOUT = Duration.ofSeconds(60);
-  private static final Duration LOG_TIMEOUT = Duration.ofSeconds(60);
+  private static final String SCRIPT_SECONDS = "60";
   private static final Duration IMAGE_TIMEOUT = Duration.ofMinutes(15);
   private static final int SUBNET_ATTEMPTS = 50;
 
   /** A private network. */
-  record Subnet(String id, String prefix) {
+  record Subnet(Network network, String id, String prefix) {
     /** Nodes have addresses from .11 up; .1 is the host. */
     String node(int node) {
       return prefix + (11 + node);
@@ -55,6 +52,8 @@ final class ContainerEngine {
 
   private final DockerClient client;
   private final String run;
+  private final List<GenericContainer<?>> containers = new CopyOnWriteArrayList<>();
+  private final List<Network> networks = new CopyOnWriteArrayList<>();
 
   /**
    * @param run a unique label value
@@ -124,18 +123,19 @@ final class ContainerEngine {
       String prefix =
           "198." + (18 + attempt % 2) + "." + ThreadLocalRandom.current().nextInt(256) + ".";
       try {
-        String id =
-            client
-                .createNetworkCmd()
-                .withName(run)
-                .withInternal(true)
-                .withLabels(Map.of(LABEL, run))
-                .withIpam(
-                    new Network.Ipam()
-                        .withConfig(new Network.Ipam.Config().withSubnet(prefix + "0/24")))
-                .exec()
-                .getId();
-        return new Subnet(id, prefix);
+        Ipam addresses = new Ipam().withConfig(new Ipam.Config().withSubnet(prefix + "0/24"));
+        Network network =
+            Network.builder()
+                .createNetworkCmdModifier(command ->
+                    command
+                        .withName(run)
+                        .withInternal(true)
+                        .withLabels(Map.of(LABEL, run))
+                        .withIpam(addresses))
+                .build();
+        Subnet subnet = new Subnet(network, network.getId(), prefix); // getId creates the network.
+        networks.add(network);
+        return subnet;
       } catch (DockerException e) {
         if (attempt == SUBNET_ATTEMPTS) {
           throw e;
@@ -145,115 +145,69 @@ final class ContainerEngine {
     }
   }
 
-  /** Creates a container and returns its ID. */
-  String create(CreateContainerCmd command, String name) {
-    return command.withName(run + "-" + name).withLabels(Map.of(LABEL, run)).exec().getId();
+  /** Defines a container. Starting it does not wait for its process, which may exit at once. */
+  GenericContainer<?> container(String image, String name) {
+    GenericContainer<?> container = new GenericContainer<>(DockerImageName.parse(image));
+    containers.add(container);
+    return container
+        .withLabel(LABEL, run)
+        .withStartupCheckStrategy(new NoStartupCheck())
+        .withCreateContainerCmdModifier(command -> command.withName(run + "-" + name));
   }
 
-  void start(String container) {
-    client.startContainerCmd(container).exec();
-  }
-
-  InspectContainerResponse.ContainerState state(String container) {
-    return client.inspectContainerCmd(container).exec().getState();
+  /** Defines a container with a node's address. */
+  GenericContainer<?> container(String image, String name, Subnet subnet, int node) {
+    return container(image, name)
+        .withNetwork(subnet.network())
+        .withCreateContainerCmdModifier(command -> command.withIpv4Address(subnet.node(node)));
   }
 
   /** Attaches a container to the network, with this address. */
-  void connect(String container, Subnet network, String address) {
+  void connect(GenericContainer<?> container, Subnet network, String address) {
     client
         .connectToNetworkCmd()
         .withNetworkId(network.id())
-        .withContainerId(container)
+        .withContainerId(container.getContainerId())
         .withContainerNetwork(
             new ContainerNetwork()
                 .withIpamConfig(new ContainerNetwork.Ipam().withIpv4Address(address)))
         .exec();
   }
 
-  void disconnect(String container, Subnet network) {
+  void disconnect(GenericContainer<?> container, Subnet network) {
     client
         .disconnectFromNetworkCmd()
         .withNetworkId(network.id())
-        .withContainerId(container)
+        .withContainerId(container.getContainerId())
         .withForce(true)
         .exec();
   }
 
   /** Runs a script in a running container and fails unless it exits with 0. */
-  void run(String container, String script) {
-    StringBuilder output = new StringBuilder();
-    String id =
-        client
-            .execCreateCmd(container)
-            .withAttachStdout(true)
-            .withAttachStderr(true)
-            .withCmd("sh", "-c", script)
-            .exec()
-            .getId();
-    if (!await(client.execStartCmd(id).exec(new Lines(output)), SCRIPT_TIMEOUT)) {
-      throw new AssertionError("script timed out: " + script);
-    }
-    Long code = client.inspectExecCmd(id).exec().getExitCodeLong();
-    if (code == null || code != 0) {
-      throw new AssertionError("exit code " + code + " from: " + script + "\n" + output);
-    }
-  }
-
-  /** Returns a container's entire output. */
-  String log(String container) {
-    StringBuilder output = new StringBuilder();
-    await(
-        client
-            .logContainerCmd(container)
-            .withStdOut(true)
-            .withStdErr(true)
-            .withTailAll()
-            .exec(new Lines(output)),
-        LOG_TIMEOUT);
-    return output.toString();
-  }
-
-  private static boolean await(ResultCallback.Adapter<?> callback, Duration timeout) {
+  void run(GenericContainer<?> container, String script) {
     try {
-      return callback.awaitCompletion(timeout.toSeconds(), TimeUnit.SECONDS);
+      ExecResult result = container.execInContainer("timeout", SCRIPT_SECONDS, "sh", "-c", script);
+      if (result.getExitCode() != 0) {
+        throw new AssertionError(script + " failed: " + result);
+      }
+    } catch (IOException e) {
+      throw new AssertionError("cannot run: " + script, e);
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
       throw new AssertionError("interrupted", e);
     }
   }
 
-  /** Collects a container's output as text. */
-  private static final class Lines extends ResultCallback.Adapter<Frame> {
-    private final StringBuilder output;
-
-    Lines(StringBuilder output) {
-      this.output = output;
-    }
-
-    @Override
-    public void onNext(Frame frame) {
-      output.append(new String(frame.getPayload(), StandardCharsets.UTF_8));
-    }
+  /** Force-removes this run's containers and networks. */
+  synchronized void removeAll() {
+    containers.reversed().forEach(GenericContainer::stop);
+    networks.forEach(Network::close);
   }
 
-  /** Force-removes this run's containers and networks. */
-  void removeAll() {
-    Map<String, String> label = Map.of(LABEL, run);
-    List<String> containers =
-        client.listContainersCmd().withShowAll(true).withLabelFilter(label).exec().stream()
-            .map(c -> c.getId())
-            .toList();
-    containers.forEach(id -> {
-      try {
-        client.removeContainerCmd(id).withForce(true).withRemoveVolumes(true).exec();
-      } catch (NotFoundException e) {
-        logger.log(System.Logger.Level.DEBUG, "container already removed", e);
-      }
-    });
-    client
-        .listNetworksCmd()
-        .withFilter("label", List.of(LABEL + "=" + run))
-        .exec()
-        .forEach(network -> client.removeNetworkCmd(network.getId()).exec());
+  private static final class NoStartupCheck extends StartupCheckStrategy {
+    @Override
+    public StartupStatus checkStartupState(DockerClient docker, String container) {
+      return StartupStatus.SUCCESSFUL;
+    }
   }
 }

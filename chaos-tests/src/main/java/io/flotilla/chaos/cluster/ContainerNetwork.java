@@ -11,6 +11,7 @@ import java.util.Set;
 import java.util.TreeSet;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
+import org.testcontainers.containers.GenericContainer;
 
 /**
  * The network between node containers, with real network faults: partitions, random packet loss,
@@ -38,7 +39,7 @@ public final class ContainerNetwork implements NodeNetwork {
 
   private final ContainerEngine engine;
   private final ContainerEngine.Subnet subnet;
-  private final List<String> pods;
+  private final List<GenericContainer<?>> pods;
   private final Set<Direction> blocked = new HashSet<>();
   private final Set<Flow> blockedFlows = new HashSet<>();
   private final Map<Integer, Integer> lossPercent = new HashMap<>();
@@ -50,7 +51,8 @@ public final class ContainerNetwork implements NodeNetwork {
   /**
    * @param pods the containers that own the nodes' networks
    */
-  ContainerNetwork(ContainerEngine engine, ContainerEngine.Subnet subnet, List<String> pods) {
+  ContainerNetwork(
+      ContainerEngine engine, ContainerEngine.Subnet subnet, List<GenericContainer<?>> pods) {
     this.engine = engine;
     this.subnet = subnet;
     this.pods = List.copyOf(pods);

@@ -4,12 +4,8 @@ import com.github.dockerjava.api.command.InspectContainerResponse;
 import com.github.dockerjava.api.command.WaitContainerResultCallback;
 import com.github.dockerjava.api.exception.DockerClientException;
 import com.github.dockerjava.api.exception.DockerException;
-import com.github.dockerjava.api.model.AccessMode;
-import com.github.dockerjava.api.model.Bind;
 import com.github.dockerjava.api.model.Capability;
 import com.github.dockerjava.api.model.HealthCheck;
-import com.github.dockerjava.api.model.HostConfig;
-import com.github.dockerjava.api.model.Volume;
 import io.flotilla.proto.admin.AdminGrpc.AdminBlockingStub;
 import io.flotilla.proto.nodes.NodeLinkGrpc.NodeLinkBlockingStub;
 import java.io.IOException;
@@ -31,6 +27,9 @@ import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
+import org.testcontainers.containers.BindMode;
+import org.testcontainers.containers.GenericContainer;
+import org.testcontainers.lifecycle.Startables;
 
 /**
  * Runs nodes in containers of the production image, on a private network.
@@ -76,7 +75,7 @@ public final class NodeContainers implements Cluster {
   private final ContainerEngine engine;
   private final ContainerEngine.Subnet subnet;
   private final ContainerNetwork network;
-  private final List<String> containers = new ArrayList<>();
+  private final List<GenericContainer<?>> containers = new ArrayList<>();
   private final Set<Path> mounted = new LinkedHashSet<>();
   private final AdminRpcClient admin;
 
@@ -85,7 +84,7 @@ public final class NodeContainers implements Cluster {
       int nodes,
       ContainerEngine engine,
       ContainerEngine.Subnet subnet,
-      List<String> pods) {
+      List<GenericContainer<?>> pods) {
     this.directory = directory;
     this.nodes = nodes;
     this.engine = engine;
@@ -114,15 +113,17 @@ public final class NodeContainers implements Cluster {
             "flotilla-chaos-" + Long.toHexString(ThreadLocalRandom.current().nextLong()));
     try {
       ContainerEngine.Subnet subnet = engine.createNetwork();
-      List<String> pods =
-          IntStream.range(0, nodes).mapToObj(n -> pod(engine, images, subnet, n)).toList();
+      List<GenericContainer<?>> pods =
+          IntStream.range(0, nodes)
+              .<GenericContainer<?>>mapToObj(n -> pod(engine, images, subnet, n))
+              .toList();
       NodeContainers cluster = new NodeContainers(directory, nodes, engine, subnet, pods);
       try {
         for (int node = 0; node < nodes; node++) {
           cluster.prepare(node, settings, smallDisks);
-          cluster.containers.add(cluster.create(node, images.node(), pods.get(node), environment));
+          cluster.containers.add(cluster.define(node, images.node(), pods.get(node), environment));
         }
-        IntStream.range(0, nodes).parallel().forEach(cluster::start);
+        Startables.deepStart(cluster.containers).join();
         cluster.awaitHealthy();
         return cluster;
       } catch (IOException e) {
@@ -138,26 +139,20 @@ public final class NodeContainers implements Cluster {
     }
   }
 
-  private static String pod(
+  private static GenericContainer<?> pod(
       ContainerEngine engine,
       ContainerEngine.Images images,
       ContainerEngine.Subnet subnet,
       int node) {
-    String pod =
-        engine.create(
-            engine
-                .client()
-                .createContainerCmd(images.pod())
-                .withEntrypoint("sleep", "infinity")
-                .withCmd(List.of())
-                .withHostName(Cluster.nameOf(node))
-                .withIpv4Address(subnet.node(node))
-                .withHostConfig(
-                    HostConfig.newHostConfig()
-                        .withNetworkMode(subnet.id())
-                        .withCapAdd(Capability.NET_ADMIN)),
-            "pod-" + Cluster.nameOf(node));
-    engine.start(pod);
+    GenericContainer<?> pod =
+        engine
+            .container(images.pod(), "pod-" + Cluster.nameOf(node), subnet, node)
+            .withCommand("infinity")
+            .withCreateContainerCmdModifier(command -> {
+              command.withEntrypoint("sleep").withHostName(Cluster.nameOf(node));
+              Objects.requireNonNull(command.getHostConfig()).withCapAdd(Capability.NET_ADMIN);
+            });
+    pod.start();
     return pod;
   }
 
@@ -227,29 +222,30 @@ public final class NodeContainers implements Cluster {
     return (Integer) Files.getAttribute(directory, "unix:uid");
   }
 
-  private String create(int node, String image, String pod, Map<String, String> environment)
+  private GenericContainer<?> define(
+      int node, String image, GenericContainer<?> pod, Map<String, String> environment)
       throws IOException {
-    var command =
+    GenericContainer<?> container =
         engine
-            .client()
-            .createContainerCmd(image)
-            .withEnv(
-                environment.entrySet().stream().map(e -> e.getKey() + "=" + e.getValue()).toList())
-            .withHealthcheck(new HealthCheck().withTest(List.of("NONE")))
-            .withHostConfig(
-                HostConfig.newHostConfig()
-                    .withNetworkMode("container:" + pod)
-                    .withMemory(MEMORY_BYTES)
-                    .withBinds(
-                        new Bind(
-                            home(node).resolve("configuration").toString(),
-                            new Volume(CONFIGURATION),
-                            AccessMode.ro),
-                        new Bind(disk(node).toString(), new Volume(STATE))));
+            .container(image, Cluster.nameOf(node))
+            .withEnv(environment)
+            .withNetworkMode("container:" + pod.getContainerId())
+            .withFileSystemBind(
+                home(node).resolve("configuration").toString(), CONFIGURATION, BindMode.READ_ONLY)
+            .withFileSystemBind(disk(node).toString(), STATE, BindMode.READ_WRITE)
+            .withCreateContainerCmdModifier(command -> {
+              command.withHealthcheck(new HealthCheck().withTest(List.of("NONE")));
+              Objects.requireNonNull(command.getHostConfig()).withMemory(MEMORY_BYTES);
+            });
     if (owner() != ROOT) {
-      command.withUser(owner() + ":" + Files.getAttribute(directory, "unix:gid"));
+      String user = owner() + ":" + Files.getAttribute(directory, "unix:gid");
+      container.withCreateContainerCmdModifier(command -> command.withUser(user));
     }
-    return engine.create(command, Cluster.nameOf(node));
+    return container;
+  }
+
+  private String idOf(int node) {
+    return containers.get(node).getContainerId();
   }
 
   @Override
@@ -271,7 +267,7 @@ public final class NodeContainers implements Cluster {
 
   @Override
   public String log(int node) {
-    return engine.log(containers.get(node));
+    return containers.get(node).getLogs();
   }
 
   @Override
@@ -280,12 +276,12 @@ public final class NodeContainers implements Cluster {
   }
 
   private InspectContainerResponse.ContainerState state(int node) {
-    return engine.state(containers.get(node));
+    return containers.get(node).getCurrentContainerInfo().getState();
   }
 
   @Override
   public void start(int node) {
-    engine.start(containers.get(node));
+    engine.client().startContainerCmd(idOf(node)).exec();
   }
 
   @Override
@@ -321,7 +317,7 @@ public final class NodeContainers implements Cluster {
 
   private void signal(int node, String signal) {
     try {
-      engine.client().killContainerCmd(containers.get(node)).withSignal(signal).exec();
+      engine.client().killContainerCmd(idOf(node)).withSignal(signal).exec();
     } catch (DockerException e) {
       if (isRunning(node)) {
         throw e;
@@ -334,7 +330,7 @@ public final class NodeContainers implements Cluster {
     try {
       return engine
           .client()
-          .waitContainerCmd(containers.get(node))
+          .waitContainerCmd(idOf(node))
           .exec(new WaitContainerResultCallback())
           .awaitStatusCode(EXIT_TIMEOUT.toSeconds(), TimeUnit.SECONDS);
     } catch (DockerClientException e) {
@@ -346,7 +342,7 @@ public final class NodeContainers implements Cluster {
   @Override
   public void pause(int node) {
     try {
-      engine.client().pauseContainerCmd(containers.get(node)).exec();
+      engine.client().pauseContainerCmd(idOf(node)).exec();
     } catch (DockerException e) {
       // It has exited or is already paused.
       logger.log(System.Logger.Level.DEBUG, Cluster.nameOf(node) + " cannot be paused", e);
@@ -356,7 +352,7 @@ public final class NodeContainers implements Cluster {
   @Override
   public void resume(int node) {
     if (Boolean.TRUE.equals(state(node).getPaused())) {
-      engine.client().unpauseContainerCmd(containers.get(node)).exec();
+      engine.client().unpauseContainerCmd(idOf(node)).exec();
     }
   }
 
@@ -373,7 +369,7 @@ public final class NodeContainers implements Cluster {
   private void setCpuQuota(int node, long quota) {
     engine
         .client()
-        .updateContainerCmd(containers.get(node))
+        .updateContainerCmd(idOf(node))
         .withCpuPeriod(CPU_PERIOD_MICROS)
         .withCpuQuota(quota)
         .exec();

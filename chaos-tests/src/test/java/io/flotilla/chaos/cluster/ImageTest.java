@@ -7,7 +7,6 @@ import com.github.dockerjava.api.exception.NotFoundException;
 import com.github.dockerjava.api.model.AccessMode;
 import com.github.dockerjava.api.model.Bind;
 import com.github.dockerjava.api.model.HealthCheck;
-import com.github.dockerjava.api.model.HostConfig;
 import com.github.dockerjava.api.model.Volume;
 import io.flotilla.chaos.resp.RespConnection;
 import io.flotilla.chaos.resp.RespValue;
@@ -25,6 +24,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.testcontainers.containers.GenericContainer;
 
 /**
  * Tests the image as users run it: environment variables, a volume, a non-root user, the health
@@ -55,32 +55,27 @@ final class ImageTest {
     }
   }
 
-  private String node(String... environment) throws IOException {
+  private GenericContainer<?> node(String... environment) throws IOException {
     Path secrets = Files.createDirectories(directory.resolve("secrets"));
     Files.setPosixFilePermissions(directory, PosixFilePermissions.fromString("rwxr-xr-x"));
     Path token = Files.writeString(secrets.resolve("token"), "open sesame\n");
     Files.setPosixFilePermissions(token, PosixFilePermissions.fromString("rw-r--r--"));
-    String id =
-        engine.create(
-            engine
-                .client()
-                .createContainerCmd(images.node())
-                .withEnv(environment)
-                .withIpv4Address(subnet.node(0))
-                .withHealthcheck(
-                    new HealthCheck()
-                        .withInterval(Duration.ofSeconds(1).toNanos())
-                        .withTimeout(Duration.ofSeconds(30).toNanos()))
-                .withHostConfig(
-                    HostConfig.newHostConfig()
-                        .withNetworkMode(subnet.id())
-                        .withBinds(
-                            new Bind(volume, new Volume("/var/lib/flotilla")),
-                            new Bind(
-                                secrets.toString(), new Volume("/run/secrets"), AccessMode.ro))),
-            "node-" + Integer.toHexString(ThreadLocalRandom.current().nextInt()));
-    engine.start(id);
-    return id;
+    String name = "node-" + Integer.toHexString(ThreadLocalRandom.current().nextInt());
+    HealthCheck everySecond =
+        new HealthCheck()
+            .withInterval(Duration.ofSeconds(1).toNanos())
+            .withTimeout(Duration.ofSeconds(30).toNanos());
+    GenericContainer<?> node =
+        engine
+            .container(images.node(), name, subnet, 0)
+            .withCreateContainerCmdModifier(
+                command -> command.withEnv(environment).withHealthcheck(everySecond));
+    node.setBinds(
+        List.of(
+            new Bind(volume, new Volume("/var/lib/flotilla")),
+            new Bind(secrets.toString(), new Volume("/run/secrets"), AccessMode.ro)));
+    node.start();
+    return node;
   }
 
   private String[] singleNodeEnvironment() {
@@ -93,8 +88,8 @@ final class ImageTest {
     };
   }
 
-  private String health(String id) {
-    return engine.state(id).getHealth().getStatus();
+  private String health(GenericContainer<?> container) {
+    return container.getCurrentContainerInfo().getState().getHealth().getStatus();
   }
 
   private RespValue call(String... command) throws IOException {
@@ -103,53 +98,53 @@ final class ImageTest {
     }
   }
 
-  private void awaitServing(String id) {
-    Awaitility.await("the node serves: " + engine.log(id))
+  private void awaitServing(GenericContainer<?> container) {
+    Awaitility.await("the node serves: " + container.getLogs())
         .pollInterval(Duration.ofMillis(200))
         .ignoreExceptions()
         .until(() -> RespValue.text(call("SET", "served", "yes")).equals("OK"));
   }
 
-  private int stop(String id) {
-    engine.client().killContainerCmd(id).withSignal("SIGTERM").exec();
-    return awaitExit(id);
+  private int stop(GenericContainer<?> container) {
+    engine.client().killContainerCmd(container.getContainerId()).withSignal("SIGTERM").exec();
+    return awaitExit(container);
   }
 
-  private int awaitExit(String id) {
+  private int awaitExit(GenericContainer<?> container) {
     return engine
         .client()
-        .waitContainerCmd(id)
+        .waitContainerCmd(container.getContainerId())
         .exec(new WaitContainerResultCallback())
         .awaitStatusCode(STOP_SECONDS, TimeUnit.SECONDS);
   }
 
   @Test
   void nodeConfiguredByEnvironmentServesStopsGracefullyAndKeepsData() throws Exception {
-    String first = node(singleNodeEnvironment());
+    GenericContainer<?> first = node(singleNodeEnvironment());
     awaitServing(first);
     assertThat(RespValue.text(call("SET", "kept", "of the first"))).isEqualTo("OK");
     Awaitility.await("the health check passes").until(() -> health(first).equals("healthy"));
     engine.run(first, "[ \"$(id -u)\" = 10001 ] && ! touch /opt/flotilla/x 2>/dev/null");
-    assertThat(stop(first)).as("SIGTERM: %s", engine.log(first)).isZero();
-    engine.client().removeContainerCmd(first).exec();
+    assertThat(stop(first)).as("SIGTERM: %s", first.getLogs()).isZero();
+    first.stop();
 
-    String second = node(singleNodeEnvironment());
+    GenericContainer<?> second = node(singleNodeEnvironment());
     awaitServing(second);
     assertThat(RespValue.text(call("GET", "kept"))).isEqualTo("of the first");
-    assertThat(engine.log(second)).as("the AOT cache is usable").doesNotContain("AOT");
+    assertThat(second.getLogs()).as("the AOT cache is usable").doesNotContain("AOT");
   }
 
   @Test
   void defaultNodeServesAndCliInContainerFindsIt() throws Exception {
-    String id = node("FLOTILLA_SET_CLIENT_PROTECTED_MODE=false");
-    awaitServing(id);
-    engine.run(id, "flotilla status && env test -f /etc/passwd");
+    GenericContainer<?> container = node("FLOTILLA_SET_CLIENT_PROTECTED_MODE=false");
+    awaitServing(container);
+    engine.run(container, "flotilla status && env test -f /etc/passwd");
   }
 
   @Test
   void nodeWithoutPasswordRejectsRemoteClients() throws Exception {
-    String id = node();
-    Awaitility.await("the node rejects the client: " + engine.log(id))
+    GenericContainer<?> container = node();
+    Awaitility.await("the node rejects the client: " + container.getLogs())
         .ignoreExceptions()
         .until(() ->
             call("PING") instanceof RespValue.Failure rejection
@@ -162,29 +157,23 @@ final class ImageTest {
    */
   @Test
   void sigtermDuringStartupStopsNode() throws Exception {
-    String id = node(singleNodeEnvironment());
-    assertThat(stop(id)).as(engine.log(id)).isIn(0, Cluster.TERMINATED);
+    GenericContainer<?> container = node(singleNodeEnvironment());
+    assertThat(stop(container)).as(container.getLogs()).isIn(0, Cluster.TERMINATED);
   }
 
   @Test
   void unknownSettingExitsWithConfigError() throws Exception {
-    String id = node("FLOTILLA_SET_NODE_NAM=n1");
-    assertThat(awaitExit(id)).as(engine.log(id)).isEqualTo(78);
-    assertThat(engine.log(id)).contains("FLOTILLA_SET_NODE_NAM;");
+    GenericContainer<?> container = node("FLOTILLA_SET_NODE_NAM=n1");
+    assertThat(awaitExit(container)).as(container.getLogs()).isEqualTo(78);
+    assertThat(container.getLogs()).contains("FLOTILLA_SET_NODE_NAM;");
   }
 
   @Test
   void otherArgumentsGoToCli() {
-    String id =
-        engine.create(
-            engine
-                .client()
-                .createContainerCmd(images.node())
-                .withCmd(List.of("--version"))
-                .withHealthcheck(new HealthCheck().withTest(List.of("NONE"))),
-            "version");
-    engine.start(id);
-    assertThat(awaitExit(id)).isZero();
-    assertThat(engine.log(id)).startsWith("flotilla ");
+    GenericContainer<?> container =
+        engine.container(images.node(), "version").withCommand("--version");
+    container.start();
+    assertThat(awaitExit(container)).isZero();
+    assertThat(container.getLogs()).startsWith("flotilla ");
   }
 }
