@@ -219,6 +219,7 @@ final class ChaosRun {
     } catch (RuntimeException | AssertionError e) {
       violation("the cluster did not become healthy after the last fault: " + cluster.tryStatus());
     }
+    context.checkQuarantines();
     stop();
     runFinalReads(cluster);
     String verify = verify(cluster);

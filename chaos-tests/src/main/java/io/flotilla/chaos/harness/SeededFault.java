@@ -1,6 +1,7 @@
 package io.flotilla.chaos.harness;
 
 import io.flotilla.chaos.nemesis.LivenessCheck;
+import io.flotilla.chaos.nemesis.Quarantines;
 import io.flotilla.chaos.nemesis.StalledTruncation;
 import io.flotilla.chaos.workload.PipelineWorkload;
 import java.util.List;
@@ -299,7 +300,7 @@ record SeededFault(
             List.of("power-loss"),
             List.of("append", "register"),
             60,
-            List.of("exited unexpectedly with exit code 65")),
+            List.of("exited unexpectedly with exit code 65", Quarantines.UNEXPECTED)),
         new SeededFault(
             "stale-flush-index",
             "a leader counts itself toward the quorum using the flush index from before a"

@@ -65,11 +65,12 @@ final class BitFlip {
                 !cluster.isRunning(node)
                     || cluster.tryStatus().filter(cluster::isHealthy).isPresent());
     Optional<Integer> exitCode = cluster.exitCode(node);
+    boolean quarantined = context.acceptQuarantines(node);
     if (!decided) {
       context.violation(description + ", and neither recovered nor exited");
     } else if (exitCode.isEmpty()) {
       context.start(node);
-      return "recovered";
+      return quarantined ? "rebuilt a replica" : "recovered";
     } else if (exitCode.get() != FileCorruption.CORRUPT_STORAGE) {
       context.violation(description + ", and exited with code " + exitCode.get());
     }

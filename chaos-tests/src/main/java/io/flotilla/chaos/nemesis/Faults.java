@@ -72,6 +72,8 @@ public final class Faults {
   private static final String ALL_DISKS_HUNG_NAME = "all-disks-hung";
   private static final String SLOW_DISK_NAME = "slow-disk";
   private static final String FAILED_FSYNC_NAME = "failed-fsync";
+  private static final String CORRUPT_NAME = "corrupt";
+  private static final String FORGET_NAME = "forget";
   private static final String BIT_FLIP_NAME = "bit-flip";
 
   private static final List<String> FSYNC_FAULTS =
@@ -173,8 +175,8 @@ public final class Faults {
             new Named("disconnect", ClusterType.CONTAINERS, Faults::disconnect),
             new Named("client-side", ClusterType.CONTAINERS, Faults::clientSide),
             new Named("clients", Faults::clients),
-            new Named("corrupt", FileCorruption::inject),
-            new Named("forget", FileCorruption::forget),
+            new Named(CORRUPT_NAME, FileCorruption::inject),
+            new Named(FORGET_NAME, FileCorruption::forget),
             new Named(DISK_FULL_NAME, Faults::diskFull))) {
       all.put(each.name, each);
     }
@@ -256,6 +258,8 @@ public final class Faults {
     return FSYNC_FAULTS.contains(name)
         || List.of(
                 BIT_FLIP_NAME,
+                CORRUPT_NAME,
+                FORGET_NAME,
                 POWER_LOSS_NAME,
                 STALLED_TRUNCATION_NAME,
                 LOSE_NAME,

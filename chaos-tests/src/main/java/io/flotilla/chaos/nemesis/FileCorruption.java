@@ -4,6 +4,7 @@ import io.flotilla.chaos.cluster.Cluster;
 import io.flotilla.chaos.nemesis.Fault.Injected;
 import io.flotilla.chaos.nemesis.RequiredFiles.DurableEntry;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -26,9 +27,10 @@ import org.jspecify.annotations.Nullable;
  * Corrupts one replica's log or snapshot while its node is down, by truncating it, zeroing its tail
  * or flipping a bit.
  *
- * <p>The node must refuse to start, with the exit code for untrusted data; the file is then
- * restored. Two other outcomes are valid: the node sets a corrupt snapshot aside if the previous
- * snapshot and the log can replace it, and it restores entries that are still in its journal.
+ * <p>The node must quarantine and rebuild the replica, or refuse to start with the exit code for
+ * untrusted data, after which the file is restored. Two other outcomes are valid: the node sets a
+ * corrupt snapshot aside if the previous snapshot and the log can replace it, and it restores
+ * entries that are still in its journal.
  *
  * <p>A log is corrupted at an entry that the node recorded as durable and that none of its
  * snapshots covers. Half of the truncations fall exactly between two entries, where the file itself
@@ -58,6 +60,7 @@ final class FileCorruption {
   private FileCorruption() {}
 
   static Injected inject(NemesisContext context, Random random) {
+    context.cluster().awaitHealthy();
     int node = Target.ONE.choose(context.cluster(), random).getFirst();
     context.allowExit(node);
     context.cluster().kill(node);
@@ -73,8 +76,19 @@ final class FileCorruption {
       Path file = corruption.file;
       String description = Cluster.nameOf(node) + ": " + file.getFileName() + corruption.how;
       byte[] original = Files.readAllBytes(file);
+      Path link = link(context, node, file);
       Files.write(file, corruption.damaged);
-      if (isRejected(context, node, description, corruption)) {
+      int logged = context.cluster().log(node).length();
+      StartOutcome outcome = start(context, node, description);
+      if (outcome == StartOutcome.QUARANTINED) {
+        return quarantined(context, List.of(node), description, Duration.ZERO, link, original);
+      }
+      Files.delete(link);
+      if (outcome != StartOutcome.SERVES || !isRepaired(context, node, logged, corruption)) {
+        if (outcome == StartOutcome.SERVES) {
+          context.violation(description + STARTED);
+        }
+        context.cluster().kill(node);
         Files.write(file, original);
         context.start(node);
         return Injected.instant(description + ", rejected at startup");
@@ -91,11 +105,12 @@ final class FileCorruption {
    * other are paused, so newly acknowledged writes exist only on those two. Both are killed, the
    * other node's log is truncated and its journal erased, and it restarts without the leader.
    *
-   * <p>It must refuse to start. Otherwise it would form a quorum with the paused nodes in which no
-   * member has those writes.
+   * <p>It must quarantine the replica or refuse to start. Otherwise it would form a quorum with the
+   * paused nodes in which no member has those writes.
    */
   static Injected forget(NemesisContext context, Random random) {
     Cluster cluster = context.cluster();
+    cluster.awaitHealthy();
     int leader = Target.LEADER.choose(cluster, random).getFirst();
     List<Integer> others =
         IntStream.range(0, cluster.nodes()).filter(n -> n != leader).boxed().toList();
@@ -123,10 +138,15 @@ final class FileCorruption {
               + corruption.how
               + ", without "
               + Cluster.nameOf(leader);
+      Path link = link(context, other, corruption.file);
       Files.write(corruption.file, corruption.damaged);
       Path journal = RequiredFiles.journalOf(corruption.file).orElse(null);
       byte[] originalJournal = journal == null ? new byte[0] : eraseBatches(journal);
       StartOutcome outcome = start(context, other, description);
+      if (outcome == StartOutcome.QUARANTINED) {
+        return quarantined(context, both, description, LEADER_DOWN_PERIOD, link, original);
+      }
+      Files.delete(link);
       if (outcome == StartOutcome.SERVES) {
         context.violation(description + STARTED);
         return new Injected(
@@ -144,6 +164,40 @@ final class FileCorruption {
     } catch (IOException e) {
       throw new AssertionError("cannot access the files of " + Cluster.nameOf(other) + ": " + e, e);
     }
+  }
+
+  /** Returns a hard link that still reaches the file after the node has moved it. */
+  private static Path link(NemesisContext context, int node, Path file) throws IOException {
+    return Files.createLink(context.cluster().disk(node).resolve("corrupted"), file);
+  }
+
+  /** Restores a quarantined file, which only the committed log check still reads. */
+  private static void restoreArchived(Path link, byte[] original) {
+    try {
+      Files.write(link, original);
+      Files.delete(link);
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+  }
+
+  /** Healing waits for the rebuild, because the next fault may destroy another replica. */
+  private static Injected quarantined(
+      NemesisContext context,
+      List<Integer> killed,
+      String description,
+      Duration duration,
+      Path link,
+      byte[] original) {
+    return new Injected(
+        description + ", and was quarantined",
+        duration,
+        () -> {
+          killed.forEach(context::start);
+          context.cluster().awaitHealthy();
+          boolean unused = context.acceptQuarantines(killed.getFirst());
+          restoreArchived(link, original);
+        });
   }
 
   /** Zeroes everything after the journal's header, and returns the original content. */
@@ -249,6 +303,7 @@ final class FileCorruption {
   /** The outcome of starting a node on a corrupt file. */
   private enum StartOutcome {
     EXITED,
+    QUARANTINED,
     SERVES,
     NEITHER
   }
@@ -265,7 +320,11 @@ final class FileCorruption {
         }
         return StartOutcome.EXITED;
       }
-      if (timesServed(context, node) > served) {
+      boolean serves = timesServed(context, node) > served;
+      if (context.acceptQuarantines(node)) {
+        return StartOutcome.QUARANTINED;
+      }
+      if (serves) {
         return StartOutcome.SERVES;
       }
       LockSupport.parkNanos(Duration.ofMillis(200).toNanos());
@@ -274,33 +333,16 @@ final class FileCorruption {
     return StartOutcome.NEITHER;
   }
 
-  /** Whether the node refused to start on a corrupt file; false if it legitimately kept running. */
-  private static boolean isRejected(
-      NemesisContext context, int node, String description, Corruption corruption) {
-    Path file = corruption.file;
-    int logged = context.cluster().log(node).length();
-    switch (start(context, node, description)) {
-      case EXITED -> {}
-      case SERVES -> {
-        // Check the node's log, because a file set aside is deleted when the leader sends a
-        // snapshot.
-        String named = file.getFileName() + " cause=";
-        if (context
-            .cluster()
-            .log(node)
-            .lines()
-            .anyMatch(line -> line.contains(named) && line.contains("; set aside"))) {
-          return false;
-        }
-        if (wasRestored(context.cluster().log(node).substring(logged), corruption)) {
-          return false;
-        }
-        context.violation(description + STARTED);
-        context.cluster().kill(node);
-      }
-      case NEITHER -> context.cluster().kill(node);
-    }
-    return true;
+  /**
+   * Whether the node set the file aside or restored it. Reads the node's log from this offset,
+   * because a file set aside is deleted when the leader sends a snapshot.
+   */
+  private static boolean isRepaired(
+      NemesisContext context, int node, int logged, Corruption corruption) {
+    String log = context.cluster().log(node).substring(logged);
+    String named = corruption.file.getFileName() + " cause=";
+    return log.lines().anyMatch(line -> line.contains(named) && line.contains("; set aside"))
+        || wasRestored(log, corruption);
   }
 
   /** Whether the node logged that its journal reached back to the damaged entry. */

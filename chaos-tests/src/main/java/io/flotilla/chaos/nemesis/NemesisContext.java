@@ -35,6 +35,7 @@ public final class NemesisContext {
   private final Transcript transcript;
   private final Consumer<String> violations;
   private final LivenessCheck liveness;
+  private final Quarantines quarantines;
   private final boolean plain;
 
   /** For each node, the number of faults that expect its exit and have not restarted it yet. */
@@ -53,6 +54,7 @@ public final class NemesisContext {
       boolean plain,
       Duration livenessLimit,
       Consumer<String> violations) {
+    this.quarantines = new Quarantines(cluster);
     this.plain = plain;
     this.liveness = new LivenessCheck(this, livenessLimit);
     this.transcript = transcript;
@@ -182,9 +184,24 @@ public final class NemesisContext {
     expectedExits.computeIfPresent(node, (key, faults) -> faults == 1 ? null : faults - 1);
   }
 
+  /** Whether a node with injected damage has quarantined a replica, which is then no violation. */
+  boolean acceptQuarantines(int node) {
+    return !quarantines.take(node).isEmpty();
+  }
+
+  /** Reports the quarantines that no fault has accepted. */
+  public void checkQuarantines() {
+    for (int node = 0; node < cluster.nodes(); node++) {
+      for (String line : quarantines.take(node)) {
+        violation(Cluster.nameOf(node) + " " + Quarantines.UNEXPECTED + ": " + line);
+      }
+    }
+  }
+
   /** Records that all faults have been healed. */
   public void healed() {
     expectedHalts.clear();
+    checkQuarantines();
   }
 
   /** Reports processes that exited unexpectedly and restarts them, as a supervisor would. */
