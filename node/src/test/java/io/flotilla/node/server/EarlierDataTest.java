@@ -23,8 +23,10 @@ import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.UUID;
+import java.util.stream.Stream;
 import java.util.zip.ZipEntry;
 import java.util.zip.ZipInputStream;
 import org.junit.jupiter.api.Tag;
@@ -38,7 +40,8 @@ import org.junit.jupiter.api.io.TempDir;
  *
  * <p>The script record-level-2.py, in the fixture directory, records the level 2 fixtures from the
  * release. They include blocked clients, and streams that expired while clients were blocked on
- * them, both before and after the snapshot.
+ * them, both before and after the snapshot. The script record-level-3.py kills a node with two
+ * shards and three databases, whose last writes are only in its journal.
  */
 @Tag("cluster")
 @Tag("smoke")
@@ -79,7 +82,11 @@ class EarlierDataTest {
   }
 
   private static void assertReplies(NodesInProcess nodes, List<String> lines) {
-    try (RespClient client = new RespClient(nodes.port("n1", "client"))) {
+    assertReplies(nodes, "client", lines);
+  }
+
+  private static void assertReplies(NodesInProcess nodes, String listener, List<String> lines) {
+    try (RespClient client = new RespClient(nodes.port("n1", listener))) {
       await().until(() -> client.call("DBSIZE").equals(lines.get(1).strip()));
       for (int i = 0; i < lines.size(); i += 2) {
         client.expect(lines.get(i), lines.get(i + 1).substring(2));
@@ -170,6 +177,40 @@ class EarlierDataTest {
           .isEqualTo(recorded[2]);
       assertRepliesBeforeAndAfterUpgrade(nodes, 2);
     }
+  }
+
+  @Test
+  void level3DataOfKilledNodeIsCompletedFromJournalAndSurvivesUpgrade() throws Exception {
+    unpack("data-of-level-3.zip", directory.resolve("n1"));
+    List<String> replies = recordedReplies(3);
+    String lastValue = "in-journal-15";
+    assertThat(replies).anyMatch(reply -> reply.contains(lastValue));
+    assertThat(filesContaining(lastValue)).containsExactly("journal");
+    assertThat(filesContaining("in-segment-15")).anyMatch(name -> name.startsWith("log_"));
+    try (NodesInProcess nodes =
+        new NodesInProcess(directory, 1).withStableLeaders().withPlainPorts()) {
+      nodes.startAll();
+      assertReplies(nodes, "plain", replies);
+
+      FinalizeUpgradeResponse upgrade = finalizeUpgrade(nodes);
+      assertThat(upgrade.getPreviousLevel()).isEqualTo(3);
+      assertThat(upgrade.getFeatureLevel()).isEqualTo(FeatureLevel.NEWEST);
+      nodes.stop("n1");
+      nodes.startAll();
+      assertReplies(nodes, "plain", replies);
+    }
+  }
+
+  private List<String> filesContaining(String text) throws IOException {
+    List<String> names = new ArrayList<>();
+    try (Stream<Path> files = Files.walk(directory)) {
+      for (Path file : files.filter(Files::isRegularFile).toList()) {
+        if (Files.readString(file, StandardCharsets.ISO_8859_1).contains(text)) {
+          names.add(file.getFileName().toString());
+        }
+      }
+    }
+    return names;
   }
 
   @Test

@@ -6,12 +6,14 @@ Usage: record-level-2.py FLOTILLA PORT, where FLOTILLA is bin/flotilla of a rele
 import io
 import json
 import pathlib
-import socket
 import subprocess
 import sys
 import tempfile
 import time
 import zipfile
+
+sys.dont_write_bytecode = True
+from recording_client import Client
 
 FLOTILLA, PORT = sys.argv[1], int(sys.argv[2])
 HERE = pathlib.Path(__file__).parent
@@ -19,39 +21,12 @@ SCRIPT = "return(redis.call('GET',KEYS[1]))"
 LIBRARY = "#!lua name=lib\nredis.register_function('bump', function(k) return redis.call('INCR', k[1]) end)"
 
 
-class Client:
-    """Shows replies as the tests' RespClient does."""
-
-    def __init__(self):
-        self.stream = socket.create_connection(("127.0.0.1", PORT), timeout=30).makefile("rwb")
-
-    def send(self, line, *more):
-        words = line.split(" ") + list(more)
-        self.stream.write((f"*{len(words)}\r\n" + "".join(f"${len(w)}\r\n{w}\r\n" for w in words)).encode())
-        self.stream.flush()
-
-    def reply(self):
-        line = self.stream.readline().decode().rstrip("\r\n")
-        kind, head = line[0], line[1:]
-        if kind == "-":
-            raise RuntimeError(head)
-        if kind == "$":
-            return "nil" if head == "-1" else '"' + self.stream.read(int(head) + 2)[:-2].decode() + '"'
-        if kind == "*":
-            return "nil array" if head == "-1" else "[" + ", ".join(self.reply() for _ in range(int(head))) + "]"
-        return head
-
-    def call(self, line, *more):
-        self.send(line, *more)
-        return self.reply()
-
-
 def flotilla(*words):
     return subprocess.run([FLOTILLA, *words, "--dir", cluster], check=True, stdout=subprocess.PIPE).stdout
 
 
 def block(line):
-    blocked.append(Client())
+    blocked.append(Client(PORT))
     blocked[-1].send(line)
     time.sleep(0.5)
 
@@ -152,7 +127,7 @@ def record():
 with tempfile.TemporaryDirectory() as cluster:
     try:
         flotilla("up", "--nodes", "1", "--port", str(PORT))
-        client, blocked = Client(), []
+        client, blocked = Client(PORT), []
         record()
     finally:
         flotilla("down")
