@@ -1,5 +1,6 @@
 package io.flotilla.chaos.cluster;
 
+import io.flotilla.chaos.jdk.FsyncHook;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.UncheckedIOException;

@@ -44,11 +44,15 @@ final class PartialPartitions {
   }
 
   static Injected onePort(NemesisContext context, Random random) {
-    Port port = Port.values()[random.nextInt(Port.values().length)];
-    Blocked blocked = Blocked.values()[random.nextInt(Blocked.values().length)];
+    Port port = any(Port.values(), random);
+    Blocked blocked = any(Blocked.values(), random);
     String failure =
         blocked.description + " on the " + port.name().toLowerCase(Locale.ROOT) + " port";
     return inject(context, random, List.of(port), blocked, failure);
+  }
+
+  private static <T> T any(T[] values, Random random) {
+    return values[random.nextInt(values.length)];
   }
 
   private static Injected inject(

@@ -1,4 +1,4 @@
-package io.flotilla.chaos.cluster;
+package io.flotilla.chaos.jdk;
 
 import java.io.IOException;
 import java.nio.file.Files;
@@ -10,16 +10,16 @@ import org.jspecify.annotations.Nullable;
 /**
  * Runs in a node's JVM before every fsync, and applies the fault in the node's control file.
  *
- * <p>{@link FaultyDisk} adds this class to the module {@code java.base}, so it may use nothing else
+ * <p>{@code FaultyDisk} adds this class to the module {@code java.base}, so it may use nothing else
  * and must have no nested classes.
  */
 public final class FsyncHook {
   /** The control file, in the node's working directory. It holds a fault and its argument. */
-  static final String CONTROL = "fsync-fault";
+  public static final String CONTROL = "fsync-fault";
 
-  static final String HANG = "hang";
-  static final String SLOW = "slow ";
-  static final String FAIL = "fail ";
+  public static final String HANG = "hang";
+  public static final String SLOW = "slow ";
+  public static final String FAIL = "fail ";
 
   private static final long POLL_NANOS = 10_000_000;
 
