@@ -189,7 +189,7 @@ final class RaftGroupOperations {
       return noReplica(group);
     }
     replica.closing();
-    directories.of(group).marker().retire();
+    directories.of(group).retire();
     return requests
         .submit(
             group,

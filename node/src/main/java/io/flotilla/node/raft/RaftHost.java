@@ -18,7 +18,6 @@ import io.flotilla.statemachine.ids.NodeId;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.net.ServerSocket;
-import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Collection;
 import java.util.List;
@@ -94,6 +93,7 @@ public final class RaftHost implements AutoCloseable {
   private final Map<GroupId, Replica> replicas = new ConcurrentHashMap<>();
   private final GroupDirectories directories;
   private final Journal journal;
+  private final StorageScrubber scrubber;
   private final ExecutorService snapshotWriter;
   private final ExecutorService backgroundExecutor;
   private final RatisRequests requests;
@@ -140,7 +140,7 @@ public final class RaftHost implements AutoCloseable {
       directories.markForDeletion(leaving);
     }
     directories.inspect(settings.entryBytesMax());
-    directories.backUpVotes(links != null);
+
     this.journal =
         new Journal(
             options.dir(),
@@ -148,6 +148,7 @@ public final class RaftHost implements AutoCloseable {
             links == null ? Runnable::run : task -> links.schedule(task, 0),
             counters.fsyncs::record,
             cause -> halt.halt("the Raft log cannot be written", cause));
+    this.scrubber = new StorageScrubber(this);
     this.snapshotWriter =
         Executors.newSingleThreadExecutor(threads("flotilla-snapshots-" + self.brief()));
     this.backgroundExecutor =
@@ -299,6 +300,11 @@ public final class RaftHost implements AutoCloseable {
   public @Nullable ShardLoop loop(GroupId group) {
     Replica replica = replicas.get(group);
     return replica == null ? null : replica.loop();
+  }
+
+  /** The scrub of this node's files. */
+  public StorageScrubber scrubber() {
+    return scrubber;
   }
 
   /** Counters for this node's groups since it was opened. */
@@ -519,13 +525,20 @@ public final class RaftHost implements AutoCloseable {
   }
 
   /**
-   * Takes a snapshot of the local replica now.
+   * Takes a snapshot of the local replica now. If the latest one is current, it is verified
+   * instead.
    *
    * @return its position, once it is durable
    */
   public CompletableFuture<LogPosition> takeSnapshot(GroupId group) {
     Replica replica = replicas.get(group);
-    return replica == null ? RaftGroupOperations.noReplica(group) : replica.snapshots().request();
+    if (replica == null) {
+      return RaftGroupOperations.noReplica(group);
+    }
+    SnapshotManager snapshots = replica.snapshots();
+    return snapshots.files().covers(replica.lastApplied().index())
+        ? scrubber.verifyNow(replica).thenCompose(verified -> snapshots.request())
+        : snapshots.request();
   }
 
   /**
@@ -566,10 +579,6 @@ public final class RaftHost implements AutoCloseable {
 
   Journal journal() {
     return journal;
-  }
-
-  Path logDirectory(Replica replica) {
-    return directories.of(replica.group()).log();
   }
 
   LifeCycle.State serverState() {
@@ -671,6 +680,11 @@ public final class RaftHost implements AutoCloseable {
     }
 
     @Override
+    public void suspectDamagedFiles(Replica replica) {
+      scrubber.suspect(replica);
+    }
+
+    @Override
     public Executor writer() {
       return snapshotWriter;
     }
@@ -714,6 +728,7 @@ public final class RaftHost implements AutoCloseable {
     FsyncOnlyRatisMetrics.forget(self);
     replicas.values().forEach(Replica::closing);
     watchdog.close();
+    scrubber.close();
     snapshotWriter.shutdown();
     awaitQuietly(snapshotWriter, SNAPSHOT_CLOSE_WAIT);
     if (closeRatis()) {

@@ -35,6 +35,7 @@ import org.apache.ratis.server.impl.ExecutionHooks;
 import org.apache.ratis.server.protocol.TermIndex;
 import org.apache.ratis.server.raftlog.segmented.SharedLogWriter;
 import org.apache.ratis.server.storage.RaftStorage;
+import org.apache.ratis.server.storage.StateFiles;
 import org.apache.ratis.statemachine.SnapshotInfo;
 import org.apache.ratis.statemachine.SnapshotRetentionPolicy;
 import org.apache.ratis.statemachine.StateMachineStorage;
@@ -56,6 +57,7 @@ final class RatisStateMachine extends BaseStateMachine
     implements ElectionHooks.FirstTimeout,
         ExecutionHooks.Scheduler,
         SharedLogWriter.Provider,
+        StateFiles.Provider,
         AppenderOwner {
   /** How much of the committed log may wait for the replica's loop. */
   private static final long MAX_QUEUED_BYTES = 4L << 20;
@@ -115,6 +117,11 @@ final class RatisStateMachine extends BaseStateMachine
   }
 
   @Override
+  public void suspectDamagedFiles() {
+    replica.snapshots().reporter().suspectDamagedFiles(replica);
+  }
+
+  @Override
   public void scheduleReply(Runnable task, Executor fallback) {
     replica.scheduler().scheduleReply(task, fallback);
   }
@@ -145,6 +152,11 @@ final class RatisStateMachine extends BaseStateMachine
               division = d;
             },
             IOException.class);
+  }
+
+  @Override
+  public StateFiles openStateFiles() throws IOException {
+    return directory.openStateFiles(replica::haltNode);
   }
 
   @Override

@@ -66,6 +66,9 @@ final class SnapshotManager {
     /** Deletes files that a newer snapshot has made obsolete; does not block. */
     void deleteObsolete(Replica replica);
 
+    /** Has the replica's files verified and repaired; does not block. */
+    void suspectDamagedFiles(Replica replica);
+
     /** The executor that writes snapshots; tasks may block. */
     Executor writer();
 
@@ -203,7 +206,7 @@ final class SnapshotManager {
 
   private void start(@Nullable ScheduledSnapshot schedule) {
     LogPosition now = replica.lastApplied();
-    if (now.index() < 0 || now.index() <= files.latestIndex()) {
+    if (now.index() < 0 || files.covers(now.index())) {
       completeWaiters(new LogPosition(now.term(), files.latestIndex()), null);
       if (schedule != null) {
         schedule.fail(new IOException("a snapshot already includes this entry"));

@@ -2,7 +2,6 @@ package io.flotilla.node.raft;
 
 import io.flotilla.node.consensus.ShardLog.Voters;
 import io.flotilla.node.raft.storage.DurabilityMarker;
-import io.flotilla.node.raft.storage.DurableFiles;
 import io.flotilla.node.raft.transport.BootstrappingMembers;
 import io.flotilla.statemachine.ids.NodeId;
 import java.io.IOException;
@@ -90,7 +89,7 @@ final class Watchdog implements AutoCloseable {
   private final Map<Replica, StepDownRequests> stepDownRequests = new ConcurrentHashMap<>();
   private final Map<Replica, CloseTimer> closeTimers = new ConcurrentHashMap<>();
   private final Map<Replica, Long> pausedSince = new ConcurrentHashMap<>();
-  private final Map<Replica, Long> termsOnDisk = new ConcurrentHashMap<>();
+
   private long lastTick;
 
   Watchdog(RaftHost host, RaftSettings settings) {
@@ -144,8 +143,7 @@ final class Watchdog implements AutoCloseable {
               stallDetectors,
               stepDownRequests,
               closeTimers,
-              pausedSince,
-              termsOnDisk)) {
+              pausedSince)) {
         known.keySet().retainAll(host.replicas());
       }
     } catch (RuntimeException e) {
@@ -357,11 +355,6 @@ final class Watchdog implements AutoCloseable {
     try {
       RaftLog raftLog = d.getRaftLog();
       long term = raftLog.loadMetadata().getTerm();
-      Long known = termsOnDisk.put(replica, term);
-      if (known == null || known != term) {
-        // Ratis renames its vote file without fsyncing the directory.
-        DurableFiles.syncDirectory(host.logDirectory(replica));
-      }
       long limit = host.journal().markerLimit(replica.group());
       host.directory(replica).raiseMarker(() -> Math.min(raftLog.getFlushIndex(), limit), term);
     } catch (IOException e) {

@@ -285,10 +285,10 @@ class LogPreflightTest {
     assertRejected("the vote file has term 0");
   }
 
-  /** Ratis replaces the vote file with an empty one when the disk is full. */
+  /** An earlier version replaces the vote file with an empty one when the disk is full. */
   @Test
   void emptiedVoteFileIsRestored() throws IOException {
-    directory.voteBackup().keep();
+    Files.copy(directory.voteFile(), directory.root().resolve("flotilla/vote"));
     byte[] expected = Files.readAllBytes(directory.voteFile());
     putEmptyVote();
     inspect();
@@ -304,7 +304,7 @@ class LogPreflightTest {
   @Test
   void outdatedVoteBackupIsRejected() throws IOException {
     Files.writeString(directory.voteFile(), "term=0\nvotedFor=\n");
-    directory.voteBackup().keep();
+    Files.copy(directory.voteFile(), directory.root().resolve("flotilla/vote"));
     putEmptyVote();
     assertRejected("the vote file has term 0");
   }

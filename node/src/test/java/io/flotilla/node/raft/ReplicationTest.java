@@ -1,6 +1,5 @@
 package io.flotilla.node.raft;
 
-import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -9,7 +8,6 @@ import io.flotilla.node.consensus.LogPosition;
 import io.flotilla.node.consensus.ShardLog.LeaderHint;
 import io.flotilla.node.raft.storage.DurableFiles;
 import io.flotilla.node.raft.storage.GroupDirectory;
-import io.flotilla.node.raft.storage.VoteFileBackup;
 import io.flotilla.statemachine.ids.NodeId;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -103,7 +101,7 @@ class ReplicationTest {
     assertThat(cluster.journal(leader, group).faults()).isEmpty();
   }
 
-  /** On a full disk Ratis replaces the term and vote file with an empty one. */
+  /** On a full disk an earlier version replaces the term and vote file with an empty one. */
   @Test
   void nodeRestoresEmptiedVoteFileFromBackup() throws Exception {
     GroupId group = cluster.createGroup();
@@ -111,18 +109,14 @@ class ReplicationTest {
     for (NodeId node : cluster.nodes()) {
       GroupDirectory directory =
           new GroupDirectory(group, DurableFiles.parent(cluster.groupDirectory(node, group)));
-      await("the vote of " + node.brief() + " is backed up")
-          .untilAsserted(() ->
-              assertThat(directory.root().resolve("flotilla/vote"))
-                  .hasSameTextualContentAs(directory.voteFile()));
-      String announced = Files.readString(directory.voteFile());
+      long announced = cluster.log(node, group).currentTerm();
       cluster.stop(node);
-      Files.delete(directory.voteFile());
+      Path backup = Files.move(directory.voteFile(), directory.root().resolve("flotilla/vote"));
       Files.createFile(directory.voteFile());
       cluster.start(node);
       long term = cluster.log(node, group).currentTerm();
-      assertThat(term)
-          .isGreaterThanOrEqualTo(VoteFileBackup.Vote.parse(announced.getBytes(US_ASCII)).term());
+      assertThat(term).isGreaterThanOrEqualTo(announced);
+      assertThat(backup).as("a backup that would become outdated").doesNotExist();
       LogPosition after = cluster.write(group, "after");
       cluster.awaitApplied(node, group, after.index());
     }

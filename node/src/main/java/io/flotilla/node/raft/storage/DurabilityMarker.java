@@ -81,6 +81,11 @@ public final class DurabilityMarker {
     return written;
   }
 
+  /** The index that was last read or written; -1 if there is none. */
+  public synchronized long index() {
+    return written == null ? -1 : written.index;
+  }
+
   /** Writes the initial marker if there is none. Call before the replica may vote or append. */
   public synchronized void initialize() throws IOException {
     if (read() == null) {
@@ -125,13 +130,23 @@ public final class DurabilityMarker {
     retired = true;
   }
 
+  synchronized void scrub(FileScrub scrub) throws IOException {
+    if (written != null) {
+      scrub.restore(file, encode(written));
+    }
+  }
+
   private void write(Mark mark) throws IOException {
+    DurableFiles.replace(file, ByteBuffer.wrap(encode(mark)));
+    written = mark;
+  }
+
+  private static byte[] encode(Mark mark) {
     byte[] bytes = new byte[BYTES];
     ByteBuffer b = ByteBuffer.wrap(bytes);
     b.putLong(0, MAGIC).putLong(8, mark.index).putLong(16, mark.term);
     b.putInt(24, checksum(bytes));
-    DurableFiles.replace(file, b);
-    written = mark;
+    return bytes;
   }
 
   private static int checksum(byte[] bytes) {

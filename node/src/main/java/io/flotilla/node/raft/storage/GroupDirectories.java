@@ -144,19 +144,4 @@ public final class GroupDirectories {
       return Optional.empty();
     }
   }
-
-  /**
-   * Refreshes or removes the vote backup of each group.
-   *
-   * @param backupEnabled whether the transport backs up each vote before sending it
-   */
-  public void backUpVotes(boolean backupEnabled) throws IOException {
-    for (GroupDirectory directory : directories.values()) {
-      if (!backupEnabled) {
-        directory.voteBackup().delete();
-      } else if (Files.exists(directory.voteFile())) {
-        directory.voteBackup().keep();
-      }
-    }
-  }
 }

@@ -5,10 +5,13 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.function.BiConsumer;
 import java.util.function.LongSupplier;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.apache.ratis.server.RaftConfiguration;
 import org.apache.ratis.server.raftlog.LogProtoUtils;
+import org.apache.ratis.server.storage.StateFiles;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The directory of one replica, with Ratis's files and Flotilla's.
@@ -18,7 +21,7 @@ import org.apache.ratis.server.raftlog.LogProtoUtils;
  *                              Flotilla: the {@link JournalLink}
  *                  sm/         the latest two snapshots; Ratis swaps the directory when it installs one
  *                  tmp/        Ratis: an incoming snapshot
- *                  flotilla/   durable ({@link DurabilityMarker}), vote ({@link VoteFileBackup}), the
+ *                  flotilla/   durable ({@link DurabilityMarker}), the
  *                              snapshot being written, spent ({@link DeferredFileDeleter}), floor
  * </pre>
  *
@@ -31,15 +34,19 @@ public final class GroupDirectory {
   private final GroupId group;
   private final Path root;
   private final DurabilityMarker marker;
-  private final VoteFileBackup voteBackup;
+  private final RejoinFence rejoinFence;
   private final SnapshotFiles snapshots;
   private final DeferredFileDeleter fileDeleter;
+
+  // Guarded by this.
+  private @Nullable RaftStateFiles stateFiles;
+  private boolean retired;
 
   public GroupDirectory(GroupId group, Path groups) {
     this.group = group;
     this.root = groups.resolve(group.toString());
     this.marker = new DurabilityMarker(flotillaDirectory().resolve("durable"));
-    this.voteBackup = new VoteFileBackup(voteFile(), flotillaDirectory().resolve("vote"));
+    this.rejoinFence = new RejoinFence(flotillaDirectory().resolve("floor"));
     this.snapshots =
         new SnapshotFiles(
             root.resolve("sm"), root.resolve("tmp"), flotillaDirectory().resolve("snapshot.new"));
@@ -64,7 +71,7 @@ public final class GroupDirectory {
     return log().resolve("raft-meta");
   }
 
-  private Path members() {
+  Path members() {
     return log().resolve("raft-meta.conf");
   }
 
@@ -90,11 +97,43 @@ public final class GroupDirectory {
   }
 
   public RejoinFence rejoinFence() {
-    return new RejoinFence(flotillaDirectory().resolve("floor"));
+    return rejoinFence;
   }
 
-  public VoteFileBackup voteBackup() {
-    return voteBackup;
+  /**
+   * A hard link to the vote file that earlier versions keep, because a full disk empties theirs.
+   */
+  Path voteBackup() {
+    return flotillaDirectory().resolve("vote");
+  }
+
+  /**
+   * Takes over the vote and membership files from Ratis.
+   *
+   * @param halt receives the reason and the cause if one cannot be written
+   */
+  public synchronized StateFiles openStateFiles(BiConsumer<String, Throwable> halt)
+      throws IOException {
+    if (Files.deleteIfExists(voteBackup())) { // It would be outdated by the next vote.
+      DurableFiles.syncDirectory(flotillaDirectory());
+    }
+    stateFiles = new RaftStateFiles(voteFile(), members(), halt);
+    return stateFiles;
+  }
+
+  /** Rewrites the small files that differ from what the replica holds in memory. */
+  public synchronized void scrubSmallFiles(FileScrub scrub) throws IOException {
+    if (stateFiles != null && !retired) {
+      stateFiles.scrub(scrub);
+      marker.scrub(scrub);
+      rejoinFence.scrub(scrub);
+    }
+  }
+
+  /** Stops the background writes, because the replica is closing. */
+  public synchronized void retire() {
+    retired = true;
+    marker.retire();
   }
 
   public SnapshotFiles snapshots() {
@@ -130,8 +169,12 @@ public final class GroupDirectory {
   }
 
   /** Persists the group's configuration as of this log entry. */
-  public void members(LogEntryProto entry) throws IOException {
-    DurableFiles.replace(members(), ByteBuffer.wrap(entry.toByteArray()));
+  public synchronized void members(LogEntryProto entry) throws IOException {
+    if (stateFiles != null) {
+      stateFiles.persistConfiguration(entry);
+    } else {
+      DurableFiles.replace(members(), ByteBuffer.wrap(RaftStateFormat.encodeMembers(entry)));
+    }
   }
 
   @Override

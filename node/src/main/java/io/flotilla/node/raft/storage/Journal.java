@@ -190,6 +190,18 @@ public final class Journal implements AutoCloseable {
     return opened;
   }
 
+  /** Rewrites a damaged header or link. A batch needs no scrub: it is obsolete within seconds. */
+  public void scrub(FileScrub scrub) throws IOException {
+    synchronized (checkpointLock) {
+      if (isOpen() && !file().isHeaderIntact(scrub, path)) {
+        scrub.rewrite(path, () -> writeHeader(file().start()));
+      }
+    }
+    for (JournaledSegment segment : segments) {
+      segment.scrubLink(scrub);
+    }
+  }
+
   /** Connects a replica's log, which Ratis is about to open. */
   public SharedLogWriter newLog(GroupDirectory directory, SharedLogWriter.Log raftLog) {
     JournaledLog created = new JournaledLog(this, directory, raftLog, files);

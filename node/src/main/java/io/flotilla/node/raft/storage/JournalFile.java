@@ -101,10 +101,10 @@ final class JournalFile implements Closeable {
       fillWithZeros(files, file, RING_OFFSET + capacity);
     }
     files.syncDirectory(DurableFiles.parent(file));
-    FileChannel ring = openDirect(files, file);
+    FileChannel ring = openDirect(files, file, WRITE);
     JournalFile created = null;
     try {
-      created = new JournalFile(id, capacity, ring, openDirect(files, file));
+      created = new JournalFile(id, capacity, ring, openDirect(files, file, WRITE));
       created.writeHeader(0, 0);
       return created;
     } catch (IOException | RuntimeException e) {
@@ -126,17 +126,17 @@ final class JournalFile implements Closeable {
   }
 
   /** Bypasses the page cache where possible, which saves the kernel's writeback work. */
-  private static FileChannel openDirect(FileOpener files, Path file) throws IOException {
+  static FileChannel openDirect(FileOpener files, Path file, OpenOption mode) throws IOException {
     try {
       if (BLOCK_BYTES % Files.getFileStore(file).getBlockSize() == 0) {
         // By reflection, because the option is not part of Java SE.
         Class<?> options = Class.forName("com.sun.nio.file.ExtendedOpenOption");
-        return files.open(file, WRITE, (OpenOption) options.getField("DIRECT").get(null));
+        return files.open(file, mode, (OpenOption) options.getField("DIRECT").get(null));
       }
     } catch (ReflectiveOperationException | UnsupportedOperationException | IOException e) {
       log.debug("direct I/O is not available, using the page cache: file={}", file, e);
     }
-    return files.open(file, WRITE);
+    return files.open(file, mode);
   }
 
   long id() {
@@ -198,6 +198,13 @@ final class JournalFile implements Closeable {
     header.force(false);
     nextSlot = 1 - nextSlot;
     start = newStart;
+  }
+
+  /** Whether the slot that was written last is intact on disk. The other one is written next. */
+  boolean isHeaderIntact(FileScrub scrub, Path file) {
+    ByteBuffer slots = ByteBuffer.wrap(scrub.head(file, RING_OFFSET));
+    return slots.limit() == RING_OFFSET
+        && slots.slice((1 - nextSlot) * BLOCK_BYTES, SLOT_BYTES).equals(slot.slice(0, SLOT_BYTES));
   }
 
   private void seal(ByteBuffer frame, int length, long position) {

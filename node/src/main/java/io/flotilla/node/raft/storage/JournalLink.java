@@ -56,15 +56,18 @@ record JournalLink(long journalId, long segmentId, String segmentName) {
     return new JournalLink(bytes.getLong(), bytes.getLong(), UTF_8.decode(bytes).toString());
   }
 
-  /** Creates the link atomically, and makes both it and the segment's name durable. */
-  void write(FileOpener files, GroupDirectory directory) throws IOException {
+  ByteBuffer encode() {
     byte[] name = segmentName.getBytes(UTF_8);
     ByteBuffer bytes = ByteBuffer.allocate(NAME_OFFSET + name.length);
     bytes.putInt(0).putLong(journalId).putLong(segmentId).put(name).flip();
-    bytes.putInt(0, checksum(bytes));
+    return bytes.putInt(0, checksum(bytes));
+  }
+
+  /** Creates the link atomically, and makes both it and the segment's name durable. */
+  void write(FileOpener files, GroupDirectory directory) throws IOException {
     Path temporary = directory.log().resolve(TEMPORARY_NAME);
     try (FileChannel channel = files.open(temporary, CREATE, TRUNCATE_EXISTING, WRITE)) {
-      DurableFiles.write(channel, bytes, 0);
+      DurableFiles.write(channel, encode(), 0);
       channel.force(true);
     }
     Files.move(temporary, directory.log().resolve(FILE_NAME), StandardCopyOption.ATOMIC_MOVE);

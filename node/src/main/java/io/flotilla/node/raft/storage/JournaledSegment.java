@@ -19,7 +19,7 @@ import org.jspecify.annotations.Nullable;
 final class JournaledSegment {
   private final FileOpener files;
   private final GroupDirectory directory;
-  private final long id;
+  private final JournalLink link;
   private final LongSupplier flushIndex;
 
   /** Ratis's channel, whose position is the end of the entries written so far. */
@@ -51,7 +51,7 @@ final class JournaledSegment {
       throws IOException {
     this.files = files;
     this.directory = directory;
-    this.id = link.segmentId();
+    this.link = link;
     this.writer = writer;
     this.flushIndex = flushIndex;
     this.buffer = ByteBuffer.allocate(bufferBytes);
@@ -60,7 +60,18 @@ final class JournaledSegment {
   }
 
   long id() {
-    return id;
+    return link.segmentId();
+  }
+
+  void scrubLink(FileScrub scrub) throws IOException {
+    synchronized (syncLock) {
+      if (!released) {
+        scrub.restore(
+            directory.log().resolve(JournalLink.FILE_NAME),
+            link.encode().array(),
+            () -> link.write(files, directory));
+      }
+    }
   }
 
   void append(JournalRecord record) throws IOException {

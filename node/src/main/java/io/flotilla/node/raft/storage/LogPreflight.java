@@ -2,6 +2,7 @@ package io.flotilla.node.raft.storage;
 
 import io.flotilla.node.consensus.GroupId;
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -28,7 +29,7 @@ import org.slf4j.LoggerFactory;
  * requires each voter to retain what it has acknowledged, so:
  *
  * <table>
- *  <caption>Findings and actions</caption> <tr><td>intact records up to or beyond the {@link DurabilityMarker}</td><td>start</td></tr> <tr><td>a torn write in the open segment, beyond the marker</td> <td>a crash or power loss preceded its fsync: truncate the segment there</td></tr> <tr><td>the last segment ends at an intact record, earlier than its name indicates, at or beyond the marker</td> <td>a truncation for a new leader was interrupted: rename the segment</td></tr> <tr><td>the log ends before the marker</td><td>fail</td></tr> <tr><td>any other bad record, gap or unexpected bytes</td><td>fail</td></tr> <tr><td>the vote file is empty and a {@link VoteFileBackup} exists</td><td>restore it</td></tr> <tr><td>the vote file is missing, unreadable or has an older term than the marker</td><td>fail: a vote may have been lost</td></tr> <tr><td>the latest snapshot is corrupt, the previous one is intact, and the log reaches back to it</td> <td>move the corrupt one aside</td></tr> <tr><td>the latest snapshot is corrupt otherwise</td><td>fail</td></tr> <tr><td>segments before a gap that a snapshot covers (an interrupted purge or install)</td><td>delete them</td></tr>
+ *  <caption>Findings and actions</caption> <tr><td>intact records up to or beyond the {@link DurabilityMarker}</td><td>start</td></tr> <tr><td>a torn write in the open segment, beyond the marker</td> <td>a crash or power loss preceded its fsync: truncate the segment there</td></tr> <tr><td>the last segment ends at an intact record, earlier than its name indicates, at or beyond the marker</td> <td>a truncation for a new leader was interrupted: rename the segment</td></tr> <tr><td>the log ends before the marker</td><td>fail</td></tr> <tr><td>any other bad record, gap or unexpected bytes</td><td>fail</td></tr> <tr><td>the vote file is empty and an earlier version left a backup</td><td>restore it</td></tr> <tr><td>the vote file is missing, unreadable or has an older term than the marker</td><td>fail: a vote may have been lost</td></tr> <tr><td>the latest snapshot is corrupt, the previous one is intact, and the log reaches back to it</td> <td>move the corrupt one aside</td></tr> <tr><td>the membership file is damaged, or missing although the log has no configuration</td><td>fail</td></tr> <tr><td>a damaged segment that the snapshot covers</td><td>delete it and its predecessors</td></tr> <tr><td>the latest snapshot is corrupt otherwise</td><td>fail</td></tr> <tr><td>segments before a gap that a snapshot covers (an interrupted purge or install)</td><td>delete them</td></tr>
  * </table>
  *
  * <p>The marker proves that the entries up to it were fsynced. It lags, so it proves nothing about
@@ -48,6 +49,9 @@ public final class LogPreflight {
 
   /** The last entry that was replayed from the journal; empty if the log has no link to it. */
   private final OptionalLong replayed;
+
+  /** Whether the membership file, or a log entry read so far, holds a configuration. */
+  private boolean hasMembers;
 
   private record Segment(Path file, long first, long last, boolean open) {}
 
@@ -92,6 +96,7 @@ public final class LogPreflight {
     }
     mark = new DurabilityMarker.Mark(Math.max(mark.index(), replayed.orElse(-1)), mark.term());
     inspectVotes(mark);
+    inspectMembers();
     finishInterruptedInstall();
     Files.deleteIfExists(directory.snapshots().unfinished());
     directory.snapshots().deletePinned();
@@ -110,8 +115,20 @@ public final class LogPreflight {
               + covered);
     }
     long end = covered;
+    boolean membersStored = hasMembers;
+    int keepFrom = 0;
     for (int i = 0; i < segments.size(); i++) {
-      end = Math.max(end, inspectSegment(segments.get(i), i == segments.size() - 1, mark));
+      try {
+        end = Math.max(end, inspectSegment(segments.get(i), i == segments.size() - 1, mark));
+      } catch (CorruptStorageException e) {
+        if (segments.get(i).last >= covered || !membersStored) {
+          throw e;
+        }
+        keepFrom = i + 1;
+      }
+    }
+    if (snapshot != null && !hasMembers) {
+      throw untrusted(directory.members(), "the membership file is missing or empty");
     }
     if (end < mark.index()) {
       throw untrusted(
@@ -122,8 +139,24 @@ public final class LogPreflight {
               + mark.index()
               + " were durable and may have been acknowledged");
     }
+    if (keepFrom > 0) {
+      deleteCovered(segments.subList(0, keepFrom));
+    }
     directory.snapshots().setVerified(snapshot);
     return end;
+  }
+
+  /** Deletes the oldest segments, the last of which is damaged. */
+  private void deleteCovered(List<Segment> segments) throws IOException {
+    log.warn(
+        "deleting a damaged log segment and its predecessors; the snapshot covers their"
+            + " entries: group={} file={}. Check the disk",
+        group,
+        segments.getLast().file);
+    for (Segment s : segments) {
+      Files.delete(s.file);
+    }
+    DurableFiles.syncDirectory(directory.log());
   }
 
   // ------------------------------------------------------------ marker and vote file
@@ -136,11 +169,23 @@ public final class LogPreflight {
     }
   }
 
+  private void inspectMembers() throws IOException {
+    byte[] bytes =
+        Files.exists(directory.members()) ? Files.readAllBytes(directory.members()) : new byte[0];
+    try {
+      hasMembers = RaftStateFormat.decodeMembers(bytes) != null;
+    } catch (IOException e) {
+      throw untrusted(directory.members(), e.getMessage());
+    }
+  }
+
   private void inspectVotes(DurabilityMarker.Mark mark) throws IOException {
     if (!Files.exists(directory.voteFile())) {
       throw untrusted(directory.voteFile(), "the term and vote file is missing");
     }
-    if (directory.voteBackup().restore()) {
+    if (Files.size(directory.voteFile()) == 0 && Files.exists(directory.voteBackup())) {
+      DurableFiles.replace(
+          directory.voteFile(), ByteBuffer.wrap(Files.readAllBytes(directory.voteBackup())));
       log.warn(
           "restored the empty term and vote file from its backup; no vote sent to a peer is"
               + " lost: group={} file={}. Check whether the disk is full",
@@ -150,7 +195,7 @@ public final class LogPreflight {
     byte[] votes = Files.readAllBytes(directory.voteFile());
     long term;
     try {
-      term = VoteFileBackup.Vote.parse(votes).term();
+      term = RaftStateFormat.decodeVote(votes).getTerm();
     } catch (IOException e) {
       throw untrusted(directory.voteFile(), e.getMessage());
     }
@@ -360,6 +405,7 @@ public final class LogPreflight {
                   + " bytes: the log entry size limit was higher when it was written;"
                   + " restore the previous write.max-command-mebibytes");
         }
+        hasMembers = hasMembers || b.isConfiguration(at);
         at = end;
         next++;
       }

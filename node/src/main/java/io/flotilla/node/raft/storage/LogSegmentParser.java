@@ -3,6 +3,7 @@ package io.flotilla.node.raft.storage;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.zip.CRC32C;
+import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.apache.ratis.thirdparty.com.google.protobuf.CodedInputStream;
 import org.apache.ratis.thirdparty.com.google.protobuf.WireFormat;
 
@@ -174,6 +175,12 @@ public final class LogSegmentParser {
     } catch (IOException e) {
       return -1;
     }
+  }
+
+  /** Whether the intact record at {@code at} is a configuration entry. */
+  boolean isConfiguration(int at) throws IOException {
+    return LogEntryProto.parseFrom(bytes.slice(at + lengthBytes(at), length(at)))
+        .hasConfigurationEntry();
   }
 
   boolean startsWithHeader() {

@@ -13,6 +13,7 @@ import org.apache.ratis.proto.RaftProtos.TermIndexProto;
 import org.apache.ratis.protocol.RaftGroupId;
 import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.server.RaftServerConfigKeys;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Persists the position of an entry that was committed before a replica started catching up.
@@ -28,14 +29,28 @@ import org.apache.ratis.server.RaftServerConfigKeys;
 public final class RejoinFence {
   private final Path file;
 
+  /** The position that was last read or written. Guarded by this. */
+  private @Nullable LogPosition stored;
+
   public RejoinFence(Path file) {
     this.file = file;
   }
 
-  public void write(LogPosition entry) throws IOException {
+  public synchronized void write(LogPosition entry) throws IOException {
+    DurableFiles.replace(file, ByteBuffer.wrap(encode(entry)));
+    stored = entry;
+  }
+
+  synchronized void scrub(FileScrub scrub) throws IOException {
+    if (stored != null) {
+      scrub.restore(file, encode(stored));
+    }
+  }
+
+  private static byte[] encode(LogPosition entry) {
     ByteBuffer fence =
         ByteBuffer.allocate(3 * Long.BYTES).putLong(0).putLong(entry.term()).putLong(entry.index());
-    DurableFiles.replace(file, fence.putLong(0, checksum(fence)).flip());
+    return fence.putLong(0, checksum(fence)).array();
   }
 
   /** Throws if a candidate with this last entry must not be elected. */
@@ -79,7 +94,7 @@ public final class RejoinFence {
     }
   }
 
-  private LogPosition read() throws IOException {
+  synchronized LogPosition read() throws IOException {
     if (!Files.exists(file)) {
       return LogPosition.NONE;
     }
@@ -87,7 +102,8 @@ public final class RejoinFence {
     if (fence.remaining() != 3 * Long.BYTES || fence.getLong() != checksum(fence)) {
       throw new CorruptStorageException(file + " is damaged");
     }
-    return new LogPosition(fence.getLong(), fence.getLong());
+    stored = new LogPosition(fence.getLong(), fence.getLong());
+    return stored;
   }
 
   private static long checksum(ByteBuffer fence) {

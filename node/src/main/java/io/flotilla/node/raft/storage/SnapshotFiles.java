@@ -94,6 +94,9 @@ public final class SnapshotFiles {
   private volatile @Nullable SingleFileSnapshotInfo written;
   private volatile boolean installing;
 
+  /** The index of a damaged snapshot that has not been written again; -1 if there is none. */
+  private volatile long damagedIndex = -1;
+
   /** Loads a snapshot's content into the state machine. */
   @FunctionalInterface
   public interface Restorer {
@@ -132,6 +135,17 @@ public final class SnapshotFiles {
   public long latestIndex() {
     SingleFileSnapshotInfo now = latest;
     return now == null ? -1 : now.getIndex();
+  }
+
+  /** Whether the current snapshot includes this entry and is not known to be damaged. */
+  public boolean covers(long index) {
+    long current = latestIndex();
+    return index < current || (index == current && index != damagedIndex);
+  }
+
+  /** Allows the snapshot at this index to be written again. */
+  public void markDamaged(long index) {
+    damagedIndex = index;
   }
 
   /** The size of the newest file, in bytes; 0 if there is none. */
@@ -186,7 +200,7 @@ public final class SnapshotFiles {
   }
 
   private synchronized boolean publish(LogPosition p, MD5Hash sum) throws IOException {
-    if (installing || p.index() <= latestIndex()) {
+    if (installing || covers(p.index())) {
       return false;
     }
     Path file = directory.resolve("snapshot." + p.term() + "_" + p.index());
@@ -194,6 +208,10 @@ public final class SnapshotFiles {
     Files.move(unfinished, file, StandardCopyOption.ATOMIC_MOVE);
     DurableFiles.syncDirectory(directory);
     written = new SingleFileSnapshotInfo(new FileInfo(file, sum), p.term(), p.index());
+    if (p.index() == latestIndex()) {
+      latest = written;
+      damagedIndex = -1;
+    }
     return true;
   }
 
@@ -312,6 +330,14 @@ public final class SnapshotFiles {
    * @throws IOException if the file is corrupt
    */
   public static SingleFileSnapshotInfo check(Named snapshot) throws IOException {
+    try (InputStream content = Files.newInputStream(snapshot.file)) {
+      return check(snapshot, content);
+    }
+  }
+
+  /** Like {@link #check(Named)}, but reads the file from this stream. */
+  public static SingleFileSnapshotInfo check(Named snapshot, InputStream content)
+      throws IOException {
     MessageDigest md5 = md5();
     CRC32C crc = new CRC32C();
     long size = Files.size(snapshot.file);
@@ -320,8 +346,7 @@ public final class SnapshotFiles {
     }
     byte[] header;
     byte[] trailer;
-    try (InputStream in =
-        new BufferedInputStream(Files.newInputStream(snapshot.file), BUFFER_BYTES)) {
+    try (InputStream in = new BufferedInputStream(content, BUFFER_BYTES)) {
       header = in.readNBytes(HEADER_BYTES);
       crc.update(header);
       md5.update(header);

@@ -8,11 +8,8 @@ import java.nio.file.Path;
 /**
  * Checks that the disk has enough free space to persist a replica's term and vote.
  *
- * <p>Ratis writes them to a new file and renames it on close, even if the write failed. On a full
- * disk an empty file therefore replaces the vote, and the replica cannot restart (see {@code
- * AtomicFileOutputStream} and {@code RaftStorageMetadataFileImpl}). Without free space a replica
- * neither requests nor grants votes and accepts no new leader; it resumes once space is available.
- * The disk can still fill between the check and the write; {@link VoteFileBackup} covers that case.
+ * <p>A failed write of them halts the node. So without free space a replica neither requests nor
+ * grants votes and accepts no new leader; it resumes once space is available.
  */
 public final class VoteFileSpaceCheck {
   /**

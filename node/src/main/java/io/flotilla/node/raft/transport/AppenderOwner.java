@@ -11,6 +11,11 @@ public interface AppenderOwner {
   /** The members that this replica bootstraps while it leads. */
   BootstrappingMembers newMembers();
 
+  /**
+   * Called when the log or the snapshot cannot be sent, which damage would explain. Never blocks.
+   */
+  void suspectDamagedFiles();
+
   /** The followers whose entries this replica defers while it leads. */
   DeferredFollowers deferredFollowers();
 

@@ -109,6 +109,9 @@ public final class LinkedAppender extends LogAppenderBase {
 
   private volatile long eagerUntilNanos = System.nanoTime();
 
+  /** When the appender thread may read files again; accessed by that thread only. */
+  private long nextReadNanos = System.nanoTime();
+
   // The fields below are guarded by the lock.
   private final ArrayDeque<InFlightAppend> inFlight = new ArrayDeque<>();
   private long inFlightBytes;
@@ -515,7 +518,8 @@ public final class LinkedAppender extends LogAppenderBase {
 
   private void serve() throws InterruptedException, IOException {
     while (isRunning()) {
-      if (hasAppendEntries() || getLeaderState().isFollowerBootstrapping(getFollower())) {
+      if (System.nanoTime() - nextReadNanos >= 0
+          && (hasAppendEntries() || getLeaderState().isFollowerBootstrapping(getFollower()))) {
         SnapshotInfo snapshot = mayInstall() ? shouldInstallSnapshot() : null;
         if (snapshot != null) {
           install(snapshot);
@@ -524,10 +528,11 @@ public final class LinkedAppender extends LogAppenderBase {
           try {
             sendEntries(true);
           } catch (RaftLogIOException e) {
-            if (!isNextEntryPurged()) {
-              throw e;
+            if (isNextEntryPurged()) {
+              log.debug("{}: the log was purged while it was read, so a snapshot follows", this);
+            } else {
+              suspectOwnFiles(e);
             }
-            log.debug("{}: the log was purged while it was read, so a snapshot follows", this);
           } finally {
             buildLock.unlock();
           }
@@ -537,6 +542,19 @@ public final class LinkedAppender extends LogAppenderBase {
       recheckCommit();
       getLeaderState().checkHealth(getFollower());
       getEventAwaitForSignal().await(pauseMillis(), TimeUnit.MILLISECONDS);
+    }
+  }
+
+  /** Pauses reading while this replica verifies and repairs its files. Heartbeats continue. */
+  private void suspectOwnFiles(Exception cause) {
+    if (isRunning()) {
+      log.warn(
+          "cannot send the log or snapshot to a follower, verifying this node's files:"
+              + " appender={} cause={}",
+          this,
+          Causes.rootOf(cause).toString());
+      nextReadNanos = System.nanoTime() + MAX_RETRY_PAUSE.toNanos();
+      owner.suspectDamagedFiles();
     }
   }
 
@@ -577,7 +595,10 @@ public final class LinkedAppender extends LogAppenderBase {
   private long pauseMillis() {
     long wait = getHeartbeatWaitTimeMs();
     synchronized (lock) {
-      if (errors > 0 && hasAppendEntries() && !isHeldBack()) {
+      if (errors > 0
+          && hasAppendEntries()
+          && !isHeldBack()
+          && System.nanoTime() - nextReadNanos >= 0) {
         wait = Math.min(wait, TimeUnit.NANOSECONDS.toMillis(retryNanos - System.nanoTime()));
       }
     }
@@ -627,6 +648,11 @@ public final class LinkedAppender extends LogAppenderBase {
           snapshot.getTermIndex());
     } catch (ExecutionException | InvalidProtocolBufferException e) {
       failed(transfer, e.getCause() == null ? e : e.getCause());
+    } catch (IllegalStateException e) {
+      if (!(e.getCause() instanceof IOException)) {
+        throw e;
+      }
+      suspectOwnFiles(e); // Ratis cannot read the next chunk.
     } finally {
       synchronized (lock) {
         installing = false;
@@ -649,6 +675,9 @@ public final class LinkedAppender extends LogAppenderBase {
       try {
         return sendChunkOnce(chunk);
       } catch (ExecutionException e) {
+        if (chunk.getSnapshotChunk().getDone() && links.isRejection(Causes.rootOf(e))) {
+          owner.suspectDamagedFiles(); // The follower checks the file's digest after this chunk.
+        }
         if (first
             || links.isRejection(Causes.rootOf(e))
             || System.nanoTime() - startNanos > CHUNK_RETRY_TIMEOUT.toNanos()) {

@@ -3,13 +3,11 @@ package io.flotilla.node.raft.transport;
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.raft.storage.GroupDirectory;
 import io.flotilla.node.raft.storage.RejoinFence;
-import io.flotilla.node.raft.storage.VoteFileBackup;
 import io.flotilla.node.raft.storage.VoteFileSpaceCheck;
 import io.flotilla.node.raft.transport.RaftLinks.Subject;
 import io.flotilla.statemachine.ids.NodeId;
 import java.io.IOException;
 import java.io.InterruptedIOException;
-import java.io.UncheckedIOException;
 import java.net.InetSocketAddress;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
@@ -22,7 +20,6 @@ import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.RejectedExecutionException;
@@ -67,7 +64,6 @@ public final class LinkedServerRpc implements RaftServerRpc {
   private final InetSocketAddress address;
   private final Path groups;
   private final VoteFileSpaceCheck diskReserve;
-  private final Map<ByteString, VoteFileBackup> voteBackups = new ConcurrentHashMap<>();
 
   /** Addresses of the members of this node's groups. Its monitor also guards the next field. */
   private final Map<NodeId, InetSocketAddress> peers = new HashMap<>();
@@ -206,8 +202,7 @@ public final class LinkedServerRpc implements RaftServerRpc {
         case SNAPSHOT -> {
           InstallSnapshotRequestProto request = InstallSnapshotRequestProto.parseFrom(body);
           RaftRpcRequestProto header = request.getServerRequest();
-          yield afterVoteBackup(
-              header,
+          yield encoded(
               queue(header)
                   .thenCompose(
                       each -> each.install(request, () -> admit(header, request.getLeaderTerm()))));
@@ -230,18 +225,16 @@ public final class LinkedServerRpc implements RaftServerRpc {
         known == null ? null : known.tryAppend(request);
     return response != null
         ? response.thenApply(AbstractMessage::toByteArray)
-        : afterVoteBackup(
-            header,
+        : encoded(
             queue(header)
                 .thenCompose(each ->
                     each.enqueueAppend(request, () -> admit(header, request.getLeaderTerm()))));
   }
 
-  /** Runs an RPC that may change the term or vote, and backs both up before responding. */
+  /** Runs an RPC that may change the term or vote. */
   private CompletableFuture<byte[]> runElectionRpc(
       RaftRpcRequestProto header, Callable<? extends AbstractMessage> work) {
-    return afterVoteBackup(
-        header,
+    return encoded(
         queue(header)
             .thenCompose(each ->
                 each.enqueue(() -> {
@@ -259,26 +252,9 @@ public final class LinkedServerRpc implements RaftServerRpc {
         : runBlocking(() -> queues.of(group));
   }
 
-  /** Completes with the response once the term and vote that it may depend on are backed up. */
-  private CompletableFuture<byte[]> afterVoteBackup(
-      RaftRpcRequestProto header, CompletableFuture<? extends AbstractMessage> response) {
-    return response.thenApplyAsync(
-        reply -> backUpVote(header, reply.toByteArray()), blockingExecutor);
-  }
-
-  /** Backs up the term and vote, then returns the reply. */
-  private byte[] backUpVote(RaftRpcRequestProto header, byte[] reply) {
-    try {
-      voteBackup(header).keep();
-      return reply;
-    } catch (IOException e) {
-      throw new UncheckedIOException(e);
-    }
-  }
-
-  private VoteFileBackup voteBackup(RaftRpcRequestProto header) {
-    return voteBackups.computeIfAbsent(
-        header.getRaftGroupId().getId(), group -> directory(header).voteBackup());
+  private static CompletableFuture<byte[]> encoded(
+      CompletableFuture<? extends AbstractMessage> response) {
+    return response.thenApply(AbstractMessage::toByteArray);
   }
 
   private GroupDirectory directory(RaftRpcRequestProto header) {
@@ -316,9 +292,6 @@ public final class LinkedServerRpc implements RaftServerRpc {
     directory(request.getServerRequest())
         .rejoinFence()
         .admitCandidate(request.getCandidateLastEntry());
-    if (!request.getPreVote()) {
-      voteBackup(request.getServerRequest()).keep();
-    }
     return call(Subject.VOTE, request.getServerRequest(), request, RequestVoteReplyProto.parser());
   }
 
