@@ -3,6 +3,7 @@ package io.flotilla.node.commands;
 import io.flotilla.node.commands.NodeInfo.Replica;
 import io.flotilla.statemachine.apply.DatabaseSize;
 import io.flotilla.statemachine.apply.ScriptCounts;
+import io.flotilla.statemachine.apply.ShardStats;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.ByteSink;
 import io.flotilla.statemachine.bytes.ByteSource;
@@ -83,12 +84,12 @@ record DatasetStats(
     return new DatasetStats(
         usedBytes,
         scripts,
-        writers.stream().mapToLong(Replica::changesSinceSnapshot).sum(),
-        writers.stream().mapToLong(Replica::expiredKeys).sum(),
-        writers.stream().mapToLong(Replica::evictedKeys).sum(),
-        readers.stream().mapToLong(Replica::keyspaceHits).sum(),
-        readers.stream().mapToLong(Replica::keyspaceMisses).sum(),
-        writers.stream().flatMap(each -> each.databases().stream()).toList());
+        writers.stream().mapToLong(each -> each.stats().changesSinceSnapshot()).sum(),
+        writers.stream().mapToLong(each -> each.stats().expiredKeys()).sum(),
+        writers.stream().mapToLong(each -> each.stats().evictedKeys()).sum(),
+        readers.stream().mapToLong(each -> each.stats().keyspaceHits()).sum(),
+        readers.stream().mapToLong(each -> each.stats().keyspaceMisses()).sum(),
+        writers.stream().flatMap(each -> each.stats().databases().stream()).toList());
   }
 
   /** Writes INFO's keyspace section: one line for each database that has keys. */
@@ -136,14 +137,14 @@ record DatasetStats(
             .signed(replica.term())
             .signed(replica.committedIndex())
             .signed(replica.appliedIndex())
-            .signed(replica.changesSinceSnapshot())
-            .signed(replica.expiredKeys())
-            .signed(replica.evictedKeys())
-            .signed(replica.keyspaceHits())
-            .signed(replica.keyspaceMisses())
-            .signed(replica.clockMillis())
-            .varint(replica.databases().size());
-    for (DatabaseSize each : replica.databases()) {
+            .signed(replica.stats().changesSinceSnapshot())
+            .signed(replica.stats().expiredKeys())
+            .signed(replica.stats().evictedKeys())
+            .signed(replica.stats().keyspaceHits())
+            .signed(replica.stats().keyspaceMisses())
+            .signed(replica.stats().clockMillis())
+            .varint(replica.stats().databases().size());
+    for (DatabaseSize each : replica.stats().databases()) {
       sink.u8(each.database())
           .signed(each.keys())
           .signed(each.keysWithTtl())
@@ -161,13 +162,14 @@ record DatasetStats(
         in.signed(),
         in.signed(),
         in.signed(),
-        in.signed(),
-        in.signed(),
-        in.signed(),
-        in.signed(),
-        in.signed(),
-        in.signed(),
-        decodeDatabases(in));
+        new ShardStats(
+            in.signed(),
+            in.signed(),
+            in.signed(),
+            in.signed(),
+            in.signed(),
+            in.signed(),
+            decodeDatabases(in)));
   }
 
   private static List<DatabaseSize> decodeDatabases(ByteSource in) {

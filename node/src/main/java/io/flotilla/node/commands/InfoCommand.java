@@ -435,7 +435,7 @@ final class InfoCommand {
               + ",keys="
               + replica.keys()
               + ",machine_time="
-              + replica.clockMillis());
+              + replica.stats().clockMillis());
     }
   }
 }

@@ -2,6 +2,7 @@ package io.flotilla.node.commands;
 
 import io.flotilla.statemachine.apply.DatabaseSize;
 import io.flotilla.statemachine.apply.ScriptCounts;
+import io.flotilla.statemachine.apply.ShardStats;
 import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.statemachine.ids.ShardId;
 import java.util.List;
@@ -156,13 +157,6 @@ public interface NodeInfo {
    * @param term its current Raft term
    * @param committedIndex the highest index that it knows to be committed
    * @param appliedIndex the last index that it has applied
-   * @param changesSinceSnapshot the number of key changes since its last snapshot
-   * @param expiredKeys the number of keys expired since process start or {@link #resetCounts}
-   * @param evictedKeys the number of keys evicted in the same period
-   * @param keyspaceHits the number of successful key lookups by the reads it served in that period
-   * @param keyspaceMisses the number of failed lookups
-   * @param clockMillis its replicated clock
-   * @param databases the sizes of its databases that have keys
    */
   record Replica(
       ShardId shard,
@@ -171,16 +165,10 @@ public interface NodeInfo {
       long term,
       long committedIndex,
       long appliedIndex,
-      long changesSinceSnapshot,
-      long expiredKeys,
-      long evictedKeys,
-      long keyspaceHits,
-      long keyspaceMisses,
-      long clockMillis,
-      List<DatabaseSize> databases) {
+      ShardStats stats) {
     /** Returns the number of keys in all databases. */
     public long keys() {
-      return databases.stream().mapToLong(DatabaseSize::keys).sum();
+      return stats.databases().stream().mapToLong(DatabaseSize::keys).sum();
     }
   }
 

@@ -134,26 +134,26 @@ final class LocalStatusHandler implements StatusHandler {
     }
     b.setNode(node);
     List<GroupId> groups = new ArrayList<>(member.groups().visible());
-    List<@Nullable CompletableFuture<ShardStats>> statsFutures = new ArrayList<>();
+    List<@Nullable CompletableFuture<ShardSummary>> statsFutures = new ArrayList<>();
     for (GroupId group : groups) {
       ShardReplica shard = member.shards().shard(group);
       statsFutures.add(
           shard == null
               ? null
               : shard.onLoop(
-                  m -> new ShardStats(m.keys(), m.featureLevel(), m.librariesVersion())));
+                  m -> new ShardSummary(m.keys(), m.featureLevel(), m.librariesVersion())));
     }
     long deadline = System.nanoTime() + STATS_TIMEOUT.toNanos();
     for (int i = 0; i < groups.size(); i++) {
-      CompletableFuture<ShardStats> future = statsFutures.get(i);
-      ShardStats stats = ShardStats.UNKNOWN;
+      CompletableFuture<ShardSummary> future = statsFutures.get(i);
+      ShardSummary stats = ShardSummary.UNKNOWN;
       if (future != null) {
         try {
           stats = future.get(Math.max(1, deadline - System.nanoTime()), TimeUnit.NANOSECONDS);
         } catch (InterruptedException e) {
           Thread.currentThread().interrupt();
         } catch (TimeoutException | ExecutionException e) {
-          stats = ShardStats.UNKNOWN; // The shard loop is busy; do not delay the status for it.
+          stats = ShardSummary.UNKNOWN; // The shard loop is busy; do not delay the status for it.
         }
       }
       LocalStatusResponse.LocalReplica replica = replica(member.raft(), groups.get(i), stats);
@@ -171,12 +171,12 @@ final class LocalStatusHandler implements StatusHandler {
   }
 
   /** Statistics reported by a shard's state machine. */
-  private record ShardStats(long keys, int featureLevel, long librariesVersion) {
-    static final ShardStats UNKNOWN = new ShardStats(0, 0, 0);
+  private record ShardSummary(long keys, int featureLevel, long librariesVersion) {
+    static final ShardSummary UNKNOWN = new ShardSummary(0, 0, 0);
   }
 
   private LocalStatusResponse.@Nullable LocalReplica replica(
-      RaftHost raft, GroupId group, ShardStats stats) {
+      RaftHost raft, GroupId group, ShardSummary stats) {
     GroupStatus status = raft.status(group);
     if (status == null) {
       return null;

@@ -307,13 +307,13 @@ final class NodeMeters implements AutoCloseable {
     metrics.counter(
         "flotilla.keyspace.hits",
         "Successful key lookups by reads in this replica.",
-        of(shard, NodeInfo.Replica::keyspaceHits),
+        of(shard, replica -> replica.stats().keyspaceHits()),
         "shard",
         number);
     metrics.counter(
         "flotilla.keyspace.misses",
         "Failed key lookups by reads in this replica.",
-        of(shard, NodeInfo.Replica::keyspaceMisses),
+        of(shard, replica -> replica.stats().keyspaceMisses()),
         "shard",
         number);
   }

@@ -15,9 +15,9 @@ import io.flotilla.node.shard.ShardReplica;
 import io.flotilla.proto.admin.NodePhase;
 import io.flotilla.proto.metadata.MetadataEntry;
 import io.flotilla.proto.metadata.PutSetting;
-import io.flotilla.statemachine.apply.DatabaseSize;
 import io.flotilla.statemachine.apply.ScriptCounts;
 import io.flotilla.statemachine.apply.ShardStateMachine;
+import io.flotilla.statemachine.apply.ShardStats;
 import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.statemachine.metadata.ApplyResult;
 import java.time.Duration;
@@ -68,30 +68,13 @@ final class RunningNodeInfo implements NodeInfo {
    */
   private final Map<GroupId, Counts> counts = new ConcurrentHashMap<>();
 
-  private record Counts(
-      ScriptCounts scripts,
-      long changesSinceSnapshot,
-      long expiredKeys,
-      long evictedKeys,
-      long keyspaceHits,
-      long keyspaceMisses,
-      long machineTimeMillis,
-      List<DatabaseSize> databases) {
+  private record Counts(ScriptCounts scripts, ShardStats stats) {
     static Counts of(ShardStateMachine machine) {
-      return new Counts(
-          machine.scriptCounts(),
-          machine.changesSinceSnapshot(),
-          machine.expiredKeys(),
-          machine.evictedKeys(),
-          machine.keyspaceHits(),
-          machine.keyspaceMisses(),
-          machine.replicatedTimeMillis(),
-          machine.databaseSizes());
+      return new Counts(machine.scriptCounts(), machine.stats());
     }
   }
 
-  private static final Counts ZERO_COUNTS =
-      new Counts(ScriptCounts.NONE, 0, 0, 0, 0, 0, 0, List.of());
+  private static final Counts ZERO_COUNTS = new Counts(ScriptCounts.NONE, ShardStats.NONE);
 
   RunningNodeInfo(
       NodeConfig config,
@@ -227,13 +210,7 @@ final class RunningNodeInfo implements NodeInfo {
               log.currentTerm(),
               log.committedIndex(),
               log.lastApplied().index(),
-              c.changesSinceSnapshot(),
-              c.expiredKeys(),
-              c.evictedKeys(),
-              c.keyspaceHits(),
-              c.keyspaceMisses(),
-              c.machineTimeMillis(),
-              c.databases()));
+              c.stats()));
     }
     return replicas;
   }

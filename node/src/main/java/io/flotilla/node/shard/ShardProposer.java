@@ -5,6 +5,7 @@ import io.flotilla.node.consensus.Proposal;
 import io.flotilla.node.consensus.ShardLog;
 import io.flotilla.node.shard.hooks.Clocks;
 import io.flotilla.statemachine.apply.CostEstimate;
+import io.flotilla.statemachine.apply.EntryResult;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -408,20 +409,19 @@ final class ShardProposer {
    * Handles an applied batch, regardless of the current leader. Called on the shard loop, which
    * calls {@link #propose} afterward.
    *
-   * @param exhaustedAt the position of the item that used up the entry's budget, or −1
-   * @param readsExhausted whether the batch's reads have used up their budget
    * @return whether its clients receive the replies; if not, they have already received an unknown
    *     outcome
    */
-  boolean applied(WriteBatch batch, Reply[] replies, int exhaustedAt, boolean readsExhausted) {
+  boolean applied(WriteBatch batch, EntryResult result) {
+    Reply[] replies = result.replies();
     boolean deliverReplies;
     List<Request> outOfOrder = List.of();
     List<ShardStrand> suspended = List.of();
     synchronized (lock) {
       deliverReplies = markCompleted(batch);
-      if (deliverReplies && (exhaustedAt >= 0 || readsExhausted)) {
+      if (deliverReplies && (result.exhaustedAt() >= 0 || result.readsExhausted())) {
         outOfOrder = new ArrayList<>();
-        suspended = requeueDeferred(batch, replies, exhaustedAt, readsExhausted, outOfOrder);
+        suspended = requeueDeferred(batch, result, outOfOrder);
       }
     }
     if (deliverReplies) {
@@ -445,17 +445,14 @@ final class ShardProposer {
    * @return the connections that were suspended
    */
   private List<ShardStrand> requeueDeferred(
-      WriteBatch batch,
-      Reply[] replies,
-      int exhaustedAt,
-      boolean readsExhausted,
-      List<Request> outOfOrder) {
+      WriteBatch batch, EntryResult result, List<Request> outOfOrder) {
+    Reply[] replies = result.replies();
     Set<ShardStrand> ahead = pendingStrands();
     Set<ShardStrand> costly = new LinkedHashSet<>();
     List<Request> deferred = new ArrayList<>();
     int position = 0;
     for (Request request : batch.requests()) {
-      if (position == exhaustedAt || (readsExhausted && !request.isLogged())) {
+      if (position == result.exhaustedAt() || (result.readsExhausted() && !request.isLogged())) {
         costly.add(request.strand());
       }
       if (replies[position++] instanceof Reply.Deferred) {

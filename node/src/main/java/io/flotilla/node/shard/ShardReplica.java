@@ -22,10 +22,10 @@ import io.flotilla.proto.nodes.MoveStanding;
 import io.flotilla.statemachine.apply.BatchItemListener;
 import io.flotilla.statemachine.apply.ConsistencyCheckResult;
 import io.flotilla.statemachine.apply.CostEstimate;
+import io.flotilla.statemachine.apply.EntryResult;
 import io.flotilla.statemachine.apply.ServedSlots;
 import io.flotilla.statemachine.apply.ShardStateMachine;
 import io.flotilla.statemachine.command.CommandTable;
-import io.flotilla.statemachine.command.DatabaseKey;
 import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.statemachine.log.BatchId;
@@ -84,6 +84,7 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
   private final ProposalSettings settings;
   private final ProposalCounters counters;
   private final ShardProposer proposer;
+  private final ShardSweeper sweeper;
   private final ShardReader reader;
   private final ReadIndexCoordinator rounds;
   private final ReadIndexCoordinator.Queue queue;
@@ -104,7 +105,6 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
   private long sweptNanos;
   private long agedNanos; // home loop only
   private volatile boolean keepsReplies;
-  private volatile boolean sweeping;
   private volatile ServedSlots slots = ServedSlots.NONE;
   private volatile boolean supportsChunking;
   private volatile boolean hasBudgets;
@@ -163,6 +163,7 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
             node.gate);
     this.chunkSender = new ChunkedCommandSender(this, node);
     this.evictor = new ShardEvictor(this, machine, proposer, node);
+    this.sweeper = new ShardSweeper(this, machine, node);
     this.blocked = new BlockedRequests(proposer::propose);
     machine.effects().setListener(blocked::onEffect);
     this.events =
@@ -211,6 +212,11 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
    */
   boolean leadsWithAllApplied() {
     return leading && machine.appliedTerm() == log.currentTerm();
+  }
+
+  /** Whether the log last reported this replica as the leader. Called on the loop. */
+  boolean leadsOnLoop() {
+    return leading;
   }
 
   @Override
@@ -515,95 +521,6 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
     }
   }
 
-  /** Removes expired keys. */
-  private final class Removal extends ControlProposal {
-    private final List<DatabaseKey> keys;
-    private final int expired;
-    private final boolean more;
-
-    Removal(List<DatabaseKey> keys, int expired, boolean more) {
-      this.expired = expired;
-      this.keys = keys;
-      this.more = more;
-    }
-
-    @Override
-    LogEntry createEntry(long timestampMillis) {
-      return new LogEntry.Sweep(timestampMillis, keys);
-    }
-
-    @Override
-    void applied(LogPosition position) {
-      counters.swept(expired);
-      sweeping = false;
-      if (more || machine.hasReadyKeys()) {
-        maybeSweep();
-      }
-    }
-
-    @Override
-    void failed(Failure cause) {
-      sweeping = false;
-    }
-  }
-
-  /**
-   * Serves the clients that a sweep at feature level 2 left blocked. An eviction of no keys does
-   * that, including on replicas that run a level 2 version.
-   */
-  private final class ServeReadyKeys extends ControlProposal {
-    @Override
-    LogEntry createEntry(long timestampMillis) {
-      return new LogEntry.Evict(timestampMillis, List.of());
-    }
-
-    @Override
-    void applied(LogPosition position) {
-      sweeping = false;
-      maybeSweep();
-    }
-
-    @Override
-    void failed(Failure cause) {
-      sweeping = false;
-    }
-  }
-
-  private void maybeSweep() {
-    if (!leading || sweeping || node.sweepsPaused) {
-      return;
-    }
-    if (machine.featureLevel() < FeatureLevel.SERVE_AFTER_EVERY_ENTRY && machine.hasReadyKeys()) {
-      sweeping = true;
-      propose(new ServeReadyKeys());
-      return;
-    }
-    long now = clock.nowMillis();
-    long first = machine.firstExpiresAtMillis();
-    List<DatabaseKey> retried = machine.dueForRetry(now, settings.sweepKeys());
-    if (retried.isEmpty() && (first < 0 || first > now)) {
-      return;
-    }
-    List<DatabaseKey> due = new ArrayList<>(retried);
-    due.addAll(machine.due(now, settings.sweepKeys()));
-    List<DatabaseKey> keys = new ArrayList<>(due.size());
-    long bytes = 0;
-    for (DatabaseKey key : due) {
-      bytes += key.key().length;
-      if (!keys.isEmpty() && bytes > settings.entryBytes()) {
-        break;
-      }
-      keys.add(key);
-    }
-    if (!keys.isEmpty()) {
-      sweeping = true;
-      int expired = Math.max(0, keys.size() - retried.size());
-      propose(
-          new Removal(
-              keys, expired, due.size() >= settings.sweepKeys() || keys.size() < due.size()));
-    }
-  }
-
   // ------------------------------------------------------------------------------ log callbacks
 
   @Override
@@ -666,13 +583,12 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
     machine.limitReads(node.budgets.readBytes());
     BatchItemListener timer = CommandTimer.of(node.clocks.nanoTime(), batch.slices);
     events.begin(batch::request);
-    Reply[] replies = machine.apply(term, index, batch.batch(), timer);
+    EntryResult result = machine.apply(term, index, batch.batch(), timer);
     batch.index = index;
     evictor.checkMemory(); // before the replies and the next batch are sent
-    boolean repliesDelivered =
-        proposer.applied(batch, replies, machine.exhaustedAt(), machine.areBatchReadsExhausted());
-    if (machine.newWaiters() > 0) {
-      blocked.add(batch, replies, !repliesDelivered);
+    boolean repliesDelivered = proposer.applied(batch, result);
+    if (result.newWaiters() > 0) {
+      blocked.add(batch, result.replies(), !repliesDelivered);
     }
   }
 
@@ -835,7 +751,7 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
     replicaReads.tick(nowNanos);
     if (nowNanos - sweptNanos >= settings.sweepEveryNanos() && log.isLeader()) {
       sweptNanos = nowNanos;
-      executeIfOpen(this::maybeSweep);
+      executeIfOpen(sweeper::maybeSweep);
     }
     if (keepsReplies && nowNanos - agedNanos >= AGING_INTERVAL.toNanos()) {
       agedNanos = nowNanos;

@@ -50,6 +50,7 @@ import io.flotilla.node.tracking.TrackingTable;
 import io.flotilla.proto.metadata.MetadataState;
 import io.flotilla.statemachine.apply.DatabaseSize;
 import io.flotilla.statemachine.apply.ScriptCounts;
+import io.flotilla.statemachine.apply.ShardStats;
 import io.flotilla.statemachine.command.CommandGroup;
 import io.flotilla.statemachine.command.CommandTable;
 import io.flotilla.statemachine.command.FeatureLevel;
@@ -473,13 +474,14 @@ public final class TestNode implements AutoCloseable, NodeInfo {
               1,
               10,
               10,
-              refreshes.get(),
-              3,
-              4,
-              shards.get(i).keyspaceHits(),
-              shards.get(i).keyspaceMisses(),
-              1_000_000,
-              List.of(new DatabaseSize(0, 2, 1, wallMillis.get() + 5000))));
+              new ShardStats(
+                  refreshes.get(),
+                  3,
+                  4,
+                  shards.get(i).keyspaceHits(),
+                  shards.get(i).keyspaceMisses(),
+                  1_000_000,
+                  List.of(new DatabaseSize(0, 2, 1, wallMillis.get() + 5000)))));
     }
     return replicas;
   }

@@ -323,12 +323,12 @@ public final class InMemoryShard implements LocalShard {
 
   /** The state machine's keyspace hit count. */
   public synchronized long keyspaceHits() {
-    return machine.keyspaceHits();
+    return machine.stats().keyspaceHits();
   }
 
   /** The state machine's keyspace miss count. */
   public synchronized long keyspaceMisses() {
-    return machine.keyspaceMisses();
+    return machine.stats().keyspaceMisses();
   }
 
   /** Resets the state machine's counters. */

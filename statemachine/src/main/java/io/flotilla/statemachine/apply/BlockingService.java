@@ -1,5 +1,6 @@
 package io.flotilla.statemachine.apply;
 
+import io.flotilla.statemachine.acl.Permissions;
 import io.flotilla.statemachine.apply.BlockedClientEffects.Effect;
 import io.flotilla.statemachine.blocking.Waiter;
 import io.flotilla.statemachine.blocking.Waiter.Name;
@@ -9,6 +10,7 @@ import io.flotilla.statemachine.command.BlockingCondition;
 import io.flotilla.statemachine.command.DatabaseKey;
 import io.flotilla.statemachine.command.DeterministicRandom;
 import io.flotilla.statemachine.command.FeatureLevel;
+import io.flotilla.statemachine.command.Scope;
 import io.flotilla.statemachine.command.SharedStreamReplies;
 import io.flotilla.statemachine.datatypes.DataType;
 import io.flotilla.statemachine.datatypes.Value;
@@ -91,9 +93,9 @@ final class BlockingService {
   }
 
   /** Blocks the client whose command has just run. */
-  void add(Name name, BlockingCondition condition) {
+  void add(Name name, BlockingCondition condition, Scope scope) {
     boolean first = waiters().isEmpty();
-    waiters().add(new Waiter(name, condition, executor.scope()));
+    waiters().add(new Waiter(name, condition, scope));
     if (first) {
       updateListener();
     }
@@ -156,10 +158,15 @@ final class BlockingService {
     Reply reply = SharedStreamReplies.DEFER;
     if (!overBudget || mayShare(waiter.condition())) {
       sharedReplies.beginReader(waiter.scope().database(), overBudget);
-      executor.scope(waiter.scope());
       // A forwarded waiter may share the reply that an earlier waiter has built.
-      executor.keepsReplies(state.senders.hasWaiters());
-      executor.begin(false, DeterministicRandom.seed(seed, name.index(), name.position()));
+      boolean keepsReply = state.senders.hasWaiters();
+      // The command was authorized before it blocked, and a waiter does not store permissions.
+      executor.begin(
+          Permissions.ALL,
+          waiter.scope(),
+          keepsReply,
+          /* transaction= */ false,
+          DeterministicRandom.seed(seed, name.index(), name.position()));
       byte[][] retryArgv = waiter.condition().retryArgv();
       reply = sharedReplies.endReader(executor.call(executor.find(retryArgv), retryArgv));
       executor.endWaiter();

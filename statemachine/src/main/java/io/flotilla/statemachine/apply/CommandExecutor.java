@@ -65,16 +65,19 @@ final class CommandExecutor {
   private ReadContext readContext;
   private Meter.Limits readLimits = new Meter.Limits(0, 0, 0, 0);
   private long scriptsStarted;
-  private boolean overLimit;
   private boolean withinScript;
-  private long publishedBytes;
   private boolean repliesNeeded = true;
-  private boolean keepsReplies;
-  private Scope scope = Scope.CLUSTER;
-  private Permissions caller = Permissions.ALL;
   private SubscriberCounts subscribers = SubscriberCounts.NONE;
   private WriteCallListener writeCallListener = WriteCallListener.NONE;
   private StateMachineObserver observer = StateMachineObserver.NONE;
+
+  // The current item or read. None of these may carry over to the next, because replicas run
+  // different reads between the same items.
+  private Permissions caller = Permissions.ALL;
+  private Scope scope = Scope.CLUSTER;
+  private boolean buildsReply;
+  private boolean overLimit;
+  private long publishedBytes;
 
   /** Resource usage of a read outside the log. */
   static final class ReadCost {
@@ -197,17 +200,12 @@ final class CommandExecutor {
     repliesNeeded = needed;
   }
 
-  /** Sets whether the next item is forwarded, so that every replica builds its reply. */
-  void keepsReplies(boolean value) {
-    keepsReplies = value;
-  }
-
   /** The metered size of the last item's reply. */
   long lastReplyBytes() {
     return context.meter().usedReplyBytes();
   }
 
-  /** Sets the client's database and rules for the next item or read. */
+  /** Changes the database and rules for the rest of the current item or read. */
   @SuppressWarnings("ReferenceEquality") // only a shortcut: instances are usually shared
   void scope(Scope value) {
     if (value != scope && !value.equals(scope)) {
@@ -241,23 +239,29 @@ final class CommandExecutor {
     entryUsage.charge(context.meter());
   }
 
-  /** Starts an item and seeds the PRNG for its commands. */
-  void begin(boolean transaction, long randomSeed) {
-    context.meter().beginItem(entryUsage.itemLimits(), repliesNeeded || keepsReplies);
+  /**
+   * Starts an item and seeds the PRNG for its commands.
+   *
+   * @param keepsReply whether every replica builds the reply, as for a forwarded item
+   */
+  void begin(
+      Permissions itemCaller,
+      Scope itemScope,
+      boolean keepsReply,
+      boolean transaction,
+      long randomSeed) {
+    reset(itemCaller, itemScope, repliesNeeded || keepsReply, randomSeed);
+    context.meter().beginItem(entryUsage.itemLimits(), buildsReply);
     context.begin(transaction);
+  }
+
+  private void reset(Permissions newCaller, Scope newScope, boolean withReply, long randomSeed) {
+    caller = newCaller;
+    scope(newScope);
+    buildsReply = withReply;
     overLimit = false;
     publishedBytes = 0;
     random.reseed(randomSeed);
-  }
-
-  /** Sets whether the proposer of the current item was over its memory limit. */
-  void overLimit(boolean value) {
-    overLimit = value;
-  }
-
-  /** Sets the caller's permissions for the next item or read. */
-  void caller(Permissions permissions) {
-    caller = permissions;
   }
 
   Permissions caller() {
@@ -279,8 +283,15 @@ final class CommandExecutor {
     return publishedBytes;
   }
 
+  /** Whether the proposer of the current item was over its memory limit. */
   boolean isOverLimit() {
     return overLimit;
+  }
+
+  /** Runs an item that consists of this command. */
+  Reply call(@Nullable Command command, BatchItem.Single single) {
+    overLimit = single.overLimit();
+    return call(command, single.argv());
   }
 
   /** Runs a transaction: all of its commands, or none. */
@@ -312,7 +323,7 @@ final class CommandExecutor {
     List<Reply> replies = new ArrayList<>(commands.size());
     for (byte[][] argv : commands) {
       Reply reply = isSelect(argv) ? select(argv) : call(find(argv), argv);
-      replies.add(repliesNeeded || keepsReplies ? reply : Reply.NIL);
+      replies.add(buildsReply ? reply : Reply.NIL);
     }
     return Reply.array(replies);
   }
@@ -540,7 +551,14 @@ final class CommandExecutor {
 
   /** Executes a read; see {@link ShardStateMachine#read}. */
   @Nullable Reply read(
-      Command command, byte[][] argv, long nowMillis, long randomSeed, long limitBytes) {
+      Command command,
+      byte[][] argv,
+      Permissions reader,
+      Scope readScope,
+      long nowMillis,
+      long randomSeed,
+      long limitBytes) {
+    reset(reader, readScope, /* withReply= */ true, randomSeed);
     lastRead.replyBytes = 0;
     lastRead.copiedBytes = 0;
     lastRead.steps = 0;
@@ -559,7 +577,6 @@ final class CommandExecutor {
     }
     databases.beginRead(
         Math.max(nowMillis, state.replicatedTimeMillis), state.replicatedTimeMillis);
-    random.reseed(randomSeed);
     long maxSteps = state.settings.maxSteps();
     if (readLimits.replyBytes() != limitBytes || readLimits.steps() != maxSteps) {
       readLimits = new Meter.Limits(0, 0, limitBytes, maxSteps);

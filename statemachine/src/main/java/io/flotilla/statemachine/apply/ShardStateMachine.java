@@ -68,8 +68,6 @@ public final class ShardStateMachine {
   /** The number of scripts that a shard caches for EVALSHA. */
   public static final int MAX_CACHED_SCRIPTS = ScriptCache.MAX_SCRIPTS;
 
-  private static final Reply[] NO_REPLIES = {};
-
   /** Reply to a chunked command with missing chunks. The command was not run. */
   public static final Reply CHUNKS_LOST =
       Reply.error(
@@ -85,8 +83,6 @@ public final class ShardStateMachine {
   private final BlockedClientEffects effects = new BlockedClientEffects();
   private final PrefetchHints prefetchHints = new PrefetchHints();
   private final BatchReads reads = new BatchReads();
-  private int newWaiters;
-  private int lastLoggedPosition;
   private long changesAtSnapshot; // keyspace change count when the last snapshot started
 
   /** The commands of the items in the current prefetch window, by offset in the window. */
@@ -119,19 +115,12 @@ public final class ShardStateMachine {
    * Applies the entry at this log position. Effects on blocked clients are queued in {@link
    * #effects}.
    *
-   * @return for a batch, one reply per item, in order ({@link Reply.Waits} for a client that
-   *     blocks, {@link Reply.Deferred} for an item that did not fit the budget); otherwise an empty
-   *     array
+   * @param listener notified after each item of a batch
    * @throws IllegalStateException if the entry raises the shard to a feature level that this
    *     version does not support; the replica must stop, because it would interpret later entries
    *     differently from the others
    */
-  public Reply[] apply(long entryTerm, long entryIndex, LogEntry entry) {
-    return apply(entryTerm, entryIndex, entry, BatchItemListener.UNTIMED);
-  }
-
-  /** Applies the entry and notifies the listener after each item of a batch. */
-  public Reply[] apply(
+  public EntryResult apply(
       long entryTerm, long entryIndex, LogEntry entry, BatchItemListener listener) {
     skip(entryTerm, entryIndex);
     state.replicatedTimeMillis = Math.max(state.replicatedTimeMillis, entry.timestampMillis());
@@ -141,9 +130,14 @@ public final class ShardStateMachine {
         entry instanceof LogEntry.Batch batch && batch.budget() != null
             ? batch.budget()
             : EntryBudget.UNLIMITED);
-    Reply[] replies = run(entry, listener);
+    EntryResult result = run(entry, listener);
     serveAfterEntry();
-    return replies;
+    return result;
+  }
+
+  /** Applies the entry without a listener, and returns only its {@link EntryResult#replies}. */
+  public Reply[] apply(long entryTerm, long entryIndex, LogEntry entry) {
+    return apply(entryTerm, entryIndex, entry, BatchItemListener.UNTIMED).replies();
   }
 
   /** Below feature level 3, keys that a sweep made ready stay ready: see {@link #hasReadyKeys}. */
@@ -163,11 +157,11 @@ public final class ShardStateMachine {
     }
   }
 
-  private Reply[] run(LogEntry entry, BatchItemListener listener) {
+  private EntryResult run(LogEntry entry, BatchItemListener listener) {
     switch (entry) {
       case LogEntry.Batch batch -> {
         executor.subscribers(batch.subscribers());
-        return replies(batch.items(), listener);
+        return runBatch(batch.items(), listener);
       }
       case LogEntry.Advance advance -> {}
       case LogEntry.Sweep sweep -> {
@@ -204,7 +198,7 @@ public final class ShardStateMachine {
       case LogEntry.Raise raise -> raise(raise.featureLevel());
       case LogEntry.Withdraw withdraw -> blocking.withdraw(withdraw.waiter());
     }
-    return NO_REPLIES;
+    return EntryResult.NONE;
   }
 
   /** Advances past an entry that has no data for the state machine. */
@@ -259,9 +253,10 @@ public final class ShardStateMachine {
     moves.rebind(state);
   }
 
-  private Reply[] replies(List<BatchItem> items, BatchItemListener listener) {
+  private EntryResult runBatch(List<BatchItem> items, BatchItemListener listener) {
     Reply[] replies = new Reply[items.size()];
-    newWaiters = 0;
+    int newWaiters = 0;
+    int lastLoggedPosition = 0;
     reads.beginBatch();
     int logged = 0; // unlogged reads must not shift the PRNG seeds of logged items
     for (int i = 0; i < replies.length; i++) {
@@ -287,27 +282,24 @@ public final class ShardStateMachine {
         upcoming[offset] = addPrefetchHint(item);
         prefetch();
       }
-      executor.caller(item.caller());
       executor.observer().itemStarted(i);
       trackAccess(executor.observer().usesKeys(i));
       if (item instanceof BatchItem.Forwarded forwarded) {
-        executor.scope(forwarded.scope());
-        executor.keepsReplies(true);
         replies[i] = runForwarded(forwarded, upcoming[offset], logged++);
+      } else if (item instanceof BatchItem.LocalRead read) {
+        replies[i] = readInBatch(items, i, read);
       } else {
-        executor.scope(Scope.CLUSTER);
-        executor.keepsReplies(false);
         replies[i] =
-            item instanceof BatchItem.LocalRead read
-                ? readInBatch(items, i, read)
-                : runLogged(item, upcoming[offset], logged++);
+            runLogged(item, Scope.CLUSTER, /* keepsReply= */ false, upcoming[offset], logged++);
       }
+      newWaiters += replies[i] instanceof Reply.Waits ? 1 : 0;
       lastLoggedPosition = item instanceof BatchItem.LocalRead ? lastLoggedPosition : i;
       executor.observer().itemEnded(i, replies[i]);
       serveAfter(item);
       listener.itemCompleted();
     }
-    return replies;
+    int exhaustedAt = executor.isExhausted() ? lastLoggedPosition : -1;
+    return new EntryResult(replies, exhaustedAt, reads.isExhausted(), newWaiters);
   }
 
   /**
@@ -316,10 +308,11 @@ public final class ShardStateMachine {
    * @param command the command of a single-command item, if it is known
    * @param position the item's position among the entry's logged items
    */
-  private Reply runLogged(BatchItem item, @Nullable Command command, int position) {
+  private Reply runLogged(
+      BatchItem item, Scope scope, boolean keepsReply, @Nullable Command command, int position) {
     long randomSeed = DeterministicRandom.seed(seed, state.index, position);
     if (item instanceof BatchItem.Transaction transaction) {
-      executor.begin(true, randomSeed);
+      executor.begin(item.caller(), scope, keepsReply, /* transaction= */ true, randomSeed);
       Reply reply = executor.call(transaction);
       executor.end();
       return reply;
@@ -327,13 +320,11 @@ public final class ShardStateMachine {
     if (!(item instanceof BatchItem.Single single)) {
       return CHUNKS_LOST;
     }
-    executor.begin(false, randomSeed);
-    executor.overLimit(single.overLimit());
-    Reply reply = executor.call(command, single.argv());
+    executor.begin(item.caller(), scope, keepsReply, /* transaction= */ false, randomSeed);
+    Reply reply = executor.call(command, single);
     executor.end();
     if (reply instanceof Reply.Waits) {
-      blocking.add(new Waiter.Name(state.index, position), executor.blockingCondition());
-      newWaiters++;
+      blocking.add(new Waiter.Name(state.index, position), executor.blockingCondition(), scope);
     }
     return reply;
   }
@@ -343,7 +334,7 @@ public final class ShardStateMachine {
     if (known != null) {
       return known;
     }
-    Reply reply = runLogged(item.item(), command, position);
+    Reply reply = runLogged(item.item(), item.scope(), /* keepsReply= */ true, command, position);
     return deduplicator.record(
         item,
         reply,
@@ -358,36 +349,20 @@ public final class ShardStateMachine {
     }
     long randomSeed = DeterministicRandom.seed(seed, state.index, ~position);
     Reply reply =
-        readAtReplicatedTime(read.command(), read.argv(), randomSeed, reads.nextLimitBytes());
+        readAtReplicatedTime(
+            read.command(), read.argv(), read.caller(), randomSeed, reads.nextLimitBytes());
+    databases.beginWrite(state.replicatedTimeMillis, state.index);
     reads.charge(executor.lastRead());
     boolean mayServe = !state.blocked.waiters.isEmpty();
     return watchedVersions.adjusted(items, position, state.index, mayServe, read, reply);
   }
 
   private Reply readAtReplicatedTime(
-      Command command, byte[][] argv, long randomSeed, long limitBytes) {
-    Reply reply = executor.read(command, argv, state.replicatedTimeMillis, randomSeed, limitBytes);
-    if (reply == null) {
-      throw new AssertionError("a read at the replicated clock's time needed a clock advance");
-    }
-    databases.beginWrite(state.replicatedTimeMillis, state.index);
-    return reply;
-  }
-
-  /**
-   * The position of the item that exhausted the budget of the last applied batch, or −1 if none
-   * did. All later items were deferred. The skipped rest of a forwarded run counts as part of the
-   * item.
-   */
-  public int exhaustedAt() {
-    return executor.isExhausted() ? lastLoggedPosition : -1;
-  }
-
-  /**
-   * Whether the last applied batch may have deferred reads or produced a large volume of replies.
-   */
-  public boolean areBatchReadsExhausted() {
-    return reads.isExhausted();
+      Command command, byte[][] argv, Permissions caller, long randomSeed, long limitBytes) {
+    long nowMillis = state.replicatedTimeMillis;
+    return requireNonNull(
+        executor.read(command, argv, caller, Scope.CLUSTER, nowMillis, randomSeed, limitBytes),
+        "a read at the replicated clock's time needed a clock advance");
   }
 
   /** Starts a cost estimate, on the current state, for a batch that has no budget in the log. */
@@ -395,16 +370,13 @@ public final class ShardStateMachine {
     // A read does not modify the keyspace, even if a key has expired.
     databases.beginRead(state.replicatedTimeMillis, state.replicatedTimeMillis);
     trackAccess(false);
-    executor.scope(Scope.CLUSTER);
     return new CostEstimate(
         executor,
         databases.at(Databases.FIRST),
         budget,
         state.settings.maxSteps(),
         (command, argv) ->
-            requireNonNull(
-                executor.read(
-                    command, argv, state.replicatedTimeMillis, seed, budget.replyBytes())));
+            readAtReplicatedTime(command, argv, Permissions.ALL, seed, budget.replyBytes()));
   }
 
   /**
@@ -483,11 +455,6 @@ public final class ShardStateMachine {
     executor.writeCallListener(listener);
   }
 
-  /** The number of commands in the last applied batch that returned {@link Reply.Waits}. */
-  public int newWaiters() {
-    return newWaiters;
-  }
-
   /** Whether this client is blocked. Its ID is not useful on another replica. */
   public boolean isBlocked(Waiter.Name name) {
     return state.blocked.waiters.find(name) != null;
@@ -533,9 +500,7 @@ public final class ShardStateMachine {
       Scope scope,
       long nowMillis,
       long randomSeed) {
-    executor.scope(scope);
-    executor.caller(caller);
-    return executor.read(command, argv, nowMillis, randomSeed, reads.limitBytes());
+    return executor.read(command, argv, caller, scope, nowMillis, randomSeed, reads.limitBytes());
   }
 
   /** Limits the memory for the reply and the temporary results of each subsequent read. */
@@ -621,44 +586,24 @@ public final class ShardStateMachine {
     return databases.size();
   }
 
-  /** The number of keys with a TTL. */
-  public int keysWithTtl() {
-    return databases.sizeWithTtl();
-  }
-
-  /** See {@link Keyspace#meanExpiresAtMillis}. */
-  public long meanExpiresAtMillis() {
-    return databases.meanExpiresAtMillis();
-  }
-
-  /** The key counts of the databases that are not empty, by number. */
-  public List<DatabaseSize> databaseSizes() {
-    return databases.all().stream()
-        .filter(each -> each.size() > 0)
-        .map(each ->
-            new DatabaseSize(
-                each.database(), each.size(), each.sizeWithTtl(), each.meanExpiresAtMillis()))
-        .toList();
-  }
-
-  /** The number of key changes since this replica's last snapshot. */
-  public long changesSinceSnapshot() {
-    return databases.stats().changes() - changesAtSnapshot;
-  }
-
-  /** The number of keys that expired since this replica started or since {@link #resetCounts}. */
-  public long expiredKeys() {
-    return databases.stats().expired();
-  }
-
-  /** The number of successful key lookups by this replica's reads, over the same period. */
-  public long keyspaceHits() {
-    return databases.stats().hits();
-  }
-
-  /** The number of failed key lookups by this replica's reads, over the same period. */
-  public long keyspaceMisses() {
-    return databases.stats().misses();
+  /** The replica's current statistics. */
+  public ShardStats stats() {
+    var counts = databases.stats();
+    List<DatabaseSize> sizes =
+        databases.all().stream()
+            .filter(each -> each.size() > 0)
+            .map(each ->
+                new DatabaseSize(
+                    each.database(), each.size(), each.sizeWithTtl(), each.meanExpiresAtMillis()))
+            .toList();
+    return new ShardStats(
+        counts.changes() - changesAtSnapshot,
+        counts.expired(),
+        counts.evicted(),
+        counts.hits(),
+        counts.misses(),
+        state.replicatedTimeMillis,
+        sizes);
   }
 
   /** Resets the expired, evicted, hit and miss counters. */

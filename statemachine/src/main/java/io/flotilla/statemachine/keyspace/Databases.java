@@ -135,29 +135,6 @@ public final class Databases {
     return size;
   }
 
-  /** The number of keys with a TTL. */
-  public int sizeWithTtl() {
-    int size = 0;
-    for (Keyspace keyspace : shared.allocated) {
-      size += keyspace.sizeWithTtl();
-    }
-    return size;
-  }
-
-  /** See {@link Keyspace#meanExpiresAtMillis}. */
-  public long meanExpiresAtMillis() {
-    double sum = 0;
-    long weight = 0;
-    for (Keyspace keyspace : shared.allocated) {
-      long mean = keyspace.meanExpiresAtMillis();
-      if (mean != 0) {
-        sum += (double) mean * keyspace.sizeWithTtl();
-        weight += keyspace.sizeWithTtl();
-      }
-    }
-    return weight == 0 ? 0 : Math.round(sum / (double) weight);
-  }
-
   /** The approximate heap size of the keys and values; the same on all replicas. */
   public long bytes() {
     long bytes = KeyspaceBytes.EMPTY_BYTES;

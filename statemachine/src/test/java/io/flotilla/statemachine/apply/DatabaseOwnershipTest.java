@@ -101,7 +101,7 @@ final class DatabaseOwnershipTest {
     assertThat(destination.exec(2, "DBSIZE", "STRLEN large", "LRANGE sorted 0 -1"))
         .isEqualTo("[5, 200001, [\"2\", \"7\"]]");
     assertThat(source.served).containsExactly("unblocked");
-    assertThat(source.machine.databaseSizes())
+    assertThat(source.machine.stats().databases())
         .extracting(DatabaseSize::database)
         .containsExactly(6);
     assertThat(source.machine.moves().bytesOf(4096)).isZero();

@@ -35,7 +35,7 @@ final class DatabasesTest {
     assertThat(shard.read(1, "GET k")).isEqualTo(Reply.NIL);
     assertThat(shard.events).contains("0 set k", "2 set k", "2 expire k");
     assertThat(shard.machine.keys()).isEqualTo(3);
-    assertThat(shard.machine.databaseSizes())
+    assertThat(shard.machine.stats().databases())
         .containsExactly(
             new DatabaseSize(0, 1, 0, 0), new DatabaseSize(2, 2, 1, shard.nowMillis + 100_000));
   }
@@ -101,9 +101,11 @@ final class DatabasesTest {
     List.of(0, 1, 2).forEach(database -> shard.run(database, "SET k v"));
     shard.run(1, "FLUSHDB");
     shard.runAtClusterPort("FLUSHDB");
-    assertThat(shard.machine.databaseSizes()).extracting(DatabaseSize::database).containsExactly(2);
+    assertThat(shard.machine.stats().databases())
+        .extracting(DatabaseSize::database)
+        .containsExactly(2);
     shard.runAtClusterPort("FLUSHALL");
-    assertThat(shard.machine.databaseSizes()).isEmpty();
+    assertThat(shard.machine.stats().databases()).isEmpty();
   }
 
   @Test
@@ -177,7 +179,9 @@ final class DatabasesTest {
     shard.apply(new LogEntry.Sweep(shard.nowMillis, shard.machine.due(shard.nowMillis, 10)));
 
     assertThat(shard.events).contains("5 hexpired h", "9 expired k", "0 expired k");
-    assertThat(shard.machine.databaseSizes()).extracting(DatabaseSize::database).containsExactly(1);
+    assertThat(shard.machine.stats().databases())
+        .extracting(DatabaseSize::database)
+        .containsExactly(1);
   }
 
   @ParameterizedTest
@@ -195,7 +199,7 @@ final class DatabasesTest {
     shard.apply(new LogEntry.Evict(shard.nowMillis, victims));
 
     assertThat(victims).hasSizeGreaterThan(10);
-    assertThat(shard.machine.databaseSizes())
+    assertThat(shard.machine.stats().databases())
         .extracting(DatabaseSize::database, DatabaseSize::keys)
         .containsExactly(tuple(0, 400L), tuple(7, 400L - victims.size()), tuple(12, 400L));
   }

@@ -33,6 +33,7 @@ final class EntryBudgetTest {
   private static final String LARGE = "x".repeat(30_000);
 
   private final ShardStateMachine machine = new ShardStateMachine(TABLE, 1, check -> {});
+  private EntryResult last = EntryResult.NONE;
   private final List<Effect> effects = new ArrayList<>();
 
   private void initialize(int level) {
@@ -43,7 +44,8 @@ final class EntryBudgetTest {
   }
 
   private List<Reply> apply(LogEntry entry) {
-    Reply[] replies = machine.apply(1, machine.appliedIndex() + 1, entry);
+    last = machine.apply(1, machine.appliedIndex() + 1, entry, BatchItemListener.UNTIMED);
+    Reply[] replies = last.replies();
     machine.effects().release();
     return Arrays.asList(replies);
   }
@@ -103,7 +105,7 @@ final class EntryBudgetTest {
                     single("INCR n"),
                     single("DEL a"))))
         .containsExactly("Int", "Int", "Deferred", "Deferred");
-    assertThat(machine.exhaustedAt()).isOne();
+    assertThat(last.exhaustedAt()).isOne();
     assertThat(machine.keys()).isEqualTo(2);
   }
 

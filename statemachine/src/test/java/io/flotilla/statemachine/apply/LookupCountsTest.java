@@ -55,7 +55,7 @@ class LookupCountsTest {
   }
 
   private void expect(long hits, long misses) {
-    assertThat(List.of(machine.keyspaceHits(), machine.keyspaceMisses()))
+    assertThat(List.of(machine.stats().keyspaceHits(), machine.stats().keyspaceMisses()))
         .containsExactly(hits, misses);
     machine.resetCounts();
   }

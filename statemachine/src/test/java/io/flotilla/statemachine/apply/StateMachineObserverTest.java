@@ -105,13 +105,13 @@ final class StateMachineObserverTest {
   @Test
   void restoreResetsChangesSinceSnapshot() throws IOException {
     write("SET a 1", "SET b 1");
-    assertThat(machine.changesSinceSnapshot()).isEqualTo(2);
+    assertThat(machine.stats().changesSinceSnapshot()).isEqualTo(2);
     ByteArrayOutputStream snapshot = new ByteArrayOutputStream();
     machine.beginSnapshot(snapshot::writeBytes);
     while (machine.step(1000)) {
-      assertThat(machine.changesSinceSnapshot()).isZero();
+      assertThat(machine.stats().changesSinceSnapshot()).isZero();
     }
     machine.restore(new ByteArrayInputStream(snapshot.toByteArray()));
-    assertThat(machine.changesSinceSnapshot()).isZero();
+    assertThat(machine.stats().changesSinceSnapshot()).isZero();
   }
 }

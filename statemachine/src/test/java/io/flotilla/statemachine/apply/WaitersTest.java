@@ -32,6 +32,7 @@ final class WaitersTest {
   private ShardStateMachine machine = machine();
   private long term = 1;
   private long index;
+  private EntryResult last = EntryResult.NONE;
 
   WaitersTest() {
     apply(new LogEntry.Genesis(1, new SipHash(1, 2)));
@@ -67,7 +68,8 @@ final class WaitersTest {
   }
 
   private Reply[] apply(LogEntry entry) {
-    Reply[] replies = machine.apply(term, ++index, entry);
+    last = machine.apply(term, ++index, entry, BatchItemListener.UNTIMED);
+    Reply[] replies = last.replies();
     machine.effects().release();
     return replies;
   }
@@ -99,7 +101,7 @@ final class WaitersTest {
   @Test
   void pushServesOldestWaiterWithinSameEntry() {
     assertThat(run("BLPOP jobs 0", "BLPOP jobs 0")).containsExactly("waits", "waits");
-    assertThat(machine.newWaiters()).isEqualTo(2);
+    assertThat(last.newWaiters()).isEqualTo(2);
     assertThat(run("RPUSH jobs a", "LLEN jobs")).containsExactly("1", "0");
     assertThat(effects()).containsExactly("10:0 [\"jobs\", \"a\"]");
     assertThat(run("RPUSH jobs b c")).containsExactly("2");
@@ -111,7 +113,7 @@ final class WaitersTest {
   void nonEmptyKeyDoesNotBlock() {
     assertThat(run("RPUSH a 1", "BRPOP b a 0", "ZADD z 2 m", "BZPOPMAX z 0"))
         .containsExactly("1", "[\"a\", \"1\"]", "1", "[\"z\", \"m\", 2.0]");
-    assertThat(machine.newWaiters()).isZero();
+    assertThat(last.newWaiters()).isZero();
   }
 
   @Test

@@ -3,10 +3,12 @@ package io.flotilla.statemachine.apply;
 import static io.flotilla.statemachine.apply.Lines.argv;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.flotilla.statemachine.acl.Permissions;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.HashSlot;
 import io.flotilla.statemachine.bytes.SipHash;
 import io.flotilla.statemachine.command.CommandTable;
+import io.flotilla.statemachine.command.Scope;
 import io.flotilla.statemachine.commands.CommandGroups;
 import io.flotilla.statemachine.keyspace.Databases;
 import io.flotilla.statemachine.log.LogEntry;
@@ -40,7 +42,7 @@ final class WriteCallListenerTest {
           reported.add(Ascii.text(argv[0]));
           copy.replicatedTimeMillis = replicatedTimeMillis;
           copy.databases().at(Databases.FIRST).beginWrite(replicatedTimeMillis, 1);
-          replayer.begin(false, randomSeed);
+          replayer.begin(Permissions.ALL, Scope.CLUSTER, false, false, randomSeed);
           assertThat(replayer.call(replayer.find(argv), argv)).isNotNull();
         });
   }

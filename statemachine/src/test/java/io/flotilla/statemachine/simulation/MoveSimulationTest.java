@@ -6,6 +6,7 @@ import io.flotilla.proto.log.MoveStep;
 import io.flotilla.proto.nodes.MoveStanding;
 import io.flotilla.statemachine.apply.BlockedClientEffects;
 import io.flotilla.statemachine.apply.ConsistencyCheckResult;
+import io.flotilla.statemachine.apply.DatabaseSize;
 import io.flotilla.statemachine.apply.ShardStateMachine;
 import io.flotilla.statemachine.apply.SlotExport;
 import io.flotilla.statemachine.bytes.Ascii;
@@ -336,7 +337,7 @@ final class MoveSimulationTest {
       applyToShardsAndReference(
           new LogEntry.Batch(new BatchId(new NodeId("aa".repeat(20)), 1, 1), 0, probes));
       assertThat(shards[owner].bytes()).isEqualTo(reference.bytes());
-      assertThat(shards[owner].keysWithTtl()).isEqualTo(reference.keysWithTtl());
+      assertThat(keysWithTtl(shards[owner])).isEqualTo(keysWithTtl(reference));
       assertThat(shards[owner].firstExpiresAtMillis()).isEqualTo(reference.firstExpiresAtMillis());
       assertThat(shards[1 - owner].moves().bytesOf(SLOTS)).isZero();
     }
@@ -368,5 +369,9 @@ final class MoveSimulationTest {
         machine.step(1 << 20);
       }
     }
+  }
+
+  private static long keysWithTtl(ShardStateMachine machine) {
+    return machine.stats().databases().stream().mapToLong(DatabaseSize::keysWithTtl).sum();
   }
 }

@@ -1,0 +1,21 @@
+package io.flotilla.statemachine.apply;
+
+import io.flotilla.statemachine.reply.Reply;
+
+/**
+ * The result of applying one log entry.
+ *
+ * @param replies one per item of a batch, in order: {@link Reply.Waits} for a client that blocks,
+ *     {@link Reply.Deferred} for an item that did not fit the budget
+ * @param exhaustedAt the position of the item that exhausted the budget, or −1. All later items
+ *     were deferred. The skipped rest of a forwarded run counts as part of the item
+ * @param readsExhausted whether the batch may have deferred reads or produced a large volume of
+ *     replies
+ * @param newWaiters the number of clients that the batch blocked
+ */
+@SuppressWarnings("ArrayRecordComponent") // never compared, and the caller owns the array
+public record EntryResult(
+    Reply[] replies, int exhaustedAt, boolean readsExhausted, int newWaiters) {
+  /** The result of every entry that is not a batch. */
+  static final EntryResult NONE = new EntryResult(new Reply[0], -1, false, 0);
+}
