@@ -86,6 +86,9 @@ public final class TableViews {
           .append(TerminalText.line(problem))
           .append('\n');
     }
+    for (String warning : status.getWarningsList()) {
+      text.append("Warning: ").append(TerminalText.line(warning)).append('\n');
+    }
     text.append('\n').append(nodes(status.getNodesList()));
     text.append('\n').append(shards(status.getShardsList()));
     return text.toString();

@@ -169,6 +169,7 @@ final class ClusterStatuses {
         .setHealth(health)
         .addAllProblems(problems.stream().map(Problem::text).toList())
         .addAllRemedies(problems.stream().map(Problem::remedy).toList())
+        .addAllWarnings(LayoutWarnings.of(state))
         .setEpoch(state.getEpoch())
         .setFeatureLevel(state.getFeatureLevel())
         .setSlotsAssigned(shards.stream().mapToInt(ShardStatus::getSlotCount).sum())

@@ -73,7 +73,7 @@ final class TopologyChangeHandler {
     }
     Reshaping plan =
         switch (request.getChangeCase()) {
-          case ADD_NODES -> planner.addNodes(newNodes, request.getAddNodes().getEmpty());
+          case ADD_NODES -> planner.addNodes(newNodes, request.getAddNodes().getEmpty(), configuredReplicas());
           case REMOVE_NODE ->
               planner.removeNode(DisplayNames.node(state, request.getRemoveNode()), false);
           case ADD_SHARD ->
@@ -92,6 +92,14 @@ final class TopologyChangeHandler {
     return request.getDryRun()
         ? Operation.newBuilder().setReshaping(plan).build()
         : operations.begin(plan);
+  }
+
+  private int configuredReplicas() {
+    return node.nodeSettings().stream()
+        .filter(each -> each.getName().equals(ConfigKeys.CLUSTER_REPLICAS.name()))
+        .mapToInt(each -> Integer.parseInt(each.getValue()))
+        .findAny()
+        .orElse(0);
   }
 
   private static Operation alreadyMembers(List<Node> members, boolean dryRun) {

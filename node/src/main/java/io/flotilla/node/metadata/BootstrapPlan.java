@@ -38,7 +38,7 @@ public final class BootstrapPlan {
   private static final int METADATA_VOTERS_SMALL = 3;
 
   /** Replicas per shard unless configured otherwise. */
-  private static final int DEFAULT_REPLICAS = 3;
+  public static final int DEFAULT_REPLICAS = 3;
 
   /**
    * Settings applied to a newly bootstrapped cluster. The settings' defaults differ because they

@@ -45,6 +45,15 @@ public final class TopologyPlanner {
    * shard for every existing node, unless plain clients keep the cluster on one shard.
    */
   public Reshaping addNodes(List<Node> nodes, boolean empty) {
+    return addNodes(nodes, empty, 0);
+  }
+
+  /**
+   * Same, and gives more replicas to the shards that had too few only for lack of nodes.
+   *
+   * @param replicas the configured replicas per shard; 0 means the default
+   */
+  public Reshaping addNodes(List<Node> nodes, boolean empty, int replicas) {
     for (Node node : nodes) {
       validateNewNode(node);
       layout.join(node);
@@ -52,6 +61,7 @@ public final class TopologyPlanner {
     addMetadataVoters(layout.nodes().size(), "");
     if (!empty) {
       requireAllReachable(", or add with --empty");
+      addReplicas(layout.nodes().size() - nodes.size(), replicas == 0 ? BootstrapPlan.DEFAULT_REPLICAS : replicas);
       int shards =
           state.getShardsCount() >= layout.nodes().size() - nodes.size()
                   && !PlainSplit.requiresOneShard(state, layout.nodes())
@@ -64,6 +74,16 @@ public final class TopologyPlanner {
       balance(added, Long.MAX_VALUE);
     }
     return plan("add " + nodes.stream().map(Node::getName).collect(Collectors.joining(", ")));
+  }
+
+  /** A shard that no further node can hold keeps its replicas, and the status warns about it. */
+  private void addReplicas(int formerNodes, int replicas) {
+    ReplicaPlacement placement = new ReplicaPlacement(layout, layout::weight);
+    for (Shard shard : state.getShardsList()) {
+      if (shard.getReplicasCount() >= formerNodes && shard.getReplicasCount() < replicas) {
+        placement.resize(shard.getNumber(), replicas);
+      }
+    }
   }
 
   /**
@@ -189,7 +209,7 @@ public final class TopologyPlanner {
   private int newShard() {
     int replicas =
         state.getShardsList().stream()
-            .mapToInt(TopologyPlanner::wantedReplicas)
+            .mapToInt(shard -> Math.max(wantedReplicas(shard), layout.shard(shard.getNumber()).getReplicasCount()))
             .max()
             .orElseThrow();
     ReplicaPlacement placement = new ReplicaPlacement(layout, shard -> 1);

@@ -15,7 +15,7 @@
  *   short_of: string[], unreachable_peers: {node_id: string, reason: string}[]}} ClusterNode
  * @typedef {{cluster_id: string, health: Health, problems: string[], remedies: Remedy[], epoch: number, feature_level: number,
  *   slots_assigned: number, slots_served: number, metadata: Group, nodes: ClusterNode[], shards: Shard[],
- *   answered_by: string}} Status
+ *   answered_by: string, warnings: string[]}} Status
  * @typedef {{slots: SlotRange[], to_shard_number: number, slot_count: number, slots_moved: number, keys_moved: number,
  *   bytes_moved: number}} SlotMove
  * @typedef {{what: string, bytes_moved: number}} Step

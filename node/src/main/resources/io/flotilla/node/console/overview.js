@@ -44,6 +44,7 @@ export function renderOverview(status, history) {
             `Epoch ${status.epoch}, feature level ${status.feature_level}. `,
             `Metadata leader: ${status.metadata.leader_name || "none"}.`,
           ),
+          status.warnings.map((warning) => h("p", {}, `Warning: ${warning}.`)),
         ),
       ),
       h(

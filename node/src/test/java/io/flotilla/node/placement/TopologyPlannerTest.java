@@ -55,6 +55,26 @@ final class TopologyPlannerTest {
   }
 
   @Test
+  void clusterGrownFromOneNodeReachesThreeReplicas() {
+    PlacedCluster cluster = new PlacedCluster(1, "a", 1, 1);
+    for (int expected : List.of(2, 3, 3)) {
+      Node node = cluster.start("a");
+      cluster.run(cluster.planner().addNodes(List.of(node), false));
+      assertThat(cluster.metadata().getShardsList()).map(Shard::getReplicasCount).containsOnly(expected);
+    }
+  }
+
+  @Test
+  void addingNodesKeepsAChosenReplicaCount() {
+    PlacedCluster cluster = new PlacedCluster(1, "a", 1, 1);
+    for (int configured : List.of(1, 0)) {
+      Node node = cluster.start("a");
+      cluster.run(cluster.planner().addNodes(List.of(node), false, configured));
+      assertThat(cluster.metadata().getShardsList()).map(Shard::getReplicasCount).containsOnly(1);
+    }
+  }
+
+  @Test
   void replicasStayInDifferentZones() {
     PlacedCluster cluster = new PlacedCluster(1, "aaabbc", 6, 3);
     assertThreeZones(cluster);
