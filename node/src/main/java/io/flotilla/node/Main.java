@@ -144,8 +144,8 @@ public final class Main {
       NodeExitCode code = node.awaitStop();
       if (code == NodeExitCode.CORRUPT_STORAGE) {
         System.err.println(
-            "flotilla: stopping because a replica diverged from the majority; see the"
-                + " node's log for the shard");
+            "flotilla: stopping because this node's data must not be served; see the"
+                + " node's log for the cause");
       }
       return code;
     } catch (StartupException e) {

@@ -50,13 +50,15 @@ public final class ChangeCommands {
     @Option(
         names = "--shards",
         paramLabel = "M",
-        description = "Number of shards. Default: one per node.")
+        description =
+            "Number of shards. Default: the first node's cluster.shards, or one per node.")
     private int shards;
 
     @Option(
         names = "--replicas",
         paramLabel = "R",
-        description = "Replicas per shard. Default: 3, or the number of nodes if fewer.")
+        description =
+            "Replicas per shard. Default: the first node's cluster.replicas, or 3; at most one per node.")
     private int replicas;
 
     public InitCommand(CliContext context) {

@@ -1,8 +1,6 @@
 package io.flotilla.node.admin;
 
 import io.flotilla.node.metadata.BootstrapPlan;
-import io.flotilla.statemachine.metadata.SlotRanges;
-import io.flotilla.proto.metadata.Shard;
 import io.flotilla.proto.metadata.MetadataState;
 import java.util.List;
 

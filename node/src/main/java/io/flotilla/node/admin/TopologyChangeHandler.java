@@ -73,7 +73,8 @@ final class TopologyChangeHandler {
     }
     Reshaping plan =
         switch (request.getChangeCase()) {
-          case ADD_NODES -> planner.addNodes(newNodes, request.getAddNodes().getEmpty(), configuredReplicas());
+          case ADD_NODES ->
+              planner.addNodes(newNodes, request.getAddNodes().getEmpty(), configuredReplicas());
           case REMOVE_NODE ->
               planner.removeNode(DisplayNames.node(state, request.getRemoveNode()), false);
           case ADD_SHARD ->

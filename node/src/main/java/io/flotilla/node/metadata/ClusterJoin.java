@@ -42,7 +42,7 @@ import org.slf4j.LoggerFactory;
  * if all members are seen empty at the same time, and is on the planner's disk before any other
  * node sees it. So there is exactly one plan or, if the planner lost its disk before publishing,
  * none that matters. A node that crashes between seeing a plan and persisting it sees the same plan
- * again.
+ * again. {@link FormationGuard} covers the loss of all initial members' disks.
  *
  * <p>{@link #run} blocks until the node is a member. The other methods serve requests from other
  * nodes, on any thread.
@@ -74,11 +74,13 @@ public final class ClusterJoin implements AutoCloseable {
   private final Node self;
   private final BootstrapConfig config;
   private final MetadataRpc rpc;
+  private final FormationGuard guard;
   private final Predicate<String> knowsNode;
   private final SecureRandom random = new SecureRandom();
   private final ReentrantLock lock = new ReentrantLock();
   private final Condition changed = lock.newCondition();
   private boolean closed;
+  private boolean rejectionLogged;
   private boolean newPeerSeen;
   private boolean holdsReplicas;
   private final Set<String> greetedBy = new HashSet<>();
@@ -102,6 +104,11 @@ public final class ClusterJoin implements AutoCloseable {
     this.config = config;
     this.rpc = rpc;
     this.knowsNode = knowsNode;
+    this.guard = new FormationGuard(directory, self);
+  }
+
+  public FormationGuard guard() {
+    return guard;
   }
 
   /** Returns a human-readable description of what the node is waiting for. */
@@ -111,6 +118,12 @@ public final class ClusterJoin implements AutoCloseable {
 
   /** Returns when the node is a member; throws if interrupted or closed. */
   public Membership run() throws InterruptedException, IOException {
+    Membership existing = directory.membership();
+    if (existing != null) {
+      warnOfIgnoredMembers(existing);
+    } else if (config.members().size() == 1) {
+      listenForExistingCluster();
+    }
     lock.lock();
     try {
       while (true) {
@@ -138,15 +151,49 @@ public final class ClusterJoin implements AutoCloseable {
     }
   }
 
+  /** Greets itself first, because a new JVM may need the whole wait to serve its first call. */
+  private void listenForExistingCluster() throws InterruptedException {
+    try {
+      rpc.greet(admin(self), GreetRequest.getDefaultInstance(), GREETING_TIMEOUT).get();
+    } catch (ExecutionException e) {
+      log.debug("this node cannot reach its own admin endpoint", e);
+    }
+    Thread.sleep(FormationGuard.LISTEN_TIME);
+  }
+
+  private void warnOfIgnoredMembers(Membership membership) {
+    List<InitialMember> ignored =
+        config.members().stream()
+            .filter(member -> !hasName(membership.getKnownNodesList(), member.name()))
+            .filter(
+                member -> !hasName(membership.getPlan().getCluster().getNodesList(), member.name()))
+            .toList();
+    if (membership.hasPlan() && !ignored.isEmpty()) {
+      log.warn(
+          "cluster.members lists nodes that are not members, but the cluster is already formed: nodes={}. Add them with \"flotilla node add\"",
+          ignored);
+    }
+  }
+
+  private static boolean hasName(List<Node> nodes, String name) {
+    return nodes.stream().anyMatch(node -> node.getName().equals(name));
+  }
+
+  private String joinAdvice(Greeting greeting, Endpoint member) {
+    return greeting.getAskerNameUnknown()
+        ? "It was formed without this node: run \"flotilla node add "
+            + admin(self)
+            + " -e "
+            + member
+            + "\""
+        : guard.replaceAdvice(member.toString());
+  }
+
   /** Greets every initial member once and acts on the responses. */
   void pollMembers() throws InterruptedException, IOException {
-    if (config.members().isEmpty()) {
-      setState("waiting for flotilla init, node add or node replace (cluster.members is not set)");
-      return;
-    }
     Responses responses = greetAll(config.members());
     Map<InitialMember, Greeting> greetings = responses.greetings();
-    String rejection = null;
+    String rejection = guard.obstacle(greetings.values());
     for (Map.Entry<InitialMember, Greeting> response : greetings.entrySet()) {
       Greeting greeting = response.getValue();
       if (greeting.hasPlan() && hasSelf(greeting.getPlan())) {
@@ -161,17 +208,20 @@ public final class ClusterJoin implements AutoCloseable {
                 + greeting.getClusterId()
                 + ", which does not know this node's id "
                 + self.getId()
-                + ". A node with an empty directory cannot rejoin as a voter: add it as a new"
-                + " node with \"flotilla node replace "
-                + self.getName()
-                + "\"";
+                + ". "
+                + joinAdvice(greeting, response.getKey().admin());
       }
     }
     if (rejection != null) {
-      if (!rejection.equals(state)) {
-        state = rejection;
+      state = rejection;
+      if (!rejectionLogged) {
+        rejectionLogged = true;
         log.warn("this node cannot join the cluster: node={} cause={}", self.getName(), rejection);
       }
+      return;
+    }
+    if (config.members().isEmpty()) {
+      setState("waiting for flotilla init, node add or node replace (cluster.members is not set)");
       return;
     }
     String obstacle =
@@ -444,6 +494,7 @@ public final class ClusterJoin implements AutoCloseable {
 
   /** Returns the response to a greeting. */
   public Greeting greeting(GreetRequest request) {
+    guard.onGreeting(request);
     Greeting.Builder b =
         Greeting.newBuilder()
             .setNode(self)
@@ -468,6 +519,7 @@ public final class ClusterJoin implements AutoCloseable {
     Membership membership = directory.membership();
     if (membership != null) {
       b.setClusterId(membership.getClusterId());
+      b.setAskerNameUnknown(!hasName(membership.getKnownNodesList(), request.getName()));
       boolean initial = false;
       if (membership.hasPlan()) {
         b.setPlan(membership.getPlan());
@@ -571,7 +623,15 @@ public final class ClusterJoin implements AutoCloseable {
         }
         nodes.add(greeting == null ? self : greeting.getNode());
       }
-      join(newCluster(nodes, shards, replicas));
+      String obstacle = guard.obstacle(greetings.values());
+      if (obstacle != null) {
+        throw new MetadataRpc.RejectedException(obstacle);
+      }
+      join(
+          newCluster(
+              nodes,
+              shards == 0 ? config.shards() : shards,
+              replicas == 0 ? config.replicas() : replicas));
       membership = directory.membership();
     }
     if (membership == null || !membership.hasPlan()) {

@@ -4,10 +4,13 @@ import io.flotilla.node.metadata.ClusterView.Endpoint;
 import io.flotilla.proto.metadata.Node;
 import io.flotilla.proto.nodes.GreetRequest;
 import io.flotilla.proto.nodes.Greeting;
+import io.flotilla.proto.nodes.MissingMember;
 import java.time.Duration;
 import java.util.LinkedHashSet;
+import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 
@@ -27,6 +30,10 @@ import java.util.function.Supplier;
  * greeting response carries the responder's current address. The configured member list is
  * therefore probed too, as the last resort when all persisted addresses are stale.
  *
+ * <p><b>Missing members.</b> A member without a link is probed several times a second. It may have
+ * abandoned this node in a recovery, or an empty node at its address may be about to form a second
+ * cluster ({@link FormationGuard}).
+ *
  * <p>One thread calls {@link #tick}; responses arrive on any thread.
  */
 public final class MembershipProbe {
@@ -41,6 +48,7 @@ public final class MembershipProbe {
   private final Node self;
   private final MetadataRpc rpc;
   private final Consumer<Greeting> onResponse;
+  private final Set<Endpoint> inFlight = ConcurrentHashMap.newKeySet();
   private boolean probed;
   private long probedNanos;
 
@@ -87,5 +95,31 @@ public final class MembershipProbe {
                     .thenAccept(onResponse)
                     .exceptionally(e -> null))
             .toArray(CompletableFuture[]::new));
+  }
+
+  /** Probes the members to which this node has no link, with at most one call in flight to each. */
+  public void probeMissing(String clusterId, boolean hasLeader, List<Node> members) {
+    for (Node member : members) {
+      Endpoint admin = ClusterViewBuilder.endpoint(member.getAdmin());
+      if (!inFlight.add(admin)) {
+        continue;
+      }
+      GreetRequest request =
+          GreetRequest.newBuilder()
+              .setNodeId(self.getId())
+              .setName(self.getName())
+              .setMissing(
+                  MissingMember.newBuilder()
+                      .setClusterId(clusterId)
+                      .setNodeId(member.getId())
+                      .setName(member.getName())
+                      .setCallerAdmin(ClusterViewBuilder.endpoint(self.getAdmin()).toString())
+                      .setHasLeader(hasLeader))
+              .build();
+      var unused =
+          rpc.greet(admin, request, GREETING_TIMEOUT)
+              .thenAccept(onResponse)
+              .whenComplete((done, failure) -> inFlight.remove(admin));
+    }
   }
 }

@@ -61,7 +61,9 @@ public final class TopologyPlanner {
     addMetadataVoters(layout.nodes().size(), "");
     if (!empty) {
       requireAllReachable(", or add with --empty");
-      addReplicas(layout.nodes().size() - nodes.size(), replicas == 0 ? BootstrapPlan.DEFAULT_REPLICAS : replicas);
+      addReplicas(
+          layout.nodes().size() - nodes.size(),
+          replicas == 0 ? BootstrapPlan.DEFAULT_REPLICAS : replicas);
       int shards =
           state.getShardsCount() >= layout.nodes().size() - nodes.size()
                   && !PlainSplit.requiresOneShard(state, layout.nodes())
@@ -209,7 +211,8 @@ public final class TopologyPlanner {
   private int newShard() {
     int replicas =
         state.getShardsList().stream()
-            .mapToInt(shard -> Math.max(wantedReplicas(shard), layout.shard(shard.getNumber()).getReplicasCount()))
+            .mapToInt(shard ->
+                Math.max(wantedReplicas(shard), layout.shard(shard.getNumber()).getReplicasCount()))
             .max()
             .orElseThrow();
     ReplicaPlacement placement = new ReplicaPlacement(layout, shard -> 1);

@@ -48,12 +48,31 @@ final class LocalMembershipHandler implements MembershipHandler {
 
   @Override
   public Greeting greet(GreetRequest request) {
+    if (clusterJoin.guard().revealsSecondCluster(request)) {
+      stopSecondCluster(request);
+    }
     ClusterMember member = state.member();
     boolean retired =
         directory.isLost(request.getNodeId())
             || (member != null
                 && member.metadata().state().getRetiredNodesList().contains(request.getNodeId()));
     return clusterJoin.greeting(request).toBuilder().setAskerRetired(retired).build();
+  }
+
+  private void stopSecondCluster(GreetRequest request) {
+    try {
+      clusterJoin.guard().markSecondCluster();
+    } catch (IOException e) {
+      log.error(
+          "cannot mark the data directory, so do not restart this node: node={}",
+          self.getName(),
+          e);
+    }
+    shutdown.stopUntrusted(
+        "the node at "
+            + request.getMissing().getCallerAdmin()
+            + " reports that "
+            + clusterJoin.guard().secondClusterMessage());
   }
 
   @Override

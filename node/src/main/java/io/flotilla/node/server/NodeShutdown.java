@@ -68,6 +68,14 @@ final class NodeShutdown {
     }
   }
 
+  /** Stops the node because its data must not be served. Does not block. */
+  void stopUntrusted(String reason) {
+    if (exitCode.compareAndSet(NodeExitCode.STOPPED, NodeExitCode.CORRUPT_STORAGE)) {
+      log.error("this node must not serve: node={} cause={}", self.getName(), reason);
+      requestStop("its data must not be served");
+    }
+  }
+
   static void rejectIfDiverged(DataDirectory directory) throws IOException, StartupException {
     String reason = directory.divergenceReason();
     if (reason != null) {

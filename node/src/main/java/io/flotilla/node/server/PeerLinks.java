@@ -210,6 +210,14 @@ final class PeerLinks {
     probe.tick(leaderless, this::adminEndpoints, System.nanoTime());
   }
 
+  /** Probes the members to which this node has no link. */
+  void probeMissing(ClusterMember member) {
+    probe.probeMissing(
+        member.membership().getClusterId(),
+        member.metadata().log().leader() != null,
+        knownNodes().stream().filter(node -> !isAlive(new NodeId(node.getId()))).toList());
+  }
+
   private List<Node> knownNodes() {
     Membership membership = directory.membership();
     return membership == null ? List.of() : membership.getKnownNodesList();

@@ -6,6 +6,7 @@ import io.flotilla.node.guards.HeapTrimmer;
 import io.flotilla.node.guards.LeaderFitness;
 import io.flotilla.node.guards.NodeMemory;
 import io.flotilla.node.metadata.DataDirectory;
+import io.flotilla.node.metadata.FormationGuard;
 import io.flotilla.node.metadata.LeaderHints;
 import io.flotilla.node.metadata.MetadataGroup;
 import io.flotilla.node.metadata.MetadataLeaderTasks;
@@ -156,6 +157,11 @@ final class PeriodicTasks {
     every(scheduler, HOUSEKEEPING_PERIOD, "housekeeping", () -> runHousekeeping(member));
     every(scheduler, HEALTH_PERIOD, "evicting log segments", member.raft()::evictConsumedSegments);
     every(scheduler, HOUSEKEEPING_PERIOD, "counting commands", sessions::tick);
+    every(
+        scheduler,
+        FormationGuard.PROBE_PERIOD,
+        "probing missing members",
+        () -> peers.probeMissing(member));
   }
 
   private @Nullable Object checkHealth(ClusterMember member) throws IOException {

@@ -453,6 +453,10 @@ public final class RunningNode implements AutoCloseable {
   // Joining
 
   private void join() throws StartupException, IOException, InterruptedException {
+    if (clusterJoin.guard().isSecondCluster()) {
+      throw new StartupException(
+          NodeExitCode.CORRUPT_STORAGE, clusterJoin.guard().secondClusterMessage(), null);
+    }
     Membership membership = clusterJoin.run();
     if (!membership.hasPlan()) {
       users.markJoining();

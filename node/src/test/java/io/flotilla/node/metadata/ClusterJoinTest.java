@@ -9,6 +9,8 @@ import io.flotilla.proto.identity.FormationPlan;
 import io.flotilla.proto.identity.Membership;
 import io.flotilla.proto.metadata.MetadataEntry;
 import io.flotilla.proto.nodes.AdoptRequest;
+import io.flotilla.proto.nodes.GreetRequest;
+import io.flotilla.proto.nodes.MissingMember;
 import io.flotilla.statemachine.metadata.ApplyResult;
 import io.flotilla.statemachine.metadata.MetadataStateMachine;
 import java.io.IOException;
@@ -154,7 +156,7 @@ final class ClusterJoinTest {
     empty.clusterJoin().pollMembers();
     assertThat(empty.membership()).isNull();
     assertThat(empty.clusterJoin().state())
-        .contains("flotilla node replace n2")
+        .contains("flotilla node replace n2 -e " + admin(1))
         .contains(n1.plan().getCluster().getClusterId());
   }
 
@@ -174,6 +176,77 @@ final class ClusterJoinTest {
     assertThat(empty.membership()).isNull();
     n3.clusterJoin().pollMembers();
     assertThat(n3.plan()).as("learned from the member that has it").isEqualTo(plan);
+  }
+
+  private static GreetRequest missing(String name, boolean hasLeader) {
+    return GreetRequest.newBuilder()
+        .setNodeId("b".repeat(40))
+        .setName("n2")
+        .setMissing(
+            MissingMember.newBuilder()
+                .setClusterId("c".repeat(40))
+                .setNodeId("a".repeat(40))
+                .setName(name)
+                .setCallerAdmin(admin(2).toString())
+                .setHasLeader(hasLeader))
+        .build();
+  }
+
+  @Test
+  void soleInitialMemberFormsNothingWhileAClusterMissesIt() throws Exception {
+    Started n1 = start(1, 1);
+    new MembershipProbe(FakeNodes.node("b".repeat(40), "n2", ADMIN + 2), nodes, response -> {})
+        .probeMissing(
+            "c".repeat(40), false, List.of(FakeNodes.node("a".repeat(40), "n1", ADMIN + 1)));
+    n1.clusterJoin().pollMembers();
+    String advice = "flotilla node replace n1 -e " + admin(2);
+    assertThat(n1.clusterJoin().state()).contains(advice);
+    assertThatThrownBy(() -> n1.clusterJoin().init(List.of(admin(1)), 0, 0))
+        .hasMessageContaining(advice);
+    assertThat(n1.membership()).isNull();
+  }
+
+  @Test
+  void nodesEmptiedOneAfterAnotherFormANewCluster() throws Exception {
+    Started n1 = start(1, 2);
+    n1.clusterJoin().greeting(missing("n1", false));
+    start(2, 2);
+    n1.clusterJoin().pollMembers();
+    assertThat(n1.membership()).isNotNull();
+  }
+
+  @Test
+  void onlyAClusterWithAQuorumStopsASuccessorOfSeveralNodes() throws Exception {
+    Started n1 = start(1, 2);
+    Started n2 = start(2, 2);
+    n1.clusterJoin().pollMembers();
+    FormationGuard guard = n1.clusterJoin().guard();
+    assertThat(guard.revealsSecondCluster(missing("n1", true))).isTrue();
+    assertThat(guard.revealsSecondCluster(missing("n1", false))).isFalse();
+    assertThat(guard.revealsSecondCluster(missing("other", true))).as("a reused address").isFalse();
+    GreetRequest recovered =
+        missing("n1", true).toBuilder().setNodeId(n2.directory().nodeId().hex()).build();
+    assertThat(guard.revealsSecondCluster(recovered)).isFalse();
+  }
+
+  @Test
+  void nodeListedAfterTheFormationIsAdvisedToBeAdded() throws Exception {
+    start(1, 1).clusterJoin().pollMembers();
+    Started n2 = start(2, 2);
+    n2.clusterJoin().pollMembers();
+    assertThat(n2.clusterJoin().state())
+        .contains("flotilla node add " + admin(2) + " -e " + admin(1));
+  }
+
+  @Test
+  void initDefaultsToTheConfiguredCounts() throws Exception {
+    ClusterJoin.BootstrapConfig config = new ClusterJoin.BootstrapConfig(List.of(), 5, 1);
+    start(2, "n2", config);
+    FormationPlan plan =
+        start(1, "n1", config).clusterJoin().init(List.of(admin(1), admin(2)), 0, 0);
+    assertThat(plan.getCluster().getShardsList())
+        .hasSize(5)
+        .allMatch(shard -> shard.getReplicasCount() == 1);
   }
 
   @Test

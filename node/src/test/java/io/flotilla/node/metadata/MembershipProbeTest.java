@@ -92,4 +92,15 @@ final class MembershipProbeTest {
     probe.tick(true, () -> ENDPOINTS, now + Duration.ofSeconds(6).toNanos());
     assertThat(responses).last().isEqualTo(response);
   }
+
+  /** Abandoned nodes that elected each other have no link to the recovered node. */
+  @Test
+  void missingMembersAreProbedAtEveryCallEvenWithALeader() {
+    List<Node> missing = List.of(node("b".repeat(40), 2), node("c".repeat(40), 3));
+    probe.probeMissing("cluster", true, missing);
+    response = Greeting.newBuilder().setAskerRetired(true).build();
+    probe.probeMissing("cluster", true, missing);
+    assertThat(greeted).containsExactly(2, 3, 2, 3);
+    assertThat(responses).last().isEqualTo(response);
+  }
 }

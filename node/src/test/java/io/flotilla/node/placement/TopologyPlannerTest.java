@@ -60,7 +60,9 @@ final class TopologyPlannerTest {
     for (int expected : List.of(2, 3, 3)) {
       Node node = cluster.start("a");
       cluster.run(cluster.planner().addNodes(List.of(node), false));
-      assertThat(cluster.metadata().getShardsList()).map(Shard::getReplicasCount).containsOnly(expected);
+      assertThat(cluster.metadata().getShardsList())
+          .map(Shard::getReplicasCount)
+          .containsOnly(expected);
     }
   }
 

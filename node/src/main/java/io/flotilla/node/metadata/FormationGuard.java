@@ -1,0 +1,124 @@
+package io.flotilla.node.metadata;
+
+import io.flotilla.proto.identity.Membership;
+import io.flotilla.proto.metadata.Node;
+import io.flotilla.proto.nodes.GreetRequest;
+import io.flotilla.proto.nodes.Greeting;
+import io.flotilla.proto.nodes.MissingMember;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Collection;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Keeps a node that lost its directory from running a second cluster beside the one it belonged to.
+ *
+ * <p>The initial members cannot rule that out among themselves, because their settings do not name
+ * the nodes that were added later. Those nodes greet the address of each member that they miss
+ * ({@link MembershipProbe}). Such a greeting prevents the formation, or stops the node if it
+ * arrives afterward. Thread-safe.
+ */
+public final class FormationGuard {
+  /** The interval between greetings to a missing member. */
+  public static final Duration PROBE_PERIOD = Duration.ofMillis(200);
+
+  /** How long a sole initial member waits for such a greeting; it delays only the first start. */
+  static final Duration LISTEN_TIME = PROBE_PERIOD.multipliedBy(5);
+
+  /** An empty file. Without it, every restart would serve clients until the next greeting. */
+  private static final String MARKER = "node.second-cluster";
+
+  private final DataDirectory directory;
+  private final Node self;
+
+  /** The latest greeting that was meant for an earlier node of this name. */
+  private @Nullable GreetRequest claim;
+
+  FormationGuard(DataDirectory directory, Node self) {
+    this.directory = directory;
+    this.self = self;
+  }
+
+  synchronized void onGreeting(GreetRequest request) {
+    if (isForPredecessor(request)) {
+      claim = request;
+    }
+  }
+
+  private boolean isForPredecessor(GreetRequest request) {
+    MissingMember missing = request.getMissing();
+    return missing.getName().equals(self.getName()) && !missing.getNodeId().equals(self.getId());
+  }
+
+  /**
+   * Returns why this node must not form a cluster, or null if it may.
+   *
+   * @param greetings the other initial members' responses, which show if the caller has been
+   *     emptied too
+   */
+  synchronized @Nullable String obstacle(Collection<Greeting> greetings) {
+    GreetRequest caller = claim;
+    if (caller == null) {
+      return null;
+    }
+    if (greetings.stream()
+        .anyMatch(each ->
+            each.getClusterId().isEmpty() && each.getNode().getName().equals(caller.getName()))) {
+      claim = null;
+      return null;
+    }
+    return "cluster "
+        + caller.getMissing().getClusterId()
+        + " has a member of this name at this address. "
+        + replaceAdvice(caller.getMissing().getCallerAdmin())
+        + ". If that cluster is obsolete, stop its nodes and restart this one";
+  }
+
+  String replaceAdvice(String memberAdmin) {
+    return "A node with an empty directory cannot rejoin as a voter: add it as a new node with"
+        + " \"flotilla node replace "
+        + self.getName()
+        + " -e "
+        + memberAdmin
+        + "\"";
+  }
+
+  /**
+   * Whether the greeting shows that this node formed its cluster in the place of another's member.
+   * The remains of a cluster without a quorum do not stop a successor of several nodes. A caller
+   * that this node knows has another cluster id only after a recovery, and then retires this node.
+   */
+  public boolean revealsSecondCluster(GreetRequest request) {
+    Membership own = directory.membership();
+    return own != null
+        && own.hasPlan()
+        && isForPredecessor(request)
+        && !own.getClusterId().equals(request.getMissing().getClusterId())
+        && own.getKnownNodesList().stream()
+            .noneMatch(node -> node.getId().equals(request.getNodeId()))
+        && (request.getMissing().getHasLeader() || own.getKnownNodesCount() == 1);
+  }
+
+  /** Makes later starts fail, until an operator deletes the marker. */
+  public synchronized void markSecondCluster() throws IOException {
+    IdentityFile.writeAtomically(marker(), marker().resolveSibling(MARKER + ".new"), new byte[0]);
+  }
+
+  public boolean isSecondCluster() {
+    return Files.exists(marker());
+  }
+
+  public String secondClusterMessage() {
+    return "this node formed a second cluster at the address of an existing cluster's member. Move"
+        + " its data directory aside, start it without cluster.members, and run \"flotilla node replace "
+        + self.getName()
+        + "\" against another node. If the other cluster is obsolete, stop its nodes and delete "
+        + marker();
+  }
+
+  private Path marker() {
+    return directory.path().resolve(MARKER);
+  }
+}
