@@ -71,7 +71,10 @@
     <nullaway.version>0.14.3</nullaway.version>
     <record-builder.version>52</record-builder.version>
 
-    <errorprone.checks>-XepExcludedPaths:.*/target/generated-.* -Xep:AvoidCommonTypeNames:OFF</errorprone.checks>
+    <!-- The static-analysis profile enables these. -->
+    <enforcer.skip>true</enforcer.skip>
+    <mdep.analyze.skip>true</mdep.analyze.skip>
+    <errorprone.checks>-XepExcludedPaths:.*/target/lint/generated-.* -Xep:AvoidCommonTypeNames:OFF</errorprone.checks>
     <errorprone.nullness>-Xep:NullAway:ERROR -XepOpt:NullAway:OnlyNullMarked=true -XepOpt:NullAway:JSpecifyMode=true</errorprone.nullness>
 
     <!--
@@ -81,14 +84,17 @@
     <tests.tagged>smoke | slow | cluster | soak | docker</tests.tagged>
     <tests.tier>(${tests.tagged}) &amp; !docker</tests.tier>
     <tests.seed>1</tests.seed>
+    <!-- Multiplies the number of runs of properties and simulations. -->
+    <tests.scale>1</tests.scale>
     <!-- Seconds after which a test counts as hung. -->
     <tests.timeout>600</tests.timeout>
     <tests.forks>1</tests.forks>
     <!-- -UsePerfData: a JVM would otherwise keep a file in the system's temporary directory, and leave it there when killed. -->
     <tests.jvm>-XX:+UseSerialGC -XX:-UsePerfData --enable-native-access=ALL-UNNAMED -Djava.awt.headless=true</tests.jvm>
+    <tests.jit>-XX:+TieredCompilation</tests.jit>
     <!-- bin/test points this into the checkout. -->
     <tests.tmp>${java.io.tmpdir}</tests.tmp>
-    <tests.arguments>${tests.jvm} "-Djava.io.tmpdir=${tests.tmp}" -Dtests.seed=${tests.seed} -Dtests.timeout=${tests.timeout}</tests.arguments>
+    <tests.arguments>${tests.jvm} ${tests.jit} "-Djava.io.tmpdir=${tests.tmp}" -Dtests.seed=${tests.seed} -Dtests.scale=${tests.scale} -Dtests.timeout=${tests.timeout}</tests.arguments>
     <tests.configuration>
       jqwik.database=target/jqwik-database
       jqwik.reporting.onlyFailures=true
@@ -606,15 +612,23 @@
   </build>
 
   <profiles>
-    <!-- Every build but the launcher's: warnings are errors, with Error Prone and NullAway (decision 0004). -->
+    <!--
+      bin/lint: warnings are errors, with Error Prone and NullAway (decision 0004). It has a directory of its own, because Maven would
+      otherwise take the classes of another build as up to date and never analyze them.
+    -->
     <profile>
       <id>static-analysis</id>
       <activation>
         <property>
-          <name>!launcher.build</name>
+          <name>lint</name>
         </property>
       </activation>
+      <properties>
+        <enforcer.skip>false</enforcer.skip>
+        <mdep.analyze.skip>false</mdep.analyze.skip>
+      </properties>
       <build>
+        <directory>${project.basedir}/target/lint</directory>
         <pluginManagement>
           <plugins>
             <plugin>
@@ -666,28 +680,7 @@
       </build>
     </profile>
 
-    <!--
-      The build of bin/flotilla and bin/bench: jars only, without any check. It has a directory of its own, because Maven would
-      otherwise take its classes as up to date and never run the static analysis on them.
-    -->
-    <profile>
-      <id>launcher</id>
-      <activation>
-        <property>
-          <name>launcher.build</name>
-        </property>
-      </activation>
-      <properties>
-        <enforcer.skip>true</enforcer.skip>
-        <mdep.analyze.skip>true</mdep.analyze.skip>
-        <spotless.check.skip>true</spotless.check.skip>
-      </properties>
-      <build>
-        <directory>${project.basedir}/target/launcher</directory>
-      </build>
-    </profile>
-
-    <!-- bin/test with no-compile: runs the classes of the previous build. -->
+    <!-- bin/test, after its first phase: runs the classes of the previous build. -->
     <profile>
       <id>no-compile</id>
       <activation>
@@ -695,10 +688,6 @@
           <name>compile.skip</name>
         </property>
       </activation>
-      <properties>
-        <enforcer.skip>true</enforcer.skip>
-        <mdep.analyze.skip>true</mdep.analyze.skip>
-      </properties>
       <build>
         <pluginManagement>
           <plugins>
@@ -737,15 +726,6 @@
                 <enabled>true</enabled>
               </upToDateChecking>
             </configuration>
-            <executions>
-              <execution>
-                <id>the-format</id>
-                <phase>prepare-package</phase>
-                <goals>
-                  <goal>check</goal>
-                </goals>
-              </execution>
-            </executions>
           </plugin>
         </plugins>
       </build>

@@ -2,10 +2,9 @@
 
 # bench_jar ROOT: prints the jar's path, rebuilding it first if a source is newer. Also brings the node distribution up to date.
 bench_jar() {
-  local root="$1" output="$1/bench/target/launcher" jar
+  local root="$1" output="$1/bench/target" jar
   local sources=("$1/bench/pom.xml" "$1/bench/src/main" "$1/chaos-tests/test-support/src/main" "$1/target/dist/current/.built")
   "$root/bin/flotilla" --version >/dev/null || return 70
-  [ -z "${FLOTILLA_PACKAGED-}" ] || output="$root/bench/target"
   jar="$output/bench-$(project_version "$root").jar"
   if [ -z "${FLOTILLA_PACKAGED-}" ] \
     && { [ ! -f "$jar" ] || [ -n "$(find "${sources[@]}" -newer "$jar" -print -quit 2>/dev/null)" ]; }; then

@@ -5,14 +5,14 @@ project_version() {
   sed -n 's,^  <version>\(.*\)</version>$,\1,p' "$1/pom.xml"
 }
 
-# launcher_build ROOT MODULES LOG [GOAL…]: packages these modules and their dependencies into MODULE/target/launcher, without tests or
-# static analysis. Prints each step to standard error, and Maven's output if the build fails.
+# launcher_build ROOT MODULES LOG [GOAL…]: packages these modules and their dependencies without compiling their tests.
+# Prints each step to standard error, and Maven's output if the build fails.
 launcher_build() {
   local line
   echo 'flotilla: starting Maven (the first build downloads it and the libraries) …' >&2
   if ! (
     set -o pipefail
-    "$1/mvnw" -B -f "$1/pom.xml" -pl "$2" -am package "${@:4}" -Dlauncher.build -Dmaven.test.skip=true 2>&1 </dev/null \
+    "$1/mvnw" -B -f "$1/pom.xml" -pl "$2" -am package "${@:4}" -Dmaven.test.skip=true 2>&1 </dev/null \
       | tee "$3" | while IFS= read -r line; do
       if [[ "$line" =~ ^\[INFO\]\ Building\ Flotilla\ ([a-z-]+)\ .*(\[[0-9]+/[0-9]+\])$ ]]; then
         echo "flotilla: building ${BASH_REMATCH[1]} ${BASH_REMATCH[2]} …" >&2

@@ -53,7 +53,7 @@ has_packaged_jars() {
 
 # make_distribution ROOT: builds the jars, unless a Maven build has just packaged them, and assembles a distribution.
 make_distribution() {
-  local root="$1" started made=0 output=target
+  local root="$1" started made=0
   mkdir -p "$root/target/dist"
   lock_distribution "$root/target/dist"
   if ! distribution_is_current "$root"; then
@@ -65,38 +65,37 @@ make_distribution() {
         made=1
       fi
     else
-      output=target/launcher
       launcher_build "$root" node,cli "$root/target/dist/build.log" || made=1
     fi
-    [ "$made" -ne 0 ] || assemble_distribution "$root" "$started" "$output" || made=1
+    [ "$made" -ne 0 ] || assemble_distribution "$root" "$started" || made=1
   fi
   unlock_distribution "$root/target/dist"
   return "$made"
 }
 
-# assemble_distribution ROOT STAMP OUTPUT: OUTPUT is the build directory within each module.
+# assemble_distribution ROOT STAMP
 # The symlink is switched last, so an incomplete distribution never runs. The startup caches are optional.
 assemble_distribution() {
-  local root="$1" started="$2" output="$3" name place previous
+  local root="$1" started="$2" name place previous
   previous="$(readlink "$root/target/dist/current")" || previous=''
   name="$(date -u +%Y%m%dT%H%M%SZ)-$$"
   place="$root/target/dist/$name"
-  merge_assemblies "$root" "$output" "$place" \
+  merge_assemblies "$root" "$place" \
     && train_new_distribution "$place" \
     && cp -p "$started" "$place/.built" \
     && ln -sfn "$name" "$root/target/dist/current" \
     && remove_old_distributions "$root/target/dist" "$name" "$previous"
 }
 
-# merge_assemblies ROOT OUTPUT DIST: copies the Maven Assembly Plugin's output to DIST, and records the commit.
+# merge_assemblies ROOT DIST: copies the Maven Assembly Plugin's output to DIST, and records the commit.
 merge_assemblies() {
   local module
-  mkdir -p "$3" || return 1
+  mkdir -p "$2" || return 1
   for module in . node cli; do
-    cp -R "$1/$module/$2/assembly/." "$3/" || return 1
+    cp -R "$1/$module/target/assembly/." "$2/" || return 1
   done
-  git -C "$1" describe --always --dirty >"$3/.commit" 2>/dev/null || rm -f "$3/.commit"
-  replace_source_links "$3"
+  git -C "$1" describe --always --dirty >"$2/.commit" 2>/dev/null || rm -f "$2/.commit"
+  replace_source_links "$2"
 }
 
 # replace_source_links DIST: turns the manual's links to files that are not distributed into plain text.

@@ -143,6 +143,22 @@ final class TestTiersTest {
   }
 
   @Test
+  void onlyShortTiersAreScaledDown() throws Exception {
+    assertThat(run("", "").out()).contains("-Dtests.scale=0.1\n", "bin/test --quick --scale 1");
+    assertThat(run("", "--quick --scale 1").out()).contains("-Dtests.scale=1\n");
+    assertThat(run("", "--all").out()).contains("-Dtests.scale=1\n");
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"test-compile", "test", "verify"})
+  void failureOfOnePhaseFailsRun(String phase) throws Exception {
+    Files.move(root.resolve("mvnw"), root.resolve("passing"));
+    stub("mvnw", "./passing; case \" $* \" in *' " + phase + " '*) exit 1 ;; esac");
+
+    assertThat(run("", "").exitCode()).isOne();
+  }
+
+  @Test
   void anyFailureFailsRun() throws Exception {
     stub("bin/conformance", "exit 1");
     assertThat(run("", "--integration").exitCode()).as("conformance").isOne();
@@ -161,7 +177,17 @@ final class TestTiersTest {
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"--seed", "--seed x", "--quick --soak", "--install", "--no-compile"})
+  @ValueSource(
+      strings = {
+        "--seed",
+        "--seed x",
+        "--scale",
+        "--scale 0.0",
+        "--scale x",
+        "--quick --soak",
+        "--install",
+        "--no-compile"
+      })
   void badUsageIsRejectedBeforeMavenStarts(String arguments) throws Exception {
     Script run = run("", arguments);
 

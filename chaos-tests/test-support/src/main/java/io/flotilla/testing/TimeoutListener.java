@@ -44,6 +44,7 @@ public final class TimeoutListener implements TestExecutionListener {
   @Override
   public void testPlanExecutionStarted(TestPlan plan) {
     Awaitility.setDefaultTimeout(TestTimeouts.WAIT);
+    Awaitility.setDefaultPollDelay(Duration.ZERO);
   }
 
   @Override

@@ -15,6 +15,7 @@ import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.command.Scope;
 import io.flotilla.statemachine.log.BatchItem;
 import io.flotilla.statemachine.reply.Reply;
+import io.flotilla.testing.TestScale;
 import io.flotilla.testing.TestSeed;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -45,7 +46,7 @@ final class ForwardingSimulationTest {
 
   @Test
   void everyCommandRunsAtMostOnceAndInOrder() {
-    runAll(60);
+    runAll(TestScale.of(60));
   }
 
   @Test

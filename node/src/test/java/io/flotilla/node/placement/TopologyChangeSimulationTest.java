@@ -7,6 +7,7 @@ import io.flotilla.node.migration.MoveException;
 import io.flotilla.proto.metadata.MetadataState;
 import io.flotilla.proto.metadata.Node;
 import io.flotilla.proto.metadata.Reshaping;
+import io.flotilla.testing.TestScale;
 import io.flotilla.testing.TestSeed;
 import java.util.List;
 import java.util.Random;
@@ -20,7 +21,9 @@ final class TopologyChangeSimulationTest {
   @Test
   void everyOperationConverges() {
     long first = TestSeed.get();
-    for (long seed = first; seed < first + Long.getLong("reshaping.seeds", 40); seed++) {
+    for (long seed = first;
+        seed < first + Long.getLong("reshaping.seeds", TestScale.of(40));
+        seed++) {
       PlacedCluster cluster =
           new PlacedCluster(seed, "abcab".substring((int) (seed % 5)), 0, (int) (seed % 4));
       assertThatCode(() -> simulate(cluster))

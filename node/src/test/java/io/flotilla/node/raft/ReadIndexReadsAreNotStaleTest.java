@@ -25,7 +25,6 @@ import org.junit.jupiter.api.io.TempDir;
  * ReadIndex rounds, and shows that those reads are not stale.
  */
 @Tag("cluster")
-@Tag("smoke")
 class ReadIndexReadsAreNotStaleTest {
 
   @TempDir Path dir;

@@ -28,7 +28,6 @@ import org.junit.jupiter.api.io.TempDir;
  * restarts.
  */
 @Tag("cluster")
-@Tag("smoke")
 class ReplicationTest {
   private static RaftCluster cluster;
 

@@ -25,7 +25,6 @@ import redis.clients.jedis.exceptions.JedisDataException;
 
 /** End-to-end tests with real nodes, real sockets and a real client. */
 @Tag("cluster")
-@Tag("smoke")
 final class ClusterInProcessTest {
 
   /** Jedis's default socket timeout is two seconds, which one stall exceeds. */

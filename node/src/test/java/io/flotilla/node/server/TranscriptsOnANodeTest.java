@@ -23,7 +23,6 @@ import org.junit.jupiter.params.provider.ValueSource;
  * state machine and encoder, in both protocols and with keyspace notifications enabled.
  */
 @Tag("cluster")
-@Tag("smoke")
 final class TranscriptsOnANodeTest {
 
   /**

@@ -7,6 +7,7 @@ import io.flotilla.node.shard.ShardHistoryChecker.CodePath;
 import io.flotilla.node.shard.ShardHistoryChecker.Coverage;
 import io.flotilla.node.shard.ShardHistoryChecker.FaultKind;
 import io.flotilla.node.shard.ShardHistoryChecker.RunResult;
+import io.flotilla.testing.TestScale;
 import io.flotilla.testing.TestSeed;
 import java.util.OptionalLong;
 import java.util.stream.LongStream;
@@ -26,7 +27,7 @@ import org.junit.jupiter.params.provider.EnumSource;
  * at {@code -Dtests.seed}.
  */
 final class ShardSimulationTest {
-  private static final int QUICK_SEEDS = 200;
+  private static final int QUICK_SEEDS = TestScale.of(200);
   private static final int SLOW_SEEDS = 10_000;
   private static final int SEEDS_TO_CATCH = 4_000;
   private static final int TRIES_TO_SHRINK = 2_000;

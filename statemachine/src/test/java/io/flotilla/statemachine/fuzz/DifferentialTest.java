@@ -21,7 +21,7 @@ class DifferentialTest {
   private static final int MAX_DIFFERENCES = 4;
 
   @Test
-  @Tag("smoke")
+  @Tag("slow")
   void repliesMatchRedisInShortRun() {
     compare(20_000);
   }

@@ -22,6 +22,7 @@ import io.flotilla.statemachine.log.BatchItem;
 import io.flotilla.statemachine.log.EntryCodec;
 import io.flotilla.statemachine.log.LogEntry;
 import io.flotilla.statemachine.reply.Reply;
+import io.flotilla.testing.TestScale;
 import io.flotilla.testing.TestSeed;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
@@ -76,7 +77,7 @@ final class MoveSimulationTest {
 
   @Test
   void migratedSlotRepliesLikeUnmigratedSlot() {
-    int seeds = Integer.getInteger("moves.seeds", 300);
+    int seeds = Integer.getInteger("moves.seeds", TestScale.of(300));
     long first = TestSeed.get();
     long commits = 0;
     for (long seed :
@@ -93,7 +94,7 @@ final class MoveSimulationTest {
 
   @Test
   void migratedDatabasesReplyLikeUnmigratedOnes() {
-    int seeds = Integer.getInteger("moves.seeds", 100);
+    int seeds = Integer.getInteger("moves.seeds", TestScale.of(100));
     long commits = 0;
     for (long seed = TestSeed.get(); seed < TestSeed.get() + seeds; seed++) {
       try {

@@ -22,6 +22,7 @@ import io.flotilla.statemachine.log.EntryCodec;
 import io.flotilla.statemachine.log.LogEntry;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.simulation.ReplicaTrio.Outcome;
+import io.flotilla.testing.TestScale;
 import io.flotilla.testing.TestSeed;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -75,7 +76,7 @@ final class ReplicaAgreementSimulationTest {
     if (firstLevel < FeatureLevel.ENTRY_BUDGET) {
       expected.removeAll(Set.of(Event.CLIENT_DEFERRED, Event.COMMAND_DEFERRED));
     }
-    int runs = Integer.getInteger("agreement.seeds", 15);
+    int runs = Integer.getInteger("agreement.seeds", TestScale.of(15));
     for (int run = 0; run < runs || (run < MAX_RUNS && !seen.containsAll(expected)); run++) {
       long seed = TestSeed.get() + run;
       try {

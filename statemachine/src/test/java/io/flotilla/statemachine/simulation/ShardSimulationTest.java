@@ -11,6 +11,7 @@ import io.flotilla.statemachine.log.BatchId;
 import io.flotilla.statemachine.log.BatchItem;
 import io.flotilla.statemachine.log.LogEntry;
 import io.flotilla.statemachine.reply.Reply;
+import io.flotilla.testing.TestScale;
 import io.flotilla.testing.TestSeed;
 import java.util.HashMap;
 import java.util.List;
@@ -32,7 +33,7 @@ class ShardSimulationTest {
   private static final CommandTable TABLE = new CommandTable(CommandGroups.ALL);
   private static final Command GET = Objects.requireNonNull(TABLE.find(Ascii.bytes("get")));
   private static final NodeId NODE = new NodeId("bb".repeat(20));
-  private static final int SEEDS = 1000;
+  private static final int SEEDS = TestScale.of(1000);
   private static final int STEPS = 160;
 
   @Test

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.raft.storage.SimulatedNode.Content;
 import io.flotilla.node.raft.storage.SimulatedNode.Entry;
+import io.flotilla.testing.TestScale;
 import io.flotilla.testing.TestSeed;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -61,7 +62,7 @@ final class JournalCrashTest {
   private int batches;
 
   static IntStream seeds() {
-    return IntStream.range(0, Integer.getInteger("journal.seeds", 2));
+    return IntStream.range(0, Integer.getInteger("journal.seeds", TestScale.of(2)));
   }
 
   @ParameterizedTest
