@@ -186,10 +186,9 @@ final class DivergenceDetectorTest {
 
   @Test
   void zeroPeriodSchedulesNothing() {
-    DetectorFixture off = on(N1);
+    var unusedOff = on(N1);
     assertThat(scheduler.getQueue()).isEmpty();
-    DetectorFixture hourly = new DetectorFixture(N1, Duration.ofHours(1));
-    assertThat(off).isNotSameAs(hourly);
+    var unusedHourly = new DetectorFixture(N1, Duration.ofHours(1));
     assertThat(scheduler.getQueue())
         .singleElement()
         .satisfies(task ->

@@ -104,7 +104,12 @@ final class ClusterInProcessTest {
         byte[] value = new byte[maxBytes];
         new Random(5).nextBytes(value);
         await().ignoreExceptions().until(() -> "OK".equals(jedis.set(key, value)));
-        await().ignoreExceptions().until(() -> Arrays.equals(value, jedis.get(key)));
+        // Only an exception is retried: the first reply must have the acknowledged value.
+        boolean same =
+            await()
+                .ignoreExceptions()
+                .until(() -> Arrays.equals(value, jedis.get(key)), result -> true);
+        assertThat(same).isTrue();
 
         assertThatThrownBy(() -> jedis.set(key, new byte[maxBytes + (2 << 20)]))
             .isInstanceOf(JedisDataException.class)

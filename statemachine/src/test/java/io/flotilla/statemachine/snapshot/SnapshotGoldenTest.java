@@ -152,7 +152,7 @@ final class SnapshotGoldenTest {
     while (walk.step(budget)) {
       steps++;
     }
-    assertThat(steps).isPositive();
+    assertThat(steps > 1).as("the budget divides the walk").isEqualTo(budget < Integer.MAX_VALUE);
     return digest.keys() + " " + digest.hex();
   }
 

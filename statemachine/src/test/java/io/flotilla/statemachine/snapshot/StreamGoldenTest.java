@@ -183,7 +183,8 @@ final class StreamGoldenTest {
     while (walk.step(1_000)) {
       steps++;
     }
-    assertThat(steps).isPositive();
+    assertThat(steps).as("steps of a walk with a small budget").isGreaterThan(1);
+    assertThat(digest.keys()).as("keys in the digest").isPositive();
     return digest.hex();
   }
 
