@@ -12,9 +12,9 @@
 
   <artifactId>test-support</artifactId>
   <name>Flotilla test-support</name>
-  <description>Port allocation, random seed and timeouts for the tests of all modules.</description>
+  <description>Ports, seeds, timeouts, a RESP client and a redis-server launcher for the tests of all modules.</description>
 
-  <!-- Provided scope: tests already have these, and bench uses only the port allocator. -->
+  <!-- Provided scope: tests already have these, and bench uses no class that needs them. -->
   <dependencies>
     <dependency>
       <groupId>org.junit.platform</groupId>

@@ -6,10 +6,10 @@ import io.flotilla.bench.server.BenchException;
 import io.flotilla.bench.server.FlotillaTarget;
 import io.flotilla.bench.server.ProcessStats;
 import io.flotilla.bench.server.RedisTarget;
-import io.flotilla.bench.server.RespConnection;
 import io.flotilla.bench.server.Subprocesses;
 import io.flotilla.bench.server.Target;
 import io.flotilla.bench.server.Workspace;
+import io.flotilla.testing.redis.RespSocket;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -134,7 +134,7 @@ final class BlockingBenchmark implements Callable<Integer> {
   /** Publishes on one node to subscribers on another. */
   private double fanOut(int port) throws IOException {
     try (SubscriberLoad subscribers = new SubscriberLoad();
-        RespConnection publisher = new RespConnection(port, TIMEOUT)) {
+        RespSocket publisher = new RespSocket(port, TIMEOUT)) {
       subscribers.subscribe(port + 1, FAN_OUT_SUBSCRIBERS, CHANNEL);
       double[] millis = new double[scaled(200)];
       for (int i = 0; i < millis.length; i++) {
@@ -153,7 +153,7 @@ final class BlockingBenchmark implements Callable<Integer> {
    * its own key or channel.
    */
   private static double idleClients(int port, ProcessHandle server) throws IOException {
-    try (RespConnection probe = new RespConnection(port, TIMEOUT)) {
+    try (RespSocket probe = new RespSocket(port, TIMEOUT)) {
       probe.call(
           "CONFIG", "SET", "maxclients", Integer.toString(IDLE_CLIENTS + FAN_OUT_SUBSCRIBERS));
       long before = ProcessStats.residentBytes(server);
@@ -171,7 +171,7 @@ final class BlockingBenchmark implements Callable<Integer> {
     }
   }
 
-  private static void awaitBlocked(RespConnection probe, int count) {
+  private static void awaitBlocked(RespSocket probe, int count) {
     Workspace.await(
         count + " clients are blocked",
         TIMEOUT,

@@ -4,9 +4,9 @@ import io.flotilla.bench.load.CacheLoad;
 import io.flotilla.bench.load.LookupStats;
 import io.flotilla.bench.server.FlotillaTarget;
 import io.flotilla.bench.server.RedisTarget;
-import io.flotilla.bench.server.RespConnection;
 import io.flotilla.bench.server.Target;
 import io.flotilla.bench.server.Workspace;
+import io.flotilla.testing.redis.RespSocket;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
@@ -111,7 +111,7 @@ final class CacheBenchmark implements Callable<Integer> {
   }
 
   private static String query(Target target, String... args) throws IOException {
-    try (RespConnection connection = new RespConnection(target.port(), TIMEOUT)) {
+    try (RespSocket connection = new RespSocket(target.port(), TIMEOUT)) {
       return connection.call(args);
     }
   }

@@ -4,9 +4,9 @@ import io.flotilla.bench.load.Load;
 import io.flotilla.bench.load.LoadRunner;
 import io.flotilla.bench.server.BenchException;
 import io.flotilla.bench.server.FlotillaTarget;
-import io.flotilla.bench.server.RespConnection;
 import io.flotilla.bench.server.Subprocesses;
 import io.flotilla.bench.server.Workspace;
+import io.flotilla.testing.redis.RespSocket;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -104,7 +104,7 @@ final class ElectionsBenchmark implements Callable<Integer> {
   }
 
   private static boolean acceptsWrite(int port, String key) {
-    try (RespConnection connection = new RespConnection(port, TIMEOUT)) {
+    try (RespSocket connection = new RespSocket(port, TIMEOUT)) {
       return connection.call("SET", key, "x").equals("+OK");
     } catch (IOException e) {
       throw new BenchException("no reply from a running node: " + e, e);

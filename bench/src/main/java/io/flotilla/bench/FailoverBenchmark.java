@@ -2,10 +2,10 @@ package io.flotilla.bench;
 
 import io.flotilla.bench.load.Load;
 import io.flotilla.bench.server.FlotillaTarget;
-import io.flotilla.bench.server.RespConnection;
 import io.flotilla.bench.server.Workspace;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.HashSlot;
+import io.flotilla.testing.redis.RespSocket;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -169,11 +169,11 @@ public final class FailoverBenchmark implements Callable<Integer> {
     private void run() {
       int node = 0;
       boolean failed = true;
-      @Nullable RespConnection connection = null;
+      @Nullable RespSocket connection = null;
       while (!stopping) {
         try {
           if (connection == null) {
-            connection = new RespConnection(flotilla.clientPort(node), TIMEOUT);
+            connection = new RespSocket(flotilla.clientPort(node), TIMEOUT);
           }
           String reply = connection.call("SET", key, value);
           if (reply.equals("+OK")) {
@@ -205,7 +205,7 @@ public final class FailoverBenchmark implements Callable<Integer> {
       close(connection);
     }
 
-    private static void close(@Nullable RespConnection connection) {
+    private static void close(@Nullable RespSocket connection) {
       if (connection != null) {
         try {
           connection.close();

@@ -4,9 +4,9 @@ import io.flotilla.bench.load.MixedWrites;
 import io.flotilla.bench.server.BenchException;
 import io.flotilla.bench.server.FlotillaTarget;
 import io.flotilla.bench.server.RedisTarget;
-import io.flotilla.bench.server.RespConnection;
 import io.flotilla.bench.server.Subprocesses;
 import io.flotilla.bench.server.Workspace;
+import io.flotilla.testing.redis.RespSocket;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -167,7 +167,7 @@ final class FollowBenchmark implements Callable<Integer> {
   }
 
   private static String command(int port, String... arguments) throws IOException {
-    try (RespConnection connection = new RespConnection(port, TIMEOUT)) {
+    try (RespSocket connection = new RespSocket(port, TIMEOUT)) {
       String reply = connection.call(arguments);
       if (reply.startsWith("-")) {
         throw new BenchException(arguments[0] + " failed: " + reply);

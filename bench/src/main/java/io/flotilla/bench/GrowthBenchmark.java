@@ -6,8 +6,8 @@ import io.flotilla.bench.load.Sample;
 import io.flotilla.bench.server.BenchException;
 import io.flotilla.bench.server.FlotillaTarget;
 import io.flotilla.bench.server.ProcessStats;
-import io.flotilla.bench.server.RespConnection;
 import io.flotilla.bench.server.Workspace;
+import io.flotilla.testing.redis.RespSocket;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -241,7 +241,7 @@ final class GrowthBenchmark implements Callable<Integer> {
   /** Writes the keys that redis-benchmark will request, numbered {@code from} up to {@code to}. */
   private static void fill(FlotillaTarget flotilla, int from, int to) {
     String value = "x".repeat(Load.VALUE_BYTES);
-    try (RespConnection connection = new RespConnection(flotilla.port(), Duration.ofSeconds(60))) {
+    try (RespSocket connection = new RespSocket(flotilla.port(), Duration.ofSeconds(60))) {
       for (int next = from; next < to; next += FILL_DEPTH) {
         int end = Math.min(to, next + FILL_DEPTH);
         for (int i = next; i < end; i++) {

@@ -6,7 +6,6 @@ import io.flotilla.bench.load.RedirectFollowingLoad;
 import io.flotilla.bench.load.RedirectFollowingLoad.Stats;
 import io.flotilla.bench.server.BenchException;
 import io.flotilla.bench.server.FlotillaTarget;
-import io.flotilla.bench.server.RespConnection;
 import io.flotilla.bench.server.Subprocesses;
 import io.flotilla.bench.server.Workspace;
 import io.flotilla.proto.admin.GroupStatus;
@@ -14,6 +13,7 @@ import io.flotilla.proto.admin.ReplicaStatus;
 import io.flotilla.proto.admin.ShardStatus;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.HashSlot;
+import io.flotilla.testing.redis.RespSocket;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -226,7 +226,7 @@ final class IsolationBenchmark implements Callable<Integer> {
 
     private void repeat(Predicate<String> expected, String... command) {
       long deadline = System.nanoTime() + duration.toNanos();
-      try (RespConnection connection = new RespConnection(port, TIMEOUT)) {
+      try (RespSocket connection = new RespSocket(port, TIMEOUT)) {
         while (System.nanoTime() - deadline < 0) {
           String reply = connection.call(command);
           if (!expected.test(reply)) {

@@ -3,7 +3,6 @@ package io.flotilla.bench;
 import io.flotilla.bench.server.BenchException;
 import io.flotilla.bench.server.ProcessStats;
 import io.flotilla.bench.server.RedisTarget;
-import io.flotilla.bench.server.RespConnection;
 import io.flotilla.bench.server.Workspace;
 import io.flotilla.statemachine.command.DeterministicRandom;
 import io.flotilla.statemachine.reply.Reply;
@@ -12,6 +11,7 @@ import io.flotilla.statemachine.scripting.compiler.FunctionCode;
 import io.flotilla.statemachine.scripting.interpreter.Host;
 import io.flotilla.statemachine.scripting.interpreter.Interpreter;
 import io.flotilla.statemachine.scripting.values.Budget;
+import io.flotilla.testing.redis.RespSocket;
 import java.io.IOException;
 import java.lang.management.ManagementFactory;
 import java.lang.management.ThreadMXBean;
@@ -124,7 +124,7 @@ final class LuaBenchmark implements Callable<Integer> {
     int times = 10;
     ProcessHandle server = redis.processes().getFirst();
     double before = ProcessStats.cpuSeconds(server);
-    try (RespConnection connection = new RespConnection(redis.port(), TIMEOUT)) {
+    try (RespSocket connection = new RespSocket(redis.port(), TIMEOUT)) {
       for (int i = 0; i < times; i++) {
         connection.call("EVAL", script, "0");
       }

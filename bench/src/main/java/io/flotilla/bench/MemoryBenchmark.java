@@ -5,9 +5,9 @@ import io.flotilla.bench.server.BenchException;
 import io.flotilla.bench.server.FlotillaTarget;
 import io.flotilla.bench.server.ProcessStats;
 import io.flotilla.bench.server.RedisTarget;
-import io.flotilla.bench.server.RespConnection;
 import io.flotilla.bench.server.Subprocesses;
 import io.flotilla.bench.server.Workspace;
+import io.flotilla.testing.redis.RespSocket;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -255,7 +255,7 @@ final class MemoryBenchmark implements Callable<Integer> {
   }
 
   private static void flush(int port) {
-    try (RespConnection connection = new RespConnection(port, TIMEOUT)) {
+    try (RespSocket connection = new RespSocket(port, TIMEOUT)) {
       String reply = connection.call("FLUSHALL");
       if (!reply.equals("+OK")) {
         throw new BenchException("FLUSHALL failed: " + reply);

@@ -3,9 +3,9 @@ package io.flotilla.bench;
 import io.flotilla.bench.server.BenchException;
 import io.flotilla.bench.server.FlotillaTarget;
 import io.flotilla.bench.server.RedisTarget;
-import io.flotilla.bench.server.RespConnection;
 import io.flotilla.bench.server.Target;
 import io.flotilla.bench.server.Workspace;
+import io.flotilla.testing.redis.RespSocket;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -55,8 +55,8 @@ final class ReplicaLagBenchmark implements Callable<Integer> {
   private void measure(Report report, Target target, int replicaPort, int replicas)
       throws IOException {
     int samples = samples();
-    try (RespConnection master = new RespConnection(target.port(), TIMEOUT);
-        RespConnection replica = new RespConnection(replicaPort, TIMEOUT)) {
+    try (RespSocket master = new RespSocket(target.port(), TIMEOUT);
+        RespSocket replica = new RespSocket(replicaPort, TIMEOUT)) {
       replica.call("READONLY"); // standalone Redis rejects this and does not need it
       long warm = System.nanoTime() + options.rowWarmUp().toNanos();
       while (System.nanoTime() - warm < 0) {
@@ -86,7 +86,7 @@ final class ReplicaLagBenchmark implements Callable<Integer> {
     }
   }
 
-  private String write(RespConnection master) throws IOException {
+  private String write(RespSocket master) throws IOException {
     String value = Long.toString(++written);
     String reply = master.call("SET", "session", value);
     if (!reply.equals("+OK")) {
@@ -96,7 +96,7 @@ final class ReplicaLagBenchmark implements Callable<Integer> {
   }
 
   /** Reads until the value is visible and returns the number of stale reads. */
-  private static int countStaleReads(RespConnection replica, String value) throws IOException {
+  private static int countStaleReads(RespSocket replica, String value) throws IOException {
     long deadline = System.nanoTime() + TIMEOUT.toNanos();
     int stale = 0;
     while (!replica.call("GET", "session").equals(value)) {

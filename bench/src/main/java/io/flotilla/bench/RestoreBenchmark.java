@@ -6,8 +6,8 @@ import io.flotilla.bench.server.BenchException;
 import io.flotilla.bench.server.FlotillaTarget;
 import io.flotilla.bench.server.ProcessStats;
 import io.flotilla.bench.server.RedisTarget;
-import io.flotilla.bench.server.RespConnection;
 import io.flotilla.bench.server.Workspace;
+import io.flotilla.testing.redis.RespSocket;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -82,7 +82,7 @@ final class RestoreBenchmark implements Callable<Integer> {
 
   private Path save(Workspace workspace) throws IOException {
     try (RedisTarget redis = RedisTarget.loaded(workspace, "source");
-        RespConnection connection = new RespConnection(redis.port(), TIMEOUT)) {
+        RespSocket connection = new RespSocket(redis.port(), TIMEOUT)) {
       BackupBenchmark.DATA.forEach(
           data -> data.fill(redis.port(), shrink.apply(data.elements(options.quick()))));
       String reply = connection.call("SAVE");

@@ -4,9 +4,9 @@ import io.flotilla.bench.load.CommandGroupLoad;
 import io.flotilla.bench.load.Load;
 import io.flotilla.bench.server.FlotillaTarget;
 import io.flotilla.bench.server.RedisTarget;
-import io.flotilla.bench.server.RespConnection;
 import io.flotilla.bench.server.Target;
 import io.flotilla.bench.server.Workspace;
+import io.flotilla.testing.redis.RespSocket;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -105,7 +105,7 @@ final class ScriptsBenchmark implements Callable<Integer> {
 
   /** Loads the rate limiter as a function and as a script. Returns the script's SHA1 digest. */
   private static String load(Target target) throws IOException {
-    try (RespConnection connection = new RespConnection(target.port(), TIMEOUT)) {
+    try (RespSocket connection = new RespSocket(target.port(), TIMEOUT)) {
       connection.call(
           "FUNCTION",
           "LOAD",

@@ -4,12 +4,12 @@ import io.flotilla.bench.load.RedirectFollowingLoad;
 import io.flotilla.bench.server.BenchException;
 import io.flotilla.bench.server.FlotillaTarget;
 import io.flotilla.bench.server.RedisTarget;
-import io.flotilla.bench.server.RespConnection;
 import io.flotilla.bench.server.Subprocesses;
 import io.flotilla.bench.server.Target;
 import io.flotilla.bench.server.Workspace;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.HashSlot;
+import io.flotilla.testing.redis.RespSocket;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -177,7 +177,7 @@ final class SlotMoveBenchmark implements Callable<Integer> {
   }
 
   static void fill(int port, int count, IntFunction<String[]> command) throws IOException {
-    try (RespConnection connection = new RespConnection(port, TIMEOUT)) {
+    try (RespSocket connection = new RespSocket(port, TIMEOUT)) {
       for (int first = 0; first < count; first += PIPELINE) {
         for (int i = 0; i < PIPELINE; i++) {
           connection.write(command.apply(first + i));

@@ -1,8 +1,8 @@
 package io.flotilla.bench;
 
 import io.flotilla.bench.server.FlotillaTarget;
-import io.flotilla.bench.server.RespConnection;
 import io.flotilla.bench.server.Workspace;
+import io.flotilla.testing.redis.RespSocket;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -75,7 +75,7 @@ final class StartBenchmark implements Callable<Integer> {
         "the first SET succeeds",
         Duration.ofSeconds(60),
         () -> {
-          try (RespConnection connection = new RespConnection(port[0], Duration.ofSeconds(5))) {
+          try (RespSocket connection = new RespSocket(port[0], Duration.ofSeconds(5))) {
             String reply = connection.call("SET", "first", "write");
             if (reply.startsWith("-MOVED")) {
               port[0] = Integer.parseInt(reply.substring(reply.lastIndexOf(':') + 1));

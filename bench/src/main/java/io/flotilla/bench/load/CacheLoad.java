@@ -1,7 +1,7 @@
 package io.flotilla.bench.load;
 
 import io.flotilla.bench.server.BenchException;
-import io.flotilla.bench.server.RespConnection;
+import io.flotilla.testing.redis.RespSocket;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -63,7 +63,7 @@ public final class CacheLoad {
   private long hitsOfClient(int port, int batches, SplittableRandom random) throws IOException {
     long hits = 0;
     String[] keys = new String[PIPELINE];
-    try (RespConnection connection = new RespConnection(port, TIMEOUT)) {
+    try (RespSocket connection = new RespSocket(port, TIMEOUT)) {
       for (int batch = 0; batch < batches; batch++) {
         Arrays.setAll(keys, i -> key(random));
         hits += readThrough(connection, keys);
@@ -72,7 +72,7 @@ public final class CacheLoad {
     return hits;
   }
 
-  private static int readThrough(RespConnection connection, String[] keys) throws IOException {
+  private static int readThrough(RespSocket connection, String[] keys) throws IOException {
     for (String key : keys) {
       connection.write("GET", key);
     }

@@ -1,9 +1,9 @@
 package io.flotilla.bench.load;
 
 import io.flotilla.bench.server.BenchException;
-import io.flotilla.bench.server.RespConnection;
 import io.flotilla.bench.server.Subprocesses;
 import io.flotilla.bench.server.Target;
+import io.flotilla.testing.redis.RespSocket;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -55,7 +55,7 @@ public record CommandGroupLoad(Kind kind, int pipeline) {
 
   /** Prepares the data and runs the given number of requests. */
   public Sample run(Target target, long requests) {
-    try (RespConnection connection = new RespConnection(target.port(), TIMEOUT)) {
+    try (RespSocket connection = new RespSocket(target.port(), TIMEOUT)) {
       prepare(connection, requests);
     } catch (IOException e) {
       throw new BenchException(this + " could not be prepared on " + target.name() + ": " + e, e);
@@ -89,7 +89,7 @@ public record CommandGroupLoad(Kind kind, int pipeline) {
    * Resets values that grow, so that every run starts from the same state. For SPOP, fills the set
    * with as many members as will be popped.
    */
-  private void prepare(RespConnection connection, long requests) throws IOException {
+  private void prepare(RespSocket connection, long requests) throws IOException {
     switch (kind) {
       case LPUSH, XADD -> execute(connection, "DEL", kind.args().get(1));
       case LRANGE_100 -> {
@@ -112,7 +112,7 @@ public record CommandGroupLoad(Kind kind, int pipeline) {
     }
   }
 
-  private static void execute(RespConnection connection, String... args) throws IOException {
+  private static void execute(RespSocket connection, String... args) throws IOException {
     String reply = connection.call(args);
     if (reply.startsWith("-")) {
       throw new BenchException(args[0] + " failed: " + reply);

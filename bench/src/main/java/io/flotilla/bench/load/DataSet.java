@@ -1,7 +1,7 @@
 package io.flotilla.bench.load;
 
 import io.flotilla.bench.server.BenchException;
-import io.flotilla.bench.server.RespConnection;
+import io.flotilla.testing.redis.RespSocket;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
@@ -162,12 +162,12 @@ public enum DataSet {
     private static final int DEPTH = 500;
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
 
-    private final RespConnection connection;
+    private final RespSocket connection;
     private final Random random = new Random(42);
     private int pending;
 
     Pipe(int port) throws IOException {
-      connection = new RespConnection(port, TIMEOUT);
+      connection = new RespSocket(port, TIMEOUT);
     }
 
     void send(String... command) throws IOException {

@@ -1,8 +1,8 @@
 package io.flotilla.bench.load;
 
 import io.flotilla.bench.server.BenchException;
-import io.flotilla.bench.server.RespConnection;
 import io.flotilla.bench.server.Target;
+import io.flotilla.testing.redis.RespSocket;
 import java.io.IOException;
 import java.time.Duration;
 
@@ -18,7 +18,7 @@ public record LookupStats(long hits, long misses) {
    * Reads the counters from the target's port. In a cluster, that node is taken as representative.
    */
   static LookupStats of(Target target) {
-    try (RespConnection connection = new RespConnection(target.port(), TIMEOUT)) {
+    try (RespSocket connection = new RespSocket(target.port(), TIMEOUT)) {
       return parse(connection.call("INFO", "stats"));
     } catch (IOException e) {
       throw new BenchException(target.name() + " did not return INFO stats: " + e, e);

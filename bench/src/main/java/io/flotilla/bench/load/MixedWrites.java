@@ -1,6 +1,6 @@
 package io.flotilla.bench.load;
 
-import io.flotilla.bench.server.RespConnection;
+import io.flotilla.testing.redis.RespSocket;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.HashSet;
@@ -56,7 +56,7 @@ public final class MixedWrites {
    */
   public double runUntilRefused(int perSecond, int hotPercent) throws IOException {
     long startNanos = System.nanoTime();
-    try (RespConnection connection = new RespConnection(port, Duration.ofMinutes(1))) {
+    try (RespSocket connection = new RespSocket(port, Duration.ofMinutes(1))) {
       for (long sent = 0; ; sent += BATCH) {
         LockSupport.parkNanos(startNanos + sent * 1_000_000_000 / perSecond - System.nanoTime());
         for (int i = 0; i < BATCH; i++) {

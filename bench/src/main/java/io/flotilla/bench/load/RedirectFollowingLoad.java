@@ -1,9 +1,9 @@
 package io.flotilla.bench.load;
 
 import io.flotilla.bench.server.BenchException;
-import io.flotilla.bench.server.RespConnection;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.HashSlot;
+import io.flotilla.testing.redis.RespSocket;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -46,7 +46,7 @@ public final class RedirectFollowingLoad implements AutoCloseable {
   }
 
   private void write(Supplier<String[]> commands) {
-    Map<Integer, RespConnection> open = new HashMap<>();
+    Map<Integer, RespSocket> open = new HashMap<>();
     try {
       while (!closed) {
         String[] command = commands.get();
@@ -66,7 +66,7 @@ public final class RedirectFollowingLoad implements AutoCloseable {
         longestNanos.accumulateAndGet(slot, System.nanoTime() - begin, Math::max);
         (reply.startsWith("-") ? errors : done).increment();
       }
-      for (RespConnection each : open.values()) {
+      for (RespSocket each : open.values()) {
         each.close();
       }
     } catch (IOException e) {
@@ -74,11 +74,11 @@ public final class RedirectFollowingLoad implements AutoCloseable {
     }
   }
 
-  private static RespConnection connectionTo(int port, Map<Integer, RespConnection> open)
+  private static RespSocket connectionTo(int port, Map<Integer, RespSocket> open)
       throws IOException {
-    RespConnection connection = open.get(port);
+    RespSocket connection = open.get(port);
     if (connection == null) {
-      connection = new RespConnection(port, TIMEOUT);
+      connection = new RespSocket(port, TIMEOUT);
       open.put(port, connection);
     }
     return connection;

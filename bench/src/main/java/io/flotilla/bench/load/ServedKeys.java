@@ -1,9 +1,9 @@
 package io.flotilla.bench.load;
 
-import io.flotilla.bench.server.RespConnection;
 import io.flotilla.bench.server.Target;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.HashSlot;
+import io.flotilla.testing.redis.RespSocket;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -24,7 +24,7 @@ record ServedKeys(int port, List<String> keys) {
     if (!target.clustered()) {
       return List.of(new ServedKeys(target.port(), keys));
     }
-    try (RespConnection connection = new RespConnection(target.port(), TIMEOUT)) {
+    try (RespSocket connection = new RespSocket(target.port(), TIMEOUT)) {
       return divide(connection.call("CLUSTER", "NODES"), keys);
     }
   }

@@ -1,18 +1,19 @@
 package io.flotilla.bench.server;
 
 import io.flotilla.testing.TestPorts;
+import io.flotilla.testing.redis.RedisProcess;
+import io.flotilla.testing.redis.RespSocket;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
 
 /** A standalone redis-server, or a Redis Cluster of three masters and their replicas. */
 public final class RedisTarget implements Target {
   private static final Duration TIMEOUT = Duration.ofSeconds(60);
-  private static final int BUS_OFFSET = 10_000;
 
   private static final int MASTERS = 3;
 
@@ -20,7 +21,7 @@ public final class RedisTarget implements Target {
   private final String description;
   private final int leaders;
   private final int port;
-  private final List<Process> servers = new ArrayList<>();
+  private final List<RedisProcess> servers = new ArrayList<>();
 
   private RedisTarget(String name, String description, int leaders, int port) {
     this.name = name;
@@ -82,7 +83,7 @@ public final class RedisTarget implements Target {
   public static RedisTarget cluster(Workspace workspace, int replicas) {
     int nodes = MASTERS * (1 + replicas);
     String options = "--save  --appendonly yes --appendfsync always --cluster-enabled yes";
-    int port = TestPorts.ranges(nodes, 0, BUS_OFFSET);
+    int port = TestPorts.ranges(nodes, 0, RedisProcess.BUS_OFFSET);
     RedisTarget target =
         new RedisTarget(
             "redis-cluster",
@@ -121,28 +122,18 @@ public final class RedisTarget implements Target {
     if (leaders > 1 && Subprocesses.isInstalled("setsid")) {
       command.add("setsid");
     }
-    command.addAll(
-        List.of(
-            "redis-server", "--port", Integer.toString(serverPort), "--dir", directory.toString()));
+    command.add("redis-server");
     // A double space yields the empty argument that "--save" requires.
-    command.addAll(List.of(options.split(" ", -1)));
     try {
       servers.add(
-          new ProcessBuilder(command)
-              .redirectErrorStream(true)
-              .redirectOutput(directory.resolve("redis.log").toFile())
-              .start());
-    } catch (IOException e) {
-      throw new BenchException("cannot start redis-server: " + e, e);
+          new RedisProcess(command, directory, serverPort, List.of(options.split(" ", -1))));
+    } catch (UncheckedIOException | IllegalStateException e) {
+      throw new BenchException("cannot start redis-server: " + e.getMessage(), e);
     }
-    Workspace.await(
-        "redis-server is listening on port " + serverPort,
-        TIMEOUT,
-        () -> query(serverPort, "PING").equals("+PONG"));
   }
 
   private static String query(int port, String... args) {
-    try (RespConnection connection = new RespConnection(port, Duration.ofSeconds(5))) {
+    try (RespSocket connection = new RespSocket(port, Duration.ofSeconds(5))) {
       return connection.call(args);
     } catch (IOException e) {
       return "";
@@ -171,20 +162,11 @@ public final class RedisTarget implements Target {
 
   @Override
   public List<ProcessHandle> processes() {
-    return servers.stream().map(Process::toHandle).toList();
+    return servers.stream().map(RedisProcess::handle).toList();
   }
 
   @Override
   public void close() {
-    servers.forEach(Process::destroyForcibly);
-    for (Process server : servers) {
-      try {
-        if (!server.waitFor(TIMEOUT.toSeconds(), TimeUnit.SECONDS)) {
-          System.err.println("bench: redis-server " + server.pid() + " did not exit");
-        }
-      } catch (InterruptedException e) {
-        Thread.currentThread().interrupt();
-      }
-    }
+    servers.forEach(RedisProcess::close);
   }
 }

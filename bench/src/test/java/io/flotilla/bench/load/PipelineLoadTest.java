@@ -6,10 +6,10 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.flotilla.bench.server.BenchException;
 import io.flotilla.bench.server.RedisTarget;
-import io.flotilla.bench.server.RespConnection;
 import io.flotilla.bench.server.Subprocesses;
 import io.flotilla.bench.server.Workspace;
 import io.flotilla.testing.TestTimeouts;
+import io.flotilla.testing.redis.RespSocket;
 import java.io.IOException;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -30,7 +30,7 @@ final class PipelineLoadTest {
   void mixedLoadSendsEqualReadsAndWrites() throws IOException {
     try (Workspace workspace = new Workspace();
         RedisTarget redis = RedisTarget.noPersistence(workspace);
-        RespConnection probe = new RespConnection(redis.port(), TestTimeouts.WAIT)) {
+        RespSocket probe = new RespSocket(redis.port(), TestTimeouts.WAIT)) {
       Load load = new Load(Load.Kind.MIXED, 10, 16, 50);
       Sample sample = PipelineLoad.run(redis, load, 10_000);
       assertThat(sample.perSecond()).isPositive();
@@ -52,7 +52,7 @@ final class PipelineLoadTest {
       assertThat(sample.cpuMicros()).isFinite();
       assertThat(ServedKeys.of(cluster, 1_000)).hasSize(3);
       for (ServedKeys master : ServedKeys.of(cluster, 1_000)) {
-        try (RespConnection probe = new RespConnection(master.port(), TestTimeouts.WAIT)) {
+        try (RespSocket probe = new RespSocket(master.port(), TestTimeouts.WAIT)) {
           assertThat(probe.call("DBSIZE")).isEqualTo(":" + master.keys().size());
           assertThat(LookupStats.parse(probe.call("INFO", "stats")).misses()).isZero();
         }
@@ -64,7 +64,7 @@ final class PipelineLoadTest {
   void errorReplyAbortsRun() throws IOException {
     try (Workspace workspace = new Workspace();
         RedisTarget redis = RedisTarget.noPersistence(workspace);
-        RespConnection probe = new RespConnection(redis.port(), TestTimeouts.WAIT)) {
+        RespSocket probe = new RespSocket(redis.port(), TestTimeouts.WAIT)) {
       probe.call("RPUSH", "key:000000000000", "x");
       assertThatThrownBy(() -> PipelineLoad.run(redis, new Load(Load.Kind.GET, 5, 16, 1), 1_000))
           .isInstanceOf(BenchException.class)

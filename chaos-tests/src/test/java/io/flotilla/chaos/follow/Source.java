@@ -2,8 +2,7 @@ package io.flotilla.chaos.follow;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.flotilla.chaos.cluster.RedisServer;
-import io.flotilla.testing.TestPorts;
+import io.flotilla.testing.redis.RedisProcess;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -14,41 +13,23 @@ import org.awaitility.Awaitility;
 
 /** A source process: the program in FLOTILLA_REDIS_SERVER, or redis-server. */
 final class Source implements AutoCloseable {
-  private static final String VARIABLE = "FLOTILLA_REDIS_SERVER";
-  private static final int BUS_OFFSET = 10_000;
-
-  final int port = TestPorts.ranges(1, 0, BUS_OFFSET);
-  private final ProcessBuilder builder;
-  private Process process;
+  final int port;
+  private final RedisProcess process;
 
   Source(Path parent, String... options) throws IOException {
-    Path directory = Files.createTempDirectory(parent, "redis");
-    List<String> command =
-        new ArrayList<>(
-            List.of(
-                System.getenv().getOrDefault(VARIABLE, "redis-server"),
-                "--bind",
-                "127.0.0.1",
-                "--port",
-                "" + port,
-                "--save",
-                "",
-                "--repl-diskless-sync",
-                "yes",
-                "--repl-diskless-sync-delay",
-                "0"));
-    command.addAll(List.of(options));
-    builder =
-        new ProcessBuilder(command)
-            .directory(directory.toFile())
-            .redirectErrorStream(true)
-            .redirectOutput(directory.resolve("log").toFile());
-    process = builder.start();
-    await("PING", "PONG");
+    List<String> all =
+        new ArrayList<>(List.of("--repl-diskless-sync", "yes", "--repl-diskless-sync-delay", "0"));
+    all.addAll(List.of(options));
+    process =
+        RedisProcess.start(
+            RedisProcess.selectedProgram().orElseThrow(),
+            Files.createTempDirectory(parent, "redis"),
+            all);
+    port = process.port();
   }
 
   static boolean isAvailable() {
-    return System.getenv(VARIABLE) != null || RedisServer.isInstalled();
+    return RedisProcess.selectedProgram().isPresent();
   }
 
   String url() {
@@ -83,14 +64,13 @@ final class Source implements AutoCloseable {
     if (supports("FUNCTION")) {
       call("CONFIG SET shutdown-timeout 3600");
     }
-    process.destroy();
-    Awaitility.await("redis-server exits").until(() -> !process.isAlive());
-    process = builder.start();
-    await("PING", "PONG");
+    process.handle().destroy();
+    Awaitility.await("redis-server exits").until(() -> !process.handle().isAlive());
+    process.restart();
   }
 
   @Override
   public void close() {
-    process.destroyForcibly().onExit().join();
+    process.close();
   }
 }

@@ -9,12 +9,14 @@ import io.flotilla.node.session.RespClient;
 import io.flotilla.node.session.SessionSettings;
 import io.flotilla.node.session.TestNode;
 import io.flotilla.testing.TestPorts;
+import io.flotilla.testing.redis.RedisProcess;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.Assumptions;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -26,13 +28,14 @@ import org.junit.jupiter.api.io.TempDir;
  */
 class RedisOracleTest {
   @TempDir static Path directory;
-  private static RealRedis redis;
+  private static RedisProcess redis;
   private static int port;
 
   @BeforeAll
   static void start() throws IOException {
+    Assumptions.assumeTrue(RedisProcess.isInstalled(), "redis-server is not installed");
     redis =
-        RealRedis.start(
+        RedisProcess.start(
             directory,
             "--cluster-enabled",
             "yes",
@@ -50,7 +53,7 @@ class RedisOracleTest {
   @AfterAll
   static void stop() throws InterruptedException {
     if (redis != null) {
-      redis.stop();
+      redis.close();
     }
   }
 

@@ -5,11 +5,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.flotilla.node.session.RespClient;
 import io.flotilla.node.session.SessionSettings;
 import io.flotilla.node.session.TestNode;
+import io.flotilla.testing.redis.RedisProcess;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.Assumptions;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -20,19 +22,20 @@ import org.junit.jupiter.api.io.TempDir;
  */
 final class StandaloneOracleTest {
   @TempDir static Path directory;
-  private static RealRedis redis;
+  private static RedisProcess redis;
   private static int port;
 
   @BeforeAll
   static void start() throws IOException {
-    redis = RealRedis.start(directory);
+    Assumptions.assumeTrue(RedisProcess.isInstalled(), "redis-server is not installed");
+    redis = RedisProcess.start(directory);
     port = redis.port();
   }
 
   @AfterAll
   static void stop() throws InterruptedException {
     if (redis != null) {
-      redis.stop();
+      redis.close();
     }
   }
 

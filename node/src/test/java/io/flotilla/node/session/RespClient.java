@@ -3,26 +3,20 @@ package io.flotilla.node.session;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.flotilla.testing.TestTimeouts;
-import java.io.ByteArrayOutputStream;
-import java.io.EOFException;
+import io.flotilla.testing.redis.RespFrame;
+import io.flotilla.testing.redis.RespSocket;
 import java.io.IOException;
-import java.io.InputStream;
 import java.io.UncheckedIOException;
 import java.net.InetAddress;
-import java.net.Socket;
-import java.net.SocketException;
+import java.net.InetSocketAddress;
 import java.net.SocketTimeoutException;
-import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
 import javax.net.SocketFactory;
 
-/** A minimal client that sends requests and renders replies as typed text for tests to compare. */
+/** A {@link RespSocket} that renders replies as typed text for tests to compare. */
 public final class RespClient implements AutoCloseable {
-  private static final int TIMEOUT_MILLIS = Math.toIntExact(TestTimeouts.WAIT.toMillis());
-
-  private final Socket socket;
-  private final InputStream in;
+  private final RespSocket socket;
 
   public RespClient(int port) {
     this(port, SocketFactory.getDefault());
@@ -30,9 +24,11 @@ public final class RespClient implements AutoCloseable {
 
   public RespClient(int port, SocketFactory sockets) {
     try {
-      socket = sockets.createSocket(InetAddress.getLoopbackAddress(), port);
-      socket.setSoTimeout(TIMEOUT_MILLIS);
-      in = new java.io.BufferedInputStream(socket.getInputStream());
+      socket =
+          new RespSocket(
+              sockets,
+              new InetSocketAddress(InetAddress.getLoopbackAddress(), port),
+              TestTimeouts.WAIT);
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
@@ -41,7 +37,8 @@ public final class RespClient implements AutoCloseable {
   /** Sends raw bytes. */
   public void raw(String bytes) {
     try {
-      socket.getOutputStream().write(bytes.getBytes(StandardCharsets.ISO_8859_1));
+      socket.raw(bytes);
+      socket.flush();
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
@@ -51,11 +48,7 @@ public final class RespClient implements AutoCloseable {
   public void pipeline(String... lines) {
     StringBuilder bytes = new StringBuilder();
     for (String line : lines) {
-      String[] args = line.split(" ", -1);
-      bytes.append('*').append(args.length).append("\r\n");
-      for (String arg : args) {
-        bytes.append('$').append(arg.length()).append("\r\n").append(arg).append("\r\n");
-      }
+      bytes.append(RespSocket.encode(line.split(" ", -1)));
     }
     raw(bytes.toString());
   }
@@ -84,7 +77,7 @@ public final class RespClient implements AutoCloseable {
    */
   public String reply() {
     try {
-      return read();
+      return render(socket.readFrame());
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
@@ -101,21 +94,17 @@ public final class RespClient implements AutoCloseable {
 
   /** Reads all remaining bytes until the server closes the connection. */
   public String readToEnd() {
-    ByteArrayOutputStream rest = new ByteArrayOutputStream();
     try {
-      in.transferTo(rest);
-    } catch (SocketException e) {
-      return rest.toString(StandardCharsets.ISO_8859_1); // reset: closed while we were sending
+      return socket.readToEnd();
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
-    return rest.toString(StandardCharsets.ISO_8859_1);
   }
 
   /** Whether the server closes the connection without sending another byte. */
   public boolean isClosedByServer() {
     try {
-      return in.read() == -1;
+      return socket.readByte() == -1;
     } catch (SocketTimeoutException stillOpen) {
       return false;
     } catch (IOException e) {
@@ -124,63 +113,32 @@ public final class RespClient implements AutoCloseable {
   }
 
   public int localPort() {
-    return socket.getLocalPort();
+    return socket.localPort();
   }
 
-  private String read() throws IOException {
-    int type = in.read();
-    String head = line(type);
-    return switch (type) {
+  private static String render(RespFrame frame) {
+    String head = frame.header();
+    List<String> elements = frame.elements().stream().map(RespClient::render).toList();
+    return switch (frame.type()) {
       case '+' -> head;
       case '-' -> "(error) " + head;
       case ':', '(' -> head;
       case ',' -> "double " + head;
       case '#' -> head.equals("t") ? "true" : "false";
       case '_' -> "nil";
-      case '$', '=' -> head.equals("-1") ? "nil" : "\"" + bytes(Integer.parseInt(head)) + "\"";
-      case '*' -> head.equals("-1") ? "nil array" : "[" + elements(Integer.parseInt(head)) + "]";
-      case '~' -> "set[" + elements(Integer.parseInt(head)) + "]";
-      case '>' -> "push[" + elements(Integer.parseInt(head)) + "]";
+      case '$', '=' -> frame.isNull() ? "nil" : "\"" + frame.body() + "\"";
+      case '*' -> frame.isNull() ? "nil array" : elements.toString();
+      case '~' -> "set" + elements;
+      case '>' -> "push" + elements;
       case '%' -> {
         List<String> pairs = new ArrayList<>();
-        for (int i = Integer.parseInt(head); i > 0; i--) {
-          pairs.add(read() + ": " + read());
+        for (int i = 0; i < elements.size(); i += 2) {
+          pairs.add(elements.get(i) + ": " + elements.get(i + 1));
         }
         yield "{" + String.join(", ", pairs) + "}";
       }
-      default -> throw new IOException("invalid reply type: " + (char) type);
+      default -> throw new AssertionError(frame);
     };
-  }
-
-  private String elements(int count) throws IOException {
-    List<String> elements = new ArrayList<>();
-    for (int i = 0; i < count; i++) {
-      elements.add(read());
-    }
-    return String.join(", ", elements);
-  }
-
-  private String bytes(int length) throws IOException {
-    String text = new String(in.readNBytes(length), StandardCharsets.ISO_8859_1);
-    in.skipNBytes(2);
-    return text;
-  }
-
-  private String line(int type) throws IOException {
-    if (type < 0) {
-      throw new EOFException("connection closed by the server");
-    }
-    ByteArrayOutputStream line = new ByteArrayOutputStream();
-    int b = in.read();
-    while (b != '\r') {
-      if (b < 0) {
-        throw new EOFException("connection closed by the server");
-      }
-      line.write(b);
-      b = in.read();
-    }
-    in.read();
-    return line.toString(StandardCharsets.ISO_8859_1);
   }
 
   @Override
