@@ -43,6 +43,7 @@ final class ArchitectureTest {
           "keyspace",
           "rdb",
           "command",
+          "settings",
           "acl",
           "scripting",
           "blocking",

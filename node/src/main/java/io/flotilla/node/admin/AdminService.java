@@ -130,7 +130,7 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
   private final LeaderTransfer leaders;
   private final RequestedSnapshots snapshots;
   private final ReplicaVerification verification;
-  private final ClusterSettings settings;
+  private final ConfigHandlers settings;
   private final NodeDrain draining;
   private final LeaderRpcClient shardLeaders;
   private final PlacementRpc placementRpc;
@@ -157,7 +157,7 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
     this.verification =
         new ReplicaVerification(
             nodeRpc, nodeClient, new ReplicaDigests(nodeClient, executor), executor, checks);
-    this.settings = new ClusterSettings(node.settings());
+    this.settings = new ConfigHandlers(node.settings());
     this.draining = new NodeDrain(node.membership(), nodeRpc);
     this.shardLeaders = clients.leaders();
     this.placementRpc = clients.placement();
@@ -538,6 +538,7 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
   private ClusterStateImporter clusterStateImporter(ClusterContext cluster, ImportBegin begin) {
     boolean enabled = begin.getSharedState() && !begin.getCheckOnly();
     return new BackupMetadataFields(
+        cluster.state().get().getFeatureLevel(),
         entry -> {
           if (enabled) {
             if (entry.hasPutUser()

@@ -6,6 +6,9 @@ import io.flotilla.proto.metadata.MetadataEntry;
 import io.flotilla.proto.metadata.PutSetting;
 import io.flotilla.proto.metadata.PutUser;
 import io.flotilla.statemachine.bytes.Ascii;
+import io.flotilla.statemachine.settings.ClusterSetting;
+import io.flotilla.statemachine.settings.ClusterSettings;
+import io.flotilla.statemachine.settings.ValueSyntax.BadValue;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.function.Consumer;
@@ -13,6 +16,7 @@ import java.util.function.Supplier;
 
 /** Converts the AUX fields of a backup that hold cluster-wide state into metadata changes. */
 public final class BackupMetadataFields implements ClusterStateImporter {
+  private final int featureLevel;
   private final Consumer<MetadataEntry> commit;
   private final Supplier<List<String>> awaitEnforced;
 
@@ -23,8 +27,9 @@ public final class BackupMetadataFields implements ClusterStateImporter {
    * @param awaitEnforced implements {@link #awaitUsers}
    */
   public BackupMetadataFields(
-      Consumer<MetadataEntry> commit, Supplier<List<String>> awaitEnforced) {
+      int featureLevel, Consumer<MetadataEntry> commit, Supplier<List<String>> awaitEnforced) {
     this.awaitEnforced = awaitEnforced;
+    this.featureLevel = featureLevel;
     this.commit = commit;
   }
 
@@ -34,10 +39,17 @@ public final class BackupMetadataFields implements ClusterStateImporter {
     Kind kind;
     if (name.startsWith(ClusterBackup.SETTING_PREFIX)) {
       kind = Kind.SETTING;
-      entry.setPutSetting(
-          PutSetting.newBuilder()
-              .setName(stripPrefix(name, ClusterBackup.SETTING_PREFIX))
-              .setValue(new String(value, StandardCharsets.UTF_8)));
+      ClusterSetting<?> setting =
+          ClusterSettings.find(stripPrefix(name, ClusterBackup.SETTING_PREFIX));
+      if (setting == null) {
+        return Kind.REJECTED_SETTING;
+      }
+      try {
+        String valid = setting.validate(new String(value, StandardCharsets.UTF_8), featureLevel);
+        entry.setPutSetting(PutSetting.newBuilder().setName(setting.name()).setValue(valid));
+      } catch (BadValue e) {
+        return Kind.REJECTED_SETTING;
+      }
     } else if (name.startsWith(ClusterBackup.USER_PREFIX)) {
       kind = Kind.USER;
       entry.setPutUser(

@@ -6,8 +6,8 @@ import io.flotilla.node.session.Session;
 import io.flotilla.node.session.SessionContext;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.Integers;
-import io.flotilla.statemachine.command.RedisVersion;
 import io.flotilla.statemachine.reply.Reply;
+import io.flotilla.statemachine.settings.ClusterSettings;
 import java.util.Arrays;
 import java.util.Locale;
 import org.jspecify.annotations.Nullable;
@@ -44,8 +44,7 @@ final class CommandUtils {
   /** Returns the Redis version that the cluster reports. */
   static String redisVersion(SessionContext context) {
     ClusterView view = context.router().table().view();
-    RedisVersion pinned = RedisVersion.pinnedBy(view.settings().values());
-    return RedisVersion.reported(view.featureLevel(), pinned).toString();
+    return ClusterSettings.redisVersion(view.settings().values(), view.featureLevel()).toString();
   }
 
   /** Returns the kind of Redis server that the client's port presents. */

@@ -1,9 +1,14 @@
 package io.flotilla.node.commands;
 
+import static io.flotilla.statemachine.settings.ValueSyntax.YES_NO;
+import static io.flotilla.statemachine.settings.ValueSyntax.bytes;
+import static io.flotilla.statemachine.settings.ValueSyntax.choice;
+import static io.flotilla.statemachine.settings.ValueSyntax.integer;
+import static io.flotilla.statemachine.settings.ValueSyntax.memory;
+
 import io.flotilla.node.config.LogLevel;
 import io.flotilla.node.logging.LogOutput;
 import io.flotilla.node.metadata.ClusterView;
-import io.flotilla.node.placement.PlacementSetting;
 import io.flotilla.node.session.ClientMemoryLimit;
 import io.flotilla.node.session.ClientType;
 import io.flotilla.node.session.GlobMatchBudget;
@@ -13,13 +18,10 @@ import io.flotilla.node.session.SessionSettings;
 import io.flotilla.node.session.SizeLogSettings;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.Doubles;
-import io.flotilla.statemachine.command.FeatureLevel;
-import io.flotilla.statemachine.command.Meter;
-import io.flotilla.statemachine.command.RedisVersion;
-import io.flotilla.statemachine.datatypes.EncodingLimits;
-import io.flotilla.statemachine.datatypes.StreamProducers;
-import io.flotilla.statemachine.keyspace.EvictionPolicy;
-import io.flotilla.statemachine.keyspace.NotificationConfig;
+import io.flotilla.statemachine.settings.ClusterSetting;
+import io.flotilla.statemachine.settings.ClusterSettings;
+import io.flotilla.statemachine.settings.ValueSyntax;
+import io.flotilla.statemachine.settings.ValueSyntax.BadValue;
 import java.math.BigDecimal;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
@@ -30,7 +32,6 @@ import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.BiFunction;
 import java.util.function.Function;
-import java.util.function.IntFunction;
 import java.util.function.LongConsumer;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
@@ -55,22 +56,9 @@ public final class ConfigParameters {
   /** Limited because INFO computes every percentile for every command. */
   private static final int MAX_PERCENTILES = 100;
 
-  /** Validates a value; returns its normalized form or throws with Redis's error text. */
-  private interface Type {
-    String normalize(String value) throws BadValue;
-  }
-
-  static final class BadValue extends Exception {
-    private static final long serialVersionUID = 1L;
-
-    BadValue(String message) {
-      super(message, null, false, false);
-    }
-  }
-
   private sealed interface Kind {
-    /** Cluster-wide; the default depends on the feature level. */
-    record Shared(String sharedName, IntFunction<String> initial) implements Kind {}
+    /** Cluster-wide; the setting validates its values. */
+    record Shared(ClusterSetting<?> setting) implements Kind {}
 
     /** Applies to this node's sessions. */
     record Local(
@@ -104,7 +92,7 @@ public final class ConfigParameters {
 
   static final String REQUIREPASS = "requirepass";
 
-  private record Parameter(Type type, Kind kind) {}
+  private record Parameter(ValueSyntax type, Kind kind) {}
 
   /** Returned only when requested by exact name, as in Redis. */
   private static final Set<String> HIDDEN = Set.of("key-load-delay");
@@ -131,53 +119,11 @@ public final class ConfigParameters {
    * @param maxBulkBytes the maximum argument size
    */
   public ConfigParameters(String host, int port, String directory, long maxBulkBytes) {
-    shared(
-        "hash-max-listpack-entries",
-        "hash-max-ziplist-entries",
-        integer(0, Long.MAX_VALUE),
-        level -> Integer.toString(EncodingLimits.defaultHashEntries(level)));
-    shared("hash-max-listpack-value", "hash-max-ziplist-value", memory(0), "64");
-    shared(
-        "list-max-listpack-size",
-        "list-max-ziplist-size",
-        integer(Integer.MIN_VALUE, INT_MAX),
-        "-2");
-    shared("list-compress-depth", null, integer(0, INT_MAX), "0");
-    shared("set-max-intset-entries", null, integer(0, Long.MAX_VALUE), "512");
-    shared("set-max-listpack-entries", null, integer(0, Long.MAX_VALUE), "128");
-    shared("set-max-listpack-value", null, memory(0), "64");
-    shared(
-        "zset-max-listpack-entries", "zset-max-ziplist-entries", integer(0, Long.MAX_VALUE), "128");
-    shared("zset-max-listpack-value", "zset-max-ziplist-value", memory(0), "64");
-    shared("stream-node-max-bytes", null, memory(0), "4096");
-    shared("stream-node-max-entries", null, integer(0, Long.MAX_VALUE), "100");
-    shared("stream-idmp-duration", null, integer(1, StreamProducers.MAX_DURATION_SECONDS), "100");
-    shared("stream-idmp-maxsize", null, integer(1, StreamProducers.MAX_SIZE), "100");
-    shared("hll-sparse-max-bytes", null, memory(0), "3000");
-    shared(NotificationConfig.SETTING, null, ConfigParameters::notificationFlags, "");
-    shared("maxmemory", null, memory(0), "0");
-    shared("maxmemory-samples", null, integer(1, INT_MAX), "5");
-    shared("lfu-log-factor", null, integer(0, INT_MAX), "10");
-    shared("lfu-decay-time", null, integer(0, INT_MAX), "1");
-    shared(
-        Meter.MAX_STEPS_SETTING,
-        null,
-        integer(Meter.LOWEST_MAX_STEPS, Meter.HIGHEST_MAX_STEPS),
-        Long.toString(Meter.DEFAULT_MAX_STEPS));
-    shared(RedisVersion.SETTING, null, ConfigParameters::redisVersion, RedisVersion.AUTO);
-    shared("protected-mode", null, YES_NO, "no"); // set explicitly in new clusters
-    shared(ClusterView.PLAIN_SPLIT_SETTING, null, YES_NO, "no");
-    shared(PlacementSetting.REBUILD_AFTER, integer(0, INT_MAX));
-    shared(PlacementSetting.BALANCE_BY, choice("off", "slots", "keys", "bytes", "load"));
-    shared(PlacementSetting.BALANCE_BUDGET, memory(0));
-    shared(
-        "maxmemory-policy",
-        null,
-        choice(
-            Stream.of(EvictionPolicy.values())
-                .map(EvictionPolicy::configName)
-                .toArray(String[]::new)),
-        "noeviction");
+    for (ClusterSetting<?> setting : ClusterSettings.all()) {
+      Parameter parameter = new Parameter(value -> value, new Kind.Shared(setting));
+      byName.put(setting.name(), parameter);
+      setting.aliases().forEach(alias -> byName.put(alias, parameter));
+    }
 
     byName.put(REQUIREPASS, new Parameter(value -> value, new Kind.Password()));
     byName.put(
@@ -321,10 +267,8 @@ public final class ConfigParameters {
     }
     return switch (parameter.kind()) {
       case Kind.Shared shared -> {
-        String value = context.router().table().view().settings().values().get(shared.sharedName());
-        yield value == null
-            ? shared.initial().apply(context.router().table().view().featureLevel())
-            : value;
+        ClusterView view = context.router().table().view();
+        yield shared.setting().textIn(view.settings().values(), view.featureLevel());
       }
       case Kind.Local local -> local.read().apply(context.settings());
       case Kind.Password password -> context.registry().authenticator().requirepass(context);
@@ -405,38 +349,19 @@ public final class ConfigParameters {
       }
       return value;
     }
-    String normalized = parameter.type().normalize(value);
-    int level = context.router().table().view().featureLevel();
-    int requiredLevel = requiredLevel(name, normalized);
-    if (requiredLevel > Math.max(level, FeatureLevel.FIRST)) {
-      throw new BadValue(
-          "requires feature level "
-              + requiredLevel
-              + ", but the cluster is at level "
-              + level
-              + "; run 'flotilla upgrade finalize' first");
-    }
+    String normalized =
+        parameter.kind() instanceof Kind.Shared shared
+            ? shared.setting().validate(value, context.router().table().view().featureLevel())
+            : parameter.type().normalize(value);
     if (scope(name) == Scope.IGNORED && !normalized.equals(value(context, name))) {
       ignored.changed(name);
     }
     return normalized;
   }
 
-  /** The feature level from which all nodes understand this valid value. */
-  private static int requiredLevel(String name, String value) {
-    if (name.equals(NotificationConfig.SETTING)) {
-      NotificationConfig config = NotificationConfig.maybeOf(value);
-      return config != null && config.needsRedis8() ? FeatureLevel.REDIS_8 : FeatureLevel.FIRST;
-    }
-    if (name.equals(ClusterView.PLAIN_SPLIT_SETTING)) {
-      return FeatureLevel.PLAIN_CLIENTS;
-    }
-    return name.equals(Meter.MAX_STEPS_SETTING) ? FeatureLevel.ENTRY_BUDGET : FeatureLevel.FIRST;
-  }
-
   /** Returns the parameter's name in the cluster metadata, or null if it is not cluster-wide. */
   @Nullable String sharedName(String name) {
-    return parameter(name).kind() instanceof Kind.Shared shared ? shared.sharedName() : null;
+    return parameter(name).kind() instanceof Kind.Shared shared ? shared.setting().name() : null;
   }
 
   /** Applies a change that has passed {@link #check} and is not cluster-wide. */
@@ -464,30 +389,6 @@ public final class ConfigParameters {
     }
   }
 
-  /** Returns the defaults of the cluster-wide parameters, keyed by their names in the metadata. */
-  public Map<String, String> shared(int featureLevel) {
-    Map<String, String> shared = new TreeMap<>();
-    for (Parameter parameter : byName.values()) {
-      if (parameter.kind() instanceof Kind.Shared s) {
-        shared.put(s.sharedName(), s.initial().apply(featureLevel));
-      }
-    }
-    return shared;
-  }
-
-  /**
-   * Returns the normalized form of a value, such as 1024 for 1kb.
-   *
-   * @throws IllegalArgumentException if the value is invalid
-   */
-  public String normalize(SessionContext context, String name, String value) {
-    try {
-      return check(context, name, value);
-    } catch (BadValue invalid) {
-      throw new IllegalArgumentException(invalid.getMessage(), invalid);
-    }
-  }
-
   private Parameter parameter(String name) {
     Parameter parameter = byName.get(name);
     if (parameter == null) {
@@ -496,25 +397,9 @@ public final class ConfigParameters {
     return parameter;
   }
 
-  private void shared(PlacementSetting setting, Type type) {
-    shared(setting.key, null, type, setting.defaultValue);
-  }
-
-  private void shared(String name, @Nullable String alias, Type type, String initial) {
-    shared(name, alias, type, level -> initial);
-  }
-
-  private void shared(String name, @Nullable String alias, Type type, IntFunction<String> initial) {
-    Parameter parameter = new Parameter(type, new Kind.Shared(name, initial));
-    byName.put(name, parameter);
-    if (alias != null) {
-      byName.put(alias, parameter);
-    }
-  }
-
   private void local(
       String name,
-      Type type,
+      ValueSyntax type,
       Function<SessionSettings, String> read,
       BiFunction<SessionSettings, String, SessionSettings> write) {
     byName.put(name, new Parameter(type, new Kind.Local(read, write)));
@@ -541,88 +426,14 @@ public final class ConfigParameters {
     byName.put(name, new Parameter(text -> text, new Kind.Fixed(value)));
   }
 
-  private void stored(String name, Type type, String initial) {
+  private void stored(String name, ValueSyntax type, String initial) {
     byName.put(name, new Parameter(type, new Kind.Stored(initial)));
   }
 
   // ------------------------------------------------------------------ types
 
-  private static final Type YES_NO =
-      value ->
-          switch (value.toLowerCase(Locale.ROOT)) {
-            case "yes" -> "yes";
-            case "no" -> "no";
-            default -> throw new BadValue("argument must be 'yes' or 'no'");
-          };
-
   private static long number(String normalized) {
     return Long.parseLong(normalized);
-  }
-
-  private static Type integer(long min, long max) {
-    return value -> {
-      long number;
-      try {
-        number = Long.parseLong(value);
-      } catch (NumberFormatException e) {
-        throw new BadValue("argument couldn't be parsed into an integer");
-      }
-      return inBounds(number, min, max);
-    };
-  }
-
-  private static String inBounds(long number, long min, long max) throws BadValue {
-    if (number < min || number > max) {
-      throw new BadValue("argument must be between " + min + " and " + max + " inclusive");
-    }
-    return Long.toString(number);
-  }
-
-  private static Type memory(long min) {
-    return value -> inBounds(bytes(value, "argument must be a memory value"), min, Long.MAX_VALUE);
-  }
-
-  /** Parses Redis's memory notation: 1k is 1000 and 1kb is 1024. */
-  private static long bytes(String value, String errorMessage) throws BadValue {
-    int digits = 0;
-    while (digits < value.length() && Character.isDigit(value.charAt(digits))) {
-      digits++;
-    }
-    if (digits == 0 || digits > 18) {
-      throw new BadValue(errorMessage);
-    }
-    long unit =
-        switch (value.substring(digits).toLowerCase(Locale.ROOT)) {
-          case "", "b" -> 1;
-          case "k" -> 1000;
-          case "kb" -> 1L << 10;
-          case "m" -> 1000_000;
-          case "mb" -> 1L << 20;
-          case "g" -> 1000_000_000;
-          case "gb" -> 1L << 30;
-          default -> throw new BadValue(errorMessage);
-        };
-    long number = Long.parseLong(value.substring(0, digits));
-    if (number > Long.MAX_VALUE / unit) {
-      throw new BadValue(errorMessage);
-    }
-    return number * unit;
-  }
-
-  private static String notificationFlags(String value) throws BadValue {
-    NotificationConfig choice = NotificationConfig.maybeOf(value);
-    if (choice == null) {
-      throw new BadValue("Invalid event class character. Use 'Ag$lshzxeKEtmdnocaSTIV'.");
-    }
-    return choice.shown();
-  }
-
-  private static String redisVersion(String value) throws BadValue {
-    RedisVersion version = RedisVersion.parse(value);
-    if (version == null && !value.equalsIgnoreCase(RedisVersion.AUTO)) {
-      throw new BadValue("argument must be 'auto' or three numbers up to 255, such as 7.2.4");
-    }
-    return version == null ? RedisVersion.AUTO : version.toString();
   }
 
   private static String percentiles(String value) throws BadValue {
@@ -662,7 +473,7 @@ public final class ConfigParameters {
   private static String memoryOrPercent(String value) throws BadValue {
     String invalid = "argument must be a memory or percent value";
     if (!value.endsWith("%")) {
-      return inBounds(bytes(value, invalid), 0, Long.MAX_VALUE);
+      return Long.toString(bytes(value, invalid));
     }
     try {
       long percent = Long.parseLong(value.substring(0, value.length() - 1));
@@ -676,17 +487,6 @@ public final class ConfigParameters {
     } catch (NumberFormatException e) {
       throw new BadValue(invalid);
     }
-  }
-
-  private static Type choice(String... tokens) {
-    return value -> {
-      String token = value.toLowerCase(Locale.ROOT);
-      if (!List.of(tokens).contains(token)) {
-        throw new BadValue(
-            "argument(s) must be one of the following: " + String.join(", ", tokens));
-      }
-      return token;
-    };
   }
 
   // ------------------------------------------------------------------ client-output-buffer-limit

@@ -6,6 +6,7 @@ import io.flotilla.node.shard.hooks.ShardMemoryQuotas;
 import io.flotilla.node.shard.hooks.ShardSize;
 import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.statemachine.keyspace.MemorySettings;
+import io.flotilla.statemachine.settings.ClusterSettings;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -73,7 +74,10 @@ public final class MaxmemoryLimit implements ShardMemoryQuotas {
                 node -> held.computeIfAbsent(node, first -> new ArrayList<>()).add(shard.group()));
       }
       return new Layout(
-          view, MemorySettings.of(view.settings().values(), view.featureLevel()), held, replicas);
+          view,
+          ClusterSettings.memory(view.settings().values(), view.featureLevel()),
+          held,
+          replicas);
     }
 
     List<GroupId> on(NodeId node) {

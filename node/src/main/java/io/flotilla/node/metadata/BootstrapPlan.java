@@ -8,13 +8,13 @@ import io.flotilla.proto.metadata.Setting;
 import io.flotilla.proto.metadata.Shard;
 import io.flotilla.proto.metadata.SlotRange;
 import io.flotilla.statemachine.metadata.MetadataLimits;
+import io.flotilla.statemachine.settings.ClusterSettings;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.HashMap;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 import java.util.TreeMap;
 import java.util.UUID;
 import java.util.random.RandomGenerator;
@@ -45,17 +45,11 @@ public final class BootstrapPlan {
    * preserve the behavior of clusters created before the settings existed.
    */
   static final List<Setting> INITIAL_SETTINGS =
-      List.of(
-          Setting.newBuilder().setName("protected-mode").setValue("yes").build(),
-          Setting.newBuilder().setName("flotilla-rebuild-after").setValue("1800").build());
-
-  /** Returns the value that a new cluster stores for this setting, if it stores one. */
-  public static Optional<String> initialValue(String setting) {
-    return INITIAL_SETTINGS.stream()
-        .filter(each -> each.getName().equals(setting))
-        .map(Setting::getValue)
-        .findAny();
-  }
+      ClusterSettings.all().stream()
+          .filter(each -> each.initialValue() != null)
+          .map(each ->
+              Setting.newBuilder().setName(each.name()).setValue(each.initialValue()).build())
+          .toList();
 
   /**
    * Returns a plan for these nodes, in this order. The cluster starts at the highest feature level

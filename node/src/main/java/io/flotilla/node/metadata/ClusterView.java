@@ -4,7 +4,7 @@ import io.flotilla.node.consensus.GroupId;
 import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.statemachine.ids.ShardId;
-import io.flotilla.statemachine.metadata.PlainSplit;
+import io.flotilla.statemachine.settings.ClusterSettings;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collections;
@@ -31,9 +31,6 @@ import org.jspecify.annotations.Nullable;
 public final class ClusterView {
   /** Redis Cluster's number of slots. */
   public static final int SLOTS = 16384;
-
-  /** The setting that gives plain clients the one-slot rule in database 0, even on one shard. */
-  public static final String PLAIN_SPLIT_SETTING = PlainSplit.SETTING;
 
   /** In the slot map: no shard owns the slot. */
   private static final short UNASSIGNED = -1;
@@ -71,7 +68,8 @@ public final class ClusterView {
     this.shards = List.copyOf(ordered);
     this.shardsWithSlots = shards.stream().filter(shard -> !shard.slots().isEmpty()).toList();
     this.split =
-        shardsWithSlots.size() > 1 || "yes".equals(settings.values().get(PLAIN_SPLIT_SETTING));
+        shardsWithSlots.size() > 1
+            || ClusterSettings.PLAIN_SPLIT.in(settings.values(), featureLevel);
     this.plainPorts =
         featureLevel >= FeatureLevel.PLAIN_CLIENTS
             && nodes.values().stream().anyMatch(node -> node.plain() != null);

@@ -12,6 +12,7 @@ import io.flotilla.proto.metadata.Reshaping;
 import io.flotilla.proto.metadata.Step;
 import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.metadata.TopologySteps;
+import io.flotilla.statemachine.settings.ClusterSettings;
 import java.security.SecureRandom;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -120,8 +121,7 @@ public final class PlacementSupervisor {
   }
 
   private boolean repair(MetadataState state, LeaderView leaderView) {
-    Duration after =
-        Duration.ofSeconds(Long.parseLong(PlacementSetting.REBUILD_AFTER.valueIn(state)));
+    Duration after = Duration.ofSeconds(ClusterSettings.REBUILD_AFTER.in(state));
     List<Function<TopologyPlanner, Reshaping>> requests = new ArrayList<>();
     state.getNodesList().stream()
         .filter(node -> !after.isZero() && !node.getDraining() && isDownFor(node.getId(), after))
@@ -147,9 +147,8 @@ public final class PlacementSupervisor {
   }
 
   private void balance(MetadataState state) {
-    String by = PlacementSetting.BALANCE_BY.valueIn(state);
-    if (by.equals(PlacementSetting.BALANCE_BY.defaultValue)
-        || sinceBalance.compareTo(BALANCE_INTERVAL) < 0) {
+    String by = ClusterSettings.BALANCE_BY.in(state);
+    if (by.equals("off") || sinceBalance.compareTo(BALANCE_INTERVAL) < 0) {
       return;
     }
     sinceBalance = Duration.ZERO;
@@ -178,7 +177,7 @@ public final class PlacementSupervisor {
             .filter(each -> each.getCause() == Reshaping.Cause.CAUSE_BALANCER)
             .mapToLong(each -> cost(each.getStepsList()))
             .sum();
-    return Math.max(0, Long.parseLong(PlacementSetting.BALANCE_BUDGET.valueIn(state)) - spent);
+    return Math.max(0, ClusterSettings.BALANCE_BUDGET.in(state) - spent);
   }
 
   private static long cost(List<Step> steps) {

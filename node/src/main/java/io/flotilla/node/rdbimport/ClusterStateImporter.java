@@ -10,6 +10,8 @@ public interface ClusterStateImporter {
     /** Not cluster-wide state. */
     NONE,
     SETTING,
+    /** A setting that CONFIG SET would reject in this cluster. It was not imported. */
+    REJECTED_SETTING,
     USER,
     LIBRARY
   }

@@ -103,7 +103,7 @@ final class ImportCounters {
       case SETTING -> settings++;
       case USER -> users++;
       case LIBRARY -> libraries++;
-      case NONE -> {
+      case NONE, REJECTED_SETTING -> {
         return;
       }
     }

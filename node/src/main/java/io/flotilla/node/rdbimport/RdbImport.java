@@ -8,6 +8,7 @@ import static io.flotilla.proto.admin.ImportLeftOutReason.IMPORT_LEFT_OUT_REASON
 import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.node.rdbimport.KeyBatchLoader.Item;
 import io.flotilla.proto.admin.ImportBegin;
+import io.flotilla.proto.admin.ImportLeftOutReason;
 import io.flotilla.proto.admin.ImportPlace;
 import io.flotilla.proto.admin.ImportProgress;
 import io.flotilla.statemachine.bytes.Ascii;
@@ -228,6 +229,13 @@ public final class RdbImport {
       filter.onAuxField(name, value);
       ClusterStateImporter.Kind kind = shared.importField(name, value);
       window.counters.shared(kind);
+      if (kind == ClusterStateImporter.Kind.REJECTED_SETTING) {
+        window.counters.skipped(
+            ImportLeftOutReason.IMPORT_LEFT_OUT_REASON_UNKNOWN_HERE,
+            "settings that are unknown, invalid or need a higher feature level",
+            begin.getSharedState(),
+            Ascii.bytes(name));
+      }
       newUsers |= kind == ClusterStateImporter.Kind.USER;
       if (name.equals("redis-ver")) {
         redisVersion = Ascii.text(value);

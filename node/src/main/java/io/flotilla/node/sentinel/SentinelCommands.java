@@ -9,8 +9,8 @@ import io.flotilla.node.metadata.ClusterView.Node;
 import io.flotilla.node.resp.Protocol;
 import io.flotilla.node.session.ErrorReplies;
 import io.flotilla.statemachine.bytes.Ascii;
-import io.flotilla.statemachine.command.RedisVersion;
 import io.flotilla.statemachine.reply.Reply;
+import io.flotilla.statemachine.settings.ClusterSettings;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -164,9 +164,8 @@ final class SentinelCommands {
   }
 
   private static String version(SentinelView view) {
-    return RedisVersion.reported(
-            view.cluster().featureLevel(),
-            RedisVersion.pinnedBy(view.cluster().settings().values()))
+    return ClusterSettings.redisVersion(
+            view.cluster().settings().values(), view.cluster().featureLevel())
         .toString();
   }
 

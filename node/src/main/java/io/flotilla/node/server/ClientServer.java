@@ -22,7 +22,6 @@ import io.flotilla.node.forwarding.Receiver;
 import io.flotilla.node.forwarding.TrackingRelay;
 import io.flotilla.node.guards.DiskAdmission;
 import io.flotilla.node.guards.NodeMemory;
-import io.flotilla.node.metadata.BootstrapPlan;
 import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.node.metadata.ClusterViews;
 import io.flotilla.node.metadata.DataDirectory;
@@ -30,7 +29,6 @@ import io.flotilla.node.metadata.LeaderHints;
 import io.flotilla.node.migration.SlotOperations;
 import io.flotilla.node.peer.PeerCalls;
 import io.flotilla.node.peer.PeerMesh;
-import io.flotilla.node.placement.PlacementSetting;
 import io.flotilla.node.pubsub.MessageReceiver;
 import io.flotilla.node.pubsub.MessageSender;
 import io.flotilla.node.pubsub.PlainRelay;
@@ -44,7 +42,6 @@ import io.flotilla.node.resp.RespServer;
 import io.flotilla.node.resp.SocketSettings;
 import io.flotilla.node.routing.Router;
 import io.flotilla.node.rpc.ClusterClients;
-import io.flotilla.node.rpc.SettingsHandler;
 import io.flotilla.node.scripts.ScriptCommands;
 import io.flotilla.node.session.ClientRegistry;
 import io.flotilla.node.session.CommandFeature;
@@ -61,15 +58,13 @@ import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.command.CommandTable;
 import io.flotilla.statemachine.command.Meter;
-import io.flotilla.statemachine.command.RedisVersion;
 import io.flotilla.statemachine.reply.Reply;
+import io.flotilla.statemachine.settings.ClusterSettings;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -80,7 +75,6 @@ final class ClientServer {
 
   private final ClusterUsers users;
   private final CommandTable table;
-  private final ConfigParameters parameters;
   private final SessionContext sessionContext;
   private final PubSubBroker broker;
   private final MessageSender messages;
@@ -120,7 +114,7 @@ final class ClientServer {
     hasPasswordFile = password != null;
 
     this.table = table;
-    parameters =
+    ConfigParameters parameters =
         new ConfigParameters(
             listen.host(),
             listen.port(),
@@ -284,7 +278,7 @@ final class ClientServer {
     if (!config.of(ConfigKeys.CLIENT_PROTECTED_MODE)) {
       return false;
     }
-    String set = view.settings().values().get(ProtectedMode.SETTING);
+    String set = view.settings().values().get(ClusterSettings.PROTECTED_MODE.name());
     if (set != null) {
       return set.equals("yes");
     }
@@ -292,7 +286,7 @@ final class ClientServer {
     Membership membership = directory.membership();
     return membership == null
         || membership.getPlan().getSettingsList().stream()
-            .anyMatch(s -> s.getName().equals(ProtectedMode.SETTING));
+            .anyMatch(s -> s.getName().equals(ClusterSettings.PROTECTED_MODE.name()));
   }
 
   /** Rejects commands that may grow the dataset while the heap or the disk is nearly full. */
@@ -348,65 +342,6 @@ final class ClientServer {
 
   int connections() {
     return sessionContext.clients().count();
-  }
-
-  List<SettingsHandler.ClusterSetting> clusterSettings() {
-    List<SettingsHandler.ClusterSetting> settings = new ArrayList<>();
-    parameters
-        .shared(sessionContext.router().table().view().featureLevel())
-        .forEach((name, initial) -> settings.add(new SharedSetting(name, initial)));
-    return settings;
-  }
-
-  private final class SharedSetting implements SettingsHandler.ClusterSetting {
-    private final String name;
-    private final String initial;
-
-    SharedSetting(String name, String initial) {
-      this.name = name;
-      this.initial = initial;
-    }
-
-    @Override
-    public String name() {
-      return name;
-    }
-
-    @Override
-    public String defaultValue() {
-      return BootstrapPlan.initialValue(name).orElse(initial);
-    }
-
-    @Override
-    public String unsetValue() {
-      return initial;
-    }
-
-    @Override
-    public String description() {
-      if (ConfigParameters.isIgnored(name)) {
-        return "Redis's " + name + "; accepted, but has no effect.";
-      }
-      if (name.equals(Meter.MAX_STEPS_SETTING)) {
-        return "Maximum work for one command, script or transaction, in steps of about 10 ns.";
-      }
-      if (name.equals(RedisVersion.SETTING)) {
-        return "The Redis version that clients and scripts see from feature level 3 on, or auto.";
-      }
-      if (name.equals(ClusterView.PLAIN_SPLIT_SETTING)) {
-        return "Whether plain clients have the one-slot rule in database 0, even on one shard.";
-      }
-      return Stream.of(PlacementSetting.values())
-          .filter(own -> own.key.equals(name))
-          .map(own -> own.description)
-          .findAny()
-          .orElse("Redis's " + name + "; the same on all nodes.");
-    }
-
-    @Override
-    public String normalize(String value) {
-      return parameters.normalize(sessionContext, name, value);
-    }
   }
 
   /** Waits until pending replies have been sent or the timeout expires. */

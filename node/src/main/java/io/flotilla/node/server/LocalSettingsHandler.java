@@ -1,5 +1,6 @@
 package io.flotilla.node.server;
 
+import io.flotilla.node.acl.ClusterUsers;
 import io.flotilla.node.config.ConfigKey;
 import io.flotilla.node.config.ConfigKeys;
 import io.flotilla.node.config.NodeConfig;
@@ -13,11 +14,11 @@ import java.util.List;
 /** Lists the settings of the running node, and imports users. */
 final class LocalSettingsHandler implements SettingsHandler {
   private final NodeConfig config;
-  private final ClientServer clientServer;
+  private final ClusterUsers users;
 
-  LocalSettingsHandler(NodeConfig config, ClientServer clientServer) {
+  LocalSettingsHandler(NodeConfig config, ClusterUsers users) {
     this.config = config;
-    this.clientServer = clientServer;
+    this.users = users;
   }
 
   @Override
@@ -42,12 +43,7 @@ final class LocalSettingsHandler implements SettingsHandler {
   }
 
   @Override
-  public List<ClusterSetting> clusterSettings() {
-    return clientServer.clusterSettings();
-  }
-
-  @Override
   public ImportUsersResponse importUsers(String file) {
-    return clientServer.users().load(file);
+    return users.load(file);
   }
 }

@@ -23,8 +23,6 @@ import org.slf4j.LoggerFactory;
  * <p>Runs on the connections' event loops.
  */
 final class ProtectedMode implements RespServer.Sessions {
-  /** Name of the cluster setting, as in Redis. */
-  static final String SETTING = "protected-mode";
 
   private static final Logger log = LoggerFactory.getLogger(ProtectedMode.class);
 

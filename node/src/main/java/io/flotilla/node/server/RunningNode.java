@@ -69,6 +69,7 @@ import io.flotilla.statemachine.command.CommandTable;
 import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.commands.CommandGroups;
 import io.flotilla.statemachine.ids.NodeId;
+import io.flotilla.statemachine.settings.ClusterSettings;
 import java.io.IOException;
 import java.net.BindException;
 import java.net.SocketException;
@@ -313,7 +314,7 @@ public final class RunningNode implements AutoCloseable {
               imports,
               new LocalBackupHandler(member, backupSnapshots, movers),
               migration,
-              new LocalSettingsHandler(config, clientServer));
+              new LocalSettingsHandler(config, clientServer.users()));
       plainPort =
           plain.isEmpty()
               ? null
@@ -406,7 +407,7 @@ public final class RunningNode implements AutoCloseable {
   /** The Sentinel port is protected even in a cluster that is older than protected mode. */
   private boolean isProtected() {
     return config.of(ConfigKeys.CLIENT_PROTECTED_MODE)
-        && !"no".equals(views.get().settings().values().get(ProtectedMode.SETTING));
+        && !"no".equals(views.get().settings().values().get(ClusterSettings.PROTECTED_MODE.name()));
   }
 
   private RunningNodeInfo newNodeInfo() {

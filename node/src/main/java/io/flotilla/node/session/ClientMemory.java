@@ -1,7 +1,7 @@
 package io.flotilla.node.session;
 
 import io.flotilla.node.metadata.ClusterView;
-import io.flotilla.statemachine.keyspace.MemorySettings;
+import io.flotilla.statemachine.settings.ClusterSettings;
 import java.util.Comparator;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicLong;
@@ -105,7 +105,7 @@ public final class ClientMemory {
 
   private long maxMemory() {
     ClusterView view = context.router().table().view();
-    return MemorySettings.of(view.settings().values(), view.featureLevel()).maxBytes();
+    return ClusterSettings.MAXMEMORY.in(view.settings().values(), view.featureLevel());
   }
 
   private synchronized void evictDownTo(long limit) {

@@ -255,7 +255,7 @@ class AdminServiceTest {
 
   private String length() {
     return admin
-        .getConfig(GetConfigRequest.newBuilder().setPattern("length").build())
+        .getConfig(GetConfigRequest.newBuilder().setPattern("set-max-listpack-entries").build())
         .getSettings(0)
         .getValue();
   }
@@ -264,7 +264,7 @@ class AdminServiceTest {
     return admin
         .setConfig(
             SetConfigRequest.newBuilder()
-                .setName("length")
+                .setName("set-max-listpack-entries")
                 .setValue(value)
                 .setExpectedVersion(expectedVersion)
                 .build())
@@ -284,16 +284,17 @@ class AdminServiceTest {
     long first = setLength("7", 0);
     assertThat(length()).isEqualTo("7");
 
-    assertRejected(Status.Code.ABORTED, () -> admin.resetConfig(reset("length", first + 1)));
+    assertRejected(
+        Status.Code.ABORTED, () -> admin.resetConfig(reset("set-max-listpack-entries", first + 1)));
     assertThat(length()).isEqualTo("7");
-    ResetConfigResponse back = admin.resetConfig(reset("length", first));
+    ResetConfigResponse back = admin.resetConfig(reset("set-max-listpack-entries", first));
     assertThat(back.getPreviousValue()).isEqualTo("7");
     assertThat(back.getDefaultValue()).isEqualTo("128");
     assertThat(back.getVersion()).isGreaterThan(first);
     assertThat(length()).isEqualTo("128");
     assertThat(cluster.state().getSettingsList()).isEmpty();
 
-    ResetConfigResponse again = admin.resetConfig(reset("length", 0));
+    ResetConfigResponse again = admin.resetConfig(reset("set-max-listpack-entries", 0));
     assertThat(again.getPreviousValue()).as("nothing was set").isEqualTo("128");
   }
 

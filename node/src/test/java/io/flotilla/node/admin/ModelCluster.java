@@ -215,32 +215,6 @@ final class ModelCluster implements AutoCloseable {
     executor.shutdownNow();
   }
 
-  /** The one setting that the model's nodes know. */
-  private record LengthSetting() implements SettingsHandler.ClusterSetting {
-    @Override
-    public String name() {
-      return "length";
-    }
-
-    @Override
-    public String defaultValue() {
-      return "128";
-    }
-
-    @Override
-    public String description() {
-      return "How long things are.";
-    }
-
-    @Override
-    public String normalize(String value) {
-      if (!value.matches("[0-9]+")) {
-        throw new IllegalArgumentException(value + " is not a length");
-      }
-      return value;
-    }
-  }
-
   /** A running node. */
   final class Process
       implements StatusHandler,
@@ -563,11 +537,6 @@ final class ModelCluster implements AutoCloseable {
     @Override
     public List<Setting> nodeSettings() {
       return List.of(Setting.newBuilder().setName("node.name").setValue(node.getName()).build());
-    }
-
-    @Override
-    public List<ClusterSetting> clusterSettings() {
-      return List.of(new LengthSetting());
     }
   }
 }

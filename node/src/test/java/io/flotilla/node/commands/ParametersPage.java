@@ -2,8 +2,10 @@ package io.flotilla.node.commands;
 
 import io.flotilla.node.commands.ConfigParameters.Scope;
 import io.flotilla.node.config.ConfigKey;
-import io.flotilla.node.metadata.BootstrapPlan;
 import io.flotilla.node.session.SessionContext;
+import io.flotilla.statemachine.command.FeatureLevel;
+import io.flotilla.statemachine.settings.ClusterSetting;
+import io.flotilla.statemachine.settings.ClusterSettings;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -83,16 +85,22 @@ final class ParametersPage {
     if (WITHOUT_DEFAULT.contains(name)) {
       return "";
     }
-    String value = BootstrapPlan.initialValue(name).orElse(parameters.value(context, name));
+    ClusterSetting<?> setting = ClusterSettings.find(name);
+    String value =
+        setting == null
+            ? parameters.value(context, name)
+            : setting.defaultValue(FeatureLevel.NEWEST);
     return value.isEmpty() ? "empty" : "`" + value + "`";
   }
 
   private String notes(String name) {
     String shared = Objects.requireNonNullElse(parameters.sharedName(name), name);
+    ClusterSetting<?> declared = ClusterSettings.find(name);
     String reason = IgnoredParameters.reason(name);
     ConfigKey<?> setting = ParameterAdvice.nodeSetting(name);
     return ((shared.equals(name) ? "" : "Alias of `" + shared + "`.")
             + (reason == null ? "" : reason.replaceAll("[a-z]+[-.][-a-z.*]*[a-z*]", "`$0`") + ".")
+            + (declared == null ? "" : Objects.requireNonNullElse(declared.description(), ""))
             + NOTES.getOrDefault(name, "")
             + (setting == null ? "" : " Node setting: `" + setting + "`."))
         .strip();

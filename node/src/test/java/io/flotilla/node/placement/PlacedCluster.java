@@ -34,6 +34,7 @@ import io.flotilla.statemachine.metadata.MetadataInvariants;
 import io.flotilla.statemachine.metadata.MetadataStateMachine;
 import io.flotilla.statemachine.metadata.SlotRanges;
 import io.flotilla.statemachine.metadata.TopologySteps;
+import io.flotilla.statemachine.settings.ClusterSetting;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -144,10 +145,10 @@ final class PlacedCluster implements MigrationRpc, PlacementRpc {
     return planner(Measure.MEASURE_SLOTS);
   }
 
-  void set(PlacementSetting setting, String value) {
+  void set(ClusterSetting<?> setting, String value) {
     change(
         MetadataEntry.newBuilder()
-            .setPutSetting(PutSetting.newBuilder().setName(setting.key).setValue(value))
+            .setPutSetting(PutSetting.newBuilder().setName(setting.name()).setValue(value))
             .build());
   }
 

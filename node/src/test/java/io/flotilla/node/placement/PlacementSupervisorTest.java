@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.flotilla.proto.metadata.Operation;
 import io.flotilla.proto.metadata.Step;
+import io.flotilla.statemachine.settings.ClusterSettings;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
@@ -11,7 +12,7 @@ import org.junit.jupiter.api.Test;
 final class PlacementSupervisorTest {
   private static PlacedCluster withoutSecondNode(String zones, int seconds) {
     PlacedCluster cluster = new PlacedCluster(1, zones, 4, 3);
-    cluster.set(PlacementSetting.REBUILD_AFTER, "" + seconds);
+    cluster.set(ClusterSettings.REBUILD_AFTER, "" + seconds);
     cluster.member(2).alive = false;
     return cluster;
   }
@@ -67,8 +68,8 @@ final class PlacementSupervisorTest {
     cluster.slotBytes = slot -> slot < 5000 ? 1000 : 0;
     cluster.advance(300);
     assertThat(cluster.metadata().getOperationsList()).isEmpty();
-    cluster.set(PlacementSetting.BALANCE_BY, "bytes");
-    cluster.set(PlacementSetting.BALANCE_BUDGET, "1000000");
+    cluster.set(ClusterSettings.BALANCE_BY, "bytes");
+    cluster.set(ClusterSettings.BALANCE_BUDGET, "1000000");
     for (long hours = 1; hours <= 2; hours++) {
       cluster.advance(3600);
       assertThat(

@@ -12,8 +12,8 @@ import io.flotilla.proto.metadata.Shard;
 import io.flotilla.proto.metadata.Step;
 import io.flotilla.statemachine.bytes.HashSlot;
 import io.flotilla.statemachine.bytes.SlotSet;
-import io.flotilla.statemachine.metadata.PlainSplit;
 import io.flotilla.statemachine.metadata.SlotRanges;
+import io.flotilla.statemachine.settings.ClusterSettings;
 import java.util.List;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
@@ -234,7 +234,8 @@ final class TopologyPlannerTest {
 
     cluster.change(
         MetadataEntry.newBuilder()
-            .setPutSetting(PutSetting.newBuilder().setName(PlainSplit.SETTING).setValue("yes"))
+            .setPutSetting(
+                PutSetting.newBuilder().setName(ClusterSettings.PLAIN_SPLIT.name()).setValue("yes"))
             .build());
     cluster.run(cluster.planner().addShard(cluster.metadata().getShardsList()));
     assertThat(slotCounts(cluster)).containsExactly(8192, 8192);

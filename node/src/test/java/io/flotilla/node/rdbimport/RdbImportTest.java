@@ -16,6 +16,7 @@ import io.flotilla.proto.admin.ImportLeftOut;
 import io.flotilla.proto.admin.ImportLeftOutReason;
 import io.flotilla.proto.admin.ImportProgress;
 import io.flotilla.proto.admin.ImportTypeCount;
+import io.flotilla.proto.metadata.PutSetting;
 import io.flotilla.proto.nodes.LoadOutcome;
 import io.flotilla.proto.nodes.LoadRequest;
 import io.flotilla.proto.nodes.LoadResponse;
@@ -537,6 +538,7 @@ final class RdbImportTest {
       List<ImportProgress> reports = new ArrayList<>();
       BackupMetadataFields shared =
           new BackupMetadataFields(
+              FeatureLevel.NEWEST,
               entry -> {},
               () -> {
                 keysAtEachWait.add(shard.content().size());
@@ -556,6 +558,44 @@ final class RdbImportTest {
       assertThat(reports.getLast().getCounts().getUsersUnconfirmedByList()).containsExactly("n3");
       assertThat(shard.content()).hasSize(key.isEmpty() ? 0 : 1);
     }
+  }
+
+  @Test
+  void restoreSkipsAndReportsSettingsThatConfigSetRejects() throws IOException {
+    String settings =
+        setting("maxmemory", "1kb")
+            + setting("flotilla-rebuild-after", "soon")
+            + setting("command-max-steps", "2000000")
+            + setting("unknown", "1");
+    FaultyShard shard = new FaultyShard(0);
+    List<PutSetting> stored = new ArrayList<>();
+    List<ImportProgress> reports = new ArrayList<>();
+    BackupMetadataFields levelTwo =
+        new BackupMetadataFields(2, entry -> stored.add(entry.getPutSetting()), List::of);
+
+    new RdbImport(
+            ImportBegin.newBuilder().setSharedState(true).build(),
+            shard,
+            () -> VIEW,
+            COMMAND_BYTES,
+            () -> NOW,
+            executor,
+            reports::add)
+        .withClusterState(levelTwo, library -> null)
+        .run(new ByteArrayInputStream(file(shard, settings, "\u0000\u0001k\u0001v")));
+
+    assertThat(stored)
+        .extracting(PutSetting::getName, PutSetting::getValue)
+        .containsExactly(tuple("maxmemory", "1024"));
+    assertThat(reports.getLast().getCounts().getLeftOutList())
+        .extracting(ImportLeftOut::getCount, ImportLeftOut::getMissed)
+        .containsExactly(tuple(3L, true));
+    assertThat(shard.content()).hasSize(1);
+  }
+
+  private static String setting(String name, String value) {
+    String field = "flotilla-setting:" + name;
+    return "\u00fa" + (char) field.length() + field + (char) value.length() + value;
   }
 
   /** Removes the temporary keys of large values, as an eviction or a FLUSHALL does. */

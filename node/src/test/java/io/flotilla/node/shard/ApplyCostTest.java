@@ -15,6 +15,7 @@ import io.flotilla.statemachine.commands.CommandGroups;
 import io.flotilla.statemachine.keyspace.NotificationConfig;
 import io.flotilla.statemachine.log.LogEntry;
 import io.flotilla.statemachine.log.SubscriberCounts;
+import io.flotilla.statemachine.settings.ClusterSettings;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -98,8 +99,8 @@ final class ApplyCostTest {
     shard.apply();
     node.advance(0);
     var settled =
-        shard.replica.propose(
-            time -> new LogEntry.Settle(time, 1, Map.of(NotificationConfig.SETTING, "KEA")));
+        shard.replica.propose(time ->
+            new LogEntry.Settle(time, 1, Map.of(ClusterSettings.NOTIFICATIONS.name(), "KEA")));
     shard.apply();
     assertThat(settled).isCompleted();
     client.set(shard);

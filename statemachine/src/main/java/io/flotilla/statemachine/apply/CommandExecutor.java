@@ -163,8 +163,8 @@ final class CommandExecutor {
   /** Starts an entry with this budget, which is enforced from feature level 3 on. */
   void beginEntry(EntryBudget budget) {
     if (state.featureLevel >= FeatureLevel.ENTRY_BUDGET) {
-      entryUsage.begin(budget, state.settings.maxSteps());
-      waitersUsage.begin(budget, state.settings.maxSteps());
+      entryUsage.begin(budget, state.settings.maxSteps(state.featureLevel));
+      waitersUsage.begin(budget, state.settings.maxSteps(state.featureLevel));
     } else {
       entryUsage.beginUnlimited();
       waitersUsage.beginUnlimited();
@@ -577,7 +577,7 @@ final class CommandExecutor {
     }
     databases.beginRead(
         Math.max(nowMillis, state.replicatedTimeMillis), state.replicatedTimeMillis);
-    long maxSteps = state.settings.maxSteps();
+    long maxSteps = state.settings.maxSteps(state.featureLevel);
     if (readLimits.replyBytes() != limitBytes || readLimits.steps() != maxSteps) {
       readLimits = new Meter.Limits(0, 0, limitBytes, maxSteps);
     }

@@ -1,14 +1,12 @@
 package io.flotilla.statemachine.apply;
 
 import io.flotilla.proto.snapshot.ShardHead;
-import io.flotilla.statemachine.bytes.Ascii;
-import io.flotilla.statemachine.bytes.Integers;
-import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.command.RedisVersion;
 import io.flotilla.statemachine.datatypes.EncodingLimits;
 import io.flotilla.statemachine.keyspace.MemorySettings;
 import io.flotilla.statemachine.keyspace.NotificationConfig;
 import io.flotilla.statemachine.log.EntryCodec;
+import io.flotilla.statemachine.settings.ClusterSettings;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
@@ -17,14 +15,16 @@ final class ReplicatedSettings implements SnapshotHeaderSection {
   private long version;
   private Map<String, String> values = Map.of();
 
-  private NotificationConfig notificationConfig = NotificationConfig.NONE;
-  private long maxSteps = Meter.DEFAULT_MAX_STEPS;
-  private @Nullable RedisVersion pinnedVersion;
+  /** Null after the values change. */
+  private @Nullable Parsed parsed;
 
-  /** Derived from the values for {@link #limitsLevel}; null after they change. */
-  private @Nullable EncodingLimits limits;
-
-  private int limitsLevel;
+  /** The values that commands read, parsed for one feature level. */
+  private record Parsed(
+      int featureLevel,
+      EncodingLimits limits,
+      long maxSteps,
+      RedisVersion redisVersion,
+      NotificationConfig notifications) {}
 
   Map<String, String> values() {
     return values;
@@ -36,28 +36,24 @@ final class ReplicatedSettings implements SnapshotHeaderSection {
 
   /** Returns the size limits of the compact encodings under these settings. */
   EncodingLimits limits(int featureLevel) {
-    if (limits == null || limitsLevel != featureLevel) {
-      limits = EncodingLimits.of(values, featureLevel);
-      limitsLevel = featureLevel;
-    }
-    return limits;
+    return at(featureLevel).limits();
   }
 
   MemorySettings memory(int featureLevel) {
-    return MemorySettings.of(values, featureLevel);
+    return ClusterSettings.memory(values, featureLevel);
   }
 
   /** The step limit of one command, script or transaction. */
-  long maxSteps() {
-    return maxSteps;
+  long maxSteps(int featureLevel) {
+    return at(featureLevel).maxSteps();
   }
 
   RedisVersion redisVersion(int featureLevel) {
-    return RedisVersion.reported(featureLevel, pinnedVersion);
+    return at(featureLevel).redisVersion();
   }
 
-  NotificationConfig notificationConfig() {
-    return notificationConfig;
+  NotificationConfig notificationConfig(int featureLevel) {
+    return at(featureLevel).notifications();
   }
 
   /** Applies these settings if their version is newer, and returns whether it is. */
@@ -66,7 +62,8 @@ final class ReplicatedSettings implements SnapshotHeaderSection {
       return false;
     }
     version = newVersion;
-    setValues(newValues);
+    values = newValues;
+    parsed = null;
     return true;
   }
 
@@ -78,24 +75,20 @@ final class ReplicatedSettings implements SnapshotHeaderSection {
   @Override
   public void restore(ShardHead header) {
     version = header.getSettingsVersion();
-    setValues(EntryCodec.settings(header.getSettingsList()));
+    values = EntryCodec.settings(header.getSettingsList());
+    parsed = null;
   }
 
-  private void setValues(Map<String, String> newValues) {
-    values = newValues;
-    limits = null;
-    NotificationConfig parsed =
-        NotificationConfig.maybeOf(values.getOrDefault(NotificationConfig.SETTING, ""));
-    notificationConfig = parsed == null ? NotificationConfig.NONE : parsed;
-    pinnedVersion = RedisVersion.pinnedBy(values);
-    maxSteps = parseMaxSteps(values.get(Meter.MAX_STEPS_SETTING));
-  }
-
-  /** A restored backup can bring a value that no node has validated. */
-  private static long parseMaxSteps(@Nullable String value) {
-    byte[] digits = Ascii.bytes(value == null ? "" : value);
-    return Integers.isStrict(digits)
-        ? Math.clamp(Integers.parseStrict(digits), Meter.LOWEST_MAX_STEPS, Meter.HIGHEST_MAX_STEPS)
-        : Meter.DEFAULT_MAX_STEPS;
+  private Parsed at(int level) {
+    if (parsed == null || parsed.featureLevel() != level) {
+      parsed =
+          new Parsed(
+              level,
+              ClusterSettings.encodingLimits(values, level),
+              ClusterSettings.COMMAND_MAX_STEPS.in(values, level),
+              ClusterSettings.redisVersion(values, level),
+              ClusterSettings.NOTIFICATIONS.in(values, level));
+    }
+    return parsed;
   }
 }

@@ -16,6 +16,7 @@ import io.flotilla.statemachine.keyspace.KeyspaceEventListener;
 import io.flotilla.statemachine.log.EntryCodec;
 import io.flotilla.statemachine.log.LogEntry;
 import io.flotilla.statemachine.reply.Reply;
+import io.flotilla.statemachine.settings.ClusterSettings;
 import io.flotilla.statemachine.snapshot.MoveRecords;
 import io.flotilla.statemachine.snapshot.MoveRecords.Call;
 import java.util.List;
@@ -137,7 +138,7 @@ public final class SlotMoves {
     databases.beginWrite(0, state.index); // before all expiration times
     databases.accessStats().setTime(state.replicatedTimeMillis);
     EncodingLimits limits =
-        EncodingLimits.of(
+        ClusterSettings.encodingLimits(
             EntryCodec.settings(state.moving.current().getSettingsList()), state.featureLevel);
     MoveRecords.read(
         ByteSource.of(

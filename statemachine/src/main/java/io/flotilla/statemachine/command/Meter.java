@@ -33,18 +33,6 @@ public final class Meter {
   public static final Reply.Error OUT_OF_MEMORY =
       new Reply.Error("OOM command not allowed when used memory > 'maxmemory'.");
 
-  /** The name of the cluster setting that limits an item's work. */
-  public static final String MAX_STEPS_SETTING = "command-max-steps";
-
-  /** The default of {@link #MAX_STEPS_SETTING}. Changing it requires a new feature level. */
-  public static final long DEFAULT_MAX_STEPS = 250_000_000;
-
-  /** The lowest value of {@link #MAX_STEPS_SETTING}: ordinary commands would fail below it. */
-  public static final long LOWEST_MAX_STEPS = 1_000_000;
-
-  /** The highest value of {@link #MAX_STEPS_SETTING}: some hours of work. */
-  public static final long HIGHEST_MAX_STEPS = 1_000_000_000_000L;
-
   /** A rejected reservation is charged at most this fraction of the item's step limit. */
   private static final int REJECTION_STEPS_FRACTION = 64;
 
@@ -361,8 +349,6 @@ public final class Meter {
     return new Reply.Error(
         "ERR one command, script or transaction may run for "
             + limitSteps
-            + " steps ("
-            + MAX_STEPS_SETTING
-            + ")");
+            + " steps (command-max-steps)");
   }
 }

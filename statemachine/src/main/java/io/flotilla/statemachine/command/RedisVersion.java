@@ -1,6 +1,5 @@
 package io.flotilla.statemachine.command;
 
-import java.util.Map;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
@@ -10,11 +9,6 @@ import org.jspecify.annotations.Nullable;
  * Scripts can store it, so it depends only on replicated state: the feature level and a setting.
  */
 public record RedisVersion(int major, int minor, int patch) {
-  /** The cluster setting that pins the version, from {@link FeatureLevel#REDIS_8} on. */
-  public static final String SETTING = "reported-redis-version";
-
-  /** The value of {@link #SETTING} that leaves the version to the feature level. */
-  public static final String AUTO = "auto";
 
   /** The version below {@link FeatureLevel#REDIS_8}. */
   public static final RedisVersion REDIS_7 = new RedisVersion(7, 2, 4);
@@ -38,11 +32,6 @@ public record RedisVersion(int major, int minor, int patch) {
     int minor = Integer.parseInt(parts.group(2));
     int patch = Integer.parseInt(parts.group(3));
     return (major | minor | patch) > MAX_PART ? null : new RedisVersion(major, minor, patch);
-  }
-
-  /** Returns the version that these cluster settings pin, or null if they pin no valid one. */
-  public static @Nullable RedisVersion pinnedBy(Map<String, String> settings) {
-    return parse(settings.getOrDefault(SETTING, AUTO));
   }
 
   /** Returns the version to report. Below {@link FeatureLevel#REDIS_8}, replicas may be older. */

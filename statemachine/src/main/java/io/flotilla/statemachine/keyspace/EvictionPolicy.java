@@ -1,7 +1,6 @@
 package io.flotilla.statemachine.keyspace;
 
 import java.util.Locale;
-import org.jspecify.annotations.Nullable;
 
 /** Redis's maxmemory-policy: which keys may be evicted when memory is full, and in what order. */
 public enum EvictionPolicy {
@@ -15,7 +14,7 @@ public enum EvictionPolicy {
   NOEVICTION;
 
   /** Returns the policy with this name in CONFIG, or {@code NOEVICTION} if the name is unknown. */
-  static EvictionPolicy named(@Nullable String configName) {
+  public static EvictionPolicy named(String configName) {
     for (EvictionPolicy policy : values()) {
       if (policy.configName().equals(configName)) {
         return policy;

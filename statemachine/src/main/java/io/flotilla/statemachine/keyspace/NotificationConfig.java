@@ -3,14 +3,12 @@ package io.flotilla.statemachine.keyspace;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A parsed value of {@value #SETTING}: which keyspace notifications are published, and to which
- * channels.
+ * A parsed value of notify-keyspace-events: which keyspace notifications are published, and to
+ * which channels.
  *
  * @param letters one per event class and channel type, in the order that Redis shows them
  */
 public record NotificationConfig(String letters) {
-  /** The name of the cluster setting. */
-  public static final String SETTING = "notify-keyspace-events";
 
   /** Nothing is published. */
   public static final NotificationConfig NONE = new NotificationConfig("");

@@ -5,6 +5,7 @@ import io.flotilla.proto.metadata.Node;
 import io.flotilla.proto.metadata.OwnedSlots;
 import io.flotilla.proto.metadata.Step;
 import io.flotilla.statemachine.command.FeatureLevel;
+import io.flotilla.statemachine.settings.ClusterSettings;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
@@ -14,18 +15,16 @@ import org.jspecify.annotations.Nullable;
  * The rule that keeps all slots on one shard while plain clients may rely on that.
  *
  * <p>On one shard, plain clients can use any keys of database 0 together. A second owner of slots
- * ends this, so an operator must first set {@link #SETTING}. The setting has the same effect on
- * clients but moves no data, and can be reverted if an application fails.
+ * ends this, so an operator must first set {@link ClusterSettings#PLAIN_SPLIT}. The setting has the
+ * same effect on clients but moves no data, and can be reverted if an application fails.
  */
 public final class PlainSplit {
-  /** The cluster setting that gives database 0 the one-slot rule, even on one shard. */
-  public static final String SETTING = "flotilla-plain-split";
 
   /** A failed topology change stores this text in the replicated state, so it must not change. */
   public static final String REJECTION =
       "this would spread database 0 over several shards, where plain clients can use keys together"
           + " only if they share a hash slot. Run 'flotilla config set "
-          + SETTING
+          + ClusterSettings.PLAIN_SPLIT.name()
           + " yes' first, which"
           + " applies that rule without moving data, and check that your applications still work";
 
@@ -44,8 +43,7 @@ public final class PlainSplit {
   public static boolean requiresOneShard(MetadataState state, Collection<Node> nodes) {
     return hasPlainPorts(state.getFeatureLevel(), nodes)
         && state.getSlotsList().stream().map(OwnedSlots::getShardNumber).distinct().count() == 1
-        && state.getSettingsList().stream()
-            .noneMatch(each -> each.getName().equals(SETTING) && each.getValue().equals("yes"));
+        && !ClusterSettings.PLAIN_SPLIT.in(state);
   }
 
   /** Returns the reason why these steps must not run, or null if they may. */

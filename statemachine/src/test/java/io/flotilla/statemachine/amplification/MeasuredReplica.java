@@ -26,6 +26,7 @@ import io.flotilla.statemachine.log.BatchItem;
 import io.flotilla.statemachine.log.EntryBudget;
 import io.flotilla.statemachine.log.LogEntry;
 import io.flotilla.statemachine.reply.Reply;
+import io.flotilla.statemachine.settings.ClusterSettings;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -109,7 +110,8 @@ final class MeasuredReplica implements StateMachineObserver {
     replica.apply(new LogEntry.OpenSender(NOW_MILLIS, NODE, 1));
     commands.forEach(replica::load);
     replica.apply(
-        new LogEntry.Settle(NOW_MILLIS, 1, Map.of(Meter.MAX_STEPS_SETTING, "" + maxSteps)));
+        new LogEntry.Settle(
+            NOW_MILLIS, 1, Map.of(ClusterSettings.COMMAND_MAX_STEPS.name(), "" + maxSteps)));
     return replica;
   }
 

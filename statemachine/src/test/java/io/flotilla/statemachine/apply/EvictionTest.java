@@ -8,11 +8,11 @@ import io.flotilla.statemachine.command.CommandTable;
 import io.flotilla.statemachine.commands.CommandGroups;
 import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.statemachine.keyspace.EvictionPolicy;
-import io.flotilla.statemachine.keyspace.MemorySettings;
 import io.flotilla.statemachine.log.BatchId;
 import io.flotilla.statemachine.log.BatchItem;
 import io.flotilla.statemachine.log.LogEntry;
 import io.flotilla.statemachine.reply.Reply;
+import io.flotilla.statemachine.settings.ClusterSettings;
 import io.flotilla.statemachine.transcripts.BareMachine;
 import java.util.ArrayList;
 import java.util.List;
@@ -210,7 +210,7 @@ final class EvictionTest {
   @Test
   void evictionIsDisabledBelowLevel2() {
     Map<String, String> cache = Map.of("maxmemory", "1", "maxmemory-policy", "allkeys-lfu");
-    assertThat(MemorySettings.of(cache, 1).policy()).isEqualTo(EvictionPolicy.NOEVICTION);
-    assertThat(MemorySettings.of(cache, 2).evicts()).isTrue();
+    assertThat(ClusterSettings.memory(cache, 1).policy()).isEqualTo(EvictionPolicy.NOEVICTION);
+    assertThat(ClusterSettings.memory(cache, 2).evicts()).isTrue();
   }
 }

@@ -8,7 +8,6 @@ import io.flotilla.statemachine.bytes.Sha1;
 import io.flotilla.statemachine.bytes.SipHash;
 import io.flotilla.statemachine.command.CommandTable;
 import io.flotilla.statemachine.command.FeatureLevel;
-import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.commands.CommandGroups;
 import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.statemachine.log.BatchId;
@@ -17,6 +16,7 @@ import io.flotilla.statemachine.log.EntryBudget;
 import io.flotilla.statemachine.log.LogEntry;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.scripting.compiler.Compiler;
+import io.flotilla.statemachine.settings.ClusterSettings;
 import io.flotilla.statemachine.transcripts.Notation;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
@@ -37,7 +37,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 final class MeteredScriptsTest {
   private static final CommandTable TABLE = new CommandTable(CommandGroups.ALL);
   private static final long MIB = 1 << 20;
-  private static final long STEPS = Meter.LOWEST_MAX_STEPS;
+  private static final long STEPS = 1_000_000;
   private static final String OUT_OF_STEPS = "may run for 1000000 steps (command-max-steps)";
   private static final String OUT_OF_MEMORY = "may take 8388608 bytes";
 
@@ -276,7 +276,9 @@ final class MeteredScriptsTest {
   // ---------------------------------------------------------------- helpers
 
   private void limitSteps(long steps) {
-    apply(new LogEntry.Settle(1, 1, Map.of(Meter.MAX_STEPS_SETTING, Long.toString(steps))));
+    apply(
+        new LogEntry.Settle(
+            1, 1, Map.of(ClusterSettings.COMMAND_MAX_STEPS.name(), Long.toString(steps))));
   }
 
   private String eval(String script) {

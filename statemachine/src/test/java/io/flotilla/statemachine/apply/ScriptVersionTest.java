@@ -8,7 +8,6 @@ import io.flotilla.statemachine.bytes.HashSlot;
 import io.flotilla.statemachine.bytes.SipHash;
 import io.flotilla.statemachine.command.CommandTable;
 import io.flotilla.statemachine.command.FeatureLevel;
-import io.flotilla.statemachine.command.RedisVersion;
 import io.flotilla.statemachine.commands.CommandGroups;
 import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.statemachine.log.BatchId;
@@ -102,7 +101,8 @@ final class ScriptVersionTest {
   }
 
   private void pin(String version) {
-    apply(new LogEntry.Settle(1, machine.appliedIndex(), Map.of(RedisVersion.SETTING, version)));
+    apply(
+        new LogEntry.Settle(1, machine.appliedIndex(), Map.of("reported-redis-version", version)));
   }
 
   private String run(String... args) {

@@ -3,6 +3,7 @@ package io.flotilla.statemachine.datatypes;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.flotilla.statemachine.bytes.Ascii;
+import io.flotilla.statemachine.settings.ClusterSettings;
 import io.flotilla.statemachine.snapshot.Digest;
 import java.util.List;
 import java.util.Map;
@@ -21,7 +22,7 @@ final class StreamBuilderTest {
   @CsvSource({"4096, 100", "0, 0", "200, 0", "0, 1", "1, 7"})
   void entriesFromBlockSequencesGetTheBlocksOfXadd(String maxBytes, String maxEntries) {
     EncodingLimits limits =
-        EncodingLimits.of(
+        ClusterSettings.encodingLimits(
             Map.of("stream-node-max-bytes", maxBytes, "stream-node-max-entries", maxEntries), 3);
     StreamValue source = randomStream();
     StreamValue added = StreamValue.empty();

@@ -11,6 +11,7 @@ import io.flotilla.proto.metadata.Operation;
 import io.flotilla.proto.metadata.PutSetting;
 import io.flotilla.proto.metadata.Reshaping;
 import io.flotilla.proto.metadata.Step;
+import io.flotilla.statemachine.settings.ClusterSettings;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
@@ -47,7 +48,10 @@ final class PlainSplitTest {
   private void setSplit(String value) {
     applyOrFail(
         MetadataEntry.newBuilder()
-            .setPutSetting(PutSetting.newBuilder().setName(PlainSplit.SETTING).setValue(value)));
+            .setPutSetting(
+                PutSetting.newBuilder()
+                    .setName(ClusterSettings.PLAIN_SPLIT.name())
+                    .setValue(value)));
   }
 
   @Test

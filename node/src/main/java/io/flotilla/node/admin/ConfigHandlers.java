@@ -1,5 +1,6 @@
 package io.flotilla.node.admin;
 
+import io.flotilla.node.commands.ConfigParameters;
 import io.flotilla.node.metadata.MetadataGroup;
 import io.flotilla.node.metadata.RetryBudget;
 import io.flotilla.node.rpc.AdminException;
@@ -17,20 +18,29 @@ import io.flotilla.proto.metadata.MetadataEntry;
 import io.flotilla.proto.metadata.MetadataState;
 import io.flotilla.proto.metadata.PutSetting;
 import io.flotilla.statemachine.metadata.ApplyResult;
+import io.flotilla.statemachine.settings.ClusterSetting;
+import io.flotilla.statemachine.settings.ClusterSettings;
+import io.flotilla.statemachine.settings.ValueSyntax.BadValue;
 import java.nio.file.FileSystems;
 import java.nio.file.Path;
 import java.nio.file.PathMatcher;
 import java.time.Duration;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /** Lists cluster and node settings, and changes cluster settings. */
-final class ClusterSettings {
+final class ConfigHandlers {
   /** How long a change is retried while other changes conflict with it. */
   private static final Duration TIMEOUT = Duration.ofSeconds(10);
 
+  private static final List<ClusterSetting<?>> BY_NAME =
+      ClusterSettings.all().stream().sorted(Comparator.comparing(ClusterSetting::name)).toList();
+
   private final SettingsHandler node;
 
-  ClusterSettings(SettingsHandler node) {
+  ConfigHandlers(SettingsHandler node) {
     this.node = node;
   }
 
@@ -42,14 +52,14 @@ final class ClusterSettings {
     if (cluster != null) {
       MetadataState state = cluster.state().get();
       b.setVersion(state.getSettingsVersion());
-      for (SettingsHandler.ClusterSetting known : node.clusterSettings()) {
+      for (ClusterSetting<?> known : BY_NAME) {
         if (glob.matches(Path.of(known.name()))) {
           b.addSettings(
               Setting.newBuilder()
                   .setName(known.name())
-                  .setValue(valueOf(known, state))
-                  .setDefaultValue(known.defaultValue())
-                  .setDescription(known.description())
+                  .setValue(known.textIn(state))
+                  .setDefaultValue(known.defaultValue(state.getFeatureLevel()))
+                  .setDescription(description(known))
                   .setScope(SettingScope.SETTING_SCOPE_CLUSTER));
         }
       }
@@ -61,11 +71,11 @@ final class ClusterSettings {
   }
 
   SetConfigResponse set(ClusterContext cluster, SetConfigRequest request) {
-    SettingsHandler.ClusterSetting known = clusterSetting(request.getName());
+    ClusterSetting<?> known = clusterSetting(request.getName());
     String value;
     try {
-      value = known.normalize(request.getValue());
-    } catch (IllegalArgumentException e) {
+      value = known.validate(request.getValue(), cluster.state().get().getFeatureLevel());
+    } catch (BadValue e) {
       throw new AdminException(
           Kind.INVALID, "bad-value", request.getName() + ": " + e.getMessage());
     }
@@ -77,12 +87,11 @@ final class ClusterSettings {
   }
 
   ResetConfigResponse reset(ClusterContext cluster, ResetConfigRequest request) {
-    SettingsHandler.ClusterSetting known = clusterSetting(request.getName());
-    String stored = known.defaultValue().equals(known.unsetValue()) ? null : known.defaultValue();
-    Change change = put(cluster, known, stored, request.getExpectedVersion());
+    ClusterSetting<?> known = clusterSetting(request.getName());
+    Change change = put(cluster, known, known.initialValue(), request.getExpectedVersion());
     return ResetConfigResponse.newBuilder()
         .setPreviousValue(change.previousValue())
-        .setDefaultValue(known.defaultValue())
+        .setDefaultValue(known.defaultValue(cluster.state().get().getFeatureLevel()))
         .setVersion(change.version())
         .build();
   }
@@ -91,14 +100,14 @@ final class ClusterSettings {
    * Returns the cluster setting with this name, or throws an error that explains if it is a node
    * setting.
    */
-  private SettingsHandler.ClusterSetting clusterSetting(String name) {
+  private ClusterSetting<?> clusterSetting(String name) {
     if (node.nodeSettings().stream().anyMatch(s -> s.getName().equals(name))) {
       throw new AdminException(
           Kind.FAILED_PRECONDITION,
           "node-setting",
           name + " is a node setting: change it in each node's config file and restart the node");
     }
-    return node.clusterSettings().stream()
+    return BY_NAME.stream()
         .filter(s -> s.name().equals(name))
         .findFirst()
         .orElseThrow(() ->
@@ -111,12 +120,13 @@ final class ClusterSettings {
                     + " per-node parameters such as loglevel are changed with CONFIG SET"));
   }
 
-  private static String valueOf(SettingsHandler.ClusterSetting setting, MetadataState state) {
-    return state.getSettingsList().stream()
-        .filter(s -> s.getName().equals(setting.name()))
-        .map(io.flotilla.proto.metadata.Setting::getValue)
-        .findFirst()
-        .orElse(setting.unsetValue());
+  private static String description(ClusterSetting<?> setting) {
+    String effect =
+        ConfigParameters.isIgnored(setting.name())
+            ? "accepted, but has no effect."
+            : "the same on all nodes.";
+    return Objects.requireNonNullElse(
+        setting.description(), "Redis's " + setting.name() + "; " + effect);
   }
 
   private record Change(String previousValue, long version) {}
@@ -127,7 +137,7 @@ final class ClusterSettings {
    */
   private static Change put(
       ClusterContext cluster,
-      SettingsHandler.ClusterSetting setting,
+      ClusterSetting<?> setting,
       @Nullable String value,
       long expectedVersion) {
     PutSetting.Builder put = PutSetting.newBuilder().setName(setting.name());
@@ -142,7 +152,7 @@ final class ClusterSettings {
       try {
         ApplyResult result = cluster.change(MetadataEntry.newBuilder().setPutSetting(put).build());
         awaitApplied(cluster, result, budget);
-        return new Change(valueOf(setting, seen), result.version());
+        return new Change(setting.textIn(seen), result.version());
       } catch (AdminException e) {
         if (e.kind() != Kind.ABORTED || expectedVersion != 0 || budget.remaining().isZero()) {
           throw e;
