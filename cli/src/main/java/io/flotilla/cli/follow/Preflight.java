@@ -24,8 +24,9 @@ import java.util.stream.Stream;
 
 /** The checks that run before anything changes at either side. */
 final class Preflight {
-  private static final Set<String> SUPPORTED_TYPES =
-      Set.of("string", "list", "set", "zset", "hash", "stream");
+  /** The types of a node that is too old to report them. This list never changes. */
+  private static final List<String> ORIGINAL_TYPES =
+      List.of("string", "list", "set", "zset", "hash", "stream");
 
   /** The time for a master to notice that the previous process has exited. */
   private static final Duration DISCONNECT_WAIT = Duration.ofSeconds(3);
@@ -210,6 +211,7 @@ final class Preflight {
   }
 
   private void checkTypes(ServerInfo master, int database, Problems problems) throws IOException {
+    List<String> supported = supportedTypes(target.describe(DescribeTargetRequest.newBuilder()));
     long checked = 0;
     KeyPage page = KeyPage.getDefaultInstance();
     do {
@@ -217,7 +219,7 @@ final class Preflight {
       new ValueReader(source)
           .types(database, page.getNamesList())
           .forEach((name, type) -> {
-            if (!SUPPORTED_TYPES.contains(type)) {
+            if (!supported.contains(type)) {
               problems.update(
                   KeyName.newBuilder().setDatabase(database).setName(name).build(),
                   "a value of type " + type + ", which Flotilla does not support");
@@ -226,6 +228,10 @@ final class Preflight {
       checked += page.getNamesCount();
       progress.status("checked the types of " + checked + " of " + master.keys(database) + " keys");
     } while (!page.getCursor().isEmpty());
+  }
+
+  static List<String> supportedTypes(TargetDescription description) {
+    return description.getTypesCount() == 0 ? ORIGINAL_TYPES : description.getTypesList();
   }
 
   private static CliException refused(String reason, String message) {

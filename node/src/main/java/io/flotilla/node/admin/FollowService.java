@@ -36,6 +36,7 @@ import io.flotilla.proto.metadata.MetadataState;
 import io.flotilla.proto.nodes.SurveyResponse;
 import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.command.FeatureLevel;
+import io.flotilla.statemachine.datatypes.DataType;
 import io.flotilla.statemachine.keyspace.Databases;
 import io.grpc.stub.StreamObserver;
 import java.util.ArrayList;
@@ -83,6 +84,7 @@ final class FollowService extends FollowGrpc.FollowImplBase {
                     request.getCommandsList().stream()
                         .filter(name -> !isKnown(name, state))
                         .toList())
+                .addAllTypes(DataType.ALL.stream().map(DataType::toString).toList())
                 .addAllMemoryShortages(memoryShortages(request.getDatabaseBytesList(), state))
                 .setTimeMillis(System.currentTimeMillis())
                 .build());

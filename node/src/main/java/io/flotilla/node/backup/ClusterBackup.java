@@ -15,9 +15,12 @@ import io.flotilla.proto.metadata.User;
 import io.flotilla.proto.nodes.CutCount;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.rdb.RdbFileWriter;
+import io.flotilla.statemachine.rdb.RdbVersion;
 import java.io.IOException;
 import java.security.SecureRandom;
 import java.time.Duration;
+import java.util.Collections;
+import java.util.List;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Future;
@@ -231,26 +234,18 @@ public final class ClusterBackup {
     MetadataState metadata = state.get();
     long keys = 0;
     long keysWithTtl = 0;
-    boolean hasFieldTtls = false;
-    boolean hasRedis8Streams = false;
+    RdbVersion rdb = RdbVersion.REDIS_7_0;
     for (ClusterSnapshot.Part part : snapshot.parts()) {
       keys += part.count.getKeys();
       keysWithTtl += part.count.getKeysWithDeadline();
-      hasFieldTtls |= part.count.getFieldDeadlines();
-      hasRedis8Streams |= part.count.getRedis8Streams();
-    }
-    int rdb = hasFieldTtls ? RdbFileWriter.VERSION_WITH_FIELD_TTLS : RdbFileWriter.VERSION;
-    String oldestRedis = hasFieldTtls ? "7.4" : "7.0";
-    if (hasRedis8Streams) {
-      rdb = RdbFileWriter.VERSION_WITH_REDIS_8_STREAMS;
-      oldestRedis = "8.8";
+      rdb = Collections.max(List.of(rdb, LocalBackupSnapshots.requiredVersion(part.count)));
     }
     BackupReport.Builder report =
         BackupReport.newBuilder()
             .setClusterId(metadata.getClusterId())
             .setCutMillis(snapshot.snapshotMillis())
-            .setRdbVersion(rdb)
-            .setOldestRedis(oldestRedis)
+            .setRdbVersion(rdb.number)
+            .setOldestRedis(rdb.oldestRedis)
             .setKeys(keys)
             .setSettings(metadata.getSettingsCount())
             .setUsers(metadata.getUsersCount())
@@ -258,8 +253,8 @@ public final class ClusterBackup {
     ChunkBuffer chunks =
         new ChunkBuffer(bytes -> output.accept(BackupPart.newBuilder().setData(bytes).build()));
     RdbFileWriter file = new RdbFileWriter(chunks);
-    file.begin(rdb);
-    writeAuxFields(file, metadata, snapshot, oldestRedis);
+    file.begin(rdb.number);
+    writeAuxFields(file, metadata, snapshot, rdb.oldestRedis);
     file.sizes(keys, keysWithTtl);
     long previousBytes = 0;
     for (ClusterSnapshot.Part part : snapshot.parts()) {

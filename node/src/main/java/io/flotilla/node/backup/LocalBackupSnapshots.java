@@ -6,11 +6,10 @@ import io.flotilla.node.raft.storage.PinnedSnapshot;
 import io.flotilla.proto.admin.SlotRange;
 import io.flotilla.proto.nodes.CutCount;
 import io.flotilla.proto.nodes.CutPiece;
-import io.flotilla.statemachine.datatypes.HashValue;
-import io.flotilla.statemachine.datatypes.StreamValue;
 import io.flotilla.statemachine.expiry.Expirable;
 import io.flotilla.statemachine.keyspace.Databases;
 import io.flotilla.statemachine.rdb.RdbKeyWriter;
+import io.flotilla.statemachine.rdb.RdbVersion;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -120,12 +119,7 @@ public final class LocalBackupSnapshots implements AutoCloseable {
               if (expiresAtMillis != Expirable.NEVER) {
                 count.setKeysWithDeadline(count.getKeysWithDeadline() + 1);
               }
-              if (value instanceof HashValue hash && hash.expiringFields() > 0) {
-                count.setFieldDeadlines(true);
-              }
-              if (value instanceof StreamValue stream && stream.hasRedis8State()) {
-                count.setRedis8Streams(true);
-              }
+              requireVersion(count, RdbVersion.of(value));
               if (System.nanoTime() - lastReportNanos[0] > PROGRESS_INTERVAL.toNanos()) {
                 lastReportNanos[0] = System.nanoTime();
                 output.accept(count.setReadBytes(readerRef[0].readBytes()).build());
@@ -139,6 +133,21 @@ public final class LocalBackupSnapshots implements AutoCloseable {
         .setPartsLeftOut(keys.skippedParts())
         .setDone(true)
         .build();
+  }
+
+  static CutCount.Builder requireVersion(CutCount.Builder count, RdbVersion version) {
+    return switch (version) {
+      case REDIS_7_0 -> count;
+      case REDIS_7_4 -> count.setFieldDeadlines(true);
+      case REDIS_8_8 -> count.setRedis8Streams(true);
+    };
+  }
+
+  /** The lowest version that can hold the counted keys. */
+  static RdbVersion requiredVersion(CutCount count) {
+    return count.getRedis8Streams()
+        ? RdbVersion.REDIS_8_8
+        : count.getFieldDeadlines() ? RdbVersion.REDIS_7_4 : RdbVersion.REDIS_7_0;
   }
 
   /**

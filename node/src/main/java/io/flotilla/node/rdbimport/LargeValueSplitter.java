@@ -87,7 +87,15 @@ final class LargeValueSplitter {
   }
 
   private static long writeValue(Value value, byte[] key, boolean packsEntries, Sink sink) {
-    boolean idempotent = !(value instanceof ListValue || value instanceof StreamValue);
+    boolean idempotent =
+        switch (value) {
+          case StringValue string -> true;
+          case SetValue set -> true;
+          case SortedSetValue set -> true;
+          case HashValue hash -> true;
+          case ListValue list -> false;
+          case StreamValue stream -> false;
+        };
     LargeValueSplitter splitter = new LargeValueSplitter(key, sink, idempotent, packsEntries);
     long skipped = 0;
     switch (value) {

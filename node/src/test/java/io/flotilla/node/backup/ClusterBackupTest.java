@@ -10,6 +10,7 @@ import io.flotilla.proto.nodes.CutCount;
 import io.flotilla.proto.nodes.CutPiece;
 import io.flotilla.proto.nodes.CutRequest;
 import io.flotilla.proto.nodes.MakeCutResponse;
+import io.flotilla.statemachine.rdb.RdbVersion;
 import java.time.Duration;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
@@ -17,6 +18,8 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
 
 /**
  * Nodes release idle snapshots; a slow consumer must not cause the last shard's snapshot to expire.
@@ -49,6 +52,16 @@ final class ClusterBackupTest {
     }
 
     assertThat(keepAlives).hasValue(MINUTES);
+  }
+
+  @ParameterizedTest
+  @EnumSource(RdbVersion.class)
+  void countCarriesTheRequiredVersion(RdbVersion version) {
+    CutCount.Builder count = CutCount.newBuilder();
+    LocalBackupSnapshots.requireVersion(count, version);
+    LocalBackupSnapshots.requireVersion(count, RdbVersion.REDIS_7_0);
+
+    assertThat(LocalBackupSnapshots.requiredVersion(count.build())).isEqualTo(version);
   }
 
   private final class SlowNode implements BackupRpc {

@@ -1,5 +1,7 @@
 package io.flotilla.statemachine.datatypes;
 
+import java.util.List;
+
 /**
  * Data type of a value, named as {@code TYPE} reports it.
  *
@@ -24,6 +26,9 @@ public final class DataType<T extends Value> {
 
   /** Field-value entries ordered by ID, and their consumer groups. */
   public static final DataType<StreamValue> STREAM = new DataType<>("stream", StreamValue.class);
+
+  /** Every type. */
+  public static final List<DataType<?>> ALL = List.of(STRING, HASH, LIST, SET, SORTED_SET, STREAM);
 
   private final String name;
   private final Class<T> structure;

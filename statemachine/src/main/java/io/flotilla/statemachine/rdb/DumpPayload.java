@@ -4,8 +4,6 @@ import io.flotilla.statemachine.bytes.ByteSink;
 import io.flotilla.statemachine.bytes.ByteSource.CorruptException;
 import io.flotilla.statemachine.bytes.SipHash;
 import io.flotilla.statemachine.datatypes.EncodingLimits;
-import io.flotilla.statemachine.datatypes.HashValue;
-import io.flotilla.statemachine.datatypes.StreamValue;
 import io.flotilla.statemachine.datatypes.Value;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
@@ -22,14 +20,10 @@ import org.jspecify.annotations.Nullable;
  *   type:u8 value | version:u16 | crc64 of the preceding bytes      numbers little-endian
  * </pre>
  *
- * <p>Writes the lowest version that supports the value's type: 10 (Redis 7.0), 12 (Redis 7.4) for a
- * hash with field TTLs, or 14 (Redis 8.8) for a stream with producers or released entries. Redis
- * rejects versions above its own, so this lets both 7.0 and 7.2 accept the payloads. Reads the
- * {@link PayloadFormats}, by default the newest.
+ * <p>Writes the lowest {@link RdbVersion} that supports the value. Reads the {@link
+ * PayloadFormats}, by default the newest.
  */
 public final class DumpPayload {
-  private static final int VERSION_REDIS_7_0 = 10;
-  private static final int VERSION_REDIS_7_4 = 12;
   private static final int VERSION_BYTES = 2;
   private static final int FOOTER_BYTES = VERSION_BYTES + Long.BYTES;
 
@@ -55,12 +49,7 @@ public final class DumpPayload {
               chunks.add(Arrays.copyOfRange(bytes, from, from + length));
             });
     writer.write(value);
-    boolean hasFieldTtls = value instanceof HashValue hash && hash.expiringFields() > 0;
-    int version = hasFieldTtls ? VERSION_REDIS_7_4 : VERSION_REDIS_7_0;
-    if (value instanceof StreamValue stream && stream.hasRedis8State()) {
-      version = RdbFileWriter.VERSION_WITH_REDIS_8_STREAMS;
-    }
-    writer.littleEndian(version, VERSION_BYTES);
+    writer.littleEndian(RdbVersion.of(value).number, VERSION_BYTES);
     writer.flush();
     long length = 0;
     for (byte[] chunk : chunks) {
@@ -80,7 +69,7 @@ public final class DumpPayload {
       sink.u8(RdbFile.FUNCTION);
       writer.string(text);
     }
-    writer.littleEndian(VERSION_REDIS_7_0, VERSION_BYTES);
+    writer.littleEndian(RdbVersion.REDIS_7_0.number, VERSION_BYTES);
     writer.littleEndian(Crc64.update(0, sink.array(), 0, sink.size()), Long.BYTES);
     return sink.toByteArray();
   }

@@ -11,12 +11,11 @@ public enum PayloadFormats {
   /** Also what Redis up to 8.8 and Valkey 9 write. */
   UP_TO_REDIS_8_8;
 
-  private static final int VERSION_REDIS_7_4 = 12;
   private static final int VERSION_REDIS_8_8 = 14;
 
   boolean hasVersion(int version) {
     return switch (this) {
-      case UP_TO_REDIS_7_4 -> version <= VERSION_REDIS_7_4;
+      case UP_TO_REDIS_7_4 -> version <= RdbVersion.REDIS_7_4.number;
       case UP_TO_REDIS_8_8 ->
           version <= VERSION_REDIS_8_8 || version == RdbType.FIRST_VALKEY_VERSION;
     };

@@ -16,15 +16,6 @@ import io.flotilla.statemachine.bytes.ByteSink;
  * Redis.
  */
 public final class RdbFileWriter {
-  /** Readable by Redis 7.0 and later, and by Valkey. */
-  public static final int VERSION = 10;
-
-  /** Required for hash field TTLs. Readable by Redis 7.4 and later. */
-  public static final int VERSION_WITH_FIELD_TTLS = 12;
-
-  /** Required for a stream's producers and released entries. Readable by Redis 8.8 and later. */
-  public static final int VERSION_WITH_REDIS_8_STREAMS = 14;
-
   private final RdbSink output;
   private final ByteSink sink = new ByteSink(256);
   private final RdbWriter writer = new RdbWriter(sink);

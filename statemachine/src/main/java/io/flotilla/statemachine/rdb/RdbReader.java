@@ -119,7 +119,8 @@ final class RdbReader {
     return switch (type) {
       case RdbType.SET -> set(count);
       case RdbType.HASH -> hash(count);
-      default -> sortedSet(true, count);
+      case RdbType.SORTED_SET_2 -> sortedSet(true, count);
+      default -> throw unknown(type);
     };
   }
 

@@ -23,24 +23,40 @@ import java.util.List;
  * <p>Each structure has a tag that is never reused. Golden bytes keep old snapshots readable.
  */
 final class ValueCodec {
-  private static final int STRING = 1;
-  private static final int STRING_CHANGED_IN_PLACE = 2;
+  private enum Tag {
+    STRING(1),
+    STRING_CHANGED_IN_PLACE(2),
+    HASH_SMALL(3),
+    HASH_LARGE(4),
+    LIST_SMALL(5),
+    LIST_LARGE(6),
+    SET_INTEGERS(7),
+    SET_SMALL(8),
+    SET_LARGE(9),
+    SORTED_SET_SMALL(10),
+    SORTED_SET_LARGE(11),
+    /** The field count is followed by the TTL count, and the fields by their expiration times. */
+    HASH_SMALL_WITH_TTLS(12),
+    HASH_LARGE_WITH_TTLS(13),
+    STREAM(14);
 
-  private static final int HASH_SMALL = 3;
-  private static final int HASH_LARGE = 4;
-  private static final int LIST_SMALL = 5;
-  private static final int LIST_LARGE = 6;
-  private static final int SET_INTEGERS = 7;
-  private static final int SET_SMALL = 8;
-  private static final int SET_LARGE = 9;
-  private static final int SORTED_SET_SMALL = 10;
-  private static final int SORTED_SET_LARGE = 11;
+    private static final Tag[] ALL = values();
 
-  /** The field count is followed by the TTL count, and the fields by their expiration times. */
-  private static final int HASH_SMALL_WITH_TTLS = 12;
+    final int code;
 
-  private static final int HASH_LARGE_WITH_TTLS = 13;
-  private static final int STREAM = 14;
+    Tag(int code) {
+      this.code = code;
+    }
+
+    static Tag of(int code) {
+      for (Tag tag : ALL) {
+        if (tag.code == code) {
+          return tag;
+        }
+      }
+      throw new CorruptException("value has unknown tag " + code);
+    }
+  }
 
   private ValueCodec() {}
 
@@ -55,25 +71,28 @@ final class ValueCodec {
   static void header(Value value, ByteSink sink) {
     switch (value) {
       case StringValue string ->
-          sink.u8(string.isChangedInPlace() ? STRING_CHANGED_IN_PLACE : STRING)
+          sink.u8(string.isChangedInPlace() ? Tag.STRING_CHANGED_IN_PLACE.code : Tag.STRING.code)
               .varint(string.length());
       case HashValue hash when hash.hasFieldExpiry() ->
-          sink.u8(hash.isLarge() ? HASH_LARGE_WITH_TTLS : HASH_SMALL_WITH_TTLS)
+          sink.u8(hash.isLarge() ? Tag.HASH_LARGE_WITH_TTLS.code : Tag.HASH_SMALL_WITH_TTLS.code)
               .varint(hash.size())
               .varint(hash.expiringFields());
-      case HashValue hash -> sink.u8(hash.isLarge() ? HASH_LARGE : HASH_SMALL).varint(hash.size());
-      case ListValue list -> sink.u8(list.isLarge() ? LIST_LARGE : LIST_SMALL).varint(list.size());
+      case HashValue hash ->
+          sink.u8(hash.isLarge() ? Tag.HASH_LARGE.code : Tag.HASH_SMALL.code).varint(hash.size());
+      case ListValue list ->
+          sink.u8(list.isLarge() ? Tag.LIST_LARGE.code : Tag.LIST_SMALL.code).varint(list.size());
       case SetValue set ->
           sink.u8(
                   switch (set.form()) {
-                    case INTEGERS -> SET_INTEGERS;
-                    case SMALL -> SET_SMALL;
-                    case LARGE -> SET_LARGE;
+                    case INTEGERS -> Tag.SET_INTEGERS.code;
+                    case SMALL -> Tag.SET_SMALL.code;
+                    case LARGE -> Tag.SET_LARGE.code;
                   })
               .varint(set.size());
       case SortedSetValue set ->
-          sink.u8(set.isLarge() ? SORTED_SET_LARGE : SORTED_SET_SMALL).varint(set.size());
-      case StreamValue stream -> sink.u8(STREAM).varint(stream.blockCount());
+          sink.u8(set.isLarge() ? Tag.SORTED_SET_LARGE.code : Tag.SORTED_SET_SMALL.code)
+              .varint(set.size());
+      case StreamValue stream -> sink.u8(Tag.STREAM.code).varint(stream.blockCount());
     }
   }
 
@@ -104,7 +123,7 @@ final class ValueCodec {
   }
 
   static Value decode(ByteSource source, SipHash hash) {
-    int tag = source.u8();
+    Tag tag = Tag.of(source.u8());
     return switch (tag) {
       case STRING -> StringValue.of(source.block());
       case STRING_CHANGED_IN_PLACE -> StringValue.changedInPlace(source.block());
@@ -117,7 +136,7 @@ final class ValueCodec {
         yield value;
       }
       case HASH_SMALL_WITH_TTLS, HASH_LARGE_WITH_TTLS -> {
-        HashValue value = HashValue.restoring(hash, tag == HASH_LARGE_WITH_TTLS);
+        HashValue value = HashValue.restoring(hash, tag == Tag.HASH_LARGE_WITH_TTLS);
         long fields = source.count(2);
         long ttlCount = source.varint();
         if (ttlCount < 0 || ttlCount > fields) {
@@ -144,14 +163,13 @@ final class ValueCodec {
       case SET_SMALL -> set(source, SetValue.empty(hash, SetValue.Form.SMALL));
       case SET_LARGE -> set(source, SetValue.empty(hash, SetValue.Form.LARGE));
       case SORTED_SET_SMALL, SORTED_SET_LARGE -> {
-        SortedSetValue value = SortedSetValue.empty(hash, tag == SORTED_SET_LARGE);
+        SortedSetValue value = SortedSetValue.empty(hash, tag == Tag.SORTED_SET_LARGE);
         for (long left = source.count(9); left > 0; left--) {
           value.restore(source.block(), Double.longBitsToDouble(source.u64()));
         }
         yield value;
       }
       case STREAM -> StreamValue.read(source);
-      default -> throw new CorruptException("value has unknown tag " + tag);
     };
   }
 

@@ -107,7 +107,7 @@ class NewerServersTest {
       Map<String, HashValue> hashes = Map.of("small", hash(3), "large", hash(2000));
       ByteArrayOutputStream bytes = new ByteArrayOutputStream();
       RdbFileWriter file = new RdbFileWriter(bytes::write);
-      file.begin(RdbFileWriter.VERSION_WITH_FIELD_TTLS);
+      file.begin(RdbVersion.REDIS_7_4.number);
       file.aux("unknown-to-redis", Ascii.bytes("note"));
       file.sizes(hashes.size(), 0);
       RdbKeyWriter writer = new RdbKeyWriter(file::keys);

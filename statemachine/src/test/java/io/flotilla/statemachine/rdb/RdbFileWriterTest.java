@@ -84,7 +84,7 @@ class RdbFileWriterTest {
     Map<String, Value> values = new HashMap<>();
     ByteArrayOutputStream bytes = new ByteArrayOutputStream();
     RdbFileWriter file = new RdbFileWriter(bytes::write);
-    file.begin(RdbFileWriter.VERSION_WITH_FIELD_TTLS);
+    file.begin(RdbVersion.REDIS_7_4.number);
     file.aux("somebody's", Ascii.bytes("note"));
     file.sizes(300, 100);
     for (int part = 0; part < 3; part++) {
