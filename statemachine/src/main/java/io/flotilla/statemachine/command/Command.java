@@ -55,21 +55,21 @@ public final class Command {
 
   Command(CommandSpec commandSpec, Map<String, Command> subcommands) {
     this.fullName = commandSpec.fullName();
-    this.reference = commandSpec.reference();
-    this.group = commandSpec.group();
-    this.arity = commandSpec.arity();
-    this.level = commandSpec.level();
-    this.keySpecs = List.copyOf(commandSpec.keySpecs());
+    this.reference = commandSpec.reference;
+    this.group = commandSpec.group;
+    this.arity = commandSpec.arity;
+    this.level = commandSpec.level;
+    this.keySpecs = List.copyOf(commandSpec.keySpecs);
     this.flags = Collections.unmodifiableSet(commandSpec.flags());
     this.categories = Collections.unmodifiableSet(commandSpec.categories());
-    this.summary = commandSpec.summary();
-    this.since = commandSpec.since();
-    this.complexity = commandSpec.complexity();
-    this.tips = List.copyOf(commandSpec.tips());
-    this.body = commandSpec.body();
+    this.summary = commandSpec.summary;
+    this.since = commandSpec.since;
+    this.complexity = commandSpec.complexity;
+    this.tips = List.copyOf(commandSpec.tips);
+    this.body = commandSpec.body;
     this.subcommands = Collections.unmodifiableMap(subcommands);
     this.hasSubcommands = !subcommands.isEmpty();
-    this.keyFinder = commandSpec.keyFinder();
+    this.keyFinder = commandSpec.keyFinder;
     this.traits = commandSpec.traits.clone();
     this.coverage = commandSpec.coverage;
     this.merge = commandSpec.merge;

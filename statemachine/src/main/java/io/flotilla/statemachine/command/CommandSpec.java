@@ -35,23 +35,23 @@ import org.jspecify.annotations.Nullable;
 public final class CommandSpec {
   private static final List<String> KEY_TOKENS = List.of("key", "newkey", "source", "destination");
 
-  private final String reference;
-  private final Body body;
+  final String reference;
+  final Body body;
   private final EnumSet<CommandFlag> flags = EnumSet.noneOf(CommandFlag.class);
   private final EnumSet<AclCategory> categories = EnumSet.noneOf(AclCategory.class);
   private final EnumSet<AclCategory> withoutCategories = EnumSet.noneOf(AclCategory.class);
-  private final List<String> tips = new ArrayList<>();
+  final List<String> tips = new ArrayList<>();
   private final String[] tokens;
   private int maxNameTokens = Integer.MAX_VALUE;
-  private String group = "";
-  private String summary = "";
-  private String since = "1.0.0";
-  private String complexity = "";
-  private int arity;
+  String group = "";
+  String summary = "";
+  String since = "1.0.0";
+  String complexity = "";
+  int arity;
   private boolean scansValue;
-  private int level = FeatureLevel.FIRST;
-  private List<KeySpec> keySpecs;
-  private @Nullable KeyFinder keyFinder;
+  int level = FeatureLevel.FIRST;
+  List<KeySpec> keySpecs;
+  @Nullable KeyFinder keyFinder;
   final EnumSet<CommandTrait> traits = EnumSet.noneOf(CommandTrait.class);
   Coverage coverage = Coverage.NAMED_KEYS;
   ReplyMerge merge = ReplyMerge.NONE;
@@ -251,52 +251,8 @@ public final class CommandSpec {
     return this;
   }
 
-  String reference() {
-    return reference;
-  }
-
-  Body body() {
-    return body;
-  }
-
-  String group() {
-    return group;
-  }
-
-  String summary() {
-    return summary;
-  }
-
-  String since() {
-    return since;
-  }
-
-  String complexity() {
-    return complexity;
-  }
-
   boolean isQuick() {
     return !scansValue && (flags.contains(CommandFlag.FAST) || complexity.equals("O(1)"));
-  }
-
-  List<String> tips() {
-    return tips;
-  }
-
-  int arity() {
-    return arity;
-  }
-
-  int level() {
-    return level;
-  }
-
-  @Nullable KeyFinder keyFinder() {
-    return keyFinder;
-  }
-
-  List<KeySpec> keySpecs() {
-    return keySpecs;
   }
 
   EnumSet<CommandFlag> flags() {
