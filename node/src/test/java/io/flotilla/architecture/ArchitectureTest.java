@@ -66,6 +66,7 @@ final class ArchitectureTest {
           "recovery",
           "replicas",
           "resp",
+          "rollback",
           "routing",
           "rpc",
           "scripts",

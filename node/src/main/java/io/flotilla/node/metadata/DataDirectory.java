@@ -38,6 +38,7 @@ import org.slf4j.LoggerFactory;
  *   node.lock       locked while a process uses the directory; its first line is the process id
  *   node.identity   see {@link IdentityFile}
  *   node.distrust   exists only if a replica diverged from the majority; contains the reason
+ *   node.history    see {@link HistoryFile}
  *   applying/       one file per group: the entry that is being applied
  *   raft/           one directory per group
  * </pre>

@@ -49,6 +49,9 @@ public record FrameKind(int number, String name) {
   /** The response to {@link #REQUEST}. */
   public static final FrameKind RESPONSE = new FrameKind(33, "RESPONSE");
 
+  /** The history of a node's data directory. */
+  public static final FrameKind HISTORY = new FrameKind(40, "HISTORY");
+
   /** Messages for subscribers on other nodes. */
   public static final FrameKind PUBLISH = new FrameKind(48, "PUBLISH");
 

@@ -3,6 +3,7 @@ package io.flotilla.node.peer;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
 import io.flotilla.node.tls.ClusterSecret;
+import io.flotilla.proto.history.Generation;
 import io.flotilla.proto.peer.Hello;
 import io.flotilla.proto.peer.Refused;
 import io.flotilla.proto.peer.Welcome;
@@ -26,7 +27,8 @@ record Handshake(
     NodeId self,
     long incarnation,
     int maxEntryBytes,
-    ClusterSecret secret) {
+    ClusterSecret secret,
+    HistoryCheck history) {
   /** The newest protocol version that this release supports. */
   static final int PROTOCOL_VERSION = 1;
 
@@ -39,6 +41,9 @@ record Handshake(
   static final String NO_PROOF =
       "no proof of the cluster secret: all nodes need the same admin.token-file";
 
+  static final String DIRECTORY_REJECTED =
+      "the node is stopping because its data must not be served";
+
   byte[] hello(NodeId expected) {
     return Hello.newBuilder()
         .setProtocolVersion(PROTOCOL_VERSION)
@@ -46,6 +51,7 @@ record Handshake(
         .setNodeId(self.hex())
         .setIncarnation(incarnation)
         .setMeantNodeId(expected.hex())
+        .setLastSeen(history.lastSeen(expected))
         .setChallenge(secret.exists() ? HandshakeProofs.newChallenge() : ByteString.EMPTY)
         .setLongestEntryBytes(maxEntryBytes)
         .build()
@@ -58,9 +64,10 @@ record Handshake(
       int version,
       int maxEntryBytes,
       boolean bothHaveSecrets,
+      Generation lastSeen,
       String rejection) {
     static HelloResult reject(String reason) {
-      return new HelloResult(null, 0, 0, false, reason);
+      return new HelloResult(null, 0, 0, false, Generation.getDefaultInstance(), reason);
     }
   }
 
@@ -112,13 +119,15 @@ record Handshake(
         Math.min(PROTOCOL_VERSION, hello.getProtocolVersion()),
         hello.getLongestEntryBytes(),
         secret.exists() && !hello.getChallenge().isEmpty(),
+        hello.getLastSeen(),
         "");
   }
 
-  byte[] welcome(int version, ByteString proof) {
+  byte[] welcome(NodeId peer, int version, ByteString proof) {
     return Welcome.newBuilder()
         .setProtocolVersion(version)
         .setProof(proof)
+        .setLastSeen(history.lastSeen(peer))
         .setNodeId(self.hex())
         .setIncarnation(incarnation)
         .setLongestEntryBytes(maxEntryBytes)
@@ -135,9 +144,10 @@ record Handshake(
    *
    * @param error null if accepted, otherwise the reason
    */
-  record WelcomeResult(@Nullable String error, int maxEntryBytes, ByteString proof) {
+  record WelcomeResult(
+      @Nullable String error, int maxEntryBytes, ByteString proof, Generation lastSeen) {
     static WelcomeResult failure(String error) {
-      return new WelcomeResult(error, 0, ByteString.EMPTY);
+      return new WelcomeResult(error, 0, ByteString.EMPTY, Generation.getDefaultInstance());
     }
   }
 
@@ -156,7 +166,8 @@ record Handshake(
       int version = welcome.getProtocolVersion();
       return version < OLDEST_PROTOCOL_VERSION || version > PROTOCOL_VERSION
           ? WelcomeResult.failure("peer requires version " + version + " of the peer protocol")
-          : new WelcomeResult(null, welcome.getLongestEntryBytes(), welcome.getProof());
+          : new WelcomeResult(
+              null, welcome.getLongestEntryBytes(), welcome.getProof(), welcome.getLastSeen());
     } catch (InvalidProtocolBufferException e) {
       return WelcomeResult.failure("cannot parse handshake response");
     }

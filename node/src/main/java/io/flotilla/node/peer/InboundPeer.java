@@ -87,11 +87,16 @@ final class InboundPeer extends FrameChannel {
       rejectUnauthenticated();
       return;
     }
-    peer = Objects.requireNonNull(result.peer());
+    NodeId from = Objects.requireNonNull(result.peer());
+    if (!mesh().handshake().history().verify(from, result.lastSeen())) {
+      reject(Handshake.DIRECTORY_REJECTED);
+      return;
+    }
+    peer = from;
     link = new InboundLink(peer, System.currentTimeMillis());
     handshakeCompleted();
     mesh().setEntryLimit(peer, result.maxEntryBytes());
-    write(FrameKind.WELCOME, mesh().handshake().welcome(result.version(), ownProof));
+    write(FrameKind.WELCOME, mesh().handshake().welcome(from, result.version(), ownProof));
     mesh().peerConnected(peer);
   }
 

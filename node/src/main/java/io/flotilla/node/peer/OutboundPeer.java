@@ -324,6 +324,10 @@ final class OutboundPeer {
         down(Objects.requireNonNullElse(result.error(), Handshake.NO_PROOF));
         return;
       }
+      if (!mesh().handshake().history().verify(peer, result.lastSeen())) {
+        down(Handshake.DIRECTORY_REJECTED);
+        return;
+      }
       handshakeDone = true;
       handshakeCompleted();
       mesh().setEntryLimit(peer, result.maxEntryBytes());

@@ -176,9 +176,35 @@ public final class PeerMesh implements AutoCloseable {
       PortTls tls,
       ClusterSecret secret)
       throws IOException {
+    return start(
+        clusterId,
+        self,
+        incarnation,
+        address,
+        loops,
+        frameBytesMax,
+        maxEntryBytes,
+        tls,
+        secret,
+        HistoryCheck.NONE);
+  }
+
+  /** Same, and compares the histories of the data directories in every handshake. */
+  public static PeerMesh start(
+      Supplier<String> clusterId,
+      NodeId self,
+      long incarnation,
+      InetSocketAddress address,
+      EventLoops loops,
+      int frameBytesMax,
+      int maxEntryBytes,
+      PortTls tls,
+      ClusterSecret secret,
+      HistoryCheck history)
+      throws IOException {
     PeerMesh mesh =
         new PeerMesh(
-            new Handshake(clusterId, self, incarnation, maxEntryBytes, secret),
+            new Handshake(clusterId, self, incarnation, maxEntryBytes, secret, history),
             loops,
             tls,
             frameBytesMax,
@@ -394,7 +420,7 @@ public final class PeerMesh implements AutoCloseable {
     FrameHandler handler = handlers[kind];
     if (handler == null) {
       counters.unknown();
-    } else {
+    } else if (!handshake.history().isRejected()) {
       handler.frame(from, body, responder);
     }
   }

@@ -3,6 +3,7 @@ package io.flotilla.node.raft;
 import static io.flotilla.node.raft.transport.Causes.rootOf;
 
 import io.flotilla.node.consensus.GroupId;
+import io.flotilla.node.consensus.KnownCommits;
 import io.flotilla.node.consensus.LogPosition;
 import io.flotilla.node.consensus.ShardLog;
 import io.flotilla.node.consensus.ShardLoop;
@@ -88,6 +89,7 @@ public final class RaftHost implements AutoCloseable {
   private final NodeId self;
   private final RaftSettings settings;
   private final StateMachineFactory machines;
+  private final KnownCommits knownCommits;
   private final Halt halt;
   private final RaftCounters counters = new RaftCounters();
   private final Map<GroupId, Replica> replicas = new ConcurrentHashMap<>();
@@ -129,6 +131,7 @@ public final class RaftHost implements AutoCloseable {
     this.self = options.self();
     this.settings = options.settings();
     this.machines = machines;
+    this.knownCommits = options.knownCommits();
     this.halt = halt;
     RaftLinks links = options.links();
     InetSocketAddress address = new InetSocketAddress(options.host(), options.port());
@@ -271,7 +274,7 @@ public final class RaftHost implements AutoCloseable {
             halt);
     replicas.put(group, replica);
     return new RatisStateMachine(
-        replica, directory, directory.snapshots(), journal, firstElections);
+        replica, directory, directory.snapshots(), journal, knownCommits, firstElections);
   }
 
   // ------------------------------------------------------------ queries

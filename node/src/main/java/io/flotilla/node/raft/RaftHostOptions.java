@@ -1,6 +1,7 @@
 package io.flotilla.node.raft;
 
 import io.flotilla.node.consensus.GroupId;
+import io.flotilla.node.consensus.KnownCommits;
 import io.flotilla.node.raft.transport.RaftLinks;
 import io.flotilla.node.tls.ClusterSecret;
 import io.flotilla.statemachine.ids.NodeId;
@@ -22,6 +23,7 @@ import org.jspecify.annotations.Nullable;
  *     startup, while the others wait longer; unlisted groups use random timeouts
  * @param leaving groups that this node has left and whose replicas it had started to remove; their
  *     remaining files are deleted unread
+ * @param knownCommits the entries that no leader may replace
  * @param secret for Ratis's gRPC; the links authenticate on their own
  */
 public record RaftHostOptions(
@@ -33,6 +35,7 @@ public record RaftHostOptions(
     @Nullable RaftLinks links,
     Map<GroupId, NodeId> firstLeaders,
     Set<GroupId> leaving,
+    KnownCommits knownCommits,
     ClusterSecret secret) {
   public RaftHostOptions {
     if (port == 0) {
@@ -55,23 +58,39 @@ public record RaftHostOptions(
       RaftSettings settings,
       @Nullable RaftLinks links) {
     return new RaftHostOptions(
-        self, host, port, dir, settings, links, Map.of(), Set.of(), ClusterSecret.NONE);
+        self,
+        host,
+        port,
+        dir,
+        settings,
+        links,
+        Map.of(),
+        Set.of(),
+        KnownCommits.NONE,
+        ClusterSecret.NONE);
   }
 
   /** Returns a copy with these preferred first leaders. */
   public RaftHostOptions withFirstLeaders(Map<GroupId, NodeId> leaders) {
-    return new RaftHostOptions(self, host, port, dir, settings, links, leaders, leaving, secret);
+    return new RaftHostOptions(
+        self, host, port, dir, settings, links, leaders, leaving, knownCommits, secret);
   }
 
   /** Returns a copy with the groups whose replicas were being removed. */
   public RaftHostOptions withLeaving(Set<GroupId> groups) {
     return new RaftHostOptions(
-        self, host, port, dir, settings, links, firstLeaders, groups, secret);
+        self, host, port, dir, settings, links, firstLeaders, groups, knownCommits, secret);
   }
 
   /** Returns a copy with this cluster secret. */
   public RaftHostOptions withSecret(ClusterSecret shared) {
     return new RaftHostOptions(
-        self, host, port, dir, settings, links, firstLeaders, leaving, shared);
+        self, host, port, dir, settings, links, firstLeaders, leaving, knownCommits, shared);
+  }
+
+  /** Returns a copy that protects these committed entries. */
+  public RaftHostOptions withKnownCommits(KnownCommits commits) {
+    return new RaftHostOptions(
+        self, host, port, dir, settings, links, firstLeaders, leaving, commits, secret);
   }
 }

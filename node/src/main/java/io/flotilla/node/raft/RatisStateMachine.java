@@ -1,5 +1,6 @@
 package io.flotilla.node.raft;
 
+import io.flotilla.node.consensus.KnownCommits;
 import io.flotilla.node.consensus.LogPosition;
 import io.flotilla.node.raft.storage.GroupDirectory;
 import io.flotilla.node.raft.storage.Journal;
@@ -7,6 +8,7 @@ import io.flotilla.node.raft.storage.SnapshotFiles;
 import io.flotilla.node.raft.transport.AppenderOwner;
 import io.flotilla.node.raft.transport.BootstrappingMembers;
 import io.flotilla.node.raft.transport.DeferredFollowers;
+import io.flotilla.node.raft.transport.LeaderCompleteness;
 import io.flotilla.node.raft.transport.LinkedAppender;
 import io.flotilla.statemachine.ids.NodeId;
 import java.io.File;
@@ -57,6 +59,7 @@ final class RatisStateMachine extends BaseStateMachine
     implements ElectionHooks.FirstTimeout,
         ExecutionHooks.Scheduler,
         SharedLogWriter.Provider,
+        LeaderCompleteness.Source,
         StateFiles.Provider,
         AppenderOwner {
   /** How much of the committed log may wait for the replica's loop. */
@@ -71,6 +74,7 @@ final class RatisStateMachine extends BaseStateMachine
   private final GroupDirectory directory;
   private final SnapshotFiles files;
   private final Journal journal;
+  private final KnownCommits knownCommits;
   private final StartupElectionTimeouts firstElections;
 
   /** Set before any event; its log opens only after {@link #initialize}. */
@@ -84,16 +88,23 @@ final class RatisStateMachine extends BaseStateMachine
       GroupDirectory directory,
       SnapshotFiles files,
       Journal journal,
+      KnownCommits knownCommits,
       StartupElectionTimeouts firstElections) {
     this.replica = replica;
     this.directory = directory;
     this.files = files;
     this.journal = journal;
+    this.knownCommits = knownCommits;
     this.firstElections = firstElections;
   }
 
   Replica replica() {
     return replica;
+  }
+
+  @Override
+  public KnownCommits knownCommits() {
+    return knownCommits;
   }
 
   @Override

@@ -50,6 +50,8 @@ import io.flotilla.node.raft.storage.CorruptStorageException;
 import io.flotilla.node.raft.transport.RaftLinks;
 import io.flotilla.node.replicas.DigestResults;
 import io.flotilla.node.replicas.ReplicaRegistry;
+import io.flotilla.node.rollback.DirectoryHistory;
+import io.flotilla.node.rollback.RollbackDetector;
 import io.flotilla.node.rpc.ClusterClients;
 import io.flotilla.node.rpc.ClusterContext;
 import io.flotilla.node.rpc.GrpcNodeClient;
@@ -470,12 +472,25 @@ public final class RunningNode implements AutoCloseable {
     GroupId metadataId = ReplicaRegistry.groupId(membership.getMetadataGroupId());
     secret.onFeatureLevel(membership.getFeatureLevel());
     views.subscribe(view -> secret.onFeatureLevel(view.featureLevel()));
-    LocalShards shards = openShards(membership);
+    DirectoryHistory history =
+        new DirectoryHistory(directory.path(), membership.getClusterId(), shutdown::stopUntrusted);
+    requireTrusted(history);
+    PeerMesh peerMesh =
+        mesh(
+            ConfigKeys.LISTEN_PEER,
+            membership,
+            history,
+            PeerMesh.FRAME_BYTES_MAX,
+            SettingsMapping.proposalSettings(config, membership).entryBytesMax());
+    RollbackDetector rollbacks = resources.push(new RollbackDetector(directory, history, peerMesh));
+    LocalShards shards = openShards(membership, peerMesh);
     peers.awaitPeers(membership);
+    rollbacks.awaitHandshakes(membership.getKnownNodesList());
+    requireTrusted(history);
     NodeStateMachineFactory machineFactory =
         new NodeStateMachineFactory(
             config, directory, views, hints, checks, table, metadataId, shards);
-    RaftHost raft = openRaft(membership, machineFactory);
+    RaftHost raft = openRaft(membership, history, machineFactory);
     views.subscribe(view -> startJournalIfFinalized(raft, view.featureLevel()));
     startJournalIfFinalized(
         raft, Math.max(membership.getFeatureLevel(), views.get().featureLevel()));
@@ -483,6 +498,8 @@ public final class RunningNode implements AutoCloseable {
     groups.open(
         membership, plan -> clusterJoin.awaitReplicasOfOthers(plan, FIRST_REPLICAS_TIMEOUT));
     clusterJoin.markReplicasCreated();
+    resources.push(rollbacks.watch(raft));
+    requireTrusted(history);
     MetadataGroup metadata = machineFactory.metadata();
     ScheduledExecutorService scheduler =
         Executors.newSingleThreadScheduledExecutor(task ->
@@ -535,6 +552,12 @@ public final class RunningNode implements AutoCloseable {
         System.currentTimeMillis() - state.startedMillis());
   }
 
+  private static void requireTrusted(DirectoryHistory history) throws StartupException {
+    if (history.isRejected()) {
+      throw new StartupException(NodeExitCode.CORRUPT_STORAGE, history.rejection(), null);
+    }
+  }
+
   private boolean isPlainPortClosed() {
     return plainPort != null && plainPort.isClosed();
   }
@@ -560,15 +583,9 @@ public final class RunningNode implements AutoCloseable {
     }
   }
 
-  /** Creates the shards, without replicas yet, and the links they use to query their peers. */
-  private LocalShards openShards(Membership membership) throws StartupException {
+  /** Creates the shards, without replicas yet, and connects them to their peers. */
+  private LocalShards openShards(Membership membership, PeerMesh peerMesh) {
     ProposalSettings proposals = SettingsMapping.proposalSettings(config, membership);
-    PeerMesh peerMesh =
-        mesh(
-            ConfigKeys.LISTEN_PEER,
-            membership,
-            PeerMesh.FRAME_BYTES_MAX,
-            proposals.entryBytesMax());
     ReadIndexFrames frames = new ReadIndexFrames(peerMesh);
     LocalShards shards =
         resources.push(
@@ -610,14 +627,20 @@ public final class RunningNode implements AutoCloseable {
     }
   }
 
-  private RaftHost openRaft(Membership membership, StateMachineFactory machineFactory)
+  private RaftHost openRaft(
+      Membership membership, DirectoryHistory history, StateMachineFactory machineFactory)
       throws StartupException, IOException {
     HostPort listen = config.of(ConfigKeys.LISTEN_RAFT);
     RaftSettings raftSettings = SettingsMapping.raftSettings(config, membership);
     RaftLinks raftLinks =
         raftSettings.transport() == RaftSettings.Transport.LINKS
             ? peers.raftLinks(
-                mesh(ConfigKeys.LISTEN_RAFT, membership, RaftHost.messageBytesMax(raftSettings), 0))
+                mesh(
+                    ConfigKeys.LISTEN_RAFT,
+                    membership,
+                    history,
+                    RaftHost.messageBytesMax(raftSettings),
+                    0))
             : null;
     try {
       return resources.push(
@@ -631,6 +654,7 @@ public final class RunningNode implements AutoCloseable {
                       raftLinks)
                   .withFirstLeaders(ReplicaRegistry.firstLeaders(membership))
                   .withSecret(secret)
+                  .withKnownCommits(history)
                   .withLeaving(ReplicaRegistry.leaving(directory)),
               machineFactory,
               halt));
@@ -651,7 +675,11 @@ public final class RunningNode implements AutoCloseable {
   }
 
   private PeerMesh mesh(
-      ConfigKey<HostPort> listen, Membership membership, int frameBytesMax, int entryBytesMax)
+      ConfigKey<HostPort> listen,
+      Membership membership,
+      DirectoryHistory history,
+      int frameBytesMax,
+      int entryBytesMax)
       throws StartupException {
     return resources.onPort(
         listen,
@@ -665,7 +693,8 @@ public final class RunningNode implements AutoCloseable {
                 frameBytesMax,
                 entryBytesMax,
                 tls.peers(),
-                secret));
+                secret,
+                history));
   }
 
   /**

@@ -476,7 +476,7 @@ final class PeerMeshTest {
   @Test
   void proofIsValidForOneSideOfOneConnection() {
     ClusterSecret secret = new ClusterSecret(List.of("ours"), PeerAuthentication.REQUIRED);
-    Handshake handshake = new Handshake(() -> CLUSTER, node(1), 1, 0, secret);
+    Handshake handshake = new Handshake(() -> CLUSTER, node(1), 1, 0, secret, HistoryCheck.NONE);
     ByteString hello = ByteString.copyFrom(handshake.hello(node(2)));
     ByteString nextHello = ByteString.copyFrom(handshake.hello(node(2)));
     ByteString challenge = HandshakeProofs.newChallenge();

@@ -58,12 +58,14 @@ public final class InboundRpcQueue {
   private final DurableAppendAcks acks;
   private final SerialExecutor serial;
   private final IncomingSnapshot incomingSnapshot;
+  private final LeaderCompleteness completeness;
 
   /**
    * @param blockingExecutor runs tasks that may block
    */
   public InboundRpcQueue(RaftServer.Division replica, Executor blockingExecutor) {
     this.replica = replica;
+    this.completeness = new LeaderCompleteness(replica);
     this.acks =
         new DurableAppendAcks(
             ((RaftServerAsynchronousProtocol) replica)::appendEntriesAsync,
@@ -134,6 +136,7 @@ public final class InboundRpcQueue {
       if (!isFromCurrentLeader(request)) {
         beforeLeaderChange.require();
       }
+      completeness.require(request);
       return acks.append(request);
     });
   }
@@ -161,7 +164,12 @@ public final class InboundRpcQueue {
    */
   public CompletableFuture<InstallSnapshotReplyProto> install(
       InstallSnapshotRequestProto chunk, Check precondition) {
-    return incomingSnapshot.receive(chunk, precondition);
+    return incomingSnapshot.receive(
+        chunk,
+        () -> {
+          precondition.require();
+          completeness.require(chunk);
+        });
   }
 
   /** Runs work that may change the replica's term or vote, after all earlier RPCs. */
