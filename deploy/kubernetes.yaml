@@ -1,4 +1,4 @@
-# A three-node cluster that can be scaled out. See docs/kubernetes.md.
+# A three-node cluster that can be scaled out. Form it once with "flotilla init"; see docs/kubernetes.md.
 # Generated from the Helm chart by deploy/helm/manifest. Edit a copy of this file.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
@@ -81,7 +81,7 @@ spec:
         - name: node
           image: "flotilla:dev"
           imagePullPolicy: IfNotPresent
-          # The initial members form the cluster; later pods wait for `flotilla node add`.
+          # `flotilla init` forms the cluster from the initial members; later pods wait for `flotilla node add`.
           command:
             - bash
             - -c
@@ -94,8 +94,6 @@ spec:
             - { name: DOMAIN, value: "flotilla-nodes.$(NAMESPACE).svc" }
             - { name: FLOTILLA_HOST, value: "$(POD).$(DOMAIN)" }
             - { name: FLOTILLA_NODE_OPTS, value: "-XX:MaxRAMPercentage=60" }
-            - name: FLOTILLA_SET_CLUSTER_MEMBERS
-              value: flotilla-0=flotilla-0.$(DOMAIN):36379,flotilla-1=flotilla-1.$(DOMAIN):36379,flotilla-2=flotilla-2.$(DOMAIN):36379
             - name: FLOTILLA_SET_NODE_ZONE
               valueFrom: { fieldRef: { fieldPath: "metadata.labels['topology.kubernetes.io/zone']" } }
             - { name: FLOTILLA_SET_ADMIN_TOKEN_FILE, value: /etc/flotilla/secrets/token }

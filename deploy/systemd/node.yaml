@@ -1,7 +1,9 @@
 # Settings of one Flotilla node. The manual's configuration reference lists all of them. To validate this file, run:
 #   sudo -u flotilla flotilla node --config /etc/flotilla/node.yaml --check
 #
-# Unchanged, it forms a one-node cluster that only this host can reach. A cluster forms once, so list its members before the first start.
+# A new node waits for "flotilla init", "flotilla node add" or "flotilla node replace". To form a one-node cluster that only this host
+# can reach, start the node with this file unchanged, and run once:
+#   flotilla init 127.0.0.1:36379
 
 node:
   # Must be unique in the cluster.
@@ -23,10 +25,6 @@ listen:
   admin: 127.0.0.1:36379
   # The console, metrics and health checks.
   http: 127.0.0.1:46379
-
-cluster:
-  # The name and admin address of each initial member, identical on all of them. Use [] on a node that joins an existing cluster.
-  members: ["n1=127.0.0.1:36379"]
 
 # Without a password, the node rejects remote clients. The user flotilla must be able to read the file.
 # client:

@@ -17,6 +17,8 @@ replicaCount: 3
 cluster:
   # Number of pods that form the cluster. Do not raise it afterward.
   initialMembers: 3
+  # Forms the cluster without `flotilla init`, and again if all initial members lose their volumes. Turn it off after the installation.
+  autoInit: false
   # 0 means one shard per initial member, or a single shard with plain.enabled.
   shards: 0
   # Replicas per shard. 0 means three, or the number of initial members if there are fewer.

@@ -27,6 +27,14 @@ app.kubernetes.io/name: {{ include "flotilla.name" . }}
 {{- end }}
 {{- end }}
 
+{{/* The admin endpoints of the initial members, separated by spaces. */}}
+{{- define "flotilla.initialAdmins" -}}
+{{- $name := include "flotilla.name" . }}
+{{- range $ordinal := until (int .Values.cluster.initialMembers) }}
+  {{- if $ordinal }} {{ end }}{{ $name }}-{{ $ordinal }}.{{ $name }}-nodes.{{ $.Release.Namespace }}.svc:36379
+{{- end }}
+{{- end }}
+
 {{/* The text of a value under `settings`. Helm reads numbers as floats, and would print a million as 1e+06. */}}
 {{- define "flotilla.settingValue" -}}
 {{ if kindIs "slice" . }}{{ join "," . }}{{ else if kindIs "float64" . }}{{ int64 . }}{{ else }}{{ . }}{{ end }}

@@ -62,7 +62,7 @@ spec:
         - name: node
           image: {{ print .Values.image.repository ":" .Values.image.tag | quote }}
           imagePullPolicy: {{ .Values.image.pullPolicy }}
-          # The initial members form the cluster; later pods wait for `flotilla node add`.
+          # `flotilla init` forms the cluster from the initial members; later pods wait for `flotilla node add`.
           command:
             - bash
             - -c
@@ -76,8 +76,10 @@ spec:
             - { name: FLOTILLA_HOST, value: "$(POD).$(DOMAIN)" }
             {{- $heap := print "-XX:MaxRAMPercentage=" .Values.jvm.heapPercent }}
             - { name: FLOTILLA_NODE_OPTS, value: {{ prepend .Values.jvm.options $heap | join " " | quote }} }
+            {{- if .Values.cluster.autoInit }}
             - name: FLOTILLA_SET_CLUSTER_MEMBERS
               value: {{ include "flotilla.members" . }}
+            {{- end }}
             {{- with int .Values.cluster.shards | default (ternary 1 0 .Values.plain.enabled) }}
             - { name: FLOTILLA_SET_CLUSTER_SHARDS, value: {{ quote . }} }
             {{- end }}
