@@ -31,7 +31,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Keeps the {@link DirectoryHistory} up to date and exchanges it with the peers
- * (docs/decisions/README.md). Runs on its own thread, because it waits for the disk.
+ * (docs/decisions/0034-peers-witness-directories.md). Runs on its own thread, because it waits for
+ * the disk.
  */
 public final class RollbackDetector implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(RollbackDetector.class);
