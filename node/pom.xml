@@ -87,6 +87,10 @@
       <groupId>org.snakeyaml</groupId>
       <artifactId>snakeyaml-engine</artifactId>
     </dependency>
+    <dependency>
+      <groupId>org.bouncycastle</groupId>
+      <artifactId>bcpkix-jdk18on</artifactId>
+    </dependency>
     <!-- For the console: JsonMapping writes its data, and uPlot draws its charts. -->
     <dependency>
       <groupId>tools.jackson.core</groupId>

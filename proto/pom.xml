@@ -10,7 +10,7 @@
 
   <artifactId>proto</artifactId>
   <name>Flotilla proto</name>
-  <description>Protobuf messages for the network, the Raft log and the disk. Its only logic is their JSON form.</description>
+  <description>Protobuf messages for the network, the Raft log and the disk. Its only logic is their JSON form and the PEM certificate parser.</description>
 
   <dependencies>
     <dependency>
@@ -30,6 +30,11 @@
     <dependency>
       <groupId>tools.jackson.core</groupId>
       <artifactId>jackson-core</artifactId>
+      <optional>true</optional>
+    </dependency>
+    <dependency>
+      <groupId>org.bouncycastle</groupId>
+      <artifactId>bcpkix-jdk18on</artifactId>
       <optional>true</optional>
     </dependency>
   </dependencies>
@@ -70,7 +75,7 @@
             <configuration>
               <rules>
                 <bannedDependencies>
-                  <message>proto contains only messages: it must not depend on another module or on a transport.</message>
+                  <message>proto contains only formats: it must not depend on another module or on a transport.</message>
                   <excludes>
                     <exclude>io.flotilla:*</exclude>
                     <exclude>org.apache.ratis:*</exclude>

@@ -3,6 +3,7 @@ package io.flotilla.cli.cert;
 import io.flotilla.cli.client.CliException;
 import io.flotilla.cli.client.ExitCode;
 import io.flotilla.cli.output.PendingFile;
+import io.flotilla.proto.pem.PemCertificate;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -16,16 +17,9 @@ import java.security.cert.X509Certificate;
 import java.util.ArrayList;
 import java.util.Base64;
 import java.util.List;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
 
-/**
- * Reads and writes PEM certificates. Plain blocks need only the JDK, so that {@code --cacert} does
- * not add Bouncy Castle's startup time to every command.
- */
+/** Reads and writes files of PEM certificates. */
 public final class CertificateFile {
-  private static final Pattern BLOCK =
-      Pattern.compile("-----BEGIN ((?:TRUSTED |X509 )?CERTIFICATE|PKCS7)-----([^-]*)-----END");
 
   /** A bundle of all public CAs has about 300 KiB. */
   private static final int MAX_BYTES = 4 << 20;
@@ -54,20 +48,12 @@ public final class CertificateFile {
           new String(in.readNBytes(MAX_BYTES), StandardCharsets.ISO_8859_1).replace("\0", "");
       List<X509Certificate> certificates = new ArrayList<>();
       problem = "it contains none. Check the path, or convert DER with `openssl x509 -inform DER`";
-      for (Matcher block = BLOCK.matcher(text); block.find(); ) {
-        String label = block.group(1);
-        byte[] der = Base64.getMimeDecoder().decode(block.group(2));
-        if (label.equals("PKCS7")) {
-          CertificateFactory.getInstance("X.509")
-              .generateCertificates(new ByteArrayInputStream(der))
-              .forEach(certificate -> certificates.add((X509Certificate) certificate));
-        } else if (toVerifyServers
-            && label.startsWith("TRUSTED")
-            && !TrustedBlock.allowsServers(der)) {
+      for (PemCertificate block : PemCertificate.parseAll(text)) {
+        if (toVerifyServers && !block.uses().contains(PemCertificate.Use.SERVER_AUTH)) {
           problem =
               "none is trusted for serverAuth. Use the CA that signed the nodes' certificates";
         } else {
-          certificates.add(decode(der));
+          certificates.add(block.certificate());
         }
       }
       if (!certificates.isEmpty()) {
@@ -75,8 +61,8 @@ public final class CertificateFile {
       }
     } catch (IOException e) {
       problem = PendingFile.describe(e) + ". Check the path";
-    } catch (CertificateException | IllegalArgumentException e) {
-      problem = "a certificate is damaged. Copy the file again";
+    } catch (CertificateException e) {
+      problem = e.getMessage();
     }
     throw new CliException(
         ExitCode.USAGE,

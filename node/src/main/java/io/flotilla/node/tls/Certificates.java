@@ -6,7 +6,8 @@ import io.flotilla.node.config.ConfigKeys;
 import io.flotilla.node.config.NodeConfig;
 import io.flotilla.node.config.TlsFiles;
 import io.flotilla.node.config.TlsMode;
-import io.flotilla.node.tls.TrustSettings.Use;
+import io.flotilla.proto.pem.PemCertificate;
+import io.flotilla.proto.pem.PemCertificate.Use;
 import java.io.IOException;
 import java.security.GeneralSecurityException;
 import java.security.KeyStore;
@@ -146,8 +147,8 @@ final class Certificates {
       return List.of();
     }
     List<X509Certificate> trusted = new ArrayList<>();
-    for (Pem.Block block : Pem.blocks(text)) {
-      if (uses.stream().allMatch(block.trust()::allows)) {
+    for (PemCertificate block : Pem.blocks(text)) {
+      if (block.uses().containsAll(uses)) {
         trusted.add(block.certificate());
       } else {
         ignored.add(block.certificate().getSubjectX500Principal() + " in " + file);

@@ -7,6 +7,8 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.PublicKey;
+import java.util.Base64;
+import java.util.HexFormat;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -49,6 +51,28 @@ final class PemTest {
         .hasMessageContaining("no private key");
     assertThatThrownBy(() -> Pem.certificates(text("ca.key")))
         .hasMessageContaining("no certificate");
+  }
+
+  @Test
+  void readsPkcs7Bundle() throws Exception {
+    new Authority(directory).openssl("crl2pkcs7 -nocrl -certfile ca.crt -out ca.p7b");
+
+    assertThat(Pem.certificates(text("ca.p7b"))).isEqualTo(Pem.certificates(text("ca.crt")));
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"30", "300c300a06", "020101", "30053003020101", "3003800101", "0000"})
+  void damagedTrustSettingsAreRejected(String settings) throws Exception {
+    new Authority(directory).openssl("x509 -in ca.crt -outform DER -out ca.der");
+    HexFormat hex = HexFormat.of();
+    byte[] der =
+        hex.parseHex(hex.formatHex(Files.readAllBytes(directory.resolve("ca.der"))) + settings);
+    String block =
+        "-----BEGIN TRUSTED CERTIFICATE-----\n%s\n-----END TRUSTED CERTIFICATE-----\n"
+            .formatted(Base64.getMimeEncoder().encodeToString(der));
+
+    assertThatThrownBy(() -> Pem.certificates(block))
+        .hasMessageContaining("certificate 1 of the file is damaged");
   }
 
   private String text(String file) throws IOException {
