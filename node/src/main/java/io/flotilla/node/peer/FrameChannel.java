@@ -83,6 +83,12 @@ abstract class FrameChannel extends ByteToMessageDecoder
     readTimeoutNanos = PeerMesh.READ_TIMEOUT_NANOS;
   }
 
+  /** Whether a frame is incomplete, and part of it has arrived within the last two ticks. */
+  final boolean isReceivingFrame(long nowNanos) {
+    return actualReadableBytes() > 0
+        && nowNanos - lastReadNanos <= TimeUnit.MILLISECONDS.toNanos(2 * PeerMesh.TICK_MILLIS);
+  }
+
   /** Whether nothing was received for so long that the connection must be closed. */
   final boolean readTimedOut(long nowNanos) {
     return nowNanos - lastReadNanos > readTimeoutNanos;

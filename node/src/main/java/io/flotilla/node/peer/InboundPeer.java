@@ -125,6 +125,8 @@ final class InboundPeer extends FrameChannel {
       closeChannel();
     } else if (peer != null && lacksProof()) {
       rejectUnauthenticated(); // It connected before authentication became required.
+    } else if (peer != null && isReceivingFrame(nowNanos)) {
+      write(FrameKind.PONG, new byte[0]); // On a slow link, the peer's pings wait behind the frame.
     }
   }
 

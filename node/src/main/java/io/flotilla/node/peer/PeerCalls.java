@@ -35,6 +35,12 @@ public final class PeerCalls {
   /** Interval between timeout checks, which is how late a deadline may be noticed. */
   private static final long TICK_NANOS = TimeUnit.MILLISECONDS.toNanos(50);
 
+  /**
+   * Extends a timeout for each byte of the pending requests to the same node, which allows for a
+   * link of 100 kB/s. Resending would only add to its load; a dead link fails its requests anyway.
+   */
+  private static final long NANOS_PER_PENDING_BYTE = 10_000;
+
   private static final int SUCCESS = 0;
   private static final int REJECTED = 1;
   private static final int HEADER_BYTES = Long.BYTES + 1;
@@ -73,10 +79,15 @@ public final class PeerCalls {
 
   /** A request awaiting its response. */
   private record PendingRequest(
-      NodeId node, Subject subject, long deadlineNanos, CompletableFuture<byte[]> response) {}
+      NodeId node,
+      Subject subject,
+      int bytes,
+      long deadlineNanos,
+      CompletableFuture<byte[]> response) {}
 
   // Accessed on the mesh's event loop only.
   private final Map<Long, PendingRequest> pending = new HashMap<>();
+  private final Map<NodeId, Long> pendingBytes = new HashMap<>();
   private long lastNumber;
   private boolean ticking;
 
@@ -125,9 +136,10 @@ public final class PeerCalls {
         response.completeExceptionally(new IOException("no connection to node " + node));
         return;
       }
-      pending.put(
-          number,
-          new PendingRequest(node, subject, System.nanoTime() + timeout.toNanos(), response));
+      long transferNanos =
+          pendingBytes.merge(node, (long) bytes, Long::sum) * NANOS_PER_PENDING_BYTE;
+      long deadlineNanos = System.nanoTime() + timeout.toNanos() + transferNanos;
+      pending.put(number, new PendingRequest(node, subject, bytes, deadlineNanos, response));
       mesh.flushSoon(node);
       if (!ticking) {
         ticking = true;
@@ -170,6 +182,7 @@ public final class PeerCalls {
           boolean hit = which.test(each);
           if (hit) {
             failed.add(each);
+            release(each);
           }
           return hit;
         });
@@ -177,6 +190,11 @@ public final class PeerCalls {
     for (PendingRequest each : failed) {
       each.response.completeExceptionally(cause.apply(each));
     }
+  }
+
+  private void release(PendingRequest request) {
+    pendingBytes.computeIfPresent(
+        request.node, (node, bytes) -> bytes == request.bytes ? null : bytes - request.bytes);
   }
 
   private void onRequest(NodeId from, ByteBuffer frame, FrameHandler.Responder responder) {
@@ -226,6 +244,7 @@ public final class PeerCalls {
     if (request == null) {
       return; // the request has already failed
     }
+    release(request);
     if (outcome == SUCCESS) {
       request.response.complete(body);
     } else {

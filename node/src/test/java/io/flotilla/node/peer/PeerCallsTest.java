@@ -8,16 +8,22 @@ import io.flotilla.node.tls.ClusterSecret;
 import io.flotilla.node.tls.PortTls;
 import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.testing.TestTimeouts;
+import java.io.DataInputStream;
+import java.io.DataOutputStream;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
+import java.net.Socket;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.TimeoutException;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** The requests and responses of many groups share their socket writes. */
@@ -78,6 +84,51 @@ final class PeerCallsTest {
   void largeRequestIsWrittenImmediately() {
     assertThat(flushesOf(caller, () -> callAll(FrameChannel.MAX_UNFLUSHED_BYTES)))
         .isGreaterThanOrEqualTo(GROUPS);
+  }
+
+  /** On a slow link, a request also waits for the bytes of the earlier ones. */
+  @Test
+  @Tag("slow")
+  void timeoutAllowsForTheBytesInFlight() {
+    var first = calls.call(CALLEE, SUBJECT, 0, out -> {}, Duration.ofSeconds(1));
+    int bytes = 3 << 20;
+    var large = calls.call(CALLEE, SUBJECT, bytes, out -> out.put(new byte[bytes]), Duration.ZERO);
+    var behind = calls.call(CALLEE, SUBJECT, 0, out -> {}, Duration.ZERO);
+
+    await().until(first::isCompletedExceptionally);
+    for (CompletableFuture<byte[]> response : List.of(large, behind)) {
+      // A stalled host may have lost the connection, which is not a timeout.
+      assertThat(
+              response.handle((body, failure) -> failure instanceof TimeoutException).getNow(false))
+          .isFalse();
+    }
+  }
+
+  /** The sender's pings wait behind the frame, and it would close a silent connection. */
+  @Test
+  @Tag("slow")
+  void receiverOfASlowFrameKeepsTheConnectionAlive() {
+    // A stalled host can make the receiver close the connection as silent.
+    await()
+        .ignoreExceptionsInstanceOf(IOException.class)
+        .until(this::responseToPartialFrame, kind -> kind == FrameKind.PONG.number());
+  }
+
+  private int responseToPartialFrame() throws IOException {
+    try (Socket socket = new Socket(callee.address().getAddress(), callee.address().getPort())) {
+      DataOutputStream out = new DataOutputStream(socket.getOutputStream());
+      DataInputStream in = new DataInputStream(socket.getInputStream());
+      byte[] hello = caller.handshake().hello(CALLEE);
+      out.writeInt(1 + hello.length);
+      out.writeByte(FrameKind.HELLO.number());
+      out.write(hello);
+      in.skipNBytes(in.readInt());
+
+      out.writeInt(1 << 20);
+      out.writeByte(FrameKind.REQUEST.number());
+      in.skipNBytes(Integer.BYTES);
+      return in.readUnsignedByte();
+    }
   }
 
   private void callAll(int bytes) {
