@@ -14,6 +14,12 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} is not ready. Its /health/ready endpoint reports the reason."
+      - alert: FlotillaNodeFault
+        expr: flotilla_node_fault == 1
+        for: 15s
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} is unfit to lead: {{ $labels.cause }}. Run flotilla status."
       - alert: FlotillaShardWithoutLeader
         expr: max by (job, shard) (flotilla_shard_leading) < 1
         for: 15s

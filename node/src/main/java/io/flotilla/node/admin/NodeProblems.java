@@ -18,6 +18,9 @@ final class NodeProblems {
   static List<Problem> availability(List<NodeStatus> nodes, GroupStatus metadata) {
     List<Problem> problems = new ArrayList<>();
     for (NodeStatus node : nodes) {
+      if (!node.getFault().isEmpty()) {
+        problems.add(new Problem(Remedies.FAULT, "node " + node.getName() + " " + node.getFault()));
+      }
       if (!node.getNotReady().isEmpty()) {
         problems.add(
             new Problem(

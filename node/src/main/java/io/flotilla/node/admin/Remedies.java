@@ -35,6 +35,12 @@ final class Remedies {
           "The node becomes ready by itself once the cause is gone. Do not restart it for this.",
           "flotilla shards --replicas");
 
+  static final Remedy FAULT =
+      of(
+          "Repair the node's volume or network, and stop no other node until then. Healthy"
+              + " replicas take over its leaderships if they form a quorum.",
+          "flotilla shards --replicas");
+
   static final Remedy BROKEN_LINK =
       of(
           "Check the network and firewalls between these nodes, and that they have the same token"

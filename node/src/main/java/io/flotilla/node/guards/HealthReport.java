@@ -17,6 +17,11 @@ public record HealthReport(
     unhealthy = Set.copyOf(unhealthy);
   }
 
+  /** Returns this report with the given fitness, if that is worse. */
+  public HealthReport withFitnessAtMost(LeaderFitness limit) {
+    return new HealthReport(fitness.worst(limit), outOfDisk, plainPortClosed, unhealthy);
+  }
+
   /** The assumed report of a node that sends none, as older versions do. */
   public static HealthReport assumed(boolean draining) {
     return new HealthReport(

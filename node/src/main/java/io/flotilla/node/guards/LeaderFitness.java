@@ -9,10 +9,13 @@ import java.util.Arrays;
 public enum LeaderFitness {
   FIT(0, "is fit to lead"),
   LOW_ON_MEMORY(1, "is low on memory"),
+  SLOW_DISK(6, "has a slow disk"),
   LOW_ON_DISK(2, "is low on disk space"),
   OUT_OF_DISK(3, "is almost out of disk space"),
   DRAINED(4, "is drained"),
-  STOPPING(5, "is shutting down");
+  STOPPING(5, "is shutting down"),
+  CUT_OFF(7, "is cut off from its peers on one port"),
+  STALLED_DISK(8, "has a stalled disk");
 
   private final int number;
   private final String description;
@@ -35,6 +38,16 @@ public enum LeaderFitness {
   /** A predicate for a sentence whose subject is the node. */
   public String description() {
     return description;
+  }
+
+  /** Whether this is a verdict of the {@link FaultDetector}. */
+  public boolean isFault() {
+    return this == SLOW_DISK || this == CUT_OFF || this == STALLED_DISK;
+  }
+
+  /** Returns the worse of the two. */
+  public LeaderFitness worst(LeaderFitness other) {
+    return isBetterThan(other) ? other : this;
   }
 
   public boolean isBetterThan(LeaderFitness other) {

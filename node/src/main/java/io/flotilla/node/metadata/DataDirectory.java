@@ -52,7 +52,7 @@ import org.slf4j.LoggerFactory;
  * must not be recreated. A group is CREATING while its replica cannot have voted, and HELD from
  * then on; only a CREATING replica may be created.
  *
- * <p>Methods are synchronized and write and fsync. They may be called from any thread that is
+ * <p>Methods that write are synchronized and fsync. They may be called from any thread that is
  * allowed to block.
  */
 public final class DataDirectory implements AutoCloseable {
@@ -68,7 +68,9 @@ public final class DataDirectory implements AutoCloseable {
   private final Path directory;
   private final FileChannel lockFile;
   private final FileLock lock;
-  private NodeIdentity identity;
+
+  /** Read without the monitor, which is held during an fsync. */
+  private volatile NodeIdentity identity;
 
   private DataDirectory(
       Path directory, FileChannel lockFile, FileLock lock, NodeIdentity identity) {
@@ -212,7 +214,7 @@ public final class DataDirectory implements AutoCloseable {
   }
 
   /** The node id, generated when the directory was first used. */
-  public synchronized NodeId nodeId() {
+  public NodeId nodeId() {
     return new NodeId(identity.getNodeId());
   }
 
@@ -232,7 +234,7 @@ public final class DataDirectory implements AutoCloseable {
   }
 
   /** The cluster that the node belongs to, if any. */
-  public synchronized @Nullable Membership membership() {
+  public @Nullable Membership membership() {
     return identity.hasMembership() ? identity.getMembership() : null;
   }
 
@@ -305,7 +307,7 @@ public final class DataDirectory implements AutoCloseable {
   }
 
   /** Whether the node was abandoned in a recovery; authoritative. */
-  public synchronized boolean isLost(String nodeId) {
+  public boolean isLost(String nodeId) {
     return identity.getMembership().getLostNodesList().contains(nodeId);
   }
 
@@ -317,7 +319,7 @@ public final class DataDirectory implements AutoCloseable {
   }
 
   /** The groups that this directory knows, with their states. */
-  public synchronized Map<GroupId, HeldGroup.State> groups() {
+  public Map<GroupId, HeldGroup.State> groups() {
     Map<GroupId, HeldGroup.State> groups = new LinkedHashMap<>();
     for (HeldGroup held : identity.getMembership().getGroupsList()) {
       groups.put(new GroupId(UUID.fromString(held.getGroupId())), held.getState());

@@ -43,6 +43,9 @@ public record FrameKind(int number, String name) {
   /** A node's fitness to lead and its unhealthy replicas. */
   public static final FrameKind HEALTH = new FrameKind(28, "HEALTH");
 
+  /** A node's measurements of its disk and links. */
+  public static final FrameKind FAULTS = new FrameKind(31, "FAULTS");
+
   /** A {@link PeerCalls} request. */
   public static final FrameKind REQUEST = new FrameKind(32, "REQUEST");
 

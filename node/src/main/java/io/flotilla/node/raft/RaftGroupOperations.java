@@ -340,6 +340,23 @@ final class RaftGroupOperations {
         });
   }
 
+  /** Transfers leadership to a voter whose eligibility the caller has established. */
+  CompletableFuture<Void> transferUnchecked(GroupId group, NodeId target) {
+    Replica replica = host.replica(group);
+    RaftServer.Division d = replica == null ? null : replica.division();
+    if (replica == null || d == null) {
+      return noReplica(group);
+    }
+    RaftPeerId to = RaftPeerId.valueOf(target.hex());
+    return requests.submit(
+        group,
+        () -> {
+          checkTransfer(replica, d, to);
+          replica.deferredFollowers().needAll(TRANSFER_TIMEOUT);
+          return transfer(group, to, TRANSFER_TIMEOUT);
+        });
+  }
+
   /**
    * Rejects impossible transfers early. Ratis reports them with its own messages, and if it has no
    * appender for the target it throws and rejects all later writes.

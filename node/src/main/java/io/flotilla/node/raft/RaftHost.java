@@ -104,6 +104,7 @@ public final class RaftHost implements AutoCloseable {
   private final @Nullable RaftEventLoop eventLoop;
   private final RaftServer server;
   private final RaftGroupOperations changes;
+  private final LeaderYield leaderYield;
   private final Watchdog watchdog;
   private volatile boolean closing;
 
@@ -179,6 +180,7 @@ public final class RaftHost implements AutoCloseable {
             .setOption(RaftStorage.StartupOption.RECOVER)
             .build();
     this.changes = new RaftGroupOperations(this, server, requests, directories, settings);
+    this.leaderYield = new LeaderYield(this, changes, settings);
     this.watchdog = new Watchdog(this, settings);
   }
 
@@ -274,7 +276,13 @@ public final class RaftHost implements AutoCloseable {
             halt);
     replicas.put(group, replica);
     return new RatisStateMachine(
-        replica, directory, directory.snapshots(), journal, knownCommits, firstElections);
+        replica,
+        directory,
+        directory.snapshots(),
+        journal,
+        knownCommits,
+        firstElections,
+        leaderYield);
   }
 
   // ------------------------------------------------------------ queries
@@ -520,6 +528,11 @@ public final class RaftHost implements AutoCloseable {
   /** Transfers leadership to a voter; leader only. Completes when the target is the leader. */
   public CompletableFuture<Void> transferLeadership(GroupId group, NodeId target) {
     return changes.transferLeadership(group, target);
+  }
+
+  /** The operations for a node whose disk or links are faulty. */
+  public LeaderYield leaderYield() {
+    return leaderYield;
   }
 
   /** Makes the local replica step down if it leads. */

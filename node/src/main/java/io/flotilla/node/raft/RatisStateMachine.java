@@ -34,6 +34,7 @@ import org.apache.ratis.protocol.RaftPeerId;
 import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.server.impl.ElectionHooks;
 import org.apache.ratis.server.impl.ExecutionHooks;
+import org.apache.ratis.server.impl.PurgeLimit;
 import org.apache.ratis.server.protocol.TermIndex;
 import org.apache.ratis.server.raftlog.segmented.SharedLogWriter;
 import org.apache.ratis.server.storage.RaftStorage;
@@ -57,7 +58,9 @@ import org.slf4j.LoggerFactory;
  */
 final class RatisStateMachine extends BaseStateMachine
     implements ElectionHooks.FirstTimeout,
+        ElectionHooks.Abstention,
         ExecutionHooks.Scheduler,
+        PurgeLimit,
         SharedLogWriter.Provider,
         LeaderCompleteness.Source,
         StateFiles.Provider,
@@ -76,6 +79,7 @@ final class RatisStateMachine extends BaseStateMachine
   private final Journal journal;
   private final KnownCommits knownCommits;
   private final StartupElectionTimeouts firstElections;
+  private final LeaderYield leaderYield;
 
   /** Set before any event; its log opens only after {@link #initialize}. */
   private volatile RaftServer.@Nullable Division division;
@@ -89,13 +93,15 @@ final class RatisStateMachine extends BaseStateMachine
       SnapshotFiles files,
       Journal journal,
       KnownCommits knownCommits,
-      StartupElectionTimeouts firstElections) {
+      StartupElectionTimeouts firstElections,
+      LeaderYield leaderYield) {
     this.replica = replica;
     this.directory = directory;
     this.files = files;
     this.journal = journal;
     this.knownCommits = knownCommits;
     this.firstElections = firstElections;
+    this.leaderYield = leaderYield;
   }
 
   Replica replica() {
@@ -268,6 +274,11 @@ final class RatisStateMachine extends BaseStateMachine
   }
 
   @Override
+  public boolean abstains(long leaderlessMillis) {
+    return leaderYield.abstains(leaderlessMillis);
+  }
+
+  @Override
   public void notifyTermIndexUpdated(long term, long index) {
     replica.pass(term, index);
   }
@@ -323,6 +334,11 @@ final class RatisStateMachine extends BaseStateMachine
   @Override
   public long takeSnapshot() {
     return files.adopt();
+  }
+
+  @Override
+  public long purgeLimit(long snapshotIndex) {
+    return replica.purgeLimit(directory.log(), snapshotIndex);
   }
 
   @Override

@@ -8,6 +8,7 @@ import io.flotilla.node.consensus.ReplicatedStateMachine;
 import io.flotilla.node.consensus.ReplicatedStateMachine.PendingSnapshot;
 import io.flotilla.node.consensus.ShardLog;
 import io.flotilla.node.consensus.ShardLoop;
+import io.flotilla.node.raft.storage.LogRetention;
 import io.flotilla.node.raft.storage.SnapshotFiles;
 import io.flotilla.node.raft.transport.BootstrappingMembers;
 import io.flotilla.node.raft.transport.DeferredFollowers;
@@ -16,6 +17,7 @@ import io.flotilla.node.raft.transport.LinkedAppender;
 import io.flotilla.statemachine.ids.NodeId;
 import java.io.IOException;
 import java.io.InputStream;
+import java.nio.file.Path;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -95,6 +97,7 @@ final class Replica implements ShardLog {
   private final DeferredFollowers deferredFollowers;
   private final ReplicaScheduler scheduler;
   private final int entryBytesMax;
+  private final long snapshotLogBytes;
 
   /** Each follower's appender, while this replica leads using the links transport. */
   private final ConcurrentHashMap<NodeId, LinkedAppender> appenders = new ConcurrentHashMap<>();
@@ -142,6 +145,7 @@ final class Replica implements ShardLog {
     this.counters = counters;
     this.halt = halt;
     this.entryBytesMax = settings.entryBytesMax();
+    this.snapshotLogBytes = settings.snapshotLogBytes();
     this.deferredFollowers =
         new DeferredFollowers(
             followerSelector,
@@ -652,6 +656,15 @@ final class Replica implements ShardLog {
   @Override
   public void setBatchedApply(boolean enabled) {
     scheduler.setBatchedApply(enabled);
+  }
+
+  /** See {@link LogRetention}. */
+  long purgeLimit(Path logDirectory, long snapshotIndex) {
+    return LogRetention.purgeLimit(
+        logDirectory,
+        snapshotIndex,
+        appenders.values().stream().mapToLong(LinkedAppender::firstIndexToRetain),
+        Math.max(snapshotLogBytes, snapshots.files().latestBytes()));
   }
 
   void appenderStarted(NodeId follower, LinkedAppender appender) {

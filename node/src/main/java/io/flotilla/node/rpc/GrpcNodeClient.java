@@ -5,6 +5,7 @@ import io.flotilla.node.metadata.MetadataRpc;
 import io.flotilla.node.tls.GrpcTls;
 import io.flotilla.node.tls.PortTls;
 import io.flotilla.proto.admin.AdminGrpc;
+import io.flotilla.proto.admin.IdentifyRequest;
 import io.flotilla.proto.metadata.MetadataEntry;
 import io.flotilla.proto.metadata.MetadataVerdict;
 import io.flotilla.proto.nodes.AdoptRequest;
@@ -24,6 +25,8 @@ import io.grpc.ForwardingClientCall;
 import io.grpc.ManagedChannel;
 import io.grpc.Metadata;
 import io.grpc.MethodDescriptor;
+import io.grpc.Status;
+import io.grpc.StatusRuntimeException;
 import io.grpc.netty.NettyChannelBuilder;
 import io.grpc.stub.ClientCalls;
 import java.time.Duration;
@@ -72,6 +75,22 @@ public final class GrpcNodeClient implements MetadataRpc, AutoCloseable {
     if (channel.getState(false) == ConnectivityState.TRANSIENT_FAILURE) {
       channel.resetConnectBackoff();
     }
+  }
+
+  /** Completes with whether the port responds, even with a rejection. Does not block. */
+  public CompletableFuture<Boolean> ping(Endpoint admin, Duration timeout) {
+    return CompletableFuture.supplyAsync(
+        () -> {
+          try {
+            resetBackoff(admin);
+            var unused = admin(admin, timeout).identify(IdentifyRequest.getDefaultInstance());
+            return true;
+          } catch (StatusRuntimeException e) {
+            Status.Code code = e.getStatus().getCode();
+            return code != Status.Code.UNAVAILABLE && code != Status.Code.DEADLINE_EXCEEDED;
+          }
+        },
+        executor);
   }
 
   private ManagedChannel channel(Endpoint to) {

@@ -230,7 +230,7 @@ public final class MasterMonitor {
         || report.fitness() == LeaderFitness.STOPPING) {
       return Suitability.UNAVAILABLE;
     }
-    if (report.fitness() == LeaderFitness.DRAINED) {
+    if (!report.fitness().isBetterThan(LeaderFitness.DRAINED)) {
       return Suitability.DRAINED;
     }
     return report.unhealthy().isEmpty() ? Suitability.HEALTHY : Suitability.UNHEALTHY;

@@ -34,6 +34,7 @@ record HealthStatus(
           .forEach(replica -> replica.getStatusBuilder().setProblem(problem.toString()));
     }
     NodeStatus.Builder node = response.getNodeBuilder().setNotReady(verdict.summary());
+    node.setFault(health.faults().description());
     Set<NodeId> silent = silentVoters(member.raft());
     Set<NodeId> fullHeaps = memory.fullHeaps();
     for (ClusterView.Node other : views.get().nodes().values()) {

@@ -92,7 +92,9 @@ final class LeadershipEvacuation {
 
   /** Transfers what a fitter node can take over now. Called periodically; blocks. */
   synchronized void tick(ClusterMember member) {
-    if (health.fitness() != LeaderFitness.FIT && System.nanoTime() - retryNanos >= 0) {
+    LeaderFitness fitness = health.fitness();
+    // FaultMonitor handles faults, because it must not wait for one transfer after another.
+    if (fitness != LeaderFitness.FIT && !fitness.isFault() && System.nanoTime() - retryNanos >= 0) {
       int unused = transferAll(member);
     }
   }

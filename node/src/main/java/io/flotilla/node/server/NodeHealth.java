@@ -2,6 +2,8 @@ package io.flotilla.node.server;
 
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.guards.DiskGuard;
+import io.flotilla.node.guards.FaultDetector;
+import io.flotilla.node.guards.FaultReport;
 import io.flotilla.node.guards.HealthReport;
 import io.flotilla.node.guards.LeaderFitness;
 import io.flotilla.node.guards.NodeMemory;
@@ -14,6 +16,7 @@ import io.flotilla.proto.admin.NodePhase;
 import io.flotilla.statemachine.ids.NodeId;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.function.BooleanSupplier;
 import java.util.stream.Collectors;
@@ -46,6 +49,8 @@ final class NodeHealth {
   private final BooleanSupplier plainPortClosed;
   private @Nullable HealthReport sent;
   private long sentNanos;
+  private volatile FaultDetector.Verdict faults = FaultDetector.Verdict.HEALTHY;
+  private volatile Map<NodeId, FaultReport> peerFaults = Map.of();
 
   NodeHealth(
       NodeRuntimeState state,
@@ -142,11 +147,25 @@ final class NodeHealth {
     return disk.isLow();
   }
 
+  /** Records the latest findings of the {@link FaultMonitor}. Never blocks. */
+  void setFaults(FaultDetector.Verdict own, Map<NodeId, FaultReport> others) {
+    faults = own;
+    peerFaults = others;
+  }
+
+  FaultDetector.Verdict faults() {
+    return faults;
+  }
+
   /** This node's fitness to lead. */
   LeaderFitness fitness() {
     if (state.phase() == NodePhase.NODE_PHASE_STOPPING) {
       return LeaderFitness.STOPPING;
     }
+    return faults.fitness().worst(fitnessWithoutFaults());
+  }
+
+  private LeaderFitness fitnessWithoutFaults() {
     if (state.isDraining()) {
       return LeaderFitness.DRAINED;
     }
@@ -162,6 +181,13 @@ final class NodeHealth {
       return new HealthReport(
           fitness(), disk.isCritical(), plainPortClosed.getAsBoolean(), Set.of());
     }
+    // A faulty node may be unable to send its health report.
+    FaultReport fault = peerFaults.get(node);
+    HealthReport report = lastReportOf(member, node);
+    return fault == null ? report : report.withFitnessAtMost(fault.fitness());
+  }
+
+  private HealthReport lastReportOf(ClusterMember member, NodeId node) {
     HealthReport report = peers.healthOf(node);
     return report != null
         ? report

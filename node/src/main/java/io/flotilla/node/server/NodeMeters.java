@@ -8,6 +8,7 @@ import io.flotilla.node.consistency.DivergenceDetector;
 import io.flotilla.node.forwarding.Forwarder;
 import io.flotilla.node.guards.DiskAdmission;
 import io.flotilla.node.guards.DiskGuard;
+import io.flotilla.node.guards.LeaderFitness;
 import io.flotilla.node.guards.MaxmemoryLimit;
 import io.flotilla.node.guards.NodeMemory;
 import io.flotilla.node.metadata.ClusterView;
@@ -29,6 +30,7 @@ import io.flotilla.statemachine.command.Command;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
@@ -36,6 +38,8 @@ import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
 import java.util.function.ToLongFunction;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /** Registers the node's counters under their Prometheus names. */
 final class NodeMeters implements AutoCloseable {
@@ -269,6 +273,17 @@ final class NodeMeters implements AutoCloseable {
     GroupId metadata = ReplicaRegistry.groupId(member.membership().getMetadataGroupId());
     new GroupMeters(metrics, member.raft(), metadata, "flotilla.metadata").register();
     LinkMeters.register(metrics, node.views(), node.peers());
+    metrics.gauges(
+        "flotilla_node_fault",
+        "1 while the node's disk is stalled or slow, or one of its ports is cut off.",
+        "cause",
+        () ->
+            Stream.of(LeaderFitness.values())
+                .filter(LeaderFitness::isFault)
+                .collect(
+                    Collectors.toMap(
+                        cause -> cause.name().toLowerCase(Locale.ROOT),
+                        cause -> cause == node.health().faults().cause() ? 1.0 : 0.0)));
 
     LatencyEvents events = node.clientServer().sessionContext().latency();
     events.watch(LatencyEvent.EXPIRE_CYCLE, p.sweeps());

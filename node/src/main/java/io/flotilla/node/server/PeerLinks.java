@@ -12,6 +12,7 @@ import io.flotilla.node.metadata.MembershipProbe;
 import io.flotilla.node.metadata.PeerAddressBook;
 import io.flotilla.node.metadata.PeerAddressBook.NodeAddresses;
 import io.flotilla.node.peer.AddressGossipFrames;
+import io.flotilla.node.peer.FaultFrames;
 import io.flotilla.node.peer.HealthFrames;
 import io.flotilla.node.peer.LinkStatus;
 import io.flotilla.node.peer.PeerCounters;
@@ -35,6 +36,7 @@ import java.util.HashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
@@ -335,6 +337,11 @@ final class PeerLinks {
   /** Whether all links to the other node are up. */
   boolean isConnected(NodeId other) {
     return linkProblem(other) == null;
+  }
+
+  /** Starts the exchange of fault reports. Call once, after the meshes are connected. */
+  FaultFrames newFaultFrames() {
+    return new FaultFrames(Objects.requireNonNull(mesh), raftMesh);
   }
 
   void broadcast(HealthReport report) {

@@ -209,7 +209,7 @@ final class PeriodicTasks {
             TimeUnit.MILLISECONDS);
   }
 
-  private static void every(
+  static void every(
       ScheduledExecutorService executor, Duration period, String description, Runnable task) {
     every(executor, period, description, Executors.callable(task));
   }

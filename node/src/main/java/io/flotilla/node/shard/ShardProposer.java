@@ -604,6 +604,14 @@ final class ShardProposer {
     }
   }
 
+  /** Makes the next tick report an unknown outcome for the batches that are in the log. */
+  void expirePending() {
+    synchronized (lock) {
+      long now = nanoTime.getAsLong();
+      pending.values().forEach(batch -> batch.deadlineNanos = now);
+    }
+  }
+
   /** Called when this replica becomes the leader. */
   void leadershipGained() {
     synchronized (lock) {

@@ -393,6 +393,16 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
     }
   }
 
+  /**
+   * Ends the wait for the writes that this replica proposed before it lost leadership. With a
+   * stalled disk it cannot learn their outcome. Thread-safe.
+   */
+  public void expireWritesIfDeposed() {
+    if (!log.isLeader()) {
+      proposer.expirePending();
+    }
+  }
+
   void released(BatchSlice slice) {
     backpressure.release(slice.bytes);
   }

@@ -1,6 +1,7 @@
 package io.flotilla.node.raft;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import io.flotilla.node.raft.transport.InboundRpcQueue;
 import java.io.IOException;
@@ -20,6 +21,7 @@ import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.apache.ratis.proto.RaftProtos.RaftRpcRequestProto;
 import org.apache.ratis.proto.RaftProtos.TermIndexProto;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -98,6 +100,20 @@ class InboundRpcQueueTest {
     var unused = queue.enqueueAppend(append(5, 1, 3), NO_CHECK);
     runTasks();
     assertThat(replica.appends).as("entries that are sent again need no capacity").hasSize(2);
+  }
+
+  /** A hung disk blocks the fsync of a new term, while the leader keeps resending its entries. */
+  @Test
+  @Tag("slow")
+  void appendsDoNotAccumulateBehindABlockedRpc() {
+    var blocked = queue.enqueueAppend(append(6, 1, 1), NO_CHECK);
+
+    await().until(() -> queue.enqueueAppend(append(6, 1, 1), NO_CHECK).isCompletedExceptionally());
+    assertThat(queue.install(chunk(0, false), NO_CHECK)).isCompletedExceptionally();
+
+    runTasks();
+    assertThat(blocked).isNotCompletedExceptionally();
+    assertThat(queue.enqueueAppend(append(6, 1, 1), NO_CHECK)).isNotDone();
   }
 
   @Test

@@ -104,6 +104,69 @@ class SnapshotTransferTest {
     assertThat(transfers).allSatisfy(count -> assertThat(count).isLessThanOrEqualTo(1));
   }
 
+  @Test
+  void logIsRetainedForAFollowerThatIsInstalling() throws Exception {
+    CompletableFuture<Void> resumed = startAndHoldSecondChunk();
+    LogPosition end = writeAndSnapshot(20);
+    resumed.complete(null);
+
+    cluster.awaitApplied(lagging, group, end.index());
+    assertThat(cluster.snapshots(lagging, group).latestIndex()).isEqualTo(last.index());
+
+    writeAndSnapshot(1);
+    await("a purged log")
+        .until(() -> cluster.status(cluster.leader(group), group).logFirst() > last.index() + 1);
+  }
+
+  /** Ratis's election timer is off while it counts an operation as outstanding. */
+  @Test
+  void restartDuringATransferLeavesNoOperationOutstanding() throws Exception {
+    CompletableFuture<Void> resumed = startAndHoldSecondChunk();
+    cluster.stop(lagging);
+    cluster.start(lagging);
+    await().until(() -> cluster.log(lagging, group).leader() != null);
+    resumed.complete(null);
+
+    cluster.awaitApplied(lagging, group, last.index());
+    await()
+        .untilAsserted(() ->
+            assertThat(
+                    cluster
+                        .division(lagging, group)
+                        .getInfo()
+                        .getRoleInfoProto()
+                        .getFollowerInfo()
+                        .getOutstandingOp())
+                .isZero());
+  }
+
+  /** Starts the follower, and holds the transfer until the returned future is completed. */
+  private CompletableFuture<Void> startAndHoldSecondChunk() throws IOException {
+    CompletableFuture<Void> resumed = new CompletableFuture<>();
+    cluster.interceptRpcs((subject, request) -> {
+      if (subject != Subject.SNAPSHOT) {
+        return request.get();
+      }
+      if (sent.get() == 0) {
+        return request.get().whenComplete((response, failure) -> sent.set(failure == null ? 1 : 0));
+      }
+      sent.incrementAndGet();
+      return resumed.thenCompose(now -> request.get());
+    });
+    cluster.start(lagging);
+    await("the second chunk").until(() -> sent.get() == 2);
+    return resumed;
+  }
+
+  /** Returns the position of an entry that the leader has applied after purging its log. */
+  private LogPosition writeAndSnapshot(int entries) {
+    for (int i = 0; i < entries; i++) {
+      cluster.write(group, TEXT);
+    }
+    cluster.host(cluster.leader(group)).takeSnapshot(group).join();
+    return cluster.write(group, "after the snapshot");
+  }
+
   private int transfersOnDisk() {
     try {
       return DurableFiles.list(stagingDir).size();

@@ -15,7 +15,9 @@ import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 
 /**
  * Simulates network partitions between the nodes of a {@link NodesInProcess}, one direction at a
@@ -37,6 +39,7 @@ final class NodeFirewall implements AutoCloseable {
   private final Firewall raft = new Firewall();
   private final Object lock = new Object();
   private final Set<Link> blocked = new HashSet<>();
+  private final Set<Link> rejected = ConcurrentHashMap.newKeySet();
   private final Map<Link, Relay> relays = new HashMap<>();
   private boolean closed;
 
@@ -78,6 +81,15 @@ final class NodeFirewall implements AutoCloseable {
     }
   }
 
+  /** Closes one node's connections to the other's peer port, now and until healed. */
+  void rejectPeerConnections(String source, String target) {
+    Link link = new Link(source, target);
+    rejected.add(link);
+    synchronized (lock) {
+      Objects.requireNonNull(relays.get(link)).closeConnections();
+    }
+  }
+
   /** Blocks traffic between a node and all others in both directions. */
   void isolate(String name) {
     for (String other : nodes.names()) {
@@ -91,6 +103,7 @@ final class NodeFirewall implements AutoCloseable {
   /** Opens all links. */
   void heal() {
     raft.heal();
+    rejected.clear();
     synchronized (lock) {
       blocked.clear();
       lock.notifyAll();
@@ -147,6 +160,10 @@ final class NodeFirewall implements AutoCloseable {
     }
 
     private void connect(Socket near) {
+      if (rejected.contains(link)) {
+        closeSocket(near);
+        return;
+      }
       try {
         Socket far =
             track(new Socket(InetAddress.getLoopbackAddress(), nodes.port(link.to, "peer")));
@@ -198,6 +215,10 @@ final class NodeFirewall implements AutoCloseable {
       } catch (IOException e) {
         throw new UncheckedIOException(e);
       }
+      closeConnections();
+    }
+
+    void closeConnections() {
       synchronized (sockets) {
         sockets.forEach(this::closeSocket);
       }

@@ -54,6 +54,9 @@ public final class InboundRpcQueue {
   private static final TimeDuration FLUSH_TIMEOUT =
       TimeDuration.valueOf(RpcTimeouts.REQUEST_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
 
+  /** Fewer RPCs than this may wait for any length of time. */
+  private static final int MAX_BLOCKED_RPCS = 8;
+
   private final RaftServer.Division replica;
   private final DurableAppendAcks acks;
   private final SerialExecutor serial;
@@ -129,6 +132,9 @@ public final class InboundRpcQueue {
    */
   public CompletableFuture<AppendEntriesReplyProto> enqueueAppend(
       AppendEntriesRequestProto request, Check beforeLeaderChange) {
+    if (isBlocked()) {
+      return rejectAsBlocked();
+    }
     return serial.call(() -> {
       if (!acks.staysWithin(MAX_QUEUED_ENTRIES, MAX_QUEUED_BYTES, request)) {
         IOUtils.getFromFuture(acks.allAcknowledged(), () -> "pending log writes", FLUSH_TIMEOUT);
@@ -164,12 +170,24 @@ public final class InboundRpcQueue {
    */
   public CompletableFuture<InstallSnapshotReplyProto> install(
       InstallSnapshotRequestProto chunk, Check precondition) {
+    if (chunk.getSnapshotChunk().getRequestIndex() == 0 && isBlocked()) {
+      return rejectAsBlocked();
+    }
     return incomingSnapshot.receive(
         chunk,
         () -> {
           precondition.require();
           completeness.require(chunk);
         });
+  }
+
+  /** Whether queued RPCs have timed out. The leader resends them, which would fill the heap. */
+  private boolean isBlocked() {
+    return serial.isBlocked(MAX_BLOCKED_RPCS, RpcTimeouts.REQUEST_TIMEOUT);
+  }
+
+  private static <T> CompletableFuture<T> rejectAsBlocked() {
+    return CompletableFuture.failedFuture(new IOException("the replica is waiting for its disk"));
   }
 
   /** Runs work that may change the replica's term or vote, after all earlier RPCs. */

@@ -112,6 +112,9 @@ public final class LinkedAppender extends LogAppenderBase {
   /** When the appender thread may read files again; accessed by that thread only. */
   private long nextReadNanos = System.nanoTime();
 
+  /** The index of the snapshot from which the follower is catching up; negative if it is not. */
+  private volatile long catchUpIndex = RaftLog.INVALID_LOG_INDEX;
+
   // The fields below are guarded by the lock.
   private final ArrayDeque<InFlightAppend> inFlight = new ArrayDeque<>();
   private long inFlightBytes;
@@ -173,6 +176,18 @@ public final class LinkedAppender extends LogAppenderBase {
     synchronized (lock) {
       return !inFlight.isEmpty();
     }
+  }
+
+  /**
+   * The first index that the follower needs while it installs a snapshot and then catches up;
+   * {@link Long#MAX_VALUE} at other times, or if it has stopped responding.
+   */
+  public long firstIndexToRetain() {
+    long index = catchUpIndex;
+    long silentMillis = getFollower().getLastRpcResponseTime().elapsedTimeMs();
+    return index < 0 || silentMillis > RpcTimeouts.INSTALL_TIMEOUT.toMillis()
+        ? Long.MAX_VALUE
+        : Math.max(index, getFollower().getMatchIndex());
   }
 
   /** Whether the last RPC to the follower failed. */
@@ -392,6 +407,10 @@ public final class LinkedAppender extends LogAppenderBase {
         boolean advanced = follower.updateMatchIndex(reply.getMatchIndex());
         if (advanced) {
           follower.updateNextIndex(reply.getMatchIndex() + 1);
+          if (catchUpIndex >= 0
+              && getRaftLog().getLastCommittedIndex() - reply.getMatchIndex() <= MAX_IN_FLIGHT) {
+            catchUpIndex = RaftLog.INVALID_LOG_INDEX;
+          }
           deferredFollowers.onAcknowledged(
               node, reply.getMatchIndex(), sent.time.elapsedTime().toLong(TimeUnit.NANOSECONDS));
           getLeaderState().onFollowerSuccessAppendEntries(follower);
@@ -554,6 +573,7 @@ public final class LinkedAppender extends LogAppenderBase {
           this,
           Causes.rootOf(cause).toString());
       nextReadNanos = System.nanoTime() + MAX_RETRY_PAUSE.toNanos();
+      catchUpIndex = RaftLog.INVALID_LOG_INDEX; // A repair must be able to purge the log.
       owner.suspectDamagedFiles();
     }
   }
@@ -640,6 +660,7 @@ public final class LinkedAppender extends LogAppenderBase {
         if (!shouldContinue(reply, transfer)) {
           return;
         }
+        catchUpIndex = snapshot.getIndex();
       }
       installed(snapshot.getIndex());
       log.info(

@@ -1,6 +1,7 @@
 package io.flotilla.node.raft.transport;
 
 import java.io.IOException;
+import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
@@ -25,6 +26,9 @@ final class SerialExecutor {
   private final Executor delegate;
   private final ArrayDeque<Runnable> waiting = new ArrayDeque<>();
   private boolean busy;
+
+  /** When a task last left the queue, or the first one entered it. */
+  private long progressNanos;
 
   /**
    * @param delegate runs the queued tasks, which may block
@@ -62,6 +66,9 @@ final class SerialExecutor {
   void execute(Runnable task) {
     synchronized (this) {
       if (busy) {
+        if (waiting.isEmpty()) {
+          progressNanos = System.nanoTime();
+        }
         waiting.add(task);
         return;
       }
@@ -95,6 +102,11 @@ final class SerialExecutor {
     return done;
   }
 
+  /** Whether this many tasks are queued, and the queue has not advanced for this long. */
+  synchronized boolean isBlocked(int tasks, Duration duration) {
+    return waiting.size() >= tasks && System.nanoTime() - progressNanos > duration.toNanos();
+  }
+
   private void start(Runnable first) {
     delegate.execute(() -> {
       for (Runnable task = first; task != null; task = next()) {
@@ -106,6 +118,9 @@ final class SerialExecutor {
   private synchronized @Nullable Runnable next() {
     Runnable next = waiting.poll();
     busy = next != null;
+    if (busy) {
+      progressNanos = System.nanoTime();
+    }
     return next;
   }
 }

@@ -1,0 +1,198 @@
+package io.flotilla.node.server;
+
+import io.flotilla.node.config.ConfigKeys;
+import io.flotilla.node.config.NodeConfig;
+import io.flotilla.node.consensus.GroupId;
+import io.flotilla.node.consensus.ShardLog;
+import io.flotilla.node.guards.AdminPortProbe;
+import io.flotilla.node.guards.DiskProbe;
+import io.flotilla.node.guards.FaultDetector;
+import io.flotilla.node.guards.FaultReport;
+import io.flotilla.node.guards.HealthReport;
+import io.flotilla.node.guards.LeaderFitness;
+import io.flotilla.node.metadata.ClusterView;
+import io.flotilla.node.peer.FaultFrames;
+import io.flotilla.node.raft.GroupStatus;
+import io.flotilla.node.raft.RaftHost;
+import io.flotilla.node.rpc.GrpcNodeClient;
+import io.flotilla.node.shard.ShardReplica;
+import io.flotilla.statemachine.ids.NodeId;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executors;
+import java.util.concurrent.ScheduledExecutorService;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Feeds the {@link FaultDetector}, and yields this node's leaderships on its verdict.
+ *
+ * <p>It has its own thread, because a hung disk can block the node's other periodic tasks. For the
+ * same reason another thread writes its log lines.
+ */
+final class FaultMonitor implements AutoCloseable {
+  private static final Logger log = LoggerFactory.getLogger(FaultMonitor.class);
+
+  private static final Duration PING_TIMEOUT = Duration.ofSeconds(2);
+
+  /** How long a group keeps this node as its leader if yielding has not led to another. */
+  private static final Duration YIELD_BACKOFF = Duration.ofSeconds(20);
+
+  private final ClusterMember member;
+  private final RaftHost raft;
+  private final NodeHealth health;
+  private final FaultFrames frames;
+  private final FaultDetector detector;
+  private final DiskProbe disk;
+  private final AdminPortProbe adminPorts;
+  private final ScheduledExecutorService thread;
+
+  // Accessed on the monitor's thread only.
+  private final Map<GroupId, Long> yieldedNanos = new HashMap<>();
+  private CompletableFuture<Void> logging = CompletableFuture.completedFuture(null);
+  private FaultDetector.Verdict logged = FaultDetector.Verdict.HEALTHY;
+
+  /** Starts monitoring. */
+  FaultMonitor(
+      NodeConfig config,
+      Path directory,
+      ClusterMember member,
+      NodeHealth health,
+      PeerLinks peers,
+      GrpcNodeClient client) {
+    this.member = member;
+    this.raft = member.raft();
+    this.health = health;
+    frames = peers.newFaultFrames();
+    detector =
+        new FaultDetector(
+            raft.self(), Duration.ofMillis(config.of(ConfigKeys.RAFT_ELECTION_MAX_MILLIS)));
+    disk = DiskProbe.start(directory, raft.self().brief());
+    adminPorts =
+        new AdminPortProbe(node -> {
+          ClusterView.Endpoint admin = peers.adminOf(node);
+          return admin == null
+              ? CompletableFuture.completedFuture(true)
+              : client.ping(admin, PING_TIMEOUT);
+        });
+    thread =
+        Executors.newSingleThreadScheduledExecutor(
+            Thread.ofPlatform().daemon().name("flotilla-faults-" + raft.self().brief()).factory());
+    PeriodicTasks.every(thread, FaultDetector.PERIOD, "checking the disk and links", this::tick);
+  }
+
+  private void tick() {
+    FaultDetector.Observation observed = observe();
+    FaultDetector.Verdict verdict = detector.tick(observed);
+    health.setFaults(verdict, observed.peers());
+    frames.publish(verdict.report());
+    raft.leaderYield().setAbstaining(verdict.fitness().isFault());
+    yieldedNanos
+        .values()
+        .removeIf(nanos ->
+            !verdict.fitness().isFault() || System.nanoTime() - nanos > YIELD_BACKOFF.toNanos());
+    verdict.successors().forEach(this::maybeYield);
+    if (verdict.fitness() == LeaderFitness.STALLED_DISK && verdict.report().diskWaiting()) {
+      member.shards().shards().forEach(ShardReplica::expireWritesIfDeposed);
+    }
+    if ((verdict.cause() != logged.cause() || verdict.fitness() != logged.fitness())
+        && logging.isDone()) {
+      logged = verdict;
+      logging =
+          CompletableFuture.runAsync(
+              () -> logChange(verdict),
+              Thread.ofPlatform().daemon().name("flotilla-faults-log")::start);
+    }
+  }
+
+  private FaultDetector.Observation observe() {
+    Map<Object, Long> writes = new HashMap<>(raft.leaderYield().unflushedLogs());
+    Long probeWrite = disk.pendingWrite();
+    if (probeWrite != null) {
+      writes.put(disk, probeWrite);
+    }
+    Map<GroupId, Set<NodeId>> groups = new HashMap<>();
+    for (GroupId group : raft.groups()) {
+      ShardLog replica = raft.log(group);
+      if (replica != null) {
+        groups.put(group, replica.voters().current());
+      }
+    }
+    Map<NodeId, FaultReport> reports = frames.reports();
+    Map<NodeId, FaultReport.Port> unreachable = frames.unreachable();
+    adminPorts
+        .tick(reports.keySet())
+        .forEach(node -> unreachable.putIfAbsent(node, FaultReport.Port.ADMIN));
+    return new FaultDetector.Observation(writes, disk.latency(), unreachable, reports, groups);
+  }
+
+  private void maybeYield(GroupId group, List<NodeId> successors) {
+    ShardLog replica = raft.log(group);
+    // Only a follower's log can be locked during disk I/O, which would block the status.
+    GroupStatus status =
+        replica != null && replica.isLeader() && !yieldedNanos.containsKey(group)
+            ? raft.status(group)
+            : null;
+    if (status == null) {
+      return;
+    }
+    List<GroupStatus.Follower> responsive =
+        status.followers().stream()
+            .filter(raft.transferTargets()::isResponsive)
+            .filter(follower -> successors.contains(follower.node()))
+            .toList();
+    LeaderFitness own = health.fitness();
+    responsive.stream()
+        .map(follower -> new Candidate(follower, health.reportOf(member, follower.node())))
+        .filter(each -> each.health.fitness().isBetterThan(own))
+        .filter(each -> own != LeaderFitness.SLOW_DISK || each.isCaughtUp(group))
+        .min(
+            Comparator.comparing((Candidate each) -> !each.isCaughtUp(group))
+                .thenComparing(each -> each.health.fitness())
+                .thenComparingLong(each -> -each.follower.matched()))
+        .ifPresent(best -> yieldTo(group, best.follower.node()));
+  }
+
+  private record Candidate(GroupStatus.Follower follower, HealthReport health) {
+    boolean isCaughtUp(GroupId group) {
+      return !health.unhealthy().contains(group);
+    }
+  }
+
+  private void yieldTo(GroupId group, NodeId successor) {
+    yieldedNanos.put(group, System.nanoTime());
+    var unused =
+        raft.leaderYield()
+            .yieldTo(group, successor)
+            .exceptionallyAsync(failure -> {
+              log.warn(
+                  "cannot yield leadership, retrying later: group={} cause={}",
+                  group,
+                  failure.getMessage());
+              return null;
+            });
+  }
+
+  private static void logChange(FaultDetector.Verdict verdict) {
+    if (verdict.cause().isFault()) {
+      log.warn(
+          "{} {}. See docs/troubleshooting.md#a-node-is-unfit-to-lead",
+          verdict.fitness().isFault() ? "yielding leaderships because this node" : "this node",
+          verdict.description());
+    } else {
+      log.info("this node's disk and links no longer keep it from leading");
+    }
+  }
+
+  @Override
+  public void close() {
+    thread.shutdownNow();
+    disk.close();
+  }
+}
