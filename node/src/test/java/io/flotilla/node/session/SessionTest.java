@@ -15,6 +15,7 @@ import java.net.InetSocketAddress;
 import java.net.Socket;
 import java.net.SocketException;
 import java.nio.charset.StandardCharsets;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -767,6 +768,10 @@ class SessionTest {
     try (Socket stalledClient = stalledClient();
         RespClient other = node.connect()) {
       await().until(() -> node.context.replyMemory().bytes() > 8 << 20);
+      // The grace period must have started before the clock advances.
+      for (Session session : node.context.clients().all()) {
+        CompletableFuture.runAsync(session::tick, session.connection().loop()::execute).join();
+      }
       node.nanos.addAndGet(TimeUnit.SECONDS.toNanos(30));
       other.expect("PING", "PONG");
       assertThat(node.context.counters().outputLimitDisconnections.sum()).isZero();
