@@ -103,6 +103,17 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The 99th percentile of fsync latency on {{ $labels.instance }} is above 250 ms."
+      - alert: FlotillaStorageDamageFound
+        expr: flotilla_storage_damage_found_total > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has found damaged files since it started. Check its disk; its log names the files."
+      - alert: FlotillaStorageDamageUnrepaired
+        expr: flotilla_storage_damage_unrepaired > 0
+        for: 15m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has not repaired a damaged file or replica. Run flotilla status."
       - alert: FlotillaSnapshotsFail
         expr: increase(flotilla_snapshots_failed_total[1h]) > 0
         labels: {severity: warning}

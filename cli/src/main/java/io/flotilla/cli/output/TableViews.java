@@ -350,7 +350,7 @@ public final class TableViews {
           shard.getTerm(),
           shard.getIndex(),
           replica.getNodeName(),
-          replica.getDigest().isEmpty()
+          replica.getDigest().isEmpty() || !replica.getError().isEmpty()
               ? new Table.Cell(
                   replica.getError().isEmpty() ? "no report in time" : replica.getError(),
                   CellStyle.BAD)

@@ -66,6 +66,9 @@ final class NodeProblems {
   static List<Problem> disk(List<NodeStatus> nodes) {
     List<Problem> problems = new ArrayList<>();
     for (NodeStatus node : nodes) {
+      for (String damage : node.getDamageList()) {
+        problems.add(new Problem(Remedies.DAMAGE, "node " + node.getName() + " " + damage));
+      }
       if (!node.getDiskRejection().isEmpty()) {
         problems.add(
             new Problem(

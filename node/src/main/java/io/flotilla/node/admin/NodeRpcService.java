@@ -44,6 +44,8 @@ import io.flotilla.proto.nodes.NodeLinkGrpc;
 import io.flotilla.proto.nodes.OpenReplicaRequest;
 import io.flotilla.proto.nodes.OpenReplicaResponse;
 import io.flotilla.proto.nodes.ProposeRequest;
+import io.flotilla.proto.nodes.RebuildReplicaRequest;
+import io.flotilla.proto.nodes.RebuildReplicaResponse;
 import io.flotilla.proto.nodes.ReplicaDigestRequest;
 import io.flotilla.proto.nodes.ReplicaDigestResponse;
 import io.flotilla.proto.nodes.SnapshotRequest;
@@ -163,6 +165,7 @@ final class NodeRpcService extends NodeLinkGrpc.NodeLinkImplBase {
           return ReplicaDigestResponse.newBuilder()
               .setIndex(digest.index())
               .setDigest(digest.hex())
+              .setMembers(digest.members())
               .setNodeId(identity.getNodeId())
               .setVersion(identity.getVersion())
               .build();
@@ -230,6 +233,23 @@ final class NodeRpcService extends NodeLinkGrpc.NodeLinkImplBase {
         () -> {
           node.replicas().closeReplica(group(request.getGroupId()));
           return CloseReplicaResponse.getDefaultInstance();
+        });
+  }
+
+  @Override
+  public void rebuildReplica(
+      RebuildReplicaRequest request, StreamObserver<RebuildReplicaResponse> out) {
+    RpcHandlers.respond(
+        self(),
+        out,
+        () -> {
+          LogPosition at =
+              node.replicas()
+                  .rebuild(group(request.getGroupId()), request.getNodeId(), request.getAdd());
+          return RebuildReplicaResponse.newBuilder()
+              .setTerm(at.term())
+              .setIndex(at.index())
+              .build();
         });
   }
 

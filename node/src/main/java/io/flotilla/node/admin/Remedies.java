@@ -53,6 +53,11 @@ final class Remedies {
               + " directory. A snapshot lets the logs be truncated, but first needs space itself.",
           "flotilla snapshot");
 
+  static final Remedy DAMAGE =
+      of(
+          "The node repairs this by itself; a replica needs a quorum of the others for that. Stop no"
+              + " node until then, check this node's disk, and replace the node if the damage recurs.",
+          "flotilla shards --replicas");
   static final Remedy MEMORY =
       of(
           "Delete data, or raise -Xmx in FLOTILLA_NODE_OPTS and restart the nodes one at a time.",

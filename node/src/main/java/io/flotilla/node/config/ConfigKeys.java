@@ -602,6 +602,38 @@ public final class ConfigKeys {
               "Reads and deletes should continue on the replicas that will last longest. Must not be below"
                   + " `disk.refuse-writes-percent`."));
 
+  public static final ConfigKey<Integer> DISK_SCRUB_INTERVAL_SECONDS =
+      key(
+          ConfigKey.integer(
+              "disk.scrub-interval-seconds",
+              600,
+              0,
+              10_000_000,
+              "Pause between passes of the scrub, which verifies the node's files and replaces damaged"
+                  + " ones from memory. 0 disables the passes.",
+              "A running replica repairs itself, but one that restarts with damage must be rebuilt"
+                  + " from the others."));
+
+  public static final ConfigKey<Integer> DISK_SCRUB_MEBIBYTES_PER_SECOND =
+      key(
+          ConfigKey.integer(
+              "disk.scrub-mebibytes-per-second",
+              4,
+              1,
+              10_000,
+              "The highest rate at which a pass of the scrub reads.",
+              "The default is a few percent of a small cloud volume's throughput, and covers up to"
+                  + " 14 GiB an hour."));
+
+  public static final ConfigKey<Boolean> DISK_REBUILD_DAMAGED_REPLICAS =
+      key(
+          ConfigKey.bool(
+              "disk.rebuild-damaged-replicas",
+              true,
+              "Whether a replica that is damaged at startup is quarantined and rebuilt from the"
+                  + " others. If false, the node exits with code 65.",
+              "One damaged file should not cost every shard on the node a replica."));
+
   public static final ConfigKey<Integer> MEMORY_REFUSE_WRITES_PERCENT =
       key(
           ConfigKey.integer(

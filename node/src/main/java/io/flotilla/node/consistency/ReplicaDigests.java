@@ -34,9 +34,16 @@ public final class ReplicaDigests {
    *
    * @param digest lowercase hexadecimal; empty if the node reported none
    * @param version the Flotilla version that computed the digest
+   * @param members its configuration at the CHECK entry; empty if unknown
    * @param error why there is no digest; empty if there is one
    */
-  record Response(String nodeId, String nodeName, String digest, String version, String error) {}
+  record Response(
+      String nodeId,
+      String nodeName,
+      String digest,
+      String version,
+      String members,
+      String error) {}
 
   private final GrpcNodeClient nodeClient;
   private final ExecutorService executor;
@@ -83,10 +90,15 @@ public final class ReplicaDigests {
       return noDigest(node, "node \"" + response.getNodeId() + "\" responded at its address");
     }
     return new Response(
-        node.getId(), node.getName(), response.getDigest(), response.getVersion(), "");
+        node.getId(),
+        node.getName(),
+        response.getDigest(),
+        response.getVersion(),
+        response.getMembers(),
+        "");
   }
 
   private static Response noDigest(Node node, String reason) {
-    return new Response(node.getId(), node.getName(), "", "", reason);
+    return new Response(node.getId(), node.getName(), "", "", "", reason);
   }
 }

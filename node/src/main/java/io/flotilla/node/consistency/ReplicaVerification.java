@@ -26,6 +26,7 @@ import io.grpc.StatusRuntimeException;
 import java.security.SecureRandom;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ExecutionException;
@@ -33,7 +34,10 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Future;
 import java.util.function.Function;
 
-/** Compares each group's replicas at a CHECK entry on an operator's request. */
+/**
+ * Compares the data and membership of each group's replicas at a CHECK entry on an operator's
+ * request.
+ */
 public final class ReplicaVerification {
   private final SecureRandom random = new SecureRandom();
   private final NodeRpcClient nodeRpc;
@@ -96,6 +100,14 @@ public final class ReplicaVerification {
     return b.build();
   }
 
+  private static String withNames(MetadataState state, String members) {
+    String named = members;
+    for (Node node : state.getNodesList()) {
+      named = named.replace(node.getId(), node.getName());
+    }
+    return named;
+  }
+
   private ShardVerification compare(
       ClusterContext cluster,
       ShardVerification.Builder b,
@@ -127,14 +139,24 @@ public final class ReplicaVerification {
     boolean complete = true;
     String first = "";
     boolean differ = false;
-    for (ReplicaDigests.Response response :
-        digests.query(nodes, groupId, checkId, at.getIndex(), timeout)) {
+    List<ReplicaDigests.Response> responses =
+        digests.query(nodes, groupId, checkId, at.getIndex(), timeout);
+    List<String> memberships =
+        responses.stream().map(ReplicaDigests.Response::members).filter(m -> !m.isEmpty()).toList();
+    for (ReplicaDigests.Response response : responses) {
+      boolean otherMembers =
+          !response.members().isEmpty()
+              && 2 * Collections.frequency(memberships, response.members()) <= memberships.size();
+      differ |= otherMembers;
       b.addReplicas(
           ReplicaDigest.newBuilder()
               .setNodeId(response.nodeId())
               .setNodeName(response.nodeName())
               .setDigest(response.digest())
-              .setError(response.error()));
+              .setError(
+                  otherMembers
+                      ? "different membership: " + withNames(state, response.members())
+                      : response.error()));
       if (response.digest().isEmpty()) {
         complete = false;
       } else if (first.isEmpty()) {

@@ -20,6 +20,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.security.SecureRandom;
+import java.util.HashMap;
 import java.util.HexFormat;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -72,6 +73,9 @@ public final class DataDirectory implements AutoCloseable {
   /** Read without the monitor, which is held during an fsync. */
   private volatile NodeIdentity identity;
 
+  /** What each file held when it was last read or written, for the scrub. Guarded by this. */
+  private final Map<Path, byte[]> contents = new HashMap<>();
+
   private DataDirectory(
       Path directory, FileChannel lockFile, FileLock lock, NodeIdentity identity) {
     this.directory = directory;
@@ -113,7 +117,10 @@ public final class DataDirectory implements AutoCloseable {
             "other users of this host can read the data directory: directory={}. Run chmod 700 on it",
             directory);
       }
-      return new DataDirectory(directory, lockFile, lock, identity);
+      DataDirectory opened = new DataDirectory(directory, lockFile, lock, identity);
+      opened.remember(IdentityFile.NAME);
+      opened.remember(USERS);
+      return opened;
     } catch (UnusableDirectoryException | RuntimeException e) {
       lockFile.close();
       throw e;
@@ -407,10 +414,9 @@ public final class DataDirectory implements AutoCloseable {
 
   /** Persists the metadata containing the ACL users that the node enforces. */
   public synchronized void saveUsers(MetadataState users) throws IOException {
-    Path temporary = directory.resolve(USERS + ".new");
-    PrivateFiles.create(temporary);
-    IdentityFile.writeAtomically(
-        directory.resolve(USERS), temporary, MetadataSnapshot.encode(users));
+    byte[] content = MetadataSnapshot.encode(users);
+    rewrite(directory.resolve(USERS), content);
+    contents.put(directory.resolve(USERS), content);
   }
 
   /** Returns the last persisted users; empty if the cluster never had any. */
@@ -429,7 +435,35 @@ public final class DataDirectory implements AutoCloseable {
 
   private void write(NodeIdentity next) throws IOException {
     IdentityFile.write(directory, next);
+    contents.put(directory.resolve(IdentityFile.NAME), IdentityFile.encode(next));
     identity = next;
+  }
+
+  private synchronized void remember(String name) throws IOException {
+    Path file = directory.resolve(name);
+    if (Files.exists(file)) {
+      contents.put(file, Files.readAllBytes(file));
+    }
+  }
+
+  /** Compares a file with what it must contain. */
+  @FunctionalInterface
+  public interface ContentCheck {
+    void check(Path file, byte[] content) throws IOException;
+  }
+
+  /** Passes each file to the check, which may {@link #rewrite} it. Other writers wait meanwhile. */
+  public synchronized void scrub(ContentCheck check) throws IOException {
+    for (Map.Entry<Path, byte[]> each : contents.entrySet()) {
+      check.check(each.getKey(), each.getValue());
+    }
+  }
+
+  /** Atomically replaces a file with one that only this user can read. */
+  public static void rewrite(Path file, byte[] content) throws IOException {
+    Path temporary = file.resolveSibling(file.getFileName() + ".new");
+    PrivateFiles.create(temporary);
+    IdentityFile.writeAtomically(file, temporary, content);
   }
 
   /** Releases the directory lock. */

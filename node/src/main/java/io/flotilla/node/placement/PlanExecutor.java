@@ -176,11 +176,11 @@ public final class PlanExecutor {
         .toList();
   }
 
-  private static List<String> with(List<String> nodes, String one) {
+  static List<String> with(List<String> nodes, String one) {
     return Stream.concat(nodes.stream(), Stream.of(one)).toList();
   }
 
-  private static List<String> without(List<String> nodes, String one) {
+  static List<String> without(List<String> nodes, String one) {
     return nodes.stream().filter(node -> !node.equals(one)).toList();
   }
 }

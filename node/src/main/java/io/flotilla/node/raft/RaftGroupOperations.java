@@ -175,6 +175,7 @@ final class RaftGroupOperations {
                 } else {
                   directories.archive(group);
                 }
+                directories.quarantine().release(group);
               } catch (IOException e) {
                 throw new CompletionException(e);
               }

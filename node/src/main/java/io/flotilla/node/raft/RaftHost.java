@@ -11,6 +11,7 @@ import io.flotilla.node.raft.storage.GroupDirectories;
 import io.flotilla.node.raft.storage.GroupDirectory;
 import io.flotilla.node.raft.storage.GroupDiskUsage;
 import io.flotilla.node.raft.storage.Journal;
+import io.flotilla.node.raft.storage.Quarantine;
 import io.flotilla.node.raft.transport.FollowerSelector;
 import io.flotilla.node.raft.transport.GrpcAuthentication;
 import io.flotilla.node.raft.transport.LinkedTransport;
@@ -142,8 +143,9 @@ public final class RaftHost implements AutoCloseable {
     this.directories = new GroupDirectories(options.dir(), change -> {});
     for (GroupId leaving : options.leaving()) {
       directories.markForDeletion(leaving);
+      directories.quarantine().release(leaving);
     }
-    directories.inspect(settings.entryBytesMax());
+    directories.inspect(settings.entryBytesMax(), options.quarantineDamaged());
 
     this.journal =
         new Journal(
@@ -245,7 +247,7 @@ public final class RaftHost implements AutoCloseable {
   }
 
   /** Deletes the files of removed groups; takes time proportional to their size. */
-  void finishRemovals() {
+  public void finishRemovals() {
     try {
       directories.finishRemovals();
     } catch (IOException e) {
@@ -311,6 +313,15 @@ public final class RaftHost implements AutoCloseable {
   public @Nullable ShardLoop loop(GroupId group) {
     Replica replica = replicas.get(group);
     return replica == null ? null : replica.loop();
+  }
+
+  /** The replicas that were damaged at startup and have not been rebuilt. */
+  public Quarantine quarantine() {
+    return directories.quarantine();
+  }
+
+  public boolean isQuarantined(GroupId group) {
+    return quarantine().contains(group);
   }
 
   /** The scrub of this node's files. */
@@ -399,6 +410,23 @@ public final class RaftHost implements AutoCloseable {
         peers(members, RaftPeerRole.FOLLOWER),
         peers(members, RaftPeerRole.LISTENER),
         followers);
+  }
+
+  /** Describes a replica's configuration at an applied entry; empty if it has changed since. */
+  public String membersAt(GroupId group, long index) {
+    Replica replica = replicas.get(group);
+    RaftServer.Division d = replica == null ? null : replica.division();
+    RaftConfiguration members = d == null ? null : d.getRaftConf();
+    return members == null || members.getLogEntryIndex() > index
+        ? ""
+        : "voters "
+            + sortedIds(members, RaftPeerRole.FOLLOWER)
+            + ", listeners "
+            + sortedIds(members, RaftPeerRole.LISTENER);
+  }
+
+  private static List<String> sortedIds(RaftConfiguration members, RaftPeerRole role) {
+    return members.getAllPeers(role).stream().map(p -> p.getId().toString()).sorted().toList();
   }
 
   private static List<Peer> peers(RaftConfiguration members, RaftPeerRole role) {

@@ -25,6 +25,7 @@ import org.jspecify.annotations.Nullable;
  *     remaining files are deleted unread
  * @param knownCommits the entries that no leader may replace
  * @param secret for Ratis's gRPC; the links authenticate on their own
+ * @param quarantineDamaged whether a damaged replica is quarantined; otherwise opening fails
  */
 public record RaftHostOptions(
     NodeId self,
@@ -36,7 +37,8 @@ public record RaftHostOptions(
     Map<GroupId, NodeId> firstLeaders,
     Set<GroupId> leaving,
     KnownCommits knownCommits,
-    ClusterSecret secret) {
+    ClusterSecret secret,
+    boolean quarantineDamaged) {
   public RaftHostOptions {
     if (port == 0) {
       throw new IllegalArgumentException("the Raft server port must not be 0");
@@ -67,30 +69,87 @@ public record RaftHostOptions(
         Map.of(),
         Set.of(),
         KnownCommits.NONE,
-        ClusterSecret.NONE);
+        ClusterSecret.NONE,
+        false);
   }
 
   /** Returns a copy with these preferred first leaders. */
   public RaftHostOptions withFirstLeaders(Map<GroupId, NodeId> leaders) {
     return new RaftHostOptions(
-        self, host, port, dir, settings, links, leaders, leaving, knownCommits, secret);
+        self,
+        host,
+        port,
+        dir,
+        settings,
+        links,
+        leaders,
+        leaving,
+        knownCommits,
+        secret,
+        quarantineDamaged);
   }
 
   /** Returns a copy with the groups whose replicas were being removed. */
   public RaftHostOptions withLeaving(Set<GroupId> groups) {
     return new RaftHostOptions(
-        self, host, port, dir, settings, links, firstLeaders, groups, knownCommits, secret);
+        self,
+        host,
+        port,
+        dir,
+        settings,
+        links,
+        firstLeaders,
+        groups,
+        knownCommits,
+        secret,
+        quarantineDamaged);
   }
 
   /** Returns a copy with this cluster secret. */
   public RaftHostOptions withSecret(ClusterSecret shared) {
     return new RaftHostOptions(
-        self, host, port, dir, settings, links, firstLeaders, leaving, knownCommits, shared);
+        self,
+        host,
+        port,
+        dir,
+        settings,
+        links,
+        firstLeaders,
+        leaving,
+        knownCommits,
+        shared,
+        quarantineDamaged);
   }
 
   /** Returns a copy that protects these committed entries. */
   public RaftHostOptions withKnownCommits(KnownCommits commits) {
     return new RaftHostOptions(
-        self, host, port, dir, settings, links, firstLeaders, leaving, commits, secret);
+        self,
+        host,
+        port,
+        dir,
+        settings,
+        links,
+        firstLeaders,
+        leaving,
+        commits,
+        secret,
+        quarantineDamaged);
+  }
+
+  /** Returns a copy that does or does not quarantine damaged replicas. */
+  public RaftHostOptions withQuarantine(boolean enabled) {
+    return new RaftHostOptions(
+        self,
+        host,
+        port,
+        dir,
+        settings,
+        links,
+        firstLeaders,
+        leaving,
+        knownCommits,
+        secret,
+        enabled);
   }
 }

@@ -1,7 +1,5 @@
 package io.flotilla.node.raft;
 
-import static org.awaitility.Awaitility.await;
-
 import io.flotilla.node.raft.storage.FileScrub;
 import io.flotilla.node.raft.storage.GroupDirectory;
 import io.flotilla.node.raft.storage.SegmentFile;

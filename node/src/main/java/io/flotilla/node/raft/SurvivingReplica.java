@@ -7,6 +7,7 @@ import io.flotilla.node.raft.storage.DurableFiles;
 import io.flotilla.node.raft.storage.GroupDirectories;
 import io.flotilla.node.raft.storage.GroupDirectory;
 import io.flotilla.node.raft.storage.JournalRecovery;
+import io.flotilla.node.raft.storage.Quarantine;
 import io.flotilla.node.raft.storage.SnapshotFiles;
 import java.io.IOException;
 import java.io.InputStream;
@@ -67,6 +68,7 @@ public final class SurvivingReplica {
    */
   public static List<SurvivingReplica> inspect(Path dir, RaftSettings settings) throws IOException {
     Path groups = dir.resolve(GroupDirectories.GROUPS_DIRECTORY).toAbsolutePath();
+    Quarantine.requireEmpty(dir);
     List<SurvivingReplica> found = new ArrayList<>();
     JournalRecovery recovery = new JournalRecovery(dir);
     for (Path path : DurableFiles.list(groups)) {

@@ -141,6 +141,9 @@ public final class ReplicaRegistry {
       throws IOException {
     for (Map.Entry<GroupId, HeldGroup.State> held : groups.entrySet()) {
       GroupId group = held.getKey();
+      if (raft.isQuarantined(group)) {
+        continue; // It is empty, but its group may still count it.
+      }
       boolean exists = raft.groups().contains(group);
       switch (held.getValue()) {
         case STATE_HELD -> {
@@ -272,6 +275,13 @@ public final class ReplicaRegistry {
       }
       directory.mark(group, HeldGroup.State.STATE_CREATING);
       await(group, raft.joinEmpty(group));
+    }
+  }
+
+  /** Restarts a replica if it has shut down on learning that it is not a member. */
+  public void reopenIfRemoved(GroupId group) throws IOException {
+    synchronized (lockOf(group)) {
+      await(group, raft.reopenIfRemoved(group));
     }
   }
 

@@ -12,6 +12,10 @@ public interface ConsistencyCheckHandler {
   /** Returns the digest that the local replica computed at that CHECK entry. */
   Digest digest(GroupId group, long checkId, Duration timeout);
 
-  /** A digest and the log index at which it was computed. */
-  record Digest(long index, String hex) {}
+  /**
+   * A digest and the log index at which it was computed.
+   *
+   * @param members the replica's configuration at that index, as canonical text; empty if unknown
+   */
+  record Digest(long index, String hex, String members) {}
 }

@@ -1,6 +1,7 @@
 package io.flotilla.node.rpc;
 
 import io.flotilla.node.consensus.GroupId;
+import io.flotilla.node.consensus.LogPosition;
 import io.flotilla.proto.metadata.MetadataEntry;
 import io.flotilla.proto.metadata.MetadataVerdict;
 import io.flotilla.proto.nodes.ChangeMembersRequest;
@@ -26,6 +27,12 @@ public interface ReplicaHandler {
 
   /** Closes the replica of a group that this node is no longer a member of. */
   void closeReplica(GroupId group);
+
+  /**
+   * Removes or adds a damaged replica of a group that this node leads; returns a committed
+   * position.
+   */
+  LogPosition rebuild(GroupId group, String node, boolean add);
 
   /** Changes the members of a group that this node leads. */
   void changeMembers(ChangeMembersRequest request, Duration timeout);

@@ -51,9 +51,7 @@ record ClusterMember(
       observations.add(
           new ReplicaReadiness.Observation(
               group,
-              shard != null
-                  ? "shard " + shard.number()
-                  : group.equals(metadata.id()) ? "the metadata group" : "group " + group,
+              nameOf(group, view),
               leader != null,
               reachesQuorum(l, isConnected),
               l.committedIndex() >= 0 && (replica == null || replica.hasCaughtUp()),
@@ -64,6 +62,14 @@ record ClusterMember(
               raft.pendingMillis(group)));
     }
     return observations;
+  }
+
+  /** The name of a group in messages. */
+  String nameOf(GroupId group, ClusterView view) {
+    ClusterView.Shard shard = view.shard(group);
+    return shard != null
+        ? "shard " + shard.number()
+        : group.equals(metadata.id()) ? "the metadata group" : "group " + group;
   }
 
   /** Whether a majority of the group's voters is connected to this node, counting itself. */
@@ -130,6 +136,7 @@ record ClusterMember(
   }
 
   boolean shardsHaveCaughtUp() {
-    return shards.shards().stream().allMatch(shard -> hasCaughtUp(shard.group()));
+    return shards.shards().stream()
+        .allMatch(shard -> raft.isQuarantined(shard.group()) || hasCaughtUp(shard.group()));
   }
 }

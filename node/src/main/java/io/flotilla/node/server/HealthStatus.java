@@ -36,6 +36,7 @@ record HealthStatus(
     NodeStatus.Builder node = response.getNodeBuilder().setNotReady(verdict.summary());
     node.setFault(health.faults().description());
     Set<NodeId> silent = silentVoters(member.raft());
+    addDamage(node, member);
     Set<NodeId> fullHeaps = memory.fullHeaps();
     for (ClusterView.Node other : views.get().nodes().values()) {
       String reason = peers.linkProblem(other.id());
@@ -56,6 +57,21 @@ record HealthStatus(
       node.addShortOf("disk");
     }
     node.setDiskRejection(Objects.requireNonNullElse(diskAdmission.rejection(null), ""));
+  }
+
+  private void addDamage(NodeStatus.Builder node, ClusterMember member) {
+    member
+        .raft()
+        .quarantine()
+        .findings()
+        .forEach((group, finding) ->
+            node.addDamage(
+                "has a damaged replica of " + member.nameOf(group, views.get()) + ": " + finding));
+    member
+        .raft()
+        .scrubber()
+        .unrepaired()
+        .forEach((file, problem) -> node.addDamage("has a damaged file: " + file + ": " + problem));
   }
 
   /** Returns the voters that do not respond to this node in a group that it leads. */

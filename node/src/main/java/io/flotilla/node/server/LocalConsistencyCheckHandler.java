@@ -53,7 +53,8 @@ final class LocalConsistencyCheckHandler implements ConsistencyCheckHandler {
       shard(access.member(), group);
     }
     ConsistencyCheckResult check = waitFor(checks.of(group, checkId), timeout);
-    return new Digest(check.index(), check.digest());
+    return new Digest(
+        check.index(), check.digest(), access.member().raft().membersAt(group, check.index()));
   }
 
   /** Returns the operation that passes reports about existing local replicas to the detector. */

@@ -5,6 +5,9 @@ import static io.flotilla.node.server.MemberAccess.proposeAndWait;
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.consensus.LogPosition;
 import io.flotilla.node.metadata.MetadataGroup;
+import io.flotilla.node.metadata.MetadataUnavailableException;
+import io.flotilla.node.migration.MoveException;
+import io.flotilla.node.placement.RebuildSteps;
 import io.flotilla.node.raft.GroupStatus;
 import io.flotilla.node.raft.RaftHost;
 import io.flotilla.node.replicas.ReplicaRegistry;
@@ -22,6 +25,7 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import org.jspecify.annotations.Nullable;
 
 /** Executes requests for the running node's Raft replicas. */
 final class LocalReplicaHandler implements ReplicaHandler {
@@ -29,6 +33,7 @@ final class LocalReplicaHandler implements ReplicaHandler {
   private static final Duration NO_OP_INTERVAL = Duration.ofSeconds(1);
 
   private final MemberAccess access;
+  private volatile @Nullable RebuildSteps rebuildSteps;
 
   LocalReplicaHandler(MemberAccess access) {
     this.access = access;
@@ -73,6 +78,29 @@ final class LocalReplicaHandler implements ReplicaHandler {
       access.member().shards().remove(group);
     } catch (IOException e) {
       throw new AdminException(Kind.INTERNAL, "disk", String.valueOf(e.getMessage()));
+    }
+  }
+
+  void serveRebuilds(RebuildSteps steps) {
+    rebuildSteps = steps;
+  }
+
+  @Override
+  public LogPosition rebuild(GroupId group, String node, boolean add) {
+    RebuildSteps steps = rebuildSteps;
+    if (steps == null) {
+      throw new AdminException(Kind.FAILED_PRECONDITION, "not-leader", "this node is starting");
+    }
+    try {
+      return steps.take(group, node, add);
+    } catch (MoveException e) {
+      throw new AdminException(
+          Kind.FAILED_PRECONDITION, e.reason(), String.valueOf(e.getMessage()));
+    } catch (MetadataUnavailableException e) {
+      throw new AdminException(Kind.UNAVAILABLE, "no-metadata", String.valueOf(e.getMessage()));
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+      throw new AdminException(Kind.UNAVAILABLE, "interrupted", "the node is stopping");
     }
   }
 

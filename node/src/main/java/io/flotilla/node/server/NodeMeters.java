@@ -18,6 +18,8 @@ import io.flotilla.node.metrics.LatencyEvent;
 import io.flotilla.node.metrics.LatencyEvents;
 import io.flotilla.node.metrics.NodeMetrics;
 import io.flotilla.node.raft.RaftCounters;
+import io.flotilla.node.raft.StorageScrubber;
+import io.flotilla.node.raft.storage.Quarantine;
 import io.flotilla.node.replicas.ReplicaRegistry;
 import io.flotilla.node.session.BoundCommand;
 import io.flotilla.node.session.SessionContext;
@@ -199,6 +201,18 @@ final class NodeMeters implements AutoCloseable {
 
   /** Registers the Raft group metrics. Call once, after the node has joined a cluster. */
   void groups(ClusterMember member) {
+    StorageScrubber scrubber = member.raft().scrubber();
+    Quarantine quarantine = member.raft().quarantine();
+    metrics.counter(
+        "flotilla.storage.scrubbed.bytes", "Bytes that the scrub has read.", scrubber::bytesRead);
+    metrics.counter(
+        "flotilla.storage.damage.found",
+        "Damaged files that the scrub found, and replicas quarantined at startup.",
+        () -> scrubber.found() + quarantine.added());
+    metrics.gauge(
+        "flotilla.storage.damage.unrepaired",
+        "Damaged files and replicas that are not yet repaired or rebuilt.",
+        () -> (long) scrubber.unrepaired().size() + quarantine.findings().size());
     ProposalCounters p = member.shards().counters();
     metrics.counter("flotilla.batches", "Entries proposed for clients.", p::batches);
     metrics.counter(

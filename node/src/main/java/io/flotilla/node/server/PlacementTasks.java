@@ -5,6 +5,7 @@ import io.flotilla.node.migration.SlotOperations;
 import io.flotilla.node.placement.LocalGroups;
 import io.flotilla.node.placement.PlacementSupervisor;
 import io.flotilla.node.placement.PlanExecutor;
+import io.flotilla.node.placement.RebuildSteps;
 import io.flotilla.node.placement.ReplicaReconciler;
 import io.flotilla.node.rpc.ClusterClients;
 import java.time.Duration;
@@ -24,10 +25,18 @@ final class PlacementTasks implements AutoCloseable {
 
   private final ExecutorService threads = Executors.newVirtualThreadPerTaskExecutor();
 
-  PlacementTasks(ClusterClients clients, LocalGroups groups) {
+  PlacementTasks(
+      ClusterClients clients,
+      LocalGroups groups,
+      LocalReplicaHandler replicas,
+      ReplicaRebuilder rebuilder) {
     SlotOperations metadata = new SlotOperations(clients.migration(), System::currentTimeMillis);
     PlacementSupervisor supervisor = new PlacementSupervisor(metadata, groups, clients.placement());
-    every(PERIOD, new PlanExecutor(metadata, groups, clients.placement())::tick);
+    PlanExecutor executor = new PlanExecutor(metadata, groups, clients.placement());
+    RebuildSteps rebuildSteps = new RebuildSteps(metadata, groups);
+    replicas.serveRebuilds(rebuildSteps);
+    every(PERIOD, () -> rebuildSteps.runExclusively(executor::tick));
+    every(PERIOD, rebuilder::tick);
     every(PERIOD, new ReplicaReconciler(metadata, groups)::tick);
     every(SUPERVISOR_PERIOD, () -> supervisor.tick(SUPERVISOR_PERIOD));
   }

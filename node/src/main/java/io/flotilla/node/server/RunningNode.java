@@ -134,6 +134,7 @@ public final class RunningNode implements AutoCloseable {
   private final GrpcNodeClient nodeClient;
   private final ClusterJoin clusterJoin;
   private final LocalNode localNode;
+  private final LocalReplicaHandler localReplicas;
   private final ClusterClients rpc;
   private final AdminServer adminServer;
   private final SlotMovers movers;
@@ -305,12 +306,13 @@ public final class RunningNode implements AutoCloseable {
               new DivergenceDetectorHost(directory.nodeId(), state, views, peers, shutdown),
               nodeClient,
               calls);
+      localReplicas = new LocalReplicaHandler(member);
       localNode =
           new LocalNode(
               status,
               new LocalMembershipHandler(
                   self, state, member, directory, clusterJoin, evacuation, shutdown),
-              new LocalReplicaHandler(member),
+              localReplicas,
               localChecks,
               localChecks.verification(detector),
               imports,
@@ -531,7 +533,9 @@ public final class RunningNode implements AutoCloseable {
       resources.push(
           new PlacementTasks(
               rpc,
-              new RunningGroups(newMember, self, localNode.replicas(), peers::isAlive, health)));
+              new RunningGroups(newMember, self, localReplicas, peers::isAlive, health),
+              localReplicas,
+              new ReplicaRebuilder(newMember, directory, nodeClient)));
     }
     views.subscribe(view -> movers.wake(shards));
     detector.joined(
@@ -539,6 +543,13 @@ public final class RunningNode implements AutoCloseable {
         Duration.ofMinutes(config.of(ConfigKeys.CONSISTENCY_CHECK_INTERVAL_MINUTES)),
         scheduler);
     PeriodicTasks.startMemoryChecks(memory, scheduler);
+    raft.scrubber()
+        .start(
+            Duration.ofSeconds(config.of(ConfigKeys.DISK_SCRUB_INTERVAL_SECONDS)),
+            (long) config.of(ConfigKeys.DISK_SCRUB_MEBIBYTES_PER_SECOND) << 20,
+            scrub ->
+                directory.scrub((file, content) ->
+                    scrub.restore(file, content, () -> DataDirectory.rewrite(file, content))));
     awaitReady(newMember);
     if (plainPort != null) {
       resources.push(plainPort).open(shutdown);
@@ -657,6 +668,7 @@ public final class RunningNode implements AutoCloseable {
                   .withFirstLeaders(ReplicaRegistry.firstLeaders(membership))
                   .withSecret(secret)
                   .withKnownCommits(history)
+                  .withQuarantine(ReplicaRebuilder.isEnabled(config, membership))
                   .withLeaving(ReplicaRegistry.leaving(directory)),
               machineFactory,
               halt));

@@ -25,6 +25,7 @@ import io.flotilla.proto.admin.ReplicaDigest;
 import io.flotilla.proto.admin.ResetConfigRequest;
 import io.flotilla.proto.admin.ResetConfigResponse;
 import io.flotilla.proto.admin.SetConfigRequest;
+import io.flotilla.proto.admin.ShardVerification;
 import io.flotilla.proto.admin.SnapshotResult;
 import io.flotilla.proto.admin.StatusRequest;
 import io.flotilla.proto.admin.TakeSnapshotRequest;
@@ -40,6 +41,7 @@ import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
@@ -129,6 +131,23 @@ class AdminServiceTest {
     assertThat(admin.getUpgrade(GetUpgradeRequest.getDefaultInstance()).getNodesList())
         .extracting(NodeProgram::getFeatureLevel)
         .containsExactly(1, 1, 1);
+  }
+
+  @Test
+  void verifyNamesReplicaWithDifferentMembership() {
+    cluster.process(N1).members = "voters " + List.of(N1, N2, N3);
+    cluster.process(N3).members = cluster.process(N1).members;
+    assertThat(admin.verify(VerifyRequest.getDefaultInstance()).getShards(0).getVerdict())
+        .isEqualTo(VerifyVerdict.VERIFY_VERDICT_AGREE);
+
+    cluster.process(N2).members = "voters " + List.of(N1, N2, "unknown");
+    ShardVerification shard = admin.verify(VerifyRequest.getDefaultInstance()).getShards(0);
+
+    assertThat(shard.getVerdict()).isEqualTo(VerifyVerdict.VERIFY_VERDICT_DIFFER);
+    assertThat(shard.getReplicasList())
+        .filteredOn(replica -> !replica.getError().isEmpty())
+        .map(replica -> replica.getNodeName() + ": " + replica.getError())
+        .containsExactly("n2: different membership: voters [n1, n2, unknown]");
   }
 
   @Test

@@ -242,6 +242,9 @@ final class ModelCluster implements AutoCloseable {
     /** The value that {@link #digest} returns; null simulates no response. */
     volatile @Nullable String digest = "d1";
 
+    /** The membership that it reports with a digest; an earlier version reports none. */
+    volatile String members = "";
+
     /** The log index that it reports for its digest. */
     volatile long digestedAt = 99;
 
@@ -394,7 +397,7 @@ final class ModelCluster implements AutoCloseable {
       if (hex == null || !group(id).open.contains(node.getId())) {
         throw new AdminException(Kind.UNAVAILABLE, "busy", "no digest in time");
       }
-      return new Digest(digestedAt, hex);
+      return new Digest(digestedAt, hex, members);
     }
 
     @Override
@@ -430,6 +433,11 @@ final class ModelCluster implements AutoCloseable {
     @Override
     public void closeReplica(GroupId id) {
       group(id).open.remove(node.getId());
+    }
+
+    @Override
+    public LogPosition rebuild(GroupId id, String nodeId, boolean add) {
+      throw new UnsupportedOperationException("the model has no files to damage");
     }
 
     @Override

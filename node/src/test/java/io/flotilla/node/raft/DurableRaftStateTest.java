@@ -9,6 +9,7 @@ import io.flotilla.testing.TestTimeouts;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import org.apache.ratis.server.raftlog.LogProtoUtils;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -91,6 +92,26 @@ final class DurableRaftStateTest extends LostLeaderFixture {
     assertThatThrownBy(() -> cluster.start(b))
         .isInstanceOf(CorruptStorageException.class)
         .hasMessageContaining(file + ": ");
+  }
+
+  /** An earlier version's file has no checksum, so only `flotilla verify` can find damage in it. */
+  @Test
+  void membershipWithoutChecksumOpensAndIsReportedAsStored() throws IOException {
+    log.noOps(1).commit(1).deliver(b, 1, 1);
+    log.deliver(b, 2, 1); // A heartbeat.
+    cluster.awaitApplied(b, GROUP, 1);
+    cluster.host(b).takeSnapshot(GROUP).join();
+    assertThat(cluster.host(b).membersAt(GROUP, 1)).contains(lost.hex(), b.hex(), c.hex());
+    byte[] unchecked =
+        LogProtoUtils.toLogEntryProto(cluster.division(b, GROUP).getRaftConf(), 1L, 0)
+            .toByteArray();
+    cluster.stop(b);
+    Files.delete(current.resolve("log_inprogress_0")); // As a purge does.
+    Path file = Files.write(current.resolve("raft-meta.conf"), unchecked);
+    BitFlips.flipIn(file, c.hex());
+
+    assertThat(cluster.start(b).membersAt(GROUP, 1)).contains(b.hex()).doesNotContain(c.hex());
+    assertThat(Files.size(file)).as("with a checksum").isGreaterThan(unchecked.length);
   }
 
   @Test

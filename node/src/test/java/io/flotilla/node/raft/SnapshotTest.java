@@ -260,6 +260,30 @@ class SnapshotTest {
   }
 
   @Test
+  void damagedSegmentThatSnapshotCoversIsDeletedAtStartup() throws Exception {
+    RaftSettings preserving =
+        RaftCluster.stable().withLog(64 * 1024, 256 * 1024, 64L << 20, 1_000_000, 10_000);
+    try (RaftCluster cluster = RaftCluster.ofJournals(dir, 1, preserving)) {
+      GroupId group = cluster.createGroup();
+      NodeId node = cluster.nodes().getFirst();
+      for (int i = 0; i < 30; i++) {
+        cluster.write(group, FILLER.repeat(10));
+      }
+      cluster.host(node).takeSnapshot(group).join();
+      cluster.stop(node);
+      Path oldest =
+          DurableFiles.list(cluster.groupDirectory(node, group).resolve("current")).getFirst();
+      BitFlips.flipIn(oldest, FILLER);
+
+      cluster.start(node);
+
+      cluster.write(group, "after");
+      assertThat(cluster.journal(node, group).entries()).hasSize(31);
+      assertThat(oldest).doesNotExist();
+    }
+  }
+
+  @Test
   void truncatedSnapshotIsRejected() throws Exception {
     SnapshotFiles files =
         new SnapshotFiles(dir.resolve("sm"), dir.resolve("tmp"), dir.resolve("new"));

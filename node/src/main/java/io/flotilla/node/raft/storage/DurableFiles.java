@@ -46,6 +46,13 @@ public final class DurableFiles {
     syncDirectory(parent(file));
   }
 
+  /** Atomically and durably moves a file or directory to another directory. */
+  static void move(Path from, Path to) throws IOException {
+    Files.move(from, to, StandardCopyOption.ATOMIC_MOVE);
+    syncDirectory(parent(to));
+    syncDirectory(parent(from));
+  }
+
   /** Writes all remaining bytes at an offset of the file. */
   static void write(FileChannel channel, ByteBuffer bytes, long offset) throws IOException {
     for (long at = offset; bytes.hasRemaining(); ) {

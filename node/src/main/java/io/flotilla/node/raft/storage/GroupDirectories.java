@@ -4,7 +4,6 @@ import io.flotilla.node.consensus.GroupId;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -22,7 +21,7 @@ import java.util.function.Consumer;
  * </pre>
  *
  * <p>Whenever the process exits, a replica is therefore either complete or absent. A partial one
- * would look like a log that has lost entries, which only an operator may resolve.
+ * would look like a log that has lost entries.
  *
  * <p>Thread-safe.
  */
@@ -42,6 +41,7 @@ public final class GroupDirectories {
   private final Map<GroupId, GroupDirectory> directories = new ConcurrentHashMap<>();
 
   private final Consumer<Path> beforeChange;
+  private final Quarantine quarantine;
 
   /**
    * @param dir the node's Raft directory; created if missing
@@ -52,6 +52,11 @@ public final class GroupDirectories {
     this.groups = dir.resolve(GROUPS_DIRECTORY).toAbsolutePath();
     this.removed = dir.resolve(REMOVED_DIRECTORY).toAbsolutePath();
     Files.createDirectories(groups);
+    this.quarantine = new Quarantine(dir, this);
+  }
+
+  public Quarantine quarantine() {
+    return quarantine;
   }
 
   /** The group's directory, which may not exist. */
@@ -74,6 +79,11 @@ public final class GroupDirectories {
    * @throws CorruptStorageException if a replica's files do not match what this node acknowledged
    */
   public void inspect(int entryBytesMax) throws IOException {
+    inspect(entryBytesMax, false);
+  }
+
+  /** Like {@link #inspect(int)}, but can quarantine damaged replicas instead of throwing. */
+  public void inspect(int entryBytesMax, boolean quarantineDamaged) throws IOException {
     List<String> errors = new ArrayList<>();
     JournalRecovery recovery = new JournalRecovery(DurableFiles.parent(groups));
     for (Path p : DurableFiles.list(groups)) {
@@ -84,18 +94,37 @@ public final class GroupDirectories {
       }
       GroupDirectory directory = of(id.get());
       try {
-        if (!directory.rejoinFence().isReachedBy(recovery.recover(directory, entryBytesMax))) {
+        long last = recovery.recover(directory, entryBytesMax);
+        // A crash can leave the empty replica of a quarantined group without its fence.
+        if (!directory.rejoinFence().isReachedBy(last)
+            || (last < 0 && quarantine.contains(directory.group()))) {
           markForDeletion(directory.group());
           continue;
         }
       } catch (CorruptStorageException e) {
+        if (quarantineDamaged) {
+          quarantine.add(directory.group(), e);
+          continue;
+        }
         errors.add(String.valueOf(e.getMessage()));
       }
       directory.create();
     }
+    if (!quarantineDamaged) {
+      quarantine
+          .findings()
+          .forEach((group, finding) ->
+              errors.add(
+                  "group "
+                      + group
+                      + " has not been rebuilt: "
+                      + finding
+                      + ". Restore the settings under which the rebuild began, or replace this node"));
+    }
     if (!errors.isEmpty()) {
       throw new CorruptStorageException(String.join("\n", errors));
     }
+    quarantine.createEmptyReplicas();
   }
 
   // ------------------------------------------------------------ removal
@@ -103,6 +132,10 @@ public final class GroupDirectories {
   /** Moves a closed replica's directory away for {@link #finishRemovals} to delete. */
   public void markForDeletion(GroupId group) throws IOException {
     move(group, WIPED);
+  }
+
+  void markForDeletion(Path root) throws IOException {
+    move(root, WIPED);
   }
 
   /** Moves a closed replica's directory out of the server's view, retaining its data. */
@@ -113,19 +146,22 @@ public final class GroupDirectories {
   private synchronized void move(GroupId group, String suffix) throws IOException {
     Path root = of(group).root();
     directories.remove(group);
+    move(root, suffix);
+  }
+
+  private synchronized void move(Path root, String suffix) throws IOException {
     if (!Files.exists(root)) {
       return;
     }
     beforeChange.accept(removed);
     Files.createDirectories(removed);
+    String group = root.getFileName().toString();
     Path to = removed.resolve(group + suffix);
     for (int i = 2; Files.exists(to); i++) { // an earlier replica of the same group
       to = removed.resolve(group + "." + i + suffix);
     }
     beforeChange.accept(root);
-    Files.move(root, to, StandardCopyOption.ATOMIC_MOVE);
-    DurableFiles.syncDirectory(removed);
-    DurableFiles.syncDirectory(groups);
+    DurableFiles.move(root, to);
   }
 
   /** Deletes the directories marked for deletion, including those of an earlier process. */
@@ -137,7 +173,7 @@ public final class GroupDirectories {
     }
   }
 
-  private static Optional<GroupId> groupId(Path directory) {
+  static Optional<GroupId> groupId(Path directory) {
     try {
       return Optional.of(new GroupId(UUID.fromString(directory.getFileName().toString())));
     } catch (IllegalArgumentException e) {

@@ -27,6 +27,9 @@ import org.jspecify.annotations.Nullable;
  * with itself as the only voter. Until then it does not vote, and it is discarded on restart.
  */
 public final class RejoinFence {
+  /** A fence that admits no leader and no candidate; see {@link Quarantine}. */
+  static final LogPosition CLOSED = new LogPosition(Long.MAX_VALUE, Long.MAX_VALUE);
+
   private final Path file;
 
   /** The position that was last read or written. Guarded by this. */
@@ -87,6 +90,9 @@ public final class RejoinFence {
 
   private void admit(long term, long index) throws IOException {
     LogPosition fence = read();
+    if (fence.equals(CLOSED)) {
+      throw new IOException("this replica is damaged, and waits to be removed from its group");
+    }
     if (term < fence.term() || (term == fence.term() && index < fence.index())) {
       throw new IOException(
           "the sender's log is behind the position that this rejoining replica must catch"

@@ -1,0 +1,78 @@
+package io.flotilla.node.server;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import io.flotilla.node.consensus.GroupId;
+import io.flotilla.node.raft.BitFlips;
+import io.flotilla.node.raft.GroupStatus;
+import io.flotilla.node.raft.storage.GroupDirectory;
+import java.io.IOException;
+import java.util.Map;
+import java.util.Objects;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+
+/** A node starts with a damaged replica, which does not vote until it has been rebuilt. */
+@Tag("cluster")
+final class DamagedReplicaTest extends DamageFixture {
+  private GroupId shard(int number) {
+    return nodes.node("n1").views().get().shards().get(number).group();
+  }
+
+  private GroupDirectory directory(String node, GroupId group) {
+    return new GroupDirectory(group, nodes.directory(node).resolve("raft/groups"));
+  }
+
+  private void damage(String node, GroupId group) throws IOException {
+    BitFlips.flip(directory(node, group).marker().file(), 100);
+  }
+
+  private GroupStatus status(String node, GroupId group) {
+    return Objects.requireNonNull(raft(node).status(group));
+  }
+
+  @Test
+  void clusterRestartsWithDifferentDamagedReplicaOnEveryNode() throws Exception {
+    Map<String, GroupId> damaged =
+        Map.of("n1", shard(0), "n2", shard(1), "n3", member("n1").metadata().id());
+    nodes.names().forEach(nodes::stop);
+    for (Map.Entry<String, GroupId> each : damaged.entrySet()) {
+      damage(each.getKey(), each.getValue());
+    }
+
+    start("n1", "n2", "n3");
+
+    for (String node : nodes.names()) {
+      assertIntact(node);
+      assertThat(nodes.directory(node).resolve("raft/quarantine")).isEmptyDirectory();
+    }
+  }
+
+  @Test
+  void damagedReplicaDoesNotHelpToElectVoterThatLacksItsWrites() throws Exception {
+    GroupId damaged = shard(0);
+    GroupId intact = shard(1);
+    nodes.stop("n3");
+    write("n1", 20);
+    nodes.stop("n1");
+    nodes.stop("n2");
+    damage("n2", damaged);
+
+    start("n2", "n3"); // n3 campaigns in both shards while it waits for their leaders.
+    nodes.stop("n2");
+    start("n2");
+
+    await().until(() -> status("n2", intact).leader() != null);
+    assertThat(status("n3", damaged).leader()).isNull();
+    assertThat(status("n2", damaged).term()).isZero();
+    assertThat(problems("n3"))
+        .filteredOn(problem -> problem.contains("damaged"))
+        .singleElement()
+        .asString()
+        .startsWith("node n2 has a damaged replica of shard 0");
+
+    start("n1");
+    assertIntact("n2");
+  }
+}
