@@ -34,22 +34,6 @@ import org.slf4j.LoggerFactory;
 public final class MaxmemoryLimit implements ShardMemoryQuotas {
   private static final Logger log = LoggerFactory.getLogger(MaxmemoryLimit.class);
 
-  /**
-   * Percentage of the heap available for keys that a cache may fill, regardless of maxmemory.
-   * Evicted keys are old-generation objects that are collected late; without headroom for them the
-   * guard would reject writes.
-   */
-  private static final int CACHE_PERCENT = 65;
-
-  /** Live heap of a node without replicas, plus in-flight requests. */
-  private static final long NODE_BYTES = 32 << 20;
-
-  /**
-   * At least 1/N of the heap threshold is assumed available for keys, since logs are not all full
-   * at once.
-   */
-  private static final int MIN_HEAP_DIVISOR = 4;
-
   /** A node may exceed the limit by 1/N while it waits for leaders to evict. */
   private static final int OVERSHOOT_DIVISOR = 8;
 
@@ -139,26 +123,21 @@ public final class MaxmemoryLimit implements ShardMemoryQuotas {
   }
 
   private long maxCacheBytes(Layout layout, NodeId node) {
-    return heapForKeys(layout, node) / 100 * CACHE_PERCENT;
+    return capacityOf(node).cacheBytes(layout.on(node).size());
   }
 
-  private long heapForKeys(Layout layout, NodeId node) {
-    long thresholdBytes = heapThresholdBytes.applyAsLong(node);
-    return heapForKeys(thresholdBytes, logBytes * layout.on(node).size());
+  /** Returns the capacity of this node's heap. */
+  public HeapCapacity capacity() {
+    return capacityOf(self);
   }
 
-  private static long heapForKeys(long thresholdBytes, long reservedBytes) {
-    return Math.max(thresholdBytes - NODE_BYTES - reservedBytes, thresholdBytes / MIN_HEAP_DIVISOR);
+  private HeapCapacity capacityOf(NodeId node) {
+    return new HeapCapacity(heapThresholdBytes.applyAsLong(node), logBytes);
   }
 
-  /**
-   * Returns how much data a node with this heap threshold and shard count accepts before it rejects
-   * writes. Many logs are rarely all full, so their reserve is capped; the measured heap covers the
-   * rest.
-   */
+  /** See {@link HeapCapacity#admissibleBytes}. */
   long admissibleBytes(long thresholdBytes, int shards) {
-    long maxReserve = Math.max(logBytes, thresholdBytes / MIN_HEAP_DIVISOR);
-    return heapForKeys(thresholdBytes, Math.min(logBytes * shards, maxReserve));
+    return new HeapCapacity(thresholdBytes, logBytes).admissibleBytes(shards);
   }
 
   /** Whether eviction keeps the keys well within the heap. */
@@ -212,7 +191,7 @@ public final class MaxmemoryLimit implements ShardMemoryQuotas {
     for (GroupId shard : localShards) {
       ShardSize size = sizes.apply(shard);
       if (size != null && size.isCurrent()) {
-        long bytes = size.bytes();
+        long bytes = size.chargedBytes();
         used += bytes;
         if (!size.canEvict()) {
           unevictable += bytes;
@@ -242,32 +221,6 @@ public final class MaxmemoryLimit implements ShardMemoryQuotas {
           maxBytes >> 20,
           max >> 20);
     }
-    long min = max;
-    for (List<GroupId> held : layout.held().values()) {
-      if (held.contains(shard)) {
-        boolean allKnown = layout.on(self).containsAll(held);
-        min = Math.min(min, allKnown ? allowanceAmong(held, shard, max) : max / held.size());
-      }
-    }
-    return min;
-  }
-
-  private long allowanceAmong(List<GroupId> held, GroupId shard, long max) {
-    long equalShare = max / held.size();
-    long unused = max;
-    long divisible = max;
-    int sharers = held.size();
-    for (GroupId other : held) {
-      ShardSize size = other.equals(shard) ? null : sizes.apply(other);
-      if (size != null && size.isCurrent()) { // do not evict because of an outdated size
-        long bytes = size.bytes();
-        unused -= bytes;
-        if (bytes > equalShare && !size.canEvict()) {
-          divisible -= bytes;
-          sharers--;
-        }
-      }
-    }
-    return Math.max(0, Math.max(unused, divisible / sharers));
+    return ShardAllowance.of(shard, max, layout.held().values(), layout.on(self), sizes);
   }
 }

@@ -1,71 +1,84 @@
 package io.flotilla.node.migration;
 
+import io.flotilla.node.migration.MemoryForecast.Slots;
 import io.flotilla.proto.metadata.MetadataState;
-import io.flotilla.proto.metadata.Node;
 import io.flotilla.proto.metadata.Shard;
 import io.flotilla.proto.nodes.WeighResponse;
 import io.flotilla.statemachine.bytes.SlotSet;
 import io.flotilla.statemachine.metadata.SlotRanges;
-import java.util.List;
+import java.util.HashMap;
+import java.util.HashSet;
 import java.util.Map;
+import java.util.Set;
 import java.util.function.ToLongFunction;
 
 /**
- * Checks whether a shard's nodes have memory for additional slots. Migrated data bypasses command
- * admission, and a full heap would crash every replica.
+ * Measures slots and the nodes that they move between, and checks them with a {@link
+ * MemoryForecast}.
  */
 final class CapacityCheck {
-  private CapacityCheck() {}
+  private final int to;
+  private final Map<Integer, Slots> from = new HashMap<>();
+  private final Map<String, WeighResponse> responses;
+  private final MemoryForecast forecast;
 
-  /**
-   * Rejects the slots if any node of the shard lacks memory for them.
-   *
-   * @param batchBytes bytes moved at a time; a node that holds both shards stores them twice
-   * @return the size of the slots that are not in the shard yet
-   */
-  static long check(MigrationRpc rpc, Shard to, SlotSet slots, long batchBytes) {
+  /** Asks the nodes for their sizes, which blocks. */
+  CapacityCheck(MigrationRpc rpc, Shard destination, SlotSet slots) {
+    to = destination.getNumber();
     MetadataState state = rpc.metadata();
-    List<Shard> sources =
-        state.getShardsList().stream()
-            .filter(shard ->
-                !shard.getId().equals(to.getId())
-                    && !SlotRanges.ownedBy(shard, state).where(slots::has).isEmpty())
-            .toList();
-    List<Node> nodes =
-        state.getNodesList().stream()
-            .filter(
-                node -> holds(node, to) || sources.stream().anyMatch(shard -> holds(node, shard)))
-            .toList();
-    Map<String, WeighResponse> responses = rpc.weigh(nodes, slots);
-    ToLongFunction<Shard> bytesIn =
-        shard ->
-            responses.values().stream()
-                .mapToLong(each -> each.getBytesByGroupOrDefault(shard.getGroupId(), 0))
-                .max()
-                .orElse(0);
-    long all = sources.stream().mapToLong(bytesIn).sum();
-    for (Node node : nodes) {
-      WeighResponse response = responses.get(node.getId());
-      long own = sources.stream().filter(shard -> holds(node, shard)).mapToLong(bytesIn).sum();
-      long needed =
-          response != null && response.getEvicts()
-              ? Math.min(all, batchBytes)
-              : all - own + Math.min(own, batchBytes);
-      if (response != null && holds(node, to) && needed > response.getRoomBytes()) {
-        throw new MoveException(
-            "no-memory",
-            "node %s of shard %d has %d MiB free, but the slots need %d MiB there"
-                .formatted(
-                    node.getName(),
-                    to.getNumber(),
-                    response.getRoomBytes() >> 20,
-                    Math.ceilDiv(needed, 1L << 20)));
+    SlotSet present = SlotRanges.ownedBy(destination, state);
+    SlotSet moving = slots.where(slot -> !present.has(slot));
+    Map<Shard, Integer> slotCounts = new HashMap<>();
+    Set<String> nodes = new HashSet<>(destination.getReplicasList());
+    for (Shard shard : state.getShardsList()) {
+      int count = SlotRanges.ownedBy(shard, state).where(moving::has).size();
+      if (count > 0) {
+        slotCounts.put(shard, count);
+        nodes.addAll(shard.getReplicasList());
       }
     }
-    return all;
+    responses =
+        rpc.weigh(
+            state.getNodesList().stream().filter(node -> nodes.contains(node.getId())).toList(),
+            moving);
+    slotCounts.forEach((shard, count) ->
+        from.put(
+            shard.getNumber(),
+            new Slots(count, max(each -> each.getBytesByGroupOrDefault(shard.getGroupId(), 0)))));
+    Map<String, MemoryForecast.Report> reports = new HashMap<>();
+    responses.forEach((node, each) ->
+        reports.put(node, new MemoryForecast.Report(each.getRoomBytes(), each.getHeap())));
+    forecast =
+        new MemoryForecast(
+            state,
+            reports,
+            shard -> max(each -> each.getServedBytesByGroupOrDefault(shard.getGroupId(), 0)));
+    forecast.place(destination); // It may have been removed since the caller read it.
   }
 
-  private static boolean holds(Node node, Shard shard) {
-    return shard.getReplicasList().contains(node.getId());
+  /** The size of the slots that are not in the destination yet. */
+  long bytes() {
+    return from.values().stream().mapToLong(Slots::bytes).sum();
+  }
+
+  /** Throws a {@link MoveException} unless the slots can move, batch by batch. */
+  void checkMove() {
+    forecast.moveSlots(from, to, max(WeighResponse::getLargestSlotBytes));
+  }
+
+  /**
+   * Throws a {@link MoveException} unless the slots can move at once. A cache that refills during a
+   * move may evict for ordinary batches, as it does for writes.
+   */
+  void checkBatch() {
+    if (max(WeighResponse::getLargestSlotBytes) > forecast.ordinaryBatchBytes()) {
+      forecast.moveSlots(from, to, bytes());
+    } else {
+      forecast.checkHeaps(from, to, bytes());
+    }
+  }
+
+  private long max(ToLongFunction<WeighResponse> field) {
+    return responses.values().stream().mapToLong(field).max().orElse(0);
   }
 }

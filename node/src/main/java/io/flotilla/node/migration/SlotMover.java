@@ -193,7 +193,7 @@ final class SlotMover {
       return true;
     }
     try {
-      CapacityCheck.check(rpc, shard(operation.getMoveSlots().getToShard()), slots, bytes);
+      new CapacityCheck(rpc, shard(operation.getMoveSlots().getToShard()), slots).checkBatch();
       uncheckedBytes = 0;
       return true;
     } catch (MoveException e) {

@@ -51,7 +51,8 @@ public final class SlotOperations {
           "old-level",
           "moving slots requires a finalized upgrade: see 'flotilla upgrade finalize'");
     }
-    long bytes = CapacityCheck.check(rpc, to, slots, SlotMover.BATCH_BYTES);
+    CapacityCheck capacity = new CapacityCheck(rpc, to, slots);
+    capacity.checkMove();
     return begin(
         BeginOperation.newBuilder()
             .setMoveSlots(
@@ -59,7 +60,7 @@ public final class SlotOperations {
                     .addAllSlots(SlotRanges.of(slots))
                     .setToShard(to.getId())
                     .setFreezeFirst(freezeFirst)
-                    .setBytesExpected(bytes)));
+                    .setBytesExpected(capacity.bytes())));
   }
 
   /** Starts a topology change. */

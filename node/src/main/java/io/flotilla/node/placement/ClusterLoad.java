@@ -1,5 +1,6 @@
 package io.flotilla.node.placement;
 
+import io.flotilla.node.migration.MemoryForecast;
 import io.flotilla.proto.admin.Measure;
 import io.flotilla.proto.nodes.SurveyResponse;
 import io.flotilla.statemachine.bytes.HashSlot;
@@ -17,6 +18,7 @@ final class ClusterLoad {
   private static final double UNIFORM_FRACTION = 0.01;
 
   private final Map<String, Long> freeBytes = new HashMap<>();
+  private final Map<String, MemoryForecast.Report> reports = new HashMap<>();
   private final long[] bytes = new long[HashSlot.COUNT];
   private final double[] measured = new double[HashSlot.COUNT];
   private final double uniformWeight;
@@ -24,6 +26,9 @@ final class ClusterLoad {
   ClusterLoad(Collection<SurveyResponse> responses, Measure by) {
     for (SurveyResponse response : responses) {
       freeBytes.put(response.getNodeId(), response.getRoomBytes());
+      reports.put(
+          response.getNodeId(),
+          new MemoryForecast.Report(response.getRoomBytes(), response.getHeap()));
       for (int slot = 0; slot < response.getBytesCount(); slot++) {
         bytes[slot] = Math.max(bytes[slot], response.getBytes(slot));
         measured[slot] =
@@ -45,6 +50,10 @@ final class ClusterLoad {
   /** Returns the free bytes of the nodes that responded, by id. */
   Map<String, Long> freeBytes() {
     return freeBytes;
+  }
+
+  Map<String, MemoryForecast.Report> reports() {
+    return reports;
   }
 
   long bytes(int slot) {

@@ -1,6 +1,8 @@
 package io.flotilla.node.placement;
 
 import io.flotilla.node.metadata.BootstrapPlan;
+import io.flotilla.node.migration.MemoryForecast;
+import io.flotilla.node.migration.MemoryForecast.Slots;
 import io.flotilla.proto.metadata.MetadataState;
 import io.flotilla.proto.metadata.MoveSlots;
 import io.flotilla.proto.metadata.Node;
@@ -33,6 +35,7 @@ final class PlannedLayout {
   private final Map<String, Long> freeBytes;
   private final int[] owners = new int[HashSlot.COUNT];
   private final List<Step> steps = new ArrayList<>();
+  private final MemoryForecast memory;
   private int nextNumber;
 
   PlannedLayout(MetadataState state, ClusterLoad clusterLoad) {
@@ -42,9 +45,10 @@ final class PlannedLayout {
         .sorted(Comparator.comparing(Node::getName))
         .forEach(node -> nodes.put(node.getId(), node));
     for (Shard shard : state.getShardsList()) {
-      put(shard);
+      shards.put(shard.getNumber(), shard);
       SlotRanges.ownedBy(shard, state).stream().forEach(slot -> count(slot, shard.getNumber(), 1));
     }
+    memory = new MemoryForecast(state, clusterLoad.reports(), this::bytes);
     nextNumber =
         1
             + Stream.concat(state.getShardsList().stream(), state.getRemovedShardsList().stream())
@@ -60,6 +64,7 @@ final class PlannedLayout {
   }
 
   private void put(Shard shard) {
+    memory.place(shard);
     shards.put(shard.getNumber(), shard);
   }
 
@@ -123,6 +128,7 @@ final class PlannedLayout {
   }
 
   void join(Node node) {
+    memory.addNode(node);
     nodes.putIfAbsent(node.getId(), node);
     add(Step.newBuilder().setJoin(node), node.getName() + " joins");
   }
@@ -177,7 +183,18 @@ final class PlannedLayout {
         "shard " + number + description);
   }
 
+  /** Rejects the layout if a cache would have to evict keys to fit it. */
+  void checkEviction() {
+    memory.checkEviction();
+  }
+
+  /** Plans a slot move, or rejects it for lack of memory. */
   void moveSlots(int to, SlotSet slots) {
+    Map<Integer, Slots> from = new HashMap<>();
+    slots.stream()
+        .forEach(
+            slot -> from.merge(owners[slot], new Slots(1, clusterLoad.bytes(slot)), Slots::plus));
+    memory.moveSlots(from, to, slots.stream().mapToLong(clusterLoad::bytes).max().orElse(0));
     slots.stream()
         .forEach(slot -> {
           count(slot, owners[slot], -1);

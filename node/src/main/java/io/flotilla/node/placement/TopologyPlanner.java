@@ -308,6 +308,7 @@ public final class TopologyPlanner {
     placement.replicas();
     placement.leaders();
     slotBalancer(targets, slotBytes).plan();
+    layout.checkEviction();
   }
 
   private SlotBalancer slotBalancer(List<Integer> targets, long maxBytes) {

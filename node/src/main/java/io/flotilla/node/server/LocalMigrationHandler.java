@@ -5,6 +5,7 @@ import static io.flotilla.node.server.MemberAccess.waitFor;
 
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.guards.DiskGuard;
+import io.flotilla.node.guards.HeapCapacity;
 import io.flotilla.node.guards.NodeMemory;
 import io.flotilla.node.rpc.AdminException;
 import io.flotilla.node.rpc.AdminException.Kind;
@@ -13,9 +14,11 @@ import io.flotilla.node.session.stats.SlotLoad;
 import io.flotilla.node.shard.ShardReplica;
 import io.flotilla.proto.log.MoveStep;
 import io.flotilla.proto.metadata.Node;
+import io.flotilla.proto.nodes.HeapLimits;
 import io.flotilla.proto.nodes.MoveStanding;
 import io.flotilla.proto.nodes.SurveyResponse;
 import io.flotilla.proto.nodes.WeighResponse;
+import io.flotilla.statemachine.apply.SlotMoves;
 import io.flotilla.statemachine.bytes.HashSlot;
 import io.flotilla.statemachine.bytes.SlotSet;
 import java.time.Duration;
@@ -61,13 +64,36 @@ final class LocalMigrationHandler implements MigrationHandler {
   @Override
   public WeighResponse weigh(SlotSet slots, Duration timeout) {
     WeighResponse.Builder weights =
-        WeighResponse.newBuilder().setEvicts(memory.dataLimit().evicts()).setRoomBytes(freeBytes());
+        WeighResponse.newBuilder()
+            .setEvicts(memory.dataLimit().evicts())
+            .setRoomBytes(freeBytes())
+            .setHeap(heapLimits());
     for (ShardReplica shard : access.member().shards().shards()) {
-      weights.putBytesByGroup(
-          shard.group().toString(),
-          waitFor(shard.onLoop(machine -> machine.moves().bytesOf(slots)), timeout));
+      String group = shard.group().toString();
+      var unused =
+          waitFor(
+              shard.onLoop(machine -> addWeights(weights, group, machine.moves(), slots)), timeout);
     }
     return weights.build();
+  }
+
+  private static WeighResponse.Builder addWeights(
+      WeighResponse.Builder weights, String group, SlotMoves moves, SlotSet slots) {
+    SlotSet served = moves.served().served();
+    return weights
+        .putBytesByGroup(group, moves.bytesOf(slots))
+        .putServedBytesByGroup(group, moves.bytesOf(served))
+        .setLargestSlotBytes(
+            slots.stream()
+                .mapToLong(moves::bytesOf)
+                .reduce(weights.getLargestSlotBytes(), Math::max));
+  }
+
+  private HeapLimits.Builder heapLimits() {
+    HeapCapacity heap = memory.dataLimit().capacity();
+    return HeapLimits.newBuilder()
+        .setThresholdBytes(heap.thresholdBytes())
+        .setLogBytes(heap.logBytes());
   }
 
   private long freeBytes() {
@@ -77,7 +103,10 @@ final class LocalMigrationHandler implements MigrationHandler {
   @Override
   public SurveyResponse survey(boolean load, Duration timeout) throws InterruptedException {
     SurveyResponse.Builder survey =
-        SurveyResponse.newBuilder().setNodeId(self.getId()).setRoomBytes(freeBytes());
+        SurveyResponse.newBuilder()
+            .setNodeId(self.getId())
+            .setRoomBytes(freeBytes())
+            .setHeap(heapLimits());
     List<Long> zeros = Collections.nCopies(HashSlot.COUNT, 0L);
     survey.addAllKeys(zeros).addAllBytes(zeros).addAllCommands(load ? slotLoad.measure() : zeros);
     ClusterMember member = state.member();

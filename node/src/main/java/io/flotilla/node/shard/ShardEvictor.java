@@ -4,9 +4,13 @@ import io.flotilla.node.consensus.Failure;
 import io.flotilla.node.consensus.LogPosition;
 import io.flotilla.node.shard.hooks.ShardSize;
 import io.flotilla.statemachine.apply.ShardStateMachine;
+import io.flotilla.statemachine.apply.SlotMoves;
+import io.flotilla.statemachine.bytes.SlotSet;
 import io.flotilla.statemachine.log.BatchItem;
 import io.flotilla.statemachine.log.LogEntry;
 import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -22,6 +26,9 @@ import org.jspecify.annotations.Nullable;
  * <p>Because writes wait, they can neither outrun eviction nor protect its candidates by modifying
  * them repeatedly. If the quota was lowered sharply, writes wait only while the shard exceeds its
  * smallest size since then, so it keeps serving while it shrinks.
+ *
+ * <p>Arriving and frozen keys do not count. They cannot be evicted, so a large slot would displace
+ * all other keys for a copy that exists only during its move.
  *
  * <p>The limit comes from the shard's own log, because the node's cluster view replays old settings
  * at startup.
@@ -44,9 +51,18 @@ final class ShardEvictor implements ShardSize {
   private final LocalShards node;
 
   private volatile long bytes;
+  private volatile long servedBytes;
   private volatile boolean canEvict;
   private volatile boolean tooLarge;
   private volatile @Nullable Eviction inFlight;
+
+  /**
+   * The size of each batch, by its first slot, that another local replica already serves while this
+   * one has not applied the freeze. Added to on that replica's loop.
+   */
+  private final Map<Integer, Long> departed = new ConcurrentHashMap<>();
+
+  private SlotSet hidden = SlotSet.NONE;
 
   /** Above this, writes wait. */
   private long ceilingBytes = Long.MAX_VALUE;
@@ -62,6 +78,13 @@ final class ShardEvictor implements ShardSize {
   @Override
   public long bytes() {
     return bytes;
+  }
+
+  @Override
+  public long chargedBytes() {
+    long departedBytes =
+        departed.isEmpty() ? 0 : departed.values().stream().mapToLong(Long::longValue).sum();
+    return Math.max(0, servedBytes - departedBytes);
   }
 
   @Override
@@ -85,7 +108,7 @@ final class ShardEvictor implements ShardSize {
 
   /** Rechecks memory usage after the state or the quota may have changed. */
   void checkMemory() {
-    bytes = machine.bytes();
+    measure();
     canEvict = machine.canEvict();
     if (!canEvict || !shard.leadsWithAllApplied()) {
       ceilingBytes = Long.MAX_VALUE;
@@ -93,18 +116,46 @@ final class ShardEvictor implements ShardSize {
     }
     long quota = node.memoryQuotas.quotaBytes(shard.group(), machine.memorySettings().maxBytes());
     long margin = Math.min(quota / MARGINS, MAX_MARGIN_BYTES);
-    ceilingBytes = Math.max(quota, Math.min(ceilingBytes, bytes));
-    tooLarge = bytes > ceilingBytes;
-    if (!isEvicting() && bytes > quota - margin) {
+    ceilingBytes = Math.max(quota, Math.min(ceilingBytes, servedBytes));
+    tooLarge = servedBytes > ceilingBytes;
+    if (!isEvicting() && servedBytes > quota - margin) {
       long startNanos = node.clocks.nanoTime().getAsLong();
       Eviction eviction =
           new Eviction(
               fitting(
-                  machine.evictionCandidates(bytes - quota + 2 * margin, shard.clock.nowMillis())));
+                  machine.evictionCandidates(
+                      servedBytes - quota + 2 * margin, shard.clock.nowMillis())));
       node.counters.evictions().record(node.clocks.nanoTime().getAsLong() - startNanos);
       inFlight = eviction;
       proposer.propose(eviction);
     }
+  }
+
+  private void measure() {
+    SlotMoves moves = machine.moves();
+    SlotSet before = hidden;
+    hidden = machine.memorySettings().evicts() ? moves.hiddenSlots() : SlotSet.NONE;
+    if (hidden.isEmpty() && !before.isEmpty() && moves.served().served().has(before.first())) {
+      for (ShardReplica other : node.shards()) {
+        if (!other.equals(shard) && other.slots().served().has(before.first())) {
+          other.evictor.departed.put(before.first(), moves.bytesOf(before));
+        }
+      }
+    }
+    bytes = machine.bytes();
+    servedBytes = hidden.isEmpty() ? bytes : bytes - moves.bytesOf(hidden);
+    if (!departed.isEmpty()) {
+      departed
+          .keySet()
+          .removeIf(slot -> !moves.served().served().has(slot) || !isServedByOtherReplica(slot));
+    }
+  }
+
+  private boolean isServedByOtherReplica(int slot) {
+    return node.shards().stream()
+        .filter(other -> !other.equals(shard))
+        .map(ShardReplica::slots)
+        .anyMatch(slots -> slots.served().has(slot) || slots.isArriving(slot));
   }
 
   /** The longest prefix of the keys that fits in one entry. */

@@ -4,11 +4,19 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import io.flotilla.node.session.RespClient;
+import io.flotilla.proto.admin.AdminGrpc;
+import io.flotilla.proto.admin.ListOperationsRequest;
+import io.flotilla.proto.admin.MoveSlotsRequest;
+import io.flotilla.proto.admin.OperationState;
 import io.flotilla.testing.TestTimeouts;
+import io.grpc.Grpc;
+import io.grpc.InsecureChannelCredentials;
+import io.grpc.ManagedChannel;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -50,6 +58,56 @@ final class ClusterEvictionTest {
           .ignoreExceptions()
           .untilAsserted(() -> assertEvictionIsNotified(nodes));
       assertThat(nodes.halted()).isNull();
+    }
+  }
+
+  @Test
+  void movingADatabaseEvictsNothing(@TempDir Path directory) throws Exception {
+    try (NodesInProcess nodes =
+        new NodesInProcess(directory, 3).withPlainPorts().withLongDeadlines()) {
+      nodes.with("cluster.shards", "2").startAll();
+      configure(nodes, "maxmemory-policy allkeys-lru maxmemory 5mb");
+      try (RespClient client =
+          await()
+              .ignoreExceptions()
+              .until(() -> new RespClient(nodes.port("n1", "plain")), Objects::nonNull)) {
+        fillDatabase(client, 1, 200);
+        fillDatabase(client, 2, 700);
+
+        moveAnchorOfDatabaseTwo(nodes);
+
+        client.expect("SET afterwards 1", "OK").expect("DBSIZE", "701");
+        client.expect("SELECT 1", "OK").expect("DBSIZE", "200");
+      }
+    }
+  }
+
+  private static void fillDatabase(RespClient client, int database, int count) {
+    client.expect("SELECT " + database, "OK");
+    client.pipeline(
+        IntStream.range(0, count).mapToObj(i -> "SET k" + i + " " + VALUE).toArray(String[]::new));
+    IntStream.range(0, count).forEach(i -> client.expectNext("OK"));
+  }
+
+  private static void moveAnchorOfDatabaseTwo(NodesInProcess nodes) {
+    ManagedChannel channel =
+        Grpc.newChannelBuilderForAddress(
+                "127.0.0.1", nodes.port("n1", "admin"), InsecureChannelCredentials.create())
+            .build();
+    try {
+      AdminGrpc.AdminBlockingStub admin = AdminGrpc.newBlockingStub(channel);
+      MoveSlotsRequest.Builder move = MoveSlotsRequest.newBuilder().setToShard("1");
+      move.addSlotsBuilder().setFirst(4096).setLast(4096);
+      var unused = admin.moveSlots(move.build());
+      await()
+          .until(() ->
+              admin
+                      .listOperations(ListOperationsRequest.getDefaultInstance())
+                      .getOperations(0)
+                      .getState()
+                  == OperationState.OPERATION_STATE_DONE);
+    } finally {
+      channel.shutdownNow();
     }
   }
 

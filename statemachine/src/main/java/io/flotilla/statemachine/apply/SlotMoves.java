@@ -46,11 +46,8 @@ import org.jspecify.annotations.Nullable;
  * <p>Confined to the shard loop.
  */
 public final class SlotMoves {
-  /**
-   * Limits a batch to a fraction of maxmemory, because a cache evicts to fit arriving keys before
-   * the source releases them.
-   */
-  private static final int BATCHES_IN_MAXMEMORY = 64;
+  /** Limits a batch, which two shards store at the same time, to a fraction of maxmemory. */
+  public static final int BATCHES_IN_MAXMEMORY = 64;
 
   private final CommandExecutor executor;
   private final BlockingService blocking;
@@ -316,6 +313,11 @@ public final class SlotMoves {
         state.ownership.served(),
         state.moving.inCutOver(),
         state.moving.current().getPhase() == Phase.PHASE_SEALED);
+  }
+
+  /** The slots whose keys are stored here but not served, because they are arriving or frozen. */
+  public SlotSet hiddenSlots() {
+    return state.moving.slots();
   }
 
   /** The memory that these slots use on this shard. */

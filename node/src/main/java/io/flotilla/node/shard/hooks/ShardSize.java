@@ -5,6 +5,11 @@ public interface ShardSize {
   /** The bytes counted by its state machine. */
   long bytes();
 
+  /** The part of {@link #bytes} that counts toward maxmemory. A cache counts moving slots once. */
+  default long chargedBytes() {
+    return bytes();
+  }
+
   /** Whether it has keys that may be evicted. */
   boolean canEvict();
 

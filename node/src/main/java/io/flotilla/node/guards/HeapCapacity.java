@@ -1,0 +1,43 @@
+package io.flotilla.node.guards;
+
+/**
+ * How many bytes of keys fit in a node's heap, depending on the number of its shards.
+ *
+ * @param thresholdBytes the node's maximum live heap
+ * @param logBytes the maximum heap usage of each replica's log
+ */
+public record HeapCapacity(long thresholdBytes, long logBytes) {
+  /**
+   * Percentage of the heap available for keys that a cache may fill, regardless of maxmemory.
+   * Evicted keys are old-generation objects that are collected late; without headroom for them the
+   * guard would reject writes.
+   */
+  private static final int CACHE_PERCENT = 65;
+
+  /** Live heap of a node without replicas, plus in-flight requests. */
+  private static final long NODE_BYTES = 32 << 20;
+
+  /**
+   * At least 1/N of the heap threshold is assumed available for keys, since logs are not all full
+   * at once.
+   */
+  private static final int MIN_HEAP_DIVISOR = 4;
+
+  /** The data at which a cache evicts, however high maxmemory is. */
+  public long cacheBytes(int shards) {
+    return bytesForKeys(logBytes * shards) / 100 * CACHE_PERCENT;
+  }
+
+  /**
+   * The data at which the node rejects writes. Many logs are rarely all full, so their reserve is
+   * capped; the measured heap covers the rest.
+   */
+  public long admissibleBytes(int shards) {
+    long maxReserve = Math.max(logBytes, thresholdBytes / MIN_HEAP_DIVISOR);
+    return bytesForKeys(Math.min(logBytes * shards, maxReserve));
+  }
+
+  private long bytesForKeys(long reservedBytes) {
+    return Math.max(thresholdBytes - NODE_BYTES - reservedBytes, thresholdBytes / MIN_HEAP_DIVISOR);
+  }
+}
