@@ -22,8 +22,8 @@ public record Call(
     boolean cached,
     boolean monitored,
     ClusterView.@Nullable SlotRange scanSlots) {
-  /** Upper bound on the encoding overhead of an argument. */
-  private static final int ARGUMENT_BYTES = 8;
+  /** The heap overhead of an argument, as a client's connection counts it. */
+  private static final int ARGUMENT_BYTES = 24;
 
   /** This call with other arguments. */
   Call withArguments(byte[][] argv) {
@@ -44,7 +44,7 @@ public record Call(
         new BatchItem.Transaction(List.of(changed), List.of()), scope, false, false, false, null);
   }
 
-  /** Its approximate encoded size. */
+  /** Its approximate heap size. */
   long bytes() {
     long bytes = item.caller().allowsAll() ? 0 : item.caller().text().length();
     if (item instanceof BatchItem.Single single) {

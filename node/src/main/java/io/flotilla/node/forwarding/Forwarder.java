@@ -26,7 +26,7 @@ import org.jspecify.annotations.Nullable;
  * <p>Confined to the home loop, except for the public methods and those that strands call.
  */
 public final class Forwarder implements AutoCloseable {
-  /** The largest forwarded reply, which is on the heap twice while it is decoded. */
+  /** The largest reply to a forwarded read. The entry budget limits logged commands. */
   static final long MAX_REPLY_BYTES =
       Math.clamp(Runtime.getRuntime().maxMemory() / 8, 64 << 20, 1 << 30);
 

@@ -42,6 +42,7 @@ public final class ForwardingLinks {
         (from, connection) -> {
           FrameLink link = open(connection);
           Receiver.Origin origin = receiver.open(from, link);
+          link.limitRuns(origin.memory);
           link.onMessage(message -> origin.onMessage(expect(Message.ToLeader.class, message)));
           connection.onClose(origin::closed);
           return link;
@@ -79,6 +80,9 @@ public final class ForwardingLinks {
     mesh.handle(
         FrameKind.FORWARD_PIECE,
         (from, body, responder) -> linkOf.apply(from, responder).onPiece(body));
+    mesh.handle(
+        FrameKind.FORWARD_SIZE,
+        (from, body, responder) -> linkOf.apply(from, responder).onSize(body));
   }
 
   private FrameLink open(PeerConnection connection) {

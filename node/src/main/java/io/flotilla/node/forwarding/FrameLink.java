@@ -27,6 +27,7 @@ import org.slf4j.LoggerFactory;
  * <pre>
  *   FORWARD        := message*                  the small messages of one pass of the loop
  *   FORWARD_PIECE  := remaining:u32 byte*       part of one large message; remaining includes it
+ *   FORWARD_SIZE   := heap_bytes:u64            optional, before the first piece of a run
  * </pre>
  *
  * <p>A large message is encoded and decoded on another thread, because the home loop also carries
@@ -52,7 +53,7 @@ final class FrameLink implements Link {
   /** The unsent bytes of small messages at which the link is closed, because they cannot wait. */
   private static final long MAX_UNSENT_SMALL_BYTES = 64 << 20;
 
-  /** Above the largest command and the largest reply that nodes with equal heaps send. */
+  /** Above the largest reply that an entry budget allows. */
   private static final long MAX_MESSAGE_BYTES =
       Math.min(Integer.MAX_VALUE - 8, 3 * Forwarder.MAX_REPLY_BYTES);
 
@@ -72,7 +73,13 @@ final class FrameLink implements Link {
   private long unsentLargeBytes;
 
   /** The large message being received; null between messages. */
-  private @Nullable ByteBuffer incoming;
+  private @Nullable IncomingMessage incoming;
+
+  /** The heap size of the next large run, which for short arguments is many times its length. */
+  private long announcedBytes;
+
+  /** Null at an origin. */
+  private RunMemory.@Nullable Account runMemory;
 
   private volatile boolean congested;
   private volatile boolean open = true;
@@ -91,6 +98,11 @@ final class FrameLink implements Link {
   /** Sets the handler of incoming messages. */
   void onMessage(Consumer<Message> newHandler) {
     handler = newHandler;
+  }
+
+  /** Makes this the leader's end, which receives only the large runs that it has memory for. */
+  void limitRuns(RunMemory.Account memory) {
+    runMemory = memory;
   }
 
   @Override
@@ -112,7 +124,10 @@ final class FrameLink implements Link {
   void closed() {
     open = false;
     large.clear();
-    incoming = null;
+    if (incoming != null) {
+      incoming.release();
+      incoming = null;
+    }
   }
 
   // ------------------------------------------------------------------------------ sending
@@ -178,11 +193,19 @@ final class FrameLink implements Link {
 
   private void encodeFirstLarge() {
     Message message = large.element();
-    offLoop(() -> {
-      ByteString encoded = encodeLarge(message);
-      long estimate = MessageCodec.estimateBytes(message);
-      return () -> sendPieces(encoded, estimate);
-    });
+    offLoop(
+        () -> {
+          ByteString encoded = encodeLarge(message);
+          long estimate = MessageCodec.estimateBytes(message);
+          return () -> {
+            if (message instanceof Message.Execute) {
+              connection.sendReliably(
+                  FrameKind.FORWARD_SIZE, Long.BYTES, out -> out.putLong(estimate), () -> {});
+            }
+            sendPieces(encoded, estimate);
+          };
+        },
+        () -> {});
   }
 
   private static ByteString encodeLarge(Message message) {
@@ -236,40 +259,86 @@ final class FrameLink implements Link {
     }
   }
 
+  /** Handles the size of the next large run. */
+  void onSize(ByteBuffer body) {
+    if (body.remaining() < Long.BYTES) {
+      throw new MalformedFrameException("invalid size of a message");
+    }
+    announcedBytes = body.getLong();
+  }
+
   /** Handles a piece of a large message. */
   void onPiece(ByteBuffer body) {
+    if (!open) {
+      return;
+    }
     int remaining = body.remaining() > Integer.BYTES ? body.getInt() : -1;
     if (remaining < body.remaining()
-        || remaining > MAX_MESSAGE_BYTES
-        || (incoming != null && incoming.remaining() != remaining)) {
+        || (runMemory == null && remaining > MAX_MESSAGE_BYTES)
+        || (incoming != null && incoming.missingBytes() != remaining)) {
       throw new MalformedFrameException("invalid piece of a message with " + remaining + " bytes");
     }
-    ByteBuffer message = incoming == null ? ByteBuffer.allocate(remaining) : incoming;
-    message.put(body);
-    incoming = message.hasRemaining() ? message : null;
+    IncomingMessage message = incoming == null ? begin(remaining, body) : incoming;
+    message.add(body);
+    incoming = message.missingBytes() > 0 ? message : null;
     if (incoming == null) {
-      offLoop(() -> {
-        Message decoded = decode(new ByteSource(message.array()));
-        return () -> handler.accept(decoded);
-      });
+      complete(message);
     }
+  }
+
+  private IncomingMessage begin(int encodedBytes, ByteBuffer firstPiece) {
+    IncomingMessage message = new IncomingMessage(encodedBytes);
+    if (runMemory != null) {
+      try {
+        message.reserve(runMemory, Math.max(encodedBytes, announcedBytes), firstPiece);
+      } catch (CorruptException e) {
+        throw malformed(e);
+      }
+    }
+    announcedBytes = 0;
+    return message;
+  }
+
+  /** A rejection waits for the last piece, so that the origin never queues a run twice. */
+  private void complete(IncomingMessage message) {
+    Message.Result rejection = message.rejection();
+    if (rejection != null) {
+      send(rejection);
+      return;
+    }
+    // The handler reserves the memory again, in the same task of the loop.
+    offLoop(
+        () -> {
+          Message decoded = decode(message.content());
+          return () -> handler.accept(decoded);
+        },
+        message::release);
   }
 
   private static Message decode(ByteSource source) {
     try {
       return MessageCodec.decode(source);
     } catch (CorruptException e) {
-      throw new MalformedFrameException("invalid forwarded message: " + e.getMessage());
+      throw malformed(e);
     }
   }
 
-  /** Runs work on another thread, and the task that it returns on the loop. */
-  private void offLoop(Supplier<Runnable> work) {
+  private static MalformedFrameException malformed(CorruptException cause) {
+    return new MalformedFrameException("invalid forwarded message: " + cause.getMessage());
+  }
+
+  /**
+   * Runs work on another thread, and the task that it returns on the loop.
+   *
+   * @param onDone runs just before that task, even if the work has failed or the link has closed
+   */
+  private void offLoop(Supplier<Runnable> work, Runnable onDone) {
     var unused =
         CompletableFuture.supplyAsync(work, codec)
-            .thenAcceptAsync(
-                task -> {
-                  if (open) {
+            .whenCompleteAsync(
+                (task, failure) -> {
+                  onDone.run();
+                  if (open && failure == null) {
                     task.run();
                   }
                 },

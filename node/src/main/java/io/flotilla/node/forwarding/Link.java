@@ -11,6 +11,11 @@ interface Link {
    */
   void send(Message message);
 
+  /** Whether both ends are in this process, and so share their messages. */
+  default boolean isLocal() {
+    return false;
+  }
+
   /** Whether the link has not closed yet. Thread-safe. */
   boolean isOpen();
 

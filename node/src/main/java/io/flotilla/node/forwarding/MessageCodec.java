@@ -24,6 +24,7 @@ import io.flotilla.statemachine.reply.ReplySize;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.UUID;
+import java.util.function.BiFunction;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 
@@ -82,7 +83,7 @@ final class MessageCodec {
 
   private MessageCodec() {}
 
-  /** The approximate encoded size of a message. */
+  /** The approximate heap size of a message, which is above its encoded size. */
   static long estimateBytes(Message message) {
     long bytes = FIXED_BYTES;
     if (message instanceof Message.Execute execute) {
@@ -249,6 +250,15 @@ final class MessageCodec {
       case INVALIDATE_ALL -> new Message.InvalidateAll(group(source));
       default -> throw new CorruptException("message has unknown type " + type);
     };
+  }
+
+  /** Reads only the shard and the attempt at the start of a {@link Message.Execute}. */
+  static <T> T decodeAttempt(ByteSource source, BiFunction<GroupId, Long, T> result) {
+    int type = source.u8();
+    if (type != EXECUTE) {
+      throw new CorruptException("expected a run, but the message has type " + type);
+    }
+    return result.apply(group(source), source.varint());
   }
 
   private static Message decodeExecute(ByteSource source) {

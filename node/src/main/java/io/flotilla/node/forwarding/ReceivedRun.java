@@ -15,6 +15,7 @@ import io.flotilla.node.shard.hooks.ScriptCallListener;
 import io.flotilla.statemachine.acl.Denial;
 import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.command.CommandFlag;
+import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.command.RedisErrors;
 import io.flotilla.statemachine.command.Scope;
 import io.flotilla.statemachine.commands.keys.ScanCommand;
@@ -31,8 +32,8 @@ import org.jspecify.annotations.Nullable;
  * its own, so that batching, budgets and chunking work as they do for a local client, and sends one
  * result when all have completed.
  *
- * <p>Only a first attempt is checked against the node's limits. Rejecting a later one could
- * contradict an earlier copy that has run; the origin's window bounds what is admitted this way.
+ * <p>Only a first attempt gets an error for a full heap or disk. An error for a later one could
+ * contradict an earlier copy that has run; {@link RunMemory} and the entry budget still bound it.
  *
  * <p>Confined to the home loop, except where {@link Request} calls its parts on the shard loop.
  */
@@ -45,6 +46,9 @@ final class ReceivedRun implements ConnectionListener {
 
   /** How often work that waits for a congested link checks it. */
   private static final long CONGESTION_POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(5);
+
+  /** Raises an origin's limit for reads to a quarter of its heap, which no entry budget exceeds. */
+  private static final int LOGGED_REPLY_FACTOR = 2;
 
   private static final Reply NOT_A_READ = Reply.error("ERR the leader does not know this command");
 
@@ -59,6 +63,9 @@ final class ReceivedRun implements ConnectionListener {
   /** The errors of the commands that follow the parts. */
   private List<Outcome> rejections = List.of();
 
+  /** Its reservation in {@link RunMemory}; 0 once it is released. */
+  private long reservedBytes;
+
   private long term;
   private int missing;
   private boolean resultSent;
@@ -67,11 +74,16 @@ final class ReceivedRun implements ConnectionListener {
   private volatile long readBytes;
 
   ReceivedRun(
-      Receiver receiver, Receiver.Origin origin, ShardReplica shard, Message.Execute execute) {
+      Receiver receiver,
+      Receiver.Origin origin,
+      ShardReplica shard,
+      Message.Execute execute,
+      long reservedBytes) {
     this.receiver = receiver;
     this.origin = origin;
     this.shard = shard;
     this.execute = execute;
+    this.reservedBytes = reservedBytes;
     this.strand = shard.strand(receiver.home, this);
     this.parts = new ArrayList<>(execute.calls().size());
   }
@@ -79,6 +91,7 @@ final class ReceivedRun implements ConnectionListener {
   /** Starts the run. A logged one waits for the link, because its replies cannot wait. */
   void startWhenPossible() {
     if (!origin.link.isOpen()) {
+      releaseMemory();
       return;
     }
     if (execute.numbers() != null && origin.link.hasBacklog()) {
@@ -190,11 +203,17 @@ final class ReceivedRun implements ConnectionListener {
       return;
     }
     resultSent = true;
+    releaseMemory();
     origin.sendResult(execute, result());
     // A read that outlived the leadership must not stay in a client's cache.
     if (hasCachedCall() && (!shard.isLeading() || shard.term() != term)) {
       origin.link.send(new Message.InvalidateAll(execute.group()));
     }
+  }
+
+  private void releaseMemory() {
+    origin.memory.release(reservedBytes);
+    reservedBytes = 0;
   }
 
   private boolean hasCachedCall() {
@@ -290,16 +309,27 @@ final class ReceivedRun implements ConnectionListener {
     }
 
     Outcome outcome(Reply value) {
-      long size = replyBytes > 0 ? replyBytes : ReplySize.of(value);
-      Reply sent =
-          size <= execute.maxReplyBytes()
-              ? value
-              : Reply.error(
-                  "ERR the command ran, but its reply of "
-                      + size
-                      + " bytes is larger than an eighth of the heap and cannot be forwarded");
       ScriptCallReport report = scriptCalls == null ? ScriptCallReport.EMPTY : scriptCalls.report();
-      return new Outcome(sent, executionTimeNanos(), denials, report);
+      return new Outcome(withinLimit(value), executionTimeNanos(), denials, report);
+    }
+
+    /**
+     * A read has no effect, so it can still fail. The entry budget has limited a logged command
+     * before it ran, except for the strings that its reply shares with the keyspace.
+     */
+    private Reply withinLimit(Reply value) {
+      long size = replyBytes > 0 ? replyBytes : ReplySize.of(value);
+      if (!needsLog()) {
+        return size <= execute.maxReplyBytes()
+            ? value
+            : Meter.replyTooLarge(execute.maxReplyBytes());
+      }
+      return size <= LOGGED_REPLY_FACTOR * execute.maxReplyBytes()
+          ? value
+          : Reply.error(
+              "ERR the command ran, but its reply of "
+                  + size
+                  + " bytes is larger than a quarter of the heap and cannot be forwarded");
     }
 
     @Override
@@ -316,8 +346,10 @@ final class ReceivedRun implements ConnectionListener {
 
     @Override
     protected void onBlocked() {
-      receiver.home.execute(
-          () -> origin.link.send(new Message.Blocked(execute.group(), execute.attempt())));
+      receiver.home.execute(() -> {
+        releaseMemory(); // Blocked clients have a limit of their own.
+        origin.link.send(new Message.Blocked(execute.group(), execute.attempt()));
+      });
     }
 
     /** The origin orders the pushes of all other commands by itself. */

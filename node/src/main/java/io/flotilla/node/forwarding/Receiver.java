@@ -26,6 +26,7 @@ public final class Receiver {
   final CommandTable table;
   final Admission admission;
   private final Function<GroupId, @Nullable ShardReplica> shards;
+  private final RunMemory runMemory;
   private final TrackingRelay tracking;
 
   /**
@@ -38,11 +39,13 @@ public final class Receiver {
       Function<GroupId, @Nullable ShardReplica> shards,
       CommandTable table,
       Admission admission,
+      RunMemory runMemory,
       TrackingRelay tracking) {
     this.home = home;
     this.shards = shards;
     this.table = table;
     this.admission = admission;
+    this.runMemory = runMemory;
     this.tracking = tracking;
   }
 
@@ -55,6 +58,7 @@ public final class Receiver {
   final class Origin {
     final NodeId node;
     final Link link;
+    final RunMemory.Account memory;
 
     /** The blocking runs without a result. */
     private final Map<Attempt, ReceivedRun> blocking = new HashMap<>();
@@ -62,6 +66,7 @@ public final class Receiver {
     private Origin(NodeId node, Link link) {
       this.node = node;
       this.link = link;
+      this.memory = runMemory.open(link.isLocal());
     }
 
     void onMessage(Message.ToLeader message) {
@@ -92,7 +97,13 @@ public final class Receiver {
                 "an election is in progress"));
         return;
       }
-      ReceivedRun run = new ReceivedRun(Receiver.this, this, shard, execute);
+      long bytes = MessageCodec.estimateBytes(execute);
+      MemoryRejection rejection = memory.reserve(bytes);
+      if (rejection != null) {
+        link.send(rejection.resultOf(execute.group(), execute.attempt()));
+        return;
+      }
+      ReceivedRun run = new ReceivedRun(Receiver.this, this, shard, execute, bytes);
       if (execute.blocking()) {
         blocking.put(new Attempt(execute.group(), execute.attempt()), run);
       }

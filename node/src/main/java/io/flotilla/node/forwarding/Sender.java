@@ -5,6 +5,9 @@ import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.forwarding.Message.End;
 import io.flotilla.node.peer.MalformedFrameException;
 import io.flotilla.statemachine.apply.ShardStateMachine;
+import io.flotilla.statemachine.command.Meter;
+import io.flotilla.statemachine.command.RedisErrors;
+import io.flotilla.statemachine.log.BatchItem;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
@@ -182,7 +185,10 @@ final class Sender {
     return nextNumber + run.calls.size() - floor() <= ShardStateMachine.SENDER_WINDOW;
   }
 
-  /** A large command takes only part of the window, so that other clients do not wait for it. */
+  /**
+   * A large command takes only part of the window, so that other clients do not wait for it. The
+   * leader's {@link RunMemory} counts all of it.
+   */
   private static long windowBytes(Run run) {
     return Math.min(run.bytes, WINDOW_BYTES / 16);
   }
@@ -250,14 +256,13 @@ final class Sender {
     if (result.end() == End.UNKNOWN_SENDER && run.sender == senderId) {
       senderId = 0;
     }
+    if (!run.mayHaveRun && MemoryRejection.OUT_OF_MEMORY.matches(result)) {
+      run.addOutcomes(List.of(outOfMemory(run.calls.getFirst())), 0);
+    }
     if (run.isComplete()) {
       finish(run, null);
     } else if (result.end() == End.SKIPPED || !run.mayHaveRun) {
-      finish(
-          run,
-          result.end() == End.TOO_LARGE
-              ? new Failure.TooLarge(result.reason())
-              : new Failure.NotReady(result.reason()));
+      finish(run, failureOf(result));
     } else if (result.end() == End.UNKNOWN_SENDER) {
       finish(run, new Failure.Unknown(result.reason()));
     } else {
@@ -271,6 +276,23 @@ final class Sender {
     if (!waiting.isEmpty()) {
       sendWaiting(forwarder.nanoTime());
     }
+  }
+
+  private static Message.Outcome outOfMemory(Call call) {
+    return Message.Outcome.of(
+        call.item() instanceof BatchItem.Transaction
+            ? RedisErrors.execAbort(Meter.OUT_OF_MEMORY)
+            : Meter.OUT_OF_MEMORY);
+  }
+
+  /** The failure of the commands that a result reports as not run. */
+  private static Failure failureOf(Message.Result result) {
+    if (result.end() == End.TOO_LARGE) {
+      return new Failure.TooLarge(result.reason());
+    }
+    return MemoryRejection.OVERLOADED.matches(result)
+        ? new Failure.Overloaded(result.reason())
+        : new Failure.NotReady(result.reason());
   }
 
   private void tick() {

@@ -74,6 +74,9 @@ public record FrameKind(int number, String name) {
   /** Part of a large message between a plain client's node and a shard's leader. */
   public static final FrameKind FORWARD_PIECE = new FrameKind(65, "FORWARD_PIECE");
 
+  /** The heap size of the message whose first {@link #FORWARD_PIECE} follows. */
+  public static final FrameKind FORWARD_SIZE = new FrameKind(66, "FORWARD_SIZE");
+
   public FrameKind {
     if (number < 1 || number > 255) {
       throw new IllegalArgumentException("frame kind must be 1 to 255, not " + number);

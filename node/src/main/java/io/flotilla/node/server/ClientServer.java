@@ -19,6 +19,7 @@ import io.flotilla.node.config.NodeConfig;
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.forwarding.Admission;
 import io.flotilla.node.forwarding.Receiver;
+import io.flotilla.node.forwarding.RunMemory;
 import io.flotilla.node.forwarding.TrackingRelay;
 import io.flotilla.node.guards.DiskAdmission;
 import io.flotilla.node.guards.NodeMemory;
@@ -84,6 +85,7 @@ final class ClientServer {
   private final TrackingTable plainTracked;
   private final BlockingCommands blocking;
   private final WriteAdmission admission;
+  private final RunMemory runMemory;
   private final NodeConfig config;
   private final ClusterViews views;
   private final AclEnforcer access;
@@ -130,6 +132,7 @@ final class ClientServer {
     plainTracked = new TrackingTable(bytes(config, ConfigKeys.CLIENT_TRACKING_MEBIBYTES));
     blocking = new BlockingCommands(bytes(config, ConfigKeys.CLIENT_WAITING_MEBIBYTES), queries);
     admission = new ResourceAdmission(memory, disk, requestMemory);
+    runMemory = new RunMemory(requestMemory, memory::freeHeapBytes);
     parameters.subscribe(
         "tracking-table-max-keys",
         keys -> {
@@ -251,7 +254,12 @@ final class ClientServer {
     shards.setScriptCallListener(sessionContext.scriptCalls());
     sessionContext.limitRepliesBy(shards::readBytes);
     return new Receiver(
-        loops().home(), shards::shard, table, new ForwardedAdmission(admission, blocking), relay);
+        loops().home(),
+        shards::shard,
+        table,
+        new ForwardedAdmission(admission, blocking),
+        runMemory,
+        relay);
   }
 
   /** Applies the limits for this node's own clients to forwarded commands. */

@@ -16,6 +16,9 @@ final class ChunkedCommandSender {
   /** Maximum overhead of a chunk's entry beyond its content. */
   private static final int ENVELOPE_BYTES = 64;
 
+  /** With its entry, a chunk must stay below 1 MiB, or G1 gives it twice as much heap. */
+  private static final int MAX_CONTENT_BYTES = ProposalSettings.CHUNK_BYTES - 4096;
+
   static final Failure LOST =
       new Failure.NotReady("leadership changed while a large command was being replicated");
 
@@ -61,7 +64,8 @@ final class ChunkedCommandSender {
 
   private void sendFrom(
       ByteString rest, long chunkedId, int chunkIndex, CompletableFuture<Long> sent) {
-    ByteString chunk = rest.substring(0, Math.min(rest.size(), chunkBytes()));
+    ByteString chunk =
+        rest.substring(0, Math.min(rest.size(), Math.min(chunkBytes(), MAX_CONTENT_BYTES)));
     var unused =
         shard
             .propose(timestamp -> new LogEntry.Chunk(timestamp, chunkedId, chunkIndex, chunk))

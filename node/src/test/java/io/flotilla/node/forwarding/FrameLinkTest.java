@@ -9,6 +9,7 @@ import io.flotilla.node.peer.FrameKind;
 import io.flotilla.node.peer.MalformedFrameException;
 import io.flotilla.node.peer.PeerConnection;
 import io.flotilla.node.peer.PeerMesh;
+import io.flotilla.node.resp.RequestMemoryLimit;
 import io.flotilla.node.shard.hooks.ClientTrackingListener;
 import io.flotilla.node.shard.hooks.ConnectionLoop;
 import io.flotilla.statemachine.acl.Denial;
@@ -39,6 +40,8 @@ final class FrameLinkTest {
   private final Queue<Runnable> tasks = new ArrayDeque<>();
   private final Queue<Frame> frames = new ArrayDeque<>();
   private final List<Message> received = new ArrayList<>();
+  private final RequestMemoryLimit requests = new RequestMemoryLimit(1 << 20, 4 << 20);
+  private final RunMemory memory = new RunMemory(requests, () -> Long.MAX_VALUE);
   private boolean closed;
   private final FrameLink sending = newLink();
   private final FrameLink receiving = newLink();
@@ -133,6 +136,46 @@ final class FrameLinkTest {
         .isInstanceOf(MalformedFrameException.class);
   }
 
+  @Test
+  void largeRunIsRejectedByItsHeapSizeUntilOtherOriginsReleaseMemory() {
+    byte[][] argv = new byte[100_000][0];
+    Message run =
+        new Message.Execute(GROUP, 7, 1, null, false, 1, List.of(call("a").withArguments(argv)));
+    RunMemory.Account other = memory.open(false);
+    assertThat(other.reserve(3 << 20)).isNull();
+    receiving.limitRuns(memory.open(false));
+
+    sending.send(run);
+    deliver();
+    assertThat(received).containsExactly(MemoryRejection.OVERLOADED.resultOf(GROUP, 7));
+
+    other.release(3 << 20);
+    sending.send(run);
+    deliver();
+    assertThat(hex(received.getLast()).equals(hex(run))).isTrue();
+    assertThat(requests.heldBytes()).isZero();
+  }
+
+  @Test
+  void partialRunCountsUntilItsLinkCloses() {
+    receiving.limitRuns(memory.open(false));
+    receiving.onPiece(ByteBuffer.allocate(14).putInt(0, 1 << 20));
+    assertThat(requests.heldBytes()).isEqualTo(1 << 20);
+
+    receiving.closed();
+    assertThat(requests.heldBytes()).isZero();
+  }
+
+  @Test
+  void damagedLargeRunClosesTheLinkAndReleasesItsMemory() {
+    receiving.limitRuns(memory.open(false));
+    receiving.onPiece(ByteBuffer.allocate(14).putInt(0, 10));
+    deliver();
+
+    assertThat(closed).isTrue();
+    assertThat(requests.heldBytes()).isZero();
+  }
+
   private static List<Message> samples() {
     BatchItem exec =
         new BatchItem.Transaction(
@@ -219,6 +262,8 @@ final class FrameLinkTest {
       if (frame != null) {
         if (frame.kind.equals(FrameKind.FORWARD)) {
           receiving.onFrame(frame.body);
+        } else if (frame.kind.equals(FrameKind.FORWARD_SIZE)) {
+          receiving.onSize(frame.body);
         } else {
           receiving.onPiece(frame.body);
         }

@@ -7,6 +7,7 @@ import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.command.Scope;
 import io.flotilla.statemachine.log.BatchItem;
 import io.flotilla.statemachine.log.EntryBudget;
+import io.flotilla.statemachine.reply.Reply;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collections;
@@ -15,8 +16,10 @@ import java.util.Optional;
 import java.util.Random;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
-/** A leader stops building replies for an origin whose link has a backlog. */
+/** A leader bounds the requests and replies that it holds for its origins. */
 final class ReceiverTest {
   private static final int CLIENTS = 30;
 
@@ -68,6 +71,44 @@ final class ReceiverTest {
     link.capacity = Integer.MAX_VALUE;
     origins.step(20_000);
     assertThat(link.results).map(result -> result.outcomes().size()).containsExactly(1, 20);
+  }
+
+  @Test
+  void replyOfAWriteIsNotDiscarded() {
+    origins.replicas.budget(EntryBudget.UNLIMITED);
+    execute(numbers(2), 1, "SETRANGE b 1500000 x");
+    origins.stepUntil(() -> link.results.size() == 1);
+    execute(numbers(3), 1, "GETDEL b");
+    origins.stepUntil(() -> link.results.size() == 2);
+
+    assertThat(link.results.getLast().outcomes().getFirst().reply()).isInstanceOf(Reply.Bulk.class);
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void largeRunsShareOneLimitAndDoNotStopSmallOnes(boolean resent) {
+    link.capacity = 0;
+    for (int number = 2; number < 10; number++) {
+      execute(
+          new Message.Numbers(link.sender, number, 1, 0, resent), 1, "DEL " + "k".repeat(600_000));
+    }
+    execute(numbers(10), 1, "INCR n");
+    origins.step(5_000);
+    assertThat(link.results).hasSize(3).allMatch(MemoryRejection.OVERLOADED::matches);
+    assertThat(origins.requests.heldBytes()).isBetween(3_000_000L, 3_010_000L);
+
+    link.capacity = Integer.MAX_VALUE;
+    origins.stepUntil(() -> link.results.size() == 9);
+    assertThat(origins.requests.heldBytes()).isZero();
+  }
+
+  @Test
+  void blockedRunHoldsNoRequestMemory() {
+    execute(numbers(2), 1, "BLPOP list 0");
+    origins.step(20_000);
+
+    assertThat(link.results).isEmpty();
+    assertThat(origins.requests.heldBytes()).isZero();
   }
 
   private Optional<SimulatedOrigins.Node> findLeader() {

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.consensus.ShardLog;
 import io.flotilla.node.metadata.LeaderHints;
+import io.flotilla.node.resp.RequestMemoryLimit;
 import io.flotilla.node.shard.SimulatedReplicas;
 import io.flotilla.node.shard.SimulatedReplicas.Host;
 import io.flotilla.node.shard.hooks.NoListeners;
@@ -46,6 +47,10 @@ final class SimulatedOrigins {
 
   final SimulatedReplicas replicas;
   final List<Node> nodes = new ArrayList<>();
+
+  /** Counts the runs that all leaders hold for other nodes. */
+  final RequestMemoryLimit requests = new RequestMemoryLimit(1 << 20, 2 << 20);
+
   private final Random random;
   private final UnaryOperator<Message> tamper;
   private final List<Wire> wires = new ArrayList<>();
@@ -68,7 +73,12 @@ final class SimulatedOrigins {
       TrackingRelay relay = new TrackingRelay(host.home(), NoListeners.INSTANCE);
       Receiver receiver =
           new Receiver(
-              host.home(), group -> host.shard(), SimulatedReplicas.TABLE, ADMIT_ALL, relay);
+              host.home(),
+              group -> host.shard(),
+              SimulatedReplicas.TABLE,
+              ADMIT_ALL,
+              new RunMemory(requests, () -> Long.MAX_VALUE),
+              relay);
       Forwarder forwarder =
           new Forwarder(
               host.home(),

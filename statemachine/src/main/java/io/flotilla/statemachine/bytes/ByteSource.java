@@ -16,6 +16,7 @@ import org.jspecify.annotations.Nullable;
 public final class ByteSource {
   private ByteBuffer buffer;
   private final @Nullable Supplier<ByteBuffer> nextChunk;
+  private int totalBytes = Integer.MAX_VALUE;
 
   /** Reads from the buffer's position to its limit; the buffer's own position does not move. */
   public ByteSource(ByteBuffer buffer) {
@@ -51,9 +52,15 @@ public final class ByteSource {
         });
   }
 
+  /** Sets the size of all chunks together, which no count or length can exceed. */
+  public ByteSource withTotalBytes(int bytes) {
+    totalBytes = bytes;
+    return this;
+  }
+
   /** Whether this many bytes could remain. */
   public boolean mayHave(long bytes) {
-    return bytes <= (nextChunk == null ? remaining() : Integer.MAX_VALUE);
+    return bytes <= (nextChunk == null ? remaining() : totalBytes);
   }
 
   /** Thrown when the input is corrupt. */
@@ -116,7 +123,7 @@ public final class ByteSource {
   public int count(int minBytesEach) {
     long value = varint();
     if (value < 0
-        || value > Integer.MAX_VALUE - 8
+        || value > Math.min(totalBytes, Integer.MAX_VALUE - 8)
         || (nextChunk == null && value * minBytesEach > remaining())) {
       throw new CorruptException("invalid count " + value + " with " + remaining() + " bytes left");
     }

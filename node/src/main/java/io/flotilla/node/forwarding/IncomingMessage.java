@@ -1,0 +1,76 @@
+package io.flotilla.node.forwarding;
+
+import io.flotilla.statemachine.bytes.ByteSource;
+import io.flotilla.statemachine.bytes.ByteSource.CorruptException;
+import java.nio.ByteBuffer;
+import java.util.ArrayDeque;
+import java.util.Queue;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A large message whose pieces are arriving. A run reserves its memory with its first piece; if it
+ * is rejected, its pieces are discarded.
+ *
+ * <p>Confined to the home loop, except that one other thread reads the complete message.
+ */
+final class IncomingMessage {
+  private final Queue<byte[]> pieces = new ArrayDeque<>();
+  private final int encodedBytes;
+  private int missingBytes;
+  private Message.@Nullable Result rejection;
+  private Runnable release = () -> {};
+
+  IncomingMessage(int encodedBytes) {
+    this.encodedBytes = encodedBytes;
+    this.missingBytes = encodedBytes;
+  }
+
+  /**
+   * Reserves the memory of the run that starts with this piece.
+   *
+   * @throws CorruptException if it is rejected and is not a run
+   */
+  void reserve(RunMemory.Account memory, long bytes, ByteBuffer firstPiece) {
+    MemoryRejection reason = memory.reserve(bytes);
+    if (reason == null) {
+      release = () -> memory.release(bytes);
+    } else {
+      rejection = MessageCodec.decodeAttempt(new ByteSource(firstPiece), reason::resultOf);
+    }
+  }
+
+  /** Ends the reservation. Called once. */
+  void release() {
+    release.run();
+  }
+
+  /** The result for a rejected run; otherwise null. */
+  Message.@Nullable Result rejection() {
+    return rejection;
+  }
+
+  int missingBytes() {
+    return missingBytes;
+  }
+
+  void add(ByteBuffer piece) {
+    missingBytes -= piece.remaining();
+    if (rejection == null) {
+      byte[] copy = new byte[piece.remaining()];
+      piece.get(copy);
+      pieces.add(copy);
+    }
+  }
+
+  /** The complete message. Reading frees its pieces, so only one value is on the heap twice. */
+  ByteSource content() {
+    return new ByteSource(nextPiece(), this::nextPiece).withTotalBytes(encodedBytes);
+  }
+
+  private byte[] nextPiece() {
+    if (pieces.isEmpty()) {
+      throw new CorruptException("unexpected end of input");
+    }
+    return pieces.remove();
+  }
+}
