@@ -9,7 +9,11 @@ import io.flotilla.testing.amplification.Case;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
+import java.util.Random;
+import java.util.function.Function;
 import java.util.regex.Pattern;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Tag;
@@ -30,6 +34,7 @@ final class AmplificationTest {
   private static final int HEAP_MEBIBYTES = 256;
   private static final int SAMPLE_CASES = 25;
   private static final Duration SAMPLE_TIME_CAP = Duration.ofSeconds(12);
+  private static final int NUMBERED_DATABASE = 2;
   private static final int ENTRY_BYTES = 1_000_000;
 
   /**
@@ -52,21 +57,47 @@ final class AmplificationTest {
   @Test
   void knownAmplifiersAndSampledCasesCrashNoNode() throws IOException {
     try (SmallHeapCluster cluster = SmallHeapCluster.start(directory, HEAP_MEBIBYTES)) {
-      CaseRunner runner = new CaseRunner(cluster);
+      CaseRunner runner = new CaseRunner(cluster, cluster);
       assertThat(runner.commandsWithoutCase()).as("commands without a line in Forms").isEmpty();
 
-      for (KnownAmplifiers.Recipe recipe : KnownAmplifiers.all()) {
-        cluster.load(recipe.data());
-        Outcome outcome = cluster.step(recipe.name(), () -> cluster.send(recipe.requests()));
-        System.out.println(recipe.name() + ": " + outcome);
-      }
-      assertAllReadersAreServed(cluster, 700);
+      sendKnownAmplifiers(cluster, cluster);
       List<String> gaps =
           runner.run(runner.cases(TestSeed.get()).subList(0, SAMPLE_CASES), SAMPLE_TIME_CAP);
 
       cluster.assertAgreesAndRestarts();
       assertThat(gaps).isEmpty();
     }
+  }
+
+  @Test
+  void sampledCasesAtAllPlainPortsCrashNoNode() throws IOException {
+    try (SmallHeapCluster cluster = SmallHeapCluster.start(directory, HEAP_MEBIBYTES)) {
+      CaseRunner runner = new CaseRunner(cluster, cluster.plain(NUMBERED_DATABASE));
+      List<Case> plainOnly = new ArrayList<>(runner.plainCases());
+      Collections.shuffle(plainOnly, new Random(TestSeed.get()));
+
+      assertThat(runner.run(plainOnly, SAMPLE_TIME_CAP.dividedBy(2))).isEmpty();
+      assertThat(runner.run(runner.cases(TestSeed.get()), SAMPLE_TIME_CAP.dividedBy(2))).isEmpty();
+      cluster.assertAgrees();
+    }
+  }
+
+  @Test
+  @Tag("soak")
+  void knownAmplifiersAtAllPlainPortsCrashNoNode() {
+    try (SmallHeapCluster cluster = SmallHeapCluster.start(directory, HEAP_MEBIBYTES)) {
+      sendKnownAmplifiers(cluster, cluster.plain(NUMBERED_DATABASE));
+      cluster.assertAgreesAndRestarts();
+    }
+  }
+
+  private static void sendKnownAmplifiers(SmallHeapCluster cluster, Entrance entrance) {
+    for (KnownAmplifiers.Recipe recipe : KnownAmplifiers.all()) {
+      entrance.load(recipe.data());
+      Outcome outcome = cluster.step(recipe.name(), () -> entrance.send(recipe.requests()));
+      System.out.println(recipe.name() + ": " + outcome);
+    }
+    assertAllReadersAreServed(cluster, entrance, 700);
   }
 
   static IntStream parts() {
@@ -77,8 +108,19 @@ final class AmplificationTest {
   @MethodSource("parts")
   @Tag("soak")
   void noCommandCrashesNode(int part) throws IOException {
+    runPart(part, cluster -> cluster);
+  }
+
+  @ParameterizedTest
+  @MethodSource("parts")
+  @Tag("soak")
+  void noCommandAtAllPlainPortsCrashesNode(int part) throws IOException {
+    runPart(part, cluster -> cluster.plain(NUMBERED_DATABASE));
+  }
+
+  private void runPart(int part, Function<SmallHeapCluster, Entrance> entrance) throws IOException {
     try (SmallHeapCluster cluster = SmallHeapCluster.start(directory, HEAP_MEBIBYTES)) {
-      CaseRunner runner = new CaseRunner(cluster);
+      CaseRunner runner = new CaseRunner(cluster, entrance.apply(cluster));
       List<Case> cases =
           runner.cases(TestSeed.get()).stream()
               .filter(each -> Math.floorMod(runner.commandOf(each).hashCode(), PARTS) == part)
@@ -99,22 +141,23 @@ final class AmplificationTest {
   @Tag("soak")
   void tenThousandBlockedReadersReceiveLargeEntry() {
     try (SmallHeapCluster cluster = SmallHeapCluster.start(directory, 512)) {
-      assertAllReadersAreServed(cluster, 10_000);
+      assertAllReadersAreServed(cluster, cluster, 10_000);
       cluster.assertAgreesAndRestarts();
     }
   }
 
-  private static void assertAllReadersAreServed(SmallHeapCluster cluster, int readers) {
-    cluster.load(List.of());
+  private static void assertAllReadersAreServed(
+      SmallHeapCluster cluster, Entrance entrance, int readers) {
+    entrance.load(List.of());
     List<String> read = List.of("XREAD", "BLOCK", "0", "STREAMS", "{a}stream", "$");
     List<String> add = List.of("XADD", "{a}stream", "*", "f", "v".repeat(ENTRY_BYTES));
     List<Outcome> replies =
         cluster.step(
             readers + " blocked readers",
             () -> {
-              try (BlockedClients blocked = new BlockedClients(cluster.leader())) {
+              try (BlockedClients blocked = new BlockedClients(entrance)) {
                 blocked.block(nCopies(readers, read));
-                assertThat(cluster.send(List.of(add)).error()).isNull();
+                assertThat(entrance.send(List.of(add)).error()).isNull();
                 return blocked.awaitReplies();
               }
             });

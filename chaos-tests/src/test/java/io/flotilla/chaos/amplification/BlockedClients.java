@@ -1,5 +1,7 @@
 package io.flotilla.chaos.amplification;
 
+import static org.assertj.core.api.Assertions.assertThat;
+
 import io.flotilla.chaos.amplification.DrainingClient.Outcome;
 import io.flotilla.chaos.resp.RespConnection;
 import io.flotilla.chaos.resp.RespValue;
@@ -23,12 +25,14 @@ final class BlockedClients implements Closeable {
   private static final Pattern BLOCKED = Pattern.compile("blocked_clients:(\\d+)");
 
   private final InetSocketAddress node;
+  private final int database;
   private final ExecutorService readers = Executors.newVirtualThreadPerTaskExecutor();
   private final List<DrainingClient> clients = new ArrayList<>();
   private final List<Future<Outcome>> replies = new ArrayList<>();
 
-  BlockedClients(InetSocketAddress node) {
-    this.node = node;
+  BlockedClients(Entrance entrance) {
+    this.node = entrance.address();
+    this.database = entrance.database();
   }
 
   /** Sends the commands and returns when each has blocked or received a reply. */
@@ -40,6 +44,10 @@ final class BlockedClients implements Closeable {
     for (List<String> command : commands) {
       DrainingClient client = new DrainingClient(node);
       clients.add(client);
+      if (database != 0) {
+        client.send(List.of(List.of("SELECT", "" + database)));
+        assertThat(client.awaitReply().error()).isNull();
+      }
       client.send(List.of(command));
       replies.add(readers.submit(client::awaitReply));
     }

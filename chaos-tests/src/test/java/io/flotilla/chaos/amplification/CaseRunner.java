@@ -39,6 +39,7 @@ final class CaseRunner {
   private static final int SHORTEST_PIPELINE = 2;
 
   private final SmallHeapCluster cluster;
+  private final Entrance entrance;
   private final Set<String> names;
   private final List<Case> cases = new ArrayList<>();
   private final Coverage coverage = new Coverage();
@@ -53,7 +54,8 @@ final class CaseRunner {
 
   private record Trial(Case testCase, Mode mode) {}
 
-  CaseRunner(SmallHeapCluster cluster) throws IOException {
+  CaseRunner(SmallHeapCluster cluster, Entrance entrance) throws IOException {
+    this.entrance = entrance;
     this.cluster = cluster;
     names =
         RespValue.elements(cluster.call("COMMAND", "LIST")).stream()
@@ -61,7 +63,15 @@ final class CaseRunner {
             .collect(toSet());
     String nodeId = RespValue.text(cluster.call("CLUSTER", "MYID"));
     cases.addAll(CaseGenerator.shardCases(SCALE));
-    cases.addAll(CaseGenerator.nodeCases(SCALE, cluster.leader().getPort(), nodeId));
+    cases.addAll(CaseGenerator.nodeCases(SCALE, cluster.address().getPort(), nodeId));
+    if (entrance instanceof PlainPorts) {
+      cases.addAll(plainCases());
+    }
+  }
+
+  /** The cases that only a plain port accepts. */
+  List<Case> plainCases() {
+    return CaseGenerator.plainCases(SCALE, entrance.database());
   }
 
   /**
@@ -120,7 +130,8 @@ final class CaseRunner {
         .filter(each -> !finished.contains(each.name()))
         .forEach(each -> unfinished.add(commandOf(each)));
     commands.removeAll(unfinished);
-    return coverage.gaps(commands);
+    // A plain port rejects the cluster's commands, so only malformed cases are gaps there.
+    return coverage.gaps(entrance instanceof PlainPorts ? Set.of() : commands);
   }
 
   /** Repeats the transactions and scripts that have stalled another client longest. */
@@ -139,7 +150,7 @@ final class CaseRunner {
 
   private void run(Case testCase, Mode mode, String name) {
     if (!testCase.datasets().equals(loaded)) {
-      cluster.load(
+      entrance.load(
           testCase.datasets().stream()
               .flatMap(dataset -> dataset.commands(SCALE).stream())
               .toList());
@@ -168,9 +179,9 @@ final class CaseRunner {
       }
       case ALONE, SCRIPT, BLOCKED -> all.addAll(requests);
     }
-    try (BlockedClients blocked = new BlockedClients(cluster.leader())) {
+    try (BlockedClients blocked = new BlockedClients(entrance)) {
       blocked.block(testCase.blocked(mode));
-      return cluster.send(all);
+      return entrance.send(all);
     }
   }
 

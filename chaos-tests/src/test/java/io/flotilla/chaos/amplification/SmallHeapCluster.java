@@ -17,6 +17,7 @@ import java.net.InetSocketAddress;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -24,8 +25,11 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.awaitility.Awaitility;
 
-/** Three node processes with one shard and a small heap, none of which may exit. */
-final class SmallHeapCluster implements AutoCloseable {
+/**
+ * Three node processes with a small heap, none of which may exit. As an {@link Entrance}, it is the
+ * cluster port of its only shard's leader.
+ */
+final class SmallHeapCluster implements Entrance, AutoCloseable {
   private static final int NODES = 3;
   private static final String MAX_STEPS = "command-max-steps";
   private static final int LOG_TAIL_CHARS = 4000;
@@ -33,7 +37,6 @@ final class SmallHeapCluster implements AutoCloseable {
   /** Timeouts that a busy test machine does not reach. */
   private static final Map<String, String> SETTINGS =
       Map.of(
-          "cluster.shards", "1",
           "client.max-connections", "20000",
           "raft.election-min-millis", "4000",
           "raft.election-max-millis", "5000",
@@ -50,24 +53,67 @@ final class SmallHeapCluster implements AutoCloseable {
     T run() throws IOException;
   }
 
+  /** Pipelines requests on one connection. */
+  interface Exchange {
+    Outcome send(List<List<String>> requests) throws IOException;
+  }
+
   private SmallHeapCluster(NodeProcesses nodes) {
     this.nodes = nodes;
     this.leader = nodes.client(0);
   }
 
   static SmallHeapCluster start(Path directory, int heapMebibytes) {
+    return start(directory, heapMebibytes, 1);
+  }
+
+  static SmallHeapCluster start(Path directory, int heapMebibytes, int shards) {
+    Map<String, String> settings = new HashMap<>(SETTINGS);
+    settings.put("cluster.shards", "" + shards);
     Map<String, String> environment = Map.of("FLOTILLA_NODE_OPTS", "-Xmx" + heapMebibytes + "m");
     SmallHeapCluster cluster =
         new SmallHeapCluster(
-            NodeProcesses.start(directory, NODES, SETTINGS, false, environment, Set.of()));
+            NodeProcesses.start(
+                directory,
+                NODES,
+                settings,
+                false,
+                environment,
+                Set.of(NodeProcesses.Extra.PLAIN_PORTS)));
     cluster.findLeader();
-    cluster.probe.start();
+    if (shards == 1) {
+      cluster.probe.start();
+    }
     return cluster;
   }
 
   /** The node that led the shard when it was last looked up. */
-  InetSocketAddress leader() {
+  @Override
+  public InetSocketAddress address() {
     return leader;
+  }
+
+  @Override
+  public int database() {
+    return 0;
+  }
+
+  /** Returns the plain ports once all of them accept clients. */
+  PlainPorts plain(int database) {
+    PlainPorts ports = new PlainPorts(this, database);
+    Awaitility.await("the plain ports are open")
+        .atMost(TestTimeouts.WAIT)
+        .ignoreExceptions()
+        .until(() -> ports.send(List.of()).error() == null);
+    return ports;
+  }
+
+  List<InetSocketAddress> plainPorts() {
+    return nodes.plainClients();
+  }
+
+  InetSocketAddress plainPortOfFollower() {
+    return plainPorts().get(nodes.client(0).equals(leader) ? 1 : 0);
   }
 
   private InetSocketAddress findLeader() {
@@ -102,8 +148,12 @@ final class SmallHeapCluster implements AutoCloseable {
     return probe.activitiesByStall();
   }
 
-  /** Replaces all keys with those that the commands create. */
-  void load(List<List<String>> commands) {
+  @Override
+  public void load(List<List<String>> commands) {
+    load(commands, this::send);
+  }
+
+  void load(List<List<String>> commands, Exchange exchange) {
     List<List<String>> all = new ArrayList<>(List.of(List.of("FLUSHALL")));
     all.addAll(commands);
     step(
@@ -113,11 +163,11 @@ final class SmallHeapCluster implements AutoCloseable {
                 .atMost(TestTimeouts.WAIT)
                 .pollDelay(Duration.ZERO)
                 .pollInSameThread()
-                .until(() -> send(all), outcome -> outcome.error() == null));
+                .until(() -> exchange.send(all), outcome -> outcome.error() == null));
   }
 
-  /** Pipelines requests to the leader. */
-  Outcome send(List<List<String>> requests) throws IOException {
+  @Override
+  public Outcome send(List<List<String>> requests) throws IOException {
     Outcome outcome = DrainingClient.exchange(leader, requests);
     if (outcome.error() != null && outcome.error().startsWith("MOVED")) {
       return DrainingClient.exchange(findLeader(), requests);
@@ -137,9 +187,13 @@ final class SmallHeapCluster implements AutoCloseable {
     }
   }
 
+  void assertAgrees() {
+    step("verify", this::verify);
+  }
+
   /** Checks that the replicas agree, also after all nodes are killed and have replayed the log. */
   void assertAgreesAndRestarts() {
-    step("verify", this::verify);
+    assertAgrees();
     probe.close();
     step(
         "the restart",

@@ -30,6 +30,8 @@ import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * Checks that every shard command stays within the entry budget, by counting bytes and steps.
@@ -53,8 +55,7 @@ final class CommandTableBudgetTest {
   private static final Pattern OVER_BUDGET = Pattern.compile("^OOM|command-max-steps");
   private static final Pattern ONLY = Pattern.compile(System.getProperty("amplification.only", ""));
   private static final List<Case> CASES = CaseGenerator.shardCases(SCALE);
-  private static final List<Case> PLAIN_CASES = CaseGenerator.plainCases(SCALE);
-  private static final Scope PLAIN = new Scope(0, Scope.Mode.PLAIN);
+  private static final int NUMBERED_DATABASE = 2;
 
   private static final List<Command> COMMANDS =
       new CommandTable(CommandGroups.ALL)
@@ -92,6 +93,7 @@ final class CommandTableBudgetTest {
 
   /** Runs each case alone under both budgets, and in one other mode that the seed chooses. */
   @Test
+  @Tag("slow")
   void everyCommandStaysWithinBudget() {
     Random random = new Random(TestSeed.get());
     Coverage coverage = new Coverage();
@@ -120,18 +122,19 @@ final class CommandTableBudgetTest {
   @Tag("soak")
   void everyCommandStaysWithinBudgetInEveryMode() {
     forEachCase(CommandTableBudgetTest::runRepeated);
-    forEachCase(PLAIN, PLAIN_CASES, CommandTableBudgetTest::runRepeated);
+    forEachPlainCase(0, CommandTableBudgetTest::runRepeated);
+    forEachPlainCase(NUMBERED_DATABASE, CommandTableBudgetTest::runRepeated);
     assertNoViolations();
   }
 
   /** Each of these cases must succeed, or be stopped by a budget. */
-  @Test
-  void formsOfThePlainPortStayWithinBudget() {
+  @ParameterizedTest
+  @ValueSource(ints = {0, NUMBERED_DATABASE})
+  void formsOfThePlainPortStayWithinBudget(int database) {
     Random random = new Random(TestSeed.get());
     Set<String> succeeded = new HashSet<>();
-    forEachCase(
-        PLAIN,
-        PLAIN_CASES,
+    forEachPlainCase(
+        database,
         (trials, testCase) -> {
           if (!testCase.supports(Mode.ALONE)) {
             trials.run(testCase, Mode.BLOCKED, GENEROUS);
@@ -156,6 +159,11 @@ final class CommandTableBudgetTest {
         trials.run(testCase, mode, GENEROUS);
       }
     }
+  }
+
+  private void forEachPlainCase(int database, BiConsumer<Trials, Case> action) {
+    forEachCase(
+        new Scope(database, Scope.Mode.PLAIN), CaseGenerator.plainCases(SCALE, database), action);
   }
 
   private void forEachCase(BiConsumer<Trials, Case> action) {

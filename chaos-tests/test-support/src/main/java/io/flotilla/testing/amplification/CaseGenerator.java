@@ -41,9 +41,6 @@ public final class CaseGenerator {
     values.put("$class", "*[" + "b".repeat(huge) + "]*");
     values.put("$hugepattern", scale.huge(0) + "*");
     values.put("$hugefield", "*->" + scale.huge(0));
-    values.put(
-        "$swapin",
-        "redis.call('SELECT',1) redis.call('RPUSH',KEYS[1],ARGV[1]) redis.call('SWAPDB',0,1)");
     values.put("$n", "" + scale.arguments());
     values.put("$max", "" + Long.MAX_VALUE);
     values.put("$million", "1000000");
@@ -76,9 +73,20 @@ public final class CaseGenerator {
     return new CaseGenerator(scale).cases(Forms.SHARD);
   }
 
-  /** Returns the cases of the shard commands' forms that only the plain port accepts. */
-  public static List<Case> plainCases(Scale scale) {
-    return new CaseGenerator(scale).cases(Forms.PLAIN);
+  /**
+   * Returns the cases of the shard commands' forms that only the plain port accepts.
+   *
+   * @param database the client's database; not 1, which is the other database in these forms
+   */
+  public static List<Case> plainCases(Scale scale, int database) {
+    CaseGenerator generator = new CaseGenerator(scale);
+    generator.values.put("$db", "" + database);
+    generator.values.put(
+        "$swapin",
+        "redis.call('SELECT',1) redis.call('RPUSH',KEYS[1],ARGV[1]) redis.call('SWAPDB',"
+            + database
+            + ",1)");
+    return generator.cases(Forms.PLAIN);
   }
 
   /**

@@ -251,8 +251,8 @@ final class Forms {
       SET $hugekey 1 ; MOVE $hugekey 1
       COPY @string|@hll|@@list|@@set|@@hash|@expiring_hash|@@zset|@@stream|@@groups $new DB 1
       COPY @string $hugekey DB 1 REPLACE
-      SWAPDB +@@keys 0 1
-      COPY @@list $new DB 1 ; SWAPDB 0 1
+      SWAPDB +@@keys $db 1
+      COPY @@list $new DB 1 ; SWAPDB $db 1
       BLMOVE $new $new LEFT RIGHT 0 <- EVAL $swapin 1 $new $huge
       RPUSH $other [ string ] ; SORT|SORT_RO $other +@string BY {a}* ALPHA
       SET {a}1 $digits ; RPUSH $other [ 1 ] ; SORT $other BY {a}*
