@@ -70,6 +70,7 @@ final class AmplificationTest {
   }
 
   @Test
+  @Tag("soak")
   void sampledCasesAtAllPlainPortsCrashNoNode() throws IOException {
     try (SmallHeapCluster cluster = SmallHeapCluster.start(directory, HEAP_MEBIBYTES)) {
       CaseRunner runner = new CaseRunner(cluster, cluster.plain(NUMBERED_DATABASE));

@@ -6,6 +6,7 @@ import io.flotilla.node.consensus.Failure;
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.forwarding.ForwardedRequest.Kind;
 import io.flotilla.node.forwarding.Message.Outcome;
+import io.flotilla.node.resp.RequestMemoryLimit;
 import io.flotilla.node.shard.hooks.ConnectionListener;
 import io.flotilla.node.shard.hooks.ConnectionLoop;
 import io.flotilla.node.shard.hooks.ReplyCapacity;
@@ -97,6 +98,9 @@ public final class ForwardingStrand {
   /** Whether {@link #sendTask} is posted, or waits for a timer or for capacity. */
   private boolean scheduled;
 
+  /** Runs once when the queue of a closed connection becomes empty. */
+  private @Nullable Runnable onDrained;
+
   private boolean stopped;
   private long progressNanos;
   private long retryNanos = MIN_RETRY_NANOS;
@@ -143,6 +147,13 @@ public final class ForwardingStrand {
         forwarder.withdraw(inFlight, last.request.hasClientLeft());
       }
     }
+  }
+
+  /** Counts the requests of a closed connection, which still run, until all have completed. */
+  public void closed(RequestMemoryLimit memory) {
+    long bytes = queue.stream().mapToLong(each -> each.call.bytes()).sum();
+    memory.add(bytes);
+    onDrained = () -> memory.add(-bytes);
   }
 
   /**
@@ -316,6 +327,10 @@ public final class ForwardingStrand {
       } else {
         loop.execute(sendTask);
       }
+    }
+    if (onDrained != null && queue.isEmpty()) {
+      onDrained.run();
+      onDrained = null;
     }
     listener.onRequestsCompleted();
     if (stopped && queue.size() < MAX_QUEUED / 2) {

@@ -315,9 +315,13 @@ final class ReceivedRun implements ConnectionListener {
 
     /**
      * A read has no effect, so it can still fail. The entry budget has limited a logged command
-     * before it ran, except for the strings that its reply shares with the keyspace.
+     * before it ran; at feature level 3, without the strings that its reply shares with the
+     * keyspace.
      */
     private Reply withinLimit(Reply value) {
+      if (needsLog() && shard.limitsForwardedReplies()) {
+        return value;
+      }
       long size = replyBytes > 0 ? replyBytes : ReplySize.of(value);
       if (!needsLog()) {
         return size <= execute.maxReplyBytes()

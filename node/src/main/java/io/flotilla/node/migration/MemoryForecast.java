@@ -13,6 +13,7 @@ import io.flotilla.proto.nodes.HeapLimits;
 import io.flotilla.statemachine.apply.SlotMoves;
 import io.flotilla.statemachine.keyspace.MemorySettings;
 import io.flotilla.statemachine.metadata.SlotRanges;
+import io.flotilla.statemachine.settings.ClusterSettings;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -69,7 +70,7 @@ public final class MemoryForecast {
       MetadataState state, Map<String, Report> reports, ToLongFunction<Shard> bytesOf) {
     this.reports = reports;
     this.settings =
-        MemorySettings.of(
+        ClusterSettings.memory(
             state.getSettingsList().stream()
                 .collect(Collectors.toMap(Setting::getName, Setting::getValue)),
             state.getFeatureLevel());

@@ -176,6 +176,13 @@ final class ForwardingShardAccess extends ShardAccess {
     return null;
   }
 
+  @Override
+  void close() {
+    if (strand != null) {
+      strand.closed(session.context().requestMemory());
+    }
+  }
+
   private ForwardingStrand strand() {
     if (strand == null) {
       strand =

@@ -5,6 +5,7 @@ import com.google.protobuf.UnsafeByteOperations;
 import io.flotilla.node.consensus.Failure;
 import io.flotilla.statemachine.log.LogEntry;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 
 /**
@@ -19,6 +20,11 @@ final class ChunkedCommandSender {
   /** With its entry, a chunk must stay below 1 MiB, or G1 gives it twice as much heap. */
   private static final int MAX_CONTENT_BYTES = ProposalSettings.CHUNK_BYTES - 4096;
 
+  private static final long TURN_POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(10);
+
+  /** A command waits for other shards this long, well before its chunks count as abandoned. */
+  private static final long MAX_TURN_WAIT_NANOS = TimeUnit.SECONDS.toNanos(30);
+
   static final Failure LOST =
       new Failure.NotReady("leadership changed while a large command was being replicated");
 
@@ -31,9 +37,24 @@ final class ChunkedCommandSender {
    */
   private final AtomicLong ids = new AtomicLong();
 
+  /** Accessed only on the shard loop. */
+  private long heldBytes;
+
   ChunkedCommandSender(ShardReplica shard, LocalShards node) {
     this.shard = shard;
     this.node = node;
+  }
+
+  /** Records the size of the chunks that the state machine holds. Called on the shard loop. */
+  void onApplied(long bytes) {
+    if (bytes != heldBytes) {
+      heldBytes = bytes;
+      node.chunks.changed(shard.group(), bytes, nanoTime());
+    }
+  }
+
+  private long nanoTime() {
+    return node.clocks.nanoTime().getAsLong();
   }
 
   private int chunkBytes() {
@@ -58,12 +79,22 @@ final class ChunkedCommandSender {
    */
   CompletableFuture<Long> send(ByteString content) {
     CompletableFuture<Long> sent = new CompletableFuture<>();
-    sendFrom(content, ids.incrementAndGet(), 0, sent);
+    sendFrom(content, ids.incrementAndGet(), 0, nanoTime(), sent);
     return sent;
   }
 
   private void sendFrom(
-      ByteString rest, long chunkedId, int chunkIndex, CompletableFuture<Long> sent) {
+      ByteString rest,
+      long chunkedId,
+      int chunkIndex,
+      long startNanos,
+      CompletableFuture<Long> sent) {
+    long now = nanoTime();
+    if (now - startNanos < MAX_TURN_WAIT_NANOS && node.chunks.shouldWait(shard.group(), now)) {
+      node.home.schedule(
+          () -> sendFrom(rest, chunkedId, chunkIndex, startNanos, sent), TURN_POLL_NANOS);
+      return;
+    }
     ByteString chunk =
         rest.substring(0, Math.min(rest.size(), Math.min(chunkBytes(), MAX_CONTENT_BYTES)));
     var unused =
@@ -75,7 +106,7 @@ final class ChunkedCommandSender {
               } else if (chunk.size() == rest.size()) {
                 sent.complete(chunkedId);
               } else {
-                sendFrom(rest.substring(chunk.size()), chunkedId, chunkIndex + 1, sent);
+                sendFrom(rest.substring(chunk.size()), chunkedId, chunkIndex + 1, startNanos, sent);
               }
             });
   }

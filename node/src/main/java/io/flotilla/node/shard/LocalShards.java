@@ -65,6 +65,7 @@ public final class LocalShards implements AutoCloseable {
   final ProposalSettings settings;
   final Clocks clocks;
   final WriteGate gate;
+  final ChunkMemory chunks = new ChunkMemory(Runtime.getRuntime().maxMemory());
   final ProposalCounters counters = new ProposalCounters();
   volatile PubSubListener subscribers = NoListeners.INSTANCE;
   volatile ClientTrackingListener caches = NoListeners.INSTANCE;

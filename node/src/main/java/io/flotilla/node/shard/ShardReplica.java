@@ -108,6 +108,7 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
   private volatile ServedSlots slots = ServedSlots.NONE;
   private volatile boolean supportsChunking;
   private volatile boolean hasBudgets;
+  private volatile boolean limitsForwardedReplies;
 
   ShardReplica(
       LocalShards node,
@@ -229,6 +230,11 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
     return supportsChunking;
   }
 
+  /** Whether the entry budget bounds the whole reply to a forwarded command. */
+  public boolean limitsForwardedReplies() {
+    return limitsForwardedReplies;
+  }
+
   /**
    * Commits a slot migration step and returns the shard's resulting status. Thread-safe; fails like
    * {@link #propose}.
@@ -259,6 +265,7 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
   /** Publishes the state machine's served slots and feature level to other threads. */
   private void publish() {
     supportsChunking = machine.featureLevel() >= FeatureLevel.CHUNKED_COMMANDS;
+    limitsForwardedReplies = machine.featureLevel() >= FeatureLevel.REPLY_COPIES;
     hasBudgets = machine.featureLevel() >= FeatureLevel.ENTRY_BUDGET;
     ServedSlots before = slots;
     slots = machine.moves().served();
@@ -595,6 +602,7 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
     events.begin(batch::request);
     EntryResult result = machine.apply(term, index, batch.batch(), timer);
     batch.index = index;
+    chunkSender.onApplied(machine.chunkBytes());
     evictor.checkMemory(); // before the replies and the next batch are sent
     boolean repliesDelivered = proposer.applied(batch, result);
     if (result.newWaiters() > 0) {
@@ -612,6 +620,7 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
       }
       default -> machine.apply(term, index, entry);
     }
+    chunkSender.onApplied(machine.chunkBytes());
     evictor.checkMemory();
     if (entry instanceof LogEntry.Move
         || entry instanceof LogEntry.Own

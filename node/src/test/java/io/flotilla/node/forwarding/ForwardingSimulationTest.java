@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.flotilla.node.consensus.Failure;
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.forwarding.ForwardedRequest.Kind;
+import io.flotilla.node.resp.RequestMemoryLimit;
 import io.flotilla.node.shard.hooks.ConnectionListener;
 import io.flotilla.node.shard.hooks.ConnectionLoop;
 import io.flotilla.node.shard.hooks.ReplyCapacity;
@@ -87,6 +88,22 @@ final class ForwardingSimulationTest {
     history.origins.nodes.forEach(node -> history.writeWithoutFaults(() -> node, "SET a b"));
 
     assertThat(lost).isTrue();
+  }
+
+  @Test
+  void requestOfAClosedConnectionCountsUntilItCompletes() {
+    History history = new History(1, message -> message);
+    history.writeWithoutFaults("SET a b");
+    History.Client client = history.new Client(history.origins.anyNode());
+    RequestMemoryLimit memory = RequestMemoryLimit.forHeap(0);
+    client.loop.execute(() -> {
+      client.submit(history.new Operation(client, Kind.WRITE, "SET a " + "v".repeat(1000)));
+      client.strand.closed(memory);
+    });
+
+    history.origins.stepUntil(() -> memory.heldBytes() > 1000);
+    history.origins.stepUntil(() -> client.open == 0);
+    assertThat(memory.heldBytes()).isZero();
   }
 
   @Test

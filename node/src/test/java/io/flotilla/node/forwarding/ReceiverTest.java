@@ -76,7 +76,7 @@ final class ReceiverTest {
   @Test
   void replyOfAWriteIsNotDiscarded() {
     origins.replicas.budget(EntryBudget.UNLIMITED);
-    execute(numbers(2), 1, "SETRANGE b 1500000 x");
+    execute(numbers(2), 1, "SETRANGE b 2500000 x");
     origins.stepUntil(() -> link.results.size() == 1);
     execute(numbers(3), 1, "GETDEL b");
     origins.stepUntil(() -> link.results.size() == 2);

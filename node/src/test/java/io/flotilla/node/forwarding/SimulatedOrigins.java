@@ -173,7 +173,11 @@ final class SimulatedOrigins {
     void deliver() {
       for (int n = random.nextInt(4); n > 0 && !toLeader.messages.isEmpty(); n--) {
         Message message = tamper.apply(toLeader.messages.remove());
-        to.host.home().execute(() -> origin.onMessage((Message.ToLeader) message));
+        if (faults && message instanceof Message.Execute run && random.nextInt(40) == 0) {
+          toOrigin.send(MemoryRejection.OVERLOADED.resultOf(run.group(), run.attempt()));
+        } else {
+          to.host.home().execute(() -> origin.onMessage((Message.ToLeader) message));
+        }
       }
       for (int n = random.nextInt(4); n > 0 && originOpen && !toOrigin.messages.isEmpty(); n--) {
         Message message = toOrigin.messages.remove();

@@ -108,6 +108,23 @@ final class NodeMemoryTest {
   }
 
   @Test
+  void replyBudgetFitsANodeWithAPlainPortAndNoReplica() {
+    ClusterView.Endpoint at = new ClusterView.Endpoint("h", 1);
+    view =
+        new ClusterView.Builder()
+            .featureLevel(3)
+            .shard(view.shards().getFirst())
+            .node(new ClusterView.Node(node('d'), "d", at, at, at, at, at, 3, false, at, null))
+            .build();
+    Node a = new Node('a', 4096);
+    var unused = new Node('d', 256);
+    advance(TICK.multipliedBy(2));
+
+    assertThat(a.budget().replyBytes()).isLessThan(64 * MIB);
+    assertThat(a.budget().growthBytes()).isGreaterThan(512 * MIB);
+  }
+
+  @Test
   void onlyTheFullHeapIsNamedAndGivesUpLeadership() {
     Node a = new Node('a', 4096);
     Node b = new Node('b', 512);

@@ -34,10 +34,12 @@ final class ChunkedCommands implements SnapshotHeaderSection {
   private static final class Buffer {
     final List<ByteString> chunks = new ArrayList<>();
     final CRC32C checksum = new CRC32C();
+    long bytes;
     long touchedMillis;
 
     void add(ByteString chunk) {
       chunks.add(chunk);
+      bytes += chunk.size();
       chunk.asReadOnlyByteBufferList().forEach(checksum::update);
     }
   }
@@ -75,6 +77,11 @@ final class ChunkedCommands implements SnapshotHeaderSection {
           .values()
           .removeIf(buffer -> nowMillis - buffer.touchedMillis > ABANDONED_MILLIS);
     }
+  }
+
+  /** The size of all chunks. */
+  long bytes() {
+    return buffers.isEmpty() ? 0 : buffers.values().stream().mapToLong(each -> each.bytes).sum();
   }
 
   /** Returns all chunks in snapshot order. */

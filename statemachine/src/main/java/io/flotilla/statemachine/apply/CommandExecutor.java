@@ -252,6 +252,9 @@ final class CommandExecutor {
       long randomSeed) {
     reset(itemCaller, itemScope, repliesNeeded || keepsReply, randomSeed);
     context.meter().beginItem(entryUsage.itemLimits(), buildsReply);
+    if (state.featureLevel >= FeatureLevel.REPLY_COPIES) {
+      context.meter().reserveReplyCopies(itemScope.isPlain());
+    }
     context.begin(transaction);
   }
 

@@ -659,6 +659,11 @@ public final class ShardStateMachine {
     return databases.bytes();
   }
 
+  /** The size of the chunks that no entry has consumed yet. */
+  public long chunkBytes() {
+    return state.chunkedCommands.bytes();
+  }
+
   /** The memory settings as of the last entry. */
   public MemorySettings memorySettings() {
     return databases.accessStats().settings();

@@ -80,8 +80,13 @@ public final class FeatureLevel {
   /** From this level on, nodes forward plain clients' commands, and there are 16 databases. */
   public static final int PLAIN_CLIENTS = 3;
 
+  /**
+   * From this level on, a reply also reserves the memory of its copy in a script or at an origin.
+   */
+  public static final int REPLY_COPIES = 4;
+
   /** The newest level that this version supports. */
-  public static final int NEWEST = 3;
+  public static final int NEWEST = 4;
 
   private FeatureLevel() {}
 }

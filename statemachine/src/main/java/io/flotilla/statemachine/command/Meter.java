@@ -36,6 +36,9 @@ public final class Meter {
   /** A rejected reservation is charged at most this fraction of the item's step limit. */
   private static final int REJECTION_STEPS_FRACTION = 64;
 
+  /** What an element takes as a Lua value and in its script's reply, beyond its reservation. */
+  private static final int SCRIPT_ELEMENT_BYTES = 88;
+
   /** Cap on any single amount, so that sums cannot overflow. */
   private static final long MAX_AMOUNT = 1L << 56;
 
@@ -57,6 +60,8 @@ public final class Meter {
   private boolean replyNeeded = true;
 
   // Per item.
+  private boolean reservesCopies;
+  private boolean forwarded;
   private long argumentBytes;
   private long grownBytes;
   private long createdBytes;
@@ -88,15 +93,19 @@ public final class Meter {
   /** Reserves all or part of a reply, with this many elements and total bytes. */
   public void reply(long elements, long bytes) {
     long more = product(elements, ReplySize.ELEMENT_BYTES) + Math.min(bytes, MAX_AMOUNT);
-    checkReply(more);
+    long copyBytes =
+        reservesCopies && scriptDepth > 0 ? product(elements, SCRIPT_ELEMENT_BYTES) : 0;
+    checkReply(more + copyBytes);
+    scratchBytes += copyBytes;
     commandCopiedBytes += more;
     replyReserved = true;
     worked(product(elements, ELEMENT_STEPS / 2) + bytes / BYTES_PER_STEP);
   }
 
   /**
-   * Records reply bytes that are shared with the keyspace's immutable arrays. They use no memory,
-   * but count against the entry's budget. Their elements are reserved by {@link #reply}.
+   * Records reply bytes that are shared with the keyspace's immutable arrays. They count against
+   * the entry's budget, but use memory only if they are forwarded. A command that shares more than
+   * one value must call {@link #reply} afterward, which checks that and reserves their elements.
    */
   public void sharedReply(long bytes) {
     commandSharedBytes += Math.min(bytes, MAX_AMOUNT);
@@ -167,6 +176,8 @@ public final class Meter {
   public void beginItem(Limits itemLimits, boolean isReplyNeeded) {
     limits = itemLimits;
     replyNeeded = isReplyNeeded;
+    reservesCopies = false;
+    forwarded = false;
     argumentBytes = 0;
     grownBytes = 0;
     createdBytes = 0;
@@ -176,6 +187,17 @@ public final class Meter {
     scriptDepth = 0;
     scriptHeapBytes = 0;
     resetCommand();
+  }
+
+  /**
+   * Makes the item's commands reserve the later copies of their replies too, so that a copy cannot
+   * fail after its command's effect.
+   *
+   * @param isForwarded whether the replies may go to another node, which shares no strings
+   */
+  public void reserveReplyCopies(boolean isForwarded) {
+    reservesCopies = true;
+    forwarded = isForwarded;
   }
 
   /**
@@ -196,7 +218,7 @@ public final class Meter {
     if (steps > limits.steps) {
       throw new CommandException(tooMuchWork());
     }
-    if (copiedBytes > limits.replyBytes) {
+    if (heldReplyBytes() > limits.replyBytes) {
       throw new CommandException(replyTooLarge());
     }
     worked(baseSteps);
@@ -253,7 +275,7 @@ public final class Meter {
 
   /** The part of the reply limit that the item's earlier commands have not used. */
   public long replyBytesLeft() {
-    return Math.max(0, limits.replyBytes - copiedBytes);
+    return Math.max(0, limits.replyBytes - heldReplyBytes());
   }
 
   /**
@@ -317,8 +339,18 @@ public final class Meter {
     }
   }
 
+  /** The memory that the replies of the item's earlier commands take at the client's node. */
+  private long heldReplyBytes() {
+    return forwarded ? copiedBytes + sharedBytes : copiedBytes;
+  }
+
   private void checkReply(long moreBytes) {
-    long held = copiedBytes + scriptHeapBytes + commandCopiedBytes + scratchBytes;
+    long held =
+        heldReplyBytes()
+            + scriptHeapBytes
+            + commandCopiedBytes
+            + scratchBytes
+            + (forwarded ? commandSharedBytes : 0);
     if (held + moreBytes > limits.replyBytes) {
       chargeRejection(moreBytes);
       throw new CommandException(replyTooLarge());

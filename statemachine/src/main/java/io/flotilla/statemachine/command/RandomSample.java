@@ -115,6 +115,7 @@ public final class RandomSample {
         replies.addAll(element);
       }
     }
+    meter.reply(0, 0); // checks the shared bytes
     return replies;
   }
 

@@ -57,7 +57,7 @@ import java.util.NavigableMap;
  * <p>Confined to the metadata group's loop.
  */
 public final class MetadataStateMachine {
-  /** The highest feature level that this version supports. */
+  /** The newest feature level that this version can apply. */
   public static final int FEATURE_LEVEL = FeatureLevel.NEWEST;
 
   /** Receives the results of CHECK entries while they are applied. */

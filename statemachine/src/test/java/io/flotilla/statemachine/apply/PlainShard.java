@@ -40,6 +40,7 @@ final class PlainShard {
   final ShardStateMachine machine = new ShardStateMachine(TABLE, 7, checks::add);
   long nowMillis = 1_000_000;
   Scope.Mode mode = Scope.Mode.PLAIN;
+  EntryBudget budget = EntryBudget.UNLIMITED;
   Permissions caller = Permissions.ALL;
   private final long sender;
   private long index;
@@ -80,8 +81,7 @@ final class PlainShard {
 
   Reply[] batch(BatchItem... items) {
     return apply(
-        new LogEntry.Batch(
-            new BatchId(NODE, 1, index), nowMillis, List.of(items), EntryBudget.UNLIMITED));
+        new LogEntry.Batch(new BatchId(NODE, 1, index), nowMillis, List.of(items), budget));
   }
 
   BatchItem forwarded(int database, BatchItem item) {

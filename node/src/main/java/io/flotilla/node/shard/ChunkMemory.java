@@ -1,0 +1,60 @@
+package io.flotilla.node.shard;
+
+import io.flotilla.node.consensus.GroupId;
+import java.util.Comparator;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeUnit;
+
+/**
+ * Makes the shards of a node take turns with very large commands. Each leader admits an eighth of
+ * its heap, but a node stores and decodes the chunks of all the leaders that it follows.
+ *
+ * <p>Once a node's replicas hold many chunks, only the shard that has the most continues. Leaders
+ * on different nodes see the same chunks in their replicas, so they agree without messages.
+ *
+ * <p>Thread-safe.
+ */
+final class ChunkMemory {
+  /** Shards take turns when their chunks exceed this fraction of the heap. */
+  private static final int HEAP_FRACTION = 32;
+
+  /** A shard with fewer chunks never waits, so moderately large commands are not delayed. */
+  private static final long GUARANTEED_BYTES = 4 << 20;
+
+  /** A shard whose chunks have not changed for this long has failed or is waiting itself. */
+  static final long IDLE_NANOS = TimeUnit.SECONDS.toNanos(2);
+
+  private record Held(long bytes, long changedNanos) {}
+
+  private static final Comparator<Map.Entry<GroupId, Held>> PRIORITY =
+      Comparator.<Map.Entry<GroupId, Held>>comparingLong(each -> each.getValue().bytes)
+          .thenComparing(each -> each.getKey().uuid());
+
+  private final long limitBytes;
+  private final Map<GroupId, Held> shards = new ConcurrentHashMap<>();
+
+  ChunkMemory(long maxHeapBytes) {
+    limitBytes = maxHeapBytes / HEAP_FRACTION;
+  }
+
+  /** Records the new size of a replica's chunks. */
+  void changed(GroupId shard, long bytes, long nowNanos) {
+    if (bytes == 0) {
+      shards.remove(shard);
+    } else {
+      shards.put(shard, new Held(bytes, nowNanos));
+    }
+  }
+
+  /** Whether the shard's leader should delay its next chunk. */
+  boolean shouldWait(GroupId shard, long nowNanos) {
+    Held own = shards.get(shard);
+    return own != null
+        && own.bytes >= GUARANTEED_BYTES
+        && shards.values().stream().mapToLong(Held::bytes).sum() > limitBytes
+        && shards.entrySet().stream()
+            .filter(other -> nowNanos - other.getValue().changedNanos < IDLE_NANOS)
+            .anyMatch(other -> PRIORITY.compare(other, Map.entry(shard, own)) > 0);
+  }
+}
