@@ -7,12 +7,16 @@ import io.flotilla.chaos.nemesis.Fault.Injected;
 import java.time.Duration;
 import java.util.List;
 import java.util.Random;
+import java.util.concurrent.locks.LockSupport;
 import java.util.stream.IntStream;
 
 /** Disks whose fsyncs hang, are slow or fail while their nodes keep running. */
 final class DiskFaults {
   /** Maximum wait for an fsync of the chosen kind of file. */
   private static final Duration FSYNC_TIMEOUT = Duration.ofSeconds(10);
+
+  /** The time over which nodes compare their fsync latencies before one counts as slow. */
+  private static final Duration LATENCY_WINDOW = Duration.ofSeconds(10);
 
   private static final Duration HALT_TIMEOUT = Duration.ofSeconds(30);
 
@@ -52,6 +56,7 @@ final class DiskFaults {
     Duration delay = Duration.ofMillis(400 + random.nextInt(800));
     String failure = "needs " + delay.toMillis() + " ms per fsync";
     disk.slowDown(delay);
+    LockSupport.parkNanos(LATENCY_WINDOW.toNanos());
     victim.checkLiveness(failure, delay);
     return new Injected(
         victim.describe(failure),
