@@ -11,12 +11,14 @@ import java.nio.file.StandardOpenOption;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Verifies that the faults reach {@link FileChannel#force} in another JVM. */
+@Tag("slow")
 final class FaultyDiskTest {
   @TempDir private Path home = Path.of("");
 

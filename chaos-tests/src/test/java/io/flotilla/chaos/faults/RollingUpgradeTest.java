@@ -28,16 +28,17 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.CleanupMode;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /**
- * Under load, a cluster of the previous release is upgraded node by node, downgraded, upgraded
- * again and finalized. No acknowledged write is lost, and mixed replicas have equal digests.
+ * Under load, a cluster of an earlier release is upgraded node by node, downgraded, upgraded again
+ * and finalized. No acknowledged write is lost, and mixed replicas have equal digests. If the
+ * feature level rises, the earlier release must block finalization, and refuse to start after it.
  */
 @Tag("cluster")
-@Tag("soak")
 final class RollingUpgradeTest {
-  private static final String PREVIOUS_RELEASE = "e28f21d";
-  private static final int PREVIOUS_LEVEL = 2;
+  private static final int RELEASED_LEVEL = 3;
   private static final int NODES = 3;
 
   /** Frequent snapshots, so that each release loads and installs those of the other. */
@@ -48,13 +49,21 @@ final class RollingUpgradeTest {
   private Path directory = Path.of("");
 
   @Test
-  void nodesUpgradeAndDowngradeUntilFinalized() throws Exception {
+  void level3NodesUpgradeAndDowngradeUntilFinalized() throws Exception {
+    upgradeFrom("eaa9d8c9", RELEASED_LEVEL, false);
+  }
+
+  @ParameterizedTest
+  @CsvSource({"e28f21d, 2", "eaa9d8c9, 3"})
+  @Tag("soak")
+  void wholeClusterDowngradesUntilFinalized(String release, int level) throws Exception {
+    upgradeFrom(release, level, true);
+  }
+
+  private void upgradeFrom(String release, int previousLevel, boolean downgradeAll)
+      throws Exception {
     Map<String, String> previous =
-        Map.of(
-            "FLOTILLA_DIST",
-            Release.distribution(PREVIOUS_RELEASE).toString(),
-            "FLOTILLA_AOT",
-            "off");
+        Map.of("FLOTILLA_DIST", Release.distribution(release).toString(), "FLOTILLA_AOT", "off");
     Map<String, String> current = Map.of("FLOTILLA_DIST", Launcher.distribution().toString());
     try (NodeProcesses cluster =
             NodeProcesses.start(directory, NODES, SETTINGS, false, previous, Set.of());
@@ -63,17 +72,23 @@ final class RollingUpgradeTest {
 
       roll(cluster, generator, current);
       int newLevel = upgradeStatus(cluster).getNewestLevel();
-      assertThat(newLevel).isGreaterThan(PREVIOUS_LEVEL);
+      assertThat(newLevel).isGreaterThanOrEqualTo(RELEASED_LEVEL);
       awaitNodeLevels(cluster, newLevel, newLevel, newLevel);
-      roll(cluster, generator, previous);
-      awaitNodeLevels(cluster, PREVIOUS_LEVEL, PREVIOUS_LEVEL, PREVIOUS_LEVEL);
+      if (downgradeAll) {
+        roll(cluster, generator, previous);
+        awaitNodeLevels(cluster, previousLevel, previousLevel, previousLevel);
 
-      restart(cluster, generator, 0, current);
-      restart(cluster, generator, 1, current);
-      awaitNodeLevels(cluster, newLevel, newLevel, PREVIOUS_LEVEL);
-      assertThat(finalizeUpgrade(cluster)).as("finalizing while n3 is not upgraded").isEmpty();
+        restart(cluster, generator, 0, current);
+        restart(cluster, generator, 1, current);
+      } else {
+        restart(cluster, generator, 2, previous);
+      }
+      awaitNodeLevels(cluster, newLevel, newLevel, previousLevel);
+      if (newLevel > previousLevel) {
+        assertThat(finalizeUpgrade(cluster)).as("finalizing while n3 is not upgraded").isEmpty();
+      }
       restart(cluster, generator, 2, current);
-      assertThat(upgradeStatus(cluster).getFeatureLevel()).isEqualTo(PREVIOUS_LEVEL);
+      assertThat(upgradeStatus(cluster).getFeatureLevel()).isEqualTo(previousLevel);
       await("all shards reach the new level")
           .atMost(TestTimeouts.WAIT)
           .until(() ->
@@ -83,15 +98,17 @@ final class RollingUpgradeTest {
                   .isPresent());
       generator.awaitProgress(TestTimeouts.WAIT);
 
-      assertThat(cluster.terminate(0).get()).isPresent();
-      int logged = cluster.log(0).length();
-      cluster.start(0, previous);
-      await("the previous release exits")
-          .atMost(TestTimeouts.WAIT)
-          .until(() -> !cluster.isRunning(0));
-      assertThat(cluster.exitCode(0).orElseThrow()).isNotZero();
-      assertThat(cluster.log(0).substring(logged)).contains("feature level " + newLevel);
-      restart(cluster, generator, 0, current);
+      if (newLevel > previousLevel) {
+        assertThat(cluster.terminate(0).get()).isPresent();
+        int logged = cluster.log(0).length();
+        cluster.start(0, previous);
+        await("the previous release exits")
+            .atMost(TestTimeouts.WAIT)
+            .until(() -> !cluster.isRunning(0));
+        assertThat(cluster.exitCode(0).orElseThrow()).isNotZero();
+        assertThat(cluster.log(0).substring(logged)).contains("feature level " + newLevel);
+        restart(cluster, generator, 0, current);
+      }
 
       generator.stop();
       assertThat(generator.violations()).as(generator.summary()).isEmpty();
