@@ -4,13 +4,18 @@ import io.flotilla.chaos.cluster.NodeNetwork.Direction;
 import io.flotilla.chaos.cluster.NodeNetwork.Flow;
 import io.flotilla.chaos.cluster.NodeNetwork.Port;
 import io.flotilla.chaos.nemesis.Fault.Injected;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.Random;
+import java.util.concurrent.locks.LockSupport;
 
 /** Partitions that block only one direction or one port of a node. */
 final class PartialPartitions {
+  /** The time for which the probes of an admin port must fail before it counts as blocked. */
+  private static final Duration ADMIN_PROBE_WINDOW = Duration.ofSeconds(15);
+
   private PartialPartitions() {}
 
   /** The part of a node's traffic that is blocked. */
@@ -67,6 +72,9 @@ final class PartialPartitions {
     }
     flows.removeIf(flow -> !blocked.includes(victim.node(), flow));
     context.cluster().network().block(flows);
+    if (ports.equals(List.of(Port.ADMIN))) {
+ LockSupport.parkNanos(ADMIN_PROBE_WINDOW.toNanos());
+}
     victim.checkLiveness(failure);
     return new Injected(
         victim.describe(failure),
