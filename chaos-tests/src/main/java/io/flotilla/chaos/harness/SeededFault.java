@@ -75,6 +75,13 @@ record SeededFault(
   private static final String STATE_MACHINE =
       "statemachine/src/main/java/io/flotilla/statemachine/";
 
+  /** Keeps a node that lost committed entries running, so that the checkers must find the loss. */
+  private static final Edit NO_ROLLBACK_DETECTION =
+      new Edit(
+          NODE + "rollback/DirectoryHistory.java",
+          "if (!isRejected()) {",
+          "if (reason.isEmpty()) {");
+
   /** The prefix of Ratis's sources, which the build generates by applying the patches. */
   static final String RATIS = "org/apache/ratis/";
 
@@ -263,7 +270,8 @@ record SeededFault(
                 new Edit(
                     NODE + "raft/storage/JournalFile.java",
                     "position < durableEnd || hasBatchAfter(ring, position, id)",
-                    "position < 0")),
+                    "position < 0"),
+                NO_ROLLBACK_DETECTION),
             List.of("forget"),
             List.of("append", "register", "set"),
             60,
@@ -280,7 +288,8 @@ record SeededFault(
                 new Edit(
                     NODE + "raft/transport/DurableAppendAcks.java",
                     "    if (request.getEntriesCount() == 0) {",
-                    "    if (request.getEntriesCount() >= 0) {")),
+                    "    if (request.getEntriesCount() >= 0) {"),
+                NO_ROLLBACK_DETECTION),
             List.of("still-disk"),
             List.of("append", "register", "set"),
             60,
@@ -314,7 +323,8 @@ record SeededFault(
                 new Edit(
                     NODE + "raft/storage/DurabilityMarker.java",
                     "long index = flushIndex.getAsLong();",
-                    "long index = -1;")),
+                    "long index = -1;"),
+                NO_ROLLBACK_DETECTION),
             List.of("stalled-truncation"),
             List.of("register"),
             60,

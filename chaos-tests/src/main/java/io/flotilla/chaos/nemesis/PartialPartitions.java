@@ -73,8 +73,8 @@ final class PartialPartitions {
     flows.removeIf(flow -> !blocked.includes(victim.node(), flow));
     context.cluster().network().block(flows);
     if (ports.equals(List.of(Port.ADMIN))) {
- LockSupport.parkNanos(ADMIN_PROBE_WINDOW.toNanos());
-}
+      LockSupport.parkNanos(ADMIN_PROBE_WINDOW.toNanos());
+    }
     victim.checkLiveness(failure);
     return new Injected(
         victim.describe(failure),

@@ -2,6 +2,7 @@ package io.flotilla.chaos.harness;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.flotilla.chaos.cluster.Launcher;
 import io.flotilla.chaos.cluster.NodeProcesses.Extra;
 import io.flotilla.chaos.nemesis.Faults;
 import io.flotilla.chaos.workload.Workloads;
@@ -11,9 +12,13 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.EnumSet;
 import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 
 /**
  * Checks that the seeded faults still match the product's sources, so that {@code bin/chaos
@@ -50,6 +55,25 @@ final class SeededFaultTest {
       }
     }
     return added.toString();
+  }
+
+  /** An edit can match although its replacement uses a name that no longer exists. */
+  @Test
+  @Tag("soak")
+  void everyEditCompiles(@TempDir Path directory) throws IOException {
+    Map<String, List<SeededFault.Edit>> builds = new TreeMap<>();
+    builds.put("instrumented", InstrumentedBuilds.edits(EnumSet.allOf(Extra.class)));
+    SeededFault.all().forEach(fault -> builds.put(fault.name(), fault.edits()));
+    Path distribution = Launcher.distribution();
+    List<String> errors = new ArrayList<>();
+    builds.forEach((name, edits) -> {
+      try {
+        InstrumentedBuilds.build(name, edits, root(), distribution, directory.resolve(name));
+      } catch (IOException e) {
+        errors.add(e.toString());
+      }
+    });
+    assertThat(errors).isEmpty();
   }
 
   @Test
