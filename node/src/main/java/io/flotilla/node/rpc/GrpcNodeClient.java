@@ -93,7 +93,7 @@ public final class GrpcNodeClient implements MetadataRpc, AutoCloseable {
         executor);
   }
 
-  private ManagedChannel channel(Endpoint to) {
+  public ManagedChannel channel(Endpoint to) {
     return channels.computeIfAbsent(to, this::open);
   }
 
