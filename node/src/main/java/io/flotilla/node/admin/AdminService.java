@@ -17,7 +17,6 @@ import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.node.metadata.ClusterViewBuilder;
 import io.flotilla.node.metadata.MetadataRpc;
 import io.flotilla.node.migration.SlotOperations;
-import io.flotilla.node.placement.PlacementRpc;
 import io.flotilla.node.rdbimport.ClusterStateImporter;
 import io.flotilla.node.rdbimport.MemoryEstimate;
 import io.flotilla.node.rdbimport.RdbImport;
@@ -27,8 +26,6 @@ import io.flotilla.node.rpc.BackupRpcClient;
 import io.flotilla.node.rpc.ClusterClients;
 import io.flotilla.node.rpc.ClusterContext;
 import io.flotilla.node.rpc.DisplayNames;
-import io.flotilla.node.rpc.GrpcNodeClient;
-import io.flotilla.node.rpc.LeaderRpcClient;
 import io.flotilla.node.rpc.LocalNode;
 import io.flotilla.node.rpc.NodeRpcClient;
 import io.flotilla.node.rpc.RpcErrors;
@@ -124,7 +121,6 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
 
   private final LocalNode node;
   private final ClusterClients clients;
-  private final GrpcNodeClient nodeClient;
   private final ExecutorService executor;
   private final NodeRpcClient nodeRpc;
   private final LeaderTransfer leaders;
@@ -132,8 +128,6 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
   private final ReplicaVerification verification;
   private final ConfigHandlers settings;
   private final NodeDrain draining;
-  private final LeaderRpcClient shardLeaders;
-  private final PlacementRpc placementRpc;
   private final OperationHandlers operations;
   private final Supplier<Diagnostics> diagnostics;
   private final Consumer<EventKind> events;
@@ -149,22 +143,21 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
     this.clients = clients;
     this.diagnostics = diagnostics;
     this.events = events;
-    this.nodeClient = clients.grpc();
     this.executor = executor;
     this.nodeRpc = clients.nodes();
-    this.leaders = new LeaderTransfer(nodeRpc, nodeClient);
-    this.snapshots = new RequestedSnapshots(nodeRpc, nodeClient, executor);
+    var grpc = clients.grpc();
+    this.leaders = new LeaderTransfer(nodeRpc, grpc);
+    this.snapshots = new RequestedSnapshots(nodeRpc, grpc, executor);
     this.verification =
         new ReplicaVerification(
-            nodeRpc, nodeClient, new ReplicaDigests(nodeClient, executor), executor, checks);
+            nodeRpc, grpc, new ReplicaDigests(grpc, executor), executor, checks);
     this.settings = new ConfigHandlers(node.settings());
     this.draining = new NodeDrain(node.membership(), nodeRpc);
-    this.shardLeaders = clients.leaders();
-    this.placementRpc = clients.placement();
     SlotOperations records = new SlotOperations(clients.migration(), System::currentTimeMillis);
     this.operations =
         new OperationHandlers(
-            records, new TopologyChangeHandler(node.settings(), nodeClient, placementRpc, records));
+            records,
+            new TopologyChangeHandler(node.settings(), grpc, clients.placement(), records));
   }
 
   /** Returns the source of the console's data. */
@@ -373,7 +366,7 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
               cluster.metadataGroup(),
               cluster.state(),
               cluster.hints(),
-              nodeClient,
+              clients.grpc(),
               cluster::change,
               out::onNext)
           .run(request);
@@ -408,7 +401,8 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
       }
       try {
         Iterator<ReplaceNodeProgress> progress =
-            nodeClient
+            clients
+                .grpc()
                 .admin(admin(other), RpcHandlers.timeout(NodeReplacement.MEMBER_TIMEOUT))
                 .replaceNode(request);
         progress.forEachRemaining(out::onNext);
@@ -465,7 +459,7 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
                   new RdbImport(
                           begin,
                           (group, request) ->
-                              shardLeaders.load(cluster, group, request, LOAD_TIMEOUT),
+                              clients.leaders().load(cluster, group, request, LOAD_TIMEOUT),
                           () -> ClusterViewBuilder.of(cluster.state().get()),
                           node.imports().commandBytesMax(),
                           System::currentTimeMillis,
@@ -476,14 +470,17 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
                         MetadataState state = cluster.state().get();
                         return estimate.warnings(
                             state,
-                            placementRpc.survey(state.getNodesList(), Measure.MEASURE_BYTES));
+                            clients
+                                .placement()
+                                .survey(state.getNodesList(), Measure.MEASURE_BYTES));
                       })
                       .withClusterState(
                           clusterStateImporter(cluster, begin),
-                          new LibraryImport(shardLeaders, begin))
+                          new LibraryImport(clients.leaders(), begin))
                       .run(file);
               if (!begin.getCheckOnly()) {
-                executor.execute(() -> snapshots.takeAfterImport(cluster, loaded, placementRpc));
+                executor.execute(
+                    () -> snapshots.takeAfterImport(cluster, loaded, clients.placement()));
               }
             })
         .observer();
@@ -516,7 +513,7 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
                       LeaderHint leader = cluster.hints().leader(ClusterViewBuilder.group(shard));
                       return leader == null ? null : leader.node().hex();
                     },
-                    new BackupRpcClient(nodeClient),
+                    new BackupRpcClient(clients.grpc()),
                     executor,
                     node.status().identity().getVersion(),
                     System::currentTimeMillis,
@@ -557,7 +554,7 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
 
   private List<String> awaitUsers() {
     try {
-      return ClusterUsers.awaitEnforced(shardLeaders);
+      return ClusterUsers.awaitEnforced(clients.leaders());
     } catch (CommandException e) {
       throw new AdminException(Kind.UNAVAILABLE, "metadata-unavailable", e.reply().text());
     }

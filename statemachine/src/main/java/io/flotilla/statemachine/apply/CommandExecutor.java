@@ -116,7 +116,7 @@ final class CommandExecutor {
   private ReadContext readContextOf(ShardState shardState) {
     return new ReadContext(
         shardState.databases(),
-        shardState.settings.limits(shardState.featureLevel),
+        shardState.settings.at(shardState.featureLevel).limits(),
         random,
         shardState.featureLevel,
         scripts);
@@ -125,7 +125,7 @@ final class CommandExecutor {
   private WriteContext contextOf(ShardState shardState) {
     return new WriteContext(
         shardState.databases(),
-        shardState.settings.limits(shardState.featureLevel),
+        shardState.settings.at(shardState.featureLevel).limits(),
         random,
         shardState.featureLevel,
         scripts);
@@ -163,8 +163,8 @@ final class CommandExecutor {
   /** Starts an entry with this budget, which is enforced from feature level 3 on. */
   void beginEntry(EntryBudget budget) {
     if (state.featureLevel >= FeatureLevel.ENTRY_BUDGET) {
-      entryUsage.begin(budget, state.settings.maxSteps(state.featureLevel));
-      waitersUsage.begin(budget, state.settings.maxSteps(state.featureLevel));
+      entryUsage.begin(budget, state.settings.at(state.featureLevel).maxSteps());
+      waitersUsage.begin(budget, state.settings.at(state.featureLevel).maxSteps());
     } else {
       entryUsage.beginUnlimited();
       waitersUsage.beginUnlimited();
@@ -580,7 +580,7 @@ final class CommandExecutor {
     }
     databases.beginRead(
         Math.max(nowMillis, state.replicatedTimeMillis), state.replicatedTimeMillis);
-    long maxSteps = state.settings.maxSteps(state.featureLevel);
+    long maxSteps = state.settings.at(state.featureLevel).maxSteps();
     if (readLimits.replyBytes() != limitBytes || readLimits.steps() != maxSteps) {
       readLimits = new Meter.Limits(0, 0, limitBytes, maxSteps);
     }

@@ -19,7 +19,7 @@ final class ReplicatedSettings implements SnapshotHeaderSection {
   private @Nullable Parsed parsed;
 
   /** The values that commands read, parsed for one feature level. */
-  private record Parsed(
+  record Parsed(
       int featureLevel,
       EncodingLimits limits,
       long maxSteps,
@@ -34,26 +34,8 @@ final class ReplicatedSettings implements SnapshotHeaderSection {
     return version;
   }
 
-  /** Returns the size limits of the compact encodings under these settings. */
-  EncodingLimits limits(int featureLevel) {
-    return at(featureLevel).limits();
-  }
-
   MemorySettings memory(int featureLevel) {
     return ClusterSettings.memory(values, featureLevel);
-  }
-
-  /** The step limit of one command, script or transaction. */
-  long maxSteps(int featureLevel) {
-    return at(featureLevel).maxSteps();
-  }
-
-  RedisVersion redisVersion(int featureLevel) {
-    return at(featureLevel).redisVersion();
-  }
-
-  NotificationConfig notificationConfig(int featureLevel) {
-    return at(featureLevel).notifications();
   }
 
   /** Applies these settings if their version is newer, and returns whether it is. */
@@ -79,7 +61,7 @@ final class ReplicatedSettings implements SnapshotHeaderSection {
     parsed = null;
   }
 
-  private Parsed at(int level) {
+  Parsed at(int level) {
     if (parsed == null || parsed.featureLevel() != level) {
       parsed =
           new Parsed(

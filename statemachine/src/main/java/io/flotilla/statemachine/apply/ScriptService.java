@@ -166,7 +166,7 @@ final class ScriptService implements ScriptRunner {
   }
 
   private ScriptEnvironment environment(Call call) {
-    environment = environment.reporting(settings.redisVersion(call.context().featureLevel()));
+    environment = environment.reporting(settings.at(call.context().featureLevel()).redisVersion());
     return environment;
   }
 

@@ -374,7 +374,7 @@ public final class ShardStateMachine {
         executor,
         databases.at(Databases.FIRST),
         budget,
-        state.settings.maxSteps(state.featureLevel),
+        state.settings.at(state.featureLevel).maxSteps(),
         (command, argv) ->
             readAtReplicatedTime(command, argv, Permissions.ALL, seed, budget.replyBytes()));
   }
@@ -447,7 +447,7 @@ public final class ShardStateMachine {
 
   /** The keyspace notification settings as of the last entry. */
   public NotificationConfig notificationConfig() {
-    return state.settings.notificationConfig(state.featureLevel);
+    return state.settings.at(state.featureLevel).notifications();
   }
 
   /** Sets the listener for write calls. */
@@ -515,7 +515,7 @@ public final class ShardStateMachine {
 
   /** The limit on the work of one command, script or transaction, in steps. */
   public long maxSteps() {
-    return state.settings.maxSteps(state.featureLevel);
+    return state.settings.at(state.featureLevel).maxSteps();
   }
 
   /** The work of the last read, in steps of about 10 ns. */
