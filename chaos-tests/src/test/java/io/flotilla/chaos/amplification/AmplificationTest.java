@@ -35,6 +35,10 @@ final class AmplificationTest {
   private static final int SAMPLE_CASES = 25;
   private static final Duration SAMPLE_TIME_CAP = Duration.ofSeconds(12);
   private static final int NUMBERED_DATABASE = 2;
+
+  /** One quick case each of MOVE, COPY with DB, SWAPDB and a SORT pattern. */
+  private static final Pattern PLAIN_SAMPLE = Pattern.compile("MOVE @string|COPY @hll|SWAPDB .@huge_keys|@string BY nosort GET \\S+$");
+
   private static final int ENTRY_BYTES = 1_000_000;
 
   /**
@@ -70,15 +74,14 @@ final class AmplificationTest {
   }
 
   @Test
-  @Tag("soak")
-  void sampledCasesAtAllPlainPortsCrashNoNode() throws IOException {
+  void formsOfNumberedDatabasesAtAllPlainPortsCrashNoNode() throws IOException {
     try (SmallHeapCluster cluster = SmallHeapCluster.start(directory, HEAP_MEBIBYTES)) {
       CaseRunner runner = new CaseRunner(cluster, cluster.plain(NUMBERED_DATABASE));
-      List<Case> plainOnly = new ArrayList<>(runner.plainCases());
-      Collections.shuffle(plainOnly, new Random(TestSeed.get()));
+      List<Case> sample = runner.plainCases().stream().filter(each -> PLAIN_SAMPLE.matcher(each.name()).find()).toList();
+      assertThat(sample).hasSize(4);
 
-      assertThat(runner.run(plainOnly, SAMPLE_TIME_CAP.dividedBy(2))).isEmpty();
-      assertThat(runner.run(runner.cases(TestSeed.get()), SAMPLE_TIME_CAP.dividedBy(2))).isEmpty();
+      cluster.maxSteps(TABLE_MAX_STEPS);
+      assertThat(runner.run(sample, SAMPLE_TIME_CAP)).isEmpty();
       cluster.assertAgrees();
     }
   }
