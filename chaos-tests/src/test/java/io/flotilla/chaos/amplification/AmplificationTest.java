@@ -9,10 +9,7 @@ import io.flotilla.testing.amplification.Case;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.ArrayList;
-import java.util.Collections;
 import java.util.List;
-import java.util.Random;
 import java.util.function.Function;
 import java.util.regex.Pattern;
 import java.util.stream.IntStream;
@@ -37,7 +34,8 @@ final class AmplificationTest {
   private static final int NUMBERED_DATABASE = 2;
 
   /** One quick case each of MOVE, COPY with DB, SWAPDB and a SORT pattern. */
-  private static final Pattern PLAIN_SAMPLE = Pattern.compile("MOVE @string|COPY @hll|SWAPDB .@huge_keys|@string BY nosort GET \\S+$");
+  private static final Pattern PLAIN_SAMPLE =
+      Pattern.compile("MOVE @string|COPY @hll|SWAPDB .@huge_keys|@string BY nosort GET \\S+$");
 
   private static final int ENTRY_BYTES = 1_000_000;
 
@@ -77,7 +75,10 @@ final class AmplificationTest {
   void formsOfNumberedDatabasesAtAllPlainPortsCrashNoNode() throws IOException {
     try (SmallHeapCluster cluster = SmallHeapCluster.start(directory, HEAP_MEBIBYTES)) {
       CaseRunner runner = new CaseRunner(cluster, cluster.plain(NUMBERED_DATABASE));
-      List<Case> sample = runner.plainCases().stream().filter(each -> PLAIN_SAMPLE.matcher(each.name()).find()).toList();
+      List<Case> sample =
+          runner.plainCases().stream()
+              .filter(each -> PLAIN_SAMPLE.matcher(each.name()).find())
+              .toList();
       assertThat(sample).hasSize(4);
 
       cluster.maxSteps(TABLE_MAX_STEPS);

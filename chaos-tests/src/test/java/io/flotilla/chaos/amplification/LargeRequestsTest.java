@@ -35,7 +35,12 @@ final class LargeRequestsTest {
       push.addAll(nCopies(10_000, "item"));
       ports.load(nCopies(160, push));
       // Garbage can lower the budget for a while, and a rejected pop has no effect.
-      Outcome popped = await().atMost(TestTimeouts.WAIT).until(() -> ports.sendOnce(List.of(List.of("LPOP", "list", "1600000"))), each -> !String.valueOf(each.error()).startsWith("OOM"));
+      Outcome popped =
+          await()
+              .atMost(TestTimeouts.WAIT)
+              .until(
+                  () -> ports.sendOnce(List.of(List.of("LPOP", "list", "1600000"))),
+                  each -> !String.valueOf(each.error()).startsWith("OOM"));
       assertThat(popped).isEqualTo(new Outcome(null, 4 * 1_600_000));
 
       writeFromAllNodes(ports, 1, node -> "a");
