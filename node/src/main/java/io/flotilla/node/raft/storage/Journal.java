@@ -190,11 +190,19 @@ public final class Journal implements AutoCloseable {
     return opened;
   }
 
-  /** Rewrites a damaged header or link. A batch needs no scrub: it is obsolete within seconds. */
+  /** Rewrites a damaged header or link, and makes all batches obsolete instead of reading them. */
   public void scrub(FileScrub scrub) throws IOException {
     synchronized (checkpointLock) {
       if (isOpen() && !file().isHeaderIntact(scrub, path)) {
         scrub.rewrite(path, () -> writeHeader(file().start()));
+      }
+      try {
+        if (isOpen() && file().usedBytes() > 0) {
+          checkpoint();
+        }
+      } catch (IOException e) {
+        fail(e);
+        throw e;
       }
     }
     for (JournaledSegment segment : segments) {
