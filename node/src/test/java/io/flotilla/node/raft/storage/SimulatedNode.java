@@ -28,6 +28,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import org.apache.ratis.conf.RaftProperties;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
+import org.apache.ratis.proto.RaftProtos.RaftConfigurationProto;
 import org.apache.ratis.proto.RaftProtos.StateMachineLogEntryProto;
 import org.apache.ratis.protocol.RaftGroupId;
 import org.apache.ratis.protocol.RaftGroupMemberId;
@@ -189,6 +190,10 @@ final class SimulatedNode implements AutoCloseable {
               .setStorageFreeSpaceMin(SizeInBytes.valueOf(0))
               .build();
       storage.initialize();
+      directory.members(
+          LogEntryProto.newBuilder()
+              .setConfigurationEntry(RaftConfigurationProto.getDefaultInstance())
+              .build());
       directory.marker().initialize();
       RaftProperties properties = RatisSettings.properties(SETTINGS, "127.0.0.1", 1, dir);
       RaftServerConfigKeys.Log.setSegmentSizeMax(properties, SizeInBytes.valueOf(SEGMENT_BYTES));
