@@ -2,6 +2,7 @@ package io.flotilla.chaos.cluster;
 
 import com.github.dockerjava.api.DockerClient;
 import com.github.dockerjava.api.exception.DockerException;
+import com.github.dockerjava.api.model.Bind;
 import com.github.dockerjava.api.model.ContainerNetwork;
 import com.github.dockerjava.api.model.Network.Ipam;
 import java.io.IOException;
@@ -13,6 +14,7 @@ import java.nio.file.StandardOpenOption;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
@@ -160,6 +162,12 @@ final class ContainerEngine {
     return container(image, name)
         .withNetwork(subnet.network())
         .withCreateContainerCmdModifier(command -> command.withIpv4Address(subnet.node(node)));
+  }
+
+  /** Sets a container's mounts. With {@code withFileSystemBind}, Testcontainers pulls an image. */
+  static void mount(GenericContainer<?> container, Bind... binds) {
+    container.withCreateContainerCmdModifier(
+        command -> Objects.requireNonNull(command.getHostConfig()).withBinds(binds));
   }
 
   /** Attaches a container to the network, with this address. */

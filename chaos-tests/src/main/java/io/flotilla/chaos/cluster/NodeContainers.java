@@ -4,8 +4,11 @@ import com.github.dockerjava.api.command.InspectContainerResponse;
 import com.github.dockerjava.api.command.WaitContainerResultCallback;
 import com.github.dockerjava.api.exception.DockerClientException;
 import com.github.dockerjava.api.exception.DockerException;
+import com.github.dockerjava.api.model.AccessMode;
+import com.github.dockerjava.api.model.Bind;
 import com.github.dockerjava.api.model.Capability;
 import com.github.dockerjava.api.model.HealthCheck;
+import com.github.dockerjava.api.model.Volume;
 import io.flotilla.proto.admin.AdminGrpc.AdminBlockingStub;
 import io.flotilla.proto.nodes.NodeLinkGrpc.NodeLinkBlockingStub;
 import java.io.IOException;
@@ -27,7 +30,6 @@ import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
-import org.testcontainers.containers.BindMode;
 import org.testcontainers.containers.GenericContainer;
 import org.testcontainers.lifecycle.Startables;
 
@@ -230,13 +232,17 @@ public final class NodeContainers implements Cluster {
             .container(image, Cluster.nameOf(node))
             .withEnv(environment)
             .withNetworkMode("container:" + pod.getContainerId())
-            .withFileSystemBind(
-                home(node).resolve("configuration").toString(), CONFIGURATION, BindMode.READ_ONLY)
-            .withFileSystemBind(disk(node).toString(), STATE, BindMode.READ_WRITE)
             .withCreateContainerCmdModifier(command -> {
               command.withHealthcheck(new HealthCheck().withTest(List.of("NONE")));
               Objects.requireNonNull(command.getHostConfig()).withMemory(MEMORY_BYTES);
             });
+    ContainerEngine.mount(
+        container,
+        new Bind(
+            home(node).resolve("configuration").toString(),
+            new Volume(CONFIGURATION),
+            AccessMode.ro),
+        new Bind(disk(node).toString(), new Volume(STATE)));
     if (owner() != ROOT) {
       String user = owner() + ":" + Files.getAttribute(directory, "unix:gid");
       container.withCreateContainerCmdModifier(command -> command.withUser(user));

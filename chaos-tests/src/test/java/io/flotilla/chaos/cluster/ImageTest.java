@@ -16,7 +16,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
-import java.util.List;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import org.awaitility.Awaitility;
@@ -70,10 +69,10 @@ final class ImageTest {
             .container(images.node(), name, subnet, 0)
             .withCreateContainerCmdModifier(
                 command -> command.withEnv(environment).withHealthcheck(everySecond));
-    node.setBinds(
-        List.of(
-            new Bind(volume, new Volume("/var/lib/flotilla")),
-            new Bind(secrets.toString(), new Volume("/run/secrets"), AccessMode.ro)));
+    ContainerEngine.mount(
+        node,
+        new Bind(volume, new Volume("/var/lib/flotilla")),
+        new Bind(secrets.toString(), new Volume("/run/secrets"), AccessMode.ro));
     node.start();
     return node;
   }
