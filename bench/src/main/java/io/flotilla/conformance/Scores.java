@@ -140,11 +140,12 @@ record Scores(String version, SortedMap<Integer, Score> byShards) {
         .append(version)
         .append("'s own suite that pass on a single-node Redis Cluster, **")
         .append(one.passing())
-        .append(" pass here**;\n")
+        .append(" pass on one shard**;\n")
         .append(one.total() - one.passing() - one.failed())
         .append(" are excluded for documented reasons, and ")
         .append(one.failed() == 0 ? "none fail" : one.failed() + " fail")
         .append(". ");
+    byShards.tailMap(2).forEach((shards, score) -> text.append("With %s shards, %s of %s tests pass; failures: %s.\n".formatted(shards, score.passing(), score.total(), score.failed())));
     text.append("See the [exclusions by reason](docs/reference/conformance.md).\n");
     return text.toString();
   }
@@ -208,9 +209,9 @@ record Scores(String version, SortedMap<Integer, Score> byShards) {
       page.append(
               "Only the files that test keys are run, with the suite's client patched to"
                   + " follow MOVED")
-          .append(" (`follow-moved.tcl`). Most failures come from that\n")
+          .append(" (`follow-moved.tcl`). The test RANDOMKEY of\n")
           .append(
-              "client, which defers reading some replies and keeps transactions on one node.\n\n");
+              "unit/keyspace fails: it expects one node to return the keys of all shards.\n\n");
     }
     page.append("| of ").append(score.total()).append(" tests | |\n|---:|---|\n");
     page.append("| **").append(score.passing()).append("** | pass |\n");

@@ -59,6 +59,16 @@ final class ScoresTest {
   }
 
   @Test
+  void pageNamesTheOnlyFailureOnThreeShards() throws IOException {
+    Scores scores = Scores.read(list("score", Mode.CLUSTER));
+    Path passing = ROOT.resolve("bench/conformance/passing-7.0.15-3-shards.json");
+
+    assertThat(requireNonNull(scores.byShards().get(3)).failed()).isOne();
+    assertThat(Files.readString(passing)).doesNotContain("\"RANDOMKEY\"");
+    assertThat(scores.page()).contains("The test RANDOMKEY");
+  }
+
+  @Test
   void plainPageMatchesScoreFile() throws IOException {
     assertThat(Files.readString(ROOT.resolve("docs/reference/conformance-plain.md")))
         .isEqualTo(Scores.read(list("score", Mode.PLAIN)).plainPage());
