@@ -145,7 +145,12 @@ record Scores(String version, SortedMap<Integer, Score> byShards) {
         .append(" are excluded for documented reasons, and ")
         .append(one.failed() == 0 ? "none fail" : one.failed() + " fail")
         .append(". ");
-    byShards.tailMap(2).forEach((shards, score) -> text.append("With %s shards, %s of %s tests pass; failures: %s.\n".formatted(shards, score.passing(), score.total(), score.failed())));
+    byShards
+        .tailMap(2)
+        .forEach((shards, score) ->
+            text.append(
+                "With %s shards, %s of %s tests pass; failures: %s.\n"
+                    .formatted(shards, score.passing(), score.total(), score.failed())));
     text.append("See the [exclusions by reason](docs/reference/conformance.md).\n");
     return text.toString();
   }
@@ -210,8 +215,7 @@ record Scores(String version, SortedMap<Integer, Score> byShards) {
               "Only the files that test keys are run, with the suite's client patched to"
                   + " follow MOVED")
           .append(" (`follow-moved.tcl`). The test RANDOMKEY of\n")
-          .append(
-              "unit/keyspace fails: it expects one node to return the keys of all shards.\n\n");
+          .append("unit/keyspace fails: it expects one node to return the keys of all shards.\n\n");
     }
     page.append("| of ").append(score.total()).append(" tests | |\n|---:|---|\n");
     page.append("| **").append(score.passing()).append("** | pass |\n");

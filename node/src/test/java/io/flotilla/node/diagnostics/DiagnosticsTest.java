@@ -19,11 +19,13 @@ import java.util.List;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /** Diagnostics keep what describes the node, and omit what can contain user data. */
+@Tag("slow")
 final class DiagnosticsTest {
   private final LoggerContext context = new LoggerContext();
   private final RecentLog recent = new RecentLog();

@@ -47,6 +47,7 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -55,6 +56,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * Tests the import guarantees with leaders that reject requests or stop responding before or after
  * applying them, and with callers that disconnect at any point.
  */
+@Tag("slow")
 final class RdbImportTest {
   private static final CommandTable TABLE = new CommandTable(CommandGroups.ALL);
   private static final long NOW = 1_700_000_000_000L;
