@@ -409,7 +409,10 @@ public final class DataDirectory implements AutoCloseable {
    */
   public synchronized @Nullable String divergenceReason() throws IOException {
     Path file = directory.resolve(DISTRUST);
-    return Files.exists(file) ? Files.readString(file).strip() : null;
+    // Only the file's existence counts, so damaged text must not fail the read.
+    return Files.exists(file)
+        ? new String(Files.readAllBytes(file), StandardCharsets.UTF_8).strip()
+        : null;
   }
 
   /** Persists the metadata containing the ACL users that the node enforces. */

@@ -145,7 +145,7 @@ public final class RaftHost implements AutoCloseable {
       directories.markForDeletion(leaving);
       directories.quarantine().release(leaving);
     }
-    directories.inspect(settings.entryBytesMax(), options.quarantineDamaged());
+    directories.inspect(settings.entryBytesMax(), options.quarantineDamaged(), knownCommits);
 
     this.journal =
         new Journal(

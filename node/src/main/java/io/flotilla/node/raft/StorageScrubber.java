@@ -8,15 +8,15 @@ import java.time.Duration;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
-import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Executor;
 import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.LongAdder;
-import java.util.concurrent.locks.LockSupport;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -210,9 +210,12 @@ public final class StorageScrubber {
   }
 
   private void pause(long nanos) {
-    LockSupport.parkNanos(nanos);
-    if (closed.isDone()) {
-      throw new CancellationException("the node is stopping");
+    try {
+      closed.get(nanos, TimeUnit.NANOSECONDS); // Throws CancellationException once closed.
+    } catch (TimeoutException e) {
+      // The pause is over.
+    } catch (InterruptedException | ExecutionException e) {
+      throw new AssertionError("the threads are never interrupted, and the future never fails", e);
     }
   }
 

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.flotilla.node.consensus.GroupId;
+import io.flotilla.node.raft.BitFlips;
 import io.flotilla.proto.identity.FormationPlan;
 import io.flotilla.proto.identity.HeldGroup;
 import io.flotilla.proto.metadata.MetadataState;
@@ -50,6 +51,15 @@ final class DataDirectoryTest {
     }
     try (DataDirectory other = DataDirectory.open(root.resolve("n2"), "n2")) {
       assertThat(other.nodeId()).isNotEqualTo(first);
+    }
+  }
+
+  @Test
+  void damagedDivergenceReasonIsStillReported() throws IOException {
+    try (DataDirectory opened = DataDirectory.open(directory(), "n1")) {
+      opened.markDiverged("group 7: another digest");
+      BitFlips.flip(directory().resolve("node.distrust"), 7);
+      assertThat(opened.divergenceReason()).endsWith("7: another digest");
     }
   }
 

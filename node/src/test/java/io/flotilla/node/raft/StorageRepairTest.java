@@ -13,6 +13,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -66,6 +67,23 @@ final class StorageRepairTest {
 
     cluster.awaitApplied(follower, group, end.index());
     assertCatchesUp(follower);
+  }
+
+  @Test
+  void leaderStepsDownIfItCannotRewriteSnapshot() throws IOException {
+    LogPosition end = LaggingReplica.leaveBehind(cluster, group, follower, 60, FILLER);
+    Path snapshot = file(leader, "sm", "snapshot.");
+    BitFlips.flipIn(snapshot, FILLER);
+    Files.createDirectories(
+        cluster.groupDirectory(leader, group).resolve("flotilla/snapshot.new/obstacle"));
+
+    cluster.start(follower);
+
+    await()
+        .until(
+            () -> cluster.status(leader, group),
+            now -> now.role() != GroupStatus.Role.LEADER || now.term() > end.term());
+    assertThat(cluster.host(leader).scrubber().unrepaired()).containsOnlyKeys(List.of(snapshot));
   }
 
   @Test
@@ -128,6 +146,24 @@ final class StorageRepairTest {
 
     await().until(() -> cluster.host(leader).scrubber().bytesRead() > 0);
     assertThat(scrubbers).allMatch(each -> each.found() == 0);
+  }
+
+  @Test
+  void rateLimitDelaysPassButNotRepair() throws IOException {
+    cluster.write(group, FILLER);
+    cluster.host(leader).takeSnapshot(group).join();
+    Path snapshot = file(leader, "sm", "snapshot.");
+    StorageScrubber scrubber = cluster.host(leader).scrubber();
+    scrubber.start(Duration.ZERO, 1, scrub -> {}); // The pause after the snapshot lasts for hours.
+    CompletableFuture<Void> pass = scrubber.scrub();
+    await().until(() -> scrubber.bytesRead() > 0);
+
+    BitFlips.flipIn(snapshot, FILLER);
+    assertThat(cluster.host(leader).takeSnapshot(group)).succeedsWithin(TestTimeouts.WAIT);
+
+    assertThat(scrubber.found()).isOne();
+    assertThat(scrubber.bytesRead()).isEqualTo(Files.size(snapshot));
+    assertThat(pass).isNotDone();
   }
 
   @Test

@@ -6,8 +6,11 @@ import static org.awaitility.Awaitility.await;
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.raft.BitFlips;
 import io.flotilla.node.raft.GroupStatus;
+import io.flotilla.node.raft.storage.DurableFiles;
 import io.flotilla.node.raft.storage.GroupDirectory;
 import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.Map;
 import java.util.Objects;
 import org.junit.jupiter.api.Tag;
@@ -47,6 +50,20 @@ final class DamagedReplicaTest extends DamageFixture {
       assertIntact(node);
       assertThat(nodes.directory(node).resolve("raft/quarantine")).isEmptyDirectory();
     }
+  }
+
+  @Test
+  void replicaWhoseDirectoryWasEmptiedIsRebuilt() throws Exception {
+    Path emptied = directory("n2", shard(0)).root();
+    verify(); // Every replica has applied entries.
+    nodes.stop("n2");
+    DurableFiles.removeTree(emptied);
+    Files.createDirectory(emptied);
+
+    start("n2");
+
+    assertThat(raft("n2").quarantine().added()).isOne();
+    assertIntact("n2");
   }
 
   @Test

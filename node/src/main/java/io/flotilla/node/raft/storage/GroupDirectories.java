@@ -1,6 +1,7 @@
 package io.flotilla.node.raft.storage;
 
 import io.flotilla.node.consensus.GroupId;
+import io.flotilla.node.consensus.KnownCommits;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -79,11 +80,12 @@ public final class GroupDirectories {
    * @throws CorruptStorageException if a replica's files do not match what this node acknowledged
    */
   public void inspect(int entryBytesMax) throws IOException {
-    inspect(entryBytesMax, false);
+    inspect(entryBytesMax, false, KnownCommits.NONE);
   }
 
   /** Like {@link #inspect(int)}, but can quarantine damaged replicas instead of throwing. */
-  public void inspect(int entryBytesMax, boolean quarantineDamaged) throws IOException {
+  public void inspect(int entryBytesMax, boolean quarantineDamaged, KnownCommits commits)
+      throws IOException {
     List<String> errors = new ArrayList<>();
     JournalRecovery recovery = new JournalRecovery(DurableFiles.parent(groups));
     for (Path p : DurableFiles.list(groups)) {
@@ -100,6 +102,14 @@ public final class GroupDirectories {
             || (last < 0 && quarantine.contains(directory.group()))) {
           markForDeletion(directory.group());
           continue;
+        }
+        // By its own files, an emptied directory looks like one whose creation was interrupted.
+        if (Files.notExists(directory.marker().file())
+            && commits.latest(directory.group()) != null) {
+          throw new CorruptStorageException(
+              directory.group(),
+              directory.root(),
+              "the log and the durability marker are missing, but this replica has applied entries");
         }
       } catch (CorruptStorageException e) {
         if (quarantineDamaged) {
