@@ -691,7 +691,8 @@ final class Replica implements ShardLog {
         followers.add(
             new GroupStatus.Follower(
                 node,
-                matched != null && i < matched.length ? matched[i] : -1,
+                // A follower that was removed in the meantime shifts the indexes.
+                matched != null && matched.length >= infos.size() ? matched[i] : -1,
                 infos.get(i).getLastRpcElapsedTimeMs(),
                 appender != null && appender.isFailing()));
       }
