@@ -93,12 +93,21 @@ public final class FormationGuard {
   public boolean revealsSecondCluster(GreetRequest request) {
     Membership own = directory.membership();
     return own != null
-        && own.hasPlan()
+        && formedAt(own, request.getMissing().getAdmin())
         && isForPredecessor(request)
         && !own.getClusterId().equals(request.getMissing().getClusterId())
         && own.getKnownNodesList().stream()
             .noneMatch(node -> node.getId().equals(request.getNodeId()))
         && (request.getMissing().getHasLeader() || own.getKnownNodesCount() == 1);
+  }
+
+  /**
+   * The name is not enough: unrelated clusters share names, and reuse each other's IP addresses.
+   */
+  private boolean formedAt(Membership own, String admin) {
+    return own.getPlan().getCluster().getNodesList().stream()
+        .filter(node -> node.getId().equals(self.getId()))
+        .anyMatch(node -> ClusterViewBuilder.endpoint(node.getAdmin()).toString().equals(admin));
   }
 
   /** Makes later starts fail, until an operator deletes the marker. */
@@ -111,10 +120,11 @@ public final class FormationGuard {
   }
 
   public String secondClusterMessage() {
-    return "this node formed a second cluster at the address of an existing cluster's member. Move"
-        + " its data directory aside, start it without cluster.members, and run \"flotilla node replace "
+    return "this node formed a second cluster at the address of an existing cluster's member, or the"
+        + " reverse: check which one has your data. To keep the other cluster, move this node's"
+        + " data directory aside, start it without cluster.members, and run \"flotilla node replace "
         + self.getName()
-        + "\" against another node. If the other cluster is obsolete, stop its nodes and delete "
+        + "\" against another node. To keep this one, stop the other's nodes and delete "
         + marker();
   }
 

@@ -113,6 +113,7 @@ public final class MembershipProbe {
                       .setClusterId(clusterId)
                       .setNodeId(member.getId())
                       .setName(member.getName())
+                      .setAdmin(admin.toString())
                       .setCallerAdmin(ClusterViewBuilder.endpoint(self.getAdmin()).toString())
                       .setHasLeader(hasLeader))
               .build();

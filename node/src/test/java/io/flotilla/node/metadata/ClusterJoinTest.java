@@ -187,6 +187,7 @@ final class ClusterJoinTest {
                 .setClusterId("c".repeat(40))
                 .setNodeId("a".repeat(40))
                 .setName(name)
+                .setAdmin(admin(1).toString())
                 .setCallerAdmin(admin(2).toString())
                 .setHasLeader(hasLeader))
         .build();
@@ -227,6 +228,16 @@ final class ClusterJoinTest {
     GreetRequest recovered =
         missing("n1", true).toBuilder().setNodeId(n2.directory().nodeId().hex()).build();
     assertThat(guard.revealsSecondCluster(recovered)).isFalse();
+  }
+
+  /** As when a host name still resolves to an IP address that another cluster's pod has taken. */
+  @Test
+  void nodeOfTheSameNameThatFormedElsewhereIsNoSecondCluster() throws Exception {
+    Started n1 = start(1, 1);
+    n1.clusterJoin().pollMembers();
+    GreetRequest.Builder request = missing("n1", true).toBuilder();
+    request.getMissingBuilder().setAdmin("n1.staging.example:" + admin(1).port());
+    assertThat(n1.clusterJoin().guard().revealsSecondCluster(request.build())).isFalse();
   }
 
   @Test
