@@ -1,6 +1,7 @@
 package io.flotilla.node.admin;
 
 import io.flotilla.node.commands.ConfigParameters;
+import io.flotilla.node.commands.IgnoredParameters;
 import io.flotilla.node.metadata.MetadataGroup;
 import io.flotilla.node.metadata.RetryBudget;
 import io.flotilla.node.rpc.AdminException;
@@ -39,6 +40,7 @@ final class ConfigHandlers {
       ClusterSettings.all().stream().sorted(Comparator.comparing(ClusterSetting::name)).toList();
 
   private final SettingsHandler node;
+  private final IgnoredParameters ignored = new IgnoredParameters();
 
   ConfigHandlers(SettingsHandler node) {
     this.node = node;
@@ -80,6 +82,9 @@ final class ConfigHandlers {
           Kind.INVALID, "bad-value", request.getName() + ": " + e.getMessage());
     }
     Change change = put(cluster, known, value, request.getExpectedVersion());
+    if (!value.equals(change.previousValue())) {
+      ignored.changed(known.name());
+    }
     return SetConfigResponse.newBuilder()
         .setPreviousValue(change.previousValue())
         .setVersion(change.version())

@@ -12,7 +12,7 @@ import org.slf4j.LoggerFactory;
  * The CONFIG parameters that tune mechanisms that Flotilla lacks. They are accepted so that tools
  * that set them keep working, and the first change of each is logged. Thread-safe.
  */
-final class IgnoredParameters {
+public final class IgnoredParameters {
   private static final Logger log = LoggerFactory.getLogger(IgnoredParameters.class);
 
   private static final Map<String, String> REASONS = new TreeMap<>();
@@ -75,7 +75,7 @@ final class IgnoredParameters {
   }
 
   /** Logs a warning if the parameter has no effect and none was logged for it yet. */
-  void changed(String name) {
+  public void changed(String name) {
     String reason = reason(name);
     if (reason != null && logged.add(name)) {
       log.warn("parameter was accepted but has no effect: name={}. {}", name, reason);

@@ -3,6 +3,10 @@ package io.flotilla.node.admin;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import ch.qos.logback.classic.Logger;
+import ch.qos.logback.classic.spi.ILoggingEvent;
+import ch.qos.logback.core.read.ListAppender;
+import io.flotilla.node.commands.IgnoredParameters;
 import io.flotilla.node.consensus.ShardLog.LeaderHint;
 import io.flotilla.node.metadata.ClusterView.Endpoint;
 import io.flotilla.node.metadata.ClusterViewBuilder;
@@ -49,6 +53,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.slf4j.LoggerFactory;
 
 /** Tests the cluster-wide results of admin calls under various behaviors of individual nodes. */
 @Tag("slow")
@@ -295,6 +300,29 @@ class AdminServiceTest {
         .setName(name)
         .setExpectedVersion(expectedVersion)
         .build();
+  }
+
+  @Test
+  void settingWithoutEffectIsLoggedOnceWhenItChanges() {
+    Logger logger = (Logger) LoggerFactory.getLogger(IgnoredParameters.class);
+    ListAppender<ILoggingEvent> logged = new ListAppender<>();
+    logged.start();
+    logger.addAppender(logged);
+    SetConfigRequest.Builder depth = SetConfigRequest.newBuilder().setName("list-compress-depth");
+    try {
+      setLength("7", 0);
+      admin.setConfig(depth.setValue("0").build());
+      assertThat(logged.list).isEmpty();
+      admin.setConfig(depth.setValue("1").build());
+      admin.setConfig(depth.setValue("2").build());
+    } finally {
+      logger.detachAppender(logged);
+    }
+    assertThat(logged.list)
+        .extracting(ILoggingEvent::getFormattedMessage)
+        .singleElement()
+        .asString()
+        .contains("has no effect: name=list-compress-depth.");
   }
 
   @Test
