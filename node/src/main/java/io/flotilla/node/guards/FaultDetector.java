@@ -9,6 +9,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -115,12 +116,23 @@ public final class FaultDetector {
     for (Map.Entry<GroupId, Set<NodeId>> group : now.groups.entrySet()) {
       Set<NodeId> voters = group.getValue();
       LeaderFitness fault = stalled ? LeaderFitness.STALLED_DISK : faultIn(voters, now);
+      if (!fault.isFault() || !voters.contains(self)) {
+        continue;
+      }
+      long maxFsyncMillis = healthyFsyncMillis(fault, waitTicks, now);
       List<NodeId> able =
-          fault.isFault() && voters.contains(self)
-              ? successors(voters, healthyFsyncMillis(fault, waitTicks, now), now)
-              : List.of();
+          successors(
+              voters,
+              peer -> !peer.diskWaiting() && peer.fsyncMillis() <= maxFsyncMillis,
+              fault,
+              now);
       if (!able.isEmpty()) {
         successors.put(group.getKey(), able);
+      }
+      // A peer's overdue write delays the transfer, but says nothing about this node's links.
+      if (!able.isEmpty()
+          || (fault == LeaderFitness.CUT_OFF
+              && !successors(voters, peer -> true, fault, now).isEmpty())) {
         if (suspected.isBetterThan(fault)) {
           suspected = fault;
           description =
@@ -178,7 +190,7 @@ public final class FaultDetector {
   }
 
   private LeaderFitness faultIn(Set<NodeId> voters, Observation now) {
-    if (!reachesQuorum(self, voters, voters.size(), now)) {
+    if (!reachesQuorum(self, voters, voters.size(), /* needsAdmin= */ true, now)) {
       return LeaderFitness.CUT_OFF;
     }
     return now.latency.lowMillis() >= SLOW_MILLIS ? LeaderFitness.SLOW_DISK : LeaderFitness.FIT;
@@ -194,30 +206,36 @@ public final class FaultDetector {
   }
 
   /** Returns the voters that could lead with a quorum of nodes that do not have the fault. */
-  private List<NodeId> successors(Set<NodeId> voters, long maxFsyncMillis, Observation now) {
+  private List<NodeId> successors(
+      Set<NodeId> voters, Predicate<FaultReport> isHealthy, LeaderFitness fault, Observation now) {
     List<NodeId> healthy =
         voters.stream()
             .filter(node -> {
               FaultReport report = now.peers.get(node);
-              return report != null
-                  && !report.diskWaiting()
-                  && report.fsyncMillis() <= maxFsyncMillis;
+              return report != null && isHealthy.test(report);
             })
             .toList();
+    // A stalled leader serves nothing, while reads and writes do not need the admin port.
+    boolean needsAdmin = fault != LeaderFitness.STALLED_DISK;
     return healthy.stream()
-        .filter(node -> reachesQuorum(node, healthy, voters.size(), now))
+        .filter(node -> reachesQuorum(node, healthy, voters.size(), needsAdmin, now))
         .toList();
   }
 
   private boolean reachesQuorum(
-      NodeId node, Collection<NodeId> among, int voters, Observation now) {
+      NodeId node, Collection<NodeId> among, int voters, boolean needsAdmin, Observation now) {
     int linked = 0;
     for (NodeId other : among) {
-      if (blockedPort(node, other, now) == null && blockedPort(other, node, now) == null) {
+      if (reaches(node, other, needsAdmin, now) && reaches(other, node, needsAdmin, now)) {
         linked++;
       }
     }
     return 2 * linked > voters;
+  }
+
+  private boolean reaches(NodeId from, NodeId to, boolean needsAdmin, Observation now) {
+    FaultReport.Port blocked = blockedPort(from, to, now);
+    return blocked == null || (blocked == FaultReport.Port.ADMIN && !needsAdmin);
   }
 
   private FaultReport.@Nullable Port blockedPort(NodeId from, NodeId to, Observation now) {

@@ -688,8 +688,9 @@ public final class RaftHost implements AutoCloseable {
       if (division == null) {
         return;
       }
+      long limit = replica.purgeLimit(directories.of(replica.group()).log(), index);
       long lastObsolete =
-          Math.min(index, division.getRaftLog().getNextIndex() - 1 - settings.preservedEntries());
+          Math.min(limit, division.getRaftLog().getNextIndex() - 1 - settings.preservedEntries());
       try {
         directories.of(replica.group()).fileDeleter().linkUpTo(lastObsolete);
       } catch (IOException e) {

@@ -174,6 +174,37 @@ final class FaultDetectorTest {
     assertNoNodeBecomesUnfit();
   }
 
+  /** Otherwise the balancer would return leaderships to it, and its alert would be reset. */
+  @Test
+  void cutOffNodeStaysUnfitWhileAPeerWaitsForItsDisk() {
+    blockAdminPortOfA();
+    b.hung = true;
+    run(SECOND);
+    assertThat(a.verdict.fitness()).isEqualTo(LeaderFitness.CUT_OFF);
+    assertThat(a.verdict.description()).contains("cannot reach its admin port");
+    assertThat(a.verdict.successors()).isEmpty();
+
+    b.hung = false;
+    run(2);
+    assertYields(LeaderFitness.CUT_OFF);
+  }
+
+  @Test
+  void hungNodeYieldsDespiteAPeersBlockedAdminPort() {
+    blockAdminPortOfA();
+    b.hung = true;
+    run(3 * SECOND);
+    assertThat(b.verdict.fitness()).isEqualTo(LeaderFitness.STALLED_DISK);
+    assertThat(b.verdict.successors().get(GROUP)).contains(c.id);
+  }
+
+  private void blockAdminPortOfA() {
+    b.unreachable.put(a.id, FaultReport.Port.ADMIN);
+    c.unreachable.put(a.id, FaultReport.Port.ADMIN);
+    run(3 * SECOND);
+    assertYields(LeaderFitness.CUT_OFF);
+  }
+
   private void assertYields(LeaderFitness cause) {
     assertThat(a.verdict.fitness()).isEqualTo(cause);
     assertThat(a.verdict.successors().get(GROUP)).containsExactlyInAnyOrder(b.id, c.id);

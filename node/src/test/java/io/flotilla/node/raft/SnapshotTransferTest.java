@@ -108,6 +108,12 @@ class SnapshotTransferTest {
   void logIsRetainedForAFollowerThatIsInstalling() throws Exception {
     CompletableFuture<Void> resumed = startAndHoldSecondChunk();
     LogPosition end = writeAndSnapshot(20);
+    // The deleter would wait for the purge of a linked segment, and block the next snapshot.
+    Path links = cluster.groupDirectory(cluster.leader(group), group).resolve("flotilla/spent");
+    assertThat(DurableFiles.list(links))
+        .map(link -> link.getFileName().toString())
+        .filteredOn(name -> name.startsWith("log_"))
+        .noneMatch(name -> Long.parseLong(name.substring(name.indexOf('-') + 1)) > last.index());
     resumed.complete(null);
 
     cluster.awaitApplied(lagging, group, end.index());

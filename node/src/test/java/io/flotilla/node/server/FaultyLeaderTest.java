@@ -107,7 +107,9 @@ final class FaultyLeaderTest {
           assertThat(others.stream().flatMap(other -> ledBy(other).stream())).hasSize(2);
           assertThat(problems())
               .anyMatch(each -> each.startsWith("node " + faulty + " " + problem));
-          assertThat(metrics())
+          assertThat(get(others.getFirst(), "/console/state"))
+              .contains("node " + faulty + " " + problem);
+          assertThat(get(faulty, "/metrics"))
               .containsPattern("flotilla_node_fault\\{cause=\"" + cause + "\".* 1");
         });
   }
@@ -143,11 +145,9 @@ final class FaultyLeaderTest {
         .getProblemsList();
   }
 
-  private String metrics() throws IOException {
+  private String get(String node, String path) throws IOException {
     try (InputStream in =
-        URI.create("http://127.0.0.1:" + nodes.port(faulty, "http") + "/metrics")
-            .toURL()
-            .openStream()) {
+        URI.create("http://127.0.0.1:" + nodes.port(node, "http") + path).toURL().openStream()) {
       return new String(in.readAllBytes(), StandardCharsets.UTF_8);
     }
   }
