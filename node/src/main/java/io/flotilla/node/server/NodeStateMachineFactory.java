@@ -61,6 +61,7 @@ final class NodeStateMachineFactory implements StateMachineFactory {
     this.table = table;
     this.metadataId = metadataId;
     this.shards = shards;
+    shards.setSpillDirectory(directory.path());
   }
 
   @Override

@@ -25,6 +25,7 @@ import io.flotilla.statemachine.command.CommandTable;
 import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.statemachine.log.BatchId;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Collections;
@@ -69,6 +70,7 @@ public final class LocalShards implements AutoCloseable {
   final ProposalCounters counters = new ProposalCounters();
   volatile PubSubListener subscribers = NoListeners.INSTANCE;
   volatile ClientTrackingListener caches = NoListeners.INSTANCE;
+  private volatile Path spillDirectory = Path.of(System.getProperty("java.io.tmpdir"));
   volatile @Nullable ScriptCallListener scriptCallListener;
   volatile boolean sweepsPaused;
 
@@ -148,6 +150,17 @@ public final class LocalShards implements AutoCloseable {
     queues.put(group, shard.queue());
     logs.put(group, log);
     return shard;
+  }
+
+  /** Sets the directory for the temporary files of snapshots and slot exports. */
+  public void setSpillDirectory(Path directory) {
+    spillDirectory = directory;
+  }
+
+  /** Creates a queue that may use one shard's share of 1/32 of the heap. */
+  SpillingChunkQueue newChunkQueue() {
+    return new SpillingChunkQueue(
+        spillDirectory, Runtime.getRuntime().maxMemory() / 32 / Math.max(1, shards.size()));
   }
 
   /** Sets the event listeners for shards opened from now on. */

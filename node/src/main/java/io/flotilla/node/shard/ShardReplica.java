@@ -134,6 +134,7 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
               checking = false;
               checks.accept(check);
             });
+    machine.moves().setExportQueues(node::newChunkQueue);
     this.clock =
         new LeaderClock(
             node.clocks.nanoTime(),
@@ -721,7 +722,7 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
 
   @Override
   public PendingSnapshot beginSnapshot() {
-    return new ShardSnapshotStream(loop, machine);
+    return new ShardSnapshotStream(loop, machine, node.newChunkQueue());
   }
 
   @Override

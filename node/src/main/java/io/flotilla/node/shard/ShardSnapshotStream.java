@@ -18,9 +18,9 @@ import org.jspecify.annotations.Nullable;
  * Streams a shard's snapshot from the loop that walks the keys to the thread that writes them.
  *
  * <p>The writer sets the pace: it requests one step from the loop, writes the resulting chunks, and
- * requests the next, so a slow disk slows only the walk. Only values displaced by concurrent writes
- * arrive unrequested. Steps are short ({@link #STEP_BYTES}), so a command waits behind one for a
- * fraction of a millisecond.
+ * requests the next, so a slow disk slows only the walk. Chunks that concurrent writes produce
+ * arrive unrequested and wait in a {@link SpillingChunkQueue}. Steps are short ({@link
+ * #STEP_BYTES}), so a command waits behind one for a fraction of a millisecond.
  */
 final class ShardSnapshotStream implements PendingSnapshot {
   /** Bytes encoded per step: about 100 µs on the loop. */
@@ -44,26 +44,26 @@ final class ShardSnapshotStream implements PendingSnapshot {
   /** How often the writer checks whether the replica has closed. */
   private static final long POLL_MILLIS = 100;
 
-  /** Queue marker: this step is done and more follow. */
-  private static final byte[] STEP_DONE = new byte[0];
-
-  /** Queue marker: the snapshot is complete. */
-  private static final byte[] END = new byte[0];
-
-  /** Marks the end of a snapshot that a restore has aborted. */
-  private static final byte[] SUPERSEDED = new byte[0];
+  private enum StepResult {
+    MORE,
+    COMPLETE,
+    /** A restore has aborted the snapshot. */
+    SUPERSEDED
+  }
 
   private final ShardLoop loop;
   private final ShardStateMachine machine;
-  private final LinkedBlockingQueue<byte[]> chunks = new LinkedBlockingQueue<>();
+  private final LinkedBlockingQueue<StepResult> results = new LinkedBlockingQueue<>();
+  private final SpillingChunkQueue chunks;
   private final ShardSnapshot snapshot;
   private final LogPosition position;
   private volatile boolean closed;
 
   /** Starts the snapshot. Called on the shard loop. */
-  ShardSnapshotStream(ShardLoop loop, ShardStateMachine machine) {
+  ShardSnapshotStream(ShardLoop loop, ShardStateMachine machine, SpillingChunkQueue chunks) {
     this.loop = loop;
     this.machine = machine;
+    this.chunks = chunks;
     this.snapshot = machine.beginSnapshot(chunks::add);
     this.position = new LogPosition(snapshot.term(), snapshot.index());
   }
@@ -78,30 +78,30 @@ final class ShardSnapshotStream implements PendingSnapshot {
       return;
     }
     if (snapshot.step(STEP_BYTES)) {
-      chunks.add(STEP_DONE);
+      results.add(StepResult.MORE);
     } else {
-      chunks.add(snapshot.isComplete() ? END : SUPERSEDED);
+      results.add(snapshot.isComplete() ? StepResult.COMPLETE : StepResult.SUPERSEDED);
     }
   }
 
   @Override
-  @SuppressWarnings("ReferenceEquality") // the markers are recognized by identity
   public void writeTo(OutputStream out) throws IOException {
     try {
       loop.execute(this::step);
       long posted = System.nanoTime();
       while (true) {
-        byte[] chunk = next();
-        if (chunk == END) {
+        StepResult result = pollResult();
+        for (byte[] chunk = chunks.poll(); chunk != null; chunk = chunks.poll()) {
+          out.write(chunk);
+        }
+        if (result == StepResult.COMPLETE) {
           return;
-        } else if (chunk == SUPERSEDED) {
+        } else if (result == StepResult.SUPERSEDED) {
           throw new SnapshotSupersededException();
-        } else if (chunk == STEP_DONE) {
+        } else if (result == StepResult.MORE) {
           LockSupport.parkNanos(pauseNanos(System.nanoTime() - posted));
           loop.execute(this::step);
           posted = System.nanoTime();
-        } else {
-          out.write(chunk);
         }
       }
     } catch (RejectedExecutionException e) {
@@ -113,16 +113,9 @@ final class ShardSnapshotStream implements PendingSnapshot {
     return Math.clamp(PAUSE_FACTOR * stepNanos, MIN_PAUSE_NANOS, MAX_PAUSE_NANOS);
   }
 
-  private byte[] next() throws IOException {
+  private @Nullable StepResult pollResult() throws IOException {
     try {
-      byte @Nullable [] chunk = null;
-      while (chunk == null) {
-        if (closed) {
-          throw new IOException("the snapshot was canceled");
-        }
-        chunk = chunks.poll(POLL_MILLIS, TimeUnit.MILLISECONDS);
-      }
-      return chunk;
+      return results.poll(POLL_MILLIS, TimeUnit.MILLISECONDS);
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
       throw new IOException("interrupted while writing a snapshot", e);
@@ -135,6 +128,7 @@ final class ShardSnapshotStream implements PendingSnapshot {
       return;
     }
     closed = true;
+    chunks.close();
     try {
       loop.execute(machine::cancelSnapshot);
     } catch (RejectedExecutionException e) {

@@ -15,14 +15,17 @@ import io.flotilla.statemachine.keyspace.Databases;
 import io.flotilla.statemachine.keyspace.DatabasesWalk;
 import io.flotilla.statemachine.log.EntryCodec;
 import io.flotilla.statemachine.reply.Reply;
+import io.flotilla.statemachine.snapshot.ChunkQueue;
 import io.flotilla.statemachine.snapshot.MoveRecordBuffer;
 import io.flotilla.statemachine.snapshot.MoveRecords;
 import io.flotilla.statemachine.snapshot.MoveRecords.Call;
+import java.io.IOException;
 import java.util.ArrayDeque;
 import java.util.List;
 import java.util.Queue;
 import java.util.SortedSet;
 import java.util.TreeSet;
+import java.util.function.Supplier;
 import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 
@@ -51,7 +54,7 @@ public final class SlotExport {
   private final long number;
   private final SlotSet slots;
   private final ShardState state;
-  private final MoveRecordBuffer keys = new MoveRecordBuffer();
+  private final MoveRecordBuffer keys;
   private final DatabasesWalk walk;
   private final Queue<Call> tail = new ArrayDeque<>();
   private final SortedSet<String> destinationScripts = new TreeSet<>();
@@ -72,10 +75,11 @@ public final class SlotExport {
     }
   }
 
-  SlotExport(long number, SlotSet slots, ShardState state) {
+  SlotExport(long number, SlotSet slots, ShardState state, Supplier<ChunkQueue> queues) {
     this.number = number;
     this.slots = slots;
     this.state = state;
+    this.keys = new MoveRecordBuffer(queues);
     this.walk = state.databases().beginWalk(slots, keys);
     if (!isFrozen() && !slots.stream().allMatch(state.ownership::owns)) {
       fail("the shard does not serve the slots yet");
@@ -110,7 +114,13 @@ public final class SlotExport {
       throw new ExportFailedException(failure);
     }
     if (unsent.isEmpty()) {
-      unsent = records(targetBytes);
+      try {
+        unsent = records(targetBytes);
+      } catch (IOException e) {
+        String reason = "cannot buffer the keys on disk: " + e.getMessage();
+        fail(reason);
+        throw new ExportFailedException(reason);
+      }
     }
     ByteString content = unsent.substring(0, Math.min(unsent.size(), STEP_BYTES));
     unsent = unsent.substring(content.size());
@@ -126,7 +136,7 @@ public final class SlotExport {
     return MoveStep.newBuilder().setNumber(number).setCopy(copy).build();
   }
 
-  private ByteString records(int targetBytes) {
+  private ByteString records(int targetBytes) throws IOException {
     ByteSink sink = new ByteSink(keysLeft ? targetBytes + targetBytes / 4 : 1024);
     // End the step with the record, or consecutive large keys would all be buffered at the
     // destination.
@@ -242,6 +252,7 @@ public final class SlotExport {
       failure = reason;
       tail.clear();
       walk.close();
+      keys.close();
     }
   }
 

@@ -17,10 +17,12 @@ import io.flotilla.statemachine.log.EntryCodec;
 import io.flotilla.statemachine.log.LogEntry;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.settings.ClusterSettings;
+import io.flotilla.statemachine.snapshot.ChunkQueue;
 import io.flotilla.statemachine.snapshot.MoveRecords;
 import io.flotilla.statemachine.snapshot.MoveRecords.Call;
 import java.util.List;
 import java.util.Objects;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -54,6 +56,7 @@ public final class SlotMoves {
   private ShardState state;
   private @Nullable SlotExport export;
   private boolean listeningForWrites;
+  private Supplier<ChunkQueue> exportQueues = ChunkQueue.InMemory::new;
 
   SlotMoves(CommandExecutor executor, BlockingService blocking, ShardState state) {
     this.executor = executor;
@@ -256,10 +259,15 @@ public final class SlotMoves {
    */
   public SlotExport beginExport(long number, SlotSet slots) {
     endExport();
-    SlotExport started = new SlotExport(number, slots, state);
+    SlotExport started = new SlotExport(number, slots, state, exportQueues);
     export = started;
     updateListener();
     return started;
+  }
+
+  /** Sets the factory of the queues in which later exports buffer keys. */
+  public void setExportQueues(Supplier<ChunkQueue> queues) {
+    exportQueues = queues;
   }
 
   /** Whether an export is in progress, so that a write may have to copy keys first. */

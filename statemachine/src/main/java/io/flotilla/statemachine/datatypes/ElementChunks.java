@@ -1,5 +1,7 @@
 package io.flotilla.statemachine.datatypes;
 
+import java.util.function.LongSupplier;
+
 /**
  * Point-in-time capture of a value's elements, in order, in chunks of a few KB. A snapshot encodes
  * it incrementally while the value keeps changing.
@@ -16,6 +18,11 @@ public interface ElementChunks {
 
   /** Emits the elements of one chunk, 0 to {@link #count} − 1, in order. */
   void emit(int chunk, ElementVisitor visitor);
+
+  /**
+   * Estimates the captured bytes that the value does not share, because it copied or dropped them.
+   */
+  long unsharedBytes();
 
   /** Releases a capture that was not read to the end, so the value no longer has to preserve it. */
   void close();
@@ -45,6 +52,11 @@ public interface ElementChunks {
     }
 
     @Override
+    public long unsharedBytes() {
+      return first.unsharedBytes() + second.unsharedBytes();
+    }
+
+    @Override
     public void close() {
       first.close();
       second.close();
@@ -55,20 +67,26 @@ public interface ElementChunks {
   final class Leaves implements ElementChunks {
     private final Leaf[] leaves;
     private final Decoder decoder;
+    private final LongSupplier unsharedBytes;
 
     /** Decodes the elements of a leaf. */
     interface Decoder {
       void emit(Leaf leaf, ElementVisitor visitor);
     }
 
-    Leaves(Leaf[] leaves, Decoder decoder) {
+    Leaves(LeafSequence sequence, Decoder decoder) {
+      this(sequence.capture(), sequence.trackUnsharedBytes(), decoder);
+    }
+
+    private Leaves(Leaf[] leaves, LongSupplier unsharedBytes, Decoder decoder) {
+      this.unsharedBytes = unsharedBytes;
       this.leaves = leaves;
       this.decoder = decoder;
     }
 
     /** Wraps a single unshared leaf. */
     static Leaves of(Leaf leaf, Decoder decoder) {
-      return new Leaves(new Leaf[] {leaf}, decoder);
+      return new Leaves(new Leaf[] {leaf}, leaf::footprint, decoder);
     }
 
     @Override
@@ -79,6 +97,11 @@ public interface ElementChunks {
     @Override
     public void emit(int chunk, ElementVisitor visitor) {
       decoder.emit(leaves[chunk], visitor);
+    }
+
+    @Override
+    public long unsharedBytes() {
+      return unsharedBytes.getAsLong();
     }
 
     @Override

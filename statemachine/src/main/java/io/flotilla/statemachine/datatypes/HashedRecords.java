@@ -410,7 +410,7 @@ final class HashedRecords {
 
   /** Captures the current records, one chunk per leaf. Later changes do not affect the capture. */
   ElementChunks capture() {
-    return new ElementChunks.Leaves(leaves.capture(), this::emit);
+    return new ElementChunks.Leaves(leaves, this::emit);
   }
 
   /** Checks the invariants; for tests. */

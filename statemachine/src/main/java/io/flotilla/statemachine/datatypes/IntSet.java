@@ -192,6 +192,11 @@ final class IntSet {
       }
 
       @Override
+      public long unsharedBytes() {
+        return captured.leaf.footprint();
+      }
+
+      @Override
       public void close() {
         // the copy is not shared
       }

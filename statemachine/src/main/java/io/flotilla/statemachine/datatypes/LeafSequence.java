@@ -1,6 +1,7 @@
 package io.flotilla.statemachine.datatypes;
 
 import java.util.Arrays;
+import java.util.function.LongSupplier;
 import java.util.function.ToIntFunction;
 import org.jspecify.annotations.Nullable;
 
@@ -58,6 +59,9 @@ final class LeafSequence {
   private long records;
   private long recordBytes;
   private Object owner = new Object();
+
+  /** Total size of the shared leaves that were copied or removed. Not replicated state. */
+  private long unsharedBytes;
 
   /** Creates an empty sequence. */
   LeafSequence() {
@@ -331,6 +335,7 @@ final class LeafSequence {
     Branch branch = branches[position >>> LEAF_BITS];
     Leaf leaf = branch.at(position & LEAF_MASK);
     if (leaf.owner != owner) {
+      unsharedBytes += leaf.footprint();
       leaf = leaf.copy(owner);
       branch.leaves[position & LEAF_MASK] = leaf;
     }
@@ -404,7 +409,11 @@ final class LeafSequence {
   }
 
   /** Removes the leaf at this position. */
+  @SuppressWarnings("ReferenceEquality") // owners are identity tokens
   void remove(int position) {
+    if (leaf(position).owner != owner) {
+      unsharedBytes += leaf(position).footprint();
+    }
     int inBranch = position >>> LEAF_BITS;
     Branch branch = branches[inBranch];
     records -= branch.counts[position & LEAF_MASK];
@@ -475,6 +484,12 @@ final class LeafSequence {
   Leaf[] capture() {
     owner = new Object();
     return all();
+  }
+
+  /** Returns a gauge of the size of the shared leaves that are copied or removed from now on. */
+  LongSupplier trackUnsharedBytes() {
+    long before = unsharedBytes;
+    return () -> unsharedBytes - before;
   }
 
   /** Returns the leaves in order, valid until the next change. */

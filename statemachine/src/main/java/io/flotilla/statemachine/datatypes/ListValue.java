@@ -594,7 +594,7 @@ public final class ListValue implements Value {
   public ElementChunks capture() {
     return small != null
         ? ElementChunks.Leaves.of(small.copy(null), ListValue::emit)
-        : new ElementChunks.Leaves(large().capture(), ListValue::emit);
+        : new ElementChunks.Leaves(large(), ListValue::emit);
   }
 
   @Override

@@ -269,7 +269,7 @@ final class ScoredRecords {
 
   /** Captures the current records, one chunk per leaf. Later changes do not affect the capture. */
   ElementChunks capture() {
-    return new ElementChunks.Leaves(leaves.capture(), ScoredRecords::emit);
+    return new ElementChunks.Leaves(leaves, ScoredRecords::emit);
   }
 
   /** Checks the invariants; for tests. */

@@ -6,6 +6,7 @@ import io.flotilla.statemachine.bytes.ByteSource.CorruptException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Function;
+import java.util.function.LongSupplier;
 
 /**
  * Serializes a stream, block by block and then group by group, and deserializes it.
@@ -108,6 +109,7 @@ final class StreamChunkEncoder implements ElementChunks {
   }
 
   private final List<Section> sections = new ArrayList<>();
+  private final List<LongSupplier> unsharedBytes = new ArrayList<>();
   private final int count;
 
   /** Section of the last emitted chunk; {@code sectionFrom} is that section's first chunk. */
@@ -129,7 +131,9 @@ final class StreamChunkEncoder implements ElementChunks {
     }
     sections.add(new Serialized(List.of(header.toByteArray())));
     sections.add(new Blocks(leavesOf.apply(stream.blocks)));
+    unsharedBytes.add(stream.blocks.trackUnsharedBytes());
     for (StreamGroup group : stream.groups()) {
+      unsharedBytes.add(group.records().leaves().trackUnsharedBytes());
       sections.add(new Serialized(metadata(group)));
       sections.add(new Pending(leavesOf.apply(group.records().leaves()), group.ranks()));
     }
@@ -198,6 +202,11 @@ final class StreamChunkEncoder implements ElementChunks {
       sectionFrom += sections.get(section++).count();
     }
     sections.get(section).emit(chunk - sectionFrom, visitor);
+  }
+
+  @Override
+  public long unsharedBytes() {
+    return unsharedBytes.stream().mapToLong(LongSupplier::getAsLong).sum();
   }
 
   @Override

@@ -25,6 +25,7 @@ final class StringSnapshot implements ElementChunks {
   private final int length;
   private byte @Nullable [] @Nullable [] saved;
   private int emitted;
+  private int unsharedBytes;
   private @Nullable StringSnapshot next;
 
   StringSnapshot(byte[] array, int length, @Nullable StringSnapshot next) {
@@ -59,8 +60,19 @@ final class StringSnapshot implements ElementChunks {
       if (saved[chunk] == null) {
         int start = chunk * CHUNK_BYTES;
         saved[chunk] = Arrays.copyOfRange(array, start, start + lengthOf(chunk));
+        unsharedBytes += lengthOf(chunk);
       }
     }
+  }
+
+  /** Called when the string moves to another array. */
+  void detach() {
+    unsharedBytes = length;
+  }
+
+  @Override
+  public long unsharedBytes() {
+    return unsharedBytes;
   }
 
   private int lengthOf(int chunk) {

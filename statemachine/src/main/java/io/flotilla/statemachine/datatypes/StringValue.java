@@ -151,6 +151,9 @@ public final class StringValue implements Value {
   }
 
   private void reallocate(int capacity) {
+    for (StringSnapshot capture = captures; capture != null; capture = capture.next()) {
+      capture.detach();
+    }
     captures = null; // they keep the old array, which is never modified again
     array = Arrays.copyOf(array, capacity);
     shared = false;

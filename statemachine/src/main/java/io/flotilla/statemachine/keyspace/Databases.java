@@ -255,7 +255,9 @@ public final class Databases {
         walks.add(walk);
       }
     }
-    return new DatabasesWalk(walks);
+    DatabasesWalk started = new DatabasesWalk(walks, shared);
+    shared.walks.add(started);
+    return started;
   }
 
   private void forEachPart(SlotSet slots, BiConsumer<Keyspace, SlotSet> action) {

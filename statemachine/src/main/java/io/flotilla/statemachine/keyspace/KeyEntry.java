@@ -95,6 +95,12 @@ sealed class KeyEntry {
     return stored instanceof byte[] ? DataType.STRING : ((Value) stored).type();
   }
 
+  /** Whether storing this value would keep the stored object. */
+  @SuppressWarnings("ReferenceEquality") // an equal copy takes memory of its own
+  final boolean holds(Value value) {
+    return stored == bare(value);
+  }
+
   final void value(Value value) {
     Object next = bare(value);
     if (next instanceof byte[] bytes

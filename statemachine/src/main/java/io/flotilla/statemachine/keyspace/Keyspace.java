@@ -422,6 +422,9 @@ public final class Keyspace {
   }
 
   private void overwrite(byte[] key, KeyEntry entry, Value value) {
+    if (walks.anyRunning() && !entry.holds(value)) {
+      walks.removed(entry);
+    }
     entry.value(value);
     entry.version = shared.version;
     updateSize(key, entry);
@@ -955,6 +958,7 @@ public final class Keyspace {
     SlotTable table = table(locatedSlot);
     KeyRange range = table.rangeOf(locatedHash);
     range.delete(range.find(locatedHash, key));
+    walks.removed(entry);
     subtractEntry(table, entry);
     touched(key);
     keys--;
@@ -1024,6 +1028,8 @@ public final class Keyspace {
     if (grown != 0) { // accessing the table is a likely cache miss
       bytes.add(table(slotOf(key)), grown);
     }
+    walks.modified(entry);
+    shared.limitWalkMemory();
   }
 
   private void subtractEntry(SlotTable table, KeyEntry entry) {
@@ -1050,11 +1056,13 @@ public final class Keyspace {
       if (range == null || walks.hasPendingWalk(range)) {
         SlotTable table = table(locatedSlot);
         walks.beforeWrite(table, table.rangeOf(locatedHash));
+        shared.limitWalkMemory();
       }
     }
   }
 
   private void vacate(int slot) {
+    walks.dropped(table(slot));
     tables[slot] = null;
     onlyRanges[slot] = null;
     occupied[slot >>> 6] &= ~(1L << slot);

@@ -2,7 +2,7 @@ package io.flotilla.statemachine.keyspace;
 
 import io.flotilla.statemachine.bytes.HashSlot;
 import io.flotilla.statemachine.datatypes.Value;
-import java.util.ArrayDeque;
+import java.util.BitSet;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -11,19 +11,20 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>The walk visits ranges in slot and hash order, one {@link #step} at a time between batches. A
  * write to a range that it has not passed makes it visit that range first ({@link #maybeVisit}), so
- * every range is visited once, in its state at the start of the walk, and the extra memory is
- * bounded by what is being written. The visitor may therefore see ranges out of order and must not
- * depend on the order (a snapshot's chunks name their slot; digests are sums).
+ * every range is visited once, in its state at the start of the walk. The visitor may therefore see
+ * ranges out of order and must not depend on the order (a snapshot's chunks name their slot;
+ * digests are sums).
  *
  * <p>A value too large for one step is captured when its range is visited, which is almost free and
  * preserves its state. Later steps emit captured values in chunks, one value after another ({@link
- * LargeValue}). Neither a step nor a write therefore waits for more than a few hundred KB,
- * regardless of value sizes.
+ * LargeValue}). A step therefore takes a few hundred KB at most, regardless of value sizes. {@link
+ * DatabasesWalk} limits the memory of old values.
  *
  * <p>To track progress, walks are numbered, and each range records the last walk that visited it
  * for each walk index. A range is visited just before it is split or merged, and its successors
  * inherit that. A table created after the walk started counts as visited. A table that is dropped
- * (its slot flushed) is kept alive, unchanged, by the walk's own copy of the slot array.
+ * (its slot flushed) is kept alive, unchanged, by the walk's own copy of the slot array, until the
+ * walk has passed it.
  */
 public final class KeyspaceWalk {
   /** Maximum number of concurrent walks: a CHECK, a snapshot, and a slot export. */
@@ -58,7 +59,9 @@ public final class KeyspaceWalk {
   private final OpenWalks openWalks;
   private @Nullable SlotTable[] tables;
   private final Visitor visitor;
-  private final ArrayDeque<LargeValue> captured = new ArrayDeque<>();
+  final CapturedValues captured = new CapturedValues();
+  private final BitSet droppedSlots = new BitSet();
+  private long droppedBytes;
   private boolean[] isLarge = new boolean[KeyRange.MAX_KEYS + 1];
   private int slot;
   private @Nullable KeyRange range;
@@ -87,20 +90,36 @@ public final class KeyspaceWalk {
   public boolean step(int byteBudget) {
     long spent = 0;
     while (!done && spent < byteBudget) {
-      LargeValue largeValue = captured.peek();
-      if (largeValue != null) {
-        spent += KEY_COST + largeValue.next();
-        if (largeValue.isDone()) {
-          captured.remove();
-        }
-      } else if (range == null) {
-        nextSlot();
-      } else {
-        spent += KEY_COST + maybeVisitRange(slot, range);
-        range = tableAt(slot).after(range);
-      }
+      spent += advance();
     }
     return !done;
+  }
+
+  /** Emits at most one chunk or range of an unfinished walk, and returns the cost in bytes. */
+  long advance() {
+    if (!captured.isEmpty()) {
+      return (long) KEY_COST + captured.emitNext();
+    }
+    if (range == null) {
+      nextSlot();
+      return 0;
+    }
+    long spent = KEY_COST + maybeVisitRange(slot, range);
+    range = tableAt(slot).after(range);
+    return spent;
+  }
+
+  /** Estimates the memory that is in use only because of this walk. */
+  long retainedBytes() {
+    return captured.retainedBytes() + droppedBytes;
+  }
+
+  /** Called when the keyspace drops a table, which never changes afterward. */
+  void dropped(SlotTable table) {
+    if (tables[table.slot] == table) {
+      droppedSlots.set(table.slot);
+      droppedBytes += KeyspaceBytes.of(table);
+    }
   }
 
   /** Whether everything has been emitted. */
@@ -111,8 +130,8 @@ public final class KeyspaceWalk {
   /** Ends the walk, finished or not. */
   public void close() {
     done = true;
-    captured.forEach(LargeValue::close);
-    captured.clear();
+    captured.close();
+    droppedBytes = 0;
     tables = NONE;
     range = null;
     openWalks.end(this);
@@ -149,6 +168,7 @@ public final class KeyspaceWalk {
       if (isLarge[i]) {
         KeyEntry entry = keyRange.at(i);
         captured.add(
+            entry,
             visitor.large(
                 slotNumber, entry.key, entry.value(), entry.keyExpiresAtMillis(), entry.version));
         spent += KEY_COST;
@@ -178,6 +198,12 @@ public final class KeyspaceWalk {
   }
 
   private void nextSlot() {
+    if (slot >= 0) {
+      if (droppedSlots.get(slot)) {
+        droppedBytes -= KeyspaceBytes.of(tableAt(slot));
+      }
+      tables[slot] = null;
+    }
     do {
       slot++;
     } while (slot < HashSlot.COUNT && tables[slot] == null);
@@ -225,7 +251,10 @@ public final class KeyspaceWalk {
     /** Whether all chunks have been emitted. */
     boolean isDone();
 
-    /** Releases the captured value when the walk is closed early. */
+    /** Estimates the captured bytes that are not shared with the value. */
+    long unsharedBytes();
+
+    /** Releases the captured value, emitted or not. */
     void close();
   }
 }

@@ -1,5 +1,6 @@
 package io.flotilla.statemachine.keyspace;
 
+import java.util.function.BiConsumer;
 import org.jspecify.annotations.Nullable;
 
 /** The walks that are running on a keyspace, at most {@link KeyspaceWalk#MAX_WALKS}. */
@@ -51,6 +52,29 @@ final class OpenWalks {
       }
     }
     return false;
+  }
+
+  void modified(KeyEntry entry) {
+    forEach(entry, (walk, each) -> walk.captured.modified(each));
+  }
+
+  void removed(KeyEntry entry) {
+    forEach(entry, (walk, each) -> walk.captured.removed(each));
+  }
+
+  void dropped(SlotTable table) {
+    forEach(table, KeyspaceWalk::dropped);
+  }
+
+  /** Takes the argument separately, so that a write allocates no lambda. */
+  private <T> void forEach(T argument, BiConsumer<KeyspaceWalk, T> action) {
+    if (walksRunning > 0) {
+      for (KeyspaceWalk walk : walks) {
+        if (walk != null) {
+          action.accept(walk, argument);
+        }
+      }
+    }
   }
 
   /** Makes every walk that has not passed this range visit it before it changes. */

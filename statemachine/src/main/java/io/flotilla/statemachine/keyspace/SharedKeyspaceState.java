@@ -1,6 +1,8 @@
 package io.flotilla.statemachine.keyspace;
 
+import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -20,6 +22,8 @@ final class SharedKeyspaceState {
    */
   Keyspace[] allocated = {};
 
+  final List<DatabasesWalk> walks = new ArrayList<>();
+
   KeyspaceEventListener events = KeyspaceEventListener.NO_OP;
   @Nullable KeyChangeListener changeListener;
 
@@ -32,6 +36,22 @@ final class SharedKeyspaceState {
   void addAllocated(Keyspace keyspace) {
     allocated = Arrays.copyOf(allocated, allocated.length + 1);
     allocated[allocated.length - 1] = keyspace;
+  }
+
+  /** The size of the keys and values of all databases. */
+  long dataBytes() {
+    long bytes = 0;
+    for (Keyspace keyspace : allocated) {
+      bytes += keyspace.bytesOfAllSlots();
+    }
+    return bytes;
+  }
+
+  /** See {@link DatabasesWalk#limitMemory}. */
+  void limitWalkMemory() {
+    for (int i = 0; i < walks.size(); i++) {
+      walks.get(i).limitMemory();
+    }
   }
 
   void beginWrite(long replicatedTimeMillis, long logIndex) {

@@ -136,6 +136,11 @@ public final class ChunkWriter implements KeyspaceWalk.Visitor {
       }
 
       @Override
+      public long unsharedBytes() {
+        return encoder.unsharedBytes();
+      }
+
+      @Override
       public void close() {
         encoder.close();
       }

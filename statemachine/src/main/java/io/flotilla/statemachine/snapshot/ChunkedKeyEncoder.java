@@ -65,6 +65,11 @@ final class ChunkedKeyEncoder {
     return pending.isEmpty() && chunk == chunks.count() && started;
   }
 
+  /** See {@link ElementChunks#unsharedBytes}. */
+  long unsharedBytes() {
+    return header.length + chunks.unsharedBytes();
+  }
+
   /** Discards whatever has not been encoded yet. */
   void close() {
     chunks.close();

@@ -89,6 +89,11 @@ public final class Digest implements KeyspaceWalk.Visitor {
       }
 
       @Override
+      public long unsharedBytes() {
+        return encoder.unsharedBytes();
+      }
+
+      @Override
       public void close() {
         encoder.close();
       }

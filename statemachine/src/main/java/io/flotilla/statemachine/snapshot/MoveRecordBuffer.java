@@ -7,8 +7,8 @@ import io.flotilla.statemachine.datatypes.Value;
 import io.flotilla.statemachine.expiry.Expirable;
 import io.flotilla.statemachine.keyspace.DatabasesWalk;
 import io.flotilla.statemachine.keyspace.KeyspaceWalk;
-import java.util.ArrayDeque;
-import java.util.Queue;
+import java.io.IOException;
+import java.util.function.Supplier;
 
 /**
  * Walk visitor that encodes keys as {@link MoveRecords} and buffers them until they are requested.
@@ -17,28 +17,65 @@ public final class MoveRecordBuffer implements KeyspaceWalk.Visitor {
   /**
    * Complete records. Writes may add to them at any time, even while a large key is half written.
    */
-  private final Queue<byte[]> ranges = new ArrayDeque<>();
+  private final ChunkQueue ranges;
+
+  /** Parts of large keys, each followed by a byte that is 1 if its record continues. */
+  private final ChunkQueue fragments;
 
   private final ByteSink range = new ByteSink(1024);
   private final ByteSink fragment = new ByteSink(1024);
   private int database;
   private int remainingKeys;
   private boolean withinRecord;
+  private long queuedChunks;
+
+  /** Creates a buffer that keeps its records in queues from this factory. */
+  public MoveRecordBuffer(Supplier<ChunkQueue> queues) {
+    this.ranges = queues.get();
+    this.fragments = queues.get();
+  }
 
   /**
    * Writes about 64 KB more, or nothing if the walk has ended and everything is written. Returns
    * whether there may be more.
    */
-  public boolean next(DatabasesWalk walk, ByteSink sink) {
-    if (!withinRecord && !ranges.isEmpty()) {
-      byte[] records = ranges.remove();
+  public boolean next(DatabasesWalk walk, ByteSink sink) throws IOException {
+    byte[] records = withinRecord ? null : ranges.poll();
+    if (records != null) {
+      queuedChunks--;
       sink.raw(records, 0, records.length);
       return true;
     }
+    if (writeFragment(sink)) {
+      return true;
+    }
     boolean more = walk.step(1);
-    sink.raw(fragment.array(), 0, fragment.size());
+    return writeFragment(sink) || more || queuedChunks > 0;
+  }
+
+  private boolean writeFragment(ByteSink sink) throws IOException {
+    byte[] next = fragments.poll();
+    if (next == null) {
+      return false;
+    }
+    queuedChunks--;
+    sink.raw(next, 0, next.length - 1);
+    withinRecord = next[next.length - 1] == 1;
+    return true;
+  }
+
+  private int queueFragment(boolean recordContinues) {
+    int bytes = fragment.size();
+    fragments.add(fragment.u8(recordContinues ? 1 : 0).toByteArray());
+    queuedChunks++;
     fragment.clear();
-    return more || !ranges.isEmpty();
+    return bytes;
+  }
+
+  /** Discards the buffered records. */
+  public void close() {
+    ranges.close();
+    fragments.close();
   }
 
   /** Whether the last output ended in the middle of a record. */
@@ -64,6 +101,7 @@ public final class MoveRecordBuffer implements KeyspaceWalk.Visitor {
     int bytes = range.size() - before;
     if (--remainingKeys == 0) {
       ranges.add(range.toByteArray());
+      queuedChunks++;
       range.clear();
     }
     return bytes;
@@ -91,13 +129,17 @@ public final class MoveRecordBuffer implements KeyspaceWalk.Visitor {
         MoveRecords.begin(MoveRecords.KEY, keyDatabase, fragment);
       }
       encoder.next(fragment);
-      withinRecord = !encoder.isDone();
-      return fragment.size();
+      return queueFragment(!encoder.isDone());
     }
 
     @Override
     public boolean isDone() {
       return encoder.isDone();
+    }
+
+    @Override
+    public long unsharedBytes() {
+      return encoder.unsharedBytes();
     }
 
     @Override
@@ -134,12 +176,17 @@ public final class MoveRecordBuffer implements KeyspaceWalk.Visitor {
           .varint(expiresAtMillis - Expirable.NEVER)
           .u8(tag)
           .block(elements.array(), 0, elements.size());
-      return fragment.size();
+      return queueFragment(false);
     }
 
     @Override
     public boolean isDone() {
       return chunk == chunks.count();
+    }
+
+    @Override
+    public long unsharedBytes() {
+      return chunks.unsharedBytes();
     }
 
     @Override

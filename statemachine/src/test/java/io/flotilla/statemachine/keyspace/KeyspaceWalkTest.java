@@ -69,6 +69,11 @@ class KeyspaceWalkTest {
         }
 
         @Override
+        public long unsharedBytes() {
+          return chunks.unsharedBytes();
+        }
+
+        @Override
         public void close() {
           chunks.close();
         }
