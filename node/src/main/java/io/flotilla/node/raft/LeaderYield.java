@@ -19,13 +19,11 @@ public final class LeaderYield {
   private static final int ABSTENTION_TIMEOUTS = 4;
 
   private final RaftHost host;
-  private final RaftGroupOperations operations;
   private final long abstentionMillis;
   private volatile boolean abstaining;
 
-  LeaderYield(RaftHost host, RaftGroupOperations operations, RaftSettings settings) {
+  LeaderYield(RaftHost host, RaftSettings settings) {
     this.host = host;
-    this.operations = operations;
     this.abstentionMillis = ABSTENTION_TIMEOUTS * settings.electionTimeoutMax().toMillis();
   }
 
@@ -59,6 +57,7 @@ public final class LeaderYield {
    * replica steps down instead. Does not block.
    */
   public CompletableFuture<Void> yieldTo(GroupId group, NodeId successor) {
+    RaftGroupOperations operations = host.operations();
     return operations
         .transferUnchecked(group, successor)
         .exceptionallyCompose(failure -> {

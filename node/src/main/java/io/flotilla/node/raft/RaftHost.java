@@ -168,6 +168,8 @@ public final class RaftHost implements AutoCloseable {
             : new FollowerSelector(self, settings.spareLag(), System::nanoTime, links::schedule);
     this.eventLoop =
         links == null ? null : new RaftEventLoop(task -> links.schedule(task, 0), halt);
+    this.leaderYield = new LeaderYield(this, settings);
+    // build() calls machine() on other threads, so every field that it reads must be set by now.
     this.server =
         RaftServer.newBuilder()
             .setServerId(requests.peerId())
@@ -182,7 +184,6 @@ public final class RaftHost implements AutoCloseable {
             .setOption(RaftStorage.StartupOption.RECOVER)
             .build();
     this.changes = new RaftGroupOperations(this, server, requests, directories, settings);
-    this.leaderYield = new LeaderYield(this, changes, settings);
     this.watchdog = new Watchdog(this, settings);
   }
 
@@ -556,6 +557,10 @@ public final class RaftHost implements AutoCloseable {
   /** Transfers leadership to a voter; leader only. Completes when the target is the leader. */
   public CompletableFuture<Void> transferLeadership(GroupId group, NodeId target) {
     return changes.transferLeadership(group, target);
+  }
+
+  RaftGroupOperations operations() {
+    return changes;
   }
 
   /** The operations for a node whose disk or links are faulty. */

@@ -8,7 +8,9 @@ import io.flotilla.node.raft.transport.RaftLinks;
 import io.flotilla.statemachine.ids.NodeId;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.stream.Stream;
 import org.apache.ratis.server.impl.ElectionHooks;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -46,6 +48,24 @@ final class LeaderYieldTest {
             ElectionHooks.campaign(cluster.division(healthy, group));
             return cluster.log(healthy, group).isLeader();
           });
+    }
+  }
+
+  /** Ratis creates the state machines of stored groups while the host is still being built. */
+  @Test
+  void reopenedReplicasMayCampaign() throws IOException {
+    try (RaftCluster cluster = RaftCluster.ofJournals(directory, 1, RaftCluster.quick())) {
+      NodeId node = cluster.nodes().getFirst();
+      List<GroupId> groups = Stream.generate(cluster::createGroup).limit(16).toList();
+      groups.forEach(group -> cluster.write(group, "a"));
+      for (int restart = 0; restart < 3; restart++) {
+        cluster.stop(node);
+        cluster.start(node);
+        for (GroupId group : groups) {
+          var hook = (ElectionHooks.Abstention) cluster.division(node, group).getStateMachine();
+          assertThat(hook.abstains(0)).isFalse();
+        }
+      }
     }
   }
 
