@@ -586,23 +586,6 @@
           </descriptors>
         </configuration>
       </plugin>
-      <plugin>
-        <groupId>org.apache.maven.plugins</groupId>
-        <artifactId>maven-toolchains-plugin</artifactId>
-        <version>3.3.0</version>
-        <executions>
-          <execution>
-            <id>newest-jdk</id>
-            <goals>
-              <goal>select-jdk-toolchain</goal>
-            </goals>
-            <configuration>
-              <version>[21,)</version>
-              <comparator>version</comparator>
-            </configuration>
-          </execution>
-        </executions>
-      </plugin>
 
       <plugin>
         <groupId>org.apache.maven.plugins</groupId>
@@ -612,6 +595,35 @@
   </build>
 
   <profiles>
+    <!-- mvnw runs Maven on the newest JDK, so only another Maven installation needs a toolchain (decision 0001). -->
+    <profile>
+      <id>toolchain</id>
+      <activation>
+        <jdk>(,21)</jdk>
+      </activation>
+      <build>
+        <plugins>
+          <plugin>
+            <groupId>org.apache.maven.plugins</groupId>
+            <artifactId>maven-toolchains-plugin</artifactId>
+            <version>3.3.0</version>
+            <executions>
+              <execution>
+                <id>newest-jdk</id>
+                <goals>
+                  <goal>select-jdk-toolchain</goal>
+                </goals>
+                <configuration>
+                  <version>[21,)</version>
+                  <comparator>version</comparator>
+                </configuration>
+              </execution>
+            </executions>
+          </plugin>
+        </plugins>
+      </build>
+    </profile>
+
     <!--
       bin/lint: warnings are errors, with Error Prone and NullAway (decision 0004). It has a directory of its own, because Maven would
       otherwise take the classes of another build as up to date and never analyze them.
