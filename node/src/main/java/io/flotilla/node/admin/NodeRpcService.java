@@ -60,6 +60,7 @@ import io.flotilla.statemachine.metadata.SlotRanges;
 import io.grpc.stub.StreamObserver;
 import java.time.Duration;
 import java.util.UUID;
+import java.util.concurrent.Callable;
 import java.util.concurrent.ExecutorService;
 
 /** gRPC service for requests from other nodes. */
@@ -92,6 +93,10 @@ final class NodeRpcService extends NodeLinkGrpc.NodeLinkImplBase {
     return node.status().identity().getNodeId();
   }
 
+  private <R> void respond(StreamObserver<R> out, Callable<R> body) {
+    RpcHandlers.respond(self(), out, body);
+  }
+
   static GroupId group(String text) {
     try {
       return new GroupId(UUID.fromString(text));
@@ -103,39 +108,34 @@ final class NodeRpcService extends NodeLinkGrpc.NodeLinkImplBase {
 
   @Override
   public void greet(GreetRequest request, StreamObserver<Greeting> out) {
-    RpcHandlers.respond(self(), out, () -> node.membership().greet(request));
+    respond(out, () -> node.membership().greet(request));
   }
 
   @Override
   public void adopt(AdoptRequest request, StreamObserver<AdoptResponse> out) {
-    RpcHandlers.respond(
-        self(),
-        out,
-        () -> AdoptResponse.newBuilder().setNode(node.membership().adopt(request)).build());
+    respond(
+        out, () -> AdoptResponse.newBuilder().setNode(node.membership().adopt(request)).build());
   }
 
   @Override
   public void propose(ProposeRequest request, StreamObserver<MetadataVerdict> out) {
-    RpcHandlers.respond(
-        self(),
-        out,
-        () -> node.replicas().propose(request.getEntry(), RpcHandlers.timeout(MAX_TIMEOUT)));
+    respond(
+        out, () -> node.replicas().propose(request.getEntry(), RpcHandlers.timeout(MAX_TIMEOUT)));
   }
 
   @Override
   public void localStatus(LocalStatusRequest request, StreamObserver<LocalStatusResponse> out) {
-    RpcHandlers.respond(self(), out, node.status()::status);
+    respond(out, node.status()::status);
   }
 
   @Override
   public void history(HistoryRequest request, StreamObserver<NodeHistory> out) {
-    RpcHandlers.respond(self(), out, () -> node.status().history(request));
+    respond(out, () -> node.status().history(request));
   }
 
   @Override
   public void check(CheckRequest request, StreamObserver<CheckResponse> out) {
-    RpcHandlers.respond(
-        self(),
+    respond(
         out,
         () -> {
           LogPosition at =
@@ -151,8 +151,7 @@ final class NodeRpcService extends NodeLinkGrpc.NodeLinkImplBase {
   @Override
   public void replicaDigest(
       ReplicaDigestRequest request, StreamObserver<ReplicaDigestResponse> out) {
-    RpcHandlers.respond(
-        self(),
+    respond(
         out,
         () -> {
           ConsistencyCheckHandler.Digest digest =
@@ -174,8 +173,7 @@ final class NodeRpcService extends NodeLinkGrpc.NodeLinkImplBase {
 
   @Override
   public void doubt(DoubtRequest request, StreamObserver<DoubtResponse> out) {
-    RpcHandlers.respond(
-        self(),
+    respond(
         out,
         () -> {
           node.verification()
@@ -187,8 +185,7 @@ final class NodeRpcService extends NodeLinkGrpc.NodeLinkImplBase {
 
   @Override
   public void handOver(HandOverRequest request, StreamObserver<HandOverResponse> out) {
-    RpcHandlers.respond(
-        self(),
+    respond(
         out,
         () -> {
           node.replicas()
@@ -202,8 +199,7 @@ final class NodeRpcService extends NodeLinkGrpc.NodeLinkImplBase {
 
   @Override
   public void snapshot(SnapshotRequest request, StreamObserver<SnapshotResponse> out) {
-    RpcHandlers.respond(
-        self(),
+    respond(
         out,
         () ->
             SnapshotResponse.newBuilder()
@@ -216,8 +212,7 @@ final class NodeRpcService extends NodeLinkGrpc.NodeLinkImplBase {
 
   @Override
   public void openReplica(OpenReplicaRequest request, StreamObserver<OpenReplicaResponse> out) {
-    RpcHandlers.respond(
-        self(),
+    respond(
         out,
         () -> {
           node.replicas().openReplica(group(request.getGroupId()));
@@ -227,8 +222,7 @@ final class NodeRpcService extends NodeLinkGrpc.NodeLinkImplBase {
 
   @Override
   public void closeReplica(CloseReplicaRequest request, StreamObserver<CloseReplicaResponse> out) {
-    RpcHandlers.respond(
-        self(),
+    respond(
         out,
         () -> {
           node.replicas().closeReplica(group(request.getGroupId()));
@@ -239,8 +233,7 @@ final class NodeRpcService extends NodeLinkGrpc.NodeLinkImplBase {
   @Override
   public void rebuildReplica(
       RebuildReplicaRequest request, StreamObserver<RebuildReplicaResponse> out) {
-    RpcHandlers.respond(
-        self(),
+    respond(
         out,
         () -> {
           LogPosition at =
@@ -256,8 +249,7 @@ final class NodeRpcService extends NodeLinkGrpc.NodeLinkImplBase {
   @Override
   public void changeMembers(
       ChangeMembersRequest request, StreamObserver<ChangeMembersResponse> out) {
-    RpcHandlers.respond(
-        self(),
+    respond(
         out,
         () -> {
           node.replicas()
@@ -268,14 +260,12 @@ final class NodeRpcService extends NodeLinkGrpc.NodeLinkImplBase {
 
   @Override
   public void load(LoadRequest request, StreamObserver<LoadResponse> out) {
-    RpcHandlers.respond(
-        self(), out, () -> node.imports().load(request, RpcHandlers.timeout(MAX_TIMEOUT)));
+    respond(out, () -> node.imports().load(request, RpcHandlers.timeout(MAX_TIMEOUT)));
   }
 
   @Override
   public void appointCut(CutRequest request, StreamObserver<AppointCutResponse> out) {
-    RpcHandlers.respond(
-        self(),
+    respond(
         out,
         () -> {
           node.backup().scheduleBackupSnapshot(group(request.getGroupId()), request.getCutId());
@@ -285,8 +275,7 @@ final class NodeRpcService extends NodeLinkGrpc.NodeLinkImplBase {
 
   @Override
   public void holdWrites(HoldWritesRequest request, StreamObserver<HoldWritesResponse> out) {
-    RpcHandlers.respond(
-        self(),
+    respond(
         out,
         () -> {
           Duration maxDuration =
@@ -301,8 +290,7 @@ final class NodeRpcService extends NodeLinkGrpc.NodeLinkImplBase {
 
   @Override
   public void makeCut(CutRequest request, StreamObserver<MakeCutResponse> out) {
-    RpcHandlers.respond(
-        self(),
+    respond(
         out,
         () -> {
           LogPosition at =
@@ -349,8 +337,7 @@ final class NodeRpcService extends NodeLinkGrpc.NodeLinkImplBase {
 
   @Override
   public void keepCut(CutRequest request, StreamObserver<KeepCutResponse> out) {
-    RpcHandlers.respond(
-        self(),
+    respond(
         out,
         () -> {
           node.backup()
@@ -362,8 +349,7 @@ final class NodeRpcService extends NodeLinkGrpc.NodeLinkImplBase {
 
   @Override
   public void dropCut(CutRequest request, StreamObserver<DropCutResponse> out) {
-    RpcHandlers.respond(
-        self(),
+    respond(
         out,
         () -> {
           node.backup().backupSnapshots().release(group(request.getGroupId()), request.getCutId());
@@ -373,8 +359,7 @@ final class NodeRpcService extends NodeLinkGrpc.NodeLinkImplBase {
 
   @Override
   public void takeStep(TakeStepRequest request, StreamObserver<MoveStanding> out) {
-    RpcHandlers.respond(
-        self(),
+    respond(
         out,
         () ->
             node.migration()
@@ -386,8 +371,7 @@ final class NodeRpcService extends NodeLinkGrpc.NodeLinkImplBase {
 
   @Override
   public void weigh(WeighRequest request, StreamObserver<WeighResponse> out) {
-    RpcHandlers.respond(
-        self(),
+    respond(
         out,
         () ->
             node.migration()
@@ -396,9 +380,7 @@ final class NodeRpcService extends NodeLinkGrpc.NodeLinkImplBase {
 
   @Override
   public void survey(SurveyRequest request, StreamObserver<SurveyResponse> out) {
-    RpcHandlers.respond(
-        self(),
-        out,
-        () -> node.migration().survey(request.getLoad(), RpcHandlers.timeout(MAX_TIMEOUT)));
+    respond(
+        out, () -> node.migration().survey(request.getLoad(), RpcHandlers.timeout(MAX_TIMEOUT)));
   }
 }

@@ -523,7 +523,7 @@ public final class ConfigKeys {
               "raft.transport",
               RaftTransport.LINKS,
               "Transport for Raft messages. Must be the same on all nodes. `grpc` does not"
- + " support scaling, automatic rebuilds, `tls.nodes` or `unsafe-recover`.",
+                  + " support scaling, automatic rebuilds, `tls.nodes` or `unsafe-recover`.",
               "`links` is Flotilla's own transport and causes fewer context switches; `grpc`"
                   + " is the Ratis default."));
 

@@ -51,15 +51,6 @@ public final class MetadataGroup implements ReplicatedStateMachine {
   /** The externally visible state, with the cluster's current id. */
   private volatile MetadataState visibleState = state;
 
-  /** Creates a replica for a cluster that still has its original id. */
-  public MetadataGroup(
-      ShardLog raft,
-      ClusterViews views,
-      LeaderHints hints,
-      MetadataStateMachine.CheckListener checks) {
-    this(raft, views, hints, checks, () -> "");
-  }
-
   /**
    * Creates a replica.
    *

@@ -163,33 +163,9 @@ public final class PeerMesh implements AutoCloseable {
    * @param frameBytesMax the largest frame; each connection may buffer twice as much
    * @param maxEntryBytes the largest log entry that this node accepts, advertised to peers; 0
    *     advertises no limit
+   * @param history compares the histories of the data directories in every handshake
    * @throws IOException if the address cannot be bound, for example because the port is in use
    */
-  public static PeerMesh start(
-      Supplier<String> clusterId,
-      NodeId self,
-      long incarnation,
-      InetSocketAddress address,
-      EventLoops loops,
-      int frameBytesMax,
-      int maxEntryBytes,
-      PortTls tls,
-      ClusterSecret secret)
-      throws IOException {
-    return start(
-        clusterId,
-        self,
-        incarnation,
-        address,
-        loops,
-        frameBytesMax,
-        maxEntryBytes,
-        tls,
-        secret,
-        HistoryCheck.NONE);
-  }
-
-  /** Same, and compares the histories of the data directories in every handshake. */
   public static PeerMesh start(
       Supplier<String> clusterId,
       NodeId self,

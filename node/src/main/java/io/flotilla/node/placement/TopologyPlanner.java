@@ -42,14 +42,8 @@ public final class TopologyPlanner {
 
   /**
    * Plans adding nodes. They get their share of replicas, and one new shard each if there was a
-   * shard for every existing node, unless plain clients keep the cluster on one shard.
-   */
-  public Reshaping addNodes(List<Node> nodes, boolean empty) {
-    return addNodes(nodes, empty, 0);
-  }
-
-  /**
-   * Same, and gives more replicas to the shards that had too few only for lack of nodes.
+   * shard for every existing node, unless plain clients keep the cluster on one shard. Shards that
+   * had too few replicas only for lack of nodes get more.
    *
    * @param replicas the configured replicas per shard; 0 means the default
    */

@@ -5,6 +5,7 @@ import io.flotilla.node.consensus.KnownCommits;
 import io.flotilla.node.raft.transport.RaftLinks;
 import io.flotilla.node.tls.ClusterSecret;
 import io.flotilla.statemachine.ids.NodeId;
+import io.soabase.recordbuilder.core.RecordBuilder;
 import java.nio.file.Path;
 import java.util.Map;
 import java.util.Set;
@@ -27,6 +28,7 @@ import org.jspecify.annotations.Nullable;
  * @param secret for Ratis's gRPC; the links authenticate on their own
  * @param quarantineDamaged whether a damaged replica is quarantined; otherwise opening fails
  */
+@RecordBuilder
 public record RaftHostOptions(
     NodeId self,
     String host,
@@ -38,7 +40,8 @@ public record RaftHostOptions(
     Set<GroupId> leaving,
     KnownCommits knownCommits,
     ClusterSecret secret,
-    boolean quarantineDamaged) {
+    boolean quarantineDamaged)
+    implements RaftHostOptionsBuilder.With {
   public RaftHostOptions {
     if (port == 0) {
       throw new IllegalArgumentException("the Raft server port must not be 0");
@@ -71,85 +74,5 @@ public record RaftHostOptions(
         KnownCommits.NONE,
         ClusterSecret.NONE,
         false);
-  }
-
-  /** Returns a copy with these preferred first leaders. */
-  public RaftHostOptions withFirstLeaders(Map<GroupId, NodeId> leaders) {
-    return new RaftHostOptions(
-        self,
-        host,
-        port,
-        dir,
-        settings,
-        links,
-        leaders,
-        leaving,
-        knownCommits,
-        secret,
-        quarantineDamaged);
-  }
-
-  /** Returns a copy with the groups whose replicas were being removed. */
-  public RaftHostOptions withLeaving(Set<GroupId> groups) {
-    return new RaftHostOptions(
-        self,
-        host,
-        port,
-        dir,
-        settings,
-        links,
-        firstLeaders,
-        groups,
-        knownCommits,
-        secret,
-        quarantineDamaged);
-  }
-
-  /** Returns a copy with this cluster secret. */
-  public RaftHostOptions withSecret(ClusterSecret shared) {
-    return new RaftHostOptions(
-        self,
-        host,
-        port,
-        dir,
-        settings,
-        links,
-        firstLeaders,
-        leaving,
-        knownCommits,
-        shared,
-        quarantineDamaged);
-  }
-
-  /** Returns a copy that protects these committed entries. */
-  public RaftHostOptions withKnownCommits(KnownCommits commits) {
-    return new RaftHostOptions(
-        self,
-        host,
-        port,
-        dir,
-        settings,
-        links,
-        firstLeaders,
-        leaving,
-        commits,
-        secret,
-        quarantineDamaged);
-  }
-
-  /** Returns a copy that does or does not quarantine damaged replicas. */
-  public RaftHostOptions withQuarantine(boolean enabled) {
-    return new RaftHostOptions(
-        self,
-        host,
-        port,
-        dir,
-        settings,
-        links,
-        firstLeaders,
-        leaving,
-        knownCommits,
-        secret,
-        enabled);
   }
 }

@@ -668,7 +668,7 @@ public final class RunningNode implements AutoCloseable {
                   .withFirstLeaders(ReplicaRegistry.firstLeaders(membership))
                   .withSecret(secret)
                   .withKnownCommits(history)
-                  .withQuarantine(ReplicaRebuilder.isEnabled(config, membership))
+                  .withQuarantineDamaged(ReplicaRebuilder.isEnabled(config, membership))
                   .withLeaving(ReplicaRegistry.leaving(directory)),
               machineFactory,
               halt));

@@ -75,11 +75,6 @@ public record SessionSettings(
     return TimeUnit.MILLISECONDS.toNanos(parkMillis);
   }
 
-  /** Returns a copy with this limit for normal clients. */
-  public SessionSettings withOutputLimit(long hardBytes, long softBytes, long softSeconds) {
-    return withOutputLimit(ClientType.NORMAL, new OutputLimit(hardBytes, softBytes, softSeconds));
-  }
-
   /** Returns a copy with this limit for clients of the given class. */
   public SessionSettings withOutputLimit(ClientType type, OutputLimit limit) {
     Map<ClientType, OutputLimit> changed = new EnumMap<>(outputLimits);

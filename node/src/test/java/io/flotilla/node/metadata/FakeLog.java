@@ -35,7 +35,8 @@ public final class FakeLog implements ShardLog {
 
   /** Creates a metadata group on this log. */
   public MetadataGroup group(ClusterViews views, LeaderHints hints) {
-    MetadataGroup created = new MetadataGroup(this, views, hints, (checkId, at, digest) -> {});
+    MetadataGroup created =
+        new MetadataGroup(this, views, hints, (checkId, at, digest) -> {}, () -> "");
     group = created;
     return created;
   }

@@ -92,7 +92,8 @@ final class AddressGossipFramesTest {
         PeerMesh.FRAME_BYTES_MAX,
         0,
         PortTls.PLAIN,
-        ClusterSecret.NONE);
+        ClusterSecret.NONE,
+        HistoryCheck.NONE);
   }
 
   private static List<InetSocketAddress> sockets(Stream<ClusterView.Endpoint> endpoints) {

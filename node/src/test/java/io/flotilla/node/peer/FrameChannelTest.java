@@ -58,7 +58,8 @@ final class FrameChannelTest {
                 PeerMesh.FRAME_BYTES_MAX,
                 0,
                 PortTls.PLAIN,
-                ClusterSecret.NONE)) {
+                ClusterSecret.NONE,
+                HistoryCheck.NONE)) {
       SSLEngine engine = SSLContext.getDefault().createSSLEngine();
       engine.setUseClientMode(true);
       Link link = new Link(mesh);

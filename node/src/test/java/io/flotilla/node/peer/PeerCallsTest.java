@@ -159,6 +159,7 @@ final class PeerCallsTest {
         PeerMesh.FRAME_BYTES_MAX,
         0,
         PortTls.PLAIN,
-        ClusterSecret.NONE);
+        ClusterSecret.NONE,
+        HistoryCheck.NONE);
   }
 }

@@ -73,7 +73,8 @@ final class PeerMeshTest {
             PeerMesh.FRAME_BYTES_MAX,
             maxEntryBytes,
             PortTls.PLAIN,
-            secret);
+            secret,
+            HistoryCheck.NONE);
     meshes.add(mesh);
     return mesh;
   }

@@ -87,7 +87,7 @@ final class PlanCapacityTest {
 
     for (int nodes : List.of(4, 5, 6)) {
       Node added = cluster.start("a");
-      cluster.run(cluster.planner().addNodes(List.of(added), false));
+      cluster.run(cluster.planner().addNodes(List.of(added), false, 0));
       cluster.slotBytes = slot -> 1024 * MIB * nodes / 3 / HashSlot.COUNT;
     }
     cluster.run(cluster.planner().removeNode(cluster.member(6).node, false));

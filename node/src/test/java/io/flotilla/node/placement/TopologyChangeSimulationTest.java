@@ -65,7 +65,7 @@ final class TopologyChangeSimulationTest {
     return switch (random.nextInt(6)) {
       case 0 -> {
         Node node = cluster.start("c");
-        yield cluster.planner().addNodes(List.of(node), false);
+        yield cluster.planner().addNodes(List.of(node), false, 0);
       }
       case 1 -> cluster.planner().addShard(state.getShardsList());
       case 2 ->

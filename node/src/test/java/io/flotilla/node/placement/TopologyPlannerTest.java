@@ -41,7 +41,7 @@ final class TopologyPlannerTest {
   void fourthNodeGetsQuarterOfEverything() {
     PlacedCluster cluster = new PlacedCluster(1, "aaa", 3, 3);
     Node fourth = cluster.start("a");
-    cluster.run(cluster.planner().addNodes(List.of(fourth), false));
+    cluster.run(cluster.planner().addNodes(List.of(fourth), false, 0));
 
     List<Shard> shards = cluster.metadata().getShardsList();
     assertThat(slotCounts(cluster)).containsExactly(4096, 4096, 4096, 4096);
@@ -49,7 +49,7 @@ final class TopologyPlannerTest {
         .map(Shard::getPreferredLeader)
         .containsExactlyInAnyOrderElementsOf(cluster.members.keySet());
     assertThat(cluster.members.values()).allMatch(each -> each.held().size() == 1 + 3);
-    assertThat(cluster.planner().addNodes(List.of(fourth), false).getStepsList())
+    assertThat(cluster.planner().addNodes(List.of(fourth), false, 0).getStepsList())
         .as("the same command again")
         .allMatch(Step::hasJoin);
   }
@@ -59,7 +59,7 @@ final class TopologyPlannerTest {
     PlacedCluster cluster = new PlacedCluster(1, "a", 1, 1);
     for (int expected : List.of(2, 3, 3)) {
       Node node = cluster.start("a");
-      cluster.run(cluster.planner().addNodes(List.of(node), false));
+      cluster.run(cluster.planner().addNodes(List.of(node), false, 0));
       assertThat(cluster.metadata().getShardsList())
           .map(Shard::getReplicasCount)
           .containsOnly(expected);
@@ -90,7 +90,7 @@ final class TopologyPlannerTest {
   void newZoneGetsReplicaOfEachShard() {
     PlacedCluster cluster = new PlacedCluster(1, "aab", 6, 3);
     Node node = cluster.start("c");
-    cluster.run(cluster.planner().addNodes(List.of(node), false));
+    cluster.run(cluster.planner().addNodes(List.of(node), false, 0));
     assertThreeZones(cluster);
   }
 
@@ -152,9 +152,9 @@ final class TopologyPlannerTest {
     Node old = cluster.start("a").toBuilder().setFeatureLevel(1).build();
     Node duplicateName = cluster.start("a").toBuilder().setName("n1").build();
     List<Shard> only = cluster.metadata().getShardsList();
-    assertThatThrownBy(() -> cluster.planner().addNodes(List.of(old), false))
+    assertThatThrownBy(() -> cluster.planner().addNodes(List.of(old), false, 0))
         .hasMessageContaining("supports feature level 1");
-    assertThatThrownBy(() -> cluster.planner().addNodes(List.of(duplicateName), false))
+    assertThatThrownBy(() -> cluster.planner().addNodes(List.of(duplicateName), false, 0))
         .hasMessageContaining("different node.name");
     assertThatThrownBy(() -> cluster.planner().removeShard(only.getFirst(), only))
         .hasMessageContaining("need another shard");
@@ -209,13 +209,13 @@ final class TopologyPlannerTest {
     assertThat(cluster.planner().isMember(fourth)).isFalse();
 
     long number =
-        cluster.operations.begin(cluster.planner().addNodes(List.of(fourth), false)).getNumber();
+        cluster.operations.begin(cluster.planner().addNodes(List.of(fourth), false, 0)).getNumber();
     cluster.operations.cancel(number);
     cluster.advance(60);
     assertThat(cluster.metadata().getNodesList()).map(Node::getId).contains(fourth.getId());
     assertThat(cluster.planner().isMember(fourth)).as("after a canceled addition").isFalse();
 
-    cluster.run(cluster.planner().addNodes(List.of(fourth), false));
+    cluster.run(cluster.planner().addNodes(List.of(fourth), false, 0));
     assertThat(cluster.planner().isMember(fourth)).isTrue();
   }
 
@@ -226,7 +226,7 @@ final class TopologyPlannerTest {
     cluster.run(
         cluster
             .planner()
-            .addNodes(List.of(second.toBuilder().setPlain(second.getClient()).build()), false));
+            .addNodes(List.of(second.toBuilder().setPlain(second.getClient()).build()), false, 0));
     assertThat(slotCounts(cluster)).containsExactly(16384);
 
     assertThatThrownBy(() -> cluster.planner().addShard(cluster.metadata().getShardsList()))

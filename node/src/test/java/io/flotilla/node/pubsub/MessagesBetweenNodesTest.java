@@ -3,6 +3,7 @@ package io.flotilla.node.pubsub;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import io.flotilla.node.peer.HistoryCheck;
 import io.flotilla.node.peer.LinkStatus;
 import io.flotilla.node.peer.PeerMesh;
 import io.flotilla.node.resp.EventLoops;
@@ -55,7 +56,8 @@ final class MessagesBetweenNodesTest {
               PeerMesh.FRAME_BYTES_MAX,
               0,
               PortTls.PLAIN,
-              ClusterSecret.NONE);
+              ClusterSecret.NONE,
+              HistoryCheck.NONE);
       meshes.add(mesh);
       return mesh;
     } catch (IOException e) {

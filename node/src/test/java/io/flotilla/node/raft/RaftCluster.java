@@ -6,6 +6,7 @@ import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.consensus.LogPosition;
 import io.flotilla.node.consensus.Proposal;
 import io.flotilla.node.consensus.ShardLog;
+import io.flotilla.node.peer.HistoryCheck;
 import io.flotilla.node.peer.PeerMesh;
 import io.flotilla.node.peer.RaftFrames;
 import io.flotilla.node.raft.storage.GroupDirectories;
@@ -199,7 +200,8 @@ public final class RaftCluster implements AutoCloseable {
             RaftHost.messageBytesMax(settings),
             0,
             PortTls.PLAIN,
-            ClusterSecret.NONE);
+            ClusterSecret.NONE,
+            HistoryCheck.NONE);
     meshes.put(peer.node(), mesh);
     return new InterceptedLinks(peer.node(), new RaftFrames(mesh));
   }

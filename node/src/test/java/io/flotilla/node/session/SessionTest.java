@@ -764,7 +764,12 @@ class SessionTest {
 
   @Test
   void softLimitClosesClientAfterGracePeriod() throws IOException {
-    use(new TestNode(1, 1, SessionSettings.DEFAULTS.withOutputLimit(0, 1 << 20, 60)));
+    use(
+        new TestNode(
+            1,
+            1,
+            SessionSettings.DEFAULTS.withOutputLimit(
+                ClientType.NORMAL, new OutputLimit(0, 1 << 20, 60))));
     try (Socket stalledClient = stalledClient();
         RespClient other = node.connect()) {
       await().until(() -> node.context.replyMemory().bytes() > 8 << 20);

@@ -364,7 +364,7 @@ final class SimulatedShard {
       LeaderHints hints = new LeaderHints();
       this.metadata =
           new MetadataGroup(
-              metadataMember, new ClusterViews(), hints, (checkId, index, digest) -> {});
+              metadataMember, new ClusterViews(), hints, (checkId, index, digest) -> {}, () -> "");
       metadataMember.driven = new Metadata();
       this.driver = new MetadataLeaderTasks(metadata, hints, node -> true, world.plan);
       this.metadataSync = new ShardMetadataSync(metadata);

@@ -48,16 +48,6 @@ public final class Glob {
     return pattern.length == 1 && pattern[0] == '*';
   }
 
-  /** Whether the pattern has no special characters, and so matches only identical bytes. */
-  public boolean isLiteral() {
-    for (byte b : pattern) {
-      if (b == '*' || b == '?' || b == '[' || b == '\\') {
-        return false;
-      }
-    }
-    return !ignoreCase;
-  }
-
   /** Whether the pattern matches the whole of these bytes. */
   public boolean matches(byte[] bytes) {
     return matches(bytes, steps -> {});

@@ -426,11 +426,6 @@ public final class StreamValue implements Value {
     group.addToTotals(-1);
   }
 
-  /** Records a delivery as Redis 7.2 does. */
-  public void recordDelivery(StreamGroup group, StreamId id) {
-    recordDelivery(group, id, false);
-  }
-
   /**
    * Records the delivery of an entry to a group, advancing its read position if the ID is new.
    *

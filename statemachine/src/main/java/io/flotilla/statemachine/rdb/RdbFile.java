@@ -113,12 +113,10 @@ public final class RdbFile {
   private final RdbReader reader;
   private Position position;
 
-  /** Creates a reader for the stream. The limits determine the encodings of the values. */
-  public RdbFile(InputStream in, SipHash hash, EncodingLimits limits) {
-    this(in, Position.START, hash, limits);
-  }
-
-  /** Creates a reader that resumes at a position. The stream must start at that position. */
+  /**
+   * Creates a reader for a stream that starts at the given position. The limits determine the
+   * encodings of the values.
+   */
   public RdbFile(InputStream in, Position from, SipHash hash, EncodingLimits limits) {
     position = from;
     source = new RdbSource(in, from.offset(), from.crc());

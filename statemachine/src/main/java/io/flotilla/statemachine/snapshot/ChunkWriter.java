@@ -112,39 +112,21 @@ public final class ChunkWriter implements KeyspaceWalk.Visitor {
     keys++;
     int database = visitedDatabase;
     ChunkedKeyEncoder encoder = new ChunkedKeyEncoder(key, value, expiresAtMillis, version);
-    return new KeyspaceWalk.LargeValue() {
-      @Override
-      public int next() {
-        int flags = encoder.isFirst() ? FIRST : 0;
-        if (encoder.isFirst()) {
-          switchTo(database);
-        }
-        fragment.clear();
-        encoder.next(fragment);
-        payload
-            .u8(FRAGMENT)
-            .varint(slot)
-            .u8(encoder.isDone() ? flags | LAST : flags)
-            .block(fragment.array(), 0, fragment.size());
-        maybeFlush();
-        return fragment.size();
+    return encoder.asLargeValue(() -> {
+      int flags = encoder.isFirst() ? FIRST : 0;
+      if (encoder.isFirst()) {
+        switchTo(database);
       }
-
-      @Override
-      public boolean isDone() {
-        return encoder.isDone();
-      }
-
-      @Override
-      public long unsharedBytes() {
-        return encoder.unsharedBytes();
-      }
-
-      @Override
-      public void close() {
-        encoder.close();
-      }
-    };
+      fragment.clear();
+      encoder.next(fragment);
+      payload
+          .u8(FRAGMENT)
+          .varint(slot)
+          .u8(encoder.isDone() ? flags | LAST : flags)
+          .block(fragment.array(), 0, fragment.size());
+      maybeFlush();
+      return fragment.size();
+    });
   }
 
   /** Writes the next chunk of the chunked commands listed in the header. */

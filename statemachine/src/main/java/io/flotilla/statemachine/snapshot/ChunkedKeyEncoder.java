@@ -4,7 +4,9 @@ import io.flotilla.statemachine.bytes.ByteSink;
 import io.flotilla.statemachine.datatypes.ElementChunks;
 import io.flotilla.statemachine.datatypes.ElementVisitor;
 import io.flotilla.statemachine.datatypes.Value;
+import io.flotilla.statemachine.keyspace.KeyspaceWalk;
 import java.util.ArrayDeque;
+import java.util.function.IntSupplier;
 
 /**
  * Incremental encoder for a key whose value is too large to encode in one step. It captures the
@@ -65,15 +67,34 @@ final class ChunkedKeyEncoder {
     return pending.isEmpty() && chunk == chunks.count() && started;
   }
 
-  /** See {@link ElementChunks#unsharedBytes}. */
-  long unsharedBytes() {
-    return header.length + chunks.unsharedBytes();
-  }
+  /**
+   * Returns this key as a large value of a walk. Closing it discards whatever is not yet encoded.
+   *
+   * @param step encodes and consumes the next fragment, and returns its size
+   */
+  KeyspaceWalk.LargeValue asLargeValue(IntSupplier step) {
+    return new KeyspaceWalk.LargeValue() {
+      @Override
+      public int next() {
+        return step.getAsInt();
+      }
 
-  /** Discards whatever has not been encoded yet. */
-  void close() {
-    chunks.close();
-    pending.clear();
+      @Override
+      public boolean isDone() {
+        return ChunkedKeyEncoder.this.isDone();
+      }
+
+      @Override
+      public long unsharedBytes() {
+        return header.length + chunks.unsharedBytes();
+      }
+
+      @Override
+      public void close() {
+        chunks.close();
+        pending.clear();
+      }
+    };
   }
 
   private final class FragmentWriter implements ElementVisitor {

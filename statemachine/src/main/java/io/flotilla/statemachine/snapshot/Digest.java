@@ -66,38 +66,20 @@ public final class Digest implements KeyspaceWalk.Visitor {
     ChunkedKeyEncoder encoder = new ChunkedKeyEncoder(key, value, expiresAtMillis, version);
     SipHash.Stream firstOfKey = FIRST.stream();
     SipHash.Stream secondOfKey = SECOND.stream();
-    return new KeyspaceWalk.LargeValue() {
-      @Override
-      public int next() {
-        sink.clear();
-        if (encoder.isFirst()) {
-          beginKey(keyDatabase);
-        }
-        encoder.next(sink);
-        firstOfKey.update(sink.array(), 0, sink.size());
-        secondOfKey.update(sink.array(), 0, sink.size());
-        if (encoder.isDone()) {
-          first += firstOfKey.finish();
-          second += secondOfKey.finish();
-        }
-        return sink.size();
+    return encoder.asLargeValue(() -> {
+      sink.clear();
+      if (encoder.isFirst()) {
+        beginKey(keyDatabase);
       }
-
-      @Override
-      public boolean isDone() {
-        return encoder.isDone();
+      encoder.next(sink);
+      firstOfKey.update(sink.array(), 0, sink.size());
+      secondOfKey.update(sink.array(), 0, sink.size());
+      if (encoder.isDone()) {
+        first += firstOfKey.finish();
+        second += secondOfKey.finish();
       }
-
-      @Override
-      public long unsharedBytes() {
-        return encoder.unsharedBytes();
-      }
-
-      @Override
-      public void close() {
-        encoder.close();
-      }
-    };
+      return sink.size();
+    });
   }
 
   /** The number of keys digested. */

@@ -112,40 +112,18 @@ public final class MoveRecordBuffer implements KeyspaceWalk.Visitor {
       int slot, byte[] key, Value value, long expiresAtMillis, long version) {
     return ValueCodec.growsByElements(value)
         ? new ByElements(key, value, expiresAtMillis)
-        : new AsOneRecord(new ChunkedKeyEncoder(key, value, expiresAtMillis, 0));
+        : asOneRecord(new ChunkedKeyEncoder(key, value, expiresAtMillis, 0));
   }
 
-  private final class AsOneRecord implements KeyspaceWalk.LargeValue {
-    private final int keyDatabase = database;
-    private final ChunkedKeyEncoder encoder;
-
-    AsOneRecord(ChunkedKeyEncoder encoder) {
-      this.encoder = encoder;
-    }
-
-    @Override
-    public int next() {
+  private KeyspaceWalk.LargeValue asOneRecord(ChunkedKeyEncoder encoder) {
+    int keyDatabase = database;
+    return encoder.asLargeValue(() -> {
       if (encoder.isFirst()) {
         MoveRecords.begin(MoveRecords.KEY, keyDatabase, fragment);
       }
       encoder.next(fragment);
       return queueFragment(!encoder.isDone());
-    }
-
-    @Override
-    public boolean isDone() {
-      return encoder.isDone();
-    }
-
-    @Override
-    public long unsharedBytes() {
-      return encoder.unsharedBytes();
-    }
-
-    @Override
-    public void close() {
-      encoder.close();
-    }
+    });
   }
 
   private final class ByElements implements KeyspaceWalk.LargeValue {

@@ -91,7 +91,7 @@ class GlobTest {
   void literalPatternsMatchOnlyThemselves(
       @ForAll("patterns") String pattern, @ForAll("strings") String string) {
     Glob glob = new Glob(Ascii.bytes(pattern));
-    if (glob.isLiteral()) {
+    if (pattern.chars().allMatch(c -> "*?[\\".indexOf(c) < 0)) {
       assertThat(glob.matches(Ascii.bytes(string))).isEqualTo(pattern.equals(string));
     }
   }

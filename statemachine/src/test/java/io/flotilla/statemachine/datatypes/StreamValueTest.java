@@ -269,7 +269,7 @@ class StreamValueTest {
         group.remove(consumer);
         continue;
       }
-      stream.recordDelivery(group, id);
+      stream.recordDelivery(group, id, false);
       group.putPending(id, i, 1, consumer);
       if (random.nextInt(4) == 0) {
         PendingEntry first = group.pendingFrom(StreamId.MIN);

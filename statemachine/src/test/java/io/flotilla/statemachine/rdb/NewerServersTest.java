@@ -154,7 +154,8 @@ class NewerServersTest {
 
   private int read(String name) throws IOException {
     try (InputStream in = requireNonNull(getClass().getResourceAsStream("/rdb/" + name))) {
-      return new RdbFile(in, DumpPayloadTest.HASH, DumpPayloadTest.LIMITS).read(new Recorder());
+      return new RdbFile(in, RdbFile.Position.START, DumpPayloadTest.HASH, DumpPayloadTest.LIMITS)
+          .read(new Recorder());
     }
   }
 

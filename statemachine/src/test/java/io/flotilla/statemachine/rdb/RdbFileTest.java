@@ -71,7 +71,11 @@ class RdbFileTest {
 
   private static RecordingListener read(byte[] file) throws IOException {
     RecordingListener recorded = new RecordingListener();
-    new RdbFile(new ByteArrayInputStream(file), DumpPayloadTest.HASH, DumpPayloadTest.LIMITS)
+    new RdbFile(
+            new ByteArrayInputStream(file),
+            RdbFile.Position.START,
+            DumpPayloadTest.HASH,
+            DumpPayloadTest.LIMITS)
         .read(recorded);
     return recorded;
   }
@@ -206,7 +210,11 @@ class RdbFileTest {
     byte[] whole = file("0011", PARTS);
     List<RdbFile.Position> positions = new ArrayList<>();
     RdbFile reader =
-        new RdbFile(new ByteArrayInputStream(whole), DumpPayloadTest.HASH, DumpPayloadTest.LIMITS);
+        new RdbFile(
+            new ByteArrayInputStream(whole),
+            RdbFile.Position.START,
+            DumpPayloadTest.HASH,
+            DumpPayloadTest.LIMITS);
     reader.read(
         new RecordingListener() {
           @Override

@@ -64,7 +64,11 @@ class RdbFileWriterTest {
 
   private static RecordingListener read(byte[] file) throws IOException {
     RecordingListener found = new RecordingListener();
-    new RdbFile(new ByteArrayInputStream(file), DumpPayloadTest.HASH, DumpPayloadTest.LIMITS)
+    new RdbFile(
+            new ByteArrayInputStream(file),
+            RdbFile.Position.START,
+            DumpPayloadTest.HASH,
+            DumpPayloadTest.LIMITS)
         .read(found);
     return found;
   }

@@ -78,6 +78,7 @@ final class UnindexedCollectionTest {
         "REDIS0010" + (char) type + "\1k" + Ascii.text(value) + "\0\4next\1v\377" + "\0".repeat(8);
     new RdbFile(
             new ByteArrayInputStream(Ascii.bytes(file)),
+            RdbFile.Position.START,
             DumpPayloadTest.HASH,
             DumpPayloadTest.LIMITS)
         .read(new Recorder());

@@ -75,7 +75,7 @@ final class StreamGoldenTest {
     group.remove(gone);
     for (int i = 1; i <= 80; i++) {
       StreamId id = new StreamId(1_700_000_000_000L + i, 0);
-      grouped.recordDelivery(group, id);
+      grouped.recordDelivery(group, id, false);
       group.putPending(id, 1_700_000_001_000L + i, i % 3, i % 4 == 0 ? bob : alice);
     }
     group.removePending(new StreamId(1_700_000_000_003L, 0));
@@ -137,7 +137,7 @@ final class StreamGoldenTest {
       StreamId id = new StreamId(i, 0);
       String value = i % 9_000 == 0 ? "giant".repeat(50_000) : "value:" + i;
       stream.add(id, fields("field", value), LIMITS);
-      stream.recordDelivery(group, id);
+      stream.recordDelivery(group, id, false);
       group.putPending(id, 9, 1, consumer);
     }
     byte[] whole = encoded("large", stream);

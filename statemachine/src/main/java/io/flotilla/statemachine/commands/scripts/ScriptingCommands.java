@@ -20,9 +20,11 @@ import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.command.Help;
 import io.flotilla.statemachine.command.KeySpec.KeyFlag;
 import io.flotilla.statemachine.command.ReadContext;
+import io.flotilla.statemachine.command.ReadFunction;
 import io.flotilla.statemachine.command.ReplyMerge;
 import io.flotilla.statemachine.command.ScriptRunner;
 import io.flotilla.statemachine.command.WriteContext;
+import io.flotilla.statemachine.command.WriteFunction;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -56,74 +58,64 @@ public final class ScriptingCommands {
   /** The reply of SCRIPT SHOW for a script that is not cached. */
   public static final Reply NO_SCRIPT = new Reply.Error("NOSCRIPT No matching script.");
 
-  private static final String COMPLEXITY = "Depends on the script or function";
-
   private ScriptingCommands() {}
 
   private static List<CommandSpec> evalSpecs() {
     return List.of(
-        CommandSpec.write(
+        writingScript(
                 "EVAL script numkeys [key [key ...]] [arg [arg ...]]",
                 (context, arguments) ->
                     context.scripts().run(arguments.at(1), call(context, arguments, true)))
             .summary("Runs a Lua script.")
-            .since("2.6.0")
-            .complexity(COMPLEXITY)
-            .level(FeatureLevel.SCRIPTS)
-            .withoutFlags(WRITE)
-            .flags(NOSCRIPT, SKIP_MONITOR, STALE, NO_MANDATORY_KEYS)
-            .keyFlags(KeyFlag.RW, KeyFlag.ACCESS, KeyFlag.UPDATE),
-        CommandSpec.write(
+            .since("2.6.0"),
+        writingScript(
                 "EVALSHA sha1 numkeys [key [key ...]] [arg [arg ...]]",
                 (context, arguments) ->
                     context.scripts().runCached(arguments.at(1), call(context, arguments, true)))
             .summary("Runs a cached Lua script, identified by its digest.")
-            .since("2.6.0")
-            .complexity(COMPLEXITY)
-            .level(FeatureLevel.SCRIPTS)
-            .withoutFlags(WRITE)
-            .flags(NOSCRIPT, SKIP_MONITOR, STALE, NO_MANDATORY_KEYS)
-            .keyFlags(KeyFlag.RW, KeyFlag.ACCESS, KeyFlag.UPDATE),
-        CommandSpec.read(
+            .since("2.6.0"),
+        readingScript(
                 "EVAL_RO script numkeys [key [key ...]] [arg [arg ...]]",
                 (context, arguments) ->
                     context.scripts().run(arguments.at(1), call(context, arguments, false)))
             .summary("Runs a Lua script that may not write.")
-            .since("7.0.0")
-            .complexity(COMPLEXITY)
-            .level(FeatureLevel.SCRIPTS)
-            .flags(NOSCRIPT, SKIP_MONITOR, STALE, NO_MANDATORY_KEYS),
-        CommandSpec.read(
+            .since("7.0.0"),
+        readingScript(
                 "EVALSHA_RO sha1 numkeys [key [key ...]] [arg [arg ...]]",
                 (context, arguments) ->
                     context.scripts().runCached(arguments.at(1), call(context, arguments, false)))
             .summary("Runs a cached Lua script that may not write, identified by its digest.")
-            .since("7.0.0")
-            .complexity(COMPLEXITY)
-            .level(FeatureLevel.SCRIPTS)
-            .flags(NOSCRIPT, SKIP_MONITOR, STALE, NO_MANDATORY_KEYS));
+            .since("7.0.0"));
   }
 
   private static List<CommandSpec> fcallSpecs() {
     return List.of(
-        CommandSpec.write(
+        writingScript(
                 "FCALL function numkeys [key [key ...]] [arg [arg ...]]",
                 (context, arguments) -> fcall(context, arguments, true))
             .summary("Calls a function from a function library.")
-            .since("7.0.0")
-            .complexity(COMPLEXITY)
-            .level(FeatureLevel.SCRIPTS)
-            .withoutFlags(WRITE)
-            .flags(NOSCRIPT, SKIP_MONITOR, STALE, NO_MANDATORY_KEYS)
-            .keyFlags(KeyFlag.RW, KeyFlag.ACCESS, KeyFlag.UPDATE),
-        CommandSpec.read(
+            .since("7.0.0"),
+        readingScript(
                 "FCALL_RO function numkeys [key [key ...]] [arg [arg ...]]",
                 (context, arguments) -> fcall(context, arguments, false))
             .summary("Calls a library function that may not write.")
-            .since("7.0.0")
-            .complexity(COMPLEXITY)
-            .level(FeatureLevel.SCRIPTS)
-            .flags(NOSCRIPT, SKIP_MONITOR, STALE, NO_MANDATORY_KEYS));
+            .since("7.0.0"));
+  }
+
+  private static CommandSpec writingScript(String syntax, WriteFunction function) {
+    return script(CommandSpec.write(syntax, function))
+        .withoutFlags(WRITE)
+        .keyFlags(KeyFlag.RW, KeyFlag.ACCESS, KeyFlag.UPDATE);
+  }
+
+  private static CommandSpec readingScript(String syntax, ReadFunction function) {
+    return script(CommandSpec.read(syntax, function));
+  }
+
+  private static CommandSpec script(CommandSpec spec) {
+    return spec.complexity("Depends on the script or function")
+        .level(FeatureLevel.SCRIPTS)
+        .flags(NOSCRIPT, SKIP_MONITOR, STALE, NO_MANDATORY_KEYS);
   }
 
   private static List<CommandSpec> scriptCacheSpecs() {
