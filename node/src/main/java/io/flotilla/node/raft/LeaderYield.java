@@ -59,7 +59,7 @@ public final class LeaderYield {
   public CompletableFuture<Void> yieldTo(GroupId group, NodeId successor) {
     RaftGroupOperations operations = host.operations();
     return operations
-        .transferUnchecked(group, successor)
+        .transferLeadership(group, successor, /* checkEligibility= */ false)
         .exceptionallyCompose(failure -> {
           Replica replica = host.replica(group);
           return replica != null && replica.isLeader()

@@ -322,6 +322,11 @@ final class RaftGroupOperations {
   }
 
   CompletableFuture<Void> transferLeadership(GroupId group, NodeId target) {
+    return transferLeadership(group, target, /* checkEligibility= */ true);
+  }
+
+  CompletableFuture<Void> transferLeadership(
+      GroupId group, NodeId target, boolean checkEligibility) {
     Replica replica = host.replica(group);
     RaftServer.Division d = replica == null ? null : replica.division();
     if (replica == null || d == null) {
@@ -333,27 +338,12 @@ final class RaftGroupOperations {
         () -> {
           if (replica.isLeader() && !target.equals(host.self())) {
             checkTransfer(replica, d, to);
-            awaitEligible(group, target);
-            checkTransfer(replica, d, to); // the group may have changed meanwhile
+            if (checkEligibility) {
+              awaitEligible(group, target);
+              checkTransfer(replica, d, to); // the group may have changed meanwhile
+            }
             replica.deferredFollowers().needAll(TRANSFER_TIMEOUT);
           }
-          return transfer(group, to, TRANSFER_TIMEOUT);
-        });
-  }
-
-  /** Transfers leadership to a voter whose eligibility the caller has established. */
-  CompletableFuture<Void> transferUnchecked(GroupId group, NodeId target) {
-    Replica replica = host.replica(group);
-    RaftServer.Division d = replica == null ? null : replica.division();
-    if (replica == null || d == null) {
-      return noReplica(group);
-    }
-    RaftPeerId to = RaftPeerId.valueOf(target.hex());
-    return requests.submit(
-        group,
-        () -> {
-          checkTransfer(replica, d, to);
-          replica.deferredFollowers().needAll(TRANSFER_TIMEOUT);
           return transfer(group, to, TRANSFER_TIMEOUT);
         });
   }
