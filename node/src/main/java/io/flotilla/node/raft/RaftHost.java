@@ -563,6 +563,11 @@ public final class RaftHost implements AutoCloseable {
     return changes;
   }
 
+  /** While set, no log is retained for followers that are catching up. May block. */
+  public void setLowOnDisk(boolean low) {
+    replicas().forEach(replica -> replica.setLowOnDisk(low));
+  }
+
   /** The operations for a node whose disk or links are faulty. */
   public LeaderYield leaderYield() {
     return leaderYield;

@@ -98,6 +98,10 @@ final class Replica implements ShardLog {
   private final ReplicaScheduler scheduler;
   private final int entryBytesMax;
   private final long snapshotLogBytes;
+  private volatile boolean lowOnDisk;
+
+  /** The index of the snapshot that covers entries retained for a follower; -1 if none does. */
+  private volatile long retainedUpTo = -1;
 
   /** Each follower's appender, while this replica leads using the links transport. */
   private final ConcurrentHashMap<NodeId, LinkedAppender> appenders = new ConcurrentHashMap<>();
@@ -660,11 +664,32 @@ final class Replica implements ShardLog {
 
   /** See {@link LogRetention}. */
   long purgeLimit(Path logDirectory, long snapshotIndex) {
-    return LogRetention.purgeLimit(
-        logDirectory,
-        snapshotIndex,
-        appenders.values().stream().mapToLong(LinkedAppender::firstIndexToRetain),
-        Math.max(snapshotLogBytes, snapshots.files().latestBytes()));
+    if (lowOnDisk) {
+      return snapshotIndex;
+    }
+    long limit =
+        LogRetention.purgeLimit(
+            logDirectory,
+            snapshotIndex,
+            appenders.values().stream().mapToLong(LinkedAppender::firstIndexToRetain),
+            Math.max(snapshotLogBytes, snapshots.files().latestBytes()));
+    retainedUpTo = limit < snapshotIndex ? snapshotIndex : -1;
+    return limit;
+  }
+
+  /** Purges retained entries at once, because a shard that rejects writes takes no snapshot. */
+  void setLowOnDisk(boolean low) {
+    lowOnDisk = low;
+    RaftServer.Division d = division;
+    long index = retainedUpTo;
+    if (low
+        && index >= 0
+        && index <= snapshots.files().latestIndex()
+        && d != null
+        && !isClosing()) {
+      retainedUpTo = -1;
+      var unused = d.getRaftLog().purge(index); // Ratis logs a failure.
+    }
   }
 
   void appenderStarted(NodeId follower, LinkedAppender appender) {

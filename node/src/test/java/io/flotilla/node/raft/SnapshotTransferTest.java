@@ -124,6 +124,21 @@ class SnapshotTransferTest {
         .until(() -> cluster.status(cluster.leader(group), group).logFirst() > last.index() + 1);
   }
 
+  @Test
+  void lowDiskSpaceEndsTheRetention() throws Exception {
+    CompletableFuture<Void> resumed = startAndHoldSecondChunk();
+    NodeId leader = cluster.leader(group);
+    writeAndSnapshot(20);
+    cluster.host(leader).setLowOnDisk(true);
+    long first = cluster.status(leader, group).logFirst();
+    assertThat(first).isGreaterThan(last.index() + 1);
+
+    LogPosition end = writeAndSnapshot(20);
+    assertThat(cluster.status(leader, group).logFirst()).isGreaterThan(first);
+    resumed.complete(null);
+    cluster.awaitApplied(lagging, group, end.index());
+  }
+
   /** Ratis's election timer is off while it counts an operation as outstanding. */
   @Test
   void restartDuringATransferLeavesNoOperationOutstanding() throws Exception {
