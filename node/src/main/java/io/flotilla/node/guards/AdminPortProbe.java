@@ -24,6 +24,7 @@ public final class AdminPortProbe {
   private static final class Target {
     @Nullable CompletableFuture<Boolean> call;
     int waitTicks = PERIOD_TICKS;
+    int absentTicks;
     long failures;
   }
 
@@ -39,7 +40,10 @@ public final class AdminPortProbe {
 
   /** Returns those of these nodes that are unreachable. Call every {@link FaultDetector#PERIOD}. */
   public List<NodeId> tick(Set<NodeId> running) {
-    targets.keySet().retainAll(running);
+    // A busy node's report can be late, which must not restart the detection.
+    targets.forEach(
+        (node, target) -> target.absentTicks = running.contains(node) ? 0 : target.absentTicks + 1);
+    targets.values().removeIf(target -> target.absentTicks >= PERIOD_TICKS);
     List<NodeId> unreachable = new ArrayList<>();
     for (NodeId node : running) {
       Target target = targets.computeIfAbsent(node, id -> new Target());

@@ -1,16 +1,18 @@
 package io.flotilla.node.guards;
 
 import io.flotilla.node.consensus.GroupId;
+import io.flotilla.node.guards.FaultReport.Port;
 import io.flotilla.statemachine.ids.NodeId;
 import java.time.Duration;
-import java.util.Collection;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.EnumMap;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
-import java.util.TreeSet;
 import java.util.function.Predicate;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Decides whether this node's disk or links make it unfit to lead (decision 0032).
@@ -45,6 +47,9 @@ public final class FaultDetector {
   /** The same for other faults. Links go down and come up a second or two apart. */
   private static final int CONFIRMATION_TICKS = 10;
 
+  /** The same for one link. Nodes notice a peer's failure or return up to four seconds apart. */
+  private static final int LINK_CONFIRMATION_TICKS = 25;
+
   /** How long a disk must work before the node is fit again; this limits flapping. */
   static final int DISK_RECOVERY_TICKS = 50;
 
@@ -59,7 +64,7 @@ public final class FaultDetector {
   public record Observation(
       Map<?, Long> pendingWrites,
       DiskProbe.Latency latency,
-      Map<NodeId, FaultReport.Port> unreachable,
+      Map<NodeId, Port> unreachable,
       Map<NodeId, FaultReport> peers,
       Map<GroupId, Set<NodeId>> groups) {}
 
@@ -90,11 +95,15 @@ public final class FaultDetector {
 
   private record PendingWrite(long progress, long ticks) {}
 
+  /** A fault that a quorum of the group does not share. */
+  private record Suspicion(
+      GroupId group, LeaderFitness fault, String description, List<NodeId> successors) {}
+
   private final NodeId self;
   private final long stallTicks;
   private Map<Object, PendingWrite> pendingWrites = Map.of();
-  private LeaderFitness fitness = LeaderFitness.FIT;
-  private long suspectTicks;
+  private final Map<LeaderFitness, Long> suspectTicks = new EnumMap<>(LeaderFitness.class);
+  private LeaderFitness lastDiskFault = LeaderFitness.FIT;
   private int recoveryTicks;
 
   /**
@@ -110,51 +119,44 @@ public final class FaultDetector {
   public Verdict tick(Observation now) {
     long waitTicks = longestWait(now.pendingWrites);
     boolean stalled = waitTicks >= stallTicks;
-    LeaderFitness suspected = LeaderFitness.FIT;
-    String description = "";
-    Map<GroupId, List<NodeId>> successors = new HashMap<>();
-    for (Map.Entry<GroupId, Set<NodeId>> group : now.groups.entrySet()) {
-      Set<NodeId> voters = group.getValue();
-      LeaderFitness fault = stalled ? LeaderFitness.STALLED_DISK : faultIn(voters, now);
-      if (!fault.isFault() || !voters.contains(self)) {
-        continue;
-      }
-      long maxFsyncMillis = healthyFsyncMillis(fault, waitTicks, now);
-      List<NodeId> able =
-          successors(
-              voters,
-              peer -> !peer.diskWaiting() && peer.fsyncMillis() <= maxFsyncMillis,
-              fault,
-              now);
-      if (!able.isEmpty()) {
-        successors.put(group.getKey(), able);
-      }
-      // A peer's overdue write delays the transfer, but says nothing about this node's links.
-      if (!able.isEmpty()
-          || (fault == LeaderFitness.CUT_OFF
-              && !successors(voters, peer -> true, fault, now).isEmpty())) {
-        if (suspected.isBetterThan(fault)) {
-          suspected = fault;
-          description =
-              fault == LeaderFitness.CUT_OFF ? describeLinks(voters, now) : describeLatency(now);
+    Connectivity links = new Connectivity(self, now.unreachable, now.peers);
+    List<Suspicion> suspicions = new ArrayList<>();
+    now.groups.forEach((group, voters) -> {
+      if (voters.contains(self)) {
+        GroupCheck check = new GroupCheck(group, voters, links, now);
+        if (stalled) {
+          check.stalledDisk(waitTicks).ifPresent(suspicions::add);
         }
+        check.slowDisk().ifPresent(suspicions::add);
+        check.cutOff().ifPresent(suspicions::add);
+        check.brokenLink().ifPresent(suspicions::add);
+      }
+    });
+    List<Suspicion> confirmed = confirm(suspicions);
+    LeaderFitness fitness = diskFitness(confirmed, waitTicks >= WAITING_TICKS);
+    String description = fitness.isFault() ? "is recovering from a stalled or slow disk" : "";
+    Map<GroupId, List<NodeId>> successors = new HashMap<>();
+    for (Suspicion each : confirmed) {
+      if (!each.fault.isBetterThan(fitness)) {
+        fitness = each.fault;
+        description = each.description;
+      }
+      if (!each.successors.isEmpty()) {
+        successors.put(each.group, each.successors);
       }
     }
-    boolean confirmed = updateFitness(suspected, waitTicks >= WAITING_TICKS);
     if (stalled) {
       description =
           "has a stalled disk: a write has been waiting for "
               + PERIOD.multipliedBy(waitTicks).toSeconds()
               + " s";
-    } else if (!confirmed) {
-      description = fitness.isFault() ? "is recovering from a stalled or slow disk" : "";
     }
     return new Verdict(
         new FaultReport(
             fitness, waitTicks >= WAITING_TICKS, now.latency.highMillis(), now.unreachable),
         stalled ? LeaderFitness.STALLED_DISK : fitness,
         description,
-        confirmed ? successors : Map.of());
+        successors);
   }
 
   private long longestWait(Map<?, Long> writes) {
@@ -170,95 +172,119 @@ public final class FaultDetector {
     return longest;
   }
 
-  /** Returns whether the suspected fault is confirmed. */
-  private boolean updateFitness(LeaderFitness suspected, boolean diskWaiting) {
-    suspectTicks = suspected.isFault() ? suspectTicks + 1 : 0;
-    if (suspectTicks
-        >= (suspected == LeaderFitness.STALLED_DISK
-            ? STALL_CONFIRMATION_TICKS
-            : CONFIRMATION_TICKS)) {
-      fitness = suspected;
-      recoveryTicks = suspected == LeaderFitness.CUT_OFF ? 0 : DISK_RECOVERY_TICKS;
-      return true;
-    }
-    if (recoveryTicks == 0) {
-      fitness = LeaderFitness.FIT;
-    } else if (!diskWaiting) {
-      recoveryTicks--;
-    }
-    return false;
-  }
-
-  private LeaderFitness faultIn(Set<NodeId> voters, Observation now) {
-    if (!reachesQuorum(self, voters, voters.size(), /* needsAdmin= */ true, now)) {
-      return LeaderFitness.CUT_OFF;
-    }
-    return now.latency.lowMillis() >= SLOW_MILLIS ? LeaderFitness.SLOW_DISK : LeaderFitness.FIT;
-  }
-
-  /** The fsync latency up to which a peer does not share this node's fault. */
-  private static long healthyFsyncMillis(LeaderFitness fault, long waitTicks, Observation now) {
-    return switch (fault) {
-      case STALLED_DISK -> waitTicks * PERIOD.toMillis() / MAX_FSYNCS_PER_WRITE;
-      case SLOW_DISK -> now.latency.lowMillis() / SLOW_FACTOR;
-      default -> Long.MAX_VALUE;
-    };
-  }
-
-  /** Returns the voters that could lead with a quorum of nodes that do not have the fault. */
-  private List<NodeId> successors(
-      Set<NodeId> voters, Predicate<FaultReport> isHealthy, LeaderFitness fault, Observation now) {
-    List<NodeId> healthy =
-        voters.stream()
-            .filter(node -> {
-              FaultReport report = now.peers.get(node);
-              return report != null && isHealthy.test(report);
-            })
-            .toList();
-    // A stalled leader serves nothing, while reads and writes do not need the admin port.
-    boolean needsAdmin = fault != LeaderFitness.STALLED_DISK;
-    return healthy.stream()
-        .filter(node -> reachesQuorum(node, healthy, voters.size(), needsAdmin, now))
+  /** Returns the suspicions that have lasted long enough, the worst last. */
+  private List<Suspicion> confirm(List<Suspicion> suspicions) {
+    List<LeaderFitness> faults = suspicions.stream().map(Suspicion::fault).distinct().toList();
+    suspectTicks.keySet().retainAll(faults);
+    faults.forEach(fault -> suspectTicks.merge(fault, 1L, Long::sum));
+    return suspicions.stream()
+        .filter(each -> suspectTicks.getOrDefault(each.fault, 0L) >= confirmationTicks(each.fault))
+        .sorted(Comparator.comparing(Suspicion::fault))
         .toList();
   }
 
-  private boolean reachesQuorum(
-      NodeId node, Collection<NodeId> among, int voters, boolean needsAdmin, Observation now) {
-    int linked = 0;
-    for (NodeId other : among) {
-      if (reaches(node, other, needsAdmin, now) && reaches(other, node, needsAdmin, now)) {
-        linked++;
-      }
-    }
-    return 2 * linked > voters;
+  private static int confirmationTicks(LeaderFitness fault) {
+    return switch (fault) {
+      case STALLED_DISK -> STALL_CONFIRMATION_TICKS;
+      case BROKEN_LINK -> LINK_CONFIRMATION_TICKS;
+      default -> CONFIRMATION_TICKS;
+    };
   }
 
-  private boolean reaches(NodeId from, NodeId to, boolean needsAdmin, Observation now) {
-    FaultReport.Port blocked = blockedPort(from, to, now);
-    return blocked == null || (blocked == FaultReport.Port.ADMIN && !needsAdmin);
-  }
-
-  private FaultReport.@Nullable Port blockedPort(NodeId from, NodeId to, Observation now) {
-    if (from.equals(self)) {
-      return now.unreachable.get(to);
+  /** Returns the disk's latest fault until it has recovered from it. */
+  private LeaderFitness diskFitness(List<Suspicion> confirmed, boolean diskWaiting) {
+    if (recoveryTicks == 0) {
+      lastDiskFault = LeaderFitness.FIT;
+    } else if (!diskWaiting) {
+      recoveryTicks--;
     }
-    FaultReport report = now.peers.get(from);
-    return report == null ? null : report.unreachable().get(to);
-  }
-
-  private String describeLinks(Set<NodeId> voters, Observation now) {
-    Set<String> causes = new TreeSet<>();
-    for (NodeId voter : voters) {
-      FaultReport.Port outbound = blockedPort(self, voter, now);
-      FaultReport.Port inbound = blockedPort(voter, self, now);
-      if (outbound != null) {
-        causes.add("it cannot reach the " + outbound.displayName() + " port of other nodes");
-      }
-      if (inbound != null) {
-        causes.add("other nodes cannot reach its " + inbound.displayName() + " port");
+    for (Suspicion each : confirmed) {
+      if (each.fault == LeaderFitness.STALLED_DISK || each.fault == LeaderFitness.SLOW_DISK) {
+        lastDiskFault = each.fault;
+        recoveryTicks = DISK_RECOVERY_TICKS;
       }
     }
-    return "is cut off: " + String.join(", and ", causes);
+    return lastDiskFault;
+  }
+
+  /** Compares this node with the other voters of one group. */
+  private record GroupCheck(
+      GroupId group, Set<NodeId> voters, Connectivity links, Observation now) {
+    Optional<Suspicion> stalledDisk(long waitTicks) {
+      List<NodeId> healthy = withFsyncsWithin(waitTicks * PERIOD.toMillis() / MAX_FSYNCS_PER_WRITE);
+      List<NodeId> able = withQuorum(healthy, Port.PEER);
+      // A stalled leader commits nothing, so a successor that has only Raft links is still better.
+      return diskFault(
+          LeaderFitness.STALLED_DISK, "", able.isEmpty() ? withQuorum(healthy, Port.RAFT) : able);
+    }
+
+    Optional<Suspicion> slowDisk() {
+      if (now.latency.lowMillis() < SLOW_MILLIS) {
+        return Optional.empty();
+      }
+      List<NodeId> healthy = withFsyncsWithin(now.latency.lowMillis() / SLOW_FACTOR);
+      return diskFault(
+          LeaderFitness.SLOW_DISK, describeLatency(now), withQuorum(healthy, Port.ADMIN));
+    }
+
+    private Optional<Suspicion> diskFault(
+        LeaderFitness fault, String description, List<NodeId> able) {
+      return able.isEmpty()
+          ? Optional.empty()
+          : Optional.of(new Suspicion(group, fault, description, able));
+    }
+
+    /** A peer's overdue write delays the transfer, but says nothing about this node's links. */
+    Optional<Suspicion> cutOff() {
+      Port port = links.cutOffAt(voters);
+      if (port == null || withQuorum(peers(peer -> true), port).isEmpty()) {
+        return Optional.empty();
+      }
+      return Optional.of(
+          new Suspicion(
+              group,
+              LeaderFitness.CUT_OFF,
+              "is cut off: " + links.describe(voters, "other nodes"),
+              withQuorum(peers(peer -> !peer.diskWaiting()), port)));
+    }
+
+    Optional<Suspicion> brokenLink() {
+      if (links.disconnected().isEmpty()
+          || peers(peer -> true).stream().noneMatch(this::servesMoreNodes)) {
+        return Optional.empty();
+      }
+      return Optional.of(
+          new Suspicion(
+              group,
+              LeaderFitness.BROKEN_LINK,
+              "has a broken link: " + links.describe(links.disconnected(), "another node"),
+              peers(peer -> !peer.diskWaiting()).stream().filter(this::servesMoreNodes).toList()));
+    }
+
+    private boolean servesMoreNodes(NodeId node) {
+      return links.isBetterConnected(node)
+          && links.hasQuorum(node, voters, voters.size(), Port.PEER);
+    }
+
+    private List<NodeId> withFsyncsWithin(long millis) {
+      return peers(peer -> !peer.diskWaiting() && peer.fsyncMillis() <= millis);
+    }
+
+    private List<NodeId> peers(Predicate<FaultReport> isHealthy) {
+      return voters.stream()
+          .filter(node -> {
+            FaultReport report = now.peers.get(node);
+            return report != null && isHealthy.test(report);
+          })
+          .toList();
+    }
+
+    /** Returns those of the healthy voters that could lead with a quorum of them. */
+    private List<NodeId> withQuorum(List<NodeId> healthy, Port last) {
+      return healthy.stream()
+          .filter(node -> links.hasQuorum(node, healthy, voters.size(), last))
+          .toList();
+    }
   }
 
   private static String describeLatency(Observation now) {

@@ -13,11 +13,13 @@ import java.util.Map;
  */
 public record FaultReport(
     LeaderFitness fitness, boolean diskWaiting, int fsyncMillis, Map<NodeId, Port> unreachable) {
-  /** A port on which nodes connect to each other. */
+  /** A node's ports, ordered by how much a group depends on the links to them. */
   public enum Port {
     RAFT("Raft"),
     PEER("peer"),
-    ADMIN("admin");
+    ADMIN("admin"),
+    CLIENT("client"),
+    PLAIN("plain");
 
     private final String displayName;
 

@@ -9,6 +9,7 @@ import java.util.Arrays;
 public enum LeaderFitness {
   FIT(0, "is fit to lead"),
   LOW_ON_MEMORY(1, "is low on memory"),
+  BROKEN_LINK(9, "has a broken link to another node"),
   SLOW_DISK(6, "has a slow disk"),
   LOW_ON_DISK(2, "is low on disk space"),
   OUT_OF_DISK(3, "is almost out of disk space"),
@@ -42,7 +43,7 @@ public enum LeaderFitness {
 
   /** Whether this is a verdict of the {@link FaultDetector}. */
   public boolean isFault() {
-    return this == SLOW_DISK || this == CUT_OFF || this == STALLED_DISK;
+    return this == BROKEN_LINK || this == SLOW_DISK || this == CUT_OFF || this == STALLED_DISK;
   }
 
   /** Returns the worse of the two. */

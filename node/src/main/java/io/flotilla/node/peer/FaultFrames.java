@@ -37,7 +37,12 @@ public final class FaultFrames {
 
   /** Indexed by wire value. */
   private static final List<FaultReport.Port> PORTS =
-      List.of(FaultReport.Port.RAFT, FaultReport.Port.PEER, FaultReport.Port.ADMIN);
+      List.of(
+          FaultReport.Port.RAFT,
+          FaultReport.Port.PEER,
+          FaultReport.Port.ADMIN,
+          FaultReport.Port.CLIENT,
+          FaultReport.Port.PLAIN);
 
   private record Timed(FaultReport report, long nanos) {
     boolean isOlderThan(Duration age) {
@@ -67,10 +72,10 @@ public final class FaultFrames {
     Map<NodeId, FaultReport.Port> ports = new HashMap<>();
     for (LinkStatus peerLink : peerMesh.links()) {
       LinkStatus raftLink = raftMesh == null ? null : raftMesh.link(peerLink.node());
-      if (peerLink.state() != LinkStatus.State.UP) {
-        ports.put(peerLink.node(), FaultReport.Port.PEER);
-      } else if (raftLink != null && raftLink.state() != LinkStatus.State.UP) {
+      if (raftLink != null && raftLink.state() != LinkStatus.State.UP) {
         ports.put(peerLink.node(), FaultReport.Port.RAFT);
+      } else if (peerLink.state() != LinkStatus.State.UP) {
+        ports.put(peerLink.node(), FaultReport.Port.PEER);
       }
     }
     return ports;

@@ -41,6 +41,9 @@ public final class PeerCalls {
    */
   private static final long NANOS_PER_PENDING_BYTE = 10_000;
 
+  /** Limits that extension, because a node can keep its link alive and never respond. */
+  private static final long MAX_TRANSFER_NANOS = TimeUnit.MINUTES.toNanos(1);
+
   private static final int SUCCESS = 0;
   private static final int REJECTED = 1;
   private static final int HEADER_BYTES = Long.BYTES + 1;
@@ -136,8 +139,7 @@ public final class PeerCalls {
         response.completeExceptionally(new IOException("no connection to node " + node));
         return;
       }
-      long transferNanos =
-          pendingBytes.merge(node, (long) bytes, Long::sum) * NANOS_PER_PENDING_BYTE;
+      long transferNanos = transferNanos(pendingBytes.merge(node, (long) bytes, Long::sum));
       long deadlineNanos = System.nanoTime() + timeout.toNanos() + transferNanos;
       pending.put(number, new PendingRequest(node, subject, bytes, deadlineNanos, response));
       mesh.flushSoon(node);
@@ -147,6 +149,11 @@ public final class PeerCalls {
       }
     });
     return response;
+  }
+
+  /** The extension of a timeout while this many bytes are pending. */
+  static long transferNanos(long bytes) {
+    return Math.min(bytes * NANOS_PER_PENDING_BYTE, MAX_TRANSFER_NANOS);
   }
 
   private void tick() {

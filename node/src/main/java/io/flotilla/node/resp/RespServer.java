@@ -147,6 +147,10 @@ public final class RespServer implements AutoCloseable {
     listener.close().awaitUninterruptibly();
   }
 
+  public boolean isListening() {
+    return listener.isActive();
+  }
+
   /** The loops that serve the connections, for work that should share their threads. */
   public EventLoops loops() {
     return loops;

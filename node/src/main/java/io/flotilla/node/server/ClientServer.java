@@ -22,6 +22,7 @@ import io.flotilla.node.forwarding.Receiver;
 import io.flotilla.node.forwarding.RunMemory;
 import io.flotilla.node.forwarding.TrackingRelay;
 import io.flotilla.node.guards.DiskAdmission;
+import io.flotilla.node.guards.FaultReport;
 import io.flotilla.node.guards.NodeMemory;
 import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.node.metadata.ClusterViews;
@@ -30,6 +31,7 @@ import io.flotilla.node.metadata.LeaderHints;
 import io.flotilla.node.migration.SlotOperations;
 import io.flotilla.node.peer.PeerCalls;
 import io.flotilla.node.peer.PeerMesh;
+import io.flotilla.node.peer.ProbeConnections;
 import io.flotilla.node.pubsub.MessageReceiver;
 import io.flotilla.node.pubsub.MessageSender;
 import io.flotilla.node.pubsub.PlainRelay;
@@ -92,6 +94,8 @@ final class ClientServer {
   private final RequestLimits limits;
   private final SocketSettings sockets = new SocketSettings();
   private final boolean hasPasswordFile;
+  private final ProbeConnections probes = new ProbeConnections();
+  private volatile @Nullable RespServer plainServer;
   private volatile @Nullable RespServer server;
 
   /** Creates the commands and the state that sessions share. Does not listen yet. */
@@ -188,8 +192,20 @@ final class ClientServer {
 
   /** Starts listening for plain clients, on the loops of the client port. */
   RespServer listenPlain(HostPort listen, NodeTls tls, DataDirectory directory) throws IOException {
-    return RespServer.start(
-        options(listen, tls), loops(), protect(sessionContext::openPlain, tls, directory));
+    RespServer started =
+        RespServer.start(
+            options(listen, tls), loops(), protect(sessionContext::openPlain, tls, directory));
+    plainServer = started;
+    return started;
+  }
+
+  ProbeConnections probes() {
+    return probes;
+  }
+
+  private boolean isListening(FaultReport.Port port) {
+    RespServer listener = port == FaultReport.Port.PLAIN ? plainServer : server;
+    return listener != null && listener.isListening();
   }
 
   /** The options of a port for Redis clients. */
@@ -202,7 +218,7 @@ final class ClientServer {
         sessionContext.replyMemory(),
         !hasPasswordFile,
         sockets,
-        tls.clients());
+        probes.before(tls.clients()));
   }
 
   private ProtectedMode protect(
@@ -237,8 +253,10 @@ final class ClientServer {
   void startPubSubForwarding(PeerMesh peers, PeerMesh links, long incarnation) {
     MessageReceiver.serve(peers, broker);
     messages.connect(loops().home(), links, incarnation);
+    PeerCalls calls = new PeerCalls(peers);
+    probes.start(calls, this::isListening);
     // Answers return over the dedicated connections, so a large one delays no ReadIndex round.
-    queries.connect(sessionContext, new PeerCalls(peers), new PeerCalls(links));
+    queries.connect(sessionContext, calls, new PeerCalls(links));
   }
 
   /**

@@ -5,13 +5,16 @@ import io.flotilla.node.config.NodeConfig;
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.consensus.ShardLog;
 import io.flotilla.node.guards.AdminPortProbe;
+import io.flotilla.node.guards.ClientPortProbe;
 import io.flotilla.node.guards.DiskProbe;
 import io.flotilla.node.guards.FaultDetector;
 import io.flotilla.node.guards.FaultReport;
 import io.flotilla.node.guards.HealthReport;
 import io.flotilla.node.guards.LeaderFitness;
+import io.flotilla.node.guards.YieldBackoff;
 import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.node.peer.FaultFrames;
+import io.flotilla.node.peer.ProbeConnections;
 import io.flotilla.node.raft.GroupStatus;
 import io.flotilla.node.raft.RaftHost;
 import io.flotilla.node.rpc.GrpcNodeClient;
@@ -20,7 +23,9 @@ import io.flotilla.statemachine.ids.NodeId;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Comparator;
+import java.util.EnumMap;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -41,9 +46,6 @@ final class FaultMonitor implements AutoCloseable {
 
   private static final Duration PING_TIMEOUT = Duration.ofSeconds(2);
 
-  /** How long a group keeps this node as its leader if yielding has not led to another. */
-  private static final Duration YIELD_BACKOFF = Duration.ofSeconds(20);
-
   private final ClusterMember member;
   private final RaftHost raft;
   private final NodeHealth health;
@@ -51,10 +53,13 @@ final class FaultMonitor implements AutoCloseable {
   private final FaultDetector detector;
   private final DiskProbe disk;
   private final AdminPortProbe adminPorts;
+  private final PeerLinks peers;
+  private final Map<FaultReport.Port, ClientPortProbe> clientPorts =
+      new EnumMap<>(FaultReport.Port.class);
   private final ScheduledExecutorService thread;
 
   // Accessed on the monitor's thread only.
-  private final Map<GroupId, Long> yieldedNanos = new HashMap<>();
+  private final YieldBackoff backoff = new YieldBackoff();
   private CompletableFuture<Void> logging = CompletableFuture.completedFuture(null);
   private FaultDetector.Verdict logged = FaultDetector.Verdict.HEALTHY;
 
@@ -65,7 +70,9 @@ final class FaultMonitor implements AutoCloseable {
       ClusterMember member,
       NodeHealth health,
       PeerLinks peers,
-      GrpcNodeClient client) {
+      GrpcNodeClient client,
+      ProbeConnections probes) {
+    this.peers = peers;
     this.member = member;
     this.raft = member.raft();
     this.health = health;
@@ -81,6 +88,11 @@ final class FaultMonitor implements AutoCloseable {
               ? CompletableFuture.completedFuture(true)
               : client.ping(admin, PING_TIMEOUT);
         });
+    for (FaultReport.Port port : List.of(FaultReport.Port.CLIENT, FaultReport.Port.PLAIN)) {
+      clientPorts.put(
+          port,
+          new ClientPortProbe((node, at) -> probes.probe(node, port, peers.dialer().at(node, at))));
+    }
     thread =
         Executors.newSingleThreadScheduledExecutor(
             Thread.ofPlatform().daemon().name("flotilla-faults-" + raft.self().brief()).factory());
@@ -92,11 +104,11 @@ final class FaultMonitor implements AutoCloseable {
     FaultDetector.Verdict verdict = detector.tick(observed);
     health.setFaults(verdict, observed.peers());
     frames.publish(verdict.report());
-    raft.leaderYield().setAbstaining(verdict.fitness().isFault());
-    yieldedNanos
-        .values()
-        .removeIf(nanos ->
-            !verdict.fitness().isFault() || System.nanoTime() - nanos > YIELD_BACKOFF.toNanos());
+    // Both ends of a broken link can still lead, so they must not delay an election.
+    raft.leaderYield().setAbstaining(LeaderFitness.BROKEN_LINK.isBetterThan(verdict.fitness()));
+    if (!verdict.fitness().isFault()) {
+      backoff.reset();
+    }
     verdict.successors().forEach(this::maybeYield);
     if (verdict.fitness() == LeaderFitness.STALLED_DISK && verdict.report().diskWaiting()) {
       member.shards().shards().forEach(ShardReplica::expireWritesIfDeposed);
@@ -129,6 +141,12 @@ final class FaultMonitor implements AutoCloseable {
     adminPorts
         .tick(reports.keySet())
         .forEach(node -> unreachable.putIfAbsent(node, FaultReport.Port.ADMIN));
+    Set<NodeId> voters = new HashSet<>();
+    groups.values().forEach(voters::addAll);
+    clientPorts.forEach((port, probe) ->
+        probe
+            .tick(peers.clientAddresses(voters, port))
+            .forEach(node -> unreachable.putIfAbsent(node, port)));
     return new FaultDetector.Observation(writes, disk.latency(), unreachable, reports, groups);
   }
 
@@ -136,7 +154,7 @@ final class FaultMonitor implements AutoCloseable {
     ShardLog replica = raft.log(group);
     // Only a follower's log can be locked during disk I/O, which would block the status.
     GroupStatus status =
-        replica != null && replica.isLeader() && !yieldedNanos.containsKey(group)
+        replica != null && replica.isLeader() && backoff.isDue(group, System.nanoTime())
             ? raft.status(group)
             : null;
     if (status == null) {
@@ -148,10 +166,11 @@ final class FaultMonitor implements AutoCloseable {
             .filter(follower -> successors.contains(follower.node()))
             .toList();
     LeaderFitness own = health.fitness();
+    boolean stillServes = own.isBetterThan(LeaderFitness.CUT_OFF);
     responsive.stream()
         .map(follower -> new Candidate(follower, health.reportOf(member, follower.node())))
         .filter(each -> each.health.fitness().isBetterThan(own))
-        .filter(each -> own != LeaderFitness.SLOW_DISK || each.isCaughtUp(group))
+        .filter(each -> !stillServes || each.isCaughtUp(group))
         .min(
             Comparator.comparing((Candidate each) -> !each.isCaughtUp(group))
                 .thenComparing(each -> each.health.fitness())
@@ -166,7 +185,7 @@ final class FaultMonitor implements AutoCloseable {
   }
 
   private void yieldTo(GroupId group, NodeId successor) {
-    yieldedNanos.put(group, System.nanoTime());
+    backoff.recordAttempt(group, System.nanoTime());
     var unused =
         raft.leaderYield()
             .yieldTo(group, successor)

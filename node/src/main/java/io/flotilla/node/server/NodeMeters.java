@@ -289,7 +289,7 @@ final class NodeMeters implements AutoCloseable {
     LinkMeters.register(metrics, node.views(), node.peers());
     metrics.gauges(
         "flotilla_node_fault",
-        "1 while the node's disk is stalled or slow, or one of its ports is cut off.",
+        "1 while the node's disk is stalled or slow, or one of its ports or links is cut off.",
         "cause",
         () ->
             Stream.of(LeaderFitness.values())

@@ -2,6 +2,7 @@ package io.flotilla.node.server;
 
 import io.flotilla.node.commands.NodeInfo;
 import io.flotilla.node.config.NodeConfig;
+import io.flotilla.node.guards.FaultReport;
 import io.flotilla.node.guards.HealthReport;
 import io.flotilla.node.guards.LeaderFitness;
 import io.flotilla.node.metadata.ClusterView;
@@ -275,6 +276,22 @@ final class PeerLinks {
       }
     }
     return null;
+  }
+
+  /** Returns the advertised client or plain addresses of the other nodes among these. */
+  Map<NodeId, InetSocketAddress> clientAddresses(Set<NodeId> nodes, FaultReport.Port port) {
+    Map<NodeId, InetSocketAddress> addresses = new HashMap<>();
+    for (ClusterView.Node node : views.get().nodes().values()) {
+      ClusterView.Endpoint at = port == FaultReport.Port.PLAIN ? node.plain() : node.client();
+      if (at != null && nodes.contains(node.id()) && !node.id().equals(directory.nodeId())) {
+        addresses.put(node.id(), socket(at));
+      }
+    }
+    return addresses;
+  }
+
+  Dialer dialer() {
+    return dialer;
   }
 
   private Map<NodeId, List<InetSocketAddress>> peerAddresses() {

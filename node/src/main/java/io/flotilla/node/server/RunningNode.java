@@ -526,7 +526,8 @@ public final class RunningNode implements AutoCloseable {
     resources.<AutoCloseable>push(transfers::shutdownNow);
     periodicTasks.start(newMember, scheduler, transfers);
     resources.push(
-        new FaultMonitor(config, directory.raft(), newMember, health, peers, nodeClient));
+        new FaultMonitor(
+            config, directory.raft(), newMember, health, peers, nodeClient, clientServer.probes()));
     ClusterContext cluster = new ClusterContext(metadataId, metadata::state, hints, client);
     rpc.joined(cluster);
     if (config.of(ConfigKeys.RAFT_TRANSPORT) == RaftTransport.LINKS) {

@@ -34,8 +34,18 @@ final class AdminPortProbeTest {
   void failuresOfAStoppedNodeAreForgotten() {
     afterCall(false);
     afterCall(false);
-    probe.tick(Set.of());
+    for (int i = 0; i < AdminPortProbe.PERIOD_TICKS; i++) {
+      probe.tick(Set.of());
+    }
     assertThat(afterCall(false)).isEmpty();
+  }
+
+  @Test
+  void lateReportDoesNotRestartTheDetection() {
+    afterCall(false);
+    afterCall(false);
+    probe.tick(Set.of());
+    assertThat(afterCall(false)).containsExactly(NODE);
   }
 
   private List<NodeId> afterCall(boolean responded) {

@@ -146,7 +146,7 @@ final class FaultDetectorTest {
   }
 
   @ParameterizedTest
-  @EnumSource
+  @EnumSource(names = {"RAFT", "PEER", "ADMIN"})
   void blockedPortYieldsInEitherDirection(FaultReport.Port port) {
     a.unreachable.putAll(Map.of(b.id, port, c.id, port));
     run(3 * SECOND);
@@ -164,10 +164,76 @@ final class FaultDetectorTest {
     assertThat(a.verdict.description()).contains("cannot reach its " + port.displayName());
   }
 
-  @Test
-  void oneBrokenLinkOrAllOfThemMoveNoLeader() {
-    a.unreachable.put(b.id, FaultReport.Port.PEER);
+  @ParameterizedTest
+  @EnumSource(names = {"CLIENT", "PLAIN"})
+  void clientPortCountsOnlyAgainstItsNodeAndIfMostVotersAgree(FaultReport.Port port) {
+    b.unreachable.putAll(Map.of(a.id, port, c.id, port));
     assertNoNodeBecomesUnfit();
+
+    c.unreachable.put(a.id, port);
+    run(3 * SECOND);
+    assertThat(a.verdict.successors()).containsEntry(GROUP, List.of(b.id));
+    assertThat(List.of(b, c)).noneMatch(node -> node.wasUnfit);
+    assertThat(a.verdict.description())
+        .isEqualTo("is cut off: other nodes cannot reach its " + port.displayName() + " port");
+  }
+
+  @ParameterizedTest
+  @EnumSource(names = {"RAFT", "PEER"})
+  void bothEndsOfABrokenLinkYieldToTheThirdNode(FaultReport.Port port) {
+    running.forEach(node -> node.fsyncMillis = 300); // A shared fault must not hide it.
+    b.unreachable.put(a.id, port);
+    run(20 * SECOND);
+    for (SimulatedNode end : List.of(a, b)) {
+      assertThat(end.verdict.fitness()).isEqualTo(LeaderFitness.BROKEN_LINK);
+      assertThat(end.verdict.successors()).containsEntry(GROUP, List.of(c.id));
+      assertThat(end.verdict.description()).contains(port.displayName() + " port");
+    }
+    assertThat(c.wasUnfit).isFalse();
+
+    b.unreachable.clear();
+    run(2);
+    assertThat(running).noneMatch(node -> node.verdict.fitness().isFault());
+  }
+
+  @Test
+  void restartThatPeersNoticeAtDifferentTimesIsNoBrokenLink() {
+    running.remove(c);
+    a.unreachable.put(c.id, FaultReport.Port.RAFT);
+    run(4 * SECOND);
+    b.unreachable.put(c.id, FaultReport.Port.RAFT);
+    assertNoNodeBecomesUnfit();
+    running.add(c);
+    a.unreachable.clear();
+    run(4 * SECOND);
+    b.unreachable.clear();
+    assertNoNodeBecomesUnfit();
+  }
+
+  @Test
+  void hungNodeYieldsIfItsFollowersHaveARaftLink() {
+    b.unreachable.put(c.id, FaultReport.Port.RAFT);
+    a.hung = true;
+    run(10 * SECOND);
+    assertThat(a.wasUnfit).isFalse();
+
+    b.unreachable.put(c.id, FaultReport.Port.PEER);
+    run(SECOND);
+    assertThat(a.verdict.successors().get(GROUP)).containsExactlyInAnyOrder(b.id, c.id);
+  }
+
+  @Test
+  void nodeWithoutPeerLinksYieldsDespiteAFailedAdminProbeBetweenTheOthers() {
+    b.unreachable.put(c.id, FaultReport.Port.ADMIN);
+    a.unreachable.putAll(Map.of(b.id, FaultReport.Port.PEER, c.id, FaultReport.Port.PEER));
+    run(3 * SECOND);
+    assertYields(LeaderFitness.CUT_OFF);
+  }
+
+  @Test
+  void lossOfAllLinksMovesNoLeader() {
+    a.unreachable.put(b.id, FaultReport.Port.PEER);
+    run(SECOND);
     a.unreachable.put(c.id, FaultReport.Port.PEER);
     run(SECOND);
     b.unreachable.put(c.id, FaultReport.Port.PEER);

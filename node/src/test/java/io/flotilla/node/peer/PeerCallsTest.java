@@ -3,6 +3,8 @@ package io.flotilla.node.peer;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import io.flotilla.node.guards.ClientPortProbe.Outcome;
+import io.flotilla.node.guards.FaultReport.Port;
 import io.flotilla.node.resp.EventLoops;
 import io.flotilla.node.tls.ClusterSecret;
 import io.flotilla.node.tls.PortTls;
@@ -39,20 +41,21 @@ final class PeerCallsTest {
   private PeerMesh caller;
   private PeerMesh callee;
   private PeerCalls calls;
+  private PeerCalls served;
 
   @BeforeEach
   void connect() throws IOException {
     caller = mesh(CALLER);
     callee = mesh(CALLEE);
     calls = new PeerCalls(caller);
-    new PeerCalls(callee)
-        .register(
-            SUBJECT,
-            (from, body) -> {
-              CompletableFuture<byte[]> response = new CompletableFuture<>();
-              received.add(response);
-              return response;
-            });
+    served = new PeerCalls(callee);
+    served.register(
+        SUBJECT,
+        (from, body) -> {
+          CompletableFuture<byte[]> response = new CompletableFuture<>();
+          received.add(response);
+          return response;
+        });
     caller.peers(() -> Map.of(CALLEE, List.of(callee.address())));
     await()
         .until(() -> caller.links().stream().anyMatch(link -> link.state() == LinkStatus.State.UP));
@@ -104,6 +107,27 @@ final class PeerCallsTest {
     }
   }
 
+  @Test
+  void extensionOfATimeoutIsLimited() {
+    assertThat(Duration.ofNanos(PeerCalls.transferNanos(1_000_000))).hasSeconds(10);
+    assertThat(Duration.ofNanos(PeerCalls.transferNanos(1L << 30))).hasSeconds(60);
+  }
+
+  @Test
+  void announcedProbeIsRecognizedOnlyAtAListeningPort() throws IOException {
+    ProbeConnections source = new ProbeConnections();
+    ProbeConnections target = new ProbeConnections();
+    source.start(calls, port -> false);
+    target.start(served, port -> port == Port.PLAIN);
+    InetSocketAddress address;
+    try (PeerMesh listener = mesh(CALLEE, target.before(PortTls.PLAIN))) {
+      address = listener.address();
+      await().until(() -> source.probe(CALLEE, Port.PLAIN, address).join() == Outcome.REACHED);
+      assertThat(source.probe(CALLEE, Port.CLIENT, address).join()).isEqualTo(Outcome.SKIPPED);
+    }
+    await().until(() -> source.probe(CALLEE, Port.PLAIN, address).join() == Outcome.FAILED);
+  }
+
   /** The sender's pings wait behind the frame, and it would close a silent connection. */
   @Test
   @Tag("slow")
@@ -150,6 +174,10 @@ final class PeerCallsTest {
   }
 
   private PeerMesh mesh(NodeId node) throws IOException {
+    return mesh(node, PortTls.PLAIN);
+  }
+
+  private PeerMesh mesh(NodeId node, PortTls tls) throws IOException {
     return PeerMesh.start(
         () -> "cluster",
         node,
@@ -158,7 +186,7 @@ final class PeerCallsTest {
         loops,
         PeerMesh.FRAME_BYTES_MAX,
         0,
-        PortTls.PLAIN,
+        tls,
         ClusterSecret.NONE,
         HistoryCheck.NONE);
   }

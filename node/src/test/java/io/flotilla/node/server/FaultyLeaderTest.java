@@ -101,6 +101,27 @@ final class FaultyLeaderTest {
     assertThat(awaitReplyOfAny(others, "SET k 1")).isEqualTo("OK");
   }
 
+  @Test
+  @Tag("soak")
+  void leaderYieldsWhileItsClientPortIsBlocked() {
+    await().until(() -> others.stream().allMatch(n -> firewall.clientPortProbes(n, faulty) > 1));
+    assertThat(call(faulty, "INFO stats")).containsPattern("total_connections_received:1\\D");
+
+    firewall.rejectClientConnections(faulty);
+    awaitYielded("is cut off: other nodes cannot reach its client port", "cut_off");
+
+    firewall.heal();
+    moveLeadershipsToFaultyNode();
+  }
+
+  @Test
+  @Tag("soak")
+  void leaderWithOneBrokenLinkYieldsToTheNodeThatAllReach() {
+    firewall.rejectPeerConnections(others.getFirst(), faulty);
+    awaitYielded("has a broken link", "broken_link");
+    await().until(() -> ledBy(others.getLast()).size() == 2);
+  }
+
   private void awaitYielded(String problem, String cause) {
     await()
         .untilAsserted(() -> {

@@ -2,6 +2,7 @@ package io.flotilla.node.server;
 
 import io.flotilla.node.raft.Firewall;
 import io.flotilla.statemachine.ids.NodeId;
+import io.flotilla.testing.TestPorts;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
@@ -41,6 +42,8 @@ final class NodeFirewall implements AutoCloseable {
   private final Set<Link> blocked = new HashSet<>();
   private final Set<Link> rejected = ConcurrentHashMap.newKeySet();
   private final Map<Link, Relay> relays = new HashMap<>();
+  private final Map<String, InetSocketAddress> closedClientPorts = new ConcurrentHashMap<>();
+  private final Map<Link, Integer> clientPortProbes = new ConcurrentHashMap<>();
   private boolean closed;
 
   /** Intercepts the traffic between these nodes, none of which may have been started yet. */
@@ -53,6 +56,11 @@ final class NodeFirewall implements AutoCloseable {
 
   private InetSocketAddress relay(String from, InetSocketAddress advertised) {
     for (String to : nodes.names()) {
+      if (nodes.port(to, "client") == advertised.getPort()) {
+        InetSocketAddress redirected = closedClientPorts.getOrDefault(to, advertised);
+        clientPortProbes.merge(new Link(from, to), 1, Integer::sum);
+        return redirected;
+      }
       if (nodes.port(to, "peer") == advertised.getPort() && !to.equals(from)) {
         synchronized (lock) {
           return relays.computeIfAbsent(new Link(from, to), Relay::new).address();
@@ -90,6 +98,16 @@ final class NodeFirewall implements AutoCloseable {
     }
   }
 
+  /** Refuses the other nodes' connections to a node's client port. */
+  void rejectClientConnections(String target) {
+    closedClientPorts.put(
+        target, new InetSocketAddress(InetAddress.getLoopbackAddress(), TestPorts.one()));
+  }
+
+  int clientPortProbes(String source, String target) {
+    return clientPortProbes.getOrDefault(new Link(source, target), 0);
+  }
+
   /** Blocks traffic between a node and all others in both directions. */
   void isolate(String name) {
     for (String other : nodes.names()) {
@@ -104,6 +122,7 @@ final class NodeFirewall implements AutoCloseable {
   void heal() {
     raft.heal();
     rejected.clear();
+    closedClientPorts.clear();
     synchronized (lock) {
       blocked.clear();
       lock.notifyAll();
