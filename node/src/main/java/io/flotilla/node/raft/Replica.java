@@ -48,6 +48,7 @@ import org.apache.ratis.protocol.exceptions.ResourceUnavailableException;
 import org.apache.ratis.protocol.exceptions.ServerNotReadyException;
 import org.apache.ratis.server.RaftConfiguration;
 import org.apache.ratis.server.RaftServer;
+import org.apache.ratis.server.impl.MatchIndexes;
 import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
 import org.apache.ratis.util.JavaUtils;
 import org.jspecify.annotations.Nullable;
@@ -705,10 +706,10 @@ final class Replica implements ShardLog {
   static List<GroupStatus.Follower> followers(RaftServer.Division d, RoleInfoProto role) {
     List<GroupStatus.Follower> followers = new ArrayList<>();
     if (role.hasLeaderInfo()) {
-      long[] matched = d.getInfo().getFollowerMatchIndices();
-      List<ServerRpcProto> infos = role.getLeaderInfo().getFollowerInfoList();
-      for (int i = 0; i < infos.size(); i++) {
-        NodeId node = new NodeId(infos.get(i).getId().getId().toStringUtf8());
+      MatchIndexes matched = (MatchIndexes) d.getInfo();
+      for (ServerRpcProto info : role.getLeaderInfo().getFollowerInfoList()) {
+        RaftPeerId id = RaftPeerId.valueOf(info.getId().getId());
+        NodeId node = new NodeId(id.toString());
         LinkedAppender appender =
             d.getStateMachine() instanceof RatisStateMachine machine
                 ? machine.replica().appenders.get(node)
@@ -716,9 +717,8 @@ final class Replica implements ShardLog {
         followers.add(
             new GroupStatus.Follower(
                 node,
-                // A follower that was removed in the meantime shifts the indexes.
-                matched != null && matched.length >= infos.size() ? matched[i] : -1,
-                infos.get(i).getLastRpcElapsedTimeMs(),
+                matched.getMatchIndex(id),
+                info.getLastRpcElapsedTimeMs(),
                 appender != null && appender.isFailing()));
       }
     }

@@ -6,6 +6,7 @@ import io.flotilla.node.raft.GroupStatus;
 import io.flotilla.proto.history.GroupProgress;
 import io.flotilla.statemachine.ids.NodeId;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.Function;
@@ -37,7 +38,11 @@ final class ReplicaHistory {
     this.history = history;
     this.statuses = statuses;
     Map<String, Long> committed = new HashMap<>();
-    history.groups().forEach((group, known) -> committed.put(group, known.getCommittedIndex()));
+    // A replica that is being rebuilt knows of commits that its new log has not reached.
+    history
+        .groups()
+        .forEach((group, known) ->
+            committed.put(group, Math.min(known.getCommittedIndex(), known.getLastIndex())));
     for (GroupId group : voters) {
       // A damaged replica restarts empty on purpose, and does not vote.
       long last = lastIndex(statuses.apply(group));
@@ -91,8 +96,8 @@ final class ReplicaHistory {
               .getOrDefault(id, GroupProgress.newBuilder().setCommittedIndex(-1).build());
       GroupStatus status = statuses.apply(group);
       progress.put(id, status == null ? known : merge(known, status));
-      if (status != null) {
-        for (GroupStatus.Follower follower : status.followers()) {
+      if (status != null && !status.followers().isEmpty()) {
+        for (GroupStatus.Follower follower : currentFollowers(group)) {
           acknowledged
               .computeIfAbsent(follower.node(), node -> new HashMap<>())
               .put(id, Math.min(follower.matched(), status.committed()));
@@ -103,9 +108,19 @@ final class ReplicaHistory {
     return acknowledged;
   }
 
+  /**
+   * Call after reading the commit index. A status is not atomic, and a later commit index may be
+   * the next leader's, which covers entries that replace the matched ones.
+   */
+  private List<GroupStatus.Follower> currentFollowers(GroupId group) {
+    GroupStatus status = statuses.apply(group);
+    return status == null ? List.of() : status.followers();
+  }
+
   /** A restarted replica applies its log again, so its status may be behind what is known. */
   private static GroupProgress merge(GroupProgress known, GroupStatus status) {
-    GroupProgress.Builder next = known.toBuilder().setLastIndex(lastIndex(status));
+    GroupProgress.Builder next =
+        known.toBuilder().setLastIndex(Math.max(status.flushed(), status.snapshot()));
     if (status.term() > known.getTerm()) {
       next.setTerm(status.term()).clearLeaderId();
     }

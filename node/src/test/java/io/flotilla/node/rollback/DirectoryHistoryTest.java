@@ -18,6 +18,7 @@ import java.util.Map;
 import java.util.Random;
 import java.util.Set;
 import java.util.UUID;
+import java.util.concurrent.atomic.AtomicBoolean;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -141,26 +142,56 @@ final class DirectoryHistoryTest {
   }
 
   private ReplicaHistory replicas(long applied) {
-    return new ReplicaHistory(
-        node,
-        Set.of(GROUP),
-        group ->
-            new GroupStatus(
-                group,
-                GroupStatus.Role.LEADER,
-                0,
-                1,
-                null,
-                applied,
-                new LogPosition(1, applied),
-                0,
-                index,
-                index,
-                0,
-                -1,
-                List.of(),
-                List.of(),
-                List.of(new GroupStatus.Follower(WITNESS, index, 0, false))));
+    return new ReplicaHistory(node, Set.of(GROUP), group -> status(applied, index, true));
+  }
+
+  private GroupStatus status(long applied, long flushed, boolean leads) {
+    return new GroupStatus(
+        GROUP,
+        leads ? GroupStatus.Role.LEADER : GroupStatus.Role.FOLLOWER,
+        0,
+        1,
+        null,
+        applied,
+        new LogPosition(1, applied),
+        0,
+        index,
+        flushed,
+        0,
+        -1,
+        List.of(),
+        List.of(),
+        leads ? List.of(new GroupStatus.Follower(WITNESS, index, 0, false)) : List.of());
+  }
+
+  /**
+   * The status has a match index from before the step-down and a commit index from after it. The
+   * follower may have truncated those entries, and crashed before it stored their replacements.
+   */
+  @Test
+  void leaderThatIsDeposedDuringItsStatusReportsNoMatchIndex() {
+    index = 10;
+    AtomicBoolean leads = new AtomicBoolean(true);
+    ReplicaHistory deposed =
+        new ReplicaHistory(node, Set.of(), group -> status(10, 10, leads.getAndSet(false)));
+    assertThat(deposed.record(Set.of(GROUP))).isEmpty();
+  }
+
+  @Test
+  void crashWhileADiscardedLogIsRefilledIsNoRollback() {
+    index = 10;
+    replicas(10).record(Set.of(GROUP));
+    index = -1;
+    ReplicaHistory rebuilt =
+        new ReplicaHistory(node, Set.of(GROUP), group -> status(-1, Math.min(index, 4), false));
+    index = 6;
+    rebuilt.record(Set.of(GROUP));
+    index = 4;
+    replicas(-1);
+    assertThat(node.isRejected()).isFalse();
+    index = 3;
+    replicas(-1);
+    assertThat(node.rejection()).contains("acknowledged entry 4");
   }
 
   @Test
