@@ -2,11 +2,13 @@ package io.flotilla.node.metadata;
 
 import io.flotilla.proto.identity.FormationPlan;
 import io.flotilla.proto.metadata.FormCluster;
+import io.flotilla.proto.metadata.MetadataState;
 import io.flotilla.proto.metadata.Node;
 import io.flotilla.proto.metadata.OwnedSlots;
 import io.flotilla.proto.metadata.Setting;
 import io.flotilla.proto.metadata.Shard;
 import io.flotilla.proto.metadata.SlotRange;
+import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.metadata.MetadataLimits;
 import io.flotilla.statemachine.settings.ClusterSettings;
 import java.util.ArrayList;
@@ -86,6 +88,33 @@ public final class BootstrapPlan {
     return FormationPlan.newBuilder()
         .setMetadataGroupId(new UUID(random.nextLong(), random.nextLong()).toString())
         .setCluster(cluster)
+        .build();
+  }
+
+  /**
+   * Returns the replicas per shard that a growing cluster aims for.
+   *
+   * @param configured this node's cluster.replicas, over which the cluster's setting takes
+   *     precedence
+   */
+  public static int targetReplicas(MetadataState state, int configured) {
+    int chosen = ClusterSettings.TARGET_REPLICAS.in(state).intValue();
+    if (chosen != 0) {
+      return chosen;
+    }
+    return configured == 0 ? DEFAULT_REPLICAS : configured;
+  }
+
+  /** Records an operator's replica count, which the layout of a small cluster does not show. */
+  static FormationPlan withTargetReplicas(FormationPlan plan, int replicas) {
+    if (replicas == 0 || plan.getCluster().getFeatureLevel() < FeatureLevel.TARGET_REPLICAS) {
+      return plan;
+    }
+    return plan.toBuilder()
+        .addSettings(
+            Setting.newBuilder()
+                .setName(ClusterSettings.TARGET_REPLICAS.name())
+                .setValue(Integer.toString(replicas)))
         .build();
   }
 

@@ -20,6 +20,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.locks.Condition;
 import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.LongSupplier;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -99,12 +100,22 @@ public final class ClusterJoin implements AutoCloseable {
       BootstrapConfig config,
       MetadataRpc rpc,
       Predicate<String> knowsNode) {
+    this(directory, self, config, rpc, knowsNode, System::nanoTime);
+  }
+
+  ClusterJoin(
+      DataDirectory directory,
+      Node self,
+      BootstrapConfig config,
+      MetadataRpc rpc,
+      Predicate<String> knowsNode,
+      LongSupplier nanoClock) {
     this.directory = directory;
     this.self = self;
     this.config = config;
     this.rpc = rpc;
     this.knowsNode = knowsNode;
-    this.guard = new FormationGuard(directory, self);
+    this.guard = new FormationGuard(directory, self, nanoClock);
   }
 
   public FormationGuard guard() {
@@ -623,15 +634,14 @@ public final class ClusterJoin implements AutoCloseable {
         }
         nodes.add(greeting == null ? self : greeting.getNode());
       }
-      String obstacle = guard.obstacle(greetings.values());
+      String obstacle = guard.obstacleToInit(greetings.values());
       if (obstacle != null) {
         throw new MetadataRpc.RejectedException(obstacle);
       }
+      int chosen = replicas == 0 ? config.replicas() : replicas;
       join(
-          newCluster(
-              nodes,
-              shards == 0 ? config.shards() : shards,
-              replicas == 0 ? config.replicas() : replicas));
+          BootstrapPlan.withTargetReplicas(
+              newCluster(nodes, shards == 0 ? config.shards() : shards, chosen), chosen));
       membership = directory.membership();
     }
     if (membership == null || !membership.hasPlan()) {

@@ -288,7 +288,10 @@ public final class DataDirectory implements AutoCloseable {
       }
       throw new IllegalStateException("this node already belongs to cluster " + ownClusterId);
     }
-    write(identity.toBuilder().setMembership(membership).build());
+    write(
+        identity.toBuilder()
+            .setMembership(membership.toBuilder().setJoinedMillis(System.currentTimeMillis()))
+            .build());
   }
 
   /**

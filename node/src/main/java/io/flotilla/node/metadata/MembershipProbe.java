@@ -1,6 +1,7 @@
 package io.flotilla.node.metadata;
 
 import io.flotilla.node.metadata.ClusterView.Endpoint;
+import io.flotilla.proto.identity.Membership;
 import io.flotilla.proto.metadata.Node;
 import io.flotilla.proto.nodes.GreetRequest;
 import io.flotilla.proto.nodes.Greeting;
@@ -98,7 +99,7 @@ public final class MembershipProbe {
   }
 
   /** Probes the members to which this node has no link, with at most one call in flight to each. */
-  public void probeMissing(String clusterId, boolean hasLeader, List<Node> members) {
+  public void probeMissing(Membership own, boolean hasLeader, List<Node> members) {
     for (Node member : members) {
       Endpoint admin = ClusterViewBuilder.endpoint(member.getAdmin());
       if (!inFlight.add(admin)) {
@@ -110,7 +111,8 @@ public final class MembershipProbe {
               .setName(self.getName())
               .setMissing(
                   MissingMember.newBuilder()
-                      .setClusterId(clusterId)
+                      .setClusterId(own.getClusterId())
+                      .setCallerJoinedMillis(own.getJoinedMillis())
                       .setNodeId(member.getId())
                       .setName(member.getName())
                       .setAdmin(admin.toString())

@@ -56,8 +56,7 @@ public final class TopologyPlanner {
     if (!empty) {
       requireAllReachable(", or add with --empty");
       addReplicas(
-          layout.nodes().size() - nodes.size(),
-          replicas == 0 ? BootstrapPlan.DEFAULT_REPLICAS : replicas);
+          layout.nodes().size() - nodes.size(), BootstrapPlan.targetReplicas(state, replicas));
       int shards =
           state.getShardsCount() >= layout.nodes().size() - nodes.size()
                   && !PlainSplit.requiresOneShard(state, layout.nodes())

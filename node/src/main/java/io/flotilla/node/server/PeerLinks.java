@@ -216,7 +216,7 @@ final class PeerLinks {
   /** Probes the members to which this node has no link. */
   void probeMissing(ClusterMember member) {
     probe.probeMissing(
-        member.membership().getClusterId(),
+        member.membership(),
         member.metadata().log().leader() != null,
         knownNodes().stream().filter(node -> !isAlive(new NodeId(node.getId()))).toList());
   }

@@ -8,13 +8,16 @@ import io.flotilla.node.metadata.ClusterView.Endpoint;
 import io.flotilla.proto.identity.FormationPlan;
 import io.flotilla.proto.identity.Membership;
 import io.flotilla.proto.metadata.MetadataEntry;
+import io.flotilla.proto.metadata.MetadataState;
 import io.flotilla.proto.nodes.AdoptRequest;
 import io.flotilla.proto.nodes.GreetRequest;
 import io.flotilla.proto.nodes.MissingMember;
+import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.metadata.ApplyResult;
 import io.flotilla.statemachine.metadata.MetadataStateMachine;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
@@ -23,6 +26,8 @@ import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /**
  * A cluster must be bootstrapped exactly once, and a voter that lost its disk must never be
@@ -35,6 +40,8 @@ final class ClusterJoinTest {
 
   private final FakeNodes nodes = new FakeNodes();
   private final List<DataDirectory> opened = new ArrayList<>();
+  private long nowNanos;
+  private int featureLevel = FeatureLevel.FIRST;
 
   @AfterEach
   void close() throws IOException {
@@ -71,10 +78,13 @@ final class ClusterJoinTest {
     ClusterJoin clusterJoin =
         new ClusterJoin(
             directory,
-            FakeNodes.node(directory.nodeId().hex(), "n" + n, ADMIN + n),
+            FakeNodes.node(directory.nodeId().hex(), "n" + n, ADMIN + n).toBuilder()
+                .setFeatureLevel(featureLevel)
+                .build(),
             config,
             nodes,
-            id -> false);
+            id -> false,
+            () -> nowNanos);
     nodes.byEndpoint.put(admin(n), clusterJoin);
     return new Started(directory, clusterJoin);
   }
@@ -198,7 +208,9 @@ final class ClusterJoinTest {
     Started n1 = start(1, 1);
     new MembershipProbe(FakeNodes.node("b".repeat(40), "n2", ADMIN + 2), nodes, response -> {})
         .probeMissing(
-            "c".repeat(40), false, List.of(FakeNodes.node("a".repeat(40), "n1", ADMIN + 1)));
+            Membership.newBuilder().setClusterId("c".repeat(40)).build(),
+            false,
+            List.of(FakeNodes.node("a".repeat(40), "n1", ADMIN + 1)));
     n1.clusterJoin().pollMembers();
     String advice = "flotilla node replace n1 -e " + admin(2);
     assertThat(n1.clusterJoin().state()).contains(advice);
@@ -238,6 +250,51 @@ final class ClusterJoinTest {
     GreetRequest.Builder request = missing("n1", true).toBuilder();
     request.getMissingBuilder().setAdmin("n1.staging.example:" + admin(1).port());
     assertThat(n1.clusterJoin().guard().revealsSecondCluster(request.build())).isFalse();
+  }
+
+  /** The founder gets its original volume back, after it has formed and grown a second cluster. */
+  @Test
+  void laterClusterDoesNotStopTheOriginal() throws Exception {
+    Started n1 = start(1, 1);
+    n1.clusterJoin().pollMembers();
+    long formed = Objects.requireNonNull(n1.membership()).getJoinedMillis();
+    GreetRequest.Builder request = missing("n1", true).toBuilder();
+    request.getMissingBuilder().setCallerJoinedMillis(formed + 1);
+    assertThat(n1.clusterJoin().guard().revealsSecondCluster(request.build())).isFalse();
+    request.getMissingBuilder().setCallerJoinedMillis(formed - 1);
+    assertThat(n1.clusterJoin().guard().revealsSecondCluster(request.build())).isTrue();
+  }
+
+  @Test
+  void greetingForAnotherAddressDoesNotPreventFormation() throws Exception {
+    Started n1 = start(1, 1);
+    GreetRequest.Builder request = missing("n1", true).toBuilder();
+    request.getMissingBuilder().setAdmin("n1.staging.example:" + admin(1).port());
+    n1.clusterJoin().greeting(request.build());
+    n1.clusterJoin().pollMembers();
+    assertThat(n1.membership()).isNotNull();
+  }
+
+  @Test
+  void onlyInitFormsAClusterAfterTheGreetingsHaveEnded() throws Exception {
+    Started n1 = start(1, 1);
+    nowNanos += Duration.ofHours(1).toNanos();
+    n1.clusterJoin().greeting(missing("n1", true));
+    assertThatThrownBy(() -> n1.clusterJoin().init(List.of(admin(1)), 0, 0))
+        .hasMessageContaining("node replace");
+    nowNanos += Duration.ofMinutes(1).toNanos();
+    n1.clusterJoin().pollMembers();
+    assertThat(n1.membership()).as("the caller may be partitioned").isNull();
+    assertThat(n1.clusterJoin().init(List.of(admin(1)), 0, 0)).isEqualTo(n1.plan());
+  }
+
+  @ParameterizedTest
+  @CsvSource({"1, 1", "2, 2", "0, 3"})
+  void addingNodesRespectsTheReplicaCountOfInit(int requested, int expected) throws Exception {
+    featureLevel = FeatureLevel.NEWEST;
+    FormationPlan plan = start(1, 0).clusterJoin().init(List.of(admin(1)), 1, requested);
+    MetadataState state = MetadataState.newBuilder().addAllSettings(plan.getSettingsList()).build();
+    assertThat(BootstrapPlan.targetReplicas(state, 0)).isEqualTo(expected);
   }
 
   @Test

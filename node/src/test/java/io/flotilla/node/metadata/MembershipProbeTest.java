@@ -3,6 +3,7 @@ package io.flotilla.node.metadata;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.flotilla.node.metadata.ClusterView.Endpoint;
+import io.flotilla.proto.identity.Membership;
 import io.flotilla.proto.metadata.MetadataEntry;
 import io.flotilla.proto.metadata.MetadataVerdict;
 import io.flotilla.proto.metadata.Node;
@@ -50,6 +51,7 @@ final class MembershipProbeTest {
             @Override
             public CompletableFuture<Greeting> greet(Endpoint to, GreetRequest r, Duration t) {
               assertThat(r.getNodeId()).isEqualTo(SELF.getId());
+              assertThat(r.getMissing().getCallerJoinedMillis()).isEqualTo(r.hasMissing() ? 7 : 0);
               greeted.add(to.port());
               return to.port() == 2
                   ? CompletableFuture.failedFuture(new ConnectException("it is down"))
@@ -96,10 +98,11 @@ final class MembershipProbeTest {
   /** Abandoned nodes that elected each other have no link to the recovered node. */
   @Test
   void missingMembersAreProbedAtEveryCallEvenWithALeader() {
+    Membership own = Membership.newBuilder().setJoinedMillis(7).build();
     List<Node> missing = List.of(node("b".repeat(40), 2), node("c".repeat(40), 3));
-    probe.probeMissing("cluster", true, missing);
+    probe.probeMissing(own, true, missing);
     response = Greeting.newBuilder().setAskerRetired(true).build();
-    probe.probeMissing("cluster", true, missing);
+    probe.probeMissing(own, true, missing);
     assertThat(greeted).containsExactly(2, 3, 2, 3);
     assertThat(responses).last().isEqualTo(response);
   }

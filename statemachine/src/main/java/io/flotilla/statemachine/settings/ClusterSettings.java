@@ -129,6 +129,11 @@ public final class ClusterSettings {
   public static final ClusterSetting<Long> BALANCE_BUDGET =
       number("flotilla-balance-budget", BYTES, 1 << 30)
           .describedAs("Maximum bytes that automatic balancing may move per hour.");
+  public static final ClusterSetting<Long> TARGET_REPLICAS =
+      range("flotilla-target-replicas", 0, 7, 0)
+          .level(value -> value == 0 ? FeatureLevel.FIRST : FeatureLevel.TARGET_REPLICAS)
+          .describedAs(
+              "Replicas per shard up to which node add grows a small cluster; 0 means cluster.replicas, or three.");
 
   private ClusterSettings() {}
 
