@@ -18,11 +18,15 @@ final class LayoutWarnings {
     if (fewest >= safe) {
       return List.of();
     }
+    String rebalance = "run \"flotilla rebalance --replicas " + safe + "\"";
     return List.of(
         "the cluster tolerates no node failure, because a shard has only "
             + (fewest == 1 ? "1 replica: " : fewest + " replicas: ")
             + (state.getNodesCount() < safe
-                ? "grow it to " + safe + " nodes with \"flotilla node add\""
-                : "run \"flotilla rebalance --replicas " + safe + "\""));
+                ? "grow it to "
+                    + safe
+                    + " nodes with \"flotilla node add\""
+                    + (BootstrapPlan.targetReplicas(state, 0) < safe ? ", and " + rebalance : "")
+                : rebalance));
   }
 }

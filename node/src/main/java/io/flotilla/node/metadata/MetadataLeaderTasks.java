@@ -10,6 +10,7 @@ import io.flotilla.proto.metadata.PutSetting;
 import io.flotilla.proto.metadata.RecordLeader;
 import io.flotilla.proto.metadata.Shard;
 import io.flotilla.statemachine.ids.NodeId;
+import io.flotilla.statemachine.settings.ClusterSettings;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.LinkedHashSet;
@@ -183,7 +184,7 @@ public final class MetadataLeaderTasks {
   /**
    * Returns an entry for the initial settings that are still missing, or null if there are none.
    */
-  private static @Nullable MetadataEntry initialSettings(FormationPlan plan, MetadataState state) {
+  static @Nullable MetadataEntry initialSettings(FormationPlan plan, MetadataState state) {
     List<PutSetting> missing =
         plan.getSettingsList().stream()
             .filter(wanted ->
@@ -195,7 +196,9 @@ public final class MetadataLeaderTasks {
                     .setValue(wanted.getValue())
                     .build())
             .toList();
-    return missing.isEmpty()
+    // One entry stores them all, so a replica count that alone is missing has been reset.
+    return missing.stream()
+            .allMatch(each -> each.getName().equals(ClusterSettings.TARGET_REPLICAS.name()))
         ? null
         : MetadataEntry.newBuilder()
             .setPutSetting(

@@ -295,6 +295,11 @@ final class ClusterJoinTest {
     FormationPlan plan = start(1, 0).clusterJoin().init(List.of(admin(1)), 1, requested);
     MetadataState state = MetadataState.newBuilder().addAllSettings(plan.getSettingsList()).build();
     assertThat(BootstrapPlan.targetReplicas(state, 0)).isEqualTo(expected);
+    MetadataState reset =
+        MetadataState.newBuilder().addAllSettings(BootstrapPlan.INITIAL_SETTINGS).build();
+    assertThat(MetadataLeaderTasks.initialSettings(plan, reset))
+        .as("a reset is not undone")
+        .isNull();
   }
 
   @Test
