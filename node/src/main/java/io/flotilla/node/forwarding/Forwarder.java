@@ -26,9 +26,10 @@ import org.jspecify.annotations.Nullable;
  * <p>Confined to the home loop, except for the public methods and those that strands call.
  */
 public final class Forwarder implements AutoCloseable {
-  /** The largest reply to a forwarded read. The entry budget limits logged commands. */
-  static final long MAX_REPLY_BYTES =
-      Math.clamp(Runtime.getRuntime().maxMemory() / 8, 64 << 20, 1 << 30);
+  private static final long MAX_LOGGED_REPLY_BYTES = 1 << 30;
+
+  /** The largest reply to a forwarded read. Logged commands may always return as much. */
+  static final long MAX_REPLY_BYTES = Math.clamp(Runtime.getRuntime().maxMemory() / 8, 64 << 20, MAX_LOGGED_REPLY_BYTES);
 
   /** Leaders are probed when none has responded for this long. */
   private static final long PROBE_NANOS = TimeUnit.MILLISECONDS.toNanos(250);
@@ -48,6 +49,7 @@ public final class Forwarder implements AutoCloseable {
   private final LeaderHints hints;
   private final ClientTrackingListener caches;
   private final LongSupplier nanoTime;
+  private final LongSupplier replyBytes;
   private final long deadlineNanos;
   private final LongAdder calls = new LongAdder();
   private final Map<NodeId, Link> links = new HashMap<>();
@@ -66,6 +68,7 @@ public final class Forwarder implements AutoCloseable {
    * @param incarnation identifies this process of the node
    * @param groups the shards that own slots; thread-safe
    * @param caches the client-side caches of this node's plain clients
+   * @param replyBytes the memory that this node has for one reply; at most a quarter of its heap
    * @param deadline how long a command waits for a leader
    */
   public Forwarder(
@@ -74,6 +77,7 @@ public final class Forwarder implements AutoCloseable {
       Supplier<List<GroupId>> groups,
       LeaderHints hints,
       ClientTrackingListener caches,
+LongSupplier replyBytes,
       Duration deadline,
       LongSupplier nanoTime) {
     this.home = home;
@@ -81,6 +85,7 @@ public final class Forwarder implements AutoCloseable {
     this.groups = groups;
     this.hints = hints;
     this.caches = caches;
+this.replyBytes = replyBytes;
     this.deadlineNanos = deadline.toNanos();
     this.nanoTime = nanoTime;
     this.contactNanos = nanoTime.getAsLong() - deadlineNanos;
@@ -139,6 +144,11 @@ public final class Forwarder implements AutoCloseable {
 
   long deadlineNanos() {
     return deadlineNanos;
+  }
+
+  /** The largest reply that this node accepts for a command of the run. */
+  long maxReplyBytes(Run run) {
+    return run.logged ? Math.clamp(replyBytes.getAsLong(), MAX_REPLY_BYTES, MAX_LOGGED_REPLY_BYTES) : MAX_REPLY_BYTES;
   }
 
   List<GroupId> groups() {

@@ -53,7 +53,7 @@ final class FrameLink implements Link {
   /** The unsent bytes of small messages at which the link is closed, because they cannot wait. */
   private static final long MAX_UNSENT_SMALL_BYTES = 64 << 20;
 
-  /** Above the largest reply that an entry budget allows. */
+  /** Above the largest reply that this node accepts. */
   private static final long MAX_MESSAGE_BYTES =
       Math.min(Integer.MAX_VALUE - 8, 3 * Forwarder.MAX_REPLY_BYTES);
 

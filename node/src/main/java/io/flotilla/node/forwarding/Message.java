@@ -27,7 +27,7 @@ sealed interface Message {
    * @param attempt identifies it in the responses; unique per shard and origin process
    * @param numbers null for a run of reads, which is not logged
    * @param blocking whether it consists of one command that may block
-   * @param maxReplyBytes the largest reply to a read that the origin accepts
+   * @param maxReplyBytes the largest reply that the origin accepts
    */
   record Execute(
       GroupId group,

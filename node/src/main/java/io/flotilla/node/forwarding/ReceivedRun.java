@@ -47,9 +47,6 @@ final class ReceivedRun implements ConnectionListener {
   /** How often work that waits for a congested link checks it. */
   private static final long CONGESTION_POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(5);
 
-  /** Raises an origin's limit for reads to a quarter of its heap, which no entry budget exceeds. */
-  private static final int LOGGED_REPLY_FACTOR = 2;
-
   private static final Reply NOT_A_READ = Reply.error("ERR the leader does not know this command");
 
   private final Receiver receiver;
@@ -65,6 +62,9 @@ final class ReceivedRun implements ConnectionListener {
 
   /** Its reservation in {@link RunMemory}; 0 once it is released. */
   private long reservedBytes;
+
+  /** Whether its logged commands carry the reply limit of their origin. */
+  private boolean logsReplyLimit;
 
   private long term;
   private int missing;
@@ -104,6 +104,7 @@ final class ReceivedRun implements ConnectionListener {
   /** Submits the commands up to the first that is rejected. */
   private void start() {
     term = shard.term();
+logsReplyLimit = shard.limitsForwardedReplies();
     Message.Numbers numbers = execute.numbers();
     for (Call call : execute.calls()) {
       Command command =
@@ -146,7 +147,7 @@ final class ReceivedRun implements ConnectionListener {
         call.scope(),
         overLimit && call.item() instanceof BatchItem.Single script
             ? new BatchItem.Single(script.argv(), true, script.caller())
-            : call.item());
+            : call.item(), logsReplyLimit ? execute.maxReplyBytes() : 0);
   }
 
   // ------------------------------------------------------------------------------ admission
@@ -288,6 +289,7 @@ final class ReceivedRun implements ConnectionListener {
   /** One command of the run. */
   private final class Part extends Request {
     private final Call call;
+private final boolean readsOnly;
     private List<Denial> denials = List.of();
     private @Nullable ScriptCallRecorder scriptCalls;
     private @Nullable Reply reply;
@@ -299,12 +301,14 @@ final class ReceivedRun implements ConnectionListener {
     /** Creates a read. */
     Part(Call call, Command command) {
       super(Kind.READ, command, ((BatchItem.Single) call.item()).argv(), call.item().caller());
+this.readsOnly = true;
       this.call = call;
     }
 
     /** Creates a logged command or transaction. */
     Part(Call call, BatchItem.Forwarded item, @Nullable Command command) {
       super(item, command);
+this.readsOnly = command != null && command.body() instanceof Command.Body.Read;
       this.call = call;
     }
 
@@ -314,26 +318,18 @@ final class ReceivedRun implements ConnectionListener {
     }
 
     /**
-     * A read has no effect, so it can still fail. The entry budget has limited a logged command
-     * before it ran; at feature level 3, without the strings that its reply shares with the
-     * keyspace.
+     * A read has no effect, so it can still fail. From feature level 4 on, the state machine has limited a logged command before it ran.
      */
     private Reply withinLimit(Reply value) {
-      if (needsLog() && shard.limitsForwardedReplies()) {
+      if (needsLog() && logsReplyLimit) {
         return value;
       }
       long size = replyBytes > 0 ? replyBytes : ReplySize.of(value);
-      if (!needsLog()) {
-        return size <= execute.maxReplyBytes()
-            ? value
-            : Meter.replyTooLarge(execute.maxReplyBytes());
+      if (size <= execute.maxReplyBytes()) {
+        return value;
       }
-      return size <= LOGGED_REPLY_FACTOR * execute.maxReplyBytes()
-          ? value
-          : Reply.error(
-              "ERR the command ran, but its reply of "
-                  + size
-                  + " bytes is larger than a quarter of the heap and cannot be forwarded");
+      return readsOnly ? Meter.replyTooLarge(execute.maxReplyBytes())
+          : Reply.error("ERR the command ran, but its reply of " + size + " bytes is too large for the heap and cannot be forwarded");
     }
 
     @Override

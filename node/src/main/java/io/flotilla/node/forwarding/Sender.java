@@ -154,7 +154,7 @@ final class Sender {
               run.strand.client,
               run.logged ? numbersOf(run) : null,
               run.blocking,
-              Forwarder.MAX_REPLY_BYTES,
+              forwarder.maxReplyBytes(run),
               run.callsToSend()));
     }
     if (!waiting.isEmpty() && !ticking) {

@@ -47,9 +47,6 @@ final class HeapBudgets implements EntryBudgets {
   /** The shards of a full node still have this fraction of the heap for replies. */
   private static final int MIN_REPLY_FRACTION = 32;
 
-  /** With one more value of the largest size, a forwarded reply still fits in one message. */
-  private static final long MAX_FORWARDED_REPLY_BYTES = 1 << 30;
-
   /** A node that can still accept this fraction of its heap is not about to fill up too. */
   private static final int AMPLE_FRACTION = 10;
 
@@ -77,9 +74,6 @@ final class HeapBudgets implements EntryBudgets {
   private volatile long readBytes;
   private volatile boolean wasFull;
 
-  /** The reply that each node with a plain port can receive, even if it holds no replica. */
-  private volatile long forwardedReplyBytes = Long.MAX_VALUE;
-
   HeapBudgets(
       NodeId self,
       MaxmemoryLimit limit,
@@ -104,7 +98,7 @@ final class HeapBudgets implements EntryBudgets {
     return new EntryBudget(
         tightest.freeBytes(),
         tightest.growthBytes(),
-        Math.min(tightest.replyBytes(), forwardedReplyBytes),
+        tightest.replyBytes(),
         EntryBudget.DEFAULT_STEPS);
   }
 
@@ -158,12 +152,6 @@ final class HeapBudgets implements EntryBudgets {
   void refresh() {
     readBytes = Math.max(headroomOf(self, 0).replyBytes(), countedReadBytes());
     wasFull = admissionBytes() < 0;
-    forwardedReplyBytes =
-        limit.origins().stream()
-            .mapToLong(
-                node -> Math.min(headroomOf(node, 0).replyBytes(), MAX_FORWARDED_REPLY_BYTES))
-            .min()
-            .orElse(Long.MAX_VALUE);
   }
 
   /**

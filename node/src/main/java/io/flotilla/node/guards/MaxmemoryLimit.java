@@ -118,14 +118,6 @@ public final class MaxmemoryLimit implements ShardMemoryQuotas {
     return layout().on(node);
   }
 
-  /** Returns the nodes that forward the commands of plain clients. */
-  List<NodeId> origins() {
-    return layout().view().nodes().values().stream()
-        .filter(node -> node.plain() != null)
-        .map(ClusterView.Node::id)
-        .toList();
-  }
-
   List<NodeId> replicasOf(GroupId shard) {
     return layout().replicas().getOrDefault(shard, List.of());
   }

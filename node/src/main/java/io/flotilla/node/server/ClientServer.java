@@ -88,6 +88,7 @@ final class ClientServer {
   private final BlockingCommands blocking;
   private final WriteAdmission admission;
   private final RunMemory runMemory;
+  private final NodeMemory memory;
   private final NodeConfig config;
   private final ClusterViews views;
   private final AclEnforcer access;
@@ -136,6 +137,7 @@ final class ClientServer {
     plainTracked = new TrackingTable(bytes(config, ConfigKeys.CLIENT_TRACKING_MEBIBYTES));
     blocking = new BlockingCommands(bytes(config, ConfigKeys.CLIENT_WAITING_MEBIBYTES), queries);
     admission = new ResourceAdmission(memory, disk, requestMemory);
+    this.memory = memory;
     runMemory = new RunMemory(requestMemory, memory::freeHeapBytes);
     parameters.subscribe(
         "tracking-table-max-keys",
@@ -278,6 +280,11 @@ final class ClientServer {
         new ForwardedAdmission(admission, blocking),
         runMemory,
         relay);
+  }
+
+  /** The memory that this node has for one reply. */
+  long replyBytes() {
+    return memory.budgets().readBytes();
   }
 
   /** Applies the limits for this node's own clients to forwarded commands. */

@@ -50,7 +50,7 @@ public abstract class Request {
   private static final int ARGUMENT_BYTES = 5;
 
   /** Maximum size of the sender and the numbers that precede a forwarded item. */
-  private static final int FORWARDED_BYTES = 44;
+  private static final int FORWARDED_BYTES = 54;
 
   /**
    * Cap on the bytes that one request counts toward a shard's queue; the node's request memory

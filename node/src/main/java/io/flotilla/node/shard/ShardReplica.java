@@ -231,7 +231,7 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
     return supportsChunking;
   }
 
-  /** Whether the entry budget bounds the whole reply to a forwarded command. */
+  /** Whether the state machine enforces an origin's limit on the reply to a logged command. */
   public boolean limitsForwardedReplies() {
     return limitsForwardedReplies;
   }

@@ -2,6 +2,7 @@ package io.flotilla.node.forwarding;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.flotilla.statemachine.command.Meter;
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.command.Scope;
@@ -74,14 +75,16 @@ final class ReceiverTest {
   }
 
   @Test
-  void replyOfAWriteIsNotDiscarded() {
+  void writeWhoseReplyExceedsTheOriginsLimitHasNoEffect() {
     origins.replicas.budget(EntryBudget.UNLIMITED);
     execute(numbers(2), 1, "SETRANGE b 2500000 x");
     origins.stepUntil(() -> link.results.size() == 1);
     execute(numbers(3), 1, "GETDEL b");
     origins.stepUntil(() -> link.results.size() == 2);
+execute(numbers(4), 1, "STRLEN b");
+origins.stepUntil(() -> link.results.size() == 3);
 
-    assertThat(link.results.getLast().outcomes().getFirst().reply()).isInstanceOf(Reply.Bulk.class);
+assertThat(link.results).map(result -> result.outcomes().getFirst().reply()).endsWith(Meter.replyTooLarge(1 << 20), Reply.integer(2_500_001));
   }
 
   @ParameterizedTest

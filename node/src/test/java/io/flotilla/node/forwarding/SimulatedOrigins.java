@@ -86,7 +86,8 @@ final class SimulatedOrigins {
               () -> List.of(replicas.group()),
               hints,
               NoListeners.INSTANCE,
-              deadline,
+() -> 0,
+ deadline,
               replicas::nanos);
       forwarder.start(host.id(), receiver, () -> false);
       nodes.add(new Node(host, hints, forwarder, receiver));

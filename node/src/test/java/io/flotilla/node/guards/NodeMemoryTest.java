@@ -108,7 +108,7 @@ final class NodeMemoryTest {
   }
 
   @Test
-  void replyBudgetFitsANodeWithAPlainPortAndNoReplica() {
+  void nodeWithAPlainPortAndNoReplicaLowersNoBudget() {
     ClusterView.Endpoint at = new ClusterView.Endpoint("h", 1);
     view =
         new ClusterView.Builder()
@@ -120,7 +120,7 @@ final class NodeMemoryTest {
     var unused = new Node('d', 256);
     advance(TICK.multipliedBy(2));
 
-    assertThat(a.budget().replyBytes()).isLessThan(64 * MIB);
+    assertThat(a.budget().replyBytes()).isGreaterThan(512 * MIB);
     assertThat(a.budget().growthBytes()).isGreaterThan(512 * MIB);
   }
 

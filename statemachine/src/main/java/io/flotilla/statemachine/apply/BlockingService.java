@@ -165,6 +165,7 @@ final class BlockingService {
           Permissions.ALL,
           waiter.scope(),
           keepsReply,
+          state.senders.maxReplyBytesOf(name),
           /* transaction= */ false,
           DeterministicRandom.seed(seed, name.index(), name.position()));
       byte[][] retryArgv = waiter.condition().retryArgv();

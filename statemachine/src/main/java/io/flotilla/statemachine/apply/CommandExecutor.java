@@ -243,17 +243,19 @@ final class CommandExecutor {
    * Starts an item and seeds the PRNG for its commands.
    *
    * @param keepsReply whether every replica builds the reply, as for a forwarded item
+   * @param maxReplyBytes see {@link BatchItem.Forwarded}
    */
   void begin(
       Permissions itemCaller,
       Scope itemScope,
       boolean keepsReply,
+      long maxReplyBytes,
       boolean transaction,
       long randomSeed) {
     reset(itemCaller, itemScope, repliesNeeded || keepsReply, randomSeed);
     context.meter().beginItem(entryUsage.itemLimits(), buildsReply);
     if (state.featureLevel >= FeatureLevel.REPLY_COPIES) {
-      context.meter().reserveReplyCopies(itemScope.isPlain());
+      context.meter().destination().limitOrigin(maxReplyBytes);
     }
     context.begin(transaction);
   }
@@ -413,7 +415,8 @@ final class CommandExecutor {
       beginCommand(context.meter(), command, argv);
       return switch (command.body()) {
         case Body.Write write -> call(write, argv);
-        case Body.Read read -> executeRead(command, read, context, argv);
+        case Body.Read read ->
+            context.meter().checkedRead(executeRead(command, read, context, argv));
         case Body.Fixed fixed -> fixed.reply();
         case Body.Node node ->
             new Reply.Error("ERR '" + command.fullName() + "' is not a command for a shard");

@@ -142,7 +142,8 @@ final class Deduplicator {
             || runReplyBytes > MAX_RUN_REPLY_BYTES;
     window.set(item.number(), endsRun ? Outcome.ENDED_RUN : Outcome.RAN);
     if (blocked) {
-      state.senders.addWaiter(waiter, new CommandId(item.sender(), item.number()));
+      state.senders.addWaiter(
+          waiter, new CommandId(item.sender(), item.number()), item.maxReplyBytes());
     } else {
       kept.keep(item.sender(), item.number(), reply, false);
     }

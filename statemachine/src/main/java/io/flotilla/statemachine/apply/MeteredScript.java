@@ -1,9 +1,12 @@
 package io.flotilla.statemachine.apply;
 
 import io.flotilla.statemachine.command.Command;
+import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.command.Meter;
+import io.flotilla.statemachine.command.ReplyDestination;
 import io.flotilla.statemachine.command.ScriptRunner;
 import io.flotilla.statemachine.reply.Reply;
+import io.flotilla.statemachine.reply.ReplySize;
 import io.flotilla.statemachine.scripting.values.Budget;
 import io.flotilla.statemachine.scripting.values.BudgetExceeded;
 import io.flotilla.statemachine.scripting.values.LuaString;
@@ -33,9 +36,13 @@ final class MeteredScript implements ScriptBudget {
   /** Overhead of a queued message. */
   private static final int MESSAGE_BYTES = 128;
 
+  /** The heap that returning an element takes. A Lua string or table takes more than twice this. */
+  private static final int RETURNED_ELEMENT_BYTES = 32;
+
   private final Meter meter;
   private final Budget budget;
   private final boolean heapIsCapped;
+  private final boolean checksCopies;
 
   /** KEYS and ARGV count in the Lua heap, but the request holds them anyway. */
   private final long argumentBytes;
@@ -44,15 +51,20 @@ final class MeteredScript implements ScriptBudget {
   private long reconciledSteps;
 
   private boolean commandRejected;
+  private boolean hasWritten;
+
+  /** The elements of the replies before the first write. */
+  private long readElements;
 
   MeteredScript(ScriptRunner.Call call) {
     meter = call.context().meter();
     meter.worked(START_STEPS);
     argumentBytes = bytesOf(call.keys()) + bytesOf(call.arguments());
-    heapIsCapped = meter.replyBytesLeft() > MAX_HEAP_BYTES;
-    budget =
-        Budget.metered(
-            meter.stepsLeft(), Math.min(meter.replyBytesLeft(), MAX_HEAP_BYTES) + argumentBytes);
+    checksCopies =
+        call.context().isLogged() && call.context().featureLevel() >= FeatureLevel.REPLY_COPIES;
+    long heapBytes = Math.min(meter.replyBytesLeft(), meter.destination().originBytesLeft());
+    heapIsCapped = heapBytes > MAX_HEAP_BYTES;
+    budget = Budget.metered(meter.stepsLeft(), Math.min(heapBytes, MAX_HEAP_BYTES) + argumentBytes);
   }
 
   private static long bytesOf(List<byte[]> texts) {
@@ -75,15 +87,22 @@ final class MeteredScript implements ScriptBudget {
 
   @Override
   public Reply runAndCharge(Command command, byte[][] argv, Supplier<Reply> run) {
-    Reply reply = runAndReconcile(run);
-    if (isReplyTooLarge(reply)) {
+    Reply reply = runAndReconcile(command, run);
+    if (isReplyTooLarge(meter, reply)) {
       // The command had no effect, and the heap may have been mostly garbage.
       budget.collect();
-      reply = runAndReconcile(run);
+      reply = runAndReconcile(command, run);
     }
     if (reply instanceof Reply.Error error && isLimitError(meter, error)) {
+      if (error.equals(ReplyDestination.SCRIPT_HEAP_FULL)) {
+        throw budget.outOfMemory();
+      }
       commandRejected = true;
       throw new BudgetExceeded(error.text());
+    }
+    hasWritten |= command.writes();
+    if (checksCopies && !hasWritten) {
+      readElements += ReplySize.elements(reply);
     }
     return reply;
   }
@@ -91,18 +110,33 @@ final class MeteredScript implements ScriptBudget {
   /** Whether the reply reports an exceeded limit that aborts the script. */
   static boolean isLimitError(Meter meter, Reply reply) {
     return reply instanceof Reply.Error
-        && (reply.equals(meter.tooMuchWork()) || reply.equals(meter.replyTooLarge()));
+        && (reply.equals(meter.tooMuchWork()) || isReplyTooLarge(meter, reply));
   }
 
-  private boolean isReplyTooLarge(Reply reply) {
-    return reply instanceof Reply.Error && reply.equals(meter.replyTooLarge());
+  private static boolean isReplyTooLarge(Meter meter, Reply reply) {
+    return reply instanceof Reply.Error
+        && (reply.equals(ReplyDestination.SCRIPT_HEAP_FULL) || reply.equals(meter.replyTooLarge()));
   }
 
-  private Reply runAndReconcile(Supplier<Reply> command) {
+  /** The first write leaves space for returning what the script has read and may still hold. */
+  private long bytesForReturning(Command command) {
+    return hasWritten || !command.writes()
+        ? 0
+        : Math.min(readElements * RETURNED_ELEMENT_BYTES, budget.bytesUsed() / 2);
+  }
+
+  private Reply runAndReconcile(Command command, Supplier<Reply> run) {
     chargeMeter();
+    if (checksCopies) {
+      long bytesLeft = budget.bytesLeft() - bytesForReturning(command);
+      meter.destination().limitScript(bytesLeft);
+      if (command.writes() && !meter.destination().fits(0, 0)) {
+        return ReplyDestination.SCRIPT_HEAP_FULL;
+      }
+    }
     meter.scriptHeap(Math.max(0, budget.bytesUsed() - argumentBytes));
     long before = meter.usedSteps();
-    Reply reply = command.get();
+    Reply reply = run.get();
     long steps = meter.usedSteps() - before;
     reconciledSteps += steps;
     budget.chargeSteps(steps);
@@ -129,7 +163,13 @@ final class MeteredScript implements ScriptBudget {
     if (budget.stepsLeft() < 0) {
       return meter.tooMuchWork().text();
     }
-    return heapIsCapped ? "ERR " + overrun.message() : meter.replyTooLarge().text();
+    if (heapIsCapped) {
+      return "ERR " + overrun.message();
+    }
+    ReplyDestination destination = meter.destination();
+    return destination.originBytesLeft() < meter.replyBytesLeft()
+        ? destination.tooLargeForOrigin().text()
+        : meter.replyTooLarge().text();
   }
 
   @Override

@@ -45,8 +45,10 @@ final class Senders implements SnapshotHeaderSection {
   /** Identifies a forwarded command. */
   record CommandId(long sender, long number) {}
 
+  private record Blocked(CommandId command, long maxReplyBytes) {}
+
   private final NavigableMap<Long, Sender> byId = new TreeMap<>();
-  private final NavigableMap<Waiter.Name, CommandId> commandsByWaiter = new TreeMap<>();
+  private final NavigableMap<Waiter.Name, Blocked> commandsByWaiter = new TreeMap<>();
   private final Map<CommandId, Waiter.Name> waitersByCommand = new LinkedHashMap<>();
 
   /** Saves a lookup per command, since consecutive commands usually have the same sender. */
@@ -83,9 +85,15 @@ final class Senders implements SnapshotHeaderSection {
     return lastFound;
   }
 
-  void addWaiter(Waiter.Name name, CommandId command) {
-    commandsByWaiter.put(name, command);
+  void addWaiter(Waiter.Name name, CommandId command, long maxReplyBytes) {
+    commandsByWaiter.put(name, new Blocked(command, maxReplyBytes));
     waitersByCommand.put(command, name);
+  }
+
+  /** The largest reply that a blocked client's node can receive; 0 for no limit. */
+  long maxReplyBytesOf(Waiter.Name name) {
+    Blocked blocked = commandsByWaiter.get(name);
+    return blocked == null ? 0 : blocked.maxReplyBytes();
   }
 
   boolean hasWaiters() {
@@ -99,11 +107,12 @@ final class Senders implements SnapshotHeaderSection {
 
   /** Removes a blocked client and returns its command; null if that was not forwarded. */
   @Nullable CommandId removeWaiter(Waiter.Name name) {
-    CommandId command = commandsByWaiter.remove(name);
-    if (command != null) {
-      waitersByCommand.remove(command);
+    Blocked blocked = commandsByWaiter.remove(name);
+    if (blocked == null) {
+      return null;
     }
-    return command;
+    waitersByCommand.remove(blocked.command());
+    return blocked.command();
   }
 
   @Override
@@ -118,13 +127,14 @@ final class Senders implements SnapshotHeaderSection {
           .setOutcomes(sender.window.outcomes())
           .setLastUsedIndex(sender.lastUsedIndex);
     }
-    commandsByWaiter.forEach((name, command) ->
+    commandsByWaiter.forEach((name, blocked) ->
         header.addForwardedWaiters(
             ForwardedWaiter.newBuilder()
                 .setIndex(name.index())
                 .setPlace(name.position())
-                .setSender(command.sender())
-                .setNumber(command.number())));
+                .setSender(blocked.command().sender())
+                .setNumber(blocked.command().number())
+                .setMaxReplyBytes(blocked.maxReplyBytes())));
   }
 
   @Override
@@ -140,7 +150,8 @@ final class Senders implements SnapshotHeaderSection {
     for (ForwardedWaiter saved : header.getForwardedWaitersList()) {
       addWaiter(
           new Waiter.Name(saved.getIndex(), saved.getPlace()),
-          new CommandId(saved.getSender(), saved.getNumber()));
+          new CommandId(saved.getSender(), saved.getNumber()),
+          saved.getMaxReplyBytes());
     }
   }
 

@@ -290,7 +290,7 @@ public final class ShardStateMachine {
         replies[i] = readInBatch(items, i, read);
       } else {
         replies[i] =
-            runLogged(item, Scope.CLUSTER, /* keepsReply= */ false, upcoming[offset], logged++);
+            runLogged(item, Scope.CLUSTER, /* keepsReply= */ false, 0, upcoming[offset], logged++);
       }
       newWaiters += replies[i] instanceof Reply.Waits ? 1 : 0;
       lastLoggedPosition = item instanceof BatchItem.LocalRead ? lastLoggedPosition : i;
@@ -309,10 +309,16 @@ public final class ShardStateMachine {
    * @param position the item's position among the entry's logged items
    */
   private Reply runLogged(
-      BatchItem item, Scope scope, boolean keepsReply, @Nullable Command command, int position) {
+      BatchItem item,
+      Scope scope,
+      boolean keepsReply,
+      long maxReplyBytes,
+      @Nullable Command command,
+      int position) {
     long randomSeed = DeterministicRandom.seed(seed, state.index, position);
     if (item instanceof BatchItem.Transaction transaction) {
-      executor.begin(item.caller(), scope, keepsReply, /* transaction= */ true, randomSeed);
+      executor.begin(
+          item.caller(), scope, keepsReply, maxReplyBytes, /* transaction= */ true, randomSeed);
       Reply reply = executor.call(transaction);
       executor.end();
       return reply;
@@ -320,7 +326,8 @@ public final class ShardStateMachine {
     if (!(item instanceof BatchItem.Single single)) {
       return CHUNKS_LOST;
     }
-    executor.begin(item.caller(), scope, keepsReply, /* transaction= */ false, randomSeed);
+    executor.begin(
+        item.caller(), scope, keepsReply, maxReplyBytes, /* transaction= */ false, randomSeed);
     Reply reply = executor.call(command, single);
     executor.end();
     if (reply instanceof Reply.Waits) {
@@ -334,7 +341,14 @@ public final class ShardStateMachine {
     if (known != null) {
       return known;
     }
-    Reply reply = runLogged(item.item(), item.scope(), /* keepsReply= */ true, command, position);
+    Reply reply =
+        runLogged(
+            item.item(),
+            item.scope(),
+            /* keepsReply= */ true,
+            item.maxReplyBytes(),
+            command,
+            position);
     return deduplicator.record(
         item,
         reply,

@@ -36,9 +36,6 @@ public final class Meter {
   /** A rejected reservation is charged at most this fraction of the item's step limit. */
   private static final int REJECTION_STEPS_FRACTION = 64;
 
-  /** What an element takes as a Lua value and in its script's reply, beyond its reservation. */
-  private static final int SCRIPT_ELEMENT_BYTES = 88;
-
   /** Cap on any single amount, so that sums cannot overflow. */
   private static final long MAX_AMOUNT = 1L << 56;
 
@@ -60,8 +57,7 @@ public final class Meter {
   private boolean replyNeeded = true;
 
   // Per item.
-  private boolean reservesCopies;
-  private boolean forwarded;
+  private final ReplyDestination destination = new ReplyDestination();
   private long argumentBytes;
   private long grownBytes;
   private long createdBytes;
@@ -74,6 +70,7 @@ public final class Meter {
   private long reservedBytes;
   private long commandCopiedBytes;
   private long commandSharedBytes;
+  private long commandElements;
   private long scratchBytes;
   private boolean replyReserved;
   private int scriptDepth;
@@ -93,10 +90,9 @@ public final class Meter {
   /** Reserves all or part of a reply, with this many elements and total bytes. */
   public void reply(long elements, long bytes) {
     long more = product(elements, ReplySize.ELEMENT_BYTES) + Math.min(bytes, MAX_AMOUNT);
-    long copyBytes =
-        reservesCopies && scriptDepth > 0 ? product(elements, SCRIPT_ELEMENT_BYTES) : 0;
-    checkReply(more + copyBytes);
-    scratchBytes += copyBytes;
+    checkReply(more);
+    commandElements += elements;
+    checkDestination(more);
     commandCopiedBytes += more;
     replyReserved = true;
     worked(product(elements, ELEMENT_STEPS / 2) + bytes / BYTES_PER_STEP);
@@ -104,12 +100,29 @@ public final class Meter {
 
   /**
    * Records reply bytes that are shared with the keyspace's immutable arrays. They count against
-   * the entry's budget, but use memory only if they are forwarded. A command that shares more than
-   * one value must call {@link #reply} afterward, which checks that and reserves their elements.
+   * the entry's budget, but use memory only in the {@link #destination}. A command that shares more
+   * than one value must call {@link #reply} afterward, which checks that and reserves their
+   * elements.
    */
   public void sharedReply(long bytes) {
     commandSharedBytes += Math.min(bytes, MAX_AMOUNT);
     replyReserved = true;
+  }
+
+  /**
+   * Checks that this many more reply bytes fit in the {@link #destination}. A write that returns a
+   * stored value without reserving it must call this before it changes anything.
+   */
+  public void checkDestination(long moreBytes) {
+    if (!destination.fits(commandElements, commandCopiedBytes + commandSharedBytes + moreBytes)) {
+      chargeRejection(moreBytes);
+      throw new CommandException(destination.rejection());
+    }
+  }
+
+  /** The space for the copy of the running command's reply. */
+  public ReplyDestination destination() {
+    return destination;
   }
 
   /**
@@ -176,8 +189,7 @@ public final class Meter {
   public void beginItem(Limits itemLimits, boolean isReplyNeeded) {
     limits = itemLimits;
     replyNeeded = isReplyNeeded;
-    reservesCopies = false;
-    forwarded = false;
+    destination.beginItem();
     argumentBytes = 0;
     grownBytes = 0;
     createdBytes = 0;
@@ -190,14 +202,13 @@ public final class Meter {
   }
 
   /**
-   * Makes the item's commands reserve the later copies of their replies too, so that a copy cannot
-   * fail after its command's effect.
-   *
-   * @param isForwarded whether the replies may go to another node, which shares no strings
+   * Returns the reply of a command that changed nothing, or throws if its origin cannot take it.
    */
-  public void reserveReplyCopies(boolean isForwarded) {
-    reservesCopies = true;
-    forwarded = isForwarded;
+  public Reply checkedRead(Reply reply) {
+    if (scriptDepth == 0 && destination.isLimited() && !(reply instanceof Reply.Error)) {
+      checkDestination(replyReserved ? 0 : ReplySize.of(reply));
+    }
+    return reply;
   }
 
   /**
@@ -218,7 +229,7 @@ public final class Meter {
     if (steps > limits.steps) {
       throw new CommandException(tooMuchWork());
     }
-    if (heldReplyBytes() > limits.replyBytes) {
+    if (copiedBytes > limits.replyBytes) {
       throw new CommandException(replyTooLarge());
     }
     worked(baseSteps);
@@ -240,6 +251,7 @@ public final class Meter {
       long size = reserved ? commandCopiedBytes : ReplySize.of(reply);
       copiedBytes += size;
       sharedBytes += reserved ? commandSharedBytes : 0;
+      destination.add(reserved ? size + commandSharedBytes : size);
       if (!reserved) {
         worked(size / BYTES_PER_STEP);
       }
@@ -270,12 +282,13 @@ public final class Meter {
   /** Ends a script and releases its heap. */
   public void endScript() {
     scriptDepth--;
+    destination.endScript();
     scriptHeapBytes = 0;
   }
 
   /** The part of the reply limit that the item's earlier commands have not used. */
   public long replyBytesLeft() {
-    return Math.max(0, limits.replyBytes - heldReplyBytes());
+    return Math.max(0, limits.replyBytes - copiedBytes);
   }
 
   /**
@@ -310,6 +323,7 @@ public final class Meter {
     reservedBytes = 0;
     commandCopiedBytes = 0;
     commandSharedBytes = 0;
+    commandElements = 0;
     scratchBytes = 0;
     replyReserved = false;
   }
@@ -339,18 +353,8 @@ public final class Meter {
     }
   }
 
-  /** The memory that the replies of the item's earlier commands take at the client's node. */
-  private long heldReplyBytes() {
-    return forwarded ? copiedBytes + sharedBytes : copiedBytes;
-  }
-
   private void checkReply(long moreBytes) {
-    long held =
-        heldReplyBytes()
-            + scriptHeapBytes
-            + commandCopiedBytes
-            + scratchBytes
-            + (forwarded ? commandSharedBytes : 0);
+    long held = copiedBytes + scriptHeapBytes + commandCopiedBytes + scratchBytes;
     if (held + moreBytes > limits.replyBytes) {
       chargeRejection(moreBytes);
       throw new CommandException(replyTooLarge());

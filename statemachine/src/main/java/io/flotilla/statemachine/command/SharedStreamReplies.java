@@ -107,8 +107,15 @@ public final class SharedStreamReplies {
     return of(key).runs.computeIfAbsent(first, id -> new StreamEntryRun(++runCount));
   }
 
-  /** Records that the next part of the reader's reply is this many entries of this run. */
-  public void addPart(StreamEntryRun run, int count) {
+  /**
+   * Records that the next part of the reader's reply is this many entries of this run. Throws
+   * {@link #DEFER} if entries that earlier readers built could exceed its origin's limit; its retry
+   * reserves them itself.
+   */
+  public void addPart(StreamEntryRun run, int count, Meter meter) {
+    if (Meter.product(parts.size() + 1L, builtBytes) > meter.destination().originBytesLeft()) {
+      throw new CommandException(DEFER);
+    }
     parts.add((long) run.number << 32 | count);
   }
 

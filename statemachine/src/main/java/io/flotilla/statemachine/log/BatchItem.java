@@ -78,6 +78,8 @@ public sealed interface BatchItem {
    * @param continuesRun whether it may run only after the command with the previous number
    * @param released the number of a blocking command whose reply the sender has received, or 0
    * @param item a {@link Single} or a {@link Transaction}
+   * @param maxReplyBytes the largest reply that the sender can receive, from feature level 4 on; 0
+   *     for no limit
    */
   record Forwarded(
       long sender,
@@ -86,8 +88,21 @@ public sealed interface BatchItem {
       boolean continuesRun,
       long released,
       Scope scope,
-      BatchItem item)
+      BatchItem item,
+      long maxReplyBytes)
       implements BatchItem {
+    /** Creates an item whose sender accepts any reply. */
+    public Forwarded(
+        long sender,
+        long number,
+        long floor,
+        boolean continuesRun,
+        long released,
+        Scope scope,
+        BatchItem item) {
+      this(sender, number, floor, continuesRun, released, scope, item, 0);
+    }
+
     public Forwarded {
       if (!(item instanceof Single || item instanceof Transaction)) {
         throw new IllegalArgumentException("only a command or a transaction can be forwarded");

@@ -55,8 +55,8 @@ import org.jspecify.annotations.Nullable;
  *            | commands&lt;&lt;1|1:varint watched:varint (block version:signed)* (argc argument*)*   a transaction
  *            | 0x00 ItemFacts (protobuf, a block) item                    before a command; from feature level 2 on
  *            | 0x00 0x00 forwarded item database:u8*      one database per watched key; from feature level 3 on
- *   forwarded := flags:u8 database:u8 sender:varint number:varint number-floor:signed released:varint
- *                flags: 1 continues the run, 2 database 0 is split
+ *   forwarded := flags:u8 database:u8 sender:varint number:varint number-floor:signed released:varint [max-reply:varint]
+ *                flags: 1 continues the run, 2 database 0 is split, 4 has max-reply (from feature level 4 on)
  *   argument := block := length:varint byte*
  * </pre>
  *
@@ -72,6 +72,7 @@ public final class EntryCodec {
   private static final int FACTS = 0;
   private static final int CONTINUES_RUN = 1;
   private static final int SPLIT = 2;
+  private static final int MAX_REPLY = 4;
   private static final int NODE_BYTES = 20;
   private static final int UNCOPIED_BYTES = 64 * 1024;
 
@@ -179,10 +180,14 @@ public final class EntryCodec {
     Scope scope = forwarded.scope();
     int flags =
         (forwarded.continuesRun() ? CONTINUES_RUN : 0)
-            | (scope.mode() == Scope.Mode.PLAIN_SPLIT ? SPLIT : 0);
+            | (scope.mode() == Scope.Mode.PLAIN_SPLIT ? SPLIT : 0)
+            | (forwarded.maxReplyBytes() != 0 ? MAX_REPLY : 0);
     sink.varint(FACTS).varint(0).u8(flags).u8(scope.database());
     sink.varint(forwarded.sender()).varint(forwarded.number());
     sink.signed(forwarded.number() - forwarded.floor()).varint(forwarded.released());
+    if ((flags & MAX_REPLY) != 0) {
+      sink.varint(forwarded.maxReplyBytes());
+    }
     encodeWithDatabases(forwarded.item(), sink, blocks);
   }
 
@@ -200,7 +205,7 @@ public final class EntryCodec {
 
   private static BatchItem decodeForwarded(ByteSource source, Permissions previousCaller) {
     int flags = source.u8();
-    if ((flags & ~(CONTINUES_RUN | SPLIT)) != 0) {
+    if ((flags & ~(CONTINUES_RUN | SPLIT | MAX_REPLY)) != 0) {
       throw new CorruptException("forwarded item has unknown flags " + flags);
     }
     Scope scope = Scope.plain(database(source), (flags & SPLIT) != 0);
@@ -208,9 +213,10 @@ public final class EntryCodec {
     long number = source.varint();
     long floor = number - source.signed();
     long released = source.varint();
+    long maxReplyBytes = (flags & MAX_REPLY) != 0 ? source.varint() : 0;
     BatchItem item = decodeWithDatabases(source, previousCaller);
     return new BatchItem.Forwarded(
-        sender, number, floor, (flags & CONTINUES_RUN) != 0, released, scope, item);
+        sender, number, floor, (flags & CONTINUES_RUN) != 0, released, scope, item, maxReplyBytes);
   }
 
   /**

@@ -31,6 +31,25 @@ public final class ReplySize {
         };
   }
 
+  /** The number of elements in a reply at all depths, itself and implicit pairs included. */
+  public static long elements(Reply reply) {
+    return 1
+        + switch (reply) {
+          case Reply.Array array -> elements(array.elements());
+          case Reply.Map map -> elements(map.keysAndValues());
+          case Reply.Set set -> elements(set.elements());
+          case Reply.Pairs pairs ->
+              elements(pairs.firstsAndSeconds()) + pairs.firstsAndSeconds().size() / 2;
+          case Reply.MapOfPairs map ->
+              elements(map.keysAndValues()) + map.keysAndValues().size() / 2;
+          default -> 0;
+        };
+  }
+
+  private static long elements(List<? extends Reply> replies) {
+    return replies.stream().mapToLong(ReplySize::elements).sum();
+  }
+
   private static long of(List<? extends Reply> elements) {
     long bytes = 0;
     for (Reply element : elements) {

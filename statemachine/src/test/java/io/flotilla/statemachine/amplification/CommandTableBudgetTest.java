@@ -127,6 +127,17 @@ final class CommandTableBudgetTest {
     assertNoViolations();
   }
 
+  @Test
+  @Tag("soak")
+  void everyReplyFitsItsOrigin() {
+    forEachCase(
+        Scope.plain(0, false),
+        CASES,
+        (trials, testCase) ->
+            trials.run(testCase, testCase.supports(Mode.ALONE) ? Mode.MULTI : Mode.BLOCKED, TIGHT));
+    assertNoViolations();
+  }
+
   /** Each of these cases must succeed, or be stopped by a budget. */
   @ParameterizedTest
   @ValueSource(ints = {0, NUMBERED_DATABASE})

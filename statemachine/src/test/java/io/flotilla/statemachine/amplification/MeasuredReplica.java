@@ -59,6 +59,7 @@ final class MeasuredReplica implements StateMachineObserver {
 
   private static final CommandTable TABLE = tableWithTestMeter();
 
+  private long maxReplyBytes;
   private final ShardStateMachine machine =
       new ShardStateMachine(TABLE, 1, check -> digest = check.digest());
   private final Scope scope;
@@ -233,6 +234,11 @@ final class MeasuredReplica implements StateMachineObserver {
     return machine.apply(1, machine.appliedIndex() + 1, entry);
   }
 
+  /** Sets the reply limit of the origin of later forwarded commands. */
+  void limitOrigin(long bytes) {
+    maxReplyBytes = bytes;
+  }
+
   private LogEntry batch(List<BatchItem> items, EntryBudget budget) {
     return new LogEntry.Batch(
         new BatchId(NODE, 1, machine.appliedIndex()),
@@ -246,7 +252,8 @@ final class MeasuredReplica implements StateMachineObserver {
     long floor = machine.appliedIndex() * MAX_ENTRY_ITEMS;
     return IntStream.range(0, items.size())
         .<BatchItem>mapToObj(i ->
-            new BatchItem.Forwarded(SENDER, floor + i, floor, false, floor, scope, items.get(i)))
+            new BatchItem.Forwarded(
+                SENDER, floor + i, floor, false, floor, scope, items.get(i), maxReplyBytes))
         .toList();
   }
 

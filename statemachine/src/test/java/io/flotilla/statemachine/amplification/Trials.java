@@ -4,6 +4,7 @@ import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.command.Scope;
 import io.flotilla.statemachine.log.EntryBudget;
 import io.flotilla.statemachine.reply.Reply;
+import io.flotilla.statemachine.reply.ReplySize;
 import io.flotilla.testing.amplification.Case;
 import io.flotilla.testing.amplification.Mode;
 import java.util.ArrayList;
@@ -28,6 +29,9 @@ final class Trials {
 
   /** Enough to copy one huge element, but not to visit a collection's tiny ones. */
   private static final long MAX_QUICK_STEPS = 10_000;
+
+  /** An error or a short reply, which no limit rejects. */
+  private static final long SMALL_REPLY_BYTES = 512;
 
   private static final int REPORTED_FRAMES = 8;
 
@@ -93,6 +97,7 @@ final class Trials {
       replicas.add(MeasuredReplica.restoring(scope, snapshot));
       replicas.add(MeasuredReplica.replaying(scope, setupCommands, MAX_STEPS).withoutReplies());
       replicas.add(MeasuredReplica.replaying(scope, setupCommands, MAX_STEPS));
+replicas.forEach(replica -> replica.limitOrigin(budget.replyBytes()));
       if (mode == Mode.BLOCKED) {
         replicas.forEach(
             replica -> replica.run(testCase.blocked(mode), false, EntryBudget.UNLIMITED));
@@ -115,7 +120,15 @@ final class Trials {
     }
 
     private Usage entry(List<List<String>> commands) {
-      return onAll(replica -> replica.run(commands, mode == Mode.MULTI, budget));
+      Usage usage = onAll(replica -> replica.run(commands, mode == Mode.MULTI, budget));
+      if (scope.isPlain()) {
+        long bound =
+            budget.replyBytes() + usage.argumentBytes() + SMALL_REPLY_BYTES * commands.size();
+        usage
+            .replies()
+            .forEach(reply -> checkAtMost("bytes for the origin", ReplySize.of(reply), bound));
+      }
+      return usage;
     }
 
     /** Measures the last replica, for which the others have loaded the classes. */

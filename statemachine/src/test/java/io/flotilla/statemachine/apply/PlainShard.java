@@ -41,6 +41,7 @@ final class PlainShard {
   long nowMillis = 1_000_000;
   Scope.Mode mode = Scope.Mode.PLAIN;
   EntryBudget budget = EntryBudget.UNLIMITED;
+  long maxReplyBytes;
   Permissions caller = Permissions.ALL;
   private final long sender;
   private long index;
@@ -87,7 +88,7 @@ final class PlainShard {
   BatchItem forwarded(int database, BatchItem item) {
     number++;
     return new BatchItem.Forwarded(
-        sender, number, number, false, 0, new Scope(database, mode), item);
+        sender, number, number, false, 0, new Scope(database, mode), item, maxReplyBytes);
   }
 
   BatchItem forwarded(int database, String line) {

@@ -42,7 +42,7 @@ final class WriteCallListenerTest {
           reported.add(Ascii.text(argv[0]));
           copy.replicatedTimeMillis = replicatedTimeMillis;
           copy.databases().at(Databases.FIRST).beginWrite(replicatedTimeMillis, 1);
-          replayer.begin(Permissions.ALL, Scope.CLUSTER, false, false, randomSeed);
+          replayer.begin(Permissions.ALL, Scope.CLUSTER, false, 0, false, randomSeed);
           assertThat(replayer.call(replayer.find(argv), argv)).isNotNull();
         });
   }

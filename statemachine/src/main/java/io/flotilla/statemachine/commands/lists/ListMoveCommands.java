@@ -108,7 +108,7 @@ final class ListMoveCommands {
     if (target == null) {
       target = ListValue.empty();
     }
-    byte[] element = from.pop(source, context.limits());
+    byte[] element = from.popOne(source, 0, context);
     context.meter().worked(COPIES * element.length / Meter.BYTES_PER_STEP);
     target.prepareAdd(1, element.length, context.limits());
     to.push(target, element);

@@ -93,8 +93,8 @@ final class ListPopCommands {
     }
     Reply reply =
         counted
-            ? Reply.array(end.pop(list, count, context))
-            : Reply.bulk(end.pop(list, context.limits()));
+            ? Reply.array(end.pop(list, count, 0, context))
+            : Reply.bulk(end.popOne(list, 0, context));
     context.changed(key, list, NotificationClass.LIST, end.popEvent);
     return reply;
   }
@@ -105,7 +105,7 @@ final class ListPopCommands {
     for (int i = 1; i < timeoutIndex; i++) {
       ListValue list = context.modify(arguments.at(i), DataType.LIST);
       if (list != null) {
-        byte[] element = end.pop(list, context.limits());
+        byte[] element = end.popOne(list, arguments.at(i).length, context);
         context.changed(arguments.at(i), list, NotificationClass.LIST, end.popEvent);
         return Reply.array(Reply.bulk(arguments.at(i)), Reply.bulk(element));
       }
@@ -147,7 +147,7 @@ final class ListPopCommands {
     for (int i = numKeysIndex + 1; i < endIndex; i++) {
       ListValue list = context.modify(arguments.at(i), DataType.LIST);
       if (list != null) {
-        List<Reply> popped = end.pop(list, count, context);
+        List<Reply> popped = end.pop(list, count, arguments.at(i).length, context);
         context.changed(arguments.at(i), list, NotificationClass.LIST, end.popEvent);
         return Reply.array(Reply.bulk(arguments.at(i)), Reply.array(popped));
       }

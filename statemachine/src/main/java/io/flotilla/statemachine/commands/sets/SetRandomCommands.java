@@ -58,12 +58,14 @@ final class SetRandomCommands {
       return counted ? Reply.EMPTY_SET : Reply.NIL;
     }
     Meter meter = context.meter();
-    boolean several = Math.min(count, set.size()) > 1; // a single member is never rejected
+    boolean several = Math.min(count, set.size()) > 1; // a single member is not reserved
     List<Reply> popped = new ArrayList<>();
     SetValue remaining = set;
     if (count >= set.size()) {
       if (several) {
         SetMemberCommands.reserveAll(meter, set);
+      } else {
+        meter.checkDestination(set.bytesUpTo(Long.MAX_VALUE));
       }
       set.forEach(member -> popped.add(Reply.bulk(member)));
       remaining = SetValue.empty(context.hash(), SetValue.Form.SMALL);
@@ -79,6 +81,8 @@ final class SetRandomCommands {
         bytesLeft -= members.getLast().length;
         if (several) {
           meter.reply(0, members.getLast().length);
+        } else {
+          meter.checkDestination(members.getLast().length);
         }
       }
       boolean rebuild =

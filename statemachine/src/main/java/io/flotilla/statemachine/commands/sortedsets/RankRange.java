@@ -133,12 +133,14 @@ record RankRange(long from, long to) {
 
   /**
    * Reserves and builds the replies for the range's members, each optionally followed by its score.
-   * Returns an empty list if no reply is needed. A single member is never rejected.
+   * Returns an empty list if no reply is needed. Only its destination can reject a single member.
    */
   List<Reply> replies(Meter meter, SortedSetValue set, boolean descending, boolean withScores) {
     meter.worked(SortedSetCosts.lookupSteps(set));
     if (count() == 1) {
-      meter.valueReply(2L * ReplySize.ELEMENT_BYTES + bytes(set));
+      long bytes = 2L * ReplySize.ELEMENT_BYTES + bytes(set);
+      meter.checkDestination(bytes);
+      meter.valueReply(bytes);
     } else {
       meter.reply(1 + count() * (withScores ? 2 : 1), 0);
       meter.reply(0, bytes(set));

@@ -111,7 +111,7 @@ final class EntryReplies {
     }
     Page page = new Page(run, (int) Math.min(count, run.size()));
     if (fanOut != null) {
-      fanOut.addPart(run, page.count);
+      fanOut.addPart(run, page.count, context.meter());
     }
     return page;
   }

@@ -63,8 +63,9 @@ final class StringGetCommands {
     return value == null ? Reply.NIL : whole(context.meter(), value);
   }
 
-  /** Returns a whole string as a command's reply. Never rejected. */
+  /** Returns a whole string as a command's reply. Only its destination can reject it. */
   static Reply whole(Meter meter, StringValue value) {
+    meter.checkDestination(value.length());
     if (isShared(value)) {
       meter.valueReply(0);
       meter.sharedReply(value.length());

@@ -175,6 +175,11 @@ public final class Budget {
     return maxBytes - bytesLeft;
   }
 
+  /** The bytes that can be charged before the next mark phase. */
+  public long bytesLeft() {
+    return bytesLeft;
+  }
+
   /** Measures live memory, so that {@link #bytesUsed} includes no garbage. */
   public void collect() {
     recount(0);
@@ -202,7 +207,8 @@ public final class Budget {
     }
   }
 
-  private BudgetExceeded outOfMemory() {
+  /** The exception for exceeding the limit on memory. */
+  public BudgetExceeded outOfMemory() {
     return new BudgetExceeded("script needs more than " + maxBytes + " bytes of memory");
   }
 
