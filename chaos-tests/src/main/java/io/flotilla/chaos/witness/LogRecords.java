@@ -43,7 +43,7 @@ public final class LogRecords {
   private static final int NODE_AND_INCARNATION_BYTES = 20 + 8;
 
   private static final int CONTINUES_RUN = 1;
-private static final int MAX_REPLY = 4;
+  private static final int MAX_REPLY = 4;
   private static final int TERM = 1;
   private static final int INDEX = 2;
   private static final int STATE_MACHINE_ENTRY = 3;
@@ -254,15 +254,15 @@ private static final int MAX_REPLY = 4;
       throw new IOException("a log entry has item facts, which no workload causes");
     }
     int flags = in.get();
-boolean continuesRun = (flags & CONTINUES_RUN) != 0;
+    boolean continuesRun = (flags & CONTINUES_RUN) != 0;
     int database = in.get();
     long sender = varint(in);
     long number = varint(in);
     long floor = number - zigzag(in);
     varint(in); // the reply that may be released
-if ((flags & MAX_REPLY) != 0) {
-varint(in);
-}
+    if ((flags & MAX_REPLY) != 0) {
+      varint(in);
+    }
     Item item = item(in);
     in.position(in.position() + item.watched().size()); // a workload stays in one database
     return new Item(

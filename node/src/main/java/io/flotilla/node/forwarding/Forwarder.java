@@ -29,7 +29,8 @@ public final class Forwarder implements AutoCloseable {
   private static final long MAX_LOGGED_REPLY_BYTES = 1 << 30;
 
   /** The largest reply to a forwarded read. Logged commands may always return as much. */
-  static final long MAX_REPLY_BYTES = Math.clamp(Runtime.getRuntime().maxMemory() / 8, 64 << 20, MAX_LOGGED_REPLY_BYTES);
+  static final long MAX_REPLY_BYTES =
+      Math.clamp(Runtime.getRuntime().maxMemory() / 8, 64 << 20, MAX_LOGGED_REPLY_BYTES);
 
   /** Leaders are probed when none has responded for this long. */
   private static final long PROBE_NANOS = TimeUnit.MILLISECONDS.toNanos(250);
@@ -77,7 +78,7 @@ public final class Forwarder implements AutoCloseable {
       Supplier<List<GroupId>> groups,
       LeaderHints hints,
       ClientTrackingListener caches,
-LongSupplier replyBytes,
+      LongSupplier replyBytes,
       Duration deadline,
       LongSupplier nanoTime) {
     this.home = home;
@@ -85,7 +86,7 @@ LongSupplier replyBytes,
     this.groups = groups;
     this.hints = hints;
     this.caches = caches;
-this.replyBytes = replyBytes;
+    this.replyBytes = replyBytes;
     this.deadlineNanos = deadline.toNanos();
     this.nanoTime = nanoTime;
     this.contactNanos = nanoTime.getAsLong() - deadlineNanos;
@@ -148,7 +149,9 @@ this.replyBytes = replyBytes;
 
   /** The largest reply that this node accepts for a command of the run. */
   long maxReplyBytes(Run run) {
-    return run.logged ? Math.clamp(replyBytes.getAsLong(), MAX_REPLY_BYTES, MAX_LOGGED_REPLY_BYTES) : MAX_REPLY_BYTES;
+    return run.logged
+        ? Math.clamp(replyBytes.getAsLong(), MAX_REPLY_BYTES, MAX_LOGGED_REPLY_BYTES)
+        : MAX_REPLY_BYTES;
   }
 
   List<GroupId> groups() {

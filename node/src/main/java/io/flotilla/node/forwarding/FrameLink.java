@@ -301,9 +301,9 @@ final class FrameLink implements Link {
 
   /** A rejection waits for the last piece, so that the origin never queues a run twice. */
   private void complete(IncomingMessage message) {
-    Message.Result rejection = message.rejection();
+    Consumer<Link> rejection = message.rejection();
     if (rejection != null) {
-      send(rejection);
+      rejection.accept(this);
       return;
     }
     // The handler reserves the memory again, in the same task of the loop.

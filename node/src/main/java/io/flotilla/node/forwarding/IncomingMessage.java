@@ -5,6 +5,7 @@ import io.flotilla.statemachine.bytes.ByteSource.CorruptException;
 import java.nio.ByteBuffer;
 import java.util.ArrayDeque;
 import java.util.Queue;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -17,7 +18,7 @@ final class IncomingMessage {
   private final Queue<byte[]> pieces = new ArrayDeque<>();
   private final int encodedBytes;
   private int missingBytes;
-  private Message.@Nullable Result rejection;
+  private @Nullable Consumer<Link> rejection;
   private Runnable release = () -> {};
 
   IncomingMessage(int encodedBytes) {
@@ -28,15 +29,20 @@ final class IncomingMessage {
   /**
    * Reserves the memory of the run that starts with this piece.
    *
-   * @throws CorruptException if it is rejected and is not a run
+   * @throws CorruptException if its header is needed and it is not a run
    */
   void reserve(RunMemory.Account memory, long bytes, ByteBuffer firstPiece) {
-    MemoryRejection reason = memory.reserve(bytes);
+    MemoryRejection reason = memory.reserveInTurn(bytes, () -> header(firstPiece).client());
     if (reason == null) {
       release = () -> memory.release(bytes);
     } else {
-      rejection = MessageCodec.decodeAttempt(new ByteSource(firstPiece), reason::resultOf);
+      Message.Header run = header(firstPiece);
+      rejection = link -> memory.reject(reason, run, bytes, link);
     }
+  }
+
+  private static Message.Header header(ByteBuffer firstPiece) {
+    return MessageCodec.decodeHeader(new ByteSource(firstPiece.duplicate()));
   }
 
   /** Ends the reservation. Called once. */
@@ -44,8 +50,8 @@ final class IncomingMessage {
     release.run();
   }
 
-  /** The result for a rejected run; otherwise null. */
-  Message.@Nullable Result rejection() {
+  /** Sends the result for a rejected run; otherwise null. */
+  @Nullable Consumer<Link> rejection() {
     return rejection;
   }
 

@@ -11,6 +11,8 @@ import java.util.List;
 enum MemoryRejection {
   /** The run fits once others have completed, so its origin retries. */
   OVERLOADED(End.REJECTED, "in-flight requests hold too much memory on the shard's leader"),
+  /** The run has waited in the {@link LargeRunQueue}, which now holds memory for it. */
+  SEND_AGAIN(End.REJECTED, "the request had to wait for memory on the shard's leader"),
   OUT_OF_MEMORY(End.REJECTED, "the request does not fit in the free heap of the shard's nodes"),
   TOO_LARGE(
       End.TOO_LARGE, "the request is larger than an eighth of the heap of the shard's leader");

@@ -39,6 +39,9 @@ sealed interface Message {
       List<Call> calls)
       implements ToLeader {}
 
+  /** The first fields of an {@link Execute}, which suffice to reject it. */
+  record Header(GroupId group, long attempt, long client) {}
+
   /**
    * The position of a logged run among its sender's commands; see {@link BatchItem.Forwarded}.
    *

@@ -24,7 +24,6 @@ import io.flotilla.statemachine.reply.ReplySize;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.UUID;
-import java.util.function.BiFunction;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 
@@ -74,7 +73,7 @@ final class MessageCodec {
   private static final int MONITORED = 16;
 
   /** Upper bound on the fixed fields of a message, or of one of its elements. */
-  private static final int FIXED_BYTES = 32;
+  static final int FIXED_BYTES = 32;
 
   private static final List<Message.End> ENDS = List.of(Message.End.values());
   private static final List<Use> USES = List.of(Use.READ, Use.WRITTEN, Use.EXPIRED);
@@ -252,13 +251,13 @@ final class MessageCodec {
     };
   }
 
-  /** Reads only the shard and the attempt at the start of a {@link Message.Execute}. */
-  static <T> T decodeAttempt(ByteSource source, BiFunction<GroupId, Long, T> result) {
+  /** Reads only the start of a {@link Message.Execute}. */
+  static Message.Header decodeHeader(ByteSource source) {
     int type = source.u8();
     if (type != EXECUTE) {
       throw new CorruptException("expected a run, but the message has type " + type);
     }
-    return result.apply(group(source), source.varint());
+    return new Message.Header(group(source), source.varint(), source.varint());
   }
 
   private static Message decodeExecute(ByteSource source) {

@@ -104,7 +104,7 @@ final class ReceivedRun implements ConnectionListener {
   /** Submits the commands up to the first that is rejected. */
   private void start() {
     term = shard.term();
-logsReplyLimit = shard.limitsForwardedReplies();
+    logsReplyLimit = shard.limitsForwardedReplies();
     Message.Numbers numbers = execute.numbers();
     for (Call call : execute.calls()) {
       Command command =
@@ -147,7 +147,8 @@ logsReplyLimit = shard.limitsForwardedReplies();
         call.scope(),
         overLimit && call.item() instanceof BatchItem.Single script
             ? new BatchItem.Single(script.argv(), true, script.caller())
-            : call.item(), logsReplyLimit ? execute.maxReplyBytes() : 0);
+            : call.item(),
+        logsReplyLimit ? execute.maxReplyBytes() : 0);
   }
 
   // ------------------------------------------------------------------------------ admission
@@ -289,7 +290,7 @@ logsReplyLimit = shard.limitsForwardedReplies();
   /** One command of the run. */
   private final class Part extends Request {
     private final Call call;
-private final boolean readsOnly;
+    private final boolean readsOnly;
     private List<Denial> denials = List.of();
     private @Nullable ScriptCallRecorder scriptCalls;
     private @Nullable Reply reply;
@@ -301,14 +302,14 @@ private final boolean readsOnly;
     /** Creates a read. */
     Part(Call call, Command command) {
       super(Kind.READ, command, ((BatchItem.Single) call.item()).argv(), call.item().caller());
-this.readsOnly = true;
+      this.readsOnly = true;
       this.call = call;
     }
 
     /** Creates a logged command or transaction. */
     Part(Call call, BatchItem.Forwarded item, @Nullable Command command) {
       super(item, command);
-this.readsOnly = command != null && command.body() instanceof Command.Body.Read;
+      this.readsOnly = command != null && command.body() instanceof Command.Body.Read;
       this.call = call;
     }
 
@@ -318,7 +319,8 @@ this.readsOnly = command != null && command.body() instanceof Command.Body.Read;
     }
 
     /**
-     * A read has no effect, so it can still fail. From feature level 4 on, the state machine has limited a logged command before it ran.
+     * A read has no effect, so it can still fail. From feature level 4 on, the state machine has
+     * limited a logged command before it ran.
      */
     private Reply withinLimit(Reply value) {
       if (needsLog() && logsReplyLimit) {
@@ -328,8 +330,12 @@ this.readsOnly = command != null && command.body() instanceof Command.Body.Read;
       if (size <= execute.maxReplyBytes()) {
         return value;
       }
-      return readsOnly ? Meter.replyTooLarge(execute.maxReplyBytes())
-          : Reply.error("ERR the command ran, but its reply of " + size + " bytes is too large for the heap and cannot be forwarded");
+      return readsOnly
+          ? Meter.replyTooLarge(execute.maxReplyBytes())
+          : Reply.error(
+              "ERR the command ran, but its reply of "
+                  + size
+                  + " bytes is too large for the heap and cannot be forwarded");
     }
 
     @Override

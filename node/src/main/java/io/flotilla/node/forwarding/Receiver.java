@@ -98,9 +98,7 @@ public final class Receiver {
         return;
       }
       long bytes = MessageCodec.estimateBytes(execute);
-      MemoryRejection rejection = memory.reserve(bytes);
-      if (rejection != null) {
-        link.send(rejection.resultOf(execute.group(), execute.attempt()));
+      if (!reserve(execute, bytes)) {
         return;
       }
       ReceivedRun run = new ReceivedRun(Receiver.this, this, shard, execute, bytes);
@@ -108,6 +106,22 @@ public final class Receiver {
         blocking.put(new Attempt(execute.group(), execute.attempt()), run);
       }
       run.startWhenPossible();
+    }
+
+    /** Reserves a run's memory, or rejects it. A remote run took its turn with its first piece. */
+    private boolean reserve(Message.Execute run, long bytes) {
+      MemoryRejection rejection =
+          link.isLocal() ? memory.reserveInTurn(bytes, run::client) : memory.reserve(bytes);
+      if (rejection == null) {
+        return true;
+      }
+      if (link.isLocal()) {
+        memory.reject(
+            rejection, new Message.Header(run.group(), run.attempt(), run.client()), bytes, link);
+      } else {
+        link.send(rejection.resultOf(run.group(), run.attempt()));
+      }
+      return false;
     }
 
     void sendResult(Message.Execute execute, Message.Result result) {
@@ -142,6 +156,7 @@ public final class Receiver {
 
     /** Ends the waits of the origin's clients, so that a dead node takes no further elements. */
     void closed() {
+      memory.closed();
       tracking.subscribe(this, false);
       List.copyOf(blocking.values()).forEach(ReceivedRun::withdraw);
     }

@@ -41,6 +41,9 @@ final class Run implements Runnable {
 
   boolean blocked;
 
+  /** Whether a leader has set memory aside for it, which extends its deadline once. */
+  boolean granted;
+
   /** Whether its client should stop blocking. */
   boolean withdrawn;
 
@@ -91,6 +94,11 @@ final class Run implements Runnable {
       merged.addAll(all.subList(outcomes.size(), all.size()));
       outcomes = merged;
     }
+  }
+
+  /** Whether it may have to wait in the leader's {@link LargeRunQueue}. */
+  boolean isLarge() {
+    return MessageCodec.FIXED_BYTES + bytes > FrameLink.MAX_SMALL_BYTES;
   }
 
   boolean isComplete() {

@@ -1,6 +1,9 @@
 package io.flotilla.node.forwarding;
 
 import io.flotilla.node.resp.RequestMemoryLimit;
+import io.flotilla.node.shard.hooks.ConnectionLoop;
+import java.time.Duration;
+import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
@@ -26,15 +29,21 @@ public final class RunMemory {
 
   private final RequestMemoryLimit requests;
   private final LongSupplier freeHeapBytes;
+  private final LargeRunQueue large;
   private long smallBytes;
-  private long largeBytes;
 
   /**
    * Creates the limit.
    *
    * @param freeHeapBytes how much more data fits in the heaps of this node and its followers
+   * @param maxWait how long a large run waits for memory
    */
-  public RunMemory(RequestMemoryLimit requests, LongSupplier freeHeapBytes) {
+  public RunMemory(
+      RequestMemoryLimit requests,
+      LongSupplier freeHeapBytes,
+      ConnectionLoop home,
+      Duration maxWait) {
+    this.large = new LargeRunQueue(requests.maxBytes() + ENVELOPE_BYTES, home, maxWait);
     this.requests = requests;
     this.freeHeapBytes = freeHeapBytes;
   }
@@ -71,6 +80,29 @@ public final class RunMemory {
       return rejection;
     }
 
+    /** Like {@link #reserve}, but a large run does not overtake those that wait. */
+    @Nullable MemoryRejection reserveInTurn(long bytes, LongSupplier client) {
+      return isLarge(bytes) && bytes <= large.maxBytes() && !large.takeTurn(this, client)
+          ? MemoryRejection.OVERLOADED
+          : reserve(bytes);
+    }
+
+    /** Sends a rejection from {@link #reserveInTurn}, after a large run has waited for its turn. */
+    void reject(MemoryRejection reason, Message.Header run, long bytes, Link link) {
+      Consumer<MemoryRejection> respond =
+          each -> link.send(each.resultOf(run.group(), run.attempt()));
+      if (reason == MemoryRejection.OVERLOADED && isLarge(bytes)) {
+        large.enqueue(this, run.client(), bytes, respond);
+      } else {
+        respond.accept(reason);
+      }
+    }
+
+    /** Called when the origin's link has closed. */
+    void closed() {
+      large.removeAll(this);
+    }
+
     void release(long bytes) {
       add(bytes, -1);
     }
@@ -83,11 +115,10 @@ public final class RunMemory {
     }
 
     private @Nullable MemoryRejection rejectionOfLarge(long bytes) {
-      long maxBytes = requests.maxBytes() + ENVELOPE_BYTES;
-      if (bytes > maxBytes) {
+      if (bytes > large.maxBytes()) {
         return MemoryRejection.TOO_LARGE;
       }
-      if (largeBytes + bytes > maxBytes) {
+      if (!large.fits(bytes)) {
         return MemoryRejection.OVERLOADED;
       }
       // The state machine decodes a second copy of a request before the heap's guard sees either.
@@ -99,7 +130,7 @@ public final class RunMemory {
 
     private void add(long bytes, int sign) {
       if (isLarge(bytes)) {
-        largeBytes += sign * bytes;
+        large.add(sign * bytes);
       } else {
         smallBytes += sign * bytes;
         ownSmallBytes += sign * bytes;

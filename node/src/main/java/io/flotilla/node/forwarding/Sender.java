@@ -41,8 +41,11 @@ import org.jspecify.annotations.Nullable;
  * <p>Confined to the home loop.
  */
 final class Sender {
-  /** The bytes of sent runs at which further runs wait. */
+  /** The bytes of sent small runs at which further runs wait. */
   private static final long WINDOW_BYTES = 8 << 20;
+
+  /** Large runs have a window of their own, because they can wait at the leader for seconds. */
+  private static final int MAX_LARGE_RUNS = 16;
 
   /** The pause before an attempt that follows a failed one, and the interval of deadline checks. */
   private static final long RETRY_NANOS = TimeUnit.MILLISECONDS.toNanos(10);
@@ -73,6 +76,7 @@ final class Sender {
   private long nextNumber = 1;
   private long lastAttempt;
   private long sentBytes;
+  private int sentLargeRuns;
   private boolean ticking;
 
   Sender(Forwarder forwarder, GroupId group) {
@@ -128,6 +132,7 @@ final class Sender {
     }
     sent.clear();
     sentBytes = 0;
+    sentLargeRuns = 0;
     sendWaiting(now);
   }
 
@@ -142,11 +147,11 @@ final class Sender {
   }
 
   private void sendWaiting(long nowNanos) {
-    for (Run run = waiting.peek(); run != null && maySend(run, nowNanos); run = waiting.peek()) {
-      waiting.remove();
+    for (Run run = nextWaiting(); run != null && maySend(run, nowNanos); run = nextWaiting()) {
+      waiting.remove(run);
       run.attempt = ++lastAttempt;
       sent.put(run.attempt, run);
-      sentBytes += windowBytes(run);
+      addToWindow(run, 1);
       send(
           new Message.Execute(
               group,
@@ -167,7 +172,7 @@ final class Sender {
   private boolean maySend(Run run, long nowNanos) {
     if (link == null
         || nowNanos - run.notBeforeNanos < 0
-        || sentBytes + windowBytes(run) > WINDOW_BYTES) {
+        || (!run.isLarge() && sentBytes + run.bytes > WINDOW_BYTES)) {
       return false;
     }
     if (!run.logged || run.firstNumber != 0) {
@@ -185,12 +190,19 @@ final class Sender {
     return nextNumber + run.calls.size() - floor() <= ShardStateMachine.SENDER_WINDOW;
   }
 
-  /**
-   * A large command takes only part of the window, so that other clients do not wait for it. The
-   * leader's {@link RunMemory} counts all of it.
-   */
-  private static long windowBytes(Run run) {
-    return Math.min(run.bytes, WINDOW_BYTES / 16);
+  /** The first waiting run, skipping large ones while their window is full. */
+  private @Nullable Run nextWaiting() {
+    return sentLargeRuns < MAX_LARGE_RUNS
+        ? waiting.peek()
+        : waiting.stream().filter(run -> !run.isLarge()).findFirst().orElse(null);
+  }
+
+  private void addToWindow(Run run, int sign) {
+    if (run.isLarge()) {
+      sentLargeRuns += sign;
+    } else {
+      sentBytes += sign * run.bytes;
+    }
   }
 
   private Message.Numbers numbersOf(Run run) {
@@ -199,7 +211,7 @@ final class Sender {
       run.firstNumber = nextNumber;
       nextNumber += run.calls.size();
       numbered.add(run);
-    } else {
+    } else if (run.mayHaveRun) {
       forwarder.resentRuns.increment();
     }
     long released = unreleased.isEmpty() ? 0 : unreleased.remove();
@@ -227,7 +239,7 @@ final class Sender {
     }
     if (run != null && !run.blocked) {
       run.blocked = true;
-      sentBytes -= windowBytes(run);
+      addToWindow(run, -1);
       numbered.remove(run);
       sendWaiting(forwarder.nanoTime());
     }
@@ -250,7 +262,7 @@ final class Sender {
       throw new MalformedFrameException("a result has more outcomes than its run has commands");
     }
     sent.remove(run.attempt);
-    sentBytes -= run.blocked ? 0 : windowBytes(run);
+    addToWindow(run, run.blocked ? 0 : -1);
     run.addOutcomes(result.outcomes(), result.index());
     run.mayHaveRun |= run.blocked || result.end() == End.UNKNOWN;
     if (result.end() == End.UNKNOWN_SENDER && run.sender == senderId) {
@@ -261,6 +273,8 @@ final class Sender {
     }
     if (run.isComplete()) {
       finish(run, null);
+    } else if (MemoryRejection.SEND_AGAIN.matches(result) && !run.granted && !run.withdrawn) {
+      useGrant(run);
     } else if (result.end() == End.SKIPPED || !run.mayHaveRun) {
       finish(run, failureOf(result));
     } else if (result.end() == End.UNKNOWN_SENDER) {
@@ -278,6 +292,16 @@ final class Sender {
     }
   }
 
+  /**
+   * Sends the run again even if it is overdue, because unused memory delays all other large runs.
+   */
+  private void useGrant(Run run) {
+    long now = forwarder.nanoTime();
+    run.granted = true;
+    run.deadlineNanos = now + Math.max(run.deadlineNanos - now, LargeRunQueue.GRANT_NANOS);
+    putBack(run, now, now);
+  }
+
   private static Message.Outcome outOfMemory(Call call) {
     return Message.Outcome.of(
         call.item() instanceof BatchItem.Transaction
@@ -290,7 +314,7 @@ final class Sender {
     if (result.end() == End.TOO_LARGE) {
       return new Failure.TooLarge(result.reason());
     }
-    return MemoryRejection.OVERLOADED.matches(result)
+    return MemoryRejection.OVERLOADED.matches(result) || MemoryRejection.SEND_AGAIN.matches(result)
         ? new Failure.Overloaded(result.reason())
         : new Failure.NotReady(result.reason());
   }

@@ -87,7 +87,6 @@ final class ClientServer {
   private final TrackingTable plainTracked;
   private final BlockingCommands blocking;
   private final WriteAdmission admission;
-  private final RunMemory runMemory;
   private final NodeMemory memory;
   private final NodeConfig config;
   private final ClusterViews views;
@@ -138,7 +137,6 @@ final class ClientServer {
     blocking = new BlockingCommands(bytes(config, ConfigKeys.CLIENT_WAITING_MEBIBYTES), queries);
     admission = new ResourceAdmission(memory, disk, requestMemory);
     this.memory = memory;
-    runMemory = new RunMemory(requestMemory, memory::freeHeapBytes);
     parameters.subscribe(
         "tracking-table-max-keys",
         keys -> {
@@ -278,7 +276,11 @@ final class ClientServer {
         shards::shard,
         table,
         new ForwardedAdmission(admission, blocking),
-        runMemory,
+        new RunMemory(
+            sessionContext.requestMemory(),
+            memory::freeHeapBytes,
+            loops().home(),
+            Duration.ofMillis(config.of(ConfigKeys.WRITE_DEADLINE_MILLIS))),
         relay);
   }
 

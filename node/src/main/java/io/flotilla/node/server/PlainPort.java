@@ -1,6 +1,5 @@
 package io.flotilla.node.server;
 
-import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.node.config.ConfigKeys;
 import io.flotilla.node.config.HostPort;
 import io.flotilla.node.config.NodeConfig;
@@ -96,7 +95,7 @@ final class PlainPort implements AutoCloseable {
             () -> views.get().shardsWithSlots().stream().map(ClusterView.Shard::group).toList(),
             hints,
             clients.plainTracked(),
-this::replyBytes,
+            this::replyBytes,
             Duration.ofMillis(config.of(ConfigKeys.WRITE_DEADLINE_MILLIS)),
             System::nanoTime);
     links.connect(mesh, forwarder);
@@ -107,7 +106,9 @@ this::replyBytes,
 
   /** Below feature level 4 a larger reply is discarded, so this must exceed every entry budget. */
   private long replyBytes() {
-    return views.get().featureLevel() >= FeatureLevel.REPLY_COPIES ? clients.replyBytes() : Runtime.getRuntime().maxMemory() / 4;
+    return views.get().featureLevel() >= FeatureLevel.REPLY_COPIES
+        ? clients.replyBytes()
+        : Runtime.getRuntime().maxMemory() / 4;
   }
 
   /** Opens the port once a leader responds, and keeps checking that one does. */

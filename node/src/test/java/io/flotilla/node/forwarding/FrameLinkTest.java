@@ -11,7 +11,6 @@ import io.flotilla.node.peer.PeerConnection;
 import io.flotilla.node.peer.PeerMesh;
 import io.flotilla.node.resp.RequestMemoryLimit;
 import io.flotilla.node.shard.hooks.ClientTrackingListener;
-import io.flotilla.node.shard.hooks.ConnectionLoop;
 import io.flotilla.statemachine.acl.Denial;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.ByteSink;
@@ -20,6 +19,7 @@ import io.flotilla.statemachine.log.BatchItem;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.testing.TestSeed;
 import java.nio.ByteBuffer;
+import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.HexFormat;
@@ -37,11 +37,13 @@ final class FrameLinkTest {
 
   private record Frame(FrameKind kind, ByteBuffer body, Runnable onWritten) {}
 
-  private final Queue<Runnable> tasks = new ArrayDeque<>();
+  private final ManualLoop loop = new ManualLoop();
+  private final Queue<Runnable> tasks = loop.tasks;
   private final Queue<Frame> frames = new ArrayDeque<>();
   private final List<Message> received = new ArrayList<>();
   private final RequestMemoryLimit requests = new RequestMemoryLimit(1 << 20, 4 << 20);
-  private final RunMemory memory = new RunMemory(requests, () -> Long.MAX_VALUE);
+  private final RunMemory memory =
+      new RunMemory(requests, () -> Long.MAX_VALUE, loop, Duration.ofSeconds(5));
   private boolean closed;
   private final FrameLink sending = newLink();
   private final FrameLink receiving = newLink();
@@ -147,6 +149,8 @@ final class FrameLinkTest {
 
     sending.send(run);
     deliver();
+    loop.expireTimers();
+    deliver();
     assertThat(received).containsExactly(MemoryRejection.OVERLOADED.resultOf(GROUP, 7));
 
     other.release(3 << 20);
@@ -154,6 +158,51 @@ final class FrameLinkTest {
     deliver();
     assertThat(hex(received.getLast()).equals(hex(run))).isTrue();
     assertThat(requests.heldBytes()).isZero();
+  }
+
+  @Test
+  void largeRunIsSentAgainOnlyWhenItFitsAndIsNotOvertaken() {
+    RunMemory.Account other = queueRunOfClient1();
+    sendRun(2, 1 << 20);
+    assertThat(received).isEmpty();
+
+    other.release(3 << 20);
+    deliver();
+    assertThat(received).containsExactly(MemoryRejection.SEND_AGAIN.resultOf(GROUP, 1));
+    sendRun(3, 4 << 20);
+    assertThat(received).hasSize(1);
+
+    sendRun(1, 4 << 20);
+    assertThat(((Message.Execute) received.get(1)).client()).isEqualTo(1);
+    assertThat(received).hasSize(3).endsWith(MemoryRejection.SEND_AGAIN.resultOf(GROUP, 2));
+  }
+
+  @Test
+  void memoryForARunThatIsNotSentAgainIsReleased() {
+    RunMemory.Account other = queueRunOfClient1();
+    other.release(3 << 20);
+    deliver();
+    assertThat(other.reserve(3 << 20)).isEqualTo(MemoryRejection.OVERLOADED);
+
+    loop.expireTimers();
+    deliver();
+    assertThat(other.reserve(5 << 20)).isNull();
+    assertThat(received).hasSize(1);
+  }
+
+  /** Returns the origin whose 3 MiB the run waits for. */
+  private RunMemory.Account queueRunOfClient1() {
+    RunMemory.Account other = memory.open(false);
+    assertThat(other.reserve(3 << 20)).isNull();
+    receiving.limitRuns(memory.open(false));
+    sendRun(1, 4 << 20);
+    return other;
+  }
+
+  private void sendRun(long client, int bytes) {
+    Call call = call("a").withArguments(new byte[1][bytes]);
+    sending.send(new Message.Execute(GROUP, client, client, null, false, 1, List.of(call)));
+    deliver();
   }
 
   @Test
@@ -273,7 +322,7 @@ final class FrameLinkTest {
   }
 
   private FrameLink newLink() {
-    FrameLink link = new FrameLink(new FakeConnection(), new FakeLoop(), tasks::add);
+    FrameLink link = new FrameLink(new FakeConnection(), loop, tasks::add);
     link.onMessage(received::add);
     return link;
   }
@@ -294,23 +343,6 @@ final class FrameLinkTest {
     @Override
     public void close() {
       closed = true;
-    }
-  }
-
-  private final class FakeLoop implements ConnectionLoop {
-    @Override
-    public void execute(Runnable task) {
-      tasks.add(task);
-    }
-
-    @Override
-    public void schedule(Runnable task, long delayNanos) {
-      tasks.add(task);
-    }
-
-    @Override
-    public boolean isOnLoop() {
-      return true;
     }
   }
 }

@@ -2,9 +2,9 @@ package io.flotilla.node.forwarding;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.flotilla.statemachine.command.Meter;
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.statemachine.bytes.Ascii;
+import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.command.Scope;
 import io.flotilla.statemachine.log.BatchItem;
 import io.flotilla.statemachine.log.EntryBudget;
@@ -81,10 +81,12 @@ final class ReceiverTest {
     origins.stepUntil(() -> link.results.size() == 1);
     execute(numbers(3), 1, "GETDEL b");
     origins.stepUntil(() -> link.results.size() == 2);
-execute(numbers(4), 1, "STRLEN b");
-origins.stepUntil(() -> link.results.size() == 3);
+    execute(numbers(4), 1, "STRLEN b");
+    origins.stepUntil(() -> link.results.size() == 3);
 
-assertThat(link.results).map(result -> result.outcomes().getFirst().reply()).endsWith(Meter.replyTooLarge(1 << 20), Reply.integer(2_500_001));
+    assertThat(link.results)
+        .map(result -> result.outcomes().getFirst().reply())
+        .endsWith(Meter.replyTooLarge(1 << 20), Reply.integer(2_500_001));
   }
 
   @ParameterizedTest

@@ -3,6 +3,7 @@ package io.flotilla.node.forwarding;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.flotilla.node.resp.RequestMemoryLimit;
+import java.time.Duration;
 import org.junit.jupiter.api.Test;
 
 /** The memory of a leader's runs is bounded for any number of origins, and each makes progress. */
@@ -11,7 +12,8 @@ final class RunMemoryTest {
 
   private final RequestMemoryLimit requests = RequestMemoryLimit.forHeap(512 * MIB);
   private long freeHeapBytes = 300 * MIB;
-  private final RunMemory memory = new RunMemory(requests, () -> freeHeapBytes);
+  private final RunMemory memory =
+      new RunMemory(requests, () -> freeHeapBytes, new ManualLoop(), Duration.ofSeconds(5));
   private final RunMemory.Account local = memory.open(true);
   private final RunMemory.Account remote = memory.open(false);
 

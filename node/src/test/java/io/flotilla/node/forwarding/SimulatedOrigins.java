@@ -77,7 +77,7 @@ final class SimulatedOrigins {
               group -> host.shard(),
               SimulatedReplicas.TABLE,
               ADMIT_ALL,
-              new RunMemory(requests, () -> Long.MAX_VALUE),
+              new RunMemory(requests, () -> Long.MAX_VALUE, host.home(), deadline),
               relay);
       Forwarder forwarder =
           new Forwarder(
@@ -86,8 +86,8 @@ final class SimulatedOrigins {
               () -> List.of(replicas.group()),
               hints,
               NoListeners.INSTANCE,
-() -> 0,
- deadline,
+              () -> 0,
+              deadline,
               replicas::nanos);
       forwarder.start(host.id(), receiver, () -> false);
       nodes.add(new Node(host, hints, forwarder, receiver));

@@ -97,7 +97,7 @@ final class Trials {
       replicas.add(MeasuredReplica.restoring(scope, snapshot));
       replicas.add(MeasuredReplica.replaying(scope, setupCommands, MAX_STEPS).withoutReplies());
       replicas.add(MeasuredReplica.replaying(scope, setupCommands, MAX_STEPS));
-replicas.forEach(replica -> replica.limitOrigin(budget.replyBytes()));
+      replicas.forEach(replica -> replica.limitOrigin(budget.replyBytes()));
       if (mode == Mode.BLOCKED) {
         replicas.forEach(
             replica -> replica.run(testCase.blocked(mode), false, EntryBudget.UNLIMITED));
