@@ -145,6 +145,9 @@ public final class RaftHost implements AutoCloseable {
       directories.markForDeletion(leaving);
       directories.quarantine().release(leaving);
     }
+    if (options.quarantineDamaged()) {
+      directories.quarantineMissing(options.held());
+    }
     directories.inspect(settings.entryBytesMax(), options.quarantineDamaged(), knownCommits);
 
     this.journal =
@@ -491,6 +494,17 @@ public final class RaftHost implements AutoCloseable {
             .of(group)
             .rejoinFence()
             .isReachedBy(Math.max(status.flushed(), status.snapshot()));
+  }
+
+  /** Whether a restarted or rebuilt replica has yet to regain a state that this node once had. */
+  public boolean isReplaying(GroupId group) throws IOException {
+    Replica replica = replicas.get(group);
+    KnownCommits.Commit known = knownCommits.latest(group);
+    return replica == null
+        || replica.lastApplied().index()
+            < Math.max(
+                directory(replica).rejoinFence().index(),
+                known == null ? -1 : known.entry().index());
   }
 
   /**

@@ -27,6 +27,7 @@ import org.jspecify.annotations.Nullable;
  * @param knownCommits the entries that no leader may replace
  * @param secret for Ratis's gRPC; the links authenticate on their own
  * @param quarantineDamaged whether a damaged replica is quarantined; otherwise opening fails
+ * @param held the groups that count this node, whose replicas are damaged if they are missing
  */
 @RecordBuilder
 public record RaftHostOptions(
@@ -40,7 +41,8 @@ public record RaftHostOptions(
     Set<GroupId> leaving,
     KnownCommits knownCommits,
     ClusterSecret secret,
-    boolean quarantineDamaged)
+    boolean quarantineDamaged,
+    Set<GroupId> held)
     implements RaftHostOptionsBuilder.With {
   public RaftHostOptions {
     if (port == 0) {
@@ -52,6 +54,7 @@ public record RaftHostOptions(
     }
     firstLeaders = Map.copyOf(firstLeaders);
     leaving = Set.copyOf(leaving);
+    held = Set.copyOf(held);
   }
 
   /** Options without any prior knowledge of the node's groups. */
@@ -73,6 +76,7 @@ public record RaftHostOptions(
         Set.of(),
         KnownCommits.NONE,
         ClusterSecret.NONE,
-        false);
+        false,
+        Set.of());
   }
 }

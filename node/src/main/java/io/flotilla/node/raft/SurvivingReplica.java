@@ -4,10 +4,7 @@ import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.consensus.LogPosition;
 import io.flotilla.node.consensus.ReplicatedStateMachine;
 import io.flotilla.node.raft.storage.DurableFiles;
-import io.flotilla.node.raft.storage.GroupDirectories;
 import io.flotilla.node.raft.storage.GroupDirectory;
-import io.flotilla.node.raft.storage.JournalRecovery;
-import io.flotilla.node.raft.storage.Quarantine;
 import io.flotilla.node.raft.storage.SnapshotFiles;
 import java.io.IOException;
 import java.io.InputStream;
@@ -20,7 +17,6 @@ import java.nio.file.StandardOpenOption;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
-import java.util.UUID;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
@@ -61,31 +57,15 @@ public final class SurvivingReplica {
     void entry(LogPosition position, @Nullable ByteBuffer entry);
   }
 
-  /**
-   * Returns all replicas of a node, recovered and validated as at startup.
-   *
-   * @throws CorruptStorageException if one does not match what the node acknowledged
-   */
-  public static List<SurvivingReplica> inspect(Path dir, RaftSettings settings) throws IOException {
-    Path groups = dir.resolve(GroupDirectories.GROUPS_DIRECTORY).toAbsolutePath();
-    Quarantine.requireEmpty(dir);
-    List<SurvivingReplica> found = new ArrayList<>();
-    JournalRecovery recovery = new JournalRecovery(dir);
-    for (Path path : DurableFiles.list(groups)) {
-      GroupId group = new GroupId(UUID.fromString(path.getFileName().toString()));
-      GroupDirectory directory = new GroupDirectory(group, groups);
-      recovery.recover(directory, settings.entryBytesMax());
-      LogPosition[] last = {snapshotOf(directory)};
-      read(
-          directory,
-          (position, entry) -> {
-            if (position.index() > last[0].index()) {
-              last[0] = position;
-            }
-          });
-      found.add(new SurvivingReplica(directory, last[0]));
-    }
-    return found;
+  /** Opens a replica whose files have been validated. */
+  public static SurvivingReplica of(GroupDirectory directory) throws IOException {
+    SurvivingReplica replica = new SurvivingReplica(directory, snapshotOf(directory));
+    replica.read((position, entry) -> {
+      if (position.index() > replica.last.index()) {
+        replica.last = position;
+      }
+    });
+    return replica;
   }
 
   private static LogPosition snapshotOf(GroupDirectory directory) throws IOException {

@@ -9,17 +9,21 @@ import io.flotilla.node.consensus.LogPosition;
 import io.flotilla.node.metadata.ClusterView.Endpoint;
 import io.flotilla.node.metadata.ClusterViewBuilder;
 import io.flotilla.node.metadata.DataDirectory;
+import io.flotilla.node.metadata.HistoryFile;
 import io.flotilla.node.metadata.MetadataRpc;
 import io.flotilla.node.metadata.UnsafeRecoveryVersions;
 import io.flotilla.node.migration.UnsafeRecoverySlotCheck;
 import io.flotilla.node.raft.Peer;
 import io.flotilla.node.raft.SurvivingReplica;
+import io.flotilla.node.raft.storage.GroupDirectory;
+import io.flotilla.node.raft.storage.SurvivorStorage;
 import io.flotilla.node.replicas.ReplicaRegistry;
 import io.flotilla.node.rpc.GrpcNodeClient;
 import io.flotilla.node.server.NodeExitCode;
 import io.flotilla.node.server.SettingsMapping;
 import io.flotilla.node.tls.NodeTls;
-import io.flotilla.proto.identity.HeldGroup;
+import io.flotilla.proto.history.GroupProgress;
+import io.flotilla.proto.history.StoredHistory;
 import io.flotilla.proto.identity.Membership;
 import io.flotilla.proto.metadata.MetadataState;
 import io.flotilla.proto.metadata.Node;
@@ -146,20 +150,31 @@ public final class DirectoryRecovery {
               + " must be links: other transports cannot identify lost nodes that return");
     }
     logsInspected = true;
-    List<SurvivingReplica> replicas =
-        SurvivingReplica.inspect(directory.raft(), SettingsMapping.raftSettings(config));
+    try (SurvivorStorage storage =
+        new SurvivorStorage(
+            directory.raft(), SettingsMapping.raftSettings(config).entryBytesMax())) {
+      return recover(directory, membership, storage);
+    }
+  }
+
+  private NodeExitCode recover(
+      DataDirectory directory, Membership membership, SurvivorStorage storage)
+      throws RecoveryRejectedException, IOException, InterruptedException, ConfigException {
     Map<GroupId, SurvivingReplica> held = new HashMap<>();
-    for (SurvivingReplica replica : replicas) {
-      if (directory.groups().get(replica.group()) == HeldGroup.State.STATE_HELD) {
-        held.put(replica.group(), replica);
+    for (GroupId group : ReplicaRegistry.counted(directory)) {
+      GroupDirectory files = storage.open(group);
+      if (files != null) {
+        held.put(group, SurvivingReplica.of(files));
       }
     }
     SurvivingReplica metadata = held.get(ReplicaRegistry.groupId(membership.getMetadataGroupId()));
-    if (metadata == null) {
+    if (metadata == null
+        || (storage.isSalvaged(metadata.group()) && !hasAppliedEntries(directory, metadata))) {
       throw new RecoveryRejectedException(
           "the node has no complete replica of the metadata group: restore a backup");
     }
     MetadataState state = metadata(metadata);
+    printDamage(storage, metadata, "the metadata group");
     for (Shard shard : state.getShardsList()) {
       boolean isMember =
           shard.getReplicasList().contains(directory.nodeId().hex())
@@ -183,6 +198,7 @@ public final class DirectoryRecovery {
     UnsafeRecoveryVersions versions = UnsafeRecoveryVersions.NONE;
     for (Shard shard : state.getShardsList()) {
       SurvivingReplica replica = Objects.requireNonNull(held.get(ClusterViewBuilder.group(shard)));
+      printDamage(storage, replica, "shard " + shard.getNumber());
       ShardStateMachine machine = slotsOf(replica);
       versions = versions.including(machine);
       rejectIfLogsDisagree(state, shard, replica, machine);
@@ -209,6 +225,7 @@ public final class DirectoryRecovery {
             config.advertised(ConfigKeys.LISTEN_RAFT, ConfigKeys.ADVERTISE_RAFT).port());
     for (SurvivingReplica replica : held.values()) {
       replica.becomeOnlyVoter(me);
+      storage.commit(replica.group());
     }
     directory.endRecovery();
     out.println(
@@ -216,6 +233,28 @@ public final class DirectoryRecovery {
             + " an empty one:");
     others.forEach(node -> out.println("  flotilla node replace " + node.getName()));
     return NodeExitCode.STOPPED;
+  }
+
+  /**
+   * Older metadata could lack nodes to abandon, and shards whose replicas would then be deleted.
+   */
+  private static boolean hasAppliedEntries(DataDirectory directory, SurvivingReplica metadata)
+      throws IOException {
+    StoredHistory history = HistoryFile.read(directory.path());
+    GroupProgress known =
+        history == null ? null : history.getGroupsMap().get(metadata.group().toString());
+    return known != null && metadata.last().index() >= known.getCommittedIndex();
+  }
+
+  private void printDamage(SurvivorStorage storage, SurvivingReplica replica, String name) {
+    if (storage.isSalvaged(replica.group())) {
+      out.println(
+          "The replica of "
+              + name
+              + " is damaged. It is intact up to entry "
+              + replica.last().index()
+              + "; any later entries are lost, even if this node acknowledged them.");
+    }
   }
 
   private static String newId() {

@@ -39,7 +39,8 @@ import java.util.stream.Collectors;
  *   CREATING ──created (initial members) or counted as a voter (later ones)──▶ HELD ──removed──▶ LEAVING ──files deleted──▶ –
  * </pre>
  *
- * <p>A group that is HELD but has no files is a lost voter, and the node refuses to start.
+ * <p>A group that is HELD but has no files is a lost voter. Unless it is quarantined, the node
+ * refuses to start.
  */
 public final class ReplicaRegistry {
   /** How long Ratis may take to open or close a group on a busy disk. */
@@ -131,8 +132,17 @@ public final class ReplicaRegistry {
 
   /** The groups whose replicas this node was removing when it stopped. */
   public static Set<GroupId> leaving(DataDirectory directory) {
+    return inState(directory, HeldGroup.State.STATE_LEAVING);
+  }
+
+  /** The groups that count this node as a member. */
+  public static Set<GroupId> counted(DataDirectory directory) {
+    return inState(directory, HeldGroup.State.STATE_HELD);
+  }
+
+  private static Set<GroupId> inState(DataDirectory directory, HeldGroup.State state) {
     return directory.groups().entrySet().stream()
-        .filter(held -> held.getValue() == HeldGroup.State.STATE_LEAVING)
+        .filter(held -> held.getValue() == state)
         .map(Map.Entry::getKey)
         .collect(Collectors.toSet());
   }

@@ -201,11 +201,13 @@ final class PeerLinks {
     }
   }
 
-  /** Persists the nodes' addresses for the next startup. */
-  void persistAddresses(MetadataState state) throws IOException {
+  /** Persists the nodes' addresses for the next startup. Old metadata does not change the list. */
+  void persistAddresses(ClusterMember member) throws IOException {
+    boolean replaying = member.raft().isReplaying(member.metadata().id());
+    MetadataState state = member.metadata().state(); // Read second, so that it is at least as new.
     directory.saveKnownNodes(
         addressBook.withLatestAddresses(
-            state.getClusterId().isEmpty() ? knownNodes() : state.getNodesList()));
+            replaying || state.getClusterId().isEmpty() ? knownNodes() : state.getNodesList()));
   }
 
   /** Probes the other nodes periodically, and more often while the metadata group has no leader. */

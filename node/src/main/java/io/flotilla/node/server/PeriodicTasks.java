@@ -173,7 +173,7 @@ final class PeriodicTasks {
   private @Nullable Object runHousekeeping(ClusterMember m) throws IOException {
     m.groups().markCounted();
     MetadataState state = m.metadata().state();
-    peers.persistAddresses(state);
+    peers.persistAddresses(m);
     directory.saveFeatureLevel(state.getFeatureLevel());
     if (!state.getClusterId().isEmpty()) {
       // An older metadata leader receives no health reports, and would keep preferring this node.

@@ -47,6 +47,7 @@ import io.flotilla.node.raft.RaftHostOptions;
 import io.flotilla.node.raft.RaftSettings;
 import io.flotilla.node.raft.StateMachineFactory;
 import io.flotilla.node.raft.storage.CorruptStorageException;
+import io.flotilla.node.raft.storage.InaccessibleStorageException;
 import io.flotilla.node.raft.transport.RaftLinks;
 import io.flotilla.node.replicas.DigestResults;
 import io.flotilla.node.replicas.ReplicaRegistry;
@@ -442,6 +443,7 @@ public final class RunningNode implements AutoCloseable {
     NodeExitCode code =
         switch (e) {
           case UnusableDirectoryException u -> NodeExitCode.DIRECTORY_UNUSABLE;
+          case InaccessibleStorageException u -> NodeExitCode.DIRECTORY_UNUSABLE;
           case CorruptStorageException u -> NodeExitCode.CORRUPT_STORAGE;
           default ->
               rootOf(e) instanceof BindException
@@ -670,6 +672,7 @@ public final class RunningNode implements AutoCloseable {
                   .withSecret(secret)
                   .withKnownCommits(history)
                   .withQuarantineDamaged(ReplicaRebuilder.isEnabled(config, membership))
+                  .withHeld(ReplicaRegistry.counted(directory))
                   .withLeaving(ReplicaRegistry.leaving(directory)),
               machineFactory,
               halt));

@@ -4,9 +4,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.flotilla.node.consensus.GroupId;
+import io.flotilla.node.consensus.KnownCommits;
 import io.flotilla.node.raft.storage.CorruptStorageException;
 import io.flotilla.node.raft.storage.DurabilityMarker;
 import io.flotilla.node.raft.storage.DurableFiles;
+import io.flotilla.node.raft.storage.GroupDirectories;
 import io.flotilla.node.raft.storage.GroupDirectory;
 import io.flotilla.node.raft.storage.LogPreflight;
 import io.flotilla.statemachine.ids.NodeId;
@@ -22,6 +24,8 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * A node refuses to start on a log that lost acknowledged entries, and starts if only
@@ -146,6 +150,43 @@ class LogPreflightTest {
       prefix = 2;
     }
     return at + prefix + length + 4;
+  }
+
+  /** A directory in a file's place can be opened but not read, like a file with a bad sector. */
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "current/raft-meta",
+        "current/raft-meta.conf",
+        "current/log_continues_in_journal",
+        "flotilla/floor",
+        "flotilla/durable",
+        "segment"
+      })
+  void readErrorQuarantinesReplica(String name) throws IOException {
+    Path file = name.equals("segment") ? segments().getFirst() : directory.root().resolve(name);
+    Files.deleteIfExists(file);
+    Files.createDirectories(file.resolve("content"));
+    GroupDirectories replicas = new GroupDirectories(dir, change -> {});
+
+    replicas.inspect(64 * 1024, true, KnownCommits.NONE);
+
+    assertThat(replicas.quarantine().findings().get(group)).contains(file.toString());
+  }
+
+  /** A link to itself cannot be opened even by root, to whom permissions do not apply. */
+  @ParameterizedTest
+  @ValueSource(strings = {"current/raft-meta", "current", "flotilla/durable", "sm/snapshot.1_5"})
+  void inaccessibleFileIsNotDamage(String name) throws IOException {
+    Path file = directory.root().resolve(name);
+    DurableFiles.removeTree(file);
+    Files.createDirectories(DurableFiles.parent(file));
+    Files.createSymbolicLink(file, file);
+    GroupDirectories replicas = new GroupDirectories(dir, change -> {});
+
+    assertThatThrownBy(() -> replicas.inspect(64 * 1024, true, KnownCommits.NONE))
+        .hasMessageContainingAll(file.toString(), "permissions");
+    assertThat(replicas.quarantine().findings()).isEmpty();
   }
 
   @Test

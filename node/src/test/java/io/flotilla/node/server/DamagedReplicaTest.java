@@ -1,18 +1,23 @@
 package io.flotilla.node.server;
 
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import io.flotilla.node.consensus.GroupId;
+import io.flotilla.node.consensus.LogPosition;
+import io.flotilla.node.metadata.DataDirectory;
 import io.flotilla.node.raft.BitFlips;
 import io.flotilla.node.raft.GroupStatus;
 import io.flotilla.node.raft.storage.DurableFiles;
 import io.flotilla.node.raft.storage.GroupDirectory;
+import io.flotilla.proto.identity.Membership;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Map;
 import java.util.Objects;
+import java.util.concurrent.Future;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
@@ -53,17 +58,51 @@ final class DamagedReplicaTest extends DamageFixture {
   }
 
   @Test
-  void replicaWhoseDirectoryWasEmptiedIsRebuilt() throws Exception {
+  void replicasWhoseDirectoriesWereEmptiedOrDeletedAreRebuilt() throws Exception {
     Path emptied = directory("n2", shard(0)).root();
     verify(); // Every replica has applied entries.
     nodes.stop("n2");
     DurableFiles.removeTree(emptied);
     Files.createDirectory(emptied);
+    DurableFiles.removeTree(directory("n2", shard(1)).root());
 
     start("n2");
 
-    assertThat(raft("n2").quarantine().added()).isOne();
+    assertThat(raft("n2").quarantine().added()).isEqualTo(2);
     assertIntact("n2");
+  }
+
+  @Test
+  void metadataFromBeforeTheFenceDoesNotReplaceKnownNodes() throws Exception {
+    GroupId metadata = member("n2").metadata().id();
+    raft("n2").takeSnapshot(metadata).join();
+    verify(); // Appends entries, which n2 cannot apply again without a leader.
+    LogPosition fence = status("n2", metadata).applied();
+    nodes.names().forEach(nodes::stop);
+    directory("n2", metadata).rejoinFence().write(fence);
+    try (DataDirectory data = DataDirectory.open(nodes.directory("n2"), "n2")) {
+      Membership.Builder known = Objects.requireNonNull(data.membership()).toBuilder();
+      known.addKnownNodes(
+          known.getKnownNodes(2).toBuilder().setId("4".repeat(40)).setName("added-later"));
+      known.getKnownNodesBuilder(1).getPeerBuilder().setHost("localhost");
+      data.saveKnownNodes(known.getKnownNodesList());
+    }
+
+    Future<RunningNode> started = nodes.startAsync("n2", nodes.names());
+    Path identity = nodes.directory("n2").resolve("node.identity");
+    String stored =
+        await("n2 stores its own address")
+            .until(
+                () -> Files.readString(identity, ISO_8859_1), text -> !text.contains("localhost"));
+    start("n1");
+    RunningNode n2 = started.get();
+    try {
+      assertThat(stored).contains("added-later");
+      await("current metadata replaces the list")
+          .until(() -> !Files.readString(identity, ISO_8859_1).contains("added-later"));
+    } finally {
+      n2.close();
+    }
   }
 
   @Test

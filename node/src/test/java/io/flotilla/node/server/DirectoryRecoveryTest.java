@@ -4,7 +4,13 @@ import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import io.flotilla.node.consensus.GroupId;
+import io.flotilla.node.consensus.KnownCommits;
 import io.flotilla.node.metadata.DataDirectory;
+import io.flotilla.node.metadata.HistoryFile;
+import io.flotilla.node.raft.BitFlips;
+import io.flotilla.node.raft.storage.GroupDirectories;
+import io.flotilla.node.raft.storage.SegmentFile;
 import io.flotilla.node.recovery.DirectoryRecovery;
 import io.flotilla.node.session.RespClient;
 import java.io.ByteArrayOutputStream;
@@ -13,13 +19,14 @@ import java.io.PrintStream;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
 import java.util.List;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** {@code unsafe-recover} of a node whose metadata replica lags behind its shard replica. */
+/** {@code unsafe-recover} of a node with lagging or damaged replicas. */
 @Tag("cluster")
 final class DirectoryRecoveryTest {
   /** More metadata entries than the recovered node writes during the test. */
@@ -73,13 +80,72 @@ final class DirectoryRecoveryTest {
     }
   }
 
+  @Test
+  void damagedReplicasContinueFromTheirLastIntactEntry() throws Exception {
+    try (NodesInProcess nodes =
+        new NodesInProcess(directory, 2)
+            .with("cluster.shards", "1")
+            .withLongDeadlines()
+            .withPlainPorts()) {
+      nodes.startAll();
+      GroupId shard = nodes.node("n1").views().get().shards().getFirst().group();
+      try (RespClient client = new RespClient(nodes.port("n1", "plain"))) {
+        client.expect("SET a in-snapshot", "OK").expect("GET a", "\"in-snapshot\"");
+        requireNonNull(nodes.node("n1").member()).raft().takeSnapshot(shard).join();
+        client
+            .expect("SET b in-log", "OK")
+            .expect("SET c flipped", "OK")
+            .expect("SET d later", "OK");
+      }
+      await()
+          .until(
+              () -> requireNonNull(HistoryFile.read(nodes.directory("n1"))).getGroupsCount() == 2);
+      nodes.names().forEach(nodes::stop);
+      Path raft = nodes.directory("n1").resolve("raft");
+      GroupDirectories replicas = new GroupDirectories(raft, change -> {});
+      for (SegmentFile segment : SegmentFile.list(replicas.of(shard))) {
+        if (Files.readString(segment.file(), StandardCharsets.ISO_8859_1).contains("flipped")) {
+          BitFlips.flipIn(segment.file(), "flipped");
+        }
+      }
+      replicas.inspect(1 << 20, true, KnownCommits.NONE);
+      Path metadata = metadataDirectory(nodes.directory("n1"));
+      Files.delete(metadata.resolve("current/raft-meta")); // No start has seen this damage.
+
+      Path quarantined = raft.resolve("quarantine/" + shard);
+      assertThat(recover(nodes, false, NodeExitCode.USAGE))
+          .contains("shard 0 is damaged", "metadata group is damaged");
+      Path aside = Files.move(quarantined, directory.resolve("aside"));
+      Files.createDirectory(quarantined);
+      assertThat(recover(nodes, true, NodeExitCode.DIRECTORY_UNUSABLE))
+          .contains("no complete replica of shard 0");
+      Files.move(aside, quarantined, StandardCopyOption.REPLACE_EXISTING);
+      recover(nodes);
+      Files.createDirectory(quarantined); // as after an interruption
+      recover(nodes);
+
+      nodes.start(List.of("n1"), nodes.names());
+      try (RespClient client = new RespClient(nodes.port("n1", "plain"))) {
+        client.expect("GET a", "\"in-snapshot\"").expect("GET b", "\"in-log\"");
+        client.expect("EXISTS c", "0").expect("EXISTS d", "0").expect("SET e new", "OK");
+      }
+      assertThat(raft.resolve("quarantine")).isEmptyDirectory();
+      assertThat(raft.resolve("removed")).isDirectoryRecursivelyContaining("glob:**/snapshot.*");
+      assertThat(nodes.halted()).isNull();
+    }
+  }
+
   private static String recover(NodesInProcess nodes) {
+    return recover(nodes, true, NodeExitCode.STOPPED);
+  }
+
+  private static String recover(NodesInProcess nodes, boolean confirmed, NodeExitCode expected) {
     ByteArrayOutputStream bytes = new ByteArrayOutputStream();
     PrintStream out = new PrintStream(bytes, true, StandardCharsets.UTF_8);
     NodeExitCode exit =
-        new DirectoryRecovery(nodes.config("n1", nodes.names()), true, out).run(out);
+        new DirectoryRecovery(nodes.config("n1", nodes.names()), confirmed, out).run(out);
     String report = bytes.toString(StandardCharsets.UTF_8);
-    assertThat(exit).as(report).isEqualTo(NodeExitCode.STOPPED);
+    assertThat(exit).as(report).isEqualTo(expected);
     return report;
   }
 

@@ -9,6 +9,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
@@ -86,6 +87,7 @@ public final class GroupDirectories {
   /** Like {@link #inspect(int)}, but can quarantine damaged replicas instead of throwing. */
   public void inspect(int entryBytesMax, boolean quarantineDamaged, KnownCommits commits)
       throws IOException {
+    ReplicaFiles.requireAccess(groups);
     List<String> errors = new ArrayList<>();
     JournalRecovery recovery = new JournalRecovery(DurableFiles.parent(groups));
     for (Path p : DurableFiles.list(groups)) {
@@ -137,6 +139,22 @@ public final class GroupDirectories {
     quarantine.createEmptyReplicas();
   }
 
+  /**
+   * Quarantines those of these replicas that have no directory. If none has one, a volume is more
+   * likely to be unmounted, so nothing changes.
+   */
+  public void quarantineMissing(Set<GroupId> held) throws IOException {
+    if (DurableFiles.list(groups).isEmpty()) {
+      return;
+    }
+    for (GroupId group : held) {
+      Path root = of(group).root();
+      if (Files.notExists(root) && !quarantine.contains(group)) {
+        quarantine.add(group, new CorruptStorageException(group, root, "the directory is missing"));
+      }
+    }
+  }
+
   // ------------------------------------------------------------ removal
 
   /** Moves a closed replica's directory away for {@link #finishRemovals} to delete. */
@@ -151,6 +169,10 @@ public final class GroupDirectories {
   /** Moves a closed replica's directory out of the server's view, retaining its data. */
   public void archive(GroupId group) throws IOException {
     move(group, "");
+  }
+
+  void archive(Path root) throws IOException {
+    move(root, "");
   }
 
   private synchronized void move(GroupId group, String suffix) throws IOException {

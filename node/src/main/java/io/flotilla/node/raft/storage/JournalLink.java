@@ -48,7 +48,7 @@ record JournalLink(long journalId, long segmentId, String segmentName) {
       }
       return null;
     }
-    ByteBuffer bytes = ByteBuffer.wrap(Files.readAllBytes(file));
+    ByteBuffer bytes = ByteBuffer.wrap(ReplicaFiles.read(file));
     if (bytes.limit() <= NAME_OFFSET || bytes.getInt() != checksum(bytes)) {
       throw new CorruptStorageException(
           directory.group(), file, "the link to the journal is damaged");

@@ -3,6 +3,7 @@ package io.flotilla.node.raft.storage;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
+import java.nio.file.FileSystemException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
@@ -52,6 +53,14 @@ public final class JournalRecovery {
    * @throws CorruptStorageException if the replica must not start
    */
   public long recover(GroupDirectory directory, int entryBytesMax) throws IOException {
+    try {
+      return replayAndInspect(directory, entryBytesMax);
+    } catch (FileSystemException e) {
+      throw ReplicaFiles.unreadable(directory.root(), e);
+    }
+  }
+
+  private long replayAndInspect(GroupDirectory directory, int entryBytesMax) throws IOException {
     JournalLink link = JournalLink.read(directory);
     if (link == null) {
       if (Files.isDirectory(directory.log())) {
@@ -65,6 +74,7 @@ public final class JournalRecovery {
     if (!Files.exists(segment)) {
       throw new CorruptStorageException(directory.group(), segment, "the log segment is missing");
     }
+    ReplicaFiles.requireReadable(segment);
     List<JournalRecord> records = recordsOf(directory, link);
     try (FileChannel channel = files.open(segment, StandardOpenOption.WRITE)) {
       for (JournalRecord record : records) {
@@ -99,6 +109,9 @@ public final class JournalRecovery {
       throws IOException {
     List<ByteBuffer> all = batches.get(link.journalId());
     if (all == null) {
+      if (Files.exists(journal)) {
+        ReplicaFiles.requireReadable(journal);
+      }
       try {
         all = JournalFile.read(journal, link.journalId());
       } catch (JournalFile.DamagedException e) {

@@ -165,13 +165,14 @@ public final class LogPreflight {
     try {
       return directory.marker().read();
     } catch (IOException e) {
+      ReplicaFiles.throwUnlessDamage(e);
       throw untrusted(directory.marker().file(), e.getMessage());
     }
   }
 
   private void inspectMembers() throws IOException {
     byte[] bytes =
-        Files.exists(directory.members()) ? Files.readAllBytes(directory.members()) : new byte[0];
+        Files.exists(directory.members()) ? ReplicaFiles.read(directory.members()) : new byte[0];
     try {
       hasMembers = RaftStateFormat.decodeMembers(bytes) != null;
     } catch (IOException e) {
@@ -185,14 +186,14 @@ public final class LogPreflight {
     }
     if (Files.size(directory.voteFile()) == 0 && Files.exists(directory.voteBackup())) {
       DurableFiles.replace(
-          directory.voteFile(), ByteBuffer.wrap(Files.readAllBytes(directory.voteBackup())));
+          directory.voteFile(), ByteBuffer.wrap(ReplicaFiles.read(directory.voteBackup())));
       log.warn(
           "restored the empty term and vote file from its backup; no vote sent to a peer is"
               + " lost: group={} file={}. Check whether the disk is full",
           group,
           directory.voteFile());
     }
-    byte[] votes = Files.readAllBytes(directory.voteFile());
+    byte[] votes = ReplicaFiles.read(directory.voteFile());
     long term;
     try {
       term = RaftStateFormat.decodeVote(votes).getTerm();
@@ -247,6 +248,7 @@ public final class LogPreflight {
     try {
       return SnapshotFiles.check(newest);
     } catch (IOException e) {
+      ReplicaFiles.throwUnlessDamage(e);
       damage = e.getMessage();
     }
     if (all.size() > 1) {
@@ -261,6 +263,7 @@ public final class LogPreflight {
         try {
           good = SnapshotFiles.check(older);
         } catch (IOException e) {
+          ReplicaFiles.throwUnlessDamage(e);
           throw untrusted(
               newest.file(),
               "the snapshot cannot be trusted ("
@@ -365,6 +368,7 @@ public final class LogPreflight {
    */
   private long inspectSegment(Segment s, boolean last, DurabilityMarker.Mark mark)
       throws IOException {
+    ReplicaFiles.requireReadable(s.file);
     long good;
     long next = s.first;
     long size;

@@ -5,7 +5,6 @@ import io.flotilla.node.consensus.LogPosition;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.LongAdder;
@@ -45,13 +44,9 @@ public final class Quarantine {
     }
   }
 
-  /** Throws if a stopped node has a replica that must not become the only copy of its group. */
-  public static void requireEmpty(Path raftDirectory) throws IOException {
-    List<Path> kept = DurableFiles.list(raftDirectory.resolve(DIRECTORY));
-    if (!kept.isEmpty()) {
-      throw new CorruptStorageException(
-          kept.getFirst() + " is a damaged replica that has not been rebuilt. Use another node");
-    }
+  /** The damaged files of a quarantined replica. */
+  GroupDirectory damagedFiles(GroupId group) {
+    return new GroupDirectory(group, directory);
   }
 
   public boolean contains(GroupId group) {
@@ -74,10 +69,7 @@ public final class Quarantine {
     if (contains(group)) {
       replicas.markForDeletion(group); // The first copy is the one with acknowledged entries.
     } else {
-      DurableFiles.createDirectory(directory);
-      DurableFiles.syncDirectory(DurableFiles.parent(directory));
-      DurableFiles.move(replicas.of(group).root(), kept);
-      replicas.forget(group);
+      moveAside(group);
     }
     findings.put(group, damage.finding());
     added.increment();
@@ -87,6 +79,20 @@ public final class Quarantine {
         group,
         kept,
         damage.finding());
+  }
+
+  /** Durably records a quarantine, with the replica's files if there are any. */
+  void moveAside(GroupId group) throws IOException {
+    DurableFiles.createDirectory(directory);
+    DurableFiles.syncDirectory(DurableFiles.parent(directory));
+    Path root = replicas.of(group).root();
+    if (Files.notExists(root)) {
+      DurableFiles.createDirectory(damagedFiles(group).root());
+      DurableFiles.syncDirectory(directory);
+    } else {
+      DurableFiles.move(root, damagedFiles(group).root());
+    }
+    replicas.forget(group);
   }
 
   /** Creates the empty replicas that are missing. Call before Ratis opens any. */

@@ -24,7 +24,8 @@ import org.jspecify.annotations.Nullable;
  * its requests are rejected.
  *
  * <p>Until the replica's own log reaches the fence, it too may hold an old configuration, possibly
- * with itself as the only voter. Until then it does not vote, and it is discarded on restart.
+ * with itself as the only voter. Until then it neither votes nor leads, and it is discarded on
+ * restart.
  */
 public final class RejoinFence {
   /** A fence that admits no leader and no candidate; see {@link Quarantine}. */
@@ -88,6 +89,11 @@ public final class RejoinFence {
     return lastIndex >= read().index();
   }
 
+  /** The fence's index, or -1. Damage to a file that was already read has no effect. */
+  public synchronized long index() throws IOException {
+    return (stored != null ? stored : read()).index();
+  }
+
   private void admit(long term, long index) throws IOException {
     LogPosition fence = read();
     if (fence.equals(CLOSED)) {
@@ -104,7 +110,7 @@ public final class RejoinFence {
     if (!Files.exists(file)) {
       return LogPosition.NONE;
     }
-    ByteBuffer fence = ByteBuffer.wrap(Files.readAllBytes(file));
+    ByteBuffer fence = ByteBuffer.wrap(ReplicaFiles.read(file));
     if (fence.remaining() != 3 * Long.BYTES || fence.getLong() != checksum(fence)) {
       throw new CorruptStorageException(file + " is damaged");
     }

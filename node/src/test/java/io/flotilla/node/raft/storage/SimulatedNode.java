@@ -98,10 +98,16 @@ final class SimulatedNode implements AutoCloseable {
     }
   }
 
-  /** Recovers and reads every replica, as {@code unsafe-recover} does. */
+  /** Recovers and reads every replica. */
   static Map<GroupId, Content> read(Path dir) throws IOException {
     Map<GroupId, Content> contents = new HashMap<>();
-    for (SurvivingReplica replica : SurvivingReplica.inspect(dir, SETTINGS)) {
+    Path groups = dir.resolve(GroupDirectories.GROUPS_DIRECTORY).toAbsolutePath();
+    JournalRecovery recovery = new JournalRecovery(dir);
+    for (Path path : DurableFiles.list(groups)) {
+      GroupDirectory directory =
+          new GroupDirectory(GroupDirectories.groupId(path).orElseThrow(), groups);
+      recovery.recover(directory, SETTINGS.entryBytesMax());
+      SurvivingReplica replica = SurvivingReplica.of(directory);
       Content content = new Content(replica.snapshot().index(), new TreeMap<>());
       replica.read((position, data) ->
           content.entries.put(position.index(), new Entry(position.term(), copy(data))));
