@@ -59,6 +59,8 @@ import org.slf4j.LoggerFactory;
 final class RatisStateMachine extends BaseStateMachine
     implements ElectionHooks.FirstTimeout,
         ElectionHooks.Abstention,
+        ElectionHooks.Fence,
+        ElectionHooks.FailureListener,
         ExecutionHooks.Scheduler,
         PurgeLimit,
         SharedLogWriter.Provider,
@@ -276,6 +278,23 @@ final class RatisStateMachine extends BaseStateMachine
   @Override
   public boolean abstains(long leaderlessMillis) {
     return leaderYield.abstains(leaderlessMillis);
+  }
+
+  @Override
+  public boolean mayLead(long lastIndex) throws IOException {
+    return lastIndex >= directory.rejoinFence().index();
+  }
+
+  @Override
+  public void electionFailed(Throwable cause, boolean recovered) {
+    if (recovered) {
+      log.error(
+          "an election failed, retrying after the election timeout: group={}",
+          replica.group(),
+          cause);
+    } else {
+      replica.haltNode("a replica cannot change its role after an election", cause);
+    }
   }
 
   @Override
