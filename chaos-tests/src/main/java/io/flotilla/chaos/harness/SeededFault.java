@@ -369,7 +369,7 @@ record SeededFault(
                         + " nodes.hold(part.leader, part.request, MAX_HOLD); MakeCutResponse response = ")),
             List.of("transfer"),
             List.of("backup"),
-            30,
+            120,
             List.of("is missing write")),
         slotMoveFault(
             "no-slot-check",
