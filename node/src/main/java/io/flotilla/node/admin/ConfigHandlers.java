@@ -2,6 +2,7 @@ package io.flotilla.node.admin;
 
 import io.flotilla.node.commands.ConfigParameters;
 import io.flotilla.node.commands.IgnoredParameters;
+import io.flotilla.node.metadata.AmbiguousConflictException;
 import io.flotilla.node.metadata.MetadataGroup;
 import io.flotilla.node.metadata.RetryBudget;
 import io.flotilla.node.rpc.AdminException;
@@ -29,6 +30,7 @@ import java.time.Duration;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Objects;
+import java.util.concurrent.CompletionException;
 import org.jspecify.annotations.Nullable;
 
 /** Lists cluster and node settings, and changes cluster settings. */
@@ -162,8 +164,26 @@ final class ConfigHandlers {
         if (e.kind() != Kind.ABORTED || expectedVersion != 0 || budget.remaining().isZero()) {
           throw e;
         }
+      } catch (CompletionException e) {
+        if (!(e.getCause() instanceof AmbiguousConflictException)
+            || expectedVersion != 0
+            || !isUnchanged(cluster, setting, seen, budget)) {
+          throw e;
+        }
       }
     }
+  }
+
+  /** Whether the setting still has the value seen; false if that cannot be established in time. */
+  private static boolean isUnchanged(
+      ClusterContext cluster, ClusterSetting<?> setting, MetadataState seen, RetryBudget budget) {
+    try {
+      awaitApplied(cluster, cluster.change(MetadataGroup.BARRIER), budget);
+    } catch (CompletionException e) {
+      return false; // The barrier's error could claim that nothing was done.
+    }
+    return !budget.remaining().isZero()
+        && setting.textIn(cluster.state().get()).equals(setting.textIn(seen));
   }
 
   /** Gives this node time to apply the result, so that its next read includes it. */
