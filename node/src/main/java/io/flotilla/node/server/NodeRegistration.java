@@ -27,8 +27,13 @@ final class NodeRegistration {
     this.self = self;
   }
 
-  /** Updates this node's addresses in the metadata if they differ from its configuration. */
-  void register(MetadataClient client, MetadataState state, boolean draining) {
+  /**
+   * Updates this node's addresses in the metadata if they differ from its configuration.
+   *
+   * @param featureLevel the highest that this node has seen; a state that is being replayed may
+   *     have a lower one
+   */
+  void register(MetadataClient client, MetadataState state, int featureLevel, boolean draining) {
     CompletableFuture<?> inFlight = registering;
     if (inFlight != null && !inFlight.isDone()) {
       return;
@@ -36,7 +41,7 @@ final class NodeRegistration {
     for (Node known : state.getNodesList()) {
       if (known.getId().equals(self.getId())) {
         Node wanted =
-            NodeRecords.atLevel(self, state.getFeatureLevel()).toBuilder()
+            NodeRecords.atLevel(self, featureLevel).toBuilder()
                 .setName(known.getName())
                 .setMetadataVoter(known.getMetadataVoter())
                 .setReplaces(known.getReplaces())

@@ -21,6 +21,7 @@ import io.flotilla.proto.metadata.Node;
 import io.flotilla.statemachine.command.FeatureLevel;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.Objects;
 import java.util.concurrent.Callable;
 import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
@@ -176,12 +177,13 @@ final class PeriodicTasks {
     peers.persistAddresses(m);
     directory.saveFeatureLevel(state.getFeatureLevel());
     if (!state.getClusterId().isEmpty()) {
+      int featureLevel = Objects.requireNonNull(directory.membership()).getFeatureLevel();
       // An older metadata leader receives no health reports, and would keep preferring this node.
       // Otherwise only a drain is recorded, because a draining node is never rebuilt automatically.
       boolean draining =
           health.isDraining()
-              || (state.getFeatureLevel() < FeatureLevel.HEALTH_REPORTS && health.isLowOnDisk());
-      registration.register(m.client(), state, draining);
+              || (featureLevel < FeatureLevel.HEALTH_REPORTS && health.isLowOnDisk());
+      registration.register(m.client(), state, featureLevel, draining);
       if (state.getRetiredNodesList().contains(self.getId())) {
         shutdown.retire();
       }
