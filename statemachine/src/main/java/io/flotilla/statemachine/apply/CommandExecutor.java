@@ -406,6 +406,7 @@ final class CommandExecutor {
     // The commands of a script have charged their own growth by the time that it ends.
     long unchargedBytes = databases.bytes() - meter.grownBytes();
     Reply reply = run(command, argv);
+    databases.endCommand();
     meter.endCommand(reply, databases.bytes() - meter.grownBytes() - unchargedBytes);
     return reply;
   }
@@ -461,6 +462,7 @@ final class CommandExecutor {
       } catch (CommandException | WrongTypeException ignored) {
         // Not fatal for this shard: the copy is verified against the source before cutover.
       }
+      databases.endCommand();
     }
   }
 

@@ -247,6 +247,7 @@ public final class ShardStateMachine {
     databases.beginWrite(state.replicatedTimeMillis, state.index);
     databases.events(executor.observer());
     databases.accessStats().settings(state.settings.memory(state.featureLevel));
+    databases.countPackedSizes(state.featureLevel >= FeatureLevel.PACKED_SIZES);
     executor.rebind(state);
     deduplicator.rebind(state);
     blocking.rebind(state);

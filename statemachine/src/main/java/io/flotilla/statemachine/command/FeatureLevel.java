@@ -88,6 +88,9 @@ public final class FeatureLevel {
   /** From this level on, the cluster stores the replica count that it was initialized with. */
   public static final int TARGET_REPLICAS = 4;
 
+  /** From this level on, small keys are counted at the size that they have in a page. */
+  public static final int PACKED_SIZES = 4;
+
   /** The newest level that this version supports. */
   public static final int NEWEST = 4;
 

@@ -63,7 +63,7 @@ public final class SortedSetCosts {
     } else if (!set.isLarge()) {
       set.prepareAdd(members, context.limits());
       if (set.isLarge()) {
-        context.reencoded(key); // even if no member ends up changing
+        context.reencoded(key, set); // even if no member ends up changing
       }
     }
     long lookupSteps = lookupSteps(set) + (set.isLarge() ? 0 : members / 4);

@@ -102,9 +102,9 @@ public final class WriteContext extends ReadContext {
     meter().store(string.reallocatesWhenGrownTo(length) ? length : length - string.length());
   }
 
-  /** Recomputes the size of a value whose encoding has changed, but not its content or version. */
-  public void reencoded(byte[] key) {
-    keyspace().recomputeSize(key);
+  /** Stores a value whose encoding has changed, but not its content or version. */
+  public void reencoded(byte[] key, Value value) {
+    keyspace().reencoded(key, value);
   }
 
   /**

@@ -69,6 +69,14 @@ public final class HashValue implements Value {
         : null;
   }
 
+  static HashValue ofLeaf(SipHash hash, Leaf leaf) {
+    return new HashValue(hash, leaf);
+  }
+
+  @Nullable PackedValue packed() {
+    return hasFieldExpiry() ? null : PackedValue.ofLeaf(PackedValue.Format.HASH, small());
+  }
+
   /** Receives a field and its value. Both arrays may be retained and are never modified. */
   @FunctionalInterface
   public interface Visitor {

@@ -6,6 +6,7 @@ import java.lang.invoke.MethodHandles;
 import java.lang.invoke.VarHandle;
 import java.nio.ByteOrder;
 import java.util.function.LongConsumer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Redis's intset: distinct 64-bit integers in ascending order, all stored at the width (2, 4 or 8
@@ -35,6 +36,14 @@ final class IntSet {
   private IntSet(Leaf leaf, int width) {
     this.leaf = leaf;
     this.width = width;
+  }
+
+  static IntSet ofLeaf(Leaf leaf) {
+    return new IntSet(leaf, leaf.length() / leaf.count);
+  }
+
+  @Nullable PackedValue packed() {
+    return PackedValue.ofLeaf(PackedValue.Format.INTEGER_SET, leaf);
   }
 
   /** Takes over an array of ascending little-endian integers of this width. */

@@ -59,6 +59,14 @@ public final class ListValue implements Value {
     return new ListValue(PackedList.leafOf(elements), null);
   }
 
+  static ListValue ofLeaf(Leaf leaf) {
+    return new ListValue(leaf, null);
+  }
+
+  @Nullable PackedValue packed() {
+    return PackedValue.ofLeaf(PackedValue.Format.LIST, small);
+  }
+
   /** The number of elements. */
   public long size() {
     return small != null ? small.count : large().records();

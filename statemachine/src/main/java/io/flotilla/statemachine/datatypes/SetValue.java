@@ -88,6 +88,18 @@ public final class SetValue implements Value {
     return new SetValue(hash, IntSet.of(integers), null, null);
   }
 
+  static SetValue ofIntegerLeaf(SipHash hash, Leaf leaf) {
+    return new SetValue(hash, IntSet.ofLeaf(leaf), null, null);
+  }
+
+  static SetValue ofLeaf(SipHash hash, Leaf leaf) {
+    return new SetValue(hash, null, leaf, null);
+  }
+
+  @Nullable PackedValue packed() {
+    return integers != null ? integers.packed() : PackedValue.ofLeaf(PackedValue.Format.SET, small);
+  }
+
   /** Writes a non-empty set of {@link Form#INTEGERS} little-endian, at the least possible width. */
   public void writeIntegers(ByteSink sink) {
     Objects.requireNonNull(integers).writeTo(sink);

@@ -65,6 +65,14 @@ public final class SortedSetValue implements Value {
     return leaf == null ? null : new SortedSetValue(hash, leaf, null, null);
   }
 
+  static SortedSetValue ofLeaf(SipHash hash, Leaf leaf) {
+    return new SortedSetValue(hash, leaf, null, null);
+  }
+
+  @Nullable PackedValue packed() {
+    return PackedValue.ofLeaf(PackedValue.Format.SORTED_SET, small);
+  }
+
   /** Receives a member and its score. The bytes may be retained and are never modified. */
   @FunctionalInterface
   public interface Visitor {

@@ -81,10 +81,10 @@ public final class AccessStats {
     }
   }
 
-  void created(KeyEntry entry) {
-    entry.accessBits = second << LOW_BITS | (byFrequency ? INITIAL_FREQUENCY : fifth);
+  void created(KeyEntry entry, byte[] argument) {
+    entry.accessBits(second << LOW_BITS | (byFrequency ? INITIAL_FREQUENCY : fifth));
     if (byFrequency) {
-      counted = entry.key;
+      counted = argument;
     }
   }
 
@@ -97,10 +97,10 @@ public final class AccessStats {
   @SuppressWarnings("ReferenceEquality") // compares arguments, not keys
   void recordAccess(KeyEntry entry, byte[] argument) {
     if (!byFrequency) {
-      entry.accessBits = second << LOW_BITS | fifth;
+      entry.accessBits(second << LOW_BITS | fifth);
     } else if (argument != counted) {
       counted = argument;
-      entry.accessBits = second << LOW_BITS | maybeIncrement(frequency(entry));
+      entry.accessBits(second << LOW_BITS | maybeIncrement(frequency(entry)));
     }
   }
 
@@ -116,20 +116,20 @@ public final class AccessStats {
   /** Sets the idle time or the frequency, whichever the policy uses, unless it is negative. */
   void set(KeyEntry entry, long idleSeconds, int frequency) {
     if (byFrequency && frequency >= 0) {
-      entry.accessBits = second << LOW_BITS | frequency;
+      entry.accessBits(second << LOW_BITS | frequency);
     } else if (!byFrequency && idleSeconds >= 0) {
-      entry.accessBits = (second - (int) Math.min(idleSeconds, MAX_IDLE_SECONDS / 2)) << LOW_BITS;
+      entry.accessBits((second - (int) Math.min(idleSeconds, MAX_IDLE_SECONDS / 2)) << LOW_BITS);
     }
   }
 
   /** The idle time in whole seconds, as OBJECT IDLETIME reports it. */
   int idleSeconds(KeyEntry entry) {
     return Math.max(
-        0, clockSecondsSinceAccess(entry) - (fifth < (entry.accessBits & MAX_FREQUENCY) ? 1 : 0));
+        0, clockSecondsSinceAccess(entry) - (fifth < (entry.accessBits() & MAX_FREQUENCY) ? 1 : 0));
   }
 
   private int clockSecondsSinceAccess(KeyEntry entry) {
-    int idle = (second - (entry.accessBits >>> LOW_BITS)) & SECONDS_MASK;
+    int idle = (second - (entry.accessBits() >>> LOW_BITS)) & SECONDS_MASK;
     return idle > MAX_IDLE_SECONDS ? 0 : idle;
   }
 
@@ -138,7 +138,7 @@ public final class AccessStats {
     long now = nowMillis / 1000;
     long minutes = now / 60 - (now - clockSecondsSinceAccess(entry)) / 60;
     long lost = settings.decayMinutes() == 0 ? 0 : minutes / settings.decayMinutes();
-    return (int) Math.max(0, (entry.accessBits & MAX_FREQUENCY) - lost);
+    return (int) Math.max(0, (entry.accessBits() & MAX_FREQUENCY) - lost);
   }
 
   /** Returns a retention score. Keys with lower scores are evicted first. */
@@ -146,6 +146,6 @@ public final class AccessStats {
     long recency = (long) SECONDS_MASK - clockSecondsSinceAccess(entry);
     return byFrequency
         ? (long) frequency(entry) << Integer.SIZE | recency
-        : recency << LOW_BITS | (entry.accessBits & MAX_FREQUENCY);
+        : recency << LOW_BITS | (entry.accessBits() & MAX_FREQUENCY);
   }
 }

@@ -26,7 +26,7 @@ final class CapturedValues {
     long retainedBytes;
 
     Capture(KeyEntry entry, LargeValue value) {
-      this.key = entry.key;
+      this.key = entry.key();
       this.value = value;
       this.initialBytes = entry.bytes();
     }
@@ -35,8 +35,10 @@ final class CapturedValues {
   void add(KeyEntry entry, LargeValue value) {
     Capture capture = new Capture(entry, value);
     queue.add(capture);
-    stored.put(entry.key, capture);
-    retainAtLeast(capture, value.unsharedBytes());
+    if (!entry.isPacked()) { // otherwise the capture has a copy
+      stored.put(capture.key, capture);
+    }
+    retainAtLeast(capture, entry.isPacked() ? entry.bytes() : value.unsharedBytes());
   }
 
   boolean isEmpty() {
@@ -62,7 +64,7 @@ final class CapturedValues {
 
   /** Called after an entry's value was modified in place and measured again. */
   void modified(KeyEntry entry) {
-    Capture capture = stored.get(entry.key);
+    Capture capture = stored.isEmpty() ? null : stored.get(entry.key());
     if (capture != null) {
       retainAtLeast(
           capture, Math.max(capture.value.unsharedBytes(), capture.initialBytes - entry.bytes()));
@@ -71,7 +73,7 @@ final class CapturedValues {
 
   /** Called when an entry's value is deleted or replaced, while the entry still has its size. */
   void removed(KeyEntry entry) {
-    Capture capture = stored.remove(entry.key);
+    Capture capture = stored.isEmpty() ? null : stored.remove(entry.key());
     if (capture != null) {
       retainAtLeast(capture, capture.retainedBytes + entry.bytes());
     }

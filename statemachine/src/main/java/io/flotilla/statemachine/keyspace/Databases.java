@@ -76,6 +76,19 @@ public final class Databases {
     shared.beginRead(nowMillis, replicatedTimeMillis);
   }
 
+  /** Ends a logged command: the values that it looked up must no longer be modified. */
+  public void endCommand() {
+    shared.copies.endCommand();
+  }
+
+  /** Sets whether small keys are counted at their packed size, which needs a feature level. */
+  public void countPackedSizes(boolean on) {
+    if (on != shared.countsPackedSizes) {
+      shared.countsPackedSizes = on;
+      all().forEach(Keyspace::recountHidden);
+    }
+  }
+
   /** See {@link Keyspace#needsClockAdvance}. */
   public boolean needsClockAdvance() {
     return shared.needsClockAdvance;

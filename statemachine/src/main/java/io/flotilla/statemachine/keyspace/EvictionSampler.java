@@ -29,9 +29,9 @@ public final class EvictionSampler {
   private static final int GROWTH_FACTOR = 4;
 
   private static final Comparator<Candidate> LOWEST_SCORE_FIRST =
-      Comparator.comparingLong(Candidate::score).thenComparingLong(each -> each.entry().version);
+      Comparator.comparingLong(Candidate::score).thenComparingLong(each -> each.entry().version());
 
-  private record Candidate(int database, KeyEntry entry, long score) {}
+  private record Candidate(int database, KeyEntry entry, long bytes, long score) {}
 
   /** Receives the selected keys. */
   @FunctionalInterface
@@ -85,11 +85,11 @@ public final class EvictionSampler {
       size *= GROWTH_FACTOR;
       victims = lowestScoring(size, bytes);
     }
-    victims.forEach(each -> chosen.add(each.database, each.entry.key, each.entry.version));
+    victims.forEach(each -> chosen.add(each.database, each.entry.key(), each.entry.version()));
   }
 
   private static long bytesOf(List<Candidate> candidates) {
-    return candidates.stream().mapToLong(each -> KeyspaceBytes.of(each.entry)).sum();
+    return candidates.stream().mapToLong(Candidate::bytes).sum();
   }
 
   /** Returns the lowest-scoring keys of a sample of this size. */
@@ -100,7 +100,7 @@ public final class EvictionSampler {
         size >= population ? sample.size() : Math.ceilDiv(sample.size(), settings.samples());
     int victims = 0;
     for (long freed = 0; freed < bytes && victims < maxVictims; victims++) {
-      freed += KeyspaceBytes.of(sample.get(victims).entry);
+      freed += sample.get(victims).bytes;
     }
     return sample.subList(0, victims);
   }
@@ -171,7 +171,8 @@ public final class EvictionSampler {
 
     private void drawn(Keyspace keyspace, KeyEntry entry) {
       if (settings.policy().evictsAnyKey() || entry.keyExpiresAtMillis() != Expirable.NEVER) {
-        sample.add(new Candidate(keyspace.database(), entry, score(entry)));
+        sample.add(
+            new Candidate(keyspace.database(), entry, keyspace.bytesOf(entry), score(entry)));
       }
       rank = rankIn(++stratum, strata);
     }

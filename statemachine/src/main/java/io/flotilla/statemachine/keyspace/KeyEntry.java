@@ -1,219 +1,180 @@
 package io.flotilla.statemachine.keyspace;
 
+import io.flotilla.statemachine.bytes.SipHash;
 import io.flotilla.statemachine.datatypes.DataType;
 import io.flotilla.statemachine.datatypes.HashValue;
-import io.flotilla.statemachine.datatypes.StringValue;
+import io.flotilla.statemachine.datatypes.PackedValue;
 import io.flotilla.statemachine.datatypes.Value;
 import io.flotilla.statemachine.expiry.Expirable;
+import org.jspecify.annotations.Nullable;
 
 /**
- * A key with its value and version. The key's hash is stored in the {@link KeyRange}. Most keys
- * have no TTL, so only {@link Expiring} has a field for it.
+ * A temporary handle on one key of a range, which hides whether the key is a {@link PackedRecord}
+ * or an {@link UnpackedKey}. It is valid until another key of the range is stored or deleted.
  *
- * <p>A string that was never modified in place is stored as a bare {@code byte[]}, which saves 24
- * bytes for the most common value. The entry owns a short string: it is copied in, copied out, and
- * overwritten in place by another of the same length. A value that is set repeatedly therefore
- * stays where the garbage collector put it. With a new array for each write, every GC would copy
- * all values set since the previous one, about ten megabytes, and pause all commands meanwhile.
+ * <p>Which of the two holds a key is not replicated state, and must not affect any result.
  */
-sealed class KeyEntry {
-  /** Maximum length of a short string. Copying it costs no more than the rest of a command. */
-  private static final int MAX_SHORT_LENGTH = 256;
+final class KeyEntry {
+  private static final byte[] NO_PAGE = {};
 
-  /**
-   * Overhead of the entry, its reference and hash in a range, and two array headers, assuming
-   * compact object headers.
-   */
-  private static final int OVERHEAD_BYTES = 72;
+  final KeyRange range;
+  final int position;
+  private @Nullable UnpackedKey unpacked;
+  private byte[] page = NO_PAGE;
+  private int at;
 
-  /** Heap allocation granularity. */
-  private static final int WORD_BYTES = 8;
-
-  final byte[] key;
-  private Object stored;
-
-  /** The log index of the last modification, for WATCH. */
-  long version;
-
-  /** Access time and frequency, encoded by {@link AccessStats}. Not replicated state. */
-  int accessBits;
-
-  /**
-   * The size at the last measurement, cached because a value modified in place cannot report its
-   * old size.
-   */
-  private int sizeInWords;
-
-  KeyEntry(byte[] key, Value value, long version) {
-    this.key = key;
-    this.stored = own(bare(value));
-    this.version = version;
+  KeyEntry(KeyRange range, int position) {
+    this.range = range;
+    this.position = position;
+    locate();
   }
 
-  /** Creates a replacement for the other entry, which must no longer be used. */
-  private KeyEntry(KeyEntry other) {
-    this.key = other.key;
-    this.stored = other.stored;
-    this.version = other.version;
-    this.accessBits = other.accessBits;
-    this.sizeInWords = other.sizeInWords;
+  private void locate() {
+    int address = range.address(position);
+    if (address == RecordPages.NO_ADDRESS) {
+      unpacked = range.unpacked(position);
+    } else {
+      unpacked = null;
+      page = range.pages.page(address);
+      at = RecordPages.offset(address);
+    }
   }
 
-  /** The bytes accounted to this entry. */
-  final long bytes() {
-    return (long) sizeInWords * WORD_BYTES;
+  boolean isPacked() {
+    return unpacked == null;
   }
 
-  /** Recomputes the entry's size, capped at 16 GiB, and returns the growth. */
-  final long recomputeSize() {
-    long before = bytes();
-    long valueBytes = stored instanceof byte[] bytes ? bytes.length : ((Value) stored).footprint();
-    sizeInWords =
-        (int)
-            Math.min(
-                Integer.MAX_VALUE,
-                (OVERHEAD_BYTES + key.length + valueBytes + WORD_BYTES - 1) / WORD_BYTES);
-    return bytes() - before;
+  /** The key, which may be retained but not modified. */
+  byte[] key() {
+    return unpacked == null ? PackedRecord.key(page, at) : unpacked.key;
   }
 
-  /** Returns the stored value, or a copy if it is a short string. */
-  final Value value() {
-    return stored instanceof byte[] bytes
-        ? StringValue.of(bytes.length <= MAX_SHORT_LENGTH ? bytes.clone() : bytes)
-        : (Value) stored;
+  /** Returns a copy of a packed value, and otherwise the stored value. */
+  Value value(SipHash hash) {
+    return unpacked == null ? PackedRecord.value(page, at, hash) : unpacked.value();
   }
 
-  /**
-   * Returns the value without copying. It is only valid until its next change and must not be
-   * retained.
-   */
-  final Value peekValue() {
-    return stored instanceof byte[] bytes ? StringValue.of(bytes) : (Value) stored;
+  DataType<?> type() {
+    return unpacked == null ? PackedRecord.format(page, at).type() : unpacked.value().type();
   }
 
-  final DataType<?> type() {
-    return stored instanceof byte[] ? DataType.STRING : ((Value) stored).type();
+  /** Approximates {@link Value#bytesUpTo} without a copy. */
+  long valueBytesUpTo(long limit) {
+    return unpacked == null
+        ? PackedRecord.valueLength(page, at)
+        : unpacked.value().bytesUpTo(limit);
   }
 
   /** Whether storing this value would keep the stored object. */
-  @SuppressWarnings("ReferenceEquality") // an equal copy takes memory of its own
-  final boolean holds(Value value) {
-    return stored == bare(value);
+  boolean holds(Value value) {
+    return unpacked != null && unpacked.holds(value);
   }
 
-  final void value(Value value) {
-    Object next = bare(value);
-    if (next instanceof byte[] bytes
-        && bytes.length <= MAX_SHORT_LENGTH
-        && stored instanceof byte[] old
-        && old.length == bytes.length) {
-      System.arraycopy(bytes, 0, old, 0, bytes.length);
+  /** The log index of the last modification, for WATCH. */
+  long version() {
+    return unpacked == null ? PackedRecord.version(page, at) : unpacked.version;
+  }
+
+  void version(long version) {
+    if (unpacked == null) {
+      PackedRecord.version(page, at, version);
     } else {
-      stored = own(next);
+      unpacked.version = version;
     }
   }
 
-  /**
-   * Returns the last byte of a string, or 0 for other types. Used to pull the value into the CPU
-   * cache.
-   */
-  final int touch() {
-    return stored instanceof byte[] bytes && bytes.length > 0 ? bytes[bytes.length - 1] : 0;
+  /** Access time and frequency, encoded by {@link AccessStats}. Not replicated state. */
+  int accessBits() {
+    return unpacked == null ? PackedRecord.accessBits(page, at) : unpacked.accessBits;
   }
 
-  /** The expiration time of the key itself. */
+  void accessBits(int bits) {
+    if (unpacked == null) {
+      PackedRecord.accessBits(page, at, bits);
+    } else {
+      unpacked.accessBits = bits;
+    }
+  }
+
+  /** The size that was counted when the value was stored; see {@link KeyspaceBytes#words}. */
+  int words() {
+    return unpacked == null ? PackedRecord.words(page, at) : unpacked.words;
+  }
+
+  /** The same in bytes. */
+  long bytes() {
+    return (long) words() * KeyspaceBytes.WORD_BYTES;
+  }
+
+  /** See {@link KeyspaceBytes#savedBytes}. */
+  int savedBytes() {
+    return unpacked == null
+        ? KeyspaceBytes.savedBytes(PackedRecord.format(page, at), words())
+        : unpacked.savedBytes;
+  }
+
+  /** The earliest expiration time of the key and its hash fields. */
+  long dueMillis() {
+    return range.dueMillis(position);
+  }
+
+  /** The expiration time of the key itself. A hash with field TTLs is never packed. */
   long keyExpiresAtMillis() {
-    return Expirable.NEVER;
+    return unpacked == null ? dueMillis() : unpacked.expiresAtMillis;
+  }
+
+  /** Sets the key's expiration time. The caller must then update {@link #dueMillis}. */
+  void keyExpiresAtMillis(long millis) {
+    if (unpacked != null) {
+      unpacked.expiresAtMillis = millis;
+    }
   }
 
   /** The earliest expiration time of a hash field in its value. */
-  final long fieldExpiresAtMillis() {
-    return stored instanceof HashValue hash ? hash.firstExpiresAtMillis() : Expirable.NEVER;
-  }
-
-  /** Returns a replacement entry that can hold an expiration time. */
-  final Expiring expiring() {
-    return new Expiring(this);
+  long fieldExpiresAtMillis() {
+    return unpacked != null && unpacked.value() instanceof HashValue hash
+        ? hash.firstExpiresAtMillis()
+        : Expirable.NEVER;
   }
 
   /**
-   * Returns a replacement entry that can hold the key's expiration time in addition to those of its
-   * fields.
+   * Stores a value and its counted size, packed if it fits. The version and the access bits are
+   * undefined until the caller sets them.
    */
-  final ExpiringFields expiringFields() {
-    return new ExpiringFields(this);
-  }
-
-  /** Returns a replacement entry without an expiration time. */
-  final KeyEntry persistent() {
-    return new KeyEntry(this);
-  }
-
-  private static Object own(Object stored) {
-    return stored instanceof byte[] bytes && bytes.length <= MAX_SHORT_LENGTH
-        ? bytes.clone()
-        : stored;
-  }
-
-  private static Object bare(Value value) {
-    return value instanceof StringValue string && !string.isChangedInPlace()
-        ? string.bytes()
-        : value;
-  }
-
-  /** An entry with an expiration time. */
-  static sealed class Expiring extends KeyEntry implements Expirable {
-    private long expiresAtMillis;
-    private int heapIndex = NOT_IN_HEAP;
-
-    private Expiring(KeyEntry entry) {
-      super(entry);
-    }
-
-    @Override
-    long keyExpiresAtMillis() {
-      return expiresAtMillis;
-    }
-
-    @Override
-    public final long expiresAtMillis() {
-      return expiresAtMillis;
-    }
-
-    @Override
-    public final void expiresAtMillis(long millis) {
-      expiresAtMillis = millis;
-    }
-
-    @Override
-    public final int heapIndex() {
-      return heapIndex;
-    }
-
-    @Override
-    public final void heapIndex(int heapIndex) {
-      this.heapIndex = heapIndex;
+  void store(byte[] key, Value value, int words, PagePool pool) {
+    PackedValue packed = PackedValue.of(value);
+    if (packed != null && PackedRecord.fits(key, packed, words)) {
+      int length = PackedRecord.lengthOf(key, packed);
+      if (unpacked != null || page.length == 0 || length != PackedRecord.length(page, at)) {
+        range.resizeRecord(position, length, pool);
+        locate();
+      }
+      PackedRecord.write(page, at, key, packed, words);
+    } else {
+      int savedBytes = packed == null ? 0 : KeyspaceBytes.savedBytes(packed.format(), words);
+      storeUnpacked(key, value, words, savedBytes, pool);
     }
   }
 
-  /**
-   * An entry for a hash whose fields have TTLs. It is scheduled for the earliest expiration time of
-   * its fields and the key itself, which may have none.
-   */
-  static final class ExpiringFields extends Expiring {
-    private long keyExpiresAtMillis = Expirable.NEVER;
+  /** Moves a packed key out of its page until its next change, so that readers share one value. */
+  void unpack(SipHash hash, PagePool pool) {
+    long version = version();
+    int accessBits = accessBits();
+    storeUnpacked(key(), value(hash), words(), savedBytes(), pool);
+    version(version);
+    accessBits(accessBits);
+  }
 
-    private ExpiringFields(KeyEntry entry) {
-      super(entry);
+  private void storeUnpacked(byte[] key, Value value, int words, int savedBytes, PagePool pool) {
+    UnpackedKey stored = unpacked;
+    if (stored == null) {
+      stored = new UnpackedKey(key, value, dueMillis());
+      range.setUnpacked(position, stored, pool);
+      unpacked = stored;
+    } else {
+      stored.value(value);
     }
-
-    @Override
-    long keyExpiresAtMillis() {
-      return keyExpiresAtMillis;
-    }
-
-    void keyExpiresAtMillis(long millis) {
-      keyExpiresAtMillis = millis;
-    }
+    stored.words = words;
+    stored.savedBytes = savedBytes;
   }
 }

@@ -7,10 +7,10 @@ import org.jspecify.annotations.Nullable;
 /**
  * Prefetches the keys of upcoming commands as a group.
  *
- * <p>Finding a key takes four dependent loads: its range, the range's arrays, the entry, and the
- * entry's key; the value is a fifth. When the keys do not fit in the CPU caches, each load stalls
- * for about a hundred nanoseconds. Doing one stage at a time for a whole group makes the loads of a
- * stage independent, so their stalls overlap. Each stage is short because a CPU only executes a few
+ * <p>Finding a key takes several dependent loads: its range, the range's index, the page, and both
+ * ends of the record. When the keys do not fit in the CPU caches, each load stalls for about a
+ * hundred nanoseconds. Doing one stage at a time for a whole group makes the loads of a stage
+ * independent, so their stalls overlap. Each stage is short because a CPU only executes a few
  * hundred instructions ahead; a stage that also hashed its key would barely overlap.
  *
  * <p>Prefetching does not affect results: each command does its own lookup and finds the data in
@@ -30,7 +30,7 @@ final class KeyPrefetcher {
   /** Sum of the bytes loaded from values, stored so that the loads are not optimized away. */
   private int touched;
 
-  /** The same for entries and keys, which often span two cache lines. */
+  /** The same for the other loads. */
   int otherEnds;
 
   /** Index of the first key that has not been looked up yet. */
@@ -47,7 +47,7 @@ final class KeyPrefetcher {
     keys[size++] = key;
   }
 
-  /** Prefetches all keys. Returns how many exist, which may be inexact if hashes collide. */
+  /** Prefetches all keys. Returns how many are packed, which may be inexact if hashes collide. */
   int prefetch(Keyspace keyspace, SipHash hash) {
     for (int i = 0; i < size; i++) {
       slots[i] = HashSlot.of(keys[i]);
@@ -57,46 +57,49 @@ final class KeyPrefetcher {
     for (int i = 0; i < size; i++) {
       ranges[i] = keyspace.maybeRange(slots[i], hashes[i]);
     }
-    int[] guesses = new int[size];
+    int[] positions = new int[size];
     for (int i = 0; i < size; i++) {
       KeyRange range = ranges[i];
       if (range != null) {
-        guesses[i] = range.guess(hashes[i]);
-      }
-    }
-    long[] near = new long[size];
-    @Nullable KeyEntry[] entries = new KeyEntry[size];
-    for (int i = 0; i < size; i++) {
-      KeyRange range = ranges[i];
-      if (range != null) {
-        near[i] = range.hashes[guesses[i]];
-        entries[i] = range.entries[guesses[i]];
-      }
-    }
-    for (int i = 0; i < size; i++) {
-      KeyRange range = ranges[i];
-      if (range != null && (entries[i] == null || near[i] != hashes[i])) {
-        entries[i] = range.maybeAt(hashes[i]);
+        positions[i] = range.guess(hashes[i]);
       }
     }
     int ends = 0;
-    byte[] @Nullable [] found = new byte[size][];
     for (int i = 0; i < size; i++) {
-      KeyEntry entry = entries[i];
-      if (entry != null) {
-        found[i] = entry.key;
-        ends += entry.accessBits;
+      KeyRange range = ranges[i];
+      if (range != null) {
+        ends += range.address(positions[i]) + range.pages.prefetch();
+      }
+    }
+    byte[] @Nullable [] pages = new byte[size][];
+    int[] offsets = new int[size];
+    for (int i = 0; i < size; i++) {
+      KeyRange range = ranges[i];
+      int position = range == null ? 0 : range.firstCandidate(hashes[i]);
+      if (range != null && range.isCandidate(position, hashes[i])) {
+        ends += (int) range.dueMillis(position);
+        int address = range.address(position);
+        if (address != RecordPages.NO_ADDRESS) {
+          pages[i] = range.pages.page(address);
+          offsets[i] = RecordPages.offset(address);
+        }
+      }
+    }
+    int[] lengths = new int[size];
+    for (int i = 0; i < size; i++) {
+      byte[] page = pages[i];
+      if (page != null) {
+        lengths[i] = PackedRecord.length(page, offsets[i]);
       }
     }
     int present = 0;
     int sum = 0;
     for (int i = 0; i < size; i++) {
-      byte[] key = found[i];
-      KeyEntry entry = entries[i];
-      if (key != null && entry != null && key.length == keys[i].length) {
+      byte[] page = pages[i];
+      if (page != null) {
         present++;
-        ends += key.length > 0 ? key[key.length - 1] : 0;
-        sum += entry.touch();
+        ends += page[offsets[i] + lengths[i] / 2];
+        sum += page[offsets[i] + lengths[i] - 1];
       }
     }
     touched = sum;

@@ -1,37 +1,52 @@
 package io.flotilla.statemachine.keyspace;
 
+import static io.flotilla.statemachine.keyspace.RecordPages.NO_ADDRESS;
+
+import io.flotilla.statemachine.bytes.SipHash;
+import io.flotilla.statemachine.expiry.Expirable;
 import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
 /**
  * A run of keys in one slot whose hashes share their top bits, sorted by unsigned hash and then by
- * key.
+ * key. A small key takes no object of its own (decision 0036).
  *
  * <pre>
- *   hashes   [ 03.. | 0a.. | 0a.. | 17.. |    |    ]      sorted, dense
- *   entries  [  e0  |  e1  |  e2  |  e3  |    |    ]      parallel array
+ *   index      [ top 38 bits of the hash | 3 walk marks | address in the pages ] …    sorted, dense
+ *   unpacked   parallel array, once a key does not fit in a page
+ *   dueTimes   parallel array, once a key or field has a TTL
  * </pre>
  *
- * <p>The order depends only on the keys and not on history, as SCAN's cursor, digests and snapshots
- * require. Lookups use interpolation search: SipHash is uniform, so the first guess is at most a
- * few positions off. An insert moves half the run on average, at most 3 KB, which costs less than a
- * cache miss or two.
+ * <p>The order depends only on the keys and not on history, as SCAN's cursor requires. Keys whose
+ * stored hash bits are equal are hashed again to order them. Lookups use interpolation search:
+ * SipHash is uniform, so the first guess is at most a few positions off.
  *
- * <p>A range is also the unit of copy-on-write for walks: for each walk index, it records the last
- * walk that has visited it.
+ * <p>As an {@link Expirable}, the range has the earliest of its due times.
  */
-final class KeyRange {
+final class KeyRange implements Expirable {
   /**
-   * A range splits in two above this size, which is small enough to encode in a fraction of a
-   * millisecond.
+   * A range splits in two at this size, which is small enough to encode or compact in a fraction of
+   * a millisecond.
    */
   static final int MAX_KEYS = 512;
 
-  private static final int INITIAL_CAPACITY = 4;
+  private static final int MIN_CAPACITY = 2;
+  private static final int HASH_SHIFT = RecordPages.ADDRESS_BITS + KeyspaceWalk.MAX_WALKS;
 
-  long[] hashes = new long[INITIAL_CAPACITY];
-  @Nullable KeyEntry[] entries = new KeyEntry[INITIAL_CAPACITY];
+  /** A range that is being loaded in order is not uniform, so a guess can be far too low. */
+  private static final int SEARCH_STRIDE = 8;
+
+  private long[] index;
+  final RecordPages pages;
+  private @Nullable UnpackedKey @Nullable [] unpacked;
+  private long @Nullable [] dueTimes;
   int size;
+
+  /** The number of keys with a due time. */
+  int expiring;
+
+  private long firstDueMillis;
+  private int heapIndex = NOT_IN_HEAP;
 
   /** The number of top bits that all hashes here share. */
   final int depth;
@@ -39,148 +54,375 @@ final class KeyRange {
   /** Those bits, right-aligned. */
   final int prefix;
 
-  /**
-   * For each walk index, the number of the last walk that has visited this range or does not need
-   * to.
-   */
+  // For each walk index, the number of the last walk that has visited this range or does not need
+  // to. It is negated if that walk has visited only the marked keys.
   private int lastWalk0;
-
   private int lastWalk1;
   private int lastWalk2;
 
-  /** Creates an empty range that no running walk needs to visit. */
+  /** Creates an empty range that no walk up to this number needs to visit. */
   KeyRange(int depth, int prefix, int lastWalk) {
-    this(depth, prefix, lastWalk, lastWalk, lastWalk);
+    this(depth, prefix, lastWalk, new long[MIN_CAPACITY], new RecordPages());
   }
 
-  private KeyRange(int depth, int prefix, int lastWalk0, int lastWalk1, int lastWalk2) {
+  private KeyRange(int depth, int prefix, int lastWalk, long[] index, RecordPages pages) {
     this.depth = depth;
     this.prefix = prefix;
-    this.lastWalk0 = lastWalk0;
-    this.lastWalk1 = lastWalk1;
-    this.lastWalk2 = lastWalk2;
+    this.lastWalk0 = lastWalk;
+    this.lastWalk1 = lastWalk;
+    this.lastWalk2 = lastWalk;
+    this.index = index;
+    this.pages = pages;
   }
 
-  /** Whether this walk has visited the range or does not need to. */
-  boolean visitedBy(KeyspaceWalk walk) {
-    return (walk.walkIndex == 0 ? lastWalk0 : walk.walkIndex == 1 ? lastWalk1 : lastWalk2)
-        >= walk.number;
-  }
+  // ---------------------------------------------------------------- lookup
 
-  /** Marks the range as visited by this walk. */
-  void visit(KeyspaceWalk walk) {
-    if (walk.walkIndex == 0) {
-      lastWalk0 = walk.number;
-    } else if (walk.walkIndex == 1) {
-      lastWalk1 = walk.number;
-    } else {
-      lastWalk2 = walk.number;
-    }
-  }
-
-  /** Returns the index of the key, or −1 − its insertion point. */
+  /** Returns the position of the key, or −1. */
   int find(long hash, byte[] key) {
-    int index = firstAtLeast(hash);
-    while (index < size && hashes[index] == hash) {
-      byte[] candidate = at(index).key;
-      if (Arrays.equals(
-          candidate, key)) { // the common case, and faster than an ordering comparison
-        return index;
+    for (int i = firstCandidate(hash); isCandidate(i, hash); i++) {
+      int address = address(i);
+      if (address == NO_ADDRESS
+          ? Arrays.equals(at(i).key(), key)
+          : PackedRecord.hasKey(pages.page(address), RecordPages.offset(address), key)) {
+        return i;
       }
-      if (Arrays.compareUnsigned(candidate, key) > 0) {
+    }
+    return -1;
+  }
+
+  /** Returns the first position that does not sort before this hash and key. */
+  int firstAtLeast(long hash, byte[] key, SipHash function) {
+    int position = firstCandidate(hash);
+    for (; isCandidate(position, hash); position++) {
+      byte[] other = at(position).key();
+      int order = Long.compareUnsigned(function.hash(other), hash);
+      if (order > 0 || (order == 0 && Arrays.compareUnsigned(other, key) >= 0)) {
         break;
       }
-      index++;
     }
-    return -1 - index;
+    return position;
   }
 
-  /** Returns the first index whose hash is at least this one, compared as unsigned. */
-  int firstAtLeast(long hash) {
-    int index = guess(hash);
-    while (index > 0 && Long.compareUnsigned(hashes[index - 1], hash) >= 0) {
-      index--;
+  /** Returns the first position whose stored hash bits are at least those of this hash. */
+  int firstCandidate(long hash) {
+    long bits = hash >>> HASH_SHIFT;
+    int i = guess(hash);
+    while (i > 0 && index[i - 1] >>> HASH_SHIFT >= bits) {
+      i--;
     }
-    while (index < size && Long.compareUnsigned(hashes[index], hash) < 0) {
-      index++;
+    for (int near = i + 2 * SEARCH_STRIDE; i < size && index[i] >>> HASH_SHIFT < bits; i++) {
+      while (i >= near
+          && i + SEARCH_STRIDE < size
+          && index[i + SEARCH_STRIDE] >>> HASH_SHIFT < bits) {
+        i += SEARCH_STRIDE;
+      }
     }
-    return index;
+    return i;
   }
 
-  /** Returns any entry with this hash, or null. */
-  @Nullable KeyEntry maybeAt(long hash) {
-    int index = firstAtLeast(hash);
-    return index < size && hashes[index] == hash ? entries[index] : null;
+  /** Whether there is a key at this position that may have this hash. */
+  boolean isCandidate(int position, long hash) {
+    return position < size && (index[position] ^ hash) >>> HASH_SHIFT == 0;
   }
 
-  /** Returns the index that a hash would have if the hashes were evenly distributed. */
+  /** Returns the position that a hash would have if the hashes were evenly distributed. */
   int guess(long hash) {
     // the 32 bits below the shared prefix, as a fraction of the size
-    long fraction = depth == 0 ? hash >>> 32 : (hash << depth) >>> 32;
-    return (int) ((fraction * size) >>> 32);
+    return (int) ((((hash << depth) >>> 32) * size) >>> 32);
   }
 
-  KeyEntry at(int index) {
-    KeyEntry entry = entries[index];
-    if (entry == null) {
-      throw new AssertionError("range of " + size + " keys has no entry at index " + index);
+  KeyEntry at(int position) {
+    return new KeyEntry(this, position);
+  }
+
+  /** The address of a key's record, or {@link RecordPages#NO_ADDRESS} if it is not packed. */
+  int address(int position) {
+    return (int) index[position] & NO_ADDRESS;
+  }
+
+  @Nullable UnpackedKey unpacked(int position) {
+    return unpacked == null ? null : unpacked[position];
+  }
+
+  // ---------------------------------------------------------------- changes
+
+  /** Makes room for a key without a due time. The caller must store it in the returned entry. */
+  KeyEntry insert(int position, long hash) {
+    if (size == index.length) {
+      setCapacity(2 * size);
     }
-    return entry;
+    shift(position, position + 1);
+    clear(position);
+    index[position] = (hash & (-1L << HASH_SHIFT)) | NO_ADDRESS;
+    return at(position);
   }
 
-  void insert(int index, long hash, KeyEntry entry) {
-    if (size == hashes.length) {
-      int capacity = Math.max(size + 4, size + size / 4);
-      hashes = Arrays.copyOf(hashes, capacity);
-      entries = Arrays.copyOf(entries, capacity);
+  /** Removes a key that has no due time. */
+  void delete(int position, PagePool pool) {
+    release(position);
+    shift(position + 1, position);
+    clear(size);
+    shrink(pool);
+  }
+
+  /** Gives a key a record of this length, which the caller must write at once. */
+  void resizeRecord(int position, int length, PagePool pool) {
+    int surplus = recordLength(position) - length;
+    if (surplus > 0) {
+      pages.free(address(position) + length, surplus);
+      if (!pages.needsCompaction(0)) {
+        return;
+      }
+      pages.free(address(position), length);
+      setAddress(position, NO_ADDRESS);
     }
-    System.arraycopy(hashes, index, hashes, index + 1, size - index);
-    System.arraycopy(entries, index, entries, index + 1, size - index);
-    hashes[index] = hash;
-    entries[index] = entry;
-    size++;
+    release(position);
+    if (pages.needsCompaction(length)) {
+      compact(length, pool);
+    }
+    setAddress(position, pages.allocate(length, 0, pool));
   }
 
-  void delete(int index) {
-    size--;
-    System.arraycopy(hashes, index + 1, hashes, index, size - index);
-    System.arraycopy(entries, index + 1, entries, index, size - index);
-    entries[size] = null;
-    if (hashes.length > 16 && size < hashes.length / 2) {
-      hashes = Arrays.copyOf(hashes, size + size / 4);
-      entries = Arrays.copyOf(entries, size + size / 4);
+  /** Replaces a key's record. */
+  void setUnpacked(int position, UnpackedKey key, PagePool pool) {
+    release(position);
+    if (unpacked == null) {
+      unpacked = new UnpackedKey[index.length];
+    }
+    unpacked[position] = key;
+    if (pages.needsCompaction(0)) {
+      compact(0, pool);
     }
   }
 
-  /** Returns the half whose next bit is {@code bit} as a new range. */
-  KeyRange half(int bit) {
-    KeyRange half = new KeyRange(depth + 1, prefix << 1 | bit, lastWalk0, lastWalk1, lastWalk2);
-    int middle = firstAtLeast((prefix * 2L + 1) << (63 - depth));
-    int from = bit == 0 ? 0 : middle;
-    int to = bit == 0 ? middle : size;
-    half.take(this, from, to, Math.max(INITIAL_CAPACITY, (to - from) + (to - from) / 4));
-    return half;
+  private void release(int position) {
+    if (address(position) != NO_ADDRESS) {
+      pages.free(address(position), recordLength(position));
+      setAddress(position, NO_ADDRESS);
+    } else if (unpacked != null) {
+      unpacked[position] = null;
+    }
   }
 
-  /** Merges this range with its right neighbor, which shares all prefix bits but the last. */
-  KeyRange joined(KeyRange right) {
-    KeyRange whole =
-        new KeyRange(
-            depth - 1,
-            prefix >>> 1,
-            Math.min(lastWalk0, right.lastWalk0),
-            Math.min(lastWalk1, right.lastWalk1),
-            Math.min(lastWalk2, right.lastWalk2));
-    whole.take(this, 0, size, size + right.size + 4);
-    System.arraycopy(right.hashes, 0, whole.hashes, size, right.size);
-    System.arraycopy(right.entries, 0, whole.entries, size, right.size);
-    whole.size = size + right.size;
-    return whole;
+  private void setAddress(int position, int address) {
+    index[position] = (index[position] & ~(long) NO_ADDRESS) | address;
   }
 
-  private void take(KeyRange from, int first, int end, int capacity) {
-    hashes = Arrays.copyOf(Arrays.copyOfRange(from.hashes, first, end), capacity);
-    entries = Arrays.copyOf(Arrays.copyOfRange(from.entries, first, end), capacity);
-    size = end - first;
+  private int recordLength(int position) {
+    int address = address(position);
+    return address == NO_ADDRESS
+        ? 0
+        : PackedRecord.length(pages.page(address), RecordPages.offset(address));
+  }
+
+  private void shift(int from, int to) {
+    System.arraycopy(index, from, index, to, size - from);
+    if (unpacked != null) {
+      System.arraycopy(unpacked, from, unpacked, to, size - from);
+    }
+    if (dueTimes != null) {
+      System.arraycopy(dueTimes, from, dueTimes, to, size - from);
+    }
+    size += to - from;
+  }
+
+  private void clear(int position) {
+    if (unpacked != null) {
+      unpacked[position] = null;
+    }
+    if (dueTimes != null) {
+      dueTimes[position] = NEVER;
+    }
+  }
+
+  private void shrink(PagePool pool) {
+    if (size < index.length / 3) {
+      setCapacity(capacityFor(size));
+    }
+    if (pages.needsCompaction(0)) {
+      compact(0, pool);
+    }
+  }
+
+  /** A power of two, so that the half of a split range never reallocates before it splits again. */
+  private static int capacityFor(int keys) {
+    int withRoom = 2 * Integer.highestOneBit(keys + keys / 4);
+    return Math.max(keys, Math.clamp(withRoom, MIN_CAPACITY, MAX_KEYS));
+  }
+
+  private void setCapacity(int capacity) {
+    index = Arrays.copyOf(index, capacity);
+    unpacked = unpacked == null ? null : Arrays.copyOf(unpacked, capacity);
+    dueTimes = dueTimes == null || expiring == 0 ? null : Arrays.copyOf(dueTimes, capacity);
+  }
+
+  /** Rewrites the records into the same pages, in order and without gaps. */
+  private void compact(int upcomingBytes, PagePool pool) {
+    byte[] buffer = pool.buffer(pages.liveBytes());
+    int end = 0;
+    for (int i = 0; i < size; i++) {
+      int length = recordLength(i);
+      if (length > 0) {
+        int address = address(i);
+        System.arraycopy(pages.page(address), RecordPages.offset(address), buffer, end, length);
+        end += length;
+      }
+    }
+    pages.rewind();
+    for (int i = 0, at = 0; i < size; i++) {
+      if (address(i) != NO_ADDRESS) {
+        at += copyRecord(buffer, at, end - at, i, pool);
+      }
+    }
+    pages.trim(upcomingBytes, pool);
+  }
+
+  /** Stores a copy of the first of {@code totalBytes} of records, and returns its length. */
+  private int copyRecord(byte[] source, int at, int totalBytes, int position, PagePool pool) {
+    int length = PackedRecord.length(source, at);
+    int address = pages.allocate(length, totalBytes - length, pool);
+    System.arraycopy(source, at, pages.page(address), RecordPages.offset(address), length);
+    setAddress(position, address);
+    return length;
+  }
+
+  // ---------------------------------------------------------------- splitting and merging
+
+  /** Returns a range with another prefix that takes over the keys. This one must not be read. */
+  KeyRange withPrefix(int newDepth, int newPrefix, int lastWalk) {
+    KeyRange successor = new KeyRange(newDepth, newPrefix, lastWalk, index, pages);
+    successor.unpacked = unpacked;
+    successor.dueTimes = dueTimes;
+    successor.size = size;
+    successor.expiring = expiring;
+    return successor;
+  }
+
+  /** The position of the first key whose hash continues the prefix with a 1. */
+  int middle() {
+    return firstCandidate((prefix * 2L + 1) << (63 - depth));
+  }
+
+  /** Moves the keys from this position on to the end of another range. */
+  void moveTail(int from, KeyRange to, PagePool pool) {
+    if (to.size + size - from > to.index.length) {
+      to.setCapacity(capacityFor(to.size + size - from));
+    }
+    int bytes = 0;
+    for (int i = from; i < size; i++) {
+      bytes += recordLength(i);
+    }
+    for (int i = from; i < size; i++) {
+      int position = to.insert(to.size, index[i]).position;
+      UnpackedKey key = unpacked(i);
+      if (key == null) {
+        int address = address(i);
+        bytes -=
+            to.copyRecord(pages.page(address), RecordPages.offset(address), bytes, position, pool);
+      } else {
+        to.setUnpacked(position, key, pool);
+      }
+      to.dueMillis(position, dueMillis(i));
+      dueMillis(i, NEVER);
+      release(i);
+    }
+    size = from;
+    shrink(pool);
+  }
+
+  // ---------------------------------------------------------------- expiration
+
+  /** The earliest expiration time of a key and its hash fields, or {@link #NEVER}. */
+  long dueMillis(int position) {
+    return dueTimes == null ? NEVER : dueTimes[position];
+  }
+
+  void dueMillis(int position, long millis) {
+    long old = dueMillis(position);
+    if (millis != old) {
+      if (dueTimes == null) {
+        dueTimes = new long[index.length];
+        Arrays.fill(dueTimes, NEVER);
+      }
+      dueTimes[position] = millis;
+      expiring += (millis == NEVER ? 0 : 1) - (old == NEVER ? 0 : 1);
+    }
+  }
+
+  /** Finds the earliest due time. There must be one, and none before {@code lowerBound}. */
+  long scanFirstDueMillis(long lowerBound) {
+    long first = Long.MAX_VALUE;
+    for (int i = 0; i < size && first > lowerBound; i++) {
+      long due = dueMillis(i);
+      if (due < first && due != NEVER) {
+        first = due;
+      }
+    }
+    return first;
+  }
+
+  @Override
+  public long expiresAtMillis() {
+    return firstDueMillis;
+  }
+
+  @Override
+  public void expiresAtMillis(long millis) {
+    firstDueMillis = millis;
+  }
+
+  @Override
+  public int heapIndex() {
+    return heapIndex;
+  }
+
+  @Override
+  public void heapIndex(int newIndex) {
+    heapIndex = newIndex;
+  }
+
+  // ---------------------------------------------------------------- walks
+
+  /** Whether this walk has visited the whole range or does not need to. */
+  boolean visitedBy(KeyspaceWalk walk) {
+    return lastWalk(walk) >= walk.number;
+  }
+
+  /** Marks the whole range as visited by this walk. */
+  void visit(KeyspaceWalk walk) {
+    lastWalk(walk, walk.number);
+  }
+
+  /** Whether a walk that has not visited the whole range must skip this key. */
+  boolean isMarked(int position, KeyspaceWalk walk) {
+    return lastWalk(walk) == -walk.number && (index[position] & markOf(walk)) != 0;
+  }
+
+  /** Makes a walk that has not visited the whole range skip this key. */
+  void mark(int position, KeyspaceWalk walk) {
+    long mark = markOf(walk);
+    if (lastWalk(walk) != -walk.number) {
+      lastWalk(walk, -walk.number);
+      for (int i = 0; i < size; i++) {
+        index[i] &= ~mark; // left by an earlier walk
+      }
+    }
+    index[position] |= mark;
+  }
+
+  private static long markOf(KeyspaceWalk walk) {
+    return 1L << (RecordPages.ADDRESS_BITS + walk.walkIndex);
+  }
+
+  private int lastWalk(KeyspaceWalk walk) {
+    return walk.walkIndex == 0 ? lastWalk0 : walk.walkIndex == 1 ? lastWalk1 : lastWalk2;
+  }
+
+  private void lastWalk(KeyspaceWalk walk, int number) {
+    switch (walk.walkIndex) {
+      case 0 -> lastWalk0 = number;
+      case 1 -> lastWalk1 = number;
+      default -> lastWalk2 = number;
+    }
   }
 }

@@ -5,6 +5,7 @@ import io.flotilla.statemachine.bytes.SipHash;
 import io.flotilla.statemachine.bytes.SlotSet;
 import io.flotilla.statemachine.datatypes.DataType;
 import io.flotilla.statemachine.datatypes.HashValue;
+import io.flotilla.statemachine.datatypes.StringValue;
 import io.flotilla.statemachine.datatypes.Value;
 import io.flotilla.statemachine.expiry.Expirable;
 import java.util.ArrayList;
@@ -32,16 +33,18 @@ import org.jspecify.annotations.Nullable;
  * the index of the last deletion in its slot. No version is below the index at which the database
  * was last replaced as a whole. A spurious abort of a transaction is allowed, a missed one is not.
  *
- * <p><b>Walks.</b> A walk sees every range as it was when the walk started: before a range is
- * changed, all walks that have not passed it visit it ({@link #beforeWrite}).
+ * <p><b>Walks.</b> A walk sees every key as it was when the walk started: before a key is changed,
+ * all walks that have not passed it visit it ({@link #beforeWrite}).
+ *
+ * <p><b>Values.</b> Small values are packed into pages, and a command gets a copy of them. It must
+ * therefore store a value after its last modification, and not keep one beyond its own end.
  *
  * <p><b>Hidden slots</b> are being migrated from or to another shard ({@link #hide}). Their keys
  * use memory and are included in walks, but are not counted, listed, expired, evicted or changed.
  *
  * <p>Invariants: {@code keys} is the sum of the visible tables' sizes, and {@code bytes} covers
  * exactly their entries and the hidden slots; a table is never empty; {@code onlyRanges} has the
- * range of each table that never split; an entry is in the heap exactly if it is {@link
- * KeyEntry.Expiring}; every key in a slot's table hashes to that slot.
+ * range of each table that never split; every key in a slot's table hashes to that slot.
  *
  * <p>Confined to the shard loop.
  */
@@ -77,7 +80,7 @@ public final class Keyspace {
 
   private long[] lastDeletions = ZEROS;
   private final SlotExpiryIndex expiryIndex = new SlotExpiryIndex();
-  private final KeyspaceBytes bytes = new KeyspaceBytes(expiryIndex);
+  private final KeyspaceBytes bytes;
   private final KeyspaceStats stats;
   private final OpenWalks walks = new OpenWalks();
   private int database;
@@ -107,6 +110,7 @@ public final class Keyspace {
     this.shared = shared;
     this.accessStats = shared.accessStats;
     this.stats = shared.stats;
+    this.bytes = new KeyspaceBytes(expiryIndex, shared);
     this.database = database;
     cacheLocation(locatedKey, HashSlot.of(locatedKey), hash.hash(locatedKey));
   }
@@ -245,7 +249,7 @@ public final class Keyspace {
    */
   public long versionOf(byte[] key) {
     KeyEntry entry = live(key);
-    return Math.max(lastReplacement, entry == null ? lastDeletions[slotOf(key)] : entry.version);
+    return Math.max(lastReplacement, entry == null ? lastDeletions[slotOf(key)] : entry.version());
   }
 
   /** The number of keys, including expired keys that have not been removed yet (as in Redis). */
@@ -328,13 +332,13 @@ public final class Keyspace {
       return;
     }
     KeyRange range = table.rangeOf(fromHash);
-    int index = range.firstAtLeast(fromHash);
+    int index = range.firstAtLeast(fromHash, new byte[0], hash);
     while (range != null) {
       for (; index < range.size; index++) {
         KeyEntry entry = range.at(index);
         if (!isLive(entry)) {
           expiredSkipped++;
-        } else if (!visitor.visit(entry.key, entry.peekValue(), entry.keyExpiresAtMillis())) {
+        } else if (!visitor.visit(entry.key(), entry.type(), entry.keyExpiresAtMillis())) {
           return;
         }
       }
@@ -367,7 +371,13 @@ public final class Keyspace {
     }
     T value = typed(entry, type);
     accessStats.maybeRecordAccess(entry, key);
-    beforeWrite(key);
+    beforeWrite(key, entry);
+    // An unpacked value of this size must be counted like a packed one. A string that was never
+    // modified in place is always a copy, and nothing of it takes effect unless it is stored.
+    if ((entry.isPacked() || entry.savedBytes() > 0)
+        && !(value instanceof StringValue string && !string.isChangedInPlace())) {
+      shared.copies.modifying(this, key, value);
+    }
     return value;
   }
 
@@ -403,36 +413,59 @@ public final class Keyspace {
     store(key, live(key), value);
   }
 
-  /** Recomputes the size of an existing key without changing its version. */
-  public void recomputeSize(byte[] key) {
-    updateSize(key, existing(key));
+  /** Stores the value of an existing key in another encoding, without changing its version. */
+  public void reencoded(byte[] key, Value value) {
+    KeyEntry entry = existing(key);
+    rewrite(key, entry, value, entry.keyExpiresAtMillis(), entry.version());
+  }
+
+  /** Stores a copy from {@link #modify} as if it had been modified in place and not reported. */
+  void writeBack(byte[] key, Value value) {
+    KeyEntry entry = find(key);
+    if (entry != null) {
+      replaceValue(key, entry, value, entry.words(), entry.version());
+    }
   }
 
   private void store(byte[] key, @Nullable KeyEntry entry, Value value) {
     if (entry == null) {
-      insert(key, value);
+      insert(key, value, Expirable.NEVER);
     } else {
-      beforeWrite(key);
-      overwrite(key, entry, value);
-    }
-    if (entry instanceof KeyEntry.ExpiringFields || hasFieldTtls(value)) {
-      KeyEntry stored = existing(key);
-      schedule(key, stored, stored.keyExpiresAtMillis());
+      overwrite(key, entry, value, entry.keyExpiresAtMillis());
     }
   }
 
-  private void overwrite(byte[] key, KeyEntry entry, Value value) {
+  private void overwrite(byte[] key, KeyEntry entry, Value value, long expiresAtMillis) {
+    beforeWrite(key, entry);
     if (walks.anyRunning() && !entry.holds(value)) {
       walks.removed(entry);
     }
-    entry.value(value);
-    entry.version = shared.version;
-    updateSize(key, entry);
+    rewrite(key, entry, value, expiresAtMillis, shared.version);
     accessStats.maybeRecordAccess(entry, key);
   }
 
-  private static boolean hasFieldTtls(Value value) {
-    return value instanceof HashValue hash && hash.expiringFields() > 0;
+  private void rewrite(
+      byte[] key, KeyEntry entry, Value value, long expiresAtMillis, long version) {
+    shared.copies.superseded(this, key);
+    long oldExpiresAt = entry.keyExpiresAtMillis();
+    replaceValue(key, entry, value, KeyspaceBytes.words(key, value), version);
+    schedule(key, entry, oldExpiresAt, expiresAtMillis);
+    walks.modified(entry);
+    shared.limitWalkMemory();
+  }
+
+  private void replaceValue(byte[] key, KeyEntry entry, Value value, int words, long version) {
+    long oldBytes = entry.bytes();
+    long oldSaved = entry.savedBytes();
+    int accessBits = entry.accessBits();
+    entry.store(key, value, words, shared.pagePool);
+    entry.accessBits(accessBits);
+    entry.version(version);
+    long grown = entry.bytes() - oldBytes;
+    long saved = entry.savedBytes() - oldSaved;
+    if (grown != 0 || saved != 0) { // accessing the table is a likely cache miss
+      bytes.add(table(slotOf(key)), grown, saved);
+    }
   }
 
   /** Replaces any existing value of a key and clears its TTL. */
@@ -459,16 +492,10 @@ public final class Keyspace {
     KeyEntry entry = live(key);
     DataType<?> replaced = entry == null ? null : entry.type();
     if (entry == null) {
-      insert(key, value);
+      insert(key, value, expiresAtMillis);
     } else {
-      beforeWrite(key);
-      overwrite(key, entry, value);
+      overwrite(key, entry, value, expiresAtMillis);
       touched(key);
-    }
-    if (expiresAtMillis != Expirable.NEVER
-        || entry instanceof KeyEntry.Expiring
-        || hasFieldTtls(value)) {
-      schedule(key, existing(key), expiresAtMillis);
     }
     return replaced;
   }
@@ -502,8 +529,8 @@ public final class Keyspace {
     if (entry == null) {
       return null;
     }
-    Value value = entry.value();
-    beforeWrite(key);
+    Value value = entry.value(hash);
+    beforeWrite(key, entry);
     unlink(key, entry);
     return value;
   }
@@ -517,9 +544,10 @@ public final class Keyspace {
     if (entry == null) {
       return false;
     }
-    beforeWrite(key);
+    beforeWrite(key, entry);
     accessStats.maybeRecordAccess(entry, key);
-    schedule(key, entry, expiresAtMillis).version = shared.version;
+    schedule(key, entry, entry.keyExpiresAtMillis(), expiresAtMillis);
+    entry.version(shared.version);
     notifyEvent(NotificationClass.GENERIC, event, key);
     return true;
   }
@@ -576,7 +604,7 @@ public final class Keyspace {
    * time, in no particular order. For the leader's sweep.
    */
   public void due(long nowMillis, int limit, Consumer<byte[]> visitor) {
-    expiryIndex.due(nowMillis, limit).forEach(entry -> visitor.accept(entry.key));
+    expiryIndex.due(nowMillis, limit).forEach(visitor);
   }
 
   /** Whether a lookup at this time may have to copy a hash to hide its expired fields. */
@@ -597,6 +625,10 @@ public final class Keyspace {
     tablesOf(hidden).forEach(table -> count(table, true));
     hidden = slots;
     tablesOf(hidden).forEach(table -> count(table, false));
+    recountHidden();
+  }
+
+  void recountHidden() {
     bytes.setHidden(bytesOfSlots(hidden));
   }
 
@@ -608,13 +640,13 @@ public final class Keyspace {
 
   /** Removes all expired keys and fields in these slots, which must not be hidden. */
   public void expireAll(SlotSet slots) {
-    List<KeyEntry> due = new ArrayList<>();
+    List<byte[]> due = new ArrayList<>();
     for (SlotTable table : tablesOf(slots)) {
       if (table.expiry != null) {
-        table.expiry.heap.due(shared.now, Integer.MAX_VALUE, due::add);
+        table.expiry.due(shared.now, Integer.MAX_VALUE, due);
       }
     }
-    due.forEach(entry -> live(entry.key));
+    due.forEach(this::live);
   }
 
   /** The number of keys in these slots, hidden or not. */
@@ -630,7 +662,7 @@ public final class Keyspace {
   /** The contribution of one slot to {@link #bytes}. */
   public long bytesOfSlot(int slot) {
     SlotTable table = tables[slot];
-    return table == null ? 0 : KeyspaceBytes.of(table);
+    return table == null ? 0 : bytes.of(table);
   }
 
   private List<SlotTable> tablesOf(SlotSet slots) {
@@ -671,6 +703,14 @@ public final class Keyspace {
     return bytes.visible();
   }
 
+  long bytesOf(SlotTable table) {
+    return bytes.of(table);
+  }
+
+  long bytesOf(KeyEntry entry) {
+    return bytes.of(entry);
+  }
+
   SlotExpiryIndex expiryIndex() {
     return expiryIndex;
   }
@@ -689,7 +729,7 @@ public final class Keyspace {
     KeyEntry entry = live(key);
     MemorySettings settings = accessStats.settings();
     if (entry != null
-        && entry.version == chosenVersion
+        && entry.version() == chosenVersion
         && !hidden.has(slotOf(key))
         && settings.evicts()
         && (settings.policy().evictsAnyKey() || entry.keyExpiresAtMillis() != Expirable.NEVER)) {
@@ -736,23 +776,20 @@ public final class Keyspace {
    * running.
    */
   public @Nullable KeyspaceWalk beginWalk(KeyspaceWalk.Visitor visitor) {
-    return walks.begin(database, Arrays.copyOf(tables, tables.length), visitor);
+    return walks.begin(this, Arrays.copyOf(tables, tables.length), visitor);
   }
 
   /** Starts a walk over these slots only. */
   public @Nullable KeyspaceWalk beginWalk(SlotSet slots, KeyspaceWalk.Visitor visitor) {
     @Nullable SlotTable[] some = new SlotTable[HashSlot.COUNT];
     tablesOf(slots).forEach(table -> some[table.slot] = table);
-    return walks.begin(database, some, visitor);
+    return walks.begin(this, some, visitor);
   }
 
   /** Restores a key from a snapshot. */
   public void restore(byte[] key, Value value, long expiresAtMillis, long keyVersion) {
     shared.version = keyVersion;
-    insert(key, value);
-    if (expiresAtMillis != Expirable.NEVER || hasFieldTtls(value)) {
-      schedule(key, existing(key), expiresAtMillis);
-    }
+    insert(key, value, expiresAtMillis);
   }
 
   /** The log index of the last deletion in a slot. */
@@ -797,7 +834,10 @@ public final class Keyspace {
    * data.
    */
   private Value visible(KeyEntry entry) {
-    Value value = entry.value();
+    if (entry.isPacked() && !shared.copies.mayCopy(entry.valueBytesUpTo(Long.MAX_VALUE))) {
+      entry.unpack(hash, shared.pagePool);
+    }
+    Value value = entry.value(hash);
     if (!shared.writing && isDue(entry) && value instanceof HashValue hash) {
       HashValue left = hash.copy();
       left.removeExpired(shared.now, Long.MAX_VALUE);
@@ -880,14 +920,15 @@ public final class Keyspace {
       shared.needsClockAdvance |= entry.keyExpiresAtMillis() > shared.replicatedTime;
       return false;
     }
-    HashValue hash = (HashValue) entry.value();
+    HashValue hash = (HashValue) entry.value(this.hash);
     long due = hash.expiredCount(shared.now);
     shared.needsClockAdvance |= due > hash.expiredCount(shared.replicatedTime);
     return due < hash.size();
   }
 
   private boolean isDue(KeyEntry entry) {
-    return entry instanceof KeyEntry.Expiring expiring && expiring.expiresAtMillis() <= shared.now;
+    long due = entry.dueMillis();
+    return due != Expirable.NEVER && due <= shared.now;
   }
 
   private boolean isKeyDue(KeyEntry entry) {
@@ -896,14 +937,13 @@ public final class Keyspace {
   }
 
   private void removeDueFields(byte[] key, KeyEntry entry, long limit) {
-    beforeWrite(key);
-    HashValue hash = (HashValue) entry.value();
+    beforeWrite(key, entry);
+    HashValue hash = (HashValue) entry.value(this.hash);
     notifyEvent(NotificationClass.HASH, "hexpired", key, hash.removeExpired(shared.now, limit));
     if (hash.isEmpty()) {
       delete(key, entry, NotificationClass.GENERIC, "del");
     } else {
-      updateSize(key, entry);
-      schedule(key, entry, entry.keyExpiresAtMillis()).version = shared.version;
+      rewrite(key, entry, hash, entry.keyExpiresAtMillis(), shared.version);
     }
   }
 
@@ -917,7 +957,7 @@ public final class Keyspace {
     }
   }
 
-  private void insert(byte[] key, Value value) {
+  private void insert(byte[] key, Value value, long expiresAtMillis) {
     locate(key);
     SlotTable table = tables[locatedSlot];
     if (table == null) {
@@ -929,26 +969,31 @@ public final class Keyspace {
       occupied[locatedSlot >>> 6] |= 1L << locatedSlot;
     }
     KeyRange range = table.rangeOf(locatedHash);
-    walks.beforeWrite(table, range);
-    int index = range.find(locatedHash, key);
-    if (index >= 0) {
+    int position = range.firstAtLeast(locatedHash, key, hash);
+    if (range.isCandidate(position, locatedHash) && range.find(locatedHash, key) >= 0) {
       throw new AssertionError("inserted key already exists in slot " + locatedSlot);
     }
-    KeyEntry entry = new KeyEntry(key, value, shared.version);
-    updateSize(key, entry);
-    accessStats.created(entry);
-    range.insert(-1 - index, locatedHash, entry);
+    KeyEntry entry = range.insert(position, locatedHash);
+    entry.store(key, value, KeyspaceBytes.words(key, value), shared.pagePool);
+    entry.version(shared.version);
+    accessStats.created(entry, key);
+    schedule(key, entry, Expirable.NEVER, expiresAtMillis);
+    walks.inserted(entry);
+    bytes.add(table, entry.bytes(), entry.savedBytes());
     table.size++;
     keys++;
-    if (table.maybeSplit(range)) {
-      onlyRanges[locatedSlot] = null;
+    if (SlotTable.needsSplit(range)) {
+      walks.visitRange(table, range);
+      table.split(range, walks.lastNumber(), shared.pagePool);
+      onlyRanges[table.slot] = null;
     }
+    shared.limitWalkMemory();
     notifyEvent(NotificationClass.NEW, "new", key);
     touched(key);
   }
 
   private void delete(byte[] key, KeyEntry entry, NotificationClass eventClass, String event) {
-    beforeWrite(key);
+    beforeWrite(key, entry);
     unlink(key, entry);
     notifyEvent(eventClass, event, key);
   }
@@ -956,10 +1001,13 @@ public final class Keyspace {
   private void unlink(byte[] key, KeyEntry entry) {
     locate(key);
     SlotTable table = table(locatedSlot);
-    KeyRange range = table.rangeOf(locatedHash);
-    range.delete(range.find(locatedHash, key));
+    KeyRange range = entry.range;
+    shared.copies.superseded(this, key);
     walks.removed(entry);
-    subtractEntry(table, entry);
+    bytes.add(table, -entry.bytes(), -entry.savedBytes());
+    countTtl(table, entry.keyExpiresAtMillis(), Expirable.NEVER);
+    expiryIndex.schedule(table, entry, Expirable.NEVER);
+    range.delete(entry.position, shared.pagePool);
     touched(key);
     keys--;
     lastDeletions[locatedSlot] = shared.version;
@@ -969,95 +1017,38 @@ public final class Keyspace {
     }
     KeyRange buddy = table.maybeBuddy(range);
     if (buddy != range) {
-      walks.beforeWrite(table, buddy);
-      table.join(range, buddy);
+      walks.visitRange(table, range);
+      walks.visitRange(table, buddy);
+      table.join(range, buddy, walks.lastNumber(), shared.pagePool);
     }
   }
 
-  /**
-   * Sets or clears a key's expiration time, converts its entry to the class that this and its field
-   * TTLs require, and returns the resulting entry.
-   */
-  private KeyEntry schedule(byte[] key, KeyEntry entry, long keyExpiresAt) {
+  /** Changes a key's expiration time, and indexes the earliest of that and its field TTLs. */
+  private void schedule(byte[] key, KeyEntry entry, long oldExpiresAt, long expiresAt) {
+    long due = expiresAt;
     long fieldExpiresAt = entry.fieldExpiresAtMillis();
-    SlotTable table = table(slotOf(key));
-    int more =
-        (keyExpiresAt == Expirable.NEVER ? 0 : 1)
-            - (entry.keyExpiresAtMillis() == Expirable.NEVER ? 0 : 1);
-    keysWithTtl += more;
-    table.keysWithTtl += more;
     if (fieldExpiresAt != Expirable.NEVER) {
       hasHadFieldTtls = true;
-      KeyEntry.ExpiringFields expiring =
-          entry instanceof KeyEntry.ExpiringFields already ? already : entry.expiringFields();
-      swapEntry(key, entry, expiring);
-      expiring.keyExpiresAtMillis(keyExpiresAt);
-      expiryIndex.schedule(
-          table,
-          expiring,
-          keyExpiresAt == Expirable.NEVER
-              ? fieldExpiresAt
-              : Math.min(keyExpiresAt, fieldExpiresAt));
-      return expiring;
+      due = expiresAt == Expirable.NEVER ? fieldExpiresAt : Math.min(expiresAt, fieldExpiresAt);
     }
-    boolean isPlain =
-        entry instanceof KeyEntry.Expiring && !(entry instanceof KeyEntry.ExpiringFields);
-    if (keyExpiresAt != Expirable.NEVER) {
-      KeyEntry.Expiring expiring = isPlain ? (KeyEntry.Expiring) entry : entry.expiring();
-      swapEntry(key, entry, expiring);
-      expiryIndex.schedule(table, expiring, keyExpiresAt);
-      return expiring;
-    }
-    KeyEntry persistent = entry instanceof KeyEntry.Expiring ? entry.persistent() : entry;
-    swapEntry(key, entry, persistent);
-    return persistent;
-  }
-
-  @SuppressWarnings("ReferenceEquality") // the entry may be unchanged
-  private void swapEntry(byte[] key, KeyEntry entry, KeyEntry other) {
-    if (entry != other) {
-      if (entry instanceof KeyEntry.Expiring expiring) {
-        expiryIndex.cancel(table(slotOf(key)), expiring);
-      }
-      replace(key, other);
+    if (due != entry.dueMillis() || expiresAt != oldExpiresAt) {
+      SlotTable table = table(slotOf(key));
+      countTtl(table, oldExpiresAt, expiresAt);
+      entry.keyExpiresAtMillis(expiresAt);
+      expiryIndex.schedule(table, entry, due);
     }
   }
 
-  private void updateSize(byte[] key, KeyEntry entry) {
-    long grown = entry.recomputeSize();
-    if (grown != 0) { // accessing the table is a likely cache miss
-      bytes.add(table(slotOf(key)), grown);
-    }
-    walks.modified(entry);
-    shared.limitWalkMemory();
+  private void countTtl(SlotTable table, long oldExpiresAt, long expiresAt) {
+    int more = (expiresAt == Expirable.NEVER ? 0 : 1) - (oldExpiresAt == Expirable.NEVER ? 0 : 1);
+    keysWithTtl += more;
+    table.keysWithTtl += more;
   }
 
-  private void subtractEntry(SlotTable table, KeyEntry entry) {
-    bytes.add(table, -entry.bytes());
-    if (entry instanceof KeyEntry.Expiring expiring) {
-      expiryIndex.cancel(table, expiring);
-      if (entry.keyExpiresAtMillis() != Expirable.NEVER) {
-        keysWithTtl--;
-        table.keysWithTtl--;
-      }
-    }
-  }
-
-  private void replace(byte[] key, KeyEntry entry) {
-    locate(key);
-    KeyRange range = table(locatedSlot).rangeOf(locatedHash);
-    range.entries[range.find(locatedHash, key)] = entry;
-  }
-
-  private void beforeWrite(byte[] key) {
+  private void beforeWrite(byte[] key, KeyEntry entry) {
     if (walks.anyRunning()) {
-      locate(key);
-      KeyRange range = maybeRange(locatedSlot, locatedHash);
-      if (range == null || walks.hasPendingWalk(range)) {
-        SlotTable table = table(locatedSlot);
-        walks.beforeWrite(table, table.rangeOf(locatedHash));
-        shared.limitWalkMemory();
-      }
+      walks.beforeWrite(slotOf(key), entry);
+      shared.limitWalkMemory();
     }
   }
 

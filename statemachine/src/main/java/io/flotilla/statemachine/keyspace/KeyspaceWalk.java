@@ -10,21 +10,21 @@ import org.jspecify.annotations.Nullable;
  * Snapshots, digests and slot exports are built on it.
  *
  * <p>The walk visits ranges in slot and hash order, one {@link #step} at a time between batches. A
- * write to a range that it has not passed makes it visit that range first ({@link #maybeVisit}), so
- * every range is visited once, in its state at the start of the walk. The visitor may therefore see
- * ranges out of order and must not depend on the order (a snapshot's chunks name their slot;
- * digests are sums).
+ * write to a key that it has not passed makes it visit that key first ({@link #maybeVisitKey}), so
+ * every key is visited once, in its state at the start of the walk. The visitor may therefore see
+ * keys out of order and must not depend on the order (a snapshot's chunks name their slot; digests
+ * are sums).
  *
- * <p>A value too large for one step is captured when its range is visited, which is almost free and
+ * <p>A value too large for one step is captured when its key is visited, which is almost free and
  * preserves its state. Later steps emit captured values in chunks, one value after another ({@link
  * LargeValue}). A step therefore takes a few hundred KB at most, regardless of value sizes. {@link
  * DatabasesWalk} limits the memory of old values.
  *
  * <p>To track progress, walks are numbered, and each range records the last walk that visited it
- * for each walk index. A range is visited just before it is split or merged, and its successors
- * inherit that. A table created after the walk started counts as visited. A table that is dropped
- * (its slot flushed) is kept alive, unchanged, by the walk's own copy of the slot array, until the
- * walk has passed it.
+ * for each walk index, and marks the keys that are new or were visited early. A range is visited
+ * just before it is split or merged, and its successors inherit that. A table created after the
+ * walk started counts as visited. A table that is dropped (its slot flushed) is kept alive,
+ * unchanged, by the walk's own copy of the slot array, until the walk has passed it.
  */
 public final class KeyspaceWalk {
   /** Maximum number of concurrent walks: a CHECK, a snapshot, and a slot export. */
@@ -56,13 +56,13 @@ public final class KeyspaceWalk {
   /** The number that the database had when the walk started; SWAPDB does not change it. */
   private final int database;
 
+  private final Keyspace keyspace;
   private final OpenWalks openWalks;
   private @Nullable SlotTable[] tables;
   private final Visitor visitor;
   final CapturedValues captured = new CapturedValues();
   private final BitSet droppedSlots = new BitSet();
   private long droppedBytes;
-  private boolean[] isLarge = new boolean[KeyRange.MAX_KEYS + 1];
   private int slot;
   private @Nullable KeyRange range;
   private boolean done;
@@ -71,13 +71,14 @@ public final class KeyspaceWalk {
       OpenWalks openWalks,
       int walkIndex,
       int number,
-      int database,
+      Keyspace keyspace,
       @Nullable SlotTable[] tables,
       Visitor visitor) {
     this.openWalks = openWalks;
     this.walkIndex = walkIndex;
     this.number = number;
-    this.database = database;
+    this.keyspace = keyspace;
+    this.database = keyspace.database();
     this.tables = tables;
     this.visitor = visitor;
     this.slot = -1;
@@ -118,7 +119,7 @@ public final class KeyspaceWalk {
   void dropped(SlotTable table) {
     if (tables[table.slot] == table) {
       droppedSlots.set(table.slot);
-      droppedBytes += KeyspaceBytes.of(table);
+      droppedBytes += keyspace.bytesOf(table);
     }
   }
 
@@ -137,10 +138,27 @@ public final class KeyspaceWalk {
     openWalks.end(this);
   }
 
-  /** Visits a range that is about to change, if the walk covers it and has not visited it yet. */
+  /** Visits a range that is about to be replaced, if the walk covers it and has not visited it. */
   void maybeVisit(SlotTable table, KeyRange keyRange) {
     if (tables[table.slot] == table) {
       maybeVisitRange(table.slot, keyRange);
+    }
+  }
+
+  /** Visits a key that is about to change, if the walk covers it and has not visited it yet. */
+  void maybeVisitKey(int slotNumber, KeyEntry entry) {
+    if (entry.range.visitedBy(this)
+        || entry.range.isMarked(entry.position, this)
+        || tables[slotNumber] == null) {
+      return;
+    }
+    entry.range.mark(entry.position, this);
+    visitor.database(database);
+    if (entry.valueBytesUpTo(LARGE_BYTES) > LARGE_BYTES) {
+      capture(slotNumber, entry);
+    } else {
+      visitor.range(slotNumber, 1);
+      emit(entry);
     }
   }
 
@@ -148,59 +166,49 @@ public final class KeyspaceWalk {
     if (done || keyRange.visitedBy(this)) {
       return 0;
     }
-    keyRange.visit(this);
     visitor.database(database);
-    int large = markLarge(keyRange);
-    if (keyRange.size > large) {
-      visitor.range(slotNumber, keyRange.size - large);
-    }
-    long spent = 0;
+    int[] small = new int[keyRange.size];
+    int count = 0;
+    long left = RANGE_BYTES;
+    long spent = (long) KEY_COST * keyRange.size;
     for (int i = 0; i < keyRange.size; i++) {
-      KeyEntry entry = keyRange.at(i);
-      if (!isLarge[i]) {
-        spent +=
-            KEY_COST
-                + visitor.key(
-                    entry.key, entry.peekValue(), entry.keyExpiresAtMillis(), entry.version);
+      if (!keyRange.isMarked(i, this)) {
+        KeyEntry entry = keyRange.at(i);
+        long bytes = entry.valueBytesUpTo(LARGE_BYTES);
+        if (bytes > Math.min(LARGE_BYTES, left)) {
+          capture(slotNumber, entry);
+        } else {
+          left -= bytes;
+          small[count++] = i;
+        }
       }
     }
-    for (int i = 0; large > 0; i++) {
-      if (isLarge[i]) {
-        KeyEntry entry = keyRange.at(i);
-        captured.add(
-            entry,
-            visitor.large(
-                slotNumber, entry.key, entry.value(), entry.keyExpiresAtMillis(), entry.version));
-        spent += KEY_COST;
-        large--;
-      }
+    keyRange.visit(this);
+    if (count > 0) {
+      visitor.range(slotNumber, count);
+    }
+    for (int i = 0; i < count; i++) {
+      spent += emit(keyRange.at(small[i]));
     }
     return spent;
   }
 
-  /** Marks the values of a range that must be captured, and returns their number. */
-  private int markLarge(KeyRange keyRange) {
-    if (isLarge.length < keyRange.size) {
-      isLarge = new boolean[keyRange.size];
-    }
-    int large = 0;
-    long left = RANGE_BYTES;
-    for (int i = 0; i < keyRange.size; i++) {
-      long bytes = keyRange.at(i).peekValue().bytesUpTo(LARGE_BYTES);
-      isLarge[i] = bytes > Math.min(LARGE_BYTES, left);
-      if (isLarge[i]) {
-        large++;
-      } else {
-        left -= bytes;
-      }
-    }
-    return large;
+  private int emit(KeyEntry entry) {
+    return visitor.key(
+        entry.key(), entry.value(keyspace.hash()), entry.keyExpiresAtMillis(), entry.version());
+  }
+
+  private void capture(int slotNumber, KeyEntry entry) {
+    Value value = entry.value(keyspace.hash());
+    captured.add(
+        entry,
+        visitor.large(slotNumber, entry.key(), value, entry.keyExpiresAtMillis(), entry.version()));
   }
 
   private void nextSlot() {
     if (slot >= 0) {
       if (droppedSlots.get(slot)) {
-        droppedBytes -= KeyspaceBytes.of(tableAt(slot));
+        droppedBytes -= keyspace.bytesOf(tableAt(slot));
       }
       tables[slot] = null;
     }

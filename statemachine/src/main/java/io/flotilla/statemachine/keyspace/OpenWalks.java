@@ -11,12 +11,12 @@ final class OpenWalks {
 
   /** Starts a walk over these tables. Returns null if the maximum number of walks is running. */
   @Nullable KeyspaceWalk begin(
-      int database, @Nullable SlotTable[] snapshotTables, KeyspaceWalk.Visitor visitor) {
+      Keyspace keyspace, @Nullable SlotTable[] snapshotTables, KeyspaceWalk.Visitor visitor) {
     for (int walkIndex = 0; walkIndex < walks.length; walkIndex++) {
       if (walks[walkIndex] == null) {
         lastWalk++;
         KeyspaceWalk walk =
-            new KeyspaceWalk(this, walkIndex, lastWalk, database, snapshotTables, visitor);
+            new KeyspaceWalk(this, walkIndex, lastWalk, keyspace, snapshotTables, visitor);
         walks[walkIndex] = walk;
         walksRunning++;
         return walk;
@@ -41,17 +41,24 @@ final class OpenWalks {
     return lastWalk;
   }
 
-  /**
-   * Whether some walk may not have visited the range. Only then must the caller access the table,
-   * which is a likely cache miss.
-   */
-  boolean hasPendingWalk(KeyRange range) {
+  /** Makes every walk that has not passed this key visit it before it changes. */
+  void beforeWrite(int slot, KeyEntry entry) {
     for (KeyspaceWalk walk : walks) {
-      if (walk != null && !range.visitedBy(walk)) {
-        return true;
+      if (walk != null) {
+        walk.maybeVisitKey(slot, entry);
       }
     }
-    return false;
+  }
+
+  /** Hides a new key from the running walks. */
+  void inserted(KeyEntry entry) {
+    forEach(
+        entry,
+        (walk, each) -> {
+          if (!each.range.visitedBy(walk)) {
+            each.range.mark(each.position, walk);
+          }
+        });
   }
 
   void modified(KeyEntry entry) {
@@ -77,8 +84,8 @@ final class OpenWalks {
     }
   }
 
-  /** Makes every walk that has not passed this range visit it before it changes. */
-  void beforeWrite(SlotTable table, KeyRange range) {
+  /** Makes every walk that has not passed this range visit it before it is split or merged. */
+  void visitRange(SlotTable table, KeyRange range) {
     if (walksRunning > 0) {
       for (KeyspaceWalk walk : walks) {
         if (walk != null) {

@@ -15,6 +15,8 @@ import org.jspecify.annotations.Nullable;
 final class SharedKeyspaceState {
   final AccessStats accessStats = new AccessStats();
   final KeyspaceStats stats = new KeyspaceStats();
+  final PagePool pagePool = new PagePool();
+  final ValueCopies copies = new ValueCopies();
 
   /**
    * The keyspaces that have allocated their per-slot arrays; all others are empty. Its content and
@@ -27,6 +29,7 @@ final class SharedKeyspaceState {
   KeyspaceEventListener events = KeyspaceEventListener.NO_OP;
   @Nullable KeyChangeListener changeListener;
 
+  boolean countsPackedSizes;
   boolean writing;
   long now;
   long replicatedTime;
@@ -55,6 +58,7 @@ final class SharedKeyspaceState {
   }
 
   void beginWrite(long replicatedTimeMillis, long logIndex) {
+    copies.begin();
     writing = true;
     now = replicatedTimeMillis;
     accessStats.setTime(now);
@@ -63,6 +67,7 @@ final class SharedKeyspaceState {
   }
 
   void beginRead(long nowMillis, long replicatedTimeMillis) {
+    copies.begin();
     writing = false;
     now = nowMillis;
     accessStats.setTime(now);

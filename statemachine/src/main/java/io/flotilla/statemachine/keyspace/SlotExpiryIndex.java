@@ -8,8 +8,9 @@ import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 
 /**
- * Expiration index of a keyspace: one heap per slot, and a heap of those heaps ordered by their
- * earliest expiration time. A whole slot can therefore be attached or detached in one step.
+ * Expiration index of a keyspace: one heap of ranges per slot, and a heap of those heaps, both
+ * ordered by the earliest expiration time. A whole slot can therefore be attached or detached in
+ * one step.
  */
 final class SlotExpiryIndex {
   private final ExpiryHeap<SlotHeap> slots = new ExpiryHeap<>();
@@ -17,9 +18,27 @@ final class SlotExpiryIndex {
 
   /** The heap of one slot. */
   static final class SlotHeap implements Expirable {
-    final ExpiryHeap<KeyEntry.Expiring> heap = new ExpiryHeap<>();
+    final ExpiryHeap<KeyRange> heap = new ExpiryHeap<>();
+
+    /** The number of keys with a due time. */
+    int keys;
+
     private long firstMillis;
     private int indexAmongSlots = NOT_IN_HEAP;
+
+    /** Adds keys that expire by this time to the list, until it has {@code limit} of them. */
+    void due(long nowMillis, int limit, List<byte[]> due) {
+      heap.due(
+          nowMillis,
+          limit - due.size(),
+          range -> {
+            for (int i = 0; due.size() < limit && i < range.size; i++) {
+              if (range.dueMillis(i) <= nowMillis && range.dueMillis(i) != NEVER) {
+                due.add(range.at(i).key());
+              }
+            }
+          });
+    }
 
     @Override
     public long expiresAtMillis() {
@@ -52,27 +71,40 @@ final class SlotExpiryIndex {
     return first == null ? Expirable.NEVER : first.firstMillis;
   }
 
-  void schedule(SlotTable table, KeyEntry.Expiring entry, long expiresAtMillis) {
+  /** Sets an entry's due time, or clears it ({@link Expirable#NEVER}). */
+  void schedule(SlotTable table, KeyEntry entry, long dueMillis) {
+    long old = entry.dueMillis();
+    if (dueMillis == old) {
+      return;
+    }
     if (table.expiry == null) {
       table.expiry = new SlotHeap();
     }
-    size += entry.heapIndex() == Expirable.NOT_IN_HEAP ? 1 : 0;
-    table.expiry.heap.schedule(entry, expiresAtMillis);
-    rank(table.expiry);
-  }
-
-  void cancel(SlotTable table, KeyEntry.Expiring entry) {
-    if (table.expiry != null && entry.heapIndex() != Expirable.NOT_IN_HEAP) {
-      size--;
-      table.expiry.heap.cancel(entry);
-      rank(table.expiry);
+    SlotHeap slot = table.expiry;
+    KeyRange range = entry.range;
+    int before = range.expiring;
+    range.dueMillis(entry.position, dueMillis);
+    if (range.expiring != before) {
+      slot.keys += range.expiring - before;
+      size += range.expiring - before;
     }
+    if (range.expiring == 0) {
+      slot.heap.cancel(range);
+    } else if (before == 0
+        || (dueMillis != Expirable.NEVER && dueMillis < range.expiresAtMillis())) {
+      slot.heap.schedule(range, dueMillis);
+    } else if (old == range.expiresAtMillis()) {
+      slot.heap.schedule(range, range.scanFirstDueMillis(old));
+    } else {
+      return;
+    }
+    rank(slot);
   }
 
   /** Adds the table's heap to the index. */
   void attach(SlotTable table) {
     if (table.expiry != null) {
-      size += table.expiry.heap.size();
+      size += table.expiry.keys;
       rank(table.expiry);
     }
   }
@@ -80,13 +112,13 @@ final class SlotExpiryIndex {
   /** Removes the table's heap from the index. The table keeps it. */
   void detach(SlotTable table) {
     if (table.expiry != null) {
-      size -= table.expiry.heap.size();
+      size -= table.expiry.keys;
       slots.cancel(table.expiry);
     }
   }
 
   private void rank(SlotHeap slot) {
-    KeyEntry.Expiring first = slot.heap.first();
+    KeyRange first = slot.heap.first();
     if (first == null) {
       slots.cancel(slot);
     } else if (slot.heapIndex() == Expirable.NOT_IN_HEAP
@@ -95,23 +127,39 @@ final class SlotExpiryIndex {
     }
   }
 
-  /** Returns up to {@code limit} entries that expire by this time. */
-  List<KeyEntry.Expiring> due(long nowMillis, int limit) {
-    List<KeyEntry.Expiring> due = new ArrayList<>();
-    slots.due(nowMillis, limit, slot -> slot.heap.due(nowMillis, limit - due.size(), due::add));
+  /** Returns up to {@code limit} keys that expire by this time. */
+  List<byte[]> due(long nowMillis, int limit) {
+    List<byte[]> due = new ArrayList<>();
+    slots.due(
+        nowMillis,
+        limit,
+        slot -> {
+          if (due.size() < limit) {
+            slot.due(nowMillis, limit, due);
+          }
+        });
     return due;
   }
 
   /** Visits the entries at these ascending ranks, until a rank is {@link #size} or more. */
-  void visit(LongSupplier ranks, Consumer<KeyEntry.Expiring> visitor) {
+  void visit(LongSupplier ranks, Consumer<KeyEntry> visitor) {
     long rank = ranks.getAsLong();
     long passed = 0;
-    for (int heapIndex = 0; heapIndex < slots.size(); heapIndex++) {
-      ExpiryHeap<KeyEntry.Expiring> heap = slots.itemAt(heapIndex).heap;
-      for (; rank < passed + heap.size(); rank = ranks.getAsLong()) {
-        visitor.accept(heap.itemAt((int) (rank - passed)));
+    for (int slotIndex = 0; slotIndex < slots.size(); slotIndex++) {
+      SlotHeap slot = slots.itemAt(slotIndex);
+      long slotEnd = passed + slot.keys;
+      for (int rangeIndex = 0; rank < slotEnd; rangeIndex++) {
+        KeyRange range = slot.heap.itemAt(rangeIndex);
+        long rangeEnd = passed + range.expiring;
+        for (int i = 0; rank < rangeEnd; i++) {
+          if (range.dueMillis(i) != Expirable.NEVER && passed++ == rank) {
+            visitor.accept(range.at(i));
+            rank = ranks.getAsLong();
+          }
+        }
+        passed = rangeEnd;
       }
-      passed += heap.size();
+      passed = slotEnd;
     }
   }
 }

@@ -1,6 +1,7 @@
 package io.flotilla.statemachine.keyspace;
 
 import java.util.Arrays;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -42,6 +43,9 @@ final class SlotTable {
   /** The sum of its entries' bytes. */
   long bytes;
 
+  /** The sum of what packing saves of them. */
+  long savedBytes;
+
   SlotExpiryIndex.@Nullable SlotHeap expiry;
 
   /** Creates an empty table that no walk up to this number needs to visit. */
@@ -54,14 +58,12 @@ final class SlotTable {
     return depth == 0 ? directory[0] : directory[(int) (hash >>> (64 - depth))];
   }
 
-  /**
-   * Splits the range if it exceeds its limit, and returns whether it did. The caller must have let
-   * walks visit it.
-   */
-  boolean maybeSplit(KeyRange range) {
-    if (range.size <= KeyRange.MAX_KEYS || range.depth == MAX_DEPTH) {
-      return false;
-    }
+  static boolean needsSplit(KeyRange range) {
+    return range.size >= KeyRange.MAX_KEYS && range.depth < MAX_DEPTH;
+  }
+
+  /** Splits a range that all walks up to this number have visited. */
+  void split(KeyRange range, int lastWalk, PagePool pool) {
     if (range.depth == depth) {
       KeyRange[] wider = new KeyRange[directory.length * 2];
       for (int i = 0; i < directory.length; i++) {
@@ -71,9 +73,16 @@ final class SlotTable {
       directory = wider;
       depth++;
     }
-    install(range.half(0));
-    install(range.half(1));
-    return true;
+    KeyRange left = range.withPrefix(range.depth + 1, 2 * range.prefix, lastWalk);
+    KeyRange right = new KeyRange(range.depth + 1, 2 * range.prefix + 1, lastWalk);
+    left.moveTail(range.middle(), right, pool);
+    retire(range);
+    for (KeyRange half : List.of(left, right)) {
+      install(half);
+      if (needsSplit(half)) {
+        split(half, lastWalk, pool);
+      }
+    }
   }
 
   /**
@@ -89,12 +98,27 @@ final class SlotTable {
     return buddy.depth == range.depth && buddy.size + range.size <= JOIN_KEYS ? buddy : range;
   }
 
-  /** Merges two neighbors. The caller must have let walks visit both. */
-  void join(KeyRange one, KeyRange other) {
-    install(one.prefix < other.prefix ? one.joined(other) : other.joined(one));
+  /** Merges two neighbors that all walks up to this number have visited. */
+  void join(KeyRange one, KeyRange other, int lastWalk, PagePool pool) {
+    KeyRange left = one.prefix < other.prefix ? one : other;
+    KeyRange right = one.prefix < other.prefix ? other : one;
+    KeyRange whole = left.withPrefix(left.depth - 1, left.prefix >>> 1, lastWalk);
+    right.moveTail(0, whole, pool);
+    retire(left);
+    retire(right);
+    install(whole);
+  }
+
+  private void retire(KeyRange range) {
+    if (expiry != null) {
+      expiry.heap.cancel(range);
+    }
   }
 
   private void install(KeyRange range) {
+    if (expiry != null && range.expiring > 0) {
+      expiry.heap.schedule(range, range.scanFirstDueMillis(Long.MIN_VALUE));
+    }
     int shift = depth - range.depth;
     Arrays.fill(directory, range.prefix << shift, (range.prefix + 1) << shift, range);
   }

@@ -90,7 +90,7 @@ final class EvictionTest {
     repeat(2000, "SET {cold}# v");
     shard.advance(400);
     repeat(2000, "GET hot#");
-    assertThat(names(20_000))
+    assertThat(names(12_000))
         .hasSizeBetween(200, 260)
         .doesNotHaveDuplicates()
         .allMatch(name -> name.contains("cold"));
@@ -130,7 +130,7 @@ final class EvictionTest {
     policy("allkeys-lru");
     repeat(100, "SET k# v");
     shard.restoreFromSnapshot();
-    assertThat(names(100)).containsExactly("k0", "k1");
+    assertThat(names(60)).containsExactly("k0", "k1");
   }
 
   @Test

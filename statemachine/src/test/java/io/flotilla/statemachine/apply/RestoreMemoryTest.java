@@ -37,8 +37,10 @@ final class RestoreMemoryTest {
   void oldKeysAreUnreachableBeforeSnapshotIsRead() throws IOException {
     apply(new LogEntry.Genesis(1, new SipHash(1, 2)));
     apply(new LogEntry.Own(1, List.of(new LogEntry.SlotRange(0, HashSlot.COUNT - 1, 1))));
+    String value = "v".repeat(1100); // too long for a page, so that each key is an object
     for (int i = 0; i < KEYS; i++) {
-      List<BatchItem> set = List.of(new BatchItem.Single(argv("SET key" + i + " value EX 100")));
+      List<BatchItem> set =
+          List.of(new BatchItem.Single(argv("SET key" + i + " " + value + " EX 100")));
       apply(new LogEntry.Batch(new BatchId(new NodeId("ab".repeat(20)), 1, i), 1, set));
     }
     ByteArrayOutputStream snapshot = new ByteArrayOutputStream();

@@ -13,6 +13,7 @@ import io.flotilla.statemachine.datatypes.Value;
 import java.lang.ref.WeakReference;
 import java.util.Arrays;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Random;
@@ -196,22 +197,34 @@ class KeyspaceWalkTest {
   @Test
   void closedWalkRetainsNoKeys() {
     keyspace.beginWrite(1, ++index);
-    WeakReference<byte[]> key = new WeakReference<>(Ascii.bytes("flushed"));
-    keyspace.put(
-        Objects.requireNonNull(key.get()),
-        StringValue.of(Ascii.bytes("v")),
-        NotificationClass.STRING,
-        "set");
-    assertThat(keyspace.exists(Ascii.bytes("another"))).isFalse(); // the last key is cached
+    byte[] key = Ascii.bytes("flushed");
+    keyspace.put(key, StringValue.of(Ascii.bytes("v")), NotificationClass.STRING, "set");
+    WeakReference<RecordPages> pages =
+        new WeakReference<>(keyspace.table(keyspace.slotOf(key)).first().pages);
     KeyspaceWalk finished = Objects.requireNonNull(keyspace.beginWalk(new Collected()));
     assertThat(finished.step(Integer.MAX_VALUE)).isFalse();
     KeyspaceWalk canceled = Objects.requireNonNull(keyspace.beginWalk(new Collected()));
     canceled.close();
     keyspace.clear(slot -> true);
     System.gc();
-    assertThat(key.get()).isNull();
+    assertThat(pages.get()).isNull();
     assertThat(finished.isDone()).isTrue(); // keeps both reachable until here
     assertThat(canceled.isDone()).isTrue();
+  }
+
+  /** Otherwise the first writes after a snapshot starts would have to encode the whole dataset. */
+  @Test
+  void writeVisitsOnlyItsOwnKey() {
+    keyspace.beginWrite(1, ++index);
+    for (int i = 0; i < 300; i++) {
+      keyspace.changed(Ascii.bytes("{tag}" + i), StringValue.of(new byte[1]));
+    }
+    Collected collected = new Collected();
+    assertThat(keyspace.beginWalk(collected)).isNotNull();
+    for (String key : List.of("{tag}7", "{tag}7", "{tag}new", "{tag}new")) {
+      keyspace.changed(Ascii.bytes(key), StringValue.of(new byte[2]));
+    }
+    assertThat(collected.seen).containsOnlyKeys("{tag}7");
   }
 
   /** The copy-on-write of each walk costs memory, so their number is limited. */

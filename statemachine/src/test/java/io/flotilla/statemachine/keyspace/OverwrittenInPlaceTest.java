@@ -34,7 +34,7 @@ class OverwrittenInPlaceTest {
   /** Covers lengths on both sides of the short string limit. */
   @Property
   void overwriteNeverChangesInputOrReturnedArrays(
-      @ForAll @IntRange(max = 600) int first, @ForAll @IntRange(max = 600) int second) {
+      @ForAll @IntRange(max = 1200) int first, @ForAll @IntRange(max = 1200) int second) {
     byte[] putFirst = bytes('a', first);
     byte[] putSecond = bytes('b', second);
     set(putFirst);

@@ -58,7 +58,7 @@ final class KeyListingCommands {
       keyspace.visitSlot(
           slot,
           0,
-          (key, value, expiresAtMillis) -> {
+          (key, type, expiresAtMillis) -> {
             if (pattern.isEverything() || pattern.matches(key, meter::work)) {
               keys.add(key);
             }
@@ -105,7 +105,7 @@ final class KeyListingCommands {
   private static byte @Nullable [] oneOfNext(ReadContext context, int slot, long fromHash) {
     int limit = Math.min(RANDOM_CANDIDATES, context.keyspace().sizeOfSlot(slot));
     List<byte[]> found = new ArrayList<>(limit);
-    KeyVisitor collector = (key, value, expiresAtMillis) -> found.add(key) && found.size() < limit;
+    KeyVisitor collector = (key, type, expiresAtMillis) -> found.add(key) && found.size() < limit;
     context.keyspace().visitSlot(slot, fromHash, collector);
     if (found.size() < limit) {
       context.keyspace().visitSlot(slot, 0, collector);
@@ -118,7 +118,7 @@ final class KeyListingCommands {
     keyspace.visitSlot(
         slot,
         fromHash,
-        (key, value, expiresAtMillis) -> {
+        (key, type, expiresAtMillis) -> {
           found.add(key);
           return false;
         });

@@ -17,7 +17,7 @@ import io.flotilla.statemachine.command.RedisErrors;
 import io.flotilla.statemachine.command.ReplyElements;
 import io.flotilla.statemachine.command.ReplyMerge;
 import io.flotilla.statemachine.command.ScanOptions;
-import io.flotilla.statemachine.datatypes.Value;
+import io.flotilla.statemachine.datatypes.DataType;
 import io.flotilla.statemachine.keyspace.Keyspace;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.List;
@@ -79,8 +79,8 @@ public final class ScanCommand {
 
   /** The parsed options of one call. */
   private record Query(long count, @Nullable Glob pattern, @Nullable String type) {
-    boolean matches(byte[] key, Value value, Meter meter) {
-      return (type == null || type.equals(value.type().toString()))
+    boolean matches(byte[] key, DataType<?> keyType, Meter meter) {
+      return (type == null || type.equals(keyType.toString()))
           && (pattern == null || pattern.matches(key, meter::work));
     }
   }
@@ -155,7 +155,7 @@ public final class ScanCommand {
       keyspace.visitSlot(
           slot,
           fromHash,
-          (key, value, expiresAtMillis) -> {
+          (key, type, expiresAtMillis) -> {
             meter.work(2L * Meter.ELEMENT_STEPS + key.length / HASHED_BYTES_PER_STEP);
             ScanCursor after = ScanCursor.after(slot, keyspace.hashOf(key));
             if (isFull() && afterLast != null && !after.equals(afterLast)) {
@@ -164,7 +164,7 @@ public final class ScanCommand {
             }
             afterLast = after;
             examined++;
-            if (query.matches(key, value, meter)) {
+            if (query.matches(key, type, meter)) {
               keys.add(key);
             }
             return true;

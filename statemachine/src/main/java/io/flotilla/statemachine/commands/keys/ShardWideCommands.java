@@ -163,7 +163,7 @@ final class ShardWideCommands {
       keyspace.visitSlot(
           (int) slot,
           0,
-          (key, value, expiresAtMillis) -> {
+          (key, type, expiresAtMillis) -> {
             keys.add(key);
             return keys.count() < max;
           });

@@ -94,7 +94,7 @@ final class SetMemberCommands {
     if (added > 0) {
       context.changed(key, set, NotificationClass.SET, "sadd");
     } else if (set.form() != form) {
-      context.reencoded(key);
+      context.reencoded(key, set);
     }
     return Reply.integer(added);
   }

@@ -165,12 +165,15 @@ final class SortedSetAggregateCommands {
       }
       int count = (int) keys;
       List<@Nullable Value> values = new ArrayList<>();
+      byte[] firstKey = arguments.at(numKeysIndex + 1);
       for (int i = 0; i < count; i++) {
-        Value value = context.readAny(arguments.at(numKeysIndex + 1 + i));
+        byte[] key = arguments.at(numKeysIndex + 1 + i);
+        Value value = context.readAny(key);
         if (value != null && !(value instanceof SortedSetValue) && !(value instanceof SetValue)) {
           throw new CommandException(WRONG_TYPE);
         }
-        values.add(value);
+        // A lookup may return a copy, but ZDIFF recognizes its first input by identity.
+        values.add(i > 0 && Arrays.equals(key, firstKey) ? values.getFirst() : value);
       }
       double[] weights = new double[count];
       Arrays.fill(weights, 1);

@@ -1,0 +1,46 @@
+package io.flotilla.statemachine.keyspace;
+
+import io.flotilla.statemachine.datatypes.StringValue;
+import io.flotilla.statemachine.datatypes.Value;
+
+/** A key whose name or value does not fit in a {@link PackedRecord}; see {@link KeyEntry}. */
+final class UnpackedKey {
+  final byte[] key;
+
+  /** The value, or just the array of a string that was never modified in place. */
+  private Object stored;
+
+  long version;
+  long expiresAtMillis;
+  int accessBits;
+
+  // The counted size, cached because a value that was modified in place cannot report its old one.
+  int words;
+  int savedBytes;
+
+  UnpackedKey(byte[] key, Value value, long expiresAtMillis) {
+    this.key = key;
+    this.stored = bare(value);
+    this.expiresAtMillis = expiresAtMillis;
+  }
+
+  Value value() {
+    return stored instanceof byte[] bytes ? StringValue.of(bytes) : (Value) stored;
+  }
+
+  void value(Value value) {
+    stored = bare(value);
+  }
+
+  /** Whether storing this value would keep the stored object. */
+  @SuppressWarnings("ReferenceEquality") // an equal copy takes memory of its own
+  boolean holds(Value value) {
+    return stored == bare(value);
+  }
+
+  private static Object bare(Value value) {
+    return value instanceof StringValue string && !string.isChangedInPlace()
+        ? string.bytes()
+        : value;
+  }
+}
