@@ -70,7 +70,18 @@ final class PackedRecord {
   }
 
   static boolean hasKey(byte[] page, int at, byte[] key) {
-    return Arrays.equals(page, at + KEY_AT, keyEnd(page, at), key, 0, key.length);
+    int from = at + KEY_AT;
+    int end = keyEnd(page, at);
+    if (end - from != key.length || key.length < Long.BYTES) {
+      return Arrays.equals(page, from, end, key, 0, key.length);
+    }
+    // For keys of the usual length, this is faster than the JDK's call to a vectorized routine.
+    int last = key.length - Long.BYTES;
+    long difference = (long) LONG.get(page, from + last) ^ (long) LONG.get(key, last);
+    for (int i = 0; i < last; i += Long.BYTES) {
+      difference |= (long) LONG.get(page, from + i) ^ (long) LONG.get(key, i);
+    }
+    return difference == 0;
   }
 
   /** Returns a copy of the value. */

@@ -37,6 +37,10 @@ final class RecordPages {
   private static final byte[] NO_PAGE = {};
 
   private byte[][] pages = {NO_PAGE};
+
+  /** The same as the first of the pages. A small range has no other, so this saves a cache miss. */
+  private byte[] firstPage = NO_PAGE;
+
   private int count = 1;
   private int tail;
   private int end;
@@ -44,16 +48,16 @@ final class RecordPages {
   private int deadBytes;
 
   byte[] page(int address) {
-    return pages[address >>> OFFSET_BITS];
+    return address < MAX_PAGE_BYTES ? firstPage : pages[address >>> OFFSET_BITS];
   }
 
   static int offset(int address) {
     return address & (MAX_PAGE_BYTES - 1);
   }
 
-  /** Loads the list of pages into the CPU cache, and returns a number from it. */
+  /** Loads what {@link #page} needs into the CPU cache, and returns a number from it. */
   int prefetch() {
-    return pages.length;
+    return count == 1 ? firstPage.length : pages.length;
   }
 
   int liveBytes() {
@@ -84,10 +88,12 @@ final class RecordPages {
     }
     // Records of equal length, which are common, fill the page exactly.
     int capacity = end + Math.min(wantedBytes, MAX_PAGE_BYTES - end) / length * length;
-    pages[tail] =
+    replace(
+        tail,
         end == 0 && capacity >= FULL_BYTES
             ? pool.take(capacity)
-            : Arrays.copyOf(pages[tail], capacity);
+            : Arrays.copyOf(pages[tail], capacity),
+        pool);
   }
 
   private void nextPage() {
@@ -147,5 +153,6 @@ final class RecordPages {
       pool.release(pages[number]);
     }
     pages[number] = page;
+    firstPage = pages[0];
   }
 }
