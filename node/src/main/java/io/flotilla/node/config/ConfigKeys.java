@@ -656,7 +656,8 @@ public final class ConfigKeys {
               400_000,
               100,
               100_000_000,
-              "A shard takes a snapshot after this many log entries since its last one.",
+              "A shard takes a snapshot after this many log entries since its last one, or"
+                  + " after proportionally more if that one exceeds 512 MiB.",
               "Limits the replay time after a restart. Each snapshot scans all keys."));
 
   public static final ConfigKey<Integer> SNAPSHOT_LOG_MEBIBYTES =
@@ -667,7 +668,7 @@ public final class ConfigKeys {
               1,
               1_000_000,
               "A shard takes a snapshot after this many MiB of log since its last one,"
-                  + " regardless of the number of entries.",
+                  + " or after the size of that one if it is larger.",
               "Limits disk usage, since full entries are large."));
 
   public static final ConfigKey<Integer> SNAPSHOT_KEEP_ENTRIES =

@@ -729,7 +729,7 @@ public final class RaftHost implements AutoCloseable {
     private void deleteObsoleteFiles(Replica replica) {
       GroupDirectory directory = directories.of(replica.group());
       try {
-        directory.snapshots().removeOld();
+        directory.snapshots().removeOld(replica.isSendingSnapshot());
         directory
             .fileDeleter()
             .deleteLinks(

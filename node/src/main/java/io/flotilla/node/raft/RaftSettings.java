@@ -24,8 +24,8 @@ import java.time.Duration;
  * @param logCacheBytesMax how much of each group's log is cached in memory for lagging followers
  * @param snapshotLogBytes a snapshot is taken when the log has grown by this much, or by the size
  *     of the last snapshot if that is larger, so the disk holds at most about twice the data
- * @param snapshotEntries a snapshot is taken after at most this many entries, which limits replay
- *     on restart
+ * @param snapshotEntries a snapshot is taken after this many entries, which limits replay on
+ *     restart; see {@link SnapshotPolicy} for large shards
  * @param preservedEntries how many entries before a snapshot stay in the log, so that a slightly
  *     lagging follower needs no snapshot
  * @param freeDiskBytesMin the free disk space required to open a log

@@ -663,6 +663,10 @@ final class Replica implements ShardLog {
     scheduler.setBatchedApply(enabled);
   }
 
+  boolean isSendingSnapshot() {
+    return appenders.values().stream().anyMatch(LinkedAppender::isSendingSnapshot);
+  }
+
   /** See {@link LogRetention}. */
   long purgeLimit(Path logDirectory, long snapshotIndex) {
     if (lowOnDisk) {

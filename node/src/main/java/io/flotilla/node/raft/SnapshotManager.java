@@ -4,13 +4,14 @@ import io.flotilla.node.consensus.LogPosition;
 import io.flotilla.node.consensus.ReplicatedStateMachine.PendingSnapshot;
 import io.flotilla.node.raft.storage.PinnedSnapshot;
 import io.flotilla.node.raft.storage.SnapshotFiles;
+import io.flotilla.statemachine.ids.NodeId;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
-import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -26,34 +27,22 @@ import org.slf4j.LoggerFactory;
  *   keeps applying            report ──────────────────────────────▶ takeSnapshot = i, purge the log up to i
  * </pre>
  *
- * <p>Each replica decides independently, based on what it has applied since its last snapshot.
- * Replay after a restart counts too, so a long log is compacted soon. A replica writes one snapshot
- * at a time. A failure is logged and retried once the log has grown by the same amount again; the
- * old snapshot and the log remain intact.
+ * <p>Each replica decides independently, by its {@link SnapshotPolicy}. Replay after a restart
+ * counts too, so a long log is compacted soon. A replica writes one snapshot at a time. A failure
+ * is logged and retried once the log has grown by the same amount again; the old snapshot and the
+ * log remain intact.
  *
  * <p>All fields are accessed on the loop only.
  */
 final class SnapshotManager {
   private static final Logger log = LoggerFactory.getLogger(SnapshotManager.class);
 
-  /**
-   * A snapshot is due after this much time spent applying entries. A tiny entry can run a script
-   * for seconds, so neither the number nor the size of entries limits replay time.
-   */
-  private static final long MAX_REPLAY_NANOS = TimeUnit.SECONDS.toNanos(5);
-
-  /** A large shard waits longer, 100 s per GB of its last snapshot: writing one costs time too. */
-  private static final long REPLAY_NANOS_PER_SNAPSHOT_BYTE = 100;
-
   private final Replica replica;
-  private final RaftSettings settings;
+  private final SnapshotPolicy policy;
   private final SnapshotFiles files;
   private final Reporter reporter;
   private final RaftCounters counters;
 
-  private long entriesSince;
-  private long bytesSince;
-  private long applyNanosSince;
   private boolean running;
   private @Nullable ScheduledSnapshot pendingSchedule;
   private List<CompletableFuture<LogPosition>> waiting = new ArrayList<>();
@@ -83,7 +72,7 @@ final class SnapshotManager {
       Reporter reporter,
       RaftCounters counters) {
     this.replica = replica;
-    this.settings = settings;
+    this.policy = new SnapshotPolicy(settings);
     this.files = files;
     this.reporter = reporter;
     this.counters = counters;
@@ -99,9 +88,7 @@ final class SnapshotManager {
 
   /** Records the size and apply time of an applied entry; on the loop. */
   void applied(long bytes, long nanos) {
-    entriesSince++;
-    bytesSince += bytes;
-    applyNanosSince += nanos;
+    policy.applied(bytes, nanos);
     ScheduledSnapshot schedule = pendingSchedule;
     if (schedule != null) {
       if (schedule.isDue()) {
@@ -129,17 +116,13 @@ final class SnapshotManager {
   }
 
   private boolean isDue() {
-    long lastBytes = files.latestBytes();
-    long maxNanos = Math.max(MAX_REPLAY_NANOS, REPLAY_NANOS_PER_SNAPSHOT_BYTE * lastBytes);
-    return entriesSince >= settings.snapshotEntries()
-        || bytesSince >= Math.max(settings.snapshotLogBytes(), lastBytes)
-        || applyNanosSince >= maxNanos;
+    return policy.isDue(files.latestBytes(), counters.snapshotsInProgress.sum() > 0);
   }
 
   private void resetCounts() {
-    entriesSince = 0;
-    bytesSince = 0;
-    applyNanosSince = 0;
+    Set<NodeId> voters = replica.voters().current();
+    String self = replica.self().hex();
+    policy.reset(voters.stream().filter(v -> v.hex().compareTo(self) < 0).count(), voters.size());
   }
 
   /**

@@ -26,6 +26,9 @@ final class ShardSnapshotStream implements PendingSnapshot {
   /** Bytes encoded per step: about 100 µs on the loop. */
   static final int STEP_BYTES = 64 * 1024;
 
+  /** Bytes encoded per step on a loop whose other tasks take milliseconds. */
+  private static final int MAX_STEP_BYTES = 8 * STEP_BYTES;
+
   /**
    * Between steps the writer sleeps for this multiple of the step's duration, measured from posting
    * to completion. A walk thus uses at most a quarter of the loop, and less under contention.
@@ -38,7 +41,7 @@ final class ShardSnapshotStream implements PendingSnapshot {
    */
   private static final long MIN_PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(2);
 
-  /** Maximum pause, so that a busy shard's snapshot also finishes: 3 MB/s. */
+  /** Maximum pause, so that a busy shard's snapshot also finishes. */
   private static final long MAX_PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(20);
 
   /** How often the writer checks whether the replica has closed. */
@@ -73,11 +76,26 @@ final class ShardSnapshotStream implements PendingSnapshot {
     return position;
   }
 
-  private void step() {
+  private long postStep() {
+    long posted = System.nanoTime();
+    loop.execute(() -> step(stepBytes(System.nanoTime() - posted)));
+    return posted;
+  }
+
+  /**
+   * A step that waited for a busy loop is followed by a longer pause, and makes up for it. The log
+   * would otherwise grow faster than the snapshot.
+   */
+  private static int stepBytes(long waitedNanos) {
+    return Math.clamp(
+        STEP_BYTES * pauseNanos(waitedNanos) / MIN_PAUSE_NANOS, STEP_BYTES, MAX_STEP_BYTES);
+  }
+
+  private void step(int bytes) {
     if (closed) {
       return;
     }
-    if (snapshot.step(STEP_BYTES)) {
+    if (snapshot.step(bytes)) {
       results.add(StepResult.MORE);
     } else {
       results.add(snapshot.isComplete() ? StepResult.COMPLETE : StepResult.SUPERSEDED);
@@ -87,8 +105,7 @@ final class ShardSnapshotStream implements PendingSnapshot {
   @Override
   public void writeTo(OutputStream out) throws IOException {
     try {
-      loop.execute(this::step);
-      long posted = System.nanoTime();
+      long posted = postStep();
       while (true) {
         StepResult result = pollResult();
         for (byte[] chunk = chunks.poll(); chunk != null; chunk = chunks.poll()) {
@@ -100,8 +117,7 @@ final class ShardSnapshotStream implements PendingSnapshot {
           throw new SnapshotSupersededException();
         } else if (result == StepResult.MORE) {
           LockSupport.parkNanos(pauseNanos(System.nanoTime() - posted));
-          loop.execute(this::step);
-          posted = System.nanoTime();
+          posted = postStep();
         }
       }
     } catch (RejectedExecutionException e) {

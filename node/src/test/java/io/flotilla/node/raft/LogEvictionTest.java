@@ -46,6 +46,30 @@ final class LogEvictionTest {
     }
   }
 
+  @Test
+  void restartedFollowerEvictsReplayedSegment(@TempDir Path directory) throws Exception {
+    try (RaftCluster cluster = RaftCluster.ofJournals(directory, 3, RaftCluster.stable())) {
+      GroupId group = cluster.createGroup();
+      NodeId leader = cluster.leader(group);
+      NodeId follower = cluster.others(leader).getFirst();
+      for (int i = 0;
+          i < 900;
+          i++) { // one and a half segments, with more records than stay objects
+        cluster.propose(leader, group, i + "x".repeat(400));
+      }
+      long last = cluster.write(group, "last").index();
+      cluster.awaitApplied(follower, group, last);
+
+      cluster.stop(follower);
+      cluster.start(follower);
+
+      cluster.awaitApplied(follower, group, last);
+      await().until(() -> cluster.host(follower).evictConsumedSegments() > 0);
+      assertThat(cluster.journal(follower, group).entries())
+          .isEqualTo(cluster.journal(leader, group).entries());
+    }
+  }
+
   /** A new leader has evicted entries that it did not need as a follower. */
   @Test
   void appenderThreadLoadsEvictedEntriesForSlightlyLaggingFollower(@TempDir Path directory)

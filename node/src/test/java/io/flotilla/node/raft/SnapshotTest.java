@@ -24,6 +24,8 @@ import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.Stream;
+import org.apache.ratis.server.storage.FileChunkReader;
+import org.apache.ratis.server.storage.FileInfo;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -291,8 +293,11 @@ class SnapshotTest {
     SnapshotFiles.Named named = files.named().getFirst();
     assertThat(SnapshotFiles.check(named).getIndex()).isEqualTo(7);
     byte[] whole = Files.readAllBytes(named.file());
+    FileInfo info = SnapshotFiles.check(named).getFile();
+    assertThat(sentChunks(info)).isEqualTo(10);
     for (int length = 0; length < whole.length; length++) {
       Files.write(named.file(), java.util.Arrays.copyOf(whole, length));
+      assertThatThrownBy(() -> sentChunks(info)).isInstanceOf(IOException.class);
       assertThatThrownBy(() -> SnapshotFiles.check(named))
           .as("truncated to %d bytes", length)
           .isInstanceOf(IOException.class);
@@ -301,9 +306,21 @@ class SnapshotTest {
       byte[] flipped = whole.clone();
       flipped[bit / 8] ^= (byte) (1 << (bit % 8));
       Files.write(named.file(), flipped);
+      assertThatThrownBy(() -> sentChunks(info)).isInstanceOf(IOException.class);
       assertThatThrownBy(() -> SnapshotFiles.check(named))
           .as("bit %d flipped", bit)
           .isInstanceOf(IOException.class);
+    }
+  }
+
+  /** Reads the file as a leader does, in chunks that split the header and the trailer. */
+  private static int sentChunks(FileInfo info) throws IOException {
+    try (FileChunkReader reader = FileChunkReader.newInstance(info, info.getPath())) {
+      int chunks = 1;
+      while (!reader.readFileChunk(5).getDone()) {
+        chunks++;
+      }
+      return chunks;
     }
   }
 

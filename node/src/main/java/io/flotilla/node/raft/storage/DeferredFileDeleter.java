@@ -115,7 +115,7 @@ public final class DeferredFileDeleter {
       if (canceled.getAsBoolean()) {
         return;
       }
-      Files.deleteIfExists(name);
+      SnapshotDeletion.delete(name);
       sleeper.sleep(pause);
     }
   }

@@ -121,7 +121,7 @@ public final class DurableFiles {
           public FileVisitResult visitFile(Path file, BasicFileAttributes attributes)
               throws IOException {
             beforeDelete.accept(file);
-            Files.delete(file);
+            SnapshotDeletion.delete(file);
             return FileVisitResult.CONTINUE;
           }
 

@@ -15,15 +15,13 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
-import java.security.MessageDigest;
-import java.security.NoSuchAlgorithmException;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.zip.CRC32C;
-import org.apache.ratis.io.MD5Hash;
+import org.apache.ratis.server.storage.FileChunkReader;
 import org.apache.ratis.server.storage.FileInfo;
 import org.apache.ratis.statemachine.impl.SingleFileSnapshotInfo;
 import org.jspecify.annotations.Nullable;
@@ -45,9 +43,8 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>A snapshot is written outside the directory that Ratis swaps, fsynced, and renamed into it,
  * and then the directory is fsynced. Only then does {@link #adopt} give its index to Ratis, which
- * purges the log up to there. A flipped bit or a missing tail fails {@link #check}. When Ratis
- * sends the file to a lagging follower, it protects it with the MD5 sum that we computed while
- * writing or verifying it.
+ * purges the log up to there. A flipped bit or a missing tail fails {@link #check}. The same check
+ * runs while Ratis sends the file, so a follower never receives the end of a damaged one.
  *
  * <p>While Ratis installs a received snapshot (between {@link #beginInstall} and {@link
  * #endInstall}), no local snapshot is renamed into the directory; one that finishes in that window
@@ -166,7 +163,6 @@ public final class SnapshotFiles {
    */
   public @Nullable LogPosition write(PendingSnapshot snapshot) throws IOException {
     LogPosition p = snapshot.position();
-    MessageDigest md5 = md5();
     try {
       DurableFiles.createDirectory(DurableFiles.parent(unfinished));
       try (FileChannel channel =
@@ -175,7 +171,7 @@ public final class SnapshotFiles {
               StandardOpenOption.CREATE,
               StandardOpenOption.TRUNCATE_EXISTING,
               StandardOpenOption.WRITE)) {
-        try (Sink sink = new Sink(channel, md5)) {
+        try (Sink sink = new Sink(channel)) {
           sink.write(
               ByteBuffer.allocate(HEADER_BYTES)
                   .putLong(MAGIC)
@@ -191,7 +187,7 @@ public final class SnapshotFiles {
           channel.force(true);
         }
       }
-      return publish(p, MD5Hash.newInstance(md5.digest())) ? p : null;
+      return publish(p) ? p : null;
     } catch (SnapshotSupersededException e) {
       return null;
     } finally {
@@ -199,7 +195,7 @@ public final class SnapshotFiles {
     }
   }
 
-  private synchronized boolean publish(LogPosition p, MD5Hash sum) throws IOException {
+  private synchronized boolean publish(LogPosition p) throws IOException {
     if (installing || covers(p.index())) {
       return false;
     }
@@ -207,7 +203,7 @@ public final class SnapshotFiles {
     DurableFiles.createDirectory(directory);
     Files.move(unfinished, file, StandardCopyOption.ATOMIC_MOVE);
     DurableFiles.syncDirectory(directory);
-    written = new SingleFileSnapshotInfo(new FileInfo(file, sum), p.term(), p.index());
+    written = infoOf(new Named(file, p));
     if (p.index() == latestIndex()) {
       latest = written;
       damagedIndex = -1;
@@ -270,15 +266,23 @@ public final class SnapshotFiles {
     return Files.size(file) - HEADER_BYTES - TRAILER_BYTES;
   }
 
-  /** Removes all but the newest {@link #RETAINED} files. */
-  public void removeOld() throws IOException {
+  /**
+   * Removes all but the newest {@link #RETAINED} files.
+   *
+   * @param sending whether a follower is receiving a snapshot, which must remain readable
+   */
+  public void removeOld(boolean sending) throws IOException {
     List<Named> all;
     synchronized (this) {
       all = installing ? List.of() : named();
     }
     // Delete outside the lock: it takes a millisecond per megabyte.
     for (Named old : all.subList(Math.min(RETAINED, all.size()), all.size())) {
-      Files.deleteIfExists(old.file);
+      if (sending) {
+        Files.deleteIfExists(old.file);
+      } else {
+        SnapshotDeletion.delete(old.file);
+      }
       Files.deleteIfExists(old.file.resolveSibling(old.file.getFileName() + ".md5"));
     }
   }
@@ -338,36 +342,20 @@ public final class SnapshotFiles {
   /** Like {@link #check(Named)}, but reads the file from this stream. */
   public static SingleFileSnapshotInfo check(Named snapshot, InputStream content)
       throws IOException {
-    MessageDigest md5 = md5();
-    CRC32C crc = new CRC32C();
-    long size = Files.size(snapshot.file);
-    if (size < HEADER_BYTES + TRAILER_BYTES) {
-      throw new IOException("the file is too short for a snapshot: " + size + " bytes");
-    }
-    byte[] header;
-    byte[] trailer;
-    try (InputStream in = new BufferedInputStream(content, BUFFER_BYTES)) {
-      header = in.readNBytes(HEADER_BYTES);
-      crc.update(header);
-      md5.update(header);
+    try (InputStream in = new Verifying(snapshot, Files.size(snapshot.file), content)) {
       byte[] buffer = new byte[BUFFER_BYTES];
-      long left = size - HEADER_BYTES - TRAILER_BYTES;
-      while (left > 0) {
-        int n = in.readNBytes(buffer, 0, (int) Math.min(buffer.length, left));
-        if (n == 0) {
-          throw new IOException("unexpected end of file");
-        }
-        crc.update(buffer, 0, n);
-        md5.update(buffer, 0, n);
-        left -= n;
+      while (in.read(buffer) >= 0) {
+        // The read that reaches the end verifies the file.
       }
-      trailer = in.readNBytes(TRAILER_BYTES);
     }
-    crc.update(trailer, 0, Long.BYTES);
-    md5.update(trailer);
+    return infoOf(snapshot);
+  }
+
+  private static void checkEnds(
+      Named snapshot, long size, byte[] header, byte[] trailer, CRC32C crc) throws IOException {
     ByteBuffer h = ByteBuffer.wrap(header);
     ByteBuffer t = ByteBuffer.wrap(trailer);
-    if (h.getLong(0) != MAGIC || trailer.length != TRAILER_BYTES || t.getInt(12) != END) {
+    if (h.getLong(0) != MAGIC || t.getInt(12) != END) {
       throw new IOException("the snapshot header or trailer is invalid");
     }
     if (t.getLong(0) != size - HEADER_BYTES - TRAILER_BYTES) {
@@ -379,10 +367,11 @@ public final class SnapshotFiles {
     if (h.getLong(8) != snapshot.position.term() || h.getLong(16) != snapshot.position.index()) {
       throw new IOException("the file name does not match the position in its header");
     }
+  }
+
+  private static SingleFileSnapshotInfo infoOf(Named snapshot) {
     return new SingleFileSnapshotInfo(
-        new FileInfo(snapshot.file, MD5Hash.newInstance(md5.digest())),
-        snapshot.position.term(),
-        snapshot.position.index());
+        new SentFile(snapshot), snapshot.position.term(), snapshot.position.index());
   }
 
   /**
@@ -420,26 +409,89 @@ public final class SnapshotFiles {
     }
   }
 
-  private static MessageDigest md5() {
-    try {
-      return MessageDigest.getInstance("MD5");
-    } catch (NoSuchAlgorithmException e) {
-      throw new AssertionError("every Java platform has MD5", e);
+  /** A snapshot as Ratis reads it for a follower. */
+  private static final class SentFile extends FileInfo implements FileChunkReader.SelfVerifying {
+    private final Named snapshot;
+
+    SentFile(Named snapshot) {
+      super(snapshot.file, null);
+      this.snapshot = snapshot;
+    }
+
+    @Override
+    public InputStream open() throws IOException {
+      return new Verifying(snapshot, getFileSize(), Files.newInputStream(snapshot.file));
+    }
+  }
+
+  /** Reads a whole file, and fails instead of returning the last bytes of a damaged one. */
+  private static final class Verifying extends InputStream {
+    private final Named snapshot;
+    private final long size;
+    private final InputStream in;
+    private final byte[] header = new byte[HEADER_BYTES];
+    private final byte[] trailer = new byte[TRAILER_BYTES];
+    private final CRC32C crc = new CRC32C();
+    private long position;
+
+    Verifying(Named snapshot, long size, InputStream in) {
+      this.snapshot = snapshot;
+      this.size = size;
+      this.in = in;
+    }
+
+    @Override
+    public int read() throws IOException {
+      byte[] one = new byte[1];
+      return read(one, 0, 1) < 0 ? -1 : one[0] & 0xFF;
+    }
+
+    @Override
+    public int read(byte[] b, int offset, int length) throws IOException {
+      if (size < HEADER_BYTES + TRAILER_BYTES) {
+        throw new IOException("the file is too short for a snapshot: " + size + " bytes");
+      }
+      if (position == size) {
+        return -1;
+      }
+      int n = in.read(b, offset, (int) Math.min(length, size - position));
+      if (n < 0) {
+        throw new IOException("unexpected end of file");
+      }
+      crc.update(b, offset, Math.clamp(size - 2 * Integer.BYTES - position, 0, n));
+      keep(header, 0, b, offset, n);
+      keep(trailer, size - TRAILER_BYTES, b, offset, n);
+      position += n;
+      if (position == size) {
+        checkEnds(snapshot, size, header, trailer, crc);
+      }
+      return n;
+    }
+
+    /** Copies the bytes just read that belong to the part at this offset of the file. */
+    private void keep(byte[] part, long start, byte[] b, int offset, int length) {
+      long end = Math.min(position + length, start + part.length);
+      for (long at = Math.max(position, start); at < end; at++) {
+        part[(int) (at - start)] = b[offset + (int) (at - position)];
+      }
+    }
+
+    @Override
+    public void close() throws IOException {
+      in.close();
     }
   }
 
   /** Counts and checksums the bytes written, and fsyncs periodically. */
   private static final class Sink extends FilterOutputStream {
     private final FileChannel channel;
-    private final MessageDigest md5;
     private final CRC32C crc = new CRC32C();
     private long bytes;
     private long syncedBytes;
 
-    Sink(FileChannel channel, MessageDigest md5) {
+    Sink(FileChannel channel) {
       super(Channels.newOutputStream(channel));
       this.channel = channel;
-      this.md5 = md5;
     }
 
     @Override
@@ -451,7 +503,6 @@ public final class SnapshotFiles {
     public void write(byte[] b, int offset, int length) throws IOException {
       out.write(b, offset, length);
       crc.update(b, offset, length);
-      md5.update(b, offset, length);
       bytes += length;
       if (bytes - syncedBytes >= FSYNC_INTERVAL_BYTES) {
         channel.force(false);

@@ -21,8 +21,8 @@ import org.jspecify.annotations.Nullable;
  *
  * <pre>
  *   first chunk     delete the files of earlier transfers
- *   each chunk      Ratis writes it to the staging directory
- *   after the last  fsync everything; wait until every append is acknowledged
+ *   each chunk      Ratis writes it to the staging directory; fsync
+ *   after the last  wait until every append is acknowledged
  *   an empty chunk  Ratis installs the snapshot, under its lock
  * </pre>
  *
@@ -110,18 +110,20 @@ final class IncomingSnapshot {
   private CompletableFuture<InstallSnapshotReplyProto> write(InstallSnapshotRequestProto request)
       throws IOException {
     SnapshotChunkProto chunk = request.getSnapshotChunk();
-    if (!chunk.getDone()) {
-      return CompletableFuture.completedFuture(forward(request));
-    }
     InstallSnapshotReplyProto written = forward(with(request, chunk.toBuilder().setDone(false)));
     if (written.getResult() != InstallSnapshotResult.SUCCESS) {
       return CompletableFuture.completedFuture(written);
+    }
+    // One fsync of the whole file would delay the logs of all groups on this disk.
+    CompletableFuture<Void> fsync = runBlocking(() -> DurableFiles.syncTree(stagingDirectory()));
+    if (!chunk.getDone()) {
+      return fsync.thenApply(synced -> written);
     }
     InstallSnapshotRequestProto end =
         with(
             request,
             chunk.toBuilder().clearFileChunks().setRequestIndex(chunk.getRequestIndex() + 1));
-    return runBlocking(() -> DurableFiles.syncTree(stagingDirectory()))
+    return fsync
         .thenCompose(synced -> install(end))
         .thenApply(reply -> reply.toBuilder().setRequestIndex(chunk.getRequestIndex()).build());
   }

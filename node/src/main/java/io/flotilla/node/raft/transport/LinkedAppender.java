@@ -190,6 +190,12 @@ public final class LinkedAppender extends LogAppenderBase {
         : Math.max(index, getFollower().getMatchIndex());
   }
 
+  public boolean isSendingSnapshot() {
+    synchronized (lock) {
+      return installing;
+    }
+  }
+
   /** Whether the last RPC to the follower failed. */
   public boolean isFailing() {
     synchronized (lock) {

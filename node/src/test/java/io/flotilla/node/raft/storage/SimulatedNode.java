@@ -314,7 +314,7 @@ final class SimulatedNode implements AutoCloseable {
     private void writeSnapshot(long index) throws IOException {
       synchronized (disk) {
         directory.snapshots().write(new EmptySnapshot(new LogPosition(term, index)));
-        directory.snapshots().removeOld();
+        directory.snapshots().removeOld(false);
         snapshot = index;
       }
     }

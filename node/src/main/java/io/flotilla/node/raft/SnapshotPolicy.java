@@ -1,0 +1,73 @@
+package io.flotilla.node.raft;
+
+import java.util.concurrent.TimeUnit;
+
+/**
+ * Decides when a replica's next snapshot is due, from what it has applied since the last one. The
+ * limits grow with the snapshot, so the work per write is constant, and loading a dataset takes a
+ * logarithmic number of snapshots. Not thread-safe.
+ */
+final class SnapshotPolicy {
+  /**
+   * A snapshot is due after this much time spent applying entries. A tiny entry can run a script
+   * for seconds, so neither the number nor the size of entries limits replay time.
+   */
+  private static final long MAX_REPLAY_NANOS = TimeUnit.SECONDS.toNanos(5);
+
+  /** A large shard waits longer, 100 s per GB of its last snapshot: writing one costs time too. */
+  private static final long REPLAY_NANOS_PER_SNAPSHOT_BYTE = 100;
+
+  /** The limit on entries applies per this many bytes of the last snapshot. */
+  private static final double BYTES_PER_ENTRY_LIMIT = 512 << 20;
+
+  /** Writing a snapshot of this size takes seconds, so it should not coincide with others. */
+  private static final long LARGE_BYTES = 64 << 20;
+
+  /** The last of a group's voters takes a large snapshot earlier by this share of the limits. */
+  private static final double MAX_STAGGER = 1.0 / 3;
+
+  /** A large snapshot waits for those of other groups until this multiple of the limits. */
+  private static final double MAX_DEFERRAL = 1.5;
+
+  private final RaftSettings settings;
+  private long entries;
+  private long bytes;
+  private long applyNanos;
+  private double stagger;
+
+  SnapshotPolicy(RaftSettings settings) {
+    this.settings = settings;
+  }
+
+  void applied(long entryBytes, long nanos) {
+    entries++;
+    bytes += entryBytes;
+    applyNanos += nanos;
+  }
+
+  /**
+   * Starts counting for the next snapshot.
+   *
+   * @param rank the number of voters that precede this replica, in an order common to all
+   */
+  void reset(long rank, int voters) {
+    entries = 0;
+    bytes = 0;
+    applyNanos = 0;
+    stagger = MAX_STAGGER * Math.min(1, rank / Math.max(1.0, voters - 1));
+  }
+
+  /**
+   * @param lastBytes the size of the last snapshot
+   * @param writerBusy whether another group's snapshot is being written. One that is queued behind
+   *     it must buffer the old value of every key that changes.
+   */
+  boolean isDue(long lastBytes, boolean writerBusy) {
+    double share = lastBytes < LARGE_BYTES ? 1 : writerBusy ? MAX_DEFERRAL : 1 - stagger;
+    return entries
+            >= share * settings.snapshotEntries() * Math.max(1, lastBytes / BYTES_PER_ENTRY_LIMIT)
+        || bytes >= share * Math.max(settings.snapshotLogBytes(), lastBytes)
+        || applyNanos
+            >= share * Math.max(MAX_REPLAY_NANOS, REPLAY_NANOS_PER_SNAPSHOT_BYTE * lastBytes);
+  }
+}
