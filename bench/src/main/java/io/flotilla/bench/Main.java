@@ -22,6 +22,7 @@ import picocli.CommandLine.Mixin;
       StartBenchmark.class,
       IdleBenchmark.class,
       GrowthBenchmark.class,
+      SizeBenchmark.class,
       ShardsBenchmark.class,
       IsolationBenchmark.class,
       SnapshotStallBenchmark.class,

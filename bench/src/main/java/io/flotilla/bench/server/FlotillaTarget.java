@@ -112,8 +112,7 @@ public final class FlotillaTarget implements Target {
   /** Starts a three-node cluster with one shard and plain ports. */
   public static FlotillaTarget startPlain(Workspace workspace) {
     FlotillaTarget target = prepare(workspace, 1);
-    target.flotilla(
-        "up", "--plain", "--port", "" + target.firstPort, "--timeout", TIMEOUT.toSeconds() + "s");
+    target.upPlain();
     return target;
   }
 
@@ -126,18 +125,15 @@ public final class FlotillaTarget implements Target {
    * Starts a single-node, single-shard cluster with these JVM flags added to FLOTILLA_NODE_OPTS.
    */
   public static FlotillaTarget startSingleNode(Workspace workspace, String flags) {
-    FlotillaTarget target =
-        prepare(
-            workspace,
-            name(1),
-            launcher(),
-            1,
-            1,
-            Map.of(
-                "FLOTILLA_NODE_OPTS",
-                System.getenv().getOrDefault("FLOTILLA_NODE_OPTS", "") + " " + flags));
+    FlotillaTarget target = prepareOneShard(workspace, 1, flags);
     target.up();
     return target;
+  }
+
+  /** Creates a cluster with these JVM flags added to FLOTILLA_NODE_OPTS, without starting it. */
+  static FlotillaTarget prepareOneShard(Workspace workspace, int nodes, String flags) {
+    String all = System.getenv().getOrDefault("FLOTILLA_NODE_OPTS", "") + " " + flags;
+    return prepare(workspace, name(1), launcher(), nodes, 1, Map.of("FLOTILLA_NODE_OPTS", all));
   }
 
   private static FlotillaTarget prepare(
@@ -173,6 +169,22 @@ public final class FlotillaTarget implements Target {
           Integer.toString(firstPort),
           "--timeout",
           TIMEOUT.toSeconds() + "s");
+    }
+  }
+
+  /** Starts a new cluster with one shard and plain ports. */
+  void upPlain() {
+    String timeout = TIMEOUT.toSeconds() + "s";
+    flotilla("up", "--plain", "--nodes=" + nodes, "--port=" + firstPort, "--timeout=" + timeout);
+  }
+
+  /** Moves a stopped node's data directory away. Deleting it would load the other nodes' disk. */
+  void discardData(int node) {
+    Path data = directory.resolve(".flotilla/n" + (node + 1) + "/data");
+    try {
+      Files.move(data, directory.resolve("discarded-" + System.nanoTime()));
+    } catch (IOException e) {
+      throw new BenchException("cannot move " + data + ": " + e, e);
     }
   }
 

@@ -9,6 +9,7 @@ import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.BooleanSupplier;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Temporary directories and wait helpers for a run. All targets store their data on one file
@@ -20,6 +21,7 @@ public final class Workspace implements AutoCloseable {
   private final Path directory;
   private final List<Target> detached = new CopyOnWriteArrayList<>();
   private final Thread onSignal = new Thread(this::abandon, "bench-abandon");
+  private volatile @Nullable Path keptLogs;
 
   public Workspace() {
     try {
@@ -42,6 +44,11 @@ public final class Workspace implements AutoCloseable {
     ProcessHandle.current().descendants().forEach(ProcessHandle::destroyForcibly);
     detached.forEach(Target::close);
     removeFiles();
+  }
+
+  /** Sets the directory that receives the log files when the run ends, or null to delete them. */
+  public void keepLogsIn(@Nullable Path destination) {
+    keptLogs = destination;
   }
 
   /** Creates a directory for a target. */
@@ -84,7 +91,24 @@ public final class Workspace implements AutoCloseable {
     removeFiles();
   }
 
+  private void copyLogs(Path destination) {
+    try (Stream<Path> files = Files.walk(directory)) {
+      Files.createDirectories(destination);
+      for (Path log : files.filter(file -> file.toString().endsWith(".log")).toList()) {
+        Path name = log.subpath(log.getNameCount() - 2, log.getNameCount());
+        Files.copy(log, destination.resolve(name.toString().replace('/', '-')));
+      }
+      System.out.println("Logs kept in " + destination);
+    } catch (IOException e) {
+      System.err.println("bench: the logs could not be copied to " + destination + ": " + e);
+    }
+  }
+
   private void removeFiles() {
+    Path destination = keptLogs;
+    if (destination != null) {
+      copyLogs(destination);
+    }
     try (Stream<Path> files = Files.walk(directory)) {
       for (Path file : files.sorted(Comparator.reverseOrder()).toList()) {
         Files.deleteIfExists(file);
