@@ -67,14 +67,6 @@ public final class ClusterBackup {
   /** Name of the AUX field that holds the snapshot time. */
   public static final String SNAPSHOT_MILLIS = "flotilla-cut-millis";
 
-  /**
-   * Maximum snapshot attempts. With backoff they span half a minute, enough for several elections.
-   */
-  private static final int MAX_ATTEMPTS = 10;
-
-  private static final Duration INITIAL_BACKOFF = Duration.ofMillis(250);
-  private static final Duration MAX_BACKOFF = Duration.ofSeconds(5);
-
   /** Interval between progress reports. */
   private static final Duration PROGRESS_INTERVAL = Duration.ofMillis(500);
 
@@ -130,9 +122,10 @@ public final class ClusterBackup {
   // ---------------------------------------------------------------- snapshot
 
   private ClusterSnapshot snapshot() throws BackupException {
-    Duration backoff = INITIAL_BACKOFF;
+    SnapshotRetries retries = new SnapshotRetries();
     for (int attempt = 0; ; attempt++) {
       ClusterSnapshot snapshot = null;
+      Duration backoff;
       boolean complete = false;
       try {
         reportProgress(BackupPhase.BACKUP_PHASE_CUT, null, 0);
@@ -152,11 +145,11 @@ public final class ClusterBackup {
       } catch (IOException e) {
         retryReason = String.valueOf(e.getMessage());
         log.info(
-            "cannot snapshot all shards for a backup: attempt={} maxAttempts={} cause={}",
+            "cannot snapshot all shards for a backup: attempt={} cause={}",
             attempt + 1,
-            MAX_ATTEMPTS,
             retryReason);
-        if (attempt == MAX_ATTEMPTS - 1 || Thread.currentThread().isInterrupted()) {
+        backoff = retries.delayAfter(retryReason);
+        if (backoff == null || Thread.currentThread().isInterrupted()) {
           throw new BackupException(
               false, "could not take a snapshot of all shards: " + retryReason, e);
         }
@@ -166,10 +159,6 @@ public final class ClusterBackup {
         }
       }
       sleep(backoff);
-      backoff =
-          backoff.multipliedBy(2).compareTo(MAX_BACKOFF) < 0
-              ? backoff.multipliedBy(2)
-              : MAX_BACKOFF;
     }
   }
 

@@ -1,5 +1,6 @@
 package io.flotilla.node.backup;
 
+import com.google.protobuf.ByteString;
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.raft.ScheduledSnapshot;
 import io.flotilla.node.raft.storage.PinnedSnapshot;
@@ -109,8 +110,6 @@ public final class LocalBackupSnapshots implements AutoCloseable {
       throws IOException {
     CutCount.Builder count =
         CutCount.newBuilder().setOfBytes(snapshot.bytes()).setIndex(snapshot.position().index());
-    SnapshotKeyReader[] readerRef = new SnapshotKeyReader[1];
-    long[] lastReportNanos = {System.nanoTime()};
     SnapshotKeyReader keys =
         SnapshotKeyReader.of(
             slots,
@@ -120,19 +119,27 @@ public final class LocalBackupSnapshots implements AutoCloseable {
                 count.setKeysWithDeadline(count.getKeysWithDeadline() + 1);
               }
               requireVersion(count, RdbVersion.of(value));
-              if (System.nanoTime() - lastReportNanos[0] > PROGRESS_INTERVAL.toNanos()) {
-                lastReportNanos[0] = System.nanoTime();
-                output.accept(count.setReadBytes(readerRef[0].readBytes()).build());
-              }
             });
-    readerRef[0] = keys;
-    keys.read(snapshot);
+    keys.read(
+        snapshot.open(),
+        throttled(() -> output.accept(count.setReadBytes(keys.readBytes()).build())));
     ranges(keys.owned()).forEach(count::addOwned);
     return count
         .setReadBytes(snapshot.bytes())
         .setPartsLeftOut(keys.skippedParts())
         .setDone(true)
         .build();
+  }
+
+  /** Limits the rate of progress reports. Without any, the coordinator would time out. */
+  private static Runnable throttled(Runnable report) {
+    long[] lastNanos = {System.nanoTime()};
+    return () -> {
+      if (System.nanoTime() - lastNanos[0] > PROGRESS_INTERVAL.toNanos()) {
+        lastNanos[0] = System.nanoTime();
+        report.run();
+      }
+    };
   }
 
   static CutCount.Builder requireVersion(CutCount.Builder count, RdbVersion version) {
@@ -165,13 +172,14 @@ public final class LocalBackupSnapshots implements AutoCloseable {
         throw new IOException("the keys in the backup snapshot have not been counted yet");
       }
       SnapshotKeyReader[] readerRef = new SnapshotKeyReader[1];
-      ChunkBuffer chunks =
-          new ChunkBuffer(bytes ->
+      Consumer<ByteString> send =
+          bytes ->
               output.accept(
                   CutPiece.newBuilder()
                       .setKeys(bytes)
                       .setReadBytes(readerRef[0].readBytes())
-                      .build()));
+                      .build());
+      ChunkBuffer chunks = new ChunkBuffer(send);
       RdbKeyWriter writer = new RdbKeyWriter(chunks);
       readerRef[0] =
           SnapshotKeyReader.of(
@@ -180,7 +188,7 @@ public final class LocalBackupSnapshots implements AutoCloseable {
                 writer.select(database);
                 writer.key(key, value, expiresAtMillis);
               });
-      readerRef[0].read(snapshot);
+      readerRef[0].read(snapshot.open(), throttled(() -> send.accept(ByteString.EMPTY)));
       writer.select(Databases.FIRST); // where the next shard's keys start
       writer.flush();
       chunks.flush();

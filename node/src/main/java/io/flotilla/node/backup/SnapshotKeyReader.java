@@ -1,7 +1,6 @@
 package io.flotilla.node.backup;
 
 import com.google.protobuf.InvalidProtocolBufferException;
-import io.flotilla.node.raft.storage.PinnedSnapshot;
 import io.flotilla.node.rdbimport.RdbImport;
 import io.flotilla.proto.admin.SlotRange;
 import io.flotilla.proto.snapshot.ShardHead;
@@ -29,6 +28,9 @@ import java.util.List;
 final class SnapshotKeyReader implements ChunkReader.KeyConsumer {
   /** Values are only passed through, so any hash key works. */
   private static final SipHash ANY_HASH = new SipHash(0, 0);
+
+  /** A few milliseconds of work. */
+  private static final int PROGRESS_BYTES = 1 << 20;
 
   /** Receives the keys. */
   interface KeyConsumer {
@@ -62,12 +64,13 @@ final class SnapshotKeyReader implements ChunkReader.KeyConsumer {
   }
 
   /**
-   * Reads the whole snapshot. Call only once.
+   * Reads and closes the snapshot. Call only once.
    *
+   * @param onProgress runs regularly, also within a large key and while keys are skipped
    * @throws IOException if the snapshot is unreadable or corrupt
    */
-  void read(PinnedSnapshot snapshot) throws IOException {
-    try (InputStream in = new CountingStream(snapshot.open())) {
+  void read(InputStream snapshot, Runnable onProgress) throws IOException {
+    try (InputStream in = new CountingStream(snapshot, onProgress)) {
       new ChunkReader(in).readKeys(this::readHeader);
     } catch (CorruptException e) {
       throw new IOException("backup snapshot is corrupt: " + e.getMessage(), e);
@@ -129,8 +132,12 @@ final class SnapshotKeyReader implements ChunkReader.KeyConsumer {
   }
 
   private final class CountingStream extends FilterInputStream {
-    CountingStream(InputStream in) {
+    private final Runnable onProgress;
+    private long reportedBytes;
+
+    CountingStream(InputStream in, Runnable onProgress) {
       super(in);
+      this.onProgress = onProgress;
     }
 
     @Override
@@ -141,9 +148,15 @@ final class SnapshotKeyReader implements ChunkReader.KeyConsumer {
     }
 
     @Override
+    @SuppressWarnings("ThreadPriorityCheck") // Virtual threads are not preempted.
     public int read(byte[] into, int offset, int length) throws IOException {
       int read = in.read(into, offset, length);
       readBytes += Math.max(0, read);
+      if (readBytes - reportedBytes >= PROGRESS_BYTES) {
+        reportedBytes = readBytes;
+        onProgress.run();
+        Thread.yield(); // Otherwise one reader per CPU would block all admin calls.
+      }
       return read;
     }
   }

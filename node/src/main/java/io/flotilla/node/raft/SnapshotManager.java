@@ -163,7 +163,7 @@ final class SnapshotManager {
         replica.post(() -> {
           ScheduledSnapshot earlier = pendingSchedule;
           if (running || (earlier != null && !earlier.isExpired(System.nanoTime()))) {
-            requested.fail(new IOException("another snapshot is in progress"));
+            requested.fail(new IOException(ScheduledSnapshot.BUSY));
           } else {
             pendingSchedule = requested;
             requested.scheduled().complete(null);

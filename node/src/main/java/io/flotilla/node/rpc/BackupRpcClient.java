@@ -29,8 +29,7 @@ public final class BackupRpcClient implements BackupRpc {
   private static final Duration STREAM_TIMEOUT = Duration.ofHours(24);
 
   /**
-   * A node that streams a snapshot sends a message twice a second, except within one huge key.
-   * Shorter than the CLI's timeout.
+   * A node that streams a snapshot sends a message twice a second. Shorter than the CLI's timeout.
    */
   private static final Duration IDLE_TIMEOUT = Duration.ofSeconds(60);
 

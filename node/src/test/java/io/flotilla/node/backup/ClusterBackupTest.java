@@ -3,6 +3,7 @@ package io.flotilla.node.backup;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.flotilla.proto.admin.BackupRequest;
+import io.flotilla.proto.admin.SlotRange;
 import io.flotilla.proto.metadata.MetadataState;
 import io.flotilla.proto.metadata.Node;
 import io.flotilla.proto.metadata.Shard;
@@ -10,8 +11,16 @@ import io.flotilla.proto.nodes.CutCount;
 import io.flotilla.proto.nodes.CutPiece;
 import io.flotilla.proto.nodes.CutRequest;
 import io.flotilla.proto.nodes.MakeCutResponse;
+import io.flotilla.statemachine.bytes.Ascii;
+import io.flotilla.statemachine.command.CommandTable;
+import io.flotilla.statemachine.commands.CommandGroups;
 import io.flotilla.statemachine.rdb.RdbVersion;
+import io.flotilla.statemachine.transcripts.BareMachine;
+import java.io.ByteArrayInputStream;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
 import java.time.Duration;
+import java.util.List;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -52,6 +61,46 @@ final class ClusterBackupTest {
     }
 
     assertThat(keepAlives).hasValue(MINUTES);
+  }
+
+  @Test
+  void waitsLongerForAnotherSnapshotThanForALeader() {
+    assertThat(totalDelay("shard 1: node n2: another snapshot is in progress"))
+        .isBetween(Duration.ofMinutes(29), Duration.ofMinutes(30));
+    assertThat(totalDelay("shard 1 has no leader"))
+        .isBetween(Duration.ofSeconds(25), Duration.ofSeconds(30));
+  }
+
+  private static Duration totalDelay(String reason) {
+    SnapshotRetries retries = new SnapshotRetries();
+    Duration total = Duration.ZERO;
+    for (Duration delay = total; delay != null; delay = retries.delayAfter(reason)) {
+      total = total.plus(delay);
+    }
+    return total;
+  }
+
+  @Test
+  void progressIsReportedWhileKeysAreSkipped() throws IOException {
+    BareMachine shard = new BareMachine(new CommandTable(CommandGroups.ALL));
+    for (int i = 0; i < 40; i++) {
+      shard.execute(new byte[][] {Ascii.bytes("SET"), Ascii.bytes("{a}" + i), new byte[100_000]});
+    }
+    ByteArrayOutputStream snapshot = new ByteArrayOutputStream();
+    shard.machine().beginSnapshot(snapshot::writeBytes);
+    while (shard.machine().hasWork()) {
+      shard.machine().step(Integer.MAX_VALUE);
+    }
+    AtomicInteger keys = new AtomicInteger();
+    AtomicInteger reports = new AtomicInteger();
+
+    SnapshotKeyReader.of(
+            List.of(SlotRange.getDefaultInstance()),
+            (database, key, value, expiresAtMillis) -> keys.incrementAndGet())
+        .read(new ByteArrayInputStream(snapshot.toByteArray()), reports::incrementAndGet);
+
+    assertThat(keys).hasValue(0);
+    assertThat(reports).hasValueGreaterThan(1);
   }
 
   @ParameterizedTest

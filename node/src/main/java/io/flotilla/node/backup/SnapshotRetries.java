@@ -1,0 +1,35 @@
+package io.flotilla.node.backup;
+
+import io.flotilla.node.raft.ScheduledSnapshot;
+import java.time.Duration;
+import org.jspecify.annotations.Nullable;
+
+/** Decides whether and when a backup tries again to take its snapshot. */
+final class SnapshotRetries {
+  /** With backoff these span half a minute, enough for several elections. */
+  private static final int MAX_FAILURES = 10;
+
+  /** A shard's replicas write their own snapshots at the same time, for minutes if it is large. */
+  private static final Duration MAX_BUSY_WAIT = Duration.ofMinutes(30);
+
+  private static final long INITIAL_BACKOFF_MILLIS = 250;
+  private static final long MAX_BACKOFF_MILLIS = 5_000;
+
+  private long backoffMillis = INITIAL_BACKOFF_MILLIS;
+  private long busyMillis;
+  private int failures;
+
+  /** Returns the delay after an attempt that failed for this reason, or null to give up. */
+  @Nullable Duration delayAfter(String reason) {
+    long delayMillis = backoffMillis;
+    backoffMillis = Math.min(2 * backoffMillis, MAX_BACKOFF_MILLIS);
+    if (reason.contains(ScheduledSnapshot.BUSY)) {
+      busyMillis += delayMillis;
+    } else {
+      failures++;
+    }
+    return failures < MAX_FAILURES && busyMillis <= MAX_BUSY_WAIT.toMillis()
+        ? Duration.ofMillis(delayMillis)
+        : null;
+  }
+}
