@@ -24,6 +24,8 @@ import io.grpc.StatusRuntimeException;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.Set;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Future;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -60,14 +62,12 @@ final class FollowTarget implements AutoCloseable {
   }
 
   ClusterStatus status() throws IOException {
-    return call(
-        0, stub -> admin(stub).status(StatusRequest.newBuilder().setLocalOnly(true).build()));
+    return call(stub -> admin(stub).status(StatusRequest.newBuilder().setLocalOnly(true).build()));
   }
 
   /** Returns the value of a cluster setting. */
   String setting(String name) throws IOException {
     return call(
-            0,
             stub -> admin(stub).getConfig(GetConfigRequest.newBuilder().setPattern(name).build()))
         .getSettingsList()
         .stream()
@@ -77,7 +77,7 @@ final class FollowTarget implements AutoCloseable {
   }
 
   TargetDescription describe(DescribeTargetRequest.Builder request) throws IOException {
-    return call(0, stub -> stub.describeTarget(request.build()));
+    return call(stub -> stub.describeTarget(request.build()));
   }
 
   /** Counts the keys in the databases that the migration owns. Waits for an election to end. */
@@ -85,7 +85,7 @@ final class FollowTarget implements AutoCloseable {
     Stopwatch waiting = new Stopwatch();
     while (true) {
       try {
-        return call(0, stub -> stub.countKeys(CountKeysRequest.getDefaultInstance()))
+        return call(stub -> stub.countKeys(CountKeysRequest.getDefaultInstance()))
             .getKeysList()
             .stream()
             .limit(mapping.targetCount())
@@ -103,7 +103,7 @@ final class FollowTarget implements AutoCloseable {
   /** Returns the fencing token for a write. Call it before reading the values from the source. */
   long fence() throws IOException {
     if (fence == 0) {
-      fence = call(0, stub -> stub.setFence(SetFenceRequest.getDefaultInstance())).getToken();
+      fence = call(stub -> stub.setFence(SetFenceRequest.getDefaultInstance())).getToken();
       fencesSet++;
     }
     return fence;
@@ -114,16 +114,37 @@ final class FollowTarget implements AutoCloseable {
     return fencesSet;
   }
 
-  SyncKeysResponse sync(SyncKeysRequest request, long valueBytes) throws IOException {
-    return call(valueBytes, stub -> stub.syncKeys(request));
+  /** A call in flight. It must be awaited before any other call is made. */
+  interface Pending<T> {
+    T await() throws IOException;
+  }
+
+  Pending<SyncKeysResponse> startSync(SyncKeysRequest request, long valueBytes) throws IOException {
+    AdminSession node = connect();
+    Future<SyncKeysResponse> response =
+        FollowGrpc.newFutureStub(node.stream().getChannel())
+            .withDeadlineAfter(
+                Duration.ofMillis(node.timeoutMillis() + valueBytes / MIN_BYTES_PER_MILLI))
+            .syncKeys(request);
+    return () -> {
+      try {
+        return response.get();
+      } catch (ExecutionException e) {
+        throw failed(
+            node, Status.fromThrowable(e).asRuntimeException(Status.trailersFromThrowable(e)));
+      } catch (InterruptedException e) {
+        Thread.currentThread().interrupt();
+        throw failed(node, Status.CANCELLED.withCause(e).asRuntimeException());
+      }
+    };
   }
 
   SyncLibrariesResponse syncLibraries(SyncLibrariesRequest.Builder request) throws IOException {
-    return call(0, stub -> stub.syncLibraries(request.build()));
+    return call(stub -> stub.syncLibraries(request.build()));
   }
 
   KeyPage scan(ScanKeysRequest request) throws IOException {
-    return call(0, stub -> stub.scanKeys(request));
+    return call(stub -> stub.scanKeys(request));
   }
 
   private static AdminGrpc.AdminBlockingStub admin(FollowGrpc.FollowBlockingStub stub) {
@@ -131,32 +152,36 @@ final class FollowTarget implements AutoCloseable {
         .withDeadline(stub.getCallOptions().getDeadline());
   }
 
-  private <T> T call(long valueBytes, Function<FollowGrpc.FollowBlockingStub, T> call)
-      throws IOException {
+  private <T> T call(Function<FollowGrpc.FollowBlockingStub, T> call) throws IOException {
     AdminSession node = connect();
-    Duration timeout = Duration.ofMillis(node.timeoutMillis() + valueBytes / MIN_BYTES_PER_MILLI);
+    Duration timeout = Duration.ofMillis(node.timeoutMillis());
     try {
       return call.apply(
           FollowGrpc.newBlockingStub(node.stream().getChannel()).withDeadlineAfter(timeout));
     } catch (StatusRuntimeException e) {
-      close();
-      Status.Code code = e.getStatus().getCode();
-      if (code == Status.Code.UNIMPLEMENTED) {
-        throw new CliException(
-            ExitCode.REFUSED,
-            "old-program",
-            "The node at "
-                + node.endpoint()
-                + " does not support `flotilla follow`. Upgrade all nodes.",
-            e);
-      }
-      CliException failure = node.failure(e, false);
-      // gRPC reports some broken connections as UNKNOWN or INTERNAL, with a local cause.
-      if (TEMPORARY.contains(code) || e.getCause() != null || failure.reason().equals("unformed")) {
-        throw unavailable(failure);
-      }
-      throw failure;
+      throw failed(node, e);
     }
+  }
+
+  /** Closes the session. Returns a failure that a retry may cure, and throws any other. */
+  private IOException failed(AdminSession node, StatusRuntimeException e) {
+    close();
+    Status.Code code = e.getStatus().getCode();
+    if (code == Status.Code.UNIMPLEMENTED) {
+      throw new CliException(
+          ExitCode.REFUSED,
+          "old-program",
+          "The node at "
+              + node.endpoint()
+              + " does not support `flotilla follow`. Upgrade all nodes.",
+          e);
+    }
+    CliException failure = node.failure(e, false);
+    // gRPC reports some broken connections as UNKNOWN or INTERNAL, with a local cause.
+    if (TEMPORARY.contains(code) || e.getCause() != null || failure.reason().equals("unformed")) {
+      return unavailable(failure);
+    }
+    throw failure;
   }
 
   private AdminSession connect() throws IOException {

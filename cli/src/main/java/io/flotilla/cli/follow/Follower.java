@@ -16,6 +16,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.BooleanSupplier;
 import java.util.stream.Collectors;
 
 /**
@@ -223,10 +224,14 @@ final class Follower implements AutoCloseable {
             Math.clamp(
                 SCAN_SHARE * roundTime.toMillis(), MIN_SCAN_SLICE_MILLIS, MAX_SCAN_SLICE_MILLIS));
     Stopwatch slice = new Stopwatch();
+    BooleanSupplier hasTime =
+        () -> {
+          showStatus(0);
+          return !slice.exceeds(limit) && !changes.isHalfFull();
+        };
     while (scan.isRunning()) {
-      scan.advance();
-      showStatus(0);
-      if (slice.exceeds(limit) || changes.isHalfFull()) {
+      scan.advance(hasTime);
+      if (!hasTime.getAsBoolean()) {
         return;
       }
     }
@@ -276,14 +281,22 @@ final class Follower implements AutoCloseable {
   }
 
   private void copyAndRemove(Set<KeyName> keys) throws IOException {
-    while (!keys.isEmpty()) {
-      Map<Integer, List<KeyName>> byDatabase =
-          keys.stream().limit(KEYS_PER_COPY).collect(Collectors.groupingBy(KeyName::getDatabase));
-      for (Map.Entry<Integer, List<KeyName>> each : byDatabase.entrySet()) {
-        copier.copy(each.getKey(), each.getValue().stream().map(KeyName::getName).toList(), false);
-        each.getValue().forEach(keys::remove);
+    List<KeyName> all = List.copyOf(keys);
+    try (SyncPipeline pipeline = new SyncPipeline(target::startSync)) {
+      for (int from = 0; from < all.size(); from += KEYS_PER_COPY) {
+        Map<Integer, List<KeyName>> byDatabase =
+            all.subList(from, Math.min(all.size(), from + KEYS_PER_COPY)).stream()
+                .collect(Collectors.groupingBy(KeyName::getDatabase));
+        for (Map.Entry<Integer, List<KeyName>> each : byDatabase.entrySet()) {
+          copier.copy(
+              pipeline,
+              each.getKey(),
+              each.getValue().stream().map(KeyName::getName).toList(),
+              false);
+          pipeline.whenStored(() -> each.getValue().forEach(keys::remove));
+        }
+        showStatus(keys.size());
       }
-      showStatus(keys.size());
     }
   }
 

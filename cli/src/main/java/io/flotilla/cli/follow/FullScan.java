@@ -9,6 +9,7 @@ import java.io.IOException;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.List;
+import java.util.function.BooleanSupplier;
 
 /**
  * Visits all keys, one page at a time: Flotilla's, to delete those that the source lacks, and then
@@ -23,6 +24,9 @@ final class FullScan {
   private final Deque<ScanSegment> segments;
   private boolean compareFirst = true;
   private long scannedKeys;
+
+  /** Whether a scan has started and has not yet requested a page. */
+  private boolean atStart;
 
   FullScan(
       RedisSource source,
@@ -44,6 +48,7 @@ final class FullScan {
    */
   void start(boolean targetIsEmpty) {
     cancel();
+    atStart = true;
     compareFirst = !targetIsEmpty;
     addTargetSegments(false);
     for (ServerInfo master : source.masters()) {
@@ -59,6 +64,9 @@ final class FullScan {
 
   /** Appends a search for the temporary keys that an interrupted copy of a large value leaves. */
   void addCleanup() {
+    if (atStart) {
+      return; // The search for extra keys will find them.
+    }
     segments.removeIf(segment -> segment.getNext().getTemporaryOnly());
     addTargetSegments(true);
   }
@@ -77,6 +85,7 @@ final class FullScan {
 
   void cancel() {
     segments.clear();
+    atStart = false;
     scannedKeys = 0;
   }
 
@@ -99,28 +108,49 @@ final class FullScan {
             + " keys";
   }
 
-  /** Processes one page of a running scan. After a failure, the next call repeats it. */
-  void advance() throws IOException {
+  /**
+   * Processes at least one page of a running scan. After a failure, the next call repeats the pages
+   * that were not stored.
+   *
+   * @param hasTime whether to start another page
+   */
+  void advance(BooleanSupplier hasTime) throws IOException {
+    atStart = false;
     ScanSegment segment = segments.getFirst();
     ScanKeysRequest next = segment.getNext();
-    KeyPage page;
     if (segment.getRunId().isEmpty()) {
-      page = target.scan(next);
+      KeyPage page = target.scan(next);
       copier.deleteExtra(next.getDatabase(), page.getNamesList());
-    } else {
-      ServerInfo master =
-          source.masters().stream()
-              .filter(each -> each.runId().equals(segment.getRunId()))
-              .findAny()
-              .orElseThrow();
-      page = source.scan(master, next.getDatabase(), next.getCursor());
-      copier.copy(mapping.target(next.getDatabase()), page.getNamesList(), compareFirst);
-      scannedKeys += page.getNamesCount();
+      complete(page);
+      return;
     }
-    segments.removeFirst();
+    ServerInfo master =
+        source.masters().stream()
+            .filter(each -> each.runId().equals(segment.getRunId()))
+            .findAny()
+            .orElseThrow();
+    try (SyncPipeline pipeline = new SyncPipeline(target::startSync)) {
+      String cursor = next.getCursor();
+      do {
+        KeyPage page = source.scan(master, next.getDatabase(), cursor);
+        copier.copy(
+            pipeline, mapping.target(next.getDatabase()), page.getNamesList(), compareFirst);
+        pipeline.whenStored(() -> {
+          scannedKeys += page.getNamesCount();
+          complete(page);
+        });
+        cursor = page.getCursor();
+      } while (!cursor.isEmpty() && hasTime.getAsBoolean());
+    }
+  }
+
+  private void complete(KeyPage page) {
+    ScanSegment segment = segments.removeFirst();
     if (!page.getCursor().isEmpty()) {
       segments.addFirst(
-          segment.toBuilder().setNext(next.toBuilder().setCursor(page.getCursor())).build());
+          segment.toBuilder()
+              .setNext(segment.getNext().toBuilder().setCursor(page.getCursor()))
+              .build());
     }
   }
 }

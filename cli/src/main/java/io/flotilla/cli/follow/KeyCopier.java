@@ -8,7 +8,6 @@ import io.flotilla.proto.follow.DescribeTargetRequest;
 import io.flotilla.proto.follow.KeyName;
 import io.flotilla.proto.follow.SourceValue;
 import io.flotilla.proto.follow.SyncKeysRequest;
-import io.flotilla.proto.follow.SyncKeysResponse;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -20,10 +19,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.stream.Stream;
 
-/**
- * Copies the current values of keys, in batches of bounded size. Only one batch exists at a time,
- * so a key's writes reach Flotilla in the order in which its values were read.
- */
+/** Copies the current values of keys, in batches of bounded size. */
 final class KeyCopier {
   /** A fraction of a second of work for either side. */
   private static final long BATCH_BYTES = 4 << 20;
@@ -77,48 +73,60 @@ final class KeyCopier {
   }
 
   /**
-   * Makes keys of one of Flotilla's databases equal to the source's.
+   * Makes keys of one of Flotilla's databases equal to the source's. The last batch may still be in
+   * the pipeline on return.
    *
    * @param compareFirst whether most of them are probably equal already
    */
-  void copy(int database, List<ByteString> names, boolean compareFirst) throws IOException {
+  void copy(SyncPipeline pipeline, int database, List<ByteString> names, boolean compareFirst)
+      throws IOException {
     Map<ByteString, Long> sizes = sizes(database, names);
     List<ByteString> batch = new ArrayList<>();
     long bytes = 0;
     for (ByteString name : new LinkedHashSet<>(names)) {
       long size = sizes.getOrDefault(name, (long) name.size());
       if (size >= LARGE_BYTES) {
-        copyLarge(database, name, size, compareFirst);
+        copyLarge(pipeline, database, name, size, compareFirst);
         continue;
       }
       batch.add(name);
       bytes += size;
       if (bytes >= BATCH_BYTES) {
-        copyBatch(database, batch, bytes, compareFirst);
+        copyBatch(pipeline, database, batch, bytes, compareFirst);
         batch.clear();
         bytes = 0;
       }
     }
     if (!batch.isEmpty()) {
-      copyBatch(database, batch, bytes, compareFirst);
+      copyBatch(pipeline, database, batch, bytes, compareFirst);
     }
   }
 
   /** Deletes those of Flotilla's keys that the source does not have. */
   void deleteExtra(int database, List<ByteString> names) throws IOException {
     Map<ByteString, Long> existing = sizes(database, names);
-    copy(database, names.stream().filter(name -> !existing.containsKey(name)).toList(), false);
+    try (SyncPipeline pipeline = new SyncPipeline(target::startSync)) {
+      copy(
+          pipeline,
+          database,
+          names.stream().filter(name -> !existing.containsKey(name)).toList(),
+          false);
+    }
   }
 
-  private void copyLarge(int database, ByteString name, long bytes, boolean compareFirst)
+  private void copyLarge(
+      SyncPipeline pipeline, int database, ByteString name, long bytes, boolean compareFirst)
       throws IOException {
+    pipeline.await();
     Stopwatch copying = new Stopwatch();
-    copyBatch(database, List.of(name), bytes, compareFirst);
+    copyBatch(pipeline, database, List.of(name), bytes, compareFirst);
+    pipeline.await();
     coolUntilNanos.put(
         key(database, name), System.nanoTime() + COOL_DOWN_FACTOR * copying.elapsed().toNanos());
   }
 
-  private void copyBatch(int database, List<ByteString> names, long bytes, boolean compareFirst)
+  private void copyBatch(
+      SyncPipeline pipeline, int database, List<ByteString> names, long bytes, boolean compareFirst)
       throws IOException {
     SyncKeysRequest.Builder request =
         SyncKeysRequest.newBuilder()
@@ -147,15 +155,20 @@ final class KeyCopier {
       }
     }
     SyncKeysRequest sent = request.build();
-    SyncKeysResponse response = target.sync(sent, Math.max(bytes, sent.getSerializedSize()));
-    written += response.getWritten();
-    response
-        .getProblemsList()
-        .forEach(each -> reasons.put(each.getKey().getName(), each.getReason()));
-    sent.getValuesList()
-        .forEach(each -> problems.update(each.getKey(), reasons.get(each.getKey().getName())));
+    pipeline.send(
+        sent,
+        Math.max(bytes, sent.getSerializedSize()),
+        response -> {
+          written += response.getWritten();
+          response
+              .getProblemsList()
+              .forEach(each -> reasons.put(each.getKey().getName(), each.getReason()));
+          sent.getValuesList()
+              .forEach(
+                  each -> problems.update(each.getKey(), reasons.get(each.getKey().getName())));
+        });
     for (Map.Entry<ByteString, Long> each : underestimated.entrySet()) {
-      copyLarge(database, each.getKey(), each.getValue(), compareFirst);
+      copyLarge(pipeline, database, each.getKey(), each.getValue(), compareFirst);
     }
   }
 

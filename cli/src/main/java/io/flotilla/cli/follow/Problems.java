@@ -36,6 +36,9 @@ final class Problems {
 
   /** Records the outcome of a key's latest copy: why it failed, or null. */
   void update(KeyName key, @Nullable String reason) {
+    if (reason == null && keys.isEmpty()) {
+      return; // Hashing a protobuf message is slow.
+    }
     int bytes = ENTRY_OVERHEAD_BYTES + key.getName().size();
     if (reason == null) {
       trackedBytes -= keys.remove(key) == null ? 0 : bytes;
