@@ -138,8 +138,10 @@ final class ImportStreamHandler {
     }
 
     /** Waits for data; returns false at end of file. */
+    @SuppressWarnings("ThreadPriorityCheck") // Virtual threads are not preempted.
     private boolean awaitData() throws IOException {
       while (!current.hasRemaining() && !ended) {
+        Thread.yield(); // The tasks that send the previous window may need this carrier thread.
         StreamEvent next;
         try {
           next = events.take();

@@ -65,11 +65,20 @@ public final class FencedShards implements ShardLeaders {
 
   /** The shards that store a database, in the order of their first slots. */
   List<GroupId> owners(int database) {
-    IntStream slots =
-        database == Databases.FIRST
-            ? IntStream.range(0, HashSlot.COUNT)
-            : IntStream.of(Databases.anchorSlot(database));
-    return slots.mapToObj(this::owner).distinct().toList();
+    if (database != Databases.FIRST) {
+      return List.of(owner(Databases.anchorSlot(database)));
+    }
+    // The owner can change only after the end of a range.
+    IntStream boundaries =
+        view.shards().stream()
+            .flatMap(shard -> shard.slots().stream())
+            .mapToInt(range -> range.last() + 1);
+    return IntStream.concat(IntStream.of(0), boundaries)
+        .filter(slot -> slot < HashSlot.COUNT)
+        .sorted()
+        .mapToObj(this::owner)
+        .distinct()
+        .toList();
   }
 
   private GroupId owner(int slot) {

@@ -9,11 +9,17 @@ import io.flotilla.proto.nodes.LoadResponse;
 import io.flotilla.proto.nodes.LoadVerdict;
 import io.flotilla.proto.nodes.LoadWork;
 import io.flotilla.statemachine.bytes.Ascii;
+import io.flotilla.statemachine.expiry.Expirable;
 import io.flotilla.statemachine.keyspace.Databases;
 import java.util.List;
 
 /** Builds import work items for a leader, and responses that give all items the same outcome. */
 public final class ImportBatch {
+  private static final ByteString RESTORE = ByteString.copyFromUtf8("RESTORE");
+  private static final ByteString NO_TTL = ByteString.copyFromUtf8("0");
+  private static final ByteString ABSTTL = ByteString.copyFromUtf8("ABSTTL");
+  private static final ByteString REPLACE = ByteString.copyFromUtf8("REPLACE");
+
   private ImportBatch() {}
 
   /** Returns a command with these arguments, without copying them. */
@@ -40,6 +46,24 @@ public final class ImportBatch {
       work.addCommands(b);
     }
     return work.build();
+  }
+
+  /** Creates a work item that stores a DUMP payload. */
+  static LoadWork restore(byte[] key, byte[] payload, long expiresAtMillis, boolean replace) {
+    boolean expires = expiresAtMillis != Expirable.NEVER;
+    LoadCommand.Builder command =
+        LoadCommand.newBuilder()
+            .addArguments(RESTORE)
+            .addArguments(UnsafeByteOperations.unsafeWrap(key))
+            .addArguments(expires ? UnsafeByteOperations.unsafeWrap(arg(expiresAtMillis)) : NO_TTL)
+            .addArguments(UnsafeByteOperations.unsafeWrap(payload));
+    if (expires) {
+      command.addArguments(ABSTTL);
+    }
+    if (replace) {
+      command.addArguments(REPLACE);
+    }
+    return LoadWork.newBuilder().addCommands(command).build();
   }
 
   /** The same work in another database. */

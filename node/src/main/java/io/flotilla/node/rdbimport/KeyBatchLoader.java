@@ -7,7 +7,6 @@ import io.flotilla.proto.nodes.LoadRequest;
 import io.flotilla.proto.nodes.LoadResponse;
 import io.flotilla.proto.nodes.LoadVerdict;
 import io.flotilla.statemachine.datatypes.Value;
-import io.flotilla.statemachine.expiry.Expirable;
 import io.flotilla.statemachine.keyspace.Databases;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
@@ -30,10 +29,10 @@ import java.util.function.Supplier;
  * comparison is needed.
  */
 final class KeyBatchLoader {
-  /** Size of one RPC to a leader: a few log entries. */
-  static final long CALL_BYTES = 512 * 1024;
+  /** Size of one RPC to a leader: just under two log entries, so that both are full. */
+  static final long CALL_BYTES = 960 * 1024;
 
-  static final int CALL_KEYS = 1_024;
+  static final int CALL_KEYS = 4_096;
 
   private static final String BUSY = "BUSYKEY";
 
@@ -149,7 +148,10 @@ final class KeyBatchLoader {
     LoadRequest.Builder request = LoadRequest.newBuilder().setGroupId(group.toString());
     for (Item item : items) {
       request.addWork(
-          ImportBatch.inDatabase(item.database, ImportBatch.of(List.<byte[][]>of(restore(item)))));
+          ImportBatch.inDatabase(
+              item.database,
+              ImportBatch.restore(
+                  item.key, item.payload, item.expiresAtMillis, conflicts.replaces())));
     }
     LoadResponse response = leaders.load(group, request.build());
     List<Item> undone = new ArrayList<>();
@@ -171,21 +173,6 @@ final class KeyBatchLoader {
       compare(group, busy, counters, undone);
     }
     return undone;
-  }
-
-  private byte[][] restore(Item item) {
-    List<byte[]> args = new ArrayList<>(6);
-    args.add(ImportBatch.arg("RESTORE"));
-    args.add(item.key);
-    args.add(ImportBatch.arg(item.expiresAtMillis == Expirable.NEVER ? 0 : item.expiresAtMillis));
-    args.add(item.payload);
-    if (item.expiresAtMillis != Expirable.NEVER) {
-      args.add(ImportBatch.arg("ABSTTL"));
-    }
-    if (conflicts.replaces()) {
-      args.add(ImportBatch.arg("REPLACE"));
-    }
-    return args.toArray(byte[][]::new);
   }
 
   /** Compares keys that already exist and applies the conflict policy. */

@@ -118,7 +118,7 @@ public final class KeySync {
         writeInChunks(item, value);
       } else {
         small.add(item);
-        work.add(item.route(ImportBatch.of(List.<byte[][]>of(command(item, payload)))));
+        work.add(item.route(workFor(item, payload)));
       }
     }
     List<LoadOutcome> outcomes = shards.run(work);
@@ -136,16 +136,11 @@ public final class KeySync {
     return usable ? original.toByteArray() : limits.wholePayload(value);
   }
 
-  private static byte[][] command(Item item, byte @Nullable [] payload) {
+  private static LoadWork workFor(Item item, byte @Nullable [] payload) {
     return payload == null
-        ? ImportBatch.command(ImportBatch.arg("DEL"), item.name())
-        : ImportBatch.command(
-            ImportBatch.arg("RESTORE"),
-            item.name(),
-            ImportBatch.arg(item.source().getExpiresAtMillis()),
-            payload,
-            ImportBatch.arg("ABSTTL"),
-            ImportBatch.arg("REPLACE"));
+        ? ImportBatch.of(
+            List.<byte[][]>of(ImportBatch.command(ImportBatch.arg("DEL"), item.name())))
+        : ImportBatch.restore(item.name(), payload, item.expiresAtMillis(), true);
   }
 
   private void writeInChunks(Item item, Value value) {

@@ -43,6 +43,9 @@ public final class LocalImportExecutor {
   /** Values are only read and discarded, so any hash key works. */
   private static final SipHash ANY_HASH = new SipHash(0, 0);
 
+  private static final LoadOutcome OK =
+      LoadOutcome.newBuilder().setVerdict(LoadVerdict.LOAD_VERDICT_DONE).addNumbers(0).build();
+
   /** A request and its outcome: a reply or a failure. */
   private static final class PendingRequest extends Request {
     private final CompletableFuture<Object> outcome = new CompletableFuture<>();
@@ -107,6 +110,9 @@ public final class LocalImportExecutor {
       }
     });
     long deadlineNanos = System.nanoTime() + timeout.toNanos();
+    if (!all.isEmpty()) { // Replies arrive in order, so this thread is woken only once.
+      await(all.getLast().getLast(), deadlineNanos);
+    }
     LoadResponse.Builder b = LoadResponse.newBuilder().setSupportsFences(true);
     for (int i = 0; i < all.size(); i++) {
       b.addOutcomes(outcome(request.getWork(i), all.get(i), deadlineNanos));
@@ -220,6 +226,9 @@ public final class LocalImportExecutor {
 
   /** Converts the reply or failure of a write into an outcome. */
   static LoadOutcome writeOutcome(LoadWork work, Object outcome) {
+    if (Reply.OK.equals(outcome)) {
+      return OK;
+    }
     if (outcome instanceof Failure failure) {
       return failedOutcome(failure).build();
     }

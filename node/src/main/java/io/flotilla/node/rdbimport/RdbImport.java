@@ -64,7 +64,7 @@ public final class RdbImport {
   /** Window size: a few hundred milliseconds of work for a cluster. */
   private static final long WINDOW_BYTES = 4 << 20;
 
-  private static final int WINDOW_KEYS = 8_192;
+  private static final int WINDOW_KEYS = 24_576;
 
   /** In check-only mode, progress is reported after this many bytes. */
   private static final long PROGRESS_INTERVAL_BYTES = 8 << 20;
@@ -91,10 +91,9 @@ public final class RdbImport {
 
   private final ImportBegin begin;
   private final ImportFilter filter;
-  private final Supplier<ClusterView> view;
 
   /** Fixed at the start, so that a rising feature level cannot load only part of a database. */
-  private final int clusterDatabases;
+  private final int featureLevel;
 
   private final KeyBatchLoader smallKeys;
   private final IntFunction<LargeKeyLoader> largeKeys; // by database
@@ -138,9 +137,7 @@ public final class RdbImport {
     this.begin = begin;
     this.filter = new ImportFilter(begin);
     ConflictPolicy conflicts = new ConflictPolicy(begin.getExisting());
-    this.view = view;
-    this.clusterDatabases =
-        view.get().featureLevel() >= FeatureLevel.PLAIN_CLIENTS ? Databases.COUNT : 1;
+    this.featureLevel = view.get().featureLevel();
     this.smallKeys = new KeyBatchLoader(leaders, view, conflicts, executor, this::reportWait);
     this.largeKeys =
         database ->
@@ -253,7 +250,7 @@ public final class RdbImport {
     public void key(long database, byte[] key, Value value, long fileExpiresAtMillis) {
       long expiresAtMillis = filter.adjustExpiry(fileExpiresAtMillis);
       filter.adjustFieldExpiries(value);
-      if (value instanceof StreamValue stream && view.get().featureLevel() < FeatureLevel.REDIS_8) {
+      if (value instanceof StreamValue stream && featureLevel < FeatureLevel.REDIS_8) {
         stream.dropRedis8State();
       }
       if (beginKey(database, key, expiresAtMillis)) {
@@ -264,7 +261,7 @@ public final class RdbImport {
           if (begin.getCheckOnly()) {
             count(value);
           } else {
-            importKey(target(database), key, value, expiresAtMillis, reader.position());
+            importKey(target(database), key, value, expiresAtMillis, reader);
           }
         }
       }
@@ -365,6 +362,7 @@ public final class RdbImport {
 
   private boolean wanted(long database) {
     if (begin.getKeepDatabases()) {
+      int clusterDatabases = featureLevel >= FeatureLevel.PLAIN_CLIENTS ? Databases.COUNT : 1;
       return database >= 0 && database < clusterDatabases;
     }
     if (begin.getDatabasesCount() > 0 && !begin.getAllDatabases()) {
@@ -447,8 +445,10 @@ public final class RdbImport {
   // ---------------------------------------------------------------- windows
 
   private void importKey(
-      int database, byte[] key, Value value, long expiresAtMillis, RdbFile.Position endPosition) {
-    byte[] payload = limits.wholePayload(value);
+      int database, byte[] key, Value value, long expiresAtMillis, RdbFile reader) {
+    RdbFile.Position endPosition = reader.position();
+    byte[] original = reader.originalPayload(value);
+    byte[] payload = original != null ? original : limits.wholePayload(value);
     if (payload == null) {
       importLargeKey(database, key, new LargeValue.Built(value), expiresAtMillis, endPosition);
       return;

@@ -61,6 +61,33 @@ public final class DumpPayload {
     return payload.putLong(Crc64.update(0, payload.array(), 0, (int) length)).array();
   }
 
+  /**
+   * Returns the payload of a value that was just read, from its original bytes, or null if it must
+   * be serialized. Only types that every feature level reads exactly as in a file are copied.
+   */
+  static byte @Nullable [] ofMarked(RdbSource source, int type, Value value) {
+    boolean copyable =
+        switch (type) {
+          case RdbType.STRING,
+              RdbType.LIST_QUICKLIST_2,
+              RdbType.SET_INTSET,
+              RdbType.SORTED_SET_LISTPACK,
+              RdbType.HASH_LISTPACK ->
+              type == RdbWriter.type(value);
+          default -> false;
+        };
+    byte[] payload = copyable ? source.copyMarked(1, FOOTER_BYTES) : null;
+    if (payload != null) {
+      payload[0] = (byte) type;
+      payload[payload.length - FOOTER_BYTES] = (byte) RdbVersion.REDIS_7_0.number;
+      int crcAt = payload.length - Long.BYTES;
+      ByteBuffer.wrap(payload)
+          .order(ByteOrder.LITTLE_ENDIAN)
+          .putLong(crcAt, Crc64.update(0, payload, 0, crcAt));
+    }
+    return payload;
+  }
+
   /** Builds the FUNCTION DUMP payload, which holds function library sources instead of a value. */
   public static byte[] ofLibraries(List<byte[]> sources) {
     ByteSink sink = new ByteSink(256);

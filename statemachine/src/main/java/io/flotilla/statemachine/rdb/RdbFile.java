@@ -13,6 +13,7 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.io.UncheckedIOException;
 import java.util.Locale;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Streaming reader for an RDB file, one key at a time.
@@ -112,6 +113,7 @@ public final class RdbFile {
   private final RdbValidationErrors errors = RdbValidationErrors.collecting();
   private final RdbReader reader;
   private Position position;
+  private int valueType;
 
   /**
    * Creates a reader for a stream that starts at the given position. The limits determine the
@@ -126,6 +128,14 @@ public final class RdbFile {
   /** The last position reached. During a listener callback for a key, it is just after that key. */
   public Position position() {
     return position;
+  }
+
+  /**
+   * During a listener callback for a key, returns a DUMP payload that is copied from the file, or
+   * null if the value must be serialized. Streams and hashes with field TTLs are never copied.
+   */
+  public byte @Nullable [] originalPayload(Value value) {
+    return DumpPayload.ofMarked(source, valueType, value);
   }
 
   /** Receives the records of the file in order. */
@@ -358,6 +368,8 @@ public final class RdbFile {
 
   private void value(
       int type, byte[] key, int version, long database, long expiresAtMillis, Listener listener) {
+    valueType = type;
+    source.mark();
     Value value;
     if (UnindexedCollection.supports(type)) {
       long count = source.count();

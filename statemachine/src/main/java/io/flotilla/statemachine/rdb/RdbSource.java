@@ -63,6 +63,8 @@ final class RdbSource {
   private long position;
   private long crc;
   private long expanded;
+  private long markPosition;
+  private long markExpanded;
   private long tooLong;
   private boolean ended;
 
@@ -105,6 +107,26 @@ final class RdbSource {
   /** The bytes produced by decompression so far. */
   long expanded() {
     return expanded;
+  }
+
+  /** Starts the range that {@link #copyMarked} returns. */
+  void mark() {
+    markPosition = position;
+    markExpanded = expanded;
+  }
+
+  /**
+   * Returns the bytes read since the mark, with free space before and after them. Returns null if
+   * they include a compressed string or have left the buffer.
+   */
+  byte @Nullable [] copyMarked(int bytesBefore, int bytesAfter) {
+    if (position - markPosition > at || expanded != markExpanded) {
+      return null;
+    }
+    int length = (int) (position - markPosition);
+    byte[] copy = new byte[bytesBefore + length + bytesAfter];
+    System.arraycopy(buffer, at - length, copy, bytesBefore, length);
+    return copy;
   }
 
   /** Returns the length of the last string skipped since the previous call, or 0. */

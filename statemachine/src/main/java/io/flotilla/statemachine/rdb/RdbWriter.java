@@ -79,7 +79,7 @@ final class RdbWriter {
     spill();
   }
 
-  private static int type(Value value) {
+  static int type(Value value) {
     return switch (value) {
       case StringValue string -> RdbType.STRING;
       case ListValue list -> RdbType.LIST_QUICKLIST_2;

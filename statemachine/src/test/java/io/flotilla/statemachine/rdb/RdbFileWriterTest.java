@@ -16,6 +16,7 @@ import java.util.Arrays;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Random;
+import java.util.function.Consumer;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -27,6 +28,7 @@ class RdbFileWriterTest {
     final Map<String, String> about = new HashMap<>();
     final Map<String, Value> values = new HashMap<>();
     final Map<String, Long> expirations = new HashMap<>();
+    Consumer<Value> onValue = value -> {};
     long keys;
 
     @Override
@@ -43,6 +45,7 @@ class RdbFileWriterTest {
     public void key(long database, byte[] key, Value value, long expiresAtMillis) {
       assertThat(database).isZero();
       values.put(Ascii.text(key), value);
+      onValue.accept(value);
       expirations.put(Ascii.text(key), expiresAtMillis);
     }
 
@@ -79,6 +82,41 @@ class RdbFileWriterTest {
       list.restore(Ascii.bytes("element:" + i));
     }
     return list;
+  }
+
+  @Test
+  void payloadCopiedFromAFileEqualsTheSerializedOne() throws IOException {
+    Random random = new Random(TestSeed.get());
+    ByteArrayOutputStream bytes = new ByteArrayOutputStream();
+    RdbFileWriter file = new RdbFileWriter(bytes::write);
+    file.begin(RdbVersion.REDIS_7_4.number);
+    RdbKeyWriter keys = new RdbKeyWriter(file::keys);
+    for (int i = 0; i < 400; i++) { // Some values cross the end of the reader's buffer.
+      Value value = i % 2 == 0 ? longList(1 + i) : DumpPayloadTest.any(random);
+      keys.key(Ascii.bytes("k" + i), value, Expirable.NEVER);
+    }
+    keys.flush();
+    file.end();
+    RdbFile reader =
+        new RdbFile(
+            new ByteArrayInputStream(bytes.toByteArray()),
+            RdbFile.Position.START,
+            DumpPayloadTest.HASH,
+            DumpPayloadTest.LIMITS);
+    RecordingListener listener = new RecordingListener();
+    int[] copied = {0};
+    listener.onValue =
+        value -> {
+          byte[] original = reader.originalPayload(value);
+          if (original != null) {
+            copied[0]++;
+            assertThat(original).isEqualTo(DumpPayload.of(value));
+          }
+        };
+
+    reader.read(listener);
+
+    assertThat(copied[0]).isBetween(150, 399);
   }
 
   @Test
