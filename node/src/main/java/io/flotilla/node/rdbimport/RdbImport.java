@@ -257,7 +257,7 @@ public final class RdbImport {
         if (limits.isTooLong(value)) {
           window.counters.tooLong(key);
         } else {
-          memory.add(target(database), key, value);
+          memory.add(target(database), key, value, featureLevel);
           if (begin.getCheckOnly()) {
             count(value);
           } else {
