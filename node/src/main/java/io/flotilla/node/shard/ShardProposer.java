@@ -588,9 +588,10 @@ final class ShardProposer {
       for (Iterator<WriteBatch> it = pending.values().iterator(); it.hasNext(); ) {
         WriteBatch batch = it.next();
         if (nowNanos - batch.deadlineNanos >= 0) {
-          it.remove();
-          batch.completed = true;
-          unknown.add(batch);
+          abandon(batch, unknown);
+          if (!batch.inFlight) { // Otherwise apply must still find it, to let the next batch go.
+            it.remove();
+          }
         }
       }
       waitedTooLong = queue.removeCreatedBy(nowNanos - settings.waitDeadlineNanos(), nowNanos);
@@ -601,6 +602,14 @@ final class ShardProposer {
     }
     for (WriteBatch batch : waitedTooLong) {
       batch.fail(new Failure.NotReady("timed out waiting for the shard's log"));
+    }
+  }
+
+  /** Adds a batch to those with an unknown outcome, at most once. Requires the lock. */
+  private static void abandon(WriteBatch batch, List<WriteBatch> unknown) {
+    if (!batch.completed) {
+      batch.completed = true;
+      unknown.add(batch);
     }
   }
 
@@ -632,8 +641,7 @@ final class ShardProposer {
     List<WriteBatch> unknown = new ArrayList<>();
     synchronized (lock) {
       for (WriteBatch batch : pending.values()) {
-        batch.completed = true;
-        unknown.add(batch);
+        abandon(batch, unknown);
       }
       pending.clear();
     }

@@ -1158,6 +1158,28 @@ final class ShardReplicaTest {
   }
 
   @Test
+  void writesResumeWhenAnOverdueBatchIsAppliedWithoutItsProposal() {
+    lead();
+    shards.start();
+    Client a = client().set("x", "1");
+    home.pass();
+    Proposal proposal = log.proposed.removeFirst();
+    for (int i = 0; i < 2; i++) {
+      advance(5001);
+      home.pass();
+    }
+    loop.runNow(() -> shard.apply(log.term, ++index, proposal.entry().duplicate(), null));
+    client().set("y", "1");
+    home.pass();
+    advance(1);
+    home.pass();
+
+    assertThat(a.received).containsExactly("SET Unknown");
+    assertThat(shards.counters().unknownOutcomes()).isEqualTo(1);
+    assertThat(log.proposed).hasAtLeastOneElementOfType(WriteBatch.class);
+  }
+
+  @Test
   void formerLeaderStillReturnsRealReply() {
     lead();
     Client a = client().set("x", "1");
