@@ -26,7 +26,9 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
@@ -165,15 +167,19 @@ final class SortedSetAggregateCommands {
       }
       int count = (int) keys;
       List<@Nullable Value> values = new ArrayList<>();
-      byte[] firstKey = arguments.at(numKeysIndex + 1);
+      Map<byte[], Integer> firstPositions = new TreeMap<>(Arrays::compareUnsigned);
+      boolean[] repeated = new boolean[count];
       for (int i = 0; i < count; i++) {
         byte[] key = arguments.at(numKeysIndex + 1 + i);
         Value value = context.readAny(key);
         if (value != null && !(value instanceof SortedSetValue) && !(value instanceof SetValue)) {
           throw new CommandException(WRONG_TYPE);
         }
-        // A lookup may return a copy, but ZDIFF recognizes its first input by identity.
-        values.add(i > 0 && Arrays.equals(key, firstKey) ? values.getFirst() : value);
+        // A lookup may return a copy. Keeping one per key bounds their memory, and lets ZDIFF
+        // recognize its first input by identity.
+        Integer first = firstPositions.putIfAbsent(key, i);
+        repeated[i] = first != null;
+        values.add(first == null ? value : values.get(first));
       }
       double[] weights = new double[count];
       Arrays.fill(weights, 1);
@@ -202,12 +208,9 @@ final class SortedSetAggregateCommands {
         }
       }
       List<AggregateInput> sources = new ArrayList<>();
-      Set<byte[]> seenKeys = new TreeSet<>(Arrays::compareUnsigned);
       context.meter().worked((long) count * SortedSetCosts.LOOKUP_STEPS);
       for (int j = 0; j < count; j++) {
-        sources.add(
-            new AggregateInput(
-                values.get(j), weights[j], !seenKeys.add(arguments.at(numKeysIndex + 1 + j))));
+        sources.add(new AggregateInput(values.get(j), weights[j], repeated[j]));
       }
       return new Query(sources, aggregate, withScores, limit == 0 ? Long.MAX_VALUE : limit);
     }
