@@ -32,6 +32,7 @@ import io.flotilla.proto.admin.ReplaceNodeState;
 import io.flotilla.proto.admin.ResetConfigRequest;
 import io.flotilla.proto.admin.SetConfigRequest;
 import io.flotilla.proto.admin.ShardStatus;
+import io.flotilla.proto.admin.StatusRequest;
 import io.flotilla.proto.admin.StopRequest;
 import io.flotilla.proto.admin.TakeSnapshotRequest;
 import io.flotilla.proto.admin.TransferLeaderRequest;
@@ -169,6 +170,7 @@ final class CommandsTest {
                 .setExpectedVersion(12)
                 .build(),
             ResetConfigRequest.newBuilder().setName("a.b").setExpectedVersion(13).build(),
+            StatusRequest.getDefaultInstance(), // for the default timeout
             TakeSnapshotRequest.newBuilder()
                 .addShards("metadata")
                 .addNodes("n1")

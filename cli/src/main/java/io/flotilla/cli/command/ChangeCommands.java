@@ -5,10 +5,13 @@ import io.flotilla.cli.client.CliContext;
 import io.flotilla.cli.client.CliException;
 import io.flotilla.cli.client.ExitCode;
 import io.flotilla.cli.client.HostPort;
+import io.flotilla.proto.admin.ClusterStatus;
 import io.flotilla.proto.admin.InitRequest;
 import io.flotilla.proto.admin.InitResponse;
+import io.flotilla.proto.admin.NodeStatus;
 import io.flotilla.proto.admin.ShardVerification;
 import io.flotilla.proto.admin.SnapshotResult;
+import io.flotilla.proto.admin.StatusRequest;
 import io.flotilla.proto.admin.TakeSnapshotRequest;
 import io.flotilla.proto.admin.TakeSnapshotResponse;
 import io.flotilla.proto.admin.TransferLeaderRequest;
@@ -26,9 +29,26 @@ import picocli.CommandLine.Parameters;
 /** Commands that act on shards or on the whole cluster. */
 public final class ChangeCommands {
   /** Computing a digest or a snapshot visits every key of a shard. */
-  private static final Duration WALK_TIMEOUT = Duration.ofMinutes(2);
+  private static final Duration WALK_TIMEOUT_PER_GIBIBYTE = Duration.ofMinutes(2);
 
   private ChangeCommands() {}
+
+  /** The default timeout grows with the fullest heap, which bounds the data of any node. */
+  private static AdminSession openForWalk(ConnectionOptions connection, CliContext context) {
+    if (connection.hasTimeout()) {
+      return connection.open(context);
+    }
+    try (AdminSession session = connection.open(context)) {
+      return connection.open(
+          context, walkTimeout(session.query(s -> s.status(StatusRequest.getDefaultInstance()))));
+    }
+  }
+
+  static Duration walkTimeout(ClusterStatus status) {
+    long bytes =
+        status.getNodesList().stream().mapToLong(NodeStatus::getHeapUsedBytes).max().orElse(0);
+    return WALK_TIMEOUT_PER_GIBIBYTE.multipliedBy(1 + (bytes >> 30));
+  }
 
   /** {@code flotilla init}. */
   @Command(
@@ -183,7 +203,7 @@ public final class ChangeCommands {
 
     @Override
     public Integer call() {
-      try (AdminSession session = connection.open(context, WALK_TIMEOUT)) {
+      try (AdminSession session = openForWalk(connection, context)) {
         TakeSnapshotRequest request =
             TakeSnapshotRequest.newBuilder().addAllShards(shards).addAllNodes(nodes).build();
         // Safe to repeat, because that only produces a newer snapshot, so treat it as read-only.
@@ -220,7 +240,7 @@ public final class ChangeCommands {
 
     @Override
     public Integer call() {
-      try (AdminSession session = connection.open(context, WALK_TIMEOUT)) {
+      try (AdminSession session = openForWalk(connection, context)) {
         VerifyRequest request =
             VerifyRequest.newBuilder()
                 .addAllShards(shards)

@@ -172,4 +172,8 @@ final class ConnectionOptions {
     }
     return plan.nodes().stream().map(NodePlan::adminEndpoint).toList();
   }
+
+  boolean hasTimeout() {
+    return timeout != null;
+  }
 }

@@ -134,7 +134,7 @@ public final class NodeCommand {
             + " never reused."
       })
   public static final class Replace extends ClusterCommand {
-    private static final Duration TIMEOUT = Duration.ofMinutes(10);
+    private static final Duration TIMEOUT = Duration.ofHours(2);
 
     @Parameters(index = "0", paramLabel = "OLD", description = "Name or ID of the node to replace.")
     private String old = "";

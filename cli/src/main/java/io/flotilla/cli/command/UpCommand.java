@@ -27,6 +27,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -139,7 +140,8 @@ public final class UpCommand implements Callable<Integer> {
   @Option(
       names = "--timeout",
       paramLabel = "TIME",
-      description = "How long to wait for the cluster to become ready. Default: 60s.")
+      description =
+          "How long to wait for the cluster to become ready. Default: 60s without progress.")
   private @Nullable Duration timeout;
 
   @Mixin private OutputOptions output = new OutputOptions();
@@ -424,6 +426,7 @@ public final class UpCommand implements Callable<Integer> {
     long deadline = System.nanoTime() + (timeout == null ? DEFAULT_TIMEOUT : timeout).toNanos();
     List<String> problems = List.of("no node has responded yet");
     List<Running> exited = List.of();
+    Set<String> positions = new HashSet<>();
     long servingSince = 0;
     long unjoinedSince = 0;
     try (ReadinessProbe probe = new ReadinessProbe()) {
@@ -436,6 +439,9 @@ public final class UpCommand implements Callable<Integer> {
         List<Running> alive = new ArrayList<>(running);
         alive.removeAll(exited);
         problems = probe.problems(alive);
+        if (timeout == null && positions.addAll(Readiness.positions(problems))) {
+          deadline = System.nanoTime() + DEFAULT_TIMEOUT.toNanos();
+        }
         if (problems.isEmpty()) {
           servingSince = servingSince == 0 ? System.nanoTime() : servingSince;
           if (probe.settled

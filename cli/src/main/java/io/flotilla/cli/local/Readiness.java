@@ -9,12 +9,22 @@ import io.flotilla.proto.json.JsonMapping;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
+import java.util.regex.MatchResult;
+import java.util.regex.Pattern;
 
 /** Checks whether a newly started cluster is ready, and if not, why. Has no side effects. */
 public final class Readiness {
   private static final int ALL_SLOTS = 16_384;
 
+  /** How much of its snapshots a node has loaded, or which entry a replica has applied. */
+  private static final Pattern POSITION = Pattern.compile("\\d+ of \\d+ MiB|entry \\d+ of");
+
   private Readiness() {}
+
+  /** Returns the parts of these problems that change only when loading or replay advances. */
+  public static List<String> positions(List<String> problems) {
+    return POSITION.matcher(String.join("\n", problems)).results().map(MatchResult::group).toList();
+  }
 
   /**
    * Returns one message per unmet condition. The list is empty when every slot has a serving leader
@@ -30,6 +40,8 @@ public final class Readiness {
               .orElse(null);
       if (node == null || !node.getReachable()) {
         problems.add(name + " is unreachable from the other nodes");
+      } else if (node.getPhase() == NodePhase.NODE_PHASE_LOADING && !node.getNotReady().isEmpty()) {
+        problems.add(name + " " + node.getNotReady());
       } else if (node.getPhase() != NodePhase.NODE_PHASE_SERVING
           && node.getPhase() != NodePhase.NODE_PHASE_DRAINED) { // drained on purpose
         problems.add(name + " is " + JsonMapping.enumName(node.getPhase().getValueDescriptor()));

@@ -5,12 +5,23 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.flotilla.cli.Examples;
 import io.flotilla.proto.admin.ClusterStatus;
 import io.flotilla.proto.admin.NodePhase;
+import java.util.List;
 import java.util.Set;
 import org.junit.jupiter.api.Test;
 
 /** Tests the conditions that {@code up} waits for, and how it reports unmet ones. */
 final class ReadinessTest {
   private static final Set<String> ALL = Set.of("n1", "n2", "n3");
+
+  @Test
+  void onlyLoadingAndReplayCountAsProgress() {
+    List<String> problems =
+        List.of(
+            "n1 is loading its data (5 of 90 MiB of snapshots)",
+            "n2 is replaying shard 0 (entry 7 of 12)",
+            "n3 is not ready: no leader for shard 0 (for 9 s)");
+    assertThat(Readiness.positions(problems)).containsExactly("5 of 90 MiB", "entry 7 of");
+  }
 
   @Test
   void healthyClusterIsReady() {

@@ -77,8 +77,11 @@ import org.slf4j.LoggerFactory;
 final class NodeReplacement {
   private static final Logger log = LoggerFactory.getLogger(NodeReplacement.class);
 
-  /** A new replica must fetch its shard's snapshot, which takes minutes for a large shard. */
-  static final Duration MEMBER_TIMEOUT = Duration.ofMinutes(10);
+  /**
+   * A new replica must fetch its shard's snapshot, which can be tens of gigabytes. One that stops
+   * responding fails much earlier.
+   */
+  static final Duration MEMBER_TIMEOUT = Duration.ofHours(2);
 
   private static final Duration CALL_TIMEOUT = Duration.ofSeconds(5);
 

@@ -65,6 +65,10 @@ public final class DivergenceDetector {
   /** How long a CHECK entry may take to be applied on its leader: several elections. */
   private static final Duration COMMIT_TIMEOUT = Duration.ofSeconds(15);
 
+  /** How long a replica may take for a digest: a minute per GiB of heap, and at least five. */
+  private static final Duration DIGEST_TIMEOUT =
+      Duration.ofMinutes(Math.max(5, Runtime.getRuntime().maxMemory() >> 30));
+
   /** How long a suspected replica waits for the digests that the others have already computed. */
   private static final Duration SUSPECT_TIMEOUT = Duration.ofSeconds(30);
 
@@ -202,8 +206,7 @@ public final class DivergenceDetector {
       return null;
     }
     List<ReplicaDigests.Response> responses =
-        digests.query(
-            nodes(voters.current()), group, checkId, at.index(), ReplicaDigests.MAX_TIMEOUT);
+        digests.query(nodes(voters.current()), group, checkId, at.index(), DIGEST_TIMEOUT);
     DigestComparison comparison = new DigestComparison(voters, digestsByNode(responses));
     Outcome outcome = comparison.outcome();
     counts(group).count(outcome, at.index(), System.currentTimeMillis());

@@ -27,7 +27,7 @@ public final class ReplicaDigests {
    * Maximum time a node waits for its replica's digest: a keyspace walk of the largest realistic
    * shard.
    */
-  public static final Duration MAX_TIMEOUT = Duration.ofMinutes(5);
+  public static final Duration MAX_TIMEOUT = Duration.ofHours(2);
 
   /**
    * One node's response.

@@ -148,8 +148,10 @@ public final class RaftHost implements AutoCloseable {
     if (options.quarantineDamaged()) {
       directories.quarantineMissing(options.held());
     }
+    options.progress().beginVerifying();
     directories.inspect(settings.entryBytesMax(), options.quarantineDamaged(), knownCommits);
 
+    options.progress().beginLoading(directories.snapshots());
     this.journal =
         new Journal(
             options.dir(),
@@ -230,6 +232,7 @@ public final class RaftHost implements AutoCloseable {
     for (Replica replica : replicas.values()) {
       replica.attach(server.getDivision(RatisRequests.id(replica.group())));
     }
+    options.progress().end();
     watchdog.start();
     RaftLinks links = options.links();
     if (links != null) {

@@ -2,6 +2,7 @@ package io.flotilla.node.raft;
 
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.consensus.KnownCommits;
+import io.flotilla.node.raft.storage.LoadProgress;
 import io.flotilla.node.raft.transport.RaftLinks;
 import io.flotilla.node.tls.ClusterSecret;
 import io.flotilla.statemachine.ids.NodeId;
@@ -28,6 +29,7 @@ import org.jspecify.annotations.Nullable;
  * @param secret for Ratis's gRPC; the links authenticate on their own
  * @param quarantineDamaged whether a damaged replica is quarantined; otherwise opening fails
  * @param held the groups that count this node, whose replicas are damaged if they are missing
+ * @param progress receives the stages of opening
  */
 @RecordBuilder
 public record RaftHostOptions(
@@ -42,7 +44,8 @@ public record RaftHostOptions(
     KnownCommits knownCommits,
     ClusterSecret secret,
     boolean quarantineDamaged,
-    Set<GroupId> held)
+    Set<GroupId> held,
+    LoadProgress progress)
     implements RaftHostOptionsBuilder.With {
   public RaftHostOptions {
     if (port == 0) {
@@ -77,6 +80,7 @@ public record RaftHostOptions(
         KnownCommits.NONE,
         ClusterSecret.NONE,
         false,
-        Set.of());
+        Set.of(),
+        new LoadProgress());
   }
 }

@@ -68,4 +68,9 @@ public final class DisplayNames {
     Node node = maybeNode(state, id);
     return node == null ? "" : node.getName();
   }
+
+  /** Describes a loading node, as a predicate. The progress may be empty. */
+  public static String loading(String progress) {
+    return "is loading its data" + (progress.isEmpty() ? "" : " (" + progress + ")");
+  }
 }

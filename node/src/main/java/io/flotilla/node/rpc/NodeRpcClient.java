@@ -89,7 +89,7 @@ public final class NodeRpcClient {
         .setVersion(identity.getVersion())
         .setFeatureLevel(identity.getFeatureLevel())
         .setPid(identity.getPid())
-        .setNotReady("is loading its data");
+        .setNotReady(DisplayNames.loading(identity.getLoadProgress()));
     return response.build();
   }
 

@@ -77,7 +77,7 @@ final class LocalMembershipHandler implements MembershipHandler {
 
   @Override
   public String joinState() {
-    return clusterJoin.state();
+    return access.joinState();
   }
 
   @Override

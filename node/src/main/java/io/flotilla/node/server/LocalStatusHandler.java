@@ -83,6 +83,7 @@ final class LocalStatusHandler implements StatusHandler {
     return identity
         .setNodeId(self.getId())
         .setName(self.getName())
+        .setLoadProgress(state.loadProgress().describe())
         .setClusterId(membership == null ? "" : membership.getClusterId())
         .setPhase(
             member == null && membership == null ? NodePhase.NODE_PHASE_UNFORMED : state.phase())

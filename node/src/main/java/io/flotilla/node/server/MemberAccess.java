@@ -7,6 +7,7 @@ import io.flotilla.node.metadata.ClusterJoin;
 import io.flotilla.node.metadata.MetadataGroup;
 import io.flotilla.node.rpc.AdminException;
 import io.flotilla.node.rpc.AdminException.Kind;
+import io.flotilla.node.rpc.DisplayNames;
 import io.flotilla.node.shard.ShardReplica;
 import io.flotilla.proto.metadata.MetadataEntry;
 import io.flotilla.proto.metadata.Node;
@@ -31,13 +32,19 @@ final class MemberAccess {
     this.clusterJoin = clusterJoin;
   }
 
+  /** What the node is doing until it serves. */
+  String joinState() {
+    String progress = state.loadProgress().describe();
+    return progress.isEmpty() ? clusterJoin.state() : "it " + DisplayNames.loading(progress);
+  }
+
   ClusterMember member() {
     ClusterMember member = state.member();
     if (member == null) {
       throw new AdminException(
           Kind.FAILED_PRECONDITION,
           "unformed",
-          "node " + self.getName() + " is not serving yet: " + clusterJoin.state());
+          "node " + self.getName() + " is not serving yet: " + joinState());
     }
     return member;
   }

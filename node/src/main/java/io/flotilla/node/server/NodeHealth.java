@@ -12,6 +12,7 @@ import io.flotilla.node.guards.ReplicaReadiness.Problem;
 import io.flotilla.node.metadata.ClusterJoin;
 import io.flotilla.node.metadata.ClusterViews;
 import io.flotilla.node.metadata.DataDirectory;
+import io.flotilla.node.rpc.DisplayNames;
 import io.flotilla.proto.admin.NodePhase;
 import io.flotilla.statemachine.ids.NodeId;
 import java.time.Duration;
@@ -91,7 +92,10 @@ final class NodeHealth {
     return switch (state.phase()) {
       case NODE_PHASE_SERVING, NODE_PHASE_DRAINED -> "";
       case NODE_PHASE_STOPPING -> LeaderFitness.STOPPING.description();
-      default -> directory.membership() == null ? clusterJoin.state() : "is loading its data";
+      default ->
+          directory.membership() == null
+              ? clusterJoin.state()
+              : DisplayNames.loading(state.loadProgress().describe());
     };
   }
 

@@ -1,6 +1,7 @@
 package io.flotilla.node.server;
 
 import io.flotilla.node.consensus.GroupId;
+import io.flotilla.node.raft.storage.LoadProgress;
 import io.flotilla.node.shard.ShardReplica;
 import io.flotilla.node.shard.hooks.ShardSize;
 import io.flotilla.proto.admin.NodePhase;
@@ -19,6 +20,7 @@ final class NodeRuntimeState {
 
   private final long startedNanos = System.nanoTime();
   private final long startedMillis = System.currentTimeMillis();
+  private final LoadProgress loadProgress = new LoadProgress();
   private volatile NodePhase phase = NodePhase.NODE_PHASE_LOADING;
   private volatile @Nullable ClusterMember member;
   private volatile boolean draining;
@@ -30,6 +32,10 @@ final class NodeRuntimeState {
   /** Returns null until the node has joined a cluster and opened its replicas. */
   @Nullable ClusterMember member() {
     return member;
+  }
+
+  LoadProgress loadProgress() {
+    return loadProgress;
   }
 
   boolean isDraining() {

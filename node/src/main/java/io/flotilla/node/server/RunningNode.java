@@ -494,6 +494,7 @@ public final class RunningNode implements AutoCloseable {
     NodeStateMachineFactory machineFactory =
         new NodeStateMachineFactory(
             config, directory, views, hints, checks, table, metadataId, shards);
+    resources.push(StartupLog.reportUntilReady(self.getName(), health::notReadyReason));
     RaftHost raft = openRaft(membership, history, machineFactory);
     views.subscribe(view -> startJournalIfFinalized(raft, view.featureLevel()));
     startJournalIfFinalized(
@@ -670,6 +671,7 @@ public final class RunningNode implements AutoCloseable {
                       raftLinks)
                   .withFirstLeaders(ReplicaRegistry.firstLeaders(membership))
                   .withSecret(secret)
+                  .withProgress(state.loadProgress())
                   .withKnownCommits(history)
                   .withQuarantineDamaged(ReplicaRebuilder.isEnabled(config, membership))
                   .withHeld(ReplicaRegistry.counted(directory))

@@ -8,6 +8,7 @@ import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.consensus.LogPosition;
 import io.flotilla.node.raft.storage.CorruptStorageException;
 import io.flotilla.node.raft.storage.DurableFiles;
+import io.flotilla.node.raft.storage.LoadProgress;
 import io.flotilla.node.raft.storage.PinnedSnapshot;
 import io.flotilla.node.raft.storage.SnapshotFiles;
 import io.flotilla.statemachine.ids.NodeId;
@@ -283,6 +284,22 @@ class SnapshotTest {
       assertThat(cluster.journal(node, group).entries()).hasSize(31);
       assertThat(oldest).doesNotExist();
     }
+  }
+
+  @Test
+  void progressFollowsLoad() throws Exception {
+    SnapshotFiles files =
+        new SnapshotFiles(dir.resolve("sm"), dir.resolve("tmp"), dir.resolve("new"));
+    JournalSnapshot.write(files, new LogPosition(3, 7), "x".repeat(3_000_000));
+    LoadProgress progress = new LoadProgress();
+    progress.beginLoading(List.of(files));
+
+    files.load((position, content) -> {
+      assertThat(content.readNBytes(1_200_000)).hasSize(1_200_000);
+      assertThat(progress.describe()).isEqualTo("1 of 3 MiB of snapshots");
+    });
+
+    assertThat(progress.describe()).isEqualTo("reading its logs");
   }
 
   @Test

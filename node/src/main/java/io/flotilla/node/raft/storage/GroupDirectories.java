@@ -45,6 +45,9 @@ public final class GroupDirectories {
   private final Consumer<Path> beforeChange;
   private final Quarantine quarantine;
 
+  /** Not this object's monitor, so that deleting a large replica does not delay another's move. */
+  private final Object deletionLock = new Object();
+
   /**
    * @param dir the node's Raft directory; created if missing
    * @param beforeChange called before each change that a removal makes on disk
@@ -69,6 +72,10 @@ public final class GroupDirectories {
   /** Drops the cached state of a closed replica, so that it is reread from its files. */
   public void forget(GroupId group) {
     directories.remove(group);
+  }
+
+  public List<SnapshotFiles> snapshots() {
+    return directories.values().stream().map(GroupDirectory::snapshots).toList();
   }
 
   public boolean isEmpty() {
@@ -197,8 +204,18 @@ public final class GroupDirectories {
   }
 
   /** Deletes the directories marked for deletion, including those of an earlier process. */
-  public synchronized void finishRemovals() throws IOException {
-    for (Path each : DurableFiles.list(removed)) {
+  public void finishRemovals() throws IOException {
+    synchronized (deletionLock) {
+      deleteMarked();
+    }
+  }
+
+  private void deleteMarked() throws IOException {
+    List<Path> moved;
+    synchronized (this) { // A move must be durable before its files are deleted.
+      moved = DurableFiles.list(removed);
+    }
+    for (Path each : moved) {
       if (each.getFileName().toString().endsWith(WIPED)) {
         DurableFiles.removeTree(each, beforeChange);
       }

@@ -5,6 +5,7 @@ import io.flotilla.node.consensus.ReplicatedStateMachine.PendingSnapshot;
 import io.flotilla.node.consensus.SnapshotSupersededException;
 import java.io.BufferedInputStream;
 import java.io.BufferedOutputStream;
+import java.io.FilterInputStream;
 import java.io.FilterOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -18,6 +19,7 @@ import java.nio.file.StandardOpenOption;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.zip.CRC32C;
@@ -90,6 +92,7 @@ public final class SnapshotFiles {
 
   private volatile @Nullable SingleFileSnapshotInfo written;
   private volatile boolean installing;
+  private final AtomicLong loadedBytes = new AtomicLong();
 
   /** The index of a damaged snapshot that has not been written again; -1 if there is none. */
   private volatile long damagedIndex = -1;
@@ -251,7 +254,11 @@ public final class SnapshotFiles {
 
   /** Opens the state machine's data in this file. */
   public static InputStream content(Path file) throws IOException {
-    InputStream in = new BufferedInputStream(Files.newInputStream(file), BUFFER_BYTES);
+    return content(file, Files.newInputStream(file));
+  }
+
+  private static InputStream content(Path file, InputStream whole) throws IOException {
+    InputStream in = new BufferedInputStream(whole, BUFFER_BYTES);
     try {
       in.skipNBytes(HEADER_BYTES);
       return new Bounded(in, contentBytes(file));
@@ -400,13 +407,31 @@ public final class SnapshotFiles {
             "snapshot " + newest.file + " cannot be trusted: " + e.getMessage(), e);
       }
     }
-    try (InputStream in = content(newest.file)) {
+    loadedBytes.set(0);
+    try (InputStream in = content(newest.file, counted(Files.newInputStream(newest.file)))) {
       machine.restore(newest.position, in);
     }
+    loadedBytes.set(info.getFile().getFileSize());
     synchronized (this) {
       latest = info;
       written = null;
     }
+  }
+
+  /** How much of the file the current or last {@link #load} has read. */
+  long loadedBytes() {
+    return loadedBytes.get();
+  }
+
+  private InputStream counted(InputStream file) {
+    return new FilterInputStream(file) {
+      @Override
+      public int read(byte[] b, int offset, int length) throws IOException {
+        int n = super.read(b, offset, length);
+        loadedBytes.addAndGet(Math.max(0, n));
+        return n;
+      }
+    };
   }
 
   /** A snapshot as Ratis reads it for a follower. */
