@@ -19,7 +19,21 @@ max_heap_mib() {
   echo "$mib"
 }
 
-# jvm_flags ROLE FEATURE_VERSION [MAX_HEAP_MIB]: prints the flags for a node or the CLI on that JDK, one per line.
+# selects_other_collector FLAGS: succeeds if these JVM flags, or an options file that they name, rule out G1.
+selects_other_collector() {
+  local words word pattern='-XX:(\+Use(Serial|Parallel|Z|Shenandoah|Epsilon)|-UseG1)GC'
+  read -r -d '' -a words <<<"$1" || :
+  for word in ${words[@]+"${words[@]}"}; do
+    case "$word" in
+      @*) grep -Eqs "^[^#]*$pattern" "${word#@}" && return 0 ;;
+      -XX:VMOptionsFile=*) grep -Eqs "^[^#]*$pattern" "${word#*=}" && return 0 ;;
+      *) [[ "$word" =~ $pattern ]] && return 0 ;;
+    esac
+  done
+  return 1
+}
+
+# jvm_flags ROLE FEATURE_VERSION [MAX_HEAP_MIB [OPERATOR_FLAGS]]: prints the flags for a node or the CLI on that JDK, one per line.
 jvm_flags() {
   # Netty's epoll transport and its buffers use native code.
   echo '--enable-native-access=ALL-UNNAMED'
@@ -43,7 +57,17 @@ jvm_flags() {
       # Pauses must stay well below the election timeout of 500 ms. While data is loaded, the whole young generation survives and is
       # copied, and G1 keeps it at 5 % of the heap or more unless it is given another minimum.
       echo '-XX:NewSize=16m'
-      echo '-XX:MaxGCPauseMillis=100'
+      # The JVM refuses to start with two collectors.
+      if ! selects_other_collector "${JAVA_TOOL_OPTIONS-} ${JDK_JAVA_OPTIONS-} ${_JAVA_OPTIONS-} ${4-}"; then
+        # With one CPU or less than 2 GB the default is Serial, which stops the node to collect the old generation.
+        echo '-XX:+UseG1GC'
+        # A pause takes twice as long as G1 predicts when other processes compete for the CPUs.
+        echo '-XX:MaxGCPauseMillis=25'
+        # Regardless of the pause target, a mixed collection copies at least 1/N of the candidate regions. The default is 8.
+        echo '-XX:G1MixedGCCountTarget=64'
+        # Garbage that mixed collections leave stays resident and counts as live. The default is 5 % of the heap.
+        echo '-XX:G1HeapWastePercent=2'
+      fi
       # The pause target alone lets the young generation grow to 60 % of the heap while little survives. The next burst of writes or
       # snapshot load then causes a pause of up to a second, and all of that space stays resident. Smaller heaps need no limit.
       if [ -z "${3-}" ] || [ "$3" -ge 192 ]; then

@@ -109,6 +109,24 @@ final class InstallationTest {
   }
 
   @ParameterizedTest
+  @CsvSource({
+    "-XX:ActiveProcessorCount=1, true",
+    "-XX:+UseGCOverheadLimit -XX:-UseZGC, true",
+    "-Xmx1g -XX:+UseZGC, false",
+    "-XX:+UseSerialGC, false",
+    "@FILE, false",
+    "-XX:VMOptionsFile=FILE, false",
+  })
+  void nodeUsesG1UnlessAnotherCollectorIsSelected(String options, boolean g1) throws Exception {
+    Path file = Files.writeString(dist.resolve("options"), "-Xmx1g\n-XX:+UseParallelGC\n");
+
+    Script node = launch(options.replace("FILE", file.toString()), "node --config file");
+
+    assertThat(node.out()).contains("io.flotilla.node.Main");
+    assertThat(node.out().contains("-XX:+UseG1GC")).isEqualTo(g1);
+  }
+
+  @ParameterizedTest
   @ValueSource(
       strings = {
         "train --help",

@@ -10,7 +10,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.function.LongConsumer;
+import java.util.function.ObjLongConsumer;
 import javax.management.ListenerNotFoundException;
 import javax.management.Notification;
 import javax.management.NotificationEmitter;
@@ -38,7 +38,7 @@ public final class LiveHeap implements AutoCloseable {
   /** GC action for a pause within a concurrent cycle, which has not freed anything yet. */
   private static final String PAUSE_WITHIN_CYCLE = "end of GC pause";
 
-  private final LongConsumer onCollected;
+  private final ObjLongConsumer<CollectionKind> onCollected;
   private final List<MemoryPoolMXBean> pools =
       ManagementFactory.getMemoryPoolMXBeans().stream()
           .filter(pool -> pool.getType() == MemoryType.HEAP)
@@ -47,7 +47,7 @@ public final class LiveHeap implements AutoCloseable {
   private final List<Runnable> unregisterActions = new ArrayList<>();
 
   /** Starts reporting. */
-  public LiveHeap(LongConsumer onCollected) {
+  public LiveHeap(ObjLongConsumer<CollectionKind> onCollected) {
     this.onCollected = onCollected;
     for (GarbageCollectorMXBean collector : ManagementFactory.getGarbageCollectorMXBeans()) {
       if (collector instanceof NotificationEmitter emitter) {
@@ -89,7 +89,19 @@ public final class LiveHeap implements AutoCloseable {
       }
       sum += usedByPool.getOrDefault(pool.getName(), 0L);
     }
-    onCollected.accept(sum);
+    onCollected.accept(kindOf(info.getGcName(), info.getGcAction(), info.getGcInfo().getId()), sum);
+  }
+
+  /** Classifies the collector's collection with this number, counted from 1. */
+  static CollectionKind kindOf(String collector, String action, long number) {
+    if (action.equals("end of major GC")) {
+      return CollectionKind.FULL;
+    }
+    boolean endsCycle =
+        collector.equals(G1Collector.MARKING_BEAN)
+            ? number % G1Collector.PAUSES_PER_CYCLE == 1
+            : action.equals("end of GC cycle") && !collector.equals("ZGC Minor Cycles");
+    return endsCycle ? CollectionKind.CYCLE : CollectionKind.PARTIAL;
   }
 
   @Override

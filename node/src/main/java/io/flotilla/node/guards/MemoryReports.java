@@ -3,7 +3,6 @@ package io.flotilla.node.guards;
 import io.flotilla.node.shard.hooks.MemoryReport;
 import io.flotilla.statemachine.ids.NodeId;
 import java.time.Duration;
-import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 
@@ -17,11 +16,6 @@ import java.util.concurrent.ConcurrentHashMap;
 final class MemoryReports {
   /** Reports are sent every second. */
   static final Duration EXPIRY = Duration.ofSeconds(5);
-
-  /**
-   * A node sends nothing during its full collection, which can take this long on a very large heap.
-   */
-  static final Duration CLAIM_EXPIRY = Duration.ofSeconds(30);
 
   private record Received(MemoryReport report, long nanos) {}
 
@@ -50,21 +44,11 @@ final class MemoryReports {
     return received == null ? own.capacityOnly() : received.report();
   }
 
-  /** Returns the other nodes that have a claim for a full collection. */
-  List<NodeId> claimants() {
-    return peers.entrySet().stream()
-        .filter(peer -> peer.getValue().report().claimsCollection())
-        .map(Map.Entry::getKey)
-        .toList();
-  }
-
   /** Reduces the reports of unresponsive nodes to their capacity. */
   void expire(long nowNanos) {
-    peers.replaceAll((node, last) -> {
-      Duration expiry = last.report().claimsCollection() ? CLAIM_EXPIRY : EXPIRY;
-      return nowNanos - last.nanos() < expiry.toNanos()
-          ? last
-          : new Received(last.report().capacityOnly(), nowNanos);
-    });
+    peers.replaceAll((node, last) ->
+        nowNanos - last.nanos() < EXPIRY.toNanos()
+            ? last
+            : new Received(last.report().capacityOnly(), nowNanos));
   }
 }

@@ -12,7 +12,6 @@ import java.util.Map;
 import java.util.Set;
 import java.util.function.Consumer;
 import java.util.function.Function;
-import java.util.function.LongConsumer;
 import java.util.function.LongSupplier;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
@@ -44,27 +43,13 @@ public final class NodeMemory {
    * The guarded heap.
    *
    * @param usedBytes its current usage, including garbage
-   * @param collector starts a full collection and then reports its duration in nanoseconds
    */
-  public record Heap(long maxBytes, LongSupplier usedBytes, Consumer<LongConsumer> collector) {
+  public record Heap(long maxBytes, LongSupplier usedBytes, CollectorControl collector) {
     /** The heap of this JVM. */
     public static Heap ofProcess() {
       Runtime runtime = Runtime.getRuntime();
       return new Heap(
-          runtime.maxMemory(), () -> runtime.totalMemory() - runtime.freeMemory(), Heap::collect);
-    }
-
-    private static void collect(LongConsumer onDone) {
-      Thread unused =
-          Thread.ofPlatform()
-              .daemon()
-              .name("flotilla-memory")
-              .start(() -> {
-                log.info("forcing a full garbage collection to measure the live heap");
-                long startNanos = System.nanoTime();
-                System.gc();
-                onDone.accept(System.nanoTime() - startNanos);
-              });
+          runtime.maxMemory(), () -> runtime.totalMemory() - runtime.freeMemory(), CollectorControl.ofProcess());
     }
   }
 
@@ -75,16 +60,15 @@ public final class NodeMemory {
   private final LongSupplier nanoTime;
   private final MemoryReports reports;
   private final MaxmemoryLimit limit;
-  private final FullGcCoordinator gcSchedule;
   private final MemoryGuard guard;
   private final HeapBudgets budgets;
   private volatile Consumer<MemoryReport> peers = report -> {};
 
-  // Guarded by this. The heap usage beyond the counted data at the last collection, and the minimum
-  // counted data since then.
-  private long overheadBytes;
-  private long minCountedBytes;
+  // Guarded by this.
+  private final UncountedMemory uncounted = new UncountedMemory();
+  private final CollectionScheduler collections;
 
+  private volatile long usedAfterGcBytes;
   private volatile boolean givesUpLeadership;
 
   // Accessed only by tick.
@@ -117,7 +101,7 @@ public final class NodeMemory {
     this.nanoTime = nanoTime;
     sent =
         new MemoryReport(
-            heap.maxBytes(), thresholdBytes, thresholdBytes, 0, false, false, Map.of());
+            heap.maxBytes(), thresholdBytes, thresholdBytes, 0, false, Map.of());
     sentNanos = nanoTime.getAsLong() - REPORT_EVERY.toNanos();
     notFullerNanos = nanoTime.getAsLong();
     loggedNanos = nanoTime.getAsLong() - LOG_EVERY.toNanos();
@@ -125,14 +109,8 @@ public final class NodeMemory {
     reports = known;
     limit =
         new MaxmemoryLimit(self, views, sizes, node -> known.of(node).thresholdBytes(), logBytes);
-    gcSchedule = new FullGcCoordinator(self, this::collectIfNeeded);
-    guard =
-        new MemoryGuard(
-            heap.maxBytes(),
-            thresholdPercent,
-            limit::isBoundedCache,
-            gcSchedule::request,
-            nanoTime);
+    collections = new CollectionScheduler(nanoTime.getAsLong());
+    guard = new MemoryGuard(heap.maxBytes(), thresholdPercent, limit::isBoundedCache);
     budgets = new HeapBudgets(self, limit, reports, sizes, leads);
     budgets.refresh();
   }
@@ -148,30 +126,29 @@ public final class NodeMemory {
   }
 
   /** Records the heap usage after a garbage collection. */
-  public synchronized void collected(long liveBytes) {
-    // The notification is delayed, so the measurement may not include data added since the last
-    // tick.
-    minCountedBytes = Math.min(limit.usedBytes(), reports.of(self).countedBytes());
-    overheadBytes = Math.max(0, liveBytes - limit.usedBytes());
-    guard.onCollection(liveBytes);
+  public synchronized void collected(CollectionKind kind, long usedBytes) {
+    usedAfterGcBytes = usedBytes;
+    uncounted.collected(kind, usedBytes, limit.usedBytes(), guard.ceilingBytes());
+    if (kind != CollectionKind.PARTIAL) {
+      collections.cycleEnded(nanoTime.getAsLong());
+    }
     updateOwnReport();
   }
 
-  private void collectIfNeeded(LongConsumer onDone) {
-    if (guard.needsCollection()) {
-      heap.collector().accept(onDone);
-    } else {
-      onDone.accept(0);
-    }
+  private synchronized void requestCollections(MemoryReport report, long nowNanos) {
+    boolean blocked = guard.isFull() || liveBytes(report) >= guard.ceilingBytes();
+    boolean mayBeFull = blocked || Math.max(usedAfterGcBytes, liveBytes(report)) >= guard.rejectBytes();
+    boolean collect =
+        collections.update(mayBeFull, uncounted.unconfirmedBytes(), report.countedBytes(), nowNanos);
+    heap.collector().update(collect, blocked);
   }
 
   /** Updates the guards and reports to the other nodes. Called many times a second. */
   public void tick() {
     long now = nanoTime.getAsLong();
     reports.expire(now);
-    guard.evaluate();
-    gcSchedule.tick(reports.claimants(), now);
     MemoryReport report = updateOwnReport();
+    requestCollections(report, now);
     if (!budgets.isFullerThanPeers()) {
       notFullerNanos = now;
     }
@@ -197,23 +174,17 @@ public final class NodeMemory {
       shardBytes.put(shard, bytes);
       counted += bytes;
     }
-    // A collection in the middle of an entry sees data that is counted only when the entry
-    // completes.
-    long maxUncounted = Math.max(0, heap.usedBytes().getAsLong() - counted);
-    overheadBytes = Math.min(overheadBytes, maxUncounted);
-    minCountedBytes = Math.min(minCountedBytes, counted);
-    long uncountedBytes =
-        Math.min(
-            overheadBytes + HeapBudgets.maxOverheadBytes(counted - minCountedBytes), maxUncounted);
-    guard.onDataDeleted(counted + uncountedBytes);
+    uncounted.update(heap.usedBytes().getAsLong(), counted);
+    long confirmedBytes = counted + uncounted.confirmedBytes();
+    guard.update(confirmedBytes);
+    usedAfterGcBytes = Math.min(usedAfterGcBytes, confirmedBytes + uncounted.unconfirmedBytes());
     MemoryReport report =
         new MemoryReport(
             heap.maxBytes(),
             thresholdBytes,
             guard.ceilingBytes(),
-            uncountedBytes,
+            uncounted.maxBytes(),
             guard.isFull(),
-            gcSchedule.isClaiming(),
             shardBytes);
     reports.updateOwn(report);
     budgets.refresh();
@@ -221,8 +192,7 @@ public final class NodeMemory {
   }
 
   private boolean differsNotably(MemoryReport report) {
-    return report.claimsCollection() != sent.claimsCollection()
-        || report.rejectsWrites() != sent.rejectsWrites()
+    return report.rejectsWrites() != sent.rejectsWrites()
         || Math.abs(liveBytes(report) - liveBytes(sent)) > heap.maxBytes() / NOTABLE_FRACTION;
   }
 
@@ -239,7 +209,7 @@ public final class NodeMemory {
               + " usedAfterGcMiB={}. Raise -Xmx; see docs/troubleshooting.md#writes-fail-with-oom",
           heap.maxBytes() >> 20,
           limit.usedBytes() >> 20,
-          guard.liveBytes() >> 20);
+          usedAfterGcBytes >> 20);
     } else {
       log.warn(
           "rejecting writes with OOM because the heap is full on a follower of a shard that"
@@ -272,7 +242,7 @@ public final class NodeMemory {
 
   /** Returns the heap usage after the last garbage collection. */
   public long liveBytes() {
-    return guard.liveBytes();
+    return usedAfterGcBytes;
   }
 
   /**
@@ -281,7 +251,7 @@ public final class NodeMemory {
    */
   public long rejectThresholdBytes() {
     return Math.min(
-        guard.thresholdBytes(), Math.max(guard.liveBytes(), limit.usedBytes()) + limit.freeBytes());
+        guard.thresholdBytes(), Math.max(usedAfterGcBytes, limit.usedBytes()) + limit.freeBytes());
   }
 
   public MaxmemoryLimit dataLimit() {

@@ -209,7 +209,7 @@ final class FrameCodec {
         .putLong(report.ceilingBytes())
         .putLong(report.uncountedBytes())
         .put((byte) (report.rejectsWrites() ? 1 : 0))
-        .put((byte) (report.claimsCollection() ? 1 : 0))
+        .put((byte) 0) // Older versions announce a full collection here.
         .putShort((short) count);
     report.shardBytes().forEach((group, bytes) -> put(out, group).putLong(bytes));
     return out.array();
@@ -222,13 +222,13 @@ final class FrameCodec {
       long ceiling = in.getLong();
       long uncounted = in.getLong();
       boolean rejects = in.get() != 0;
-      boolean claims = in.get() != 0;
+      byte unusedCollectionClaim = in.get();
       Map<GroupId, Long> shardBytes = new HashMap<>();
       for (int left = Short.toUnsignedInt(in.getShort()); left > 0; left--) {
         shardBytes.put(group(in), in.getLong());
       }
       requireEnd(in);
-      return new MemoryReport(heap, threshold, ceiling, uncounted, rejects, claims, shardBytes);
+      return new MemoryReport(heap, threshold, ceiling, uncounted, rejects, shardBytes);
     } catch (BufferUnderflowException e) {
       throw truncated(FrameKind.MEMORY);
     }

@@ -1,5 +1,8 @@
 package io.flotilla.node.guards;
 
+import static io.flotilla.node.guards.CollectionKind.CYCLE;
+import static io.flotilla.node.guards.CollectionKind.FULL;
+import static io.flotilla.node.guards.CollectionKind.PARTIAL;
 import static io.flotilla.node.guards.MaxmemoryLimitTest.node;
 import static io.flotilla.node.guards.MaxmemoryLimitTest.shard;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -18,7 +21,6 @@ import java.util.Deque;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.function.LongConsumer;
 import org.junit.jupiter.api.Test;
 
 /** Nodes with simulated heaps that exchange reports. Node a leads shard 0. */
@@ -29,7 +31,6 @@ final class NodeMemoryTest {
   private final Map<GroupId, Size> sizes = new HashMap<>();
   private final List<Node> running = new ArrayList<>();
   private final Deque<Runnable> inTransit = new ArrayDeque<>();
-  private final Deque<Runnable> collections = new ArrayDeque<>();
   private ClusterView view = MaxmemoryLimitTest.view(3, 0, "noeviction", "abc");
   private long nanos;
 
@@ -37,13 +38,14 @@ final class NodeMemoryTest {
     final NodeId id;
     final NodeMemory memory;
     long usedBytes;
+    boolean collecting;
 
     Node(char letter, long heapMebibytes) {
       id = node(letter);
       memory =
           new NodeMemory(
               id,
-              new NodeMemory.Heap(heapMebibytes * MIB, () -> usedBytes, this::force),
+              new NodeMemory.Heap(heapMebibytes * MIB, () -> usedBytes, (collect, blocked) -> collecting = collect),
               80,
               40 * MIB,
               () -> view,
@@ -62,16 +64,15 @@ final class NodeMemoryTest {
           .anyMatch(each -> each.group().equals(group) && each.replicas().contains(id));
     }
 
-    private void force(LongConsumer onDone) {
-      collections.add(() -> {
-        collectionLeaves(50);
-        onDone.accept(0);
-      });
+    void collectionLeaves(long mebibytes) {
+      collectionsLeave(mebibytes, FULL);
     }
 
-    void collectionLeaves(long mebibytes) {
+    void collectionsLeave(long mebibytes, CollectionKind... kinds) {
       usedBytes = mebibytes * MIB;
-      memory.collected(usedBytes);
+      for (CollectionKind kind : kinds) {
+        memory.collected(kind, usedBytes);
+      }
     }
 
     EntryBudget budget() {
@@ -254,7 +255,7 @@ final class NodeMemoryTest {
     advance(TICK.multipliedBy(2));
     assertThat(a.memory.isFull()).isFalse();
     advance(Duration.ofSeconds(5));
-    assertThat(collections).isEmpty();
+    assertThat(a.collecting).isFalse();
   }
 
   @Test
@@ -269,7 +270,7 @@ final class NodeMemoryTest {
     advance(Duration.ofSeconds(5));
     assertThat(a.memory.isFull()).isFalse();
     assertThat(a.budget().freeBytes()).isGreaterThan(16 * MIB);
-    assertThat(collections).isEmpty();
+    assertThat(b.collecting).isFalse();
   }
 
   @Test
@@ -283,34 +284,84 @@ final class NodeMemoryTest {
     store(0, 9);
     advance(Duration.ofSeconds(5));
     assertThat(a.memory.isFull()).isTrue();
-    assertThat(collections).isEmpty();
+    assertThat(a.collecting).isFalse();
   }
 
-  @Test
-  void nodesThatFillTogetherCollectOneAtATime() {
-    for (Node each : List.of(new Node('a', 512), new Node('b', 512), new Node('c', 512))) {
-      each.collectionLeaves(420);
-    }
-    for (int i = 0; i < 3; i++) {
-      advance(Duration.ofSeconds(10));
-      assertThat(collections).hasSize(1);
-      collections.remove().run();
-    }
-    advance(Duration.ofSeconds(60));
-    assertThat(collections).isEmpty();
-  }
-
-  @Test
-  void claimOfANodeThatDiedExpires() {
-    Node a = new Node('a', 512);
-    Node b = new Node('b', 512);
-    a.collectionLeaves(420);
+  /** A node with a heap of 6000 MiB, of which this data and 100 MiB more are live. */
+  private Node nodeWithData(long mebibytes) {
+    Node a = new Node('a', 6000);
+    store(0, mebibytes);
     advance(TICK);
-    running.remove(a);
-    b.collectionLeaves(420);
-    advance(MemoryReports.CLAIM_EXPIRY);
-    assertThat(collections).isEmpty();
-    advance(Duration.ofSeconds(1));
-    assertThat(collections).hasSize(1);
+    a.collectionLeaves(mebibytes + 100);
+    return a;
+  }
+
+  @Test
+  void garbageNeitherRejectsWritesNorShrinksBudgets() {
+    Node a = nodeWithData(4200);
+    EntryBudget budget = a.budget();
+    for (int i = 0; i < 5; i++) {
+      a.collectionsLeave(5800, PARTIAL, CYCLE, PARTIAL);
+      advance(Duration.ofSeconds(20));
+      assertThat(a.memory.isFull()).isFalse();
+      assertThat(a.budget()).isEqualTo(budget);
+      a.collectionsLeave(4300, PARTIAL);
+    }
+  }
+
+  @Test
+  void memoryThatSurvivesCyclesRejectsWritesUntilALaterCycleFreesIt() {
+    Node a = nodeWithData(3000);
+    a.collectionsLeave(5200, PARTIAL);
+    for (int i = 0; i < UncountedMemory.CYCLES_TO_CONFIRM; i++) {
+      advance(TICK);
+      assertThat(a.collecting).isTrue();
+      assertThat(a.memory.isFull()).isFalse();
+      a.collectionsLeave(5200, CYCLE, PARTIAL);
+    }
+    advance(TICK);
+    assertThat(a.memory.isFull()).isTrue();
+    assertThat(a.collecting).isFalse();
+
+    advance(CollectionScheduler.MIN_DELAY);
+    assertThat(a.collecting).isTrue();
+    a.collectionsLeave(3100, CYCLE);
+    advance(TICK);
+    assertThat(a.memory.isFull()).isFalse();
+    assertThat(a.collecting).isFalse();
+  }
+
+  @Test
+  void usageAboveTheCeilingIsConfirmedOneCycleEarlier() {
+    Node a = nodeWithData(3000);
+    a.collectionsLeave(5600, CYCLE, PARTIAL, CYCLE);
+    assertThat(a.memory.isFull()).isTrue();
+  }
+
+  @Test
+  void flushedDataIsCollectedWhileWritesAreAccepted() {
+    Node a = nodeWithData(4700);
+    a.collectionLeaves(5600);
+    assertThat(a.memory.isFull()).isTrue();
+    store(0, 0);
+    a.collectionsLeave(5600, PARTIAL, CYCLE, PARTIAL); // the cycle began before the flush
+    advance(TICK);
+    assertThat(a.memory.isFull()).isFalse();
+    assertThat(a.budget().freeBytes()).isGreaterThan(4000 * MIB);
+    assertThat(a.collecting).isTrue();
+  }
+
+  @Test
+  void garbageAboveAnEighthOfTheDataStartsOneCycle() {
+    Node a = nodeWithData(2400);
+    a.collectionsLeave(2790, PARTIAL);
+    advance(Duration.ofMinutes(1));
+    assertThat(a.collecting).isFalse();
+    a.collectionsLeave(2810, PARTIAL);
+    advance(Duration.ofSeconds(10));
+    assertThat(a.collecting).isTrue();
+    a.collectionsLeave(2810, CYCLE);
+    advance(Duration.ofSeconds(9));
+    assertThat(a.collecting).as("waits as long as the cycle took").isFalse();
   }
 }

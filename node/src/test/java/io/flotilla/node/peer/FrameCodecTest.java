@@ -53,7 +53,7 @@ final class FrameCodecTest {
   private static final ProgressReport PROGRESS =
       new ProgressReport(true, Map.of(GROUP, new ProgressReport.Progress(7, false, true, true)));
   private static final MemoryReport MEMORY =
-      new MemoryReport(9, 7, 8, 1, true, false, Map.of(GROUP, 5L));
+      new MemoryReport(9, 7, 8, 1, true, Map.of(GROUP, 5L));
 
   private static final HealthReport HEALTH =
       new HealthReport(LeaderFitness.DRAINED, true, false, Set.of(GROUP));

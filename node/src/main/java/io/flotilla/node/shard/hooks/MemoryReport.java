@@ -9,9 +9,8 @@ import java.util.Map;
  * @param heapBytes the maximum heap size
  * @param thresholdBytes the live size allowed by {@code memory.refuse-writes-percent}
  * @param ceilingBytes the live size at which entries may add no data at all
- * @param uncountedBytes upper bound on live memory other than the counted data; may include garbage
+ * @param uncountedBytes estimated live memory other than the counted data
  * @param rejectsWrites whether too much of the heap remains in use after garbage collections
- * @param claimsCollection whether the node is forcing a full collection, or is about to
  * @param shardBytes the counted size of each of its replicas
  */
 public record MemoryReport(
@@ -20,7 +19,6 @@ public record MemoryReport(
     long ceilingBytes,
     long uncountedBytes,
     boolean rejectsWrites,
-    boolean claimsCollection,
     Map<GroupId, Long> shardBytes) {
 
   /** The counted size of all its replicas. */
@@ -34,6 +32,6 @@ public record MemoryReport(
 
   /** This report without the parts that change while a node runs. */
   public MemoryReport capacityOnly() {
-    return new MemoryReport(heapBytes, thresholdBytes, ceilingBytes, 0, false, false, Map.of());
+    return new MemoryReport(heapBytes, thresholdBytes, ceilingBytes, 0, false, Map.of());
   }
 }
