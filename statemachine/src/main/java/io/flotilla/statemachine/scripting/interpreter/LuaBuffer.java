@@ -69,6 +69,18 @@ public final class LuaBuffer {
     return this;
   }
 
+  /** Appends a string {@code count} times, doubling the appended range with each copy. */
+  public void repeat(LuaString text, int count) {
+    int start = length;
+    long end = start + (long) count * text.length();
+    if (count > 0) {
+      add(text);
+    }
+    while (length < end) {
+      add(bytes, start, (int) Math.min(length - start, end - length));
+    }
+  }
+
   /** The number of bytes so far. */
   public int length() {
     return length;

@@ -95,9 +95,7 @@ public final class StringLibrary {
     LuaBuffer result = call.newBuffer(length);
     call.chargeSteps(text.length() == 0 ? 0 : count / 4);
     call.budget().chargeOverhead(text.length() == 0 ? 0 : count / 4);
-    for (int i = 0; i < count && text.length() > 0; i++) {
-      result.add(text);
-    }
+    result.repeat(text, count);
     call.push(result);
   }
 
