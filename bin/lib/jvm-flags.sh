@@ -67,6 +67,8 @@ jvm_flags() {
         echo '-XX:G1MixedGCCountTarget=64'
         # Garbage that mixed collections leave stays resident and counts as live. The default is 5 % of the heap.
         echo '-XX:G1HeapWastePercent=2'
+        # G1 grows the heap when pauses take 1/(N+1) of the time. That saves little with a bounded young generation. The default is 12.
+        echo '-XX:GCTimeRatio=4'
       fi
       # The pause target alone lets the young generation grow to 60 % of the heap while little survives. The next burst of writes or
       # snapshot load then causes a pause of up to a second, and all of that space stays resident. Smaller heaps need no limit.

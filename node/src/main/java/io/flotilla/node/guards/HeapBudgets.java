@@ -205,8 +205,11 @@ final class HeapBudgets implements EntryBudgets {
     int shards = Math.max(1, held.size()); // all of them may apply an entry at the same time
     long perShard = Math.min(belowThreshold + aboveThreshold / 4 * 3, measured) / shards;
     long minReply = Math.max(MIN_ITEM_BYTES, report.heapBytes() / MIN_REPLY_FRACTION / shards);
+    // A report that predates a delete must not delay the next write.
+    boolean rejects =
+        report.rejectsWrites() && used + report.uncountedBytes() >= report.thresholdBytes();
     return new Headroom(
-        report.rejectsWrites() ? -1 : belowThreshold,
+        rejects ? -1 : belowThreshold,
         Math.min(belowThreshold + aboveThreshold / 4, measured),
         Math.max(MIN_ITEM_BYTES, perShard / GROWTH_DIVISOR),
         Math.max(minReply, perShard / REPLY_DIVISOR));

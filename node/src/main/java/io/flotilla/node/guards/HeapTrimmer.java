@@ -69,7 +69,9 @@ public final class HeapTrimmer {
   /** Returns a trimmer for this JVM, or null if its collector or flags do not allow one. */
   public static @Nullable HeapTrimmer ofProcess(LongSupplier dataBytes) {
     G1Collector g1 = G1Collector.ofProcess();
-    return g1 == null || !g1.resizesHeap() ? null : new HeapTrimmer(g1, dataBytes, System::nanoTime);
+    return g1 == null || !g1.resizesHeap()
+        ? null
+        : new HeapTrimmer(g1, dataBytes, System::nanoTime);
   }
 
   /** Starts or stops trimming, and returns whether it is in progress. */

@@ -70,7 +70,8 @@ final class MemoryGuard {
 
   /** Returns the live size at which writes are rejected. */
   long rejectBytes() {
-    return Math.min(aboveThreshold(REJECT_PERCENT), thresholdBytes() + heapBytes / 100 * MAX_MARGIN_PERCENT);
+    return Math.min(
+        aboveThreshold(REJECT_PERCENT), thresholdBytes() + heapBytes / 100 * MAX_MARGIN_PERCENT);
   }
 
   /** Returns the live size above which entries may add no data. */

@@ -49,7 +49,9 @@ public final class NodeMemory {
     public static Heap ofProcess() {
       Runtime runtime = Runtime.getRuntime();
       return new Heap(
-          runtime.maxMemory(), () -> runtime.totalMemory() - runtime.freeMemory(), CollectorControl.ofProcess());
+          runtime.maxMemory(),
+          () -> runtime.totalMemory() - runtime.freeMemory(),
+          CollectorControl.ofProcess());
     }
   }
 
@@ -99,9 +101,7 @@ public final class NodeMemory {
     this.thresholdBytes = heap.maxBytes() / 100 * thresholdPercent;
     this.sizes = sizes;
     this.nanoTime = nanoTime;
-    sent =
-        new MemoryReport(
-            heap.maxBytes(), thresholdBytes, thresholdBytes, 0, false, Map.of());
+    sent = new MemoryReport(heap.maxBytes(), thresholdBytes, thresholdBytes, 0, false, Map.of());
     sentNanos = nanoTime.getAsLong() - REPORT_EVERY.toNanos();
     notFullerNanos = nanoTime.getAsLong();
     loggedNanos = nanoTime.getAsLong() - LOG_EVERY.toNanos();
@@ -137,9 +137,11 @@ public final class NodeMemory {
 
   private synchronized void requestCollections(MemoryReport report, long nowNanos) {
     boolean blocked = guard.isFull() || liveBytes(report) >= guard.ceilingBytes();
-    boolean mayBeFull = blocked || Math.max(usedAfterGcBytes, liveBytes(report)) >= guard.rejectBytes();
+    boolean mayBeFull =
+        blocked || Math.max(usedAfterGcBytes, liveBytes(report)) >= guard.rejectBytes();
     boolean collect =
-        collections.update(mayBeFull, uncounted.unconfirmedBytes(), report.countedBytes(), nowNanos);
+        collections.update(
+            mayBeFull, uncounted.unconfirmedBytes(), report.countedBytes(), nowNanos);
     heap.collector().update(collect, blocked);
   }
 

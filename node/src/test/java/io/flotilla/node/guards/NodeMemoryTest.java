@@ -45,7 +45,8 @@ final class NodeMemoryTest {
       memory =
           new NodeMemory(
               id,
-              new NodeMemory.Heap(heapMebibytes * MIB, () -> usedBytes, (collect, blocked) -> collecting = collect),
+              new NodeMemory.Heap(
+                  heapMebibytes * MIB, () -> usedBytes, (collect, blocked) -> collecting = collect),
               80,
               40 * MIB,
               () -> view,
@@ -349,6 +350,17 @@ final class NodeMemoryTest {
     assertThat(a.memory.isFull()).isFalse();
     assertThat(a.budget().freeBytes()).isGreaterThan(4000 * MIB);
     assertThat(a.collecting).isTrue();
+  }
+
+  @Test
+  void flushResumesWritesBeforeTheFullFollowerReportsAgain() {
+    Node b = new Node('b', 6000);
+    Node a = nodeWithData(3000);
+    b.collectionLeaves(5200);
+    advance(TICK.multipliedBy(2));
+    assertThat(a.memory.isFull()).isTrue();
+    store(0, 0);
+    assertThat(a.memory.isFull()).isFalse();
   }
 
   @Test

@@ -52,8 +52,7 @@ final class FrameCodecTest {
   private static final LeaderHint HINT = new LeaderHint(9, NODE);
   private static final ProgressReport PROGRESS =
       new ProgressReport(true, Map.of(GROUP, new ProgressReport.Progress(7, false, true, true)));
-  private static final MemoryReport MEMORY =
-      new MemoryReport(9, 7, 8, 1, true, Map.of(GROUP, 5L));
+  private static final MemoryReport MEMORY = new MemoryReport(9, 7, 8, 1, true, Map.of(GROUP, 5L));
 
   private static final HealthReport HEALTH =
       new HealthReport(LeaderFitness.DRAINED, true, false, Set.of(GROUP));
