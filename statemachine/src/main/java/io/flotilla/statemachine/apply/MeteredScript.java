@@ -24,8 +24,10 @@ import org.jspecify.annotations.Nullable;
  * command that exceeds either limit aborts the script, even within {@code pcall}.
  */
 final class MeteredScript implements ScriptBudget {
-  /** Maximum Lua heap size, regardless of free memory. A larger heap causes long GC pauses. */
-  static final long MAX_HEAP_BYTES = 512L << 20;
+  /** Maximum Lua heap size, regardless of free memory. Filling it takes about a second. */
+  static final long MAX_HEAP_BYTES = 256L << 20;
+
+  private static final long LEVEL_3_MAX_HEAP_BYTES = 512L << 20;
 
   /** The work of setting up the interpreter. */
   private static final int START_STEPS = 100;
@@ -63,8 +65,12 @@ final class MeteredScript implements ScriptBudget {
     checksCopies =
         call.context().isLogged() && call.context().featureLevel() >= FeatureLevel.REPLY_COPIES;
     long heapBytes = Math.min(meter.replyBytesLeft(), meter.destination().originBytesLeft());
-    heapIsCapped = heapBytes > MAX_HEAP_BYTES;
-    budget = Budget.metered(meter.stepsLeft(), Math.min(heapBytes, MAX_HEAP_BYTES) + argumentBytes);
+    long maxHeapBytes =
+        call.context().featureLevel() >= FeatureLevel.SMALLER_SCRIPT_HEAP
+            ? MAX_HEAP_BYTES
+            : LEVEL_3_MAX_HEAP_BYTES;
+    heapIsCapped = heapBytes > maxHeapBytes;
+    budget = Budget.metered(meter.stepsLeft(), Math.min(heapBytes, maxHeapBytes) + argumentBytes);
   }
 
   private static long bytesOf(List<byte[]> texts) {

@@ -91,6 +91,9 @@ public final class FeatureLevel {
   /** From this level on, small keys are counted at the size that they have in a page. */
   public static final int PACKED_SIZES = 4;
 
+  /** From this level on, a script's Lua values may take 256 MiB instead of 512 MiB. */
+  public static final int SMALLER_SCRIPT_HEAP = 4;
+
   /** The newest level that this version supports. */
   public static final int NEWEST = 4;
 

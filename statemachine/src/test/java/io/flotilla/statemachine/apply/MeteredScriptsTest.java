@@ -41,7 +41,7 @@ final class MeteredScriptsTest {
   private static final String OUT_OF_STEPS = "may run for 1000000 steps (command-max-steps)";
   private static final String OUT_OF_MEMORY = "may take 8388608 bytes";
 
-  private final EntryBudget budget = new EntryBudget(1024 * MIB, 16 * MIB, 8 * MIB, STEPS / 2);
+  private EntryBudget budget = new EntryBudget(1024 * MIB, 16 * MIB, 8 * MIB, STEPS / 2);
   private ShardStateMachine machine = new ShardStateMachine(TABLE, 1, check -> {});
 
   MeteredScriptsTest() {
@@ -175,6 +175,16 @@ final class MeteredScriptsTest {
       })
   void heapReplyAndMessagesShareReplyLimit(String script) {
     assertThat(eval(script)).startsWith("-\"OOM").contains(OUT_OF_MEMORY);
+  }
+
+  @Test
+  void heapLimitWithAmpleMemoryDependsOnFeatureLevel() {
+    budget = new EntryBudget(4096 * MIB, 2048 * MIB, 2048 * MIB, STEPS);
+    String script = "return #('x'):rep(6e8)";
+
+    assertThat(eval(script)).contains("script needs more than 536870912 bytes");
+    apply(new LogEntry.Raise(1, FeatureLevel.SMALLER_SCRIPT_HEAP));
+    assertThat(eval(script)).contains("script needs more than 268435456 bytes");
   }
 
   @Test
