@@ -73,9 +73,9 @@ final class StorageRepairTest {
   void leaderStepsDownIfItCannotRewriteSnapshot() throws IOException {
     LogPosition end = LaggingReplica.leaveBehind(cluster, group, follower, 60, FILLER);
     Path snapshot = file(leader, "sm", "snapshot.");
-    BitFlips.flipIn(snapshot, FILLER);
     Files.createDirectories(
         cluster.groupDirectory(leader, group).resolve("flotilla/snapshot.new/obstacle"));
+    BitFlips.flipIn(snapshot, FILLER); // The leader can notice this before the follower starts.
 
     cluster.start(follower);
 
