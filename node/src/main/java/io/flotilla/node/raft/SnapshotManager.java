@@ -4,11 +4,9 @@ import io.flotilla.node.consensus.LogPosition;
 import io.flotilla.node.consensus.ReplicatedStateMachine.PendingSnapshot;
 import io.flotilla.node.raft.storage.PinnedSnapshot;
 import io.flotilla.node.raft.storage.SnapshotFiles;
-import io.flotilla.statemachine.ids.NodeId;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
@@ -72,7 +70,7 @@ final class SnapshotManager {
       Reporter reporter,
       RaftCounters counters) {
     this.replica = replica;
-    this.policy = new SnapshotPolicy(settings);
+    this.policy = new SnapshotPolicy(settings, replica.self(), () -> replica.voters().current());
     this.files = files;
     this.reporter = reporter;
     this.counters = counters;
@@ -119,19 +117,13 @@ final class SnapshotManager {
     return policy.isDue(files.latestBytes(), counters.snapshotsInProgress.sum() > 0);
   }
 
-  private void resetCounts() {
-    Set<NodeId> voters = replica.voters().current();
-    String self = replica.self().hex();
-    policy.reset(voters.stream().filter(v -> v.hex().compareTo(self) < 0).count(), voters.size());
-  }
-
   /**
    * Called after another replica's snapshot has replaced the local state; on Ratis's apply thread.
    */
   void installed() {
     counters.snapshotsInstalled.increment();
     reporter.deleteObsolete(replica);
-    replica.post(this::resetCounts);
+    replica.post(policy::reset);
   }
 
   /**
@@ -204,7 +196,7 @@ final class SnapshotManager {
       }
       return;
     }
-    resetCounts();
+    policy.reset();
     PendingSnapshot snapshot;
     try {
       snapshot = replica.beginSnapshot();

@@ -1,6 +1,9 @@
 package io.flotilla.node.raft;
 
+import io.flotilla.statemachine.ids.NodeId;
+import java.util.Set;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Supplier;
 
 /**
  * Decides when a replica's next snapshot is due, from what it has applied since the last one. The
@@ -30,13 +33,19 @@ final class SnapshotPolicy {
   private static final double MAX_DEFERRAL = 1.5;
 
   private final RaftSettings settings;
+  private final NodeId self;
+  private final Supplier<Set<NodeId>> voters;
   private long entries;
   private long bytes;
   private long applyNanos;
-  private double stagger;
 
-  SnapshotPolicy(RaftSettings settings) {
+  /** NaN until it is needed and the voters are known. */
+  private double stagger = Double.NaN;
+
+  SnapshotPolicy(RaftSettings settings, NodeId self, Supplier<Set<NodeId>> voters) {
     this.settings = settings;
+    this.self = self;
+    this.voters = voters;
   }
 
   void applied(long entryBytes, long nanos) {
@@ -45,16 +54,24 @@ final class SnapshotPolicy {
     applyNanos += nanos;
   }
 
-  /**
-   * Starts counting for the next snapshot.
-   *
-   * @param rank the number of voters that precede this replica, in an order common to all
-   */
-  void reset(long rank, int voters) {
+  /** Starts counting for the next snapshot. */
+  void reset() {
     entries = 0;
     bytes = 0;
     applyNanos = 0;
-    stagger = MAX_STAGGER * Math.min(1, rank / Math.max(1.0, voters - 1));
+    stagger = Double.NaN;
+  }
+
+  private double stagger() {
+    if (Double.isNaN(stagger)) {
+      Set<NodeId> all = voters.get();
+      if (all.isEmpty()) {
+        return 0;
+      }
+      long rank = all.stream().filter(voter -> voter.compareTo(self) < 0).count();
+      stagger = MAX_STAGGER * Math.min(1, rank / Math.max(1.0, all.size() - 1));
+    }
+    return stagger;
   }
 
   /**
@@ -63,7 +80,7 @@ final class SnapshotPolicy {
    *     it must buffer the old value of every key that changes.
    */
   boolean isDue(long lastBytes, boolean writerBusy) {
-    double share = lastBytes < LARGE_BYTES ? 1 : writerBusy ? MAX_DEFERRAL : 1 - stagger;
+    double share = lastBytes < LARGE_BYTES ? 1 : writerBusy ? MAX_DEFERRAL : 1 - stagger();
     return entries
             >= share * settings.snapshotEntries() * Math.max(1, lastBytes / BYTES_PER_ENTRY_LIMIT)
         || bytes >= share * Math.max(settings.snapshotLogBytes(), lastBytes)

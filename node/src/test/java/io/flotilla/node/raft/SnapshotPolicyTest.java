@@ -2,10 +2,17 @@ package io.flotilla.node.raft;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.flotilla.statemachine.ids.NodeId;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 final class SnapshotPolicyTest {
   private static final long MIB = 1 << 20;
+  private static final List<NodeId> VOTERS =
+      Stream.of("a", "b", "c").map(digit -> new NodeId(digit.repeat(40))).toList();
 
   @Test
   void smallSnapshotFollowsSettingsExactly() {
@@ -30,9 +37,27 @@ final class SnapshotPolicyTest {
     assertThat(entriesUntilDue(2048 * MIB, 1, 0, false)).isEqualTo(4000);
   }
 
+  @Test
+  void firstSnapshotAfterRestartIsStaggered() {
+    Set<NodeId> known = new HashSet<>();
+    SnapshotPolicy policy =
+        new SnapshotPolicy(RaftSettings.defaults(), VOTERS.getLast(), () -> known);
+    policy.applied(MIB, 0); // Replay can begin before the replica knows its voters.
+    assertThat(policy.isDue(2048 * MIB, false)).isFalse();
+    known.addAll(VOTERS);
+
+    policy.applied(1400 * MIB, 0);
+
+    assertThat(policy.isDue(2048 * MIB, false)).isTrue();
+  }
+
   private static int entriesUntilDue(long lastBytes, long entryBytes, int rank, boolean busy) {
-    SnapshotPolicy policy = new SnapshotPolicy(RaftSettings.defaults().withSnapshotEntries(1000));
-    policy.reset(rank, 3);
+    SnapshotPolicy policy =
+        new SnapshotPolicy(
+            RaftSettings.defaults().withSnapshotEntries(1000),
+            VOTERS.get(rank),
+            () -> Set.copyOf(VOTERS));
+    policy.reset();
     int entries = 0;
     for (; !policy.isDue(lastBytes, busy); entries++) {
       policy.applied(entryBytes, 0);
