@@ -192,22 +192,25 @@ final class HeapBudgets implements EntryBudgets {
     MemoryReport report = reports.of(node);
     List<GroupId> held = limit.shardsOn(node);
     long used = 0;
+    long uncounted = report.uncountedBytes();
     for (GroupId shard : held) {
       ShardSize size = sizes.apply(shard);
-      used +=
-          size != null && (size.isCurrent() || node.equals(self))
-              ? size.bytes()
-              : report.shardBytes().getOrDefault(shard, 0L);
+      long reported = report.shardBytes().getOrDefault(shard, 0L);
+      long bytes = size != null && (size.isCurrent() || node.equals(self)) ? size.bytes() : reported;
+      used += bytes;
+      if (reported == 0) { // The node measures a snapshot that it is loading as uncounted memory.
+        uncounted = Math.max(0, uncounted - bytes);
+      }
     }
     long belowThreshold = limit.admissibleBytes(report.thresholdBytes(), held.size()) - used;
     long aboveThreshold = report.heapBytes() - report.thresholdBytes();
-    long measured = report.ceilingBytes() - report.uncountedBytes() - unmeasuredBytes - used;
+    long measured = report.ceilingBytes() - uncounted - unmeasuredBytes - used;
     int shards = Math.max(1, held.size()); // all of them may apply an entry at the same time
     long perShard = Math.min(belowThreshold + aboveThreshold / 4 * 3, measured) / shards;
     long minReply = Math.max(MIN_ITEM_BYTES, report.heapBytes() / MIN_REPLY_FRACTION / shards);
     // A report that predates a delete must not delay the next write.
     boolean rejects =
-        report.rejectsWrites() && used + report.uncountedBytes() >= report.thresholdBytes();
+        report.rejectsWrites() && used + uncounted >= report.thresholdBytes();
     return new Headroom(
         rejects ? -1 : belowThreshold,
         Math.min(belowThreshold + aboveThreshold / 4, measured),

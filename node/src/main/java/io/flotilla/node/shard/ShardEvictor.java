@@ -106,6 +106,11 @@ final class ShardEvictor implements ShardSize {
     return tooLarge && isEvicting();
   }
 
+  /** Records that the keys are about to be replaced by those of a snapshot. */
+  void beginRestore() {
+    bytes = 0;
+  }
+
   /** Rechecks memory usage after the state or the quota may have changed. */
   void checkMemory() {
     measure();

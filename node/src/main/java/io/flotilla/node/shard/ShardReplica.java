@@ -727,6 +727,7 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
 
   @Override
   public void restore(LogPosition position, InputStream snapshot) throws IOException {
+    evictor.beginRestore();
     machine.restore(snapshot);
     if (machine.appliedIndex() != position.index()) {
       throw new IOException(

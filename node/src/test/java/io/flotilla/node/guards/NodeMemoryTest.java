@@ -39,6 +39,7 @@ final class NodeMemoryTest {
     final NodeMemory memory;
     long usedBytes;
     boolean collecting;
+    boolean loading;
 
     Node(char letter, long heapMebibytes) {
       id = node(letter);
@@ -50,7 +51,7 @@ final class NodeMemoryTest {
               80,
               40 * MIB,
               () -> view,
-              group -> holds(group) ? sizes.get(group) : null,
+              group -> holds(group) && !loading ? sizes.get(group) : null,
               group -> letter == 'a' && group.equals(shard(0)),
               () -> nanos);
       memory.reportTo(report ->
@@ -361,6 +362,21 @@ final class NodeMemoryTest {
     assertThat(a.memory.isFull()).isTrue();
     store(0, 0);
     assertThat(a.memory.isFull()).isFalse();
+  }
+
+  @Test
+  void snapshotThatAFollowerIsLoadingCountsOnce() {
+    Node b = new Node('b', 6000);
+    b.loading = true;
+    Node a = nodeWithData(4200);
+    EntryBudget budget = a.budget();
+    b.collectionsLeave(4000, CYCLE, CYCLE, CYCLE);
+    advance(TICK);
+    assertThat(a.budget()).isEqualTo(budget);
+
+    b.collectionLeaves(5600);
+    advance(TICK);
+    assertThat(a.budget().freeBytes()).isZero();
   }
 
   @Test

@@ -2,7 +2,7 @@ package io.flotilla.node.shard.hooks;
 
 /** A replica's memory usage as of its last applied entry. Thread-safe. */
 public interface ShardSize {
-  /** The bytes counted by its state machine. */
+  /** The bytes counted by its state machine, or 0 while it loads a snapshot. */
   long bytes();
 
   /** The part of {@link #bytes} that counts toward maxmemory. A cache counts moving slots once. */
