@@ -21,7 +21,7 @@ max_heap_mib() {
 
 # selects_other_collector FLAGS: succeeds if these JVM flags, or an options file that they name, rule out G1.
 selects_other_collector() {
-  local words word pattern='-XX:(\+Use(Serial|Parallel|Z|Shenandoah|Epsilon)|-UseG1)GC'
+  local words word pattern='-XX:(\+Use(Serial|Parallel|Z|Shenandoah|Epsilon)GC|-UseG1GC|\+AggressiveHeap)'
   read -r -d '' -a words <<<"$1" || :
   for word in ${words[@]+"${words[@]}"}; do
     case "$word" in

@@ -114,6 +114,7 @@ final class InstallationTest {
     "-XX:+UseGCOverheadLimit -XX:-UseZGC, true",
     "-Xmx1g -XX:+UseZGC, false",
     "-XX:+UseSerialGC, false",
+    "-XX:+AggressiveHeap, false",
     "@FILE, false",
     "-XX:VMOptionsFile=FILE, false",
   })
