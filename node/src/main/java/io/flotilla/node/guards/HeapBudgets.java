@@ -196,7 +196,8 @@ final class HeapBudgets implements EntryBudgets {
     for (GroupId shard : held) {
       ShardSize size = sizes.apply(shard);
       long reported = report.shardBytes().getOrDefault(shard, 0L);
-      long bytes = size != null && (size.isCurrent() || node.equals(self)) ? size.bytes() : reported;
+      long bytes =
+          size != null && (size.isCurrent() || node.equals(self)) ? size.bytes() : reported;
       used += bytes;
       if (reported == 0) { // The node measures a snapshot that it is loading as uncounted memory.
         uncounted = Math.max(0, uncounted - bytes);
@@ -209,8 +210,7 @@ final class HeapBudgets implements EntryBudgets {
     long perShard = Math.min(belowThreshold + aboveThreshold / 4 * 3, measured) / shards;
     long minReply = Math.max(MIN_ITEM_BYTES, report.heapBytes() / MIN_REPLY_FRACTION / shards);
     // A report that predates a delete must not delay the next write.
-    boolean rejects =
-        report.rejectsWrites() && used + uncounted >= report.thresholdBytes();
+    boolean rejects = report.rejectsWrites() && used + uncounted >= report.thresholdBytes();
     return new Headroom(
         rejects ? -1 : belowThreshold,
         Math.min(belowThreshold + aboveThreshold / 4, measured),

@@ -6,10 +6,9 @@ import io.flotilla.proto.metadata.Shard;
 import io.flotilla.proto.nodes.SurveyResponse;
 import io.flotilla.statemachine.bytes.HashSlot;
 import io.flotilla.statemachine.command.FeatureLevel;
-import io.flotilla.statemachine.datatypes.PackedValue;
-import io.flotilla.statemachine.datatypes.StringValue;
 import io.flotilla.statemachine.datatypes.Value;
 import io.flotilla.statemachine.keyspace.Databases;
+import io.flotilla.statemachine.keyspace.KeyspaceBytes;
 import io.flotilla.statemachine.metadata.SlotRanges;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -25,11 +24,6 @@ public final class MemoryEstimate {
   /** Approximately what the keyspace counts for a key besides its name and value. */
   private static final int KEY_OVERHEAD_BYTES = 72;
 
-  // Approximately what a key saves if it is packed into a page, and the size up to which it is.
-  private static final int PACKED_STRING_SAVED_BYTES = 32;
-  private static final int PACKED_COLLECTION_SAVED_BYTES = 80;
-  private static final int MAX_PACKED_BYTES = 1024;
-
   /** Replaying less data than this takes a fraction of a second. */
   private static final long SNAPSHOT_MIN_BYTES = 8 << 20;
 
@@ -39,15 +33,11 @@ public final class MemoryEstimate {
   private final long[] slotBytes = new long[HashSlot.COUNT];
 
   void add(int database, byte[] key, Value value, int featureLevel) {
-    long valueBytes =
-        value instanceof StringValue ? value.bytesUpTo(Long.MAX_VALUE) : value.footprint();
-    if (featureLevel >= FeatureLevel.PACKED_SIZES
-        && key.length + valueBytes <= MAX_PACKED_BYTES
-        && PackedValue.of(value) != null) {
-      valueBytes -=
-          value instanceof StringValue ? PACKED_STRING_SAVED_BYTES : PACKED_COLLECTION_SAVED_BYTES;
+    if (featureLevel >= FeatureLevel.PACKED_SIZES) {
+      slotBytes[Databases.owningSlot(database, key)] += KeyspaceBytes.ofKey(key, value);
+    } else {
+      add(database, key, value.footprint());
     }
-    add(database, key, valueBytes);
   }
 
   void add(int database, byte[] key, long valueBytes) {

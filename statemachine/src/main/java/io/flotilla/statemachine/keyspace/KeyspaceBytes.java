@@ -14,7 +14,7 @@ import io.flotilla.statemachine.expiry.Expirable;
  *
  * <p>Invariant: {@code entryBytes} and {@code savedBytes} are sums over the visible tables.
  */
-final class KeyspaceBytes {
+public final class KeyspaceBytes {
   /** Fixed size of the per-slot arrays. */
   static final long EMPTY_BYTES = 16L * HashSlot.COUNT;
 
@@ -42,6 +42,13 @@ final class KeyspaceBytes {
   KeyspaceBytes(SlotExpiryIndex expiryIndex, SharedKeyspaceState shared) {
     this.expiryIndex = expiryIndex;
     this.shared = shared;
+  }
+
+  /** The counted size of a key without its TTL, at a feature level that counts packed sizes. */
+  public static long ofKey(byte[] key, Value value) {
+    int words = words(key, value);
+    PackedValue packed = PackedValue.of(value);
+    return (long) words * WORD_BYTES - (packed == null ? 0 : savedBytes(packed.format(), words));
   }
 
   /** The size of a key that is stored in objects, capped at 16 GiB. */

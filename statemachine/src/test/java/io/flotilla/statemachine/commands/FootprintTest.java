@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.flotilla.statemachine.apply.BudgetedShard;
 import io.flotilla.statemachine.command.FeatureLevel;
+import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.testing.TestSeed;
 import java.util.Random;
 import org.junit.jupiter.api.Test;
@@ -40,6 +41,22 @@ class FootprintTest {
         assertSameAfterRestoreAndCopy(line.split(" ", 2)[0] + " in round " + round);
       }
     }
+  }
+
+  @Test
+  void memoryUsageEqualsTheCountedSizeFromLevelFour() {
+    BudgetedShard packed = BudgetedShard.atLevel(FeatureLevel.PACKED_SIZES);
+    long emptyBytes = packed.machine.bytes();
+    Random random = new Random(TestSeed.get());
+    for (int round = 0; round < 100; round++) {
+      packed.run(write(random, round % 4, random.nextInt(4)));
+      long bytes = packed.machine.bytes() - emptyBytes;
+      assertThat(packed.run("MEMORY USAGE k"))
+          .isEqualTo(bytes == 0 ? Reply.NIL : Reply.integer(bytes));
+      packed.run("DEL k");
+    }
+    shard.run("SET k v");
+    assertThat(shard.run("MEMORY USAGE k")).as("at level 3").isEqualTo(Reply.integer(88));
   }
 
   private static String write(Random random, int type, int shape) {

@@ -12,6 +12,7 @@ import io.flotilla.statemachine.datatypes.HashValue;
 import io.flotilla.statemachine.datatypes.StreamGroup;
 import io.flotilla.statemachine.datatypes.StreamValue;
 import io.flotilla.statemachine.datatypes.Value;
+import io.flotilla.statemachine.keyspace.KeyspaceBytes;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.List;
 
@@ -21,8 +22,8 @@ import java.util.List;
  */
 final class MemoryUsageCommand {
   /**
-   * Per-key overhead in bytes: the key's index position and hash, the entry, and the headers of the
-   * key array and the value. Measured with compact object headers.
+   * Per-key overhead below feature level 4: the key's index position and hash, the entry, and the
+   * headers of the key array and the value. Measured with compact object headers.
    */
   private static final int KEY_OVERHEAD_BYTES = 72;
 
@@ -62,6 +63,9 @@ final class MemoryUsageCommand {
     }
     if (value == null) {
       return Reply.NIL;
+    }
+    if (context.featureLevel() >= FeatureLevel.PACKED_SIZES) {
+      return Reply.integer(KeyspaceBytes.ofKey(key, value));
     }
     long bytes =
         value instanceof HashValue hash && context.featureLevel() >= FeatureLevel.SIZES_BY_CONTENT
