@@ -84,7 +84,9 @@ final class DamagedReplicaTest extends DamageFixture {
       Membership.Builder known = Objects.requireNonNull(data.membership()).toBuilder();
       known.addKnownNodes(
           known.getKnownNodes(2).toBuilder().setId("4".repeat(40)).setName("added-later"));
-      known.getKnownNodesBuilder(1).getPeerBuilder().setHost("localhost");
+      known.getKnownNodesBuilderList().stream()
+          .filter(node -> node.getName().equals("n2"))
+          .forEach(node -> node.getPeerBuilder().setHost("localhost"));
       data.saveKnownNodes(known.getKnownNodesList());
     }
 
