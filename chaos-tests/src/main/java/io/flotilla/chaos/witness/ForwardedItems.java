@@ -15,7 +15,8 @@ import java.util.function.BiPredicate;
  *
  * <p>An item runs if its sender is registered, its number is new and not below the sender's floor,
  * the previous item of its run has run, and the group serves its slot. If the previous item is
- * missing, a later copy may still run; every other outcome is final.
+ * missing, a later copy may still run; every other outcome is final. An item without commands
+ * cancels the blocking command of a client that has disconnected, and only uses up its number.
  */
 final class ForwardedItems {
   /** One process of a node. */
@@ -49,7 +50,8 @@ final class ForwardedItems {
       List<Item> items = new ArrayList<>();
       for (Item item : entry.items()) {
         Forwarded header = item.forwarded();
-        if (header == null || state.runs(header, isServed.test(entry, item))) {
+        boolean canRun = header != null && !item.commands().isEmpty() && isServed.test(entry, item);
+        if (header == null || state.runs(header, canRun)) {
           items.add(item);
         }
       }
@@ -68,7 +70,7 @@ final class ForwardedItems {
     }
   }
 
-  private boolean runs(Forwarded header, boolean isServed) {
+  private boolean runs(Forwarded header, boolean canRun) {
     Sender sender = senders.get(header.sender());
     if (sender == null) {
       return false;
@@ -81,7 +83,7 @@ final class ForwardedItems {
       return false;
     }
     boolean runs =
-        isServed && (!header.continuesRun() || sender.ran.getOrDefault(number - 1, false));
+        canRun && (!header.continuesRun() || sender.ran.getOrDefault(number - 1, false));
     sender.ran.put(number, runs);
     return runs;
   }

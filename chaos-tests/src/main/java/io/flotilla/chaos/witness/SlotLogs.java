@@ -51,7 +51,7 @@ final class SlotLogs {
     committed.forEach((group, log) -> {
       log.stream()
           .flatMap(entry -> entry.items().stream())
-          .filter(item -> item.database() != 0)
+          .filter(item -> item.database() != 0 && !item.commands().isEmpty())
           .forEach(item -> databases.put(item.firstKey(), item.database()));
       groups.put(
           group,

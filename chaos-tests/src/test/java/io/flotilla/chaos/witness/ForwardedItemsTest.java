@@ -72,6 +72,20 @@ final class ForwardedItemsTest {
   }
 
   @Test
+  void cancellationInAnyDatabaseUsesUpItsNumber() {
+    long sender = open("a", 1);
+    Forwarded header = new Forwarded(sender, 1, 1, false, 3);
+    log.add(new Entry(1, 2, 0, List.of(new Item(List.of(), true, Map.of("", 1L), header))));
+    append("late copy", sender, 1, 1, false);
+    append("next", sender, 2, 1, false);
+
+    assertThat(new SlotLogs(Map.of("shard", log)).logs().get("shard"))
+        .flatExtracting(Entry::items)
+        .extracting(Item::firstKey)
+        .containsExactly("next");
+  }
+
+  @Test
   void newProcessReplacesOnlyItsOwnNode() {
     long old = open("a", 1);
     long other = open("b", 1);
