@@ -17,8 +17,8 @@ final class SnapshotPolicy {
    */
   private static final long MAX_REPLAY_NANOS = TimeUnit.SECONDS.toNanos(5);
 
-  /** A large shard waits longer, 100 s per GB of its last snapshot: writing one costs time too. */
-  private static final long REPLAY_NANOS_PER_SNAPSHOT_BYTE = 100;
+  /** A large shard waits longer, 20 s per GB of its last snapshot: writing one costs time too. */
+  private static final long REPLAY_NANOS_PER_SNAPSHOT_BYTE = 20;
 
   /** The limit on entries applies per this many bytes of the last snapshot. */
   private static final double BYTES_PER_ENTRY_LIMIT = 512 << 20;

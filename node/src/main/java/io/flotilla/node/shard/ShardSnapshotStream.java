@@ -36,10 +36,13 @@ final class ShardSnapshotStream implements PendingSnapshot {
   private static final int PAUSE_FACTOR = 3;
 
   /**
-   * Minimum pause. Caps the rate at 32 MB/s, a fraction of a disk's throughput, so that the log's
-   * fsyncs do not wait behind a snapshot's.
+   * Minimum pause per byte written. Caps the rate at 62 MB/s, a fraction of a disk's throughput, so
+   * that the log's fsyncs do not wait behind a snapshot's.
    */
-  private static final long MIN_PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(2);
+  private static final long PAUSE_NANOS_PER_BYTE = 16;
+
+  /** A longer pause is made up for by a larger step. */
+  private static final long STEP_PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(1);
 
   /** Maximum pause, so that a busy shard's snapshot also finishes. */
   private static final long MAX_PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(20);
@@ -88,7 +91,7 @@ final class ShardSnapshotStream implements PendingSnapshot {
    */
   private static int stepBytes(long waitedNanos) {
     return Math.clamp(
-        STEP_BYTES * pauseNanos(waitedNanos) / MIN_PAUSE_NANOS, STEP_BYTES, MAX_STEP_BYTES);
+        STEP_BYTES * pauseNanos(waitedNanos, 0) / STEP_PAUSE_NANOS, STEP_BYTES, MAX_STEP_BYTES);
   }
 
   private void step(int bytes) {
@@ -108,15 +111,17 @@ final class ShardSnapshotStream implements PendingSnapshot {
       long posted = postStep();
       while (true) {
         StepResult result = pollResult();
+        long written = 0;
         for (byte[] chunk = chunks.poll(); chunk != null; chunk = chunks.poll()) {
           out.write(chunk);
+          written += chunk.length;
         }
         if (result == StepResult.COMPLETE) {
           return;
         } else if (result == StepResult.SUPERSEDED) {
           throw new SnapshotSupersededException();
         } else if (result == StepResult.MORE) {
-          LockSupport.parkNanos(pauseNanos(System.nanoTime() - posted));
+          LockSupport.parkNanos(pauseNanos(System.nanoTime() - posted, written));
           posted = postStep();
         }
       }
@@ -125,8 +130,9 @@ final class ShardSnapshotStream implements PendingSnapshot {
     }
   }
 
-  private static long pauseNanos(long stepNanos) {
-    return Math.clamp(PAUSE_FACTOR * stepNanos, MIN_PAUSE_NANOS, MAX_PAUSE_NANOS);
+  private static long pauseNanos(long stepNanos, long writtenBytes) {
+    return Math.min(
+        MAX_PAUSE_NANOS, Math.max(PAUSE_FACTOR * stepNanos, PAUSE_NANOS_PER_BYTE * writtenBytes));
   }
 
   private @Nullable StepResult pollResult() throws IOException {

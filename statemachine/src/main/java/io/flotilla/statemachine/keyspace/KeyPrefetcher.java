@@ -88,8 +88,11 @@ final class KeyPrefetcher {
     int[] lengths = new int[size];
     for (int i = 0; i < size; i++) {
       byte[] page = pages[i];
+      KeyRange range = ranges[i];
       if (page != null) {
         lengths[i] = PackedRecord.length(page, offsets[i]);
+      } else if (range != null) {
+        ends += range.pages.prefetchEnd(); // The command may create the key.
       }
     }
     int present = 0;

@@ -60,6 +60,12 @@ final class RecordPages {
     return count == 1 ? firstPage.length : pages.length;
   }
 
+  /** The same for the place of the next record. */
+  int prefetchEnd() {
+    byte[] page = pages[tail];
+    return end < page.length ? page[end] : 0;
+  }
+
   int liveBytes() {
     return liveBytes;
   }
