@@ -111,6 +111,9 @@ final class KeyRange implements Expirable {
       i--;
     }
     for (int near = i + 2 * SEARCH_STRIDE; i < size && index[i] >>> HASH_SHIFT < bits; i++) {
+      if (i == near && index[size - 1] >>> HASH_SHIFT < bits) {
+        return size;
+      }
       while (i >= near
           && i + SEARCH_STRIDE < size
           && index[i + SEARCH_STRIDE] >>> HASH_SHIFT < bits) {
