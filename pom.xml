@@ -89,6 +89,8 @@
     <!-- Seconds after which a test counts as hung. -->
     <tests.timeout>600</tests.timeout>
     <tests.forks>1</tests.forks>
+    <!-- The same for the tagged tests of the node module, whose clusters run inside the test JVM. -->
+    <tests.node.forks>${tests.forks}</tests.node.forks>
     <!-- -UsePerfData: a JVM would otherwise keep a file in the system's temporary directory, and leave it there when killed. -->
     <tests.jvm>-XX:+UseSerialGC -XX:-UsePerfData --enable-native-access=ALL-UNNAMED -Djava.awt.headless=true</tests.jvm>
     <tests.jit>-XX:+TieredCompilation</tests.jit>
