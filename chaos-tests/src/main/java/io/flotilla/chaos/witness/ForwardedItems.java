@@ -82,8 +82,7 @@ final class ForwardedItems {
         || (header.continuesRun() && !sender.ran.containsKey(number - 1))) {
       return false;
     }
-    boolean runs =
-        canRun && (!header.continuesRun() || sender.ran.getOrDefault(number - 1, false));
+    boolean runs = canRun && (!header.continuesRun() || sender.ran.getOrDefault(number - 1, false));
     sender.ran.put(number, runs);
     return runs;
   }

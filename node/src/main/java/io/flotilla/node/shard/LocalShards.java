@@ -65,6 +65,7 @@ public final class LocalShards implements AutoCloseable {
   final ReadIndexTransport peers;
   final ProposalSettings settings;
   final Clocks clocks;
+  final CheckPacer checkPacer;
   final WriteGate gate;
   final ChunkMemory chunks = new ChunkMemory(Runtime.getRuntime().maxMemory());
   final ProposalCounters counters = new ProposalCounters();
@@ -116,6 +117,7 @@ public final class LocalShards implements AutoCloseable {
     this.peers = peers;
     this.settings = settings;
     this.clocks = clocks;
+    this.checkPacer = new CheckPacer(clocks.nanoTime().getAsLong());
     this.gate = new WriteGate(home, settings, clocks.nanoTime());
     this.progress = new ReplicaProgress(clocks.nanoTime());
     this.rounds =

@@ -650,8 +650,15 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
   }
 
   private void stepCheck() {
-    if (checking && machine.step(CHECK_STEP_BYTES)) {
+    long startNanos = node.clocks.nanoTime().getAsLong();
+    if (!checking || !machine.step(CHECK_STEP_BYTES)) {
+      return;
+    }
+    long pauseNanos = node.checkPacer.pauseAfter(startNanos, node.clocks.nanoTime().getAsLong());
+    if (pauseNanos == 0) {
       executeIfOpen(this::stepCheck);
+    } else {
+      home.schedule(() -> executeIfOpen(this::stepCheck), pauseNanos);
     }
   }
 
