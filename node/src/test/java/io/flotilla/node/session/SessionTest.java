@@ -18,6 +18,7 @@ import java.nio.charset.StandardCharsets;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedClass;
 import org.junit.jupiter.params.provider.MethodSource;
@@ -818,6 +819,7 @@ class SessionTest {
   }
 
   @Test
+  @Tag("slow") // Waits for the timeout of a half-closed connection.
   void disconnectWithRequestsInFlightReleasesClient() {
     node.shards.get(0).hold();
     try (RespClient client = node.connect()) {
