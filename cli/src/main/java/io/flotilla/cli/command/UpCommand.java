@@ -63,6 +63,11 @@ public final class UpCommand implements Callable<Integer> {
   /** Short enough not to delay startup, long enough to leave the CPU to the nodes. */
   private static final Duration POLL = Duration.ofMillis(50);
 
+  /** A status that takes long competes with the starting nodes, so the next one is delayed. */
+  private static final int PAUSE_PER_POLL_TIME = 4;
+
+  private static final Duration MAX_POLL = Duration.ofMillis(500);
+
   /**
    * How long to wait for leaders to balance once the cluster is serving. They normally move within
    * a second or two, and one that cannot, because a node has exited, must not block the command.
@@ -438,7 +443,9 @@ public final class UpCommand implements Callable<Integer> {
         }
         List<Running> alive = new ArrayList<>(running);
         alive.removeAll(exited);
+        long polledNanos = System.nanoTime();
         problems = probe.problems(alive);
+        long pauseNanos = PAUSE_PER_POLL_TIME * (System.nanoTime() - polledNanos);
         if (timeout == null && positions.addAll(Readiness.positions(problems))) {
           deadline = System.nanoTime() + DEFAULT_TIMEOUT.toNanos();
         }
@@ -466,7 +473,7 @@ public final class UpCommand implements Callable<Integer> {
         if (unjoinedSince != 0 && System.nanoTime() - unjoinedSince > UNJOINED_TIMEOUT.toNanos()) {
           throw emptyNodes(unjoined);
         }
-        TimeUnit.NANOSECONDS.sleep(POLL.toNanos());
+        TimeUnit.NANOSECONDS.sleep(Math.clamp(pauseNanos, POLL.toNanos(), MAX_POLL.toNanos()));
       }
     }
     if (!exited.isEmpty()) {
