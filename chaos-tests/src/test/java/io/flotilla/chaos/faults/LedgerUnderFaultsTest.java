@@ -11,8 +11,6 @@ import java.util.function.BiConsumer;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * Black-box durability test: no acknowledged write is lost or duplicated, whatever is killed.
@@ -30,10 +28,25 @@ final class LedgerUnderFaultsTest {
     assertDurable("links", (cluster, generator) -> killLeaders(cluster, generator, 2));
   }
 
-  @ParameterizedTest
-  @ValueSource(strings = {"links", "grpc"})
-  void noAcknowledgedWriteIsLostOrDuplicated(String transport) throws Exception {
-    assertDurable(transport, LedgerUnderFaultsTest::injectAllFaults);
+  @Test
+  void noAcknowledgedWriteIsLostOrDuplicated() throws Exception {
+    assertDurable("links", LedgerUnderFaultsTest::injectAllFaults);
+  }
+
+  @Test
+  void writesOnGrpcSurviveKillsOfLeaderAndAllNodes() throws Exception {
+    assertDurable(
+        "grpc",
+        (cluster, generator) -> {
+          killLeaders(cluster, generator, 1);
+          killAll(cluster, generator);
+        });
+  }
+
+  @Test
+  @Tag("soak")
+  void writesOnGrpcSurviveAllFaults() throws Exception {
+    assertDurable("grpc", LedgerUnderFaultsTest::injectAllFaults);
   }
 
   private static void assertDurable(
@@ -72,6 +85,13 @@ final class LedgerUnderFaultsTest {
     }
   }
 
+  private static void killAll(ProcessCluster cluster, LoadGenerator generator) {
+    step("SIGKILL of all nodes", generator);
+    cluster.kill(IntStream.range(0, NODES).boxed().toList());
+    cluster.up();
+    generator.awaitProgress(TestTimeouts.WAIT);
+  }
+
   private static void injectAllFaults(ProcessCluster cluster, LoadGenerator generator) {
     killLeaders(cluster, generator, NODES);
 
@@ -83,10 +103,7 @@ final class LedgerUnderFaultsTest {
     generator.awaitProgress(TestTimeouts.WAIT);
     cluster.up();
 
-    step("SIGKILL of all nodes", generator);
-    cluster.kill(IntStream.range(0, NODES).boxed().toList());
-    cluster.up();
-    generator.awaitProgress(TestTimeouts.WAIT);
+    killAll(cluster, generator);
 
     step("rolling restart", generator);
     Launcher.Result restart = cluster.flotilla("restart", "--rolling");
