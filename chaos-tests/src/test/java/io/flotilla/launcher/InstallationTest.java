@@ -3,6 +3,7 @@ package io.flotilla.launcher;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import org.junit.jupiter.api.Tag;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -19,6 +20,7 @@ import org.junit.jupiter.params.provider.MethodSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests the scripts of an installed distribution, with a JVM that prints its arguments. */
+@Tag("slow")
 final class InstallationTest {
   @TempDir Path scratch;
   @TempDir Path dist;

@@ -2,6 +2,7 @@ package io.flotilla.launcher;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import org.junit.jupiter.api.Tag;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -22,6 +23,7 @@ import org.junit.platform.engine.support.descriptor.EngineDescriptor;
 import org.junit.platform.launcher.TagFilter;
 
 /** Runs a copy of {@code bin/test} with stub scripts in place of Maven and the host's programs. */
+@Tag("slow")
 final class TestTiersTest {
   private static final List<String> TAGS = List.of("smoke", "slow", "cluster", "soak", "docker");
 

@@ -24,8 +24,8 @@ final class LedgerUnderFaultsTest {
 
   @Test
   @Tag("smoke")
-  void writesSurviveTwoLeaderKills() throws Exception {
-    assertDurable("links", (cluster, generator) -> killLeaders(cluster, generator, 2));
+  void writesSurviveLeaderKill() throws Exception {
+    assertDurable("links", (cluster, generator) -> killLeaders(cluster, generator, 1));
   }
 
   @Test

@@ -44,7 +44,6 @@ import org.junit.jupiter.api.io.TempDir;
  * shards and three databases, whose last writes are only in its journal.
  */
 @Tag("cluster")
-@Tag("smoke")
 class EarlierDataTest {
 
   @TempDir Path directory;

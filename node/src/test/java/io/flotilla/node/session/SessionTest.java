@@ -620,6 +620,7 @@ class SessionTest {
   }
 
   @Test
+  @Tag("slow")
   void disconnectDiscardsParkedCommands() {
     InMemoryShard shard = node.shards.get(0);
     shard.failWith(new Failure.NotReady("just elected"));

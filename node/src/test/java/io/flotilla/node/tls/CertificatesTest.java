@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatCode;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import org.junit.jupiter.api.Tag;
 import io.flotilla.node.config.ConfigException;
 import io.flotilla.node.config.NodeConfig;
 import java.io.IOException;
@@ -24,6 +25,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * Loads certificate files as CAs and tools deliver them. With {@code tls.nodes}, loading includes a
  * mutual handshake, so files that load are also known to work.
  */
+@Tag("slow")
 final class CertificatesTest {
   private static final String CA = "basicConstraints=critical,CA:true";
   private static final String NODE = "extendedKeyUsage=serverAuth,clientAuth";

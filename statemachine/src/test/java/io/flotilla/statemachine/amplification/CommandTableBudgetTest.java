@@ -141,6 +141,7 @@ final class CommandTableBudgetTest {
   /** Each of these cases must succeed, or be stopped by a budget. */
   @ParameterizedTest
   @ValueSource(ints = {0, NUMBERED_DATABASE})
+  @Tag("slow")
   void formsOfThePlainPortStayWithinBudget(int database) {
     Random random = new Random(TestSeed.get());
     Set<String> succeeded = new HashSet<>();

@@ -4,6 +4,7 @@ import static io.flotilla.statemachine.apply.BudgetedShard.tokens;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.params.provider.Arguments.arguments;
 
+import org.junit.jupiter.api.Tag;
 import io.flotilla.statemachine.log.EntryBudget;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.transcripts.Notation;
@@ -15,6 +16,7 @@ import org.junit.jupiter.params.provider.Arguments;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /** These commands can store, return or compute far more than their arguments suggest. */
+@Tag("slow")
 final class SortedSetAndStreamLimitsTest {
   private static final int SIZE = 2000;
   private static final long PLENTY = 1L << 40;

@@ -2,6 +2,7 @@ package io.flotilla.statemachine.apply;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import org.junit.jupiter.api.Tag;
 import io.flotilla.proto.log.MoveStep;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.HashSlot;
@@ -20,6 +21,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** A walk that nobody advances keeps only a small part of the data that writes replace. */
+@Tag("slow")
 final class WalkMemoryTest {
   private static final int VALUES = 160;
   private static final int VALUE_BYTES = 100_000;

@@ -2,6 +2,7 @@ package io.flotilla.statemachine.fuzz;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -10,6 +11,7 @@ import org.junit.jupiter.params.provider.CsvSource;
  * Verifies that the fuzzer can fail. With a second state machine as the oracle, it finds and
  * minimizes injected bugs, and finds nothing without them.
  */
+@Tag("slow")
 class FuzzerFindsFaultsTest {
   private static Fuzzer.Outcome run(InjectedBug bug, long commands) {
     try (StateMachineOracle oracle =

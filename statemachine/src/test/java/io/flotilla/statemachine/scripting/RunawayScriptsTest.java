@@ -2,6 +2,7 @@ package io.flotilla.statemachine.scripting;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import org.junit.jupiter.api.Tag;
 import io.flotilla.statemachine.scripting.values.Budget;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
@@ -18,6 +19,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 @Timeout(
     value = 120,
     unit = TimeUnit.SECONDS) // allows for a two-CPU host; each case takes well under one second
+@Tag("slow")
 final class RunawayScriptsTest {
   private static final long STEPS = 1_500_000;
   private static final long BYTES = 8L << 20;
