@@ -24,11 +24,12 @@ import org.junit.jupiter.params.provider.MethodSource;
  *
  * <p>For the soak tests, {@code -Damplification.only=REGEX} selects cases by name, {@code
  * -Damplification.parts} splits them, {@code -Damplification.first} skips the parts before that
- * number, and {@code -Damplification.seconds} caps each part.
+ * number, and {@code -Damplification.seconds} caps each part. {@code -Damplification.heap} sets the
+ * heap in MiB.
  */
 @Tag("cluster")
 final class AmplificationTest {
-  private static final int HEAP_MEBIBYTES = 256;
+  private static final int HEAP_MEBIBYTES = Integer.getInteger("amplification.heap", 256);
   private static final int SAMPLE_CASES = 25;
   private static final Duration SAMPLE_TIME_CAP = Duration.ofSeconds(12);
   private static final int NUMBERED_DATABASE = 2;

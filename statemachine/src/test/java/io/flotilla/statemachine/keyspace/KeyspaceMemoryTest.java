@@ -6,11 +6,14 @@ import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.datatypes.PackedValue.Format;
 import java.lang.reflect.Field;
 import java.lang.reflect.Modifier;
+import java.util.ArrayList;
 import java.util.Collections;
 import java.util.IdentityHashMap;
+import java.util.List;
 import java.util.Random;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
@@ -42,6 +45,26 @@ class KeyspaceMemoryTest {
     keyspace.due(900, KEYS, keyspace::expire);
     assertThat(keyspace.size()).isBetween(KEYS / 20L, KEYS / 5L);
     assertCompact();
+  }
+
+  @Test
+  void memoryFollowsTheDataUnderEviction() throws IllegalAccessException {
+    databases.countPackedSizes(true);
+    databases.accessStats().settings(new MemorySettings(1, EvictionPolicy.ALLKEYS_LRU, 5, 10, 1));
+    for (int round = 0; round < 3; round++) {
+      overwriteAll(Format.STRING, 200);
+      while (keyspace.size() > KEYS / 5) {
+        List<Runnable> evictions = new ArrayList<>();
+        new EvictionSampler(databases, 0, random::nextLong)
+            .choose(
+                50_000,
+                (database, key, version) -> evictions.add(() -> keyspace.evict(key, version)));
+        long before = keyspace.size();
+        evictions.forEach(Runnable::run);
+        assertThat(keyspace.size()).isLessThan(before);
+      }
+      assertCompact();
+    }
   }
 
   private void overwriteAll(Format format, int maxLength) {
