@@ -39,6 +39,9 @@ import java.util.function.Function;
  * request.
  */
 public final class ReplicaVerification {
+  /** Enough for the paced check of a node with tens of millions of keys. */
+  private static final Duration DEFAULT_TIMEOUT = Duration.ofMinutes(10);
+
   private final SecureRandom random = new SecureRandom();
   private final NodeRpcClient nodeRpc;
   private final GrpcNodeClient nodeClient;
@@ -61,8 +64,10 @@ public final class ReplicaVerification {
 
   public VerifyResponse verify(ClusterContext cluster, VerifyRequest request)
       throws InterruptedException, ExecutionException {
-
-    Duration timeout = RpcHandlers.requestedTimeout(request.getTimeoutMillis());
+    Duration timeout =
+        request.getTimeoutMillis() == 0
+            ? RpcHandlers.timeout(DEFAULT_TIMEOUT)
+            : RpcHandlers.requestedTimeout(request.getTimeoutMillis());
     boolean all = request.getShardsList().isEmpty();
     List<String> named =
         request.getShardsList().stream().filter(s -> !s.equals(DisplayNames.METADATA)).toList();

@@ -38,8 +38,16 @@ public final class DigestResults {
     of(group, check.checkId()).complete(check);
   }
 
-  /** Drops a group's results after its state was replaced, since they describe the old state. */
+  /**
+   * Drops a group's results after its state was replaced, since they describe the old state, and
+   * cancels its pending requests.
+   */
   public synchronized void forget(GroupId group) {
+    results.forEach((key, result) -> {
+      if (key.group.equals(group)) {
+        result.complete(ConsistencyCheckResult.canceled(key.checkId));
+      }
+    });
     results.keySet().removeIf(key -> key.group.equals(group));
   }
 

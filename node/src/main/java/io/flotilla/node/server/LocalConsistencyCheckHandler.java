@@ -53,6 +53,12 @@ final class LocalConsistencyCheckHandler implements ConsistencyCheckHandler {
       shard(access.member(), group);
     }
     ConsistencyCheckResult check = waitFor(checks.of(group, checkId), timeout);
+    if (check.isCanceled()) {
+      throw new AdminException(
+          Kind.FAILED_PRECONDITION,
+          "check-canceled",
+          "a backup, another check or a snapshot installation canceled the check; try again");
+    }
     return new Digest(
         check.index(), check.digest(), access.member().raft().membersAt(group, check.index()));
   }

@@ -80,6 +80,7 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
   private final LocalShards node;
   private final ShardLog log;
   private final ShardLoop loop;
+  private final Consumer<ConsistencyCheckResult> checkResults;
   private final ShardStateMachine machine;
   private final ProposalSettings settings;
   private final ProposalCounters counters;
@@ -125,6 +126,7 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
     this.settings = node.settings;
     this.counters = node.counters;
     this.rounds = rounds;
+    this.checkResults = checks;
     this.progress = node.progress().open(log);
     this.machine =
         new ShardStateMachine(
@@ -629,11 +631,13 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
       publish();
     }
     if (entry instanceof LogEntry.Check check) {
-      lastCheck = check.checkId();
-      if (!checking) {
+      if (checking) {
+        checkResults.accept(ConsistencyCheckResult.canceled(lastCheck));
+      } else {
         checking = true;
         loop.execute(this::stepCheck);
       }
+      lastCheck = check.checkId();
     }
   }
 

@@ -1745,6 +1745,20 @@ final class ShardReplicaTest {
   }
 
   @Test
+  void replacedCheckIsReportedAsCanceled() {
+    lead();
+    loop.runNow(() -> {
+      for (long id : new long[] {77, 78}) {
+        shard.apply(
+            log.term, ++index, ByteBuffer.wrap(EntryCodec.encode(new LogEntry.Check(0, id))), null);
+      }
+    });
+    loop.pass();
+    assertThat(checks).map(ConsistencyCheckResult::checkId).containsExactly(77L, 78L);
+    assertThat(checks).map(ConsistencyCheckResult::isCanceled).containsExactly(true, false);
+  }
+
+  @Test
   void snapshotInterruptedByInstallIsNotReportedComplete() throws Exception {
     lead();
     ByteArrayOutputStream leaders = new ByteArrayOutputStream();

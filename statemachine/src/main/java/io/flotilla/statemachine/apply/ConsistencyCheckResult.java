@@ -5,7 +5,16 @@ package io.flotilla.statemachine.apply;
  *
  * @param checkId the ID from the entry
  * @param index the entry's log index
- * @param digest 32 hexadecimal digits, equal on replicas whose states are equal
+ * @param digest 32 hexadecimal digits, equal on replicas whose states are equal; empty if canceled
  * @param keys the number of keys digested
  */
-public record ConsistencyCheckResult(long checkId, long index, String digest, long keys) {}
+public record ConsistencyCheckResult(long checkId, long index, String digest, long keys) {
+  /** The result of a check that ended without a digest. */
+  public static ConsistencyCheckResult canceled(long checkId) {
+    return new ConsistencyCheckResult(checkId, 0, "", 0);
+  }
+
+  public boolean isCanceled() {
+    return digest.isEmpty();
+  }
+}
