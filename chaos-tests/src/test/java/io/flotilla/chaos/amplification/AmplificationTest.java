@@ -38,6 +38,11 @@ final class AmplificationTest {
   private static final Pattern PLAIN_SAMPLE =
       Pattern.compile("MOVE @string|COPY @hll|SWAPDB .@huge_keys|@string BY nosort GET \\S+$");
 
+  /**
+   * In a transaction, it uses up the reply budget with arrays that G1 rounds up to twice the size.
+   */
+  private static final String LARGE_REPLIES = "XINFO STREAM @huge_stream";
+
   private static final int ENTRY_BYTES = 1_000_000;
 
   /**
@@ -84,6 +89,10 @@ final class AmplificationTest {
 
       cluster.maxSteps(TABLE_MAX_STEPS);
       assertThat(runner.run(sample, SAMPLE_TIME_CAP)).isEmpty();
+      List<Case> largeReplies =
+          runner.cases(0).stream().filter(each -> each.name().equals(LARGE_REPLIES)).toList();
+      assertThat(largeReplies).hasSize(1);
+      assertThat(runner.run(largeReplies, SAMPLE_TIME_CAP)).isEmpty();
       cluster.assertAgrees();
     }
   }

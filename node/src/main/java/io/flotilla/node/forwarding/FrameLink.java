@@ -124,6 +124,7 @@ final class FrameLink implements Link {
   void closed() {
     open = false;
     large.clear();
+    addUnsent(0, -unsentLargeBytes);
     if (incoming != null) {
       incoming.release();
       incoming = null;
@@ -185,6 +186,9 @@ final class FrameLink implements Link {
   private void addUnsent(long smallBytes, long largeBytes) {
     unsentSmallBytes += smallBytes;
     unsentLargeBytes += largeBytes;
+    if (largeBytes != 0 && runMemory != null) {
+      runMemory.setUnsentResultBytes(unsentLargeBytes);
+    }
     boolean now = unsentSmallBytes + unsentLargeBytes > CONGESTED_BYTES;
     if (now != congested) {
       congested = now;

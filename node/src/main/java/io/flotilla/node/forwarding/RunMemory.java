@@ -3,6 +3,7 @@ package io.flotilla.node.forwarding;
 import io.flotilla.node.resp.RequestMemoryLimit;
 import io.flotilla.node.shard.hooks.ConnectionLoop;
 import java.time.Duration;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
@@ -30,6 +31,7 @@ public final class RunMemory {
   private final RequestMemoryLimit requests;
   private final LongSupplier freeHeapBytes;
   private final LargeRunQueue large;
+  private final AtomicLong unsentResultBytes = new AtomicLong();
   private long smallBytes;
 
   /**
@@ -57,6 +59,11 @@ public final class RunMemory {
     return new Account(isLocal);
   }
 
+  /** The size of the large results that wait on the links to all origins. Thread-safe. */
+  public long unsentResultBytes() {
+    return unsentResultBytes.get();
+  }
+
   private static boolean isLarge(long bytes) {
     return bytes > FrameLink.MAX_SMALL_BYTES;
   }
@@ -65,6 +72,7 @@ public final class RunMemory {
   final class Account {
     private final boolean isLocal;
     private long ownSmallBytes;
+    private long ownUnsentBytes;
 
     private Account(boolean isLocal) {
       this.isLocal = isLocal;
@@ -101,6 +109,12 @@ public final class RunMemory {
     /** Called when the origin's link has closed. */
     void closed() {
       large.removeAll(this);
+    }
+
+    /** Records the size of the large results that wait on the origin's link. */
+    void setUnsentResultBytes(long bytes) {
+      unsentResultBytes.addAndGet(bytes - ownUnsentBytes);
+      ownUnsentBytes = bytes;
     }
 
     void release(long bytes) {

@@ -9,6 +9,7 @@ import io.flotilla.statemachine.log.EntryBudget;
 import java.util.List;
 import java.util.Set;
 import java.util.function.Function;
+import java.util.function.LongSupplier;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -71,6 +72,7 @@ final class HeapBudgets implements EntryBudgets {
   private final MemoryReports reports;
   private final Function<GroupId, @Nullable ShardSize> sizes;
   private final Predicate<GroupId> leads;
+  private volatile LongSupplier unsentReplyBytes = () -> 0;
   private volatile long readBytes;
   private volatile boolean wasFull;
 
@@ -88,10 +90,15 @@ final class HeapBudgets implements EntryBudgets {
     this.readBytes = MIN_ITEM_BYTES;
   }
 
+  void countUnsentReplies(LongSupplier bytes) {
+    unsentReplyBytes = bytes;
+  }
+
   @Override
   public EntryBudget forBatch(GroupId shard) {
     long unmeasured = unmeasuredBytes();
-    Headroom tightest = withOtherReplicas(headroomOf(self, unmeasured), shard, unmeasured);
+    Headroom own = headroomOf(self, unmeasured, unsentReplyBytes.getAsLong());
+    Headroom tightest = withOtherReplicas(own, shard, unmeasured);
     if (tightest.admissionBytes() < 0) {
       wasFull = true;
     }
@@ -189,6 +196,11 @@ final class HeapBudgets implements EntryBudgets {
   }
 
   private Headroom headroomOf(NodeId node, long unmeasuredBytes) {
+    return headroomOf(node, unmeasuredBytes, 0);
+  }
+
+  /** Reads wait for unsent replies, but an entry cannot, so they reduce its reply budget. */
+  private Headroom headroomOf(NodeId node, long unmeasuredBytes, long unsentBytes) {
     MemoryReport report = reports.of(node);
     List<GroupId> held = limit.shardsOn(node);
     long used = 0;
@@ -208,6 +220,7 @@ final class HeapBudgets implements EntryBudgets {
     long measured = report.ceilingBytes() - uncounted - unmeasuredBytes - used;
     int shards = Math.max(1, held.size()); // all of them may apply an entry at the same time
     long perShard = Math.min(belowThreshold + aboveThreshold / 4 * 3, measured) / shards;
+    long forReplies = perShard - (unsentBytes + maxOverheadBytes(unsentBytes)) / shards;
     long minReply = Math.max(MIN_ITEM_BYTES, report.heapBytes() / MIN_REPLY_FRACTION / shards);
     // A report that predates a delete must not delay the next write.
     boolean rejects = report.rejectsWrites() && used + uncounted >= report.thresholdBytes();
@@ -215,6 +228,6 @@ final class HeapBudgets implements EntryBudgets {
         rejects ? -1 : belowThreshold,
         Math.min(belowThreshold + aboveThreshold / 4, measured),
         Math.max(MIN_ITEM_BYTES, perShard / GROWTH_DIVISOR),
-        Math.max(minReply, perShard / REPLY_DIVISOR));
+        Math.max(minReply, forReplies / REPLY_DIVISOR));
   }
 }

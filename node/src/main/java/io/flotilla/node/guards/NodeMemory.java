@@ -115,6 +115,11 @@ public final class NodeMemory {
     budgets.refresh();
   }
 
+  /** Deducts these bytes from the memory for the replies of later entries. */
+  public void countUnsentReplies(LongSupplier bytes) {
+    budgets.countUnsentReplies(bytes);
+  }
+
   /** Sends this node's reports to {@code broadcast} from now on. */
   public void reportTo(Consumer<MemoryReport> broadcast) {
     peers = broadcast;

@@ -271,16 +271,19 @@ final class ClientServer {
     shards.onSlotsChanged(sessionContext.router()::refresh);
     shards.setScriptCallListener(sessionContext.scriptCalls());
     sessionContext.limitRepliesBy(shards::readBytes);
+    RunMemory runs =
+        new RunMemory(
+            sessionContext.requestMemory(),
+            memory::freeHeapBytes,
+            loops().home(),
+            Duration.ofMillis(config.of(ConfigKeys.WRITE_DEADLINE_MILLIS)));
+    memory.countUnsentReplies(() -> sessionContext.unsentReplyBytes() + runs.unsentResultBytes());
     return new Receiver(
         loops().home(),
         shards::shard,
         table,
         new ForwardedAdmission(admission, blocking),
-        new RunMemory(
-            sessionContext.requestMemory(),
-            memory::freeHeapBytes,
-            loops().home(),
-            Duration.ofMillis(config.of(ConfigKeys.WRITE_DEADLINE_MILLIS))),
+        runs,
         relay);
   }
 

@@ -616,7 +616,11 @@ public final class RunningNode implements AutoCloseable {
     frames.serve(shards);
     ProgressFrames.serve(peerMesh, shards.progress(), peer -> views.get().runsFirstLevel(peer));
     startForwarding(peerMesh, clientServer.listenTo(shards));
-    shards.setMaxKeptReplyBytes((long) config.of(ConfigKeys.PLAIN_KEPT_REPLY_MEBIBYTES) << 20);
+    // No budget counts kept replies, so they must stay a small part of the heap.
+    shards.setMaxKeptReplyBytes(
+        Math.min(
+            (long) config.of(ConfigKeys.PLAIN_KEPT_REPLY_MEBIBYTES) << 20,
+            Runtime.getRuntime().maxMemory() / 16));
     memory.reportTo(new MemoryReportFrames(peerMesh, memory::received)::broadcast);
     shards.setMemoryQuotas(memory.dataLimit());
     shards.setBudgets(memory.budgets());

@@ -136,6 +136,11 @@ public final class SessionContext implements RespServer.Sessions {
     return forwarder;
   }
 
+  /** The memory used by this node's clients' replies that are built but not sent. */
+  public long unsentReplyBytes() {
+    return pendingReplies.totalBytes();
+  }
+
   /** Whether clients have so many unread replies that further large ones should wait. */
   public boolean areRepliesFull() {
     return pendingReplies.isFull(true);

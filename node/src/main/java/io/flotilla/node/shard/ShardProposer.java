@@ -69,6 +69,9 @@ final class ShardProposer {
   private boolean proposing;
   private boolean checkingAdmission;
 
+  /** The suspended connections whose replies are not counted yet. The next budget needs them. */
+  private int uncountedStrands;
+
   /** Whether the last proposed batch, and the last completed one, went through the gate. */
   private boolean proposedGated;
 
@@ -298,7 +301,7 @@ final class ShardProposer {
       queue.removeAbandoned(nanoTime.getAsLong());
     }
     WriteBatch batch = queue.peek();
-    if (batch == null || checkingAdmission) {
+    if (batch == null || checkingAdmission || uncountedStrands > 0) {
       return null;
     }
     long now = nanoTime.getAsLong();
@@ -422,6 +425,7 @@ final class ShardProposer {
       if (deliverReplies && (result.exhaustedAt() >= 0 || result.readsExhausted())) {
         outOfOrder = new ArrayList<>();
         suspended = requeueDeferred(batch, result, outOfOrder);
+        uncountedStrands += suspended.size();
       }
     }
     if (deliverReplies) {
@@ -431,9 +435,17 @@ final class ShardProposer {
     fail(outOfOrder, new Failure.Overloaded("the shard's log was slow"));
     for (ShardStrand strand :
         suspended) { // queued after the replies, which count toward the connection's capacity
-      strand.batcher().loop.execute(() -> strand.listener.whenDrained(() -> resume(strand)));
+      strand.batcher().loop.execute(() -> onRepliesCounted(strand));
     }
     return deliverReplies;
+  }
+
+  private void onRepliesCounted(ShardStrand strand) {
+    synchronized (lock) {
+      uncountedStrands--;
+    }
+    propose(); // Other connections go first.
+    strand.listener.whenDrained(() -> resume(strand));
   }
 
   /**

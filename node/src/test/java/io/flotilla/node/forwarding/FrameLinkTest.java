@@ -87,6 +87,21 @@ final class FrameLinkTest {
   }
 
   @Test
+  void largeResultIsCountedUntilItIsSentOrItsLinkCloses() {
+    Message large = result(Reply.bulk(new byte[2 << 20]));
+    sending.limitRuns(memory.open(false));
+
+    sending.send(large);
+    assertThat(memory.unsentResultBytes()).isGreaterThanOrEqualTo(2 << 20);
+    deliver();
+    assertThat(memory.unsentResultBytes()).isZero();
+
+    sending.send(large);
+    sending.closed();
+    assertThat(memory.unsentResultBytes()).isZero();
+  }
+
+  @Test
   void manyResultsAtOnceAreAllDelivered() {
     Message message = result(Reply.bulk(new byte[400 << 10]));
 
