@@ -444,8 +444,11 @@ final class ShardProposer {
     synchronized (lock) {
       uncountedStrands--;
     }
-    propose(); // Other connections go first.
-    strand.listener.whenDrained(() -> resume(strand));
+    try {
+      propose(); // Other connections go first.
+    } finally {
+      strand.listener.whenDrained(() -> resume(strand));
+    }
   }
 
   /**

@@ -62,6 +62,15 @@ final class ReceiverTest {
   }
 
   @Test
+  void loggedRunEndsWhenItsRepliesUseUpTheBudget() {
+    execute(numbers(2), 100, "GETEX b");
+    origins.stepUntil(() -> !link.results.isEmpty());
+
+    assertThat(link.results.getFirst().end()).isEqualTo(Message.End.SKIPPED);
+    assertThat(link.results.getFirst().outcomes().size()).isBetween(1, 5);
+  }
+
+  @Test
   void manySmallReadsWaitForTheLinkWhileASingleOnePasses() {
     link.capacity = 0;
     execute(null, 20, "GET b");
