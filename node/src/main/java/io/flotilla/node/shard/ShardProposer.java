@@ -428,14 +428,17 @@ final class ShardProposer {
         uncountedStrands += suspended.size();
       }
     }
-    if (deliverReplies) {
-      counters.replicationTime().record(batch.completedNanos - batch.proposedNanos);
-      batch.complete(replies);
-    }
-    fail(outOfOrder, new Failure.Overloaded("the shard's log was slow"));
-    for (ShardStrand strand :
-        suspended) { // queued after the replies, which count toward the connection's capacity
-      strand.batcher().loop.execute(() -> onRepliesCounted(strand));
+    try {
+      if (deliverReplies) {
+        counters.replicationTime().record(batch.completedNanos - batch.proposedNanos);
+        batch.complete(replies);
+      }
+      fail(outOfOrder, new Failure.Overloaded("the shard's log was slow"));
+    } finally {
+      // Queued after the replies, which count toward the connection's capacity.
+      for (ShardStrand strand : suspended) {
+        strand.batcher().loop.execute(() -> onRepliesCounted(strand));
+      }
     }
     return deliverReplies;
   }
