@@ -8,6 +8,8 @@ import io.flotilla.node.shard.hooks.ShardSize;
 import io.flotilla.statemachine.ids.NodeId;
 import java.time.Duration;
 import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.Consumer;
@@ -68,6 +70,7 @@ public final class NodeMemory {
 
   // Guarded by this.
   private final UncountedMemory uncounted = new UncountedMemory();
+  private final Set<GroupId> loading = new HashSet<>();
   private final CollectionScheduler collections;
 
   private volatile long usedAfterGcBytes;
@@ -133,6 +136,7 @@ public final class NodeMemory {
   /** Records the heap usage after a garbage collection. */
   public synchronized void collected(CollectionKind kind, long usedBytes) {
     usedAfterGcBytes = usedBytes;
+    deductLoadedSnapshots();
     uncounted.collected(kind, usedBytes, limit.usedBytes(), guard.ceilingBytes());
     if (kind != CollectionKind.PARTIAL) {
       collections.cycleEnded(nanoTime.getAsLong());
@@ -172,7 +176,21 @@ public final class NodeMemory {
     }
   }
 
+  private synchronized void deductLoadedSnapshots() {
+    List<GroupId> held = limit.shardsOn(self);
+    loading.retainAll(held);
+    for (GroupId shard : held) {
+      ShardSize size = sizes.apply(shard);
+      if (size == null || size.isLoading()) {
+        loading.add(shard);
+      } else if (loading.remove(shard)) {
+        uncounted.deduct(size.bytes());
+      }
+    }
+  }
+
   private synchronized MemoryReport updateOwnReport() {
+    deductLoadedSnapshots();
     Map<GroupId, Long> shardBytes = new HashMap<>();
     long counted = 0;
     for (GroupId shard : limit.shardsOn(self)) {

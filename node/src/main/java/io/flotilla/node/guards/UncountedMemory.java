@@ -27,6 +27,10 @@ final class UncountedMemory {
       return new Sample(Math.min(bytes, maxBytes), Math.min(minCountedBytes, countedBytes));
     }
 
+    Sample minus(long countedBytes) {
+      return new Sample(Math.max(0, bytes - countedBytes), minCountedBytes);
+    }
+
     long withGrowth(long countedBytes) {
       return bytes + HeapBudgets.maxOverheadBytes(countedBytes - minCountedBytes);
     }
@@ -76,6 +80,14 @@ final class UncountedMemory {
     confirmed = confirmed.capped(currentBytes, counted);
     minSinceLastCycle = minSinceLastCycle.capped(currentBytes, counted);
     minOfPreviousCycle = minOfPreviousCycle.capped(currentBytes, counted);
+  }
+
+  /** Deducts data that was in the heap before it was counted, as a loaded snapshot is. */
+  void deduct(long bytes) {
+    latest = latest.minus(bytes);
+    confirmed = confirmed.minus(bytes);
+    minSinceLastCycle = minSinceLastCycle.minus(bytes);
+    minOfPreviousCycle = minOfPreviousCycle.minus(bytes);
   }
 
   /** Returns the amount that is known not to be collectable. */

@@ -52,6 +52,7 @@ final class ShardEvictor implements ShardSize {
 
   private volatile long bytes;
   private volatile long servedBytes;
+  private volatile boolean loading;
   private volatile boolean canEvict;
   private volatile boolean tooLarge;
   private volatile @Nullable Eviction inFlight;
@@ -108,7 +109,18 @@ final class ShardEvictor implements ShardSize {
 
   /** Records that the keys are about to be replaced by those of a snapshot. */
   void beginRestore() {
+    loading = true;
     bytes = 0;
+  }
+
+  void endRestore() {
+    checkMemory();
+    loading = false;
+  }
+
+  @Override
+  public boolean isLoading() {
+    return loading;
   }
 
   /** Rechecks memory usage after the state or the quota may have changed. */

@@ -745,7 +745,7 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
           "the snapshot for " + position + " contains applied index " + machine.appliedIndex());
     }
     checking = false;
-    evictor.checkMemory();
+    evictor.endRestore();
     publish();
     blocked.restored(machine);
     events.invalidateCaches(false);

@@ -380,6 +380,22 @@ final class NodeMemoryTest {
   }
 
   @Test
+  void garbageAfterLoadingASnapshotRejectsNoWrite() {
+    Node b = new Node('b', 6000);
+    b.loading = true;
+    Node a = nodeWithData(4200);
+    b.collectionsLeave(4000, CYCLE, CYCLE, CYCLE);
+    b.usedBytes = 5200 * MIB;
+    b.loading = false;
+    advance(TICK.multipliedBy(2));
+    assertThat(List.of(a, b)).noneMatch(node -> node.memory.isFull());
+
+    b.collectionsLeave(5200, CYCLE, CYCLE, CYCLE);
+    advance(TICK.multipliedBy(2));
+    assertThat(a.memory.isFull()).as("the memory is live").isTrue();
+  }
+
+  @Test
   void garbageAboveAnEighthOfTheDataStartsOneCycle() {
     Node a = nodeWithData(2400);
     a.collectionsLeave(2790, PARTIAL);

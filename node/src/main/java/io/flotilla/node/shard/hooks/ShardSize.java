@@ -5,6 +5,11 @@ public interface ShardSize {
   /** The bytes counted by its state machine, or 0 while it loads a snapshot. */
   long bytes();
 
+  /** Whether it is loading a snapshot, whose keys use memory but are not counted yet. */
+  default boolean isLoading() {
+    return false;
+  }
+
   /** The part of {@link #bytes} that counts toward maxmemory. A cache counts moving slots once. */
   default long chargedBytes() {
     return bytes();
