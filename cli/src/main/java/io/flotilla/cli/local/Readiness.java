@@ -17,7 +17,8 @@ public final class Readiness {
   private static final int ALL_SLOTS = 16_384;
 
   /** How much of its snapshots a node has loaded, or which entry a replica has applied. */
-  private static final Pattern POSITION = Pattern.compile("\\d+ of \\d+ MiB|entry \\d+ of");
+  private static final Pattern POSITION =
+      Pattern.compile("\\d+ of \\d+ MiB|files, \\d+ MiB|reading its logs|entry \\d+ of");
 
   private Readiness() {}
 

@@ -19,8 +19,10 @@ final class ReadinessTest {
         List.of(
             "n1 is loading its data (5 of 90 MiB of snapshots)",
             "n2 is replaying shard 0 (entry 7 of 12)",
+            "n4 is loading its data (verifying its files, 8 MiB of snapshots read)",
             "n3 is not ready: no leader for shard 0 (for 9 s)");
-    assertThat(Readiness.positions(problems)).containsExactly("5 of 90 MiB", "entry 7 of");
+    assertThat(Readiness.positions(problems))
+        .containsExactly("5 of 90 MiB", "entry 7 of", "files, 8 MiB");
   }
 
   @Test

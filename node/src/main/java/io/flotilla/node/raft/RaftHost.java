@@ -148,7 +148,7 @@ public final class RaftHost implements AutoCloseable {
     if (options.quarantineDamaged()) {
       directories.quarantineMissing(options.held());
     }
-    options.progress().beginVerifying();
+    options.progress().beginVerifying(directories::snapshots);
     directories.inspect(settings.entryBytesMax(), options.quarantineDamaged(), knownCommits);
 
     options.progress().beginLoading(directories.snapshots());

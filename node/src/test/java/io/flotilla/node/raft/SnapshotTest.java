@@ -292,6 +292,9 @@ class SnapshotTest {
         new SnapshotFiles(dir.resolve("sm"), dir.resolve("tmp"), dir.resolve("new"));
     JournalSnapshot.write(files, new LogPosition(3, 7), "x".repeat(3_000_000));
     LoadProgress progress = new LoadProgress();
+    progress.beginVerifying(() -> List.of(files));
+    files.verify(files.named().getFirst());
+    assertThat(progress.describe()).isEqualTo("verifying its files, 2 MiB of snapshots read");
     progress.beginLoading(List.of(files));
 
     files.load((position, content) -> {

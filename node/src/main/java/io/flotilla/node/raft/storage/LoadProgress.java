@@ -14,8 +14,12 @@ public final class LoadProgress {
     return stage.get();
   }
 
-  public void beginVerifying() {
-    stage = () -> "verifying its files";
+  public void beginVerifying(Supplier<List<SnapshotFiles>> snapshots) {
+    stage =
+        () -> {
+          long verified = snapshots.get().stream().mapToLong(SnapshotFiles::verifiedBytes).sum();
+          return "verifying its files, " + verified / MIB + " MiB of snapshots read";
+        };
   }
 
   /** The replicas load these verified snapshots in parallel, and then index their logs. */

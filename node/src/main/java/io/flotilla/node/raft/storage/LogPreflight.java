@@ -246,7 +246,7 @@ public final class LogPreflight {
     SnapshotFiles.Named newest = all.getFirst();
     String damage;
     try {
-      return SnapshotFiles.check(newest);
+      return directory.snapshots().verify(newest);
     } catch (IOException e) {
       ReplicaFiles.throwUnlessDamage(e);
       damage = e.getMessage();

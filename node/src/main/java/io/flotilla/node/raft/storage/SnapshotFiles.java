@@ -92,6 +92,7 @@ public final class SnapshotFiles {
 
   private volatile @Nullable SingleFileSnapshotInfo written;
   private volatile boolean installing;
+  private final AtomicLong verifiedBytes = new AtomicLong();
   private final AtomicLong loadedBytes = new AtomicLong();
 
   /** The index of a damaged snapshot that has not been written again; -1 if there is none. */
@@ -408,7 +409,7 @@ public final class SnapshotFiles {
       }
     }
     loadedBytes.set(0);
-    try (InputStream in = content(newest.file, counted(Files.newInputStream(newest.file)))) {
+    try (InputStream in = content(newest.file, openCounted(newest.file, loadedBytes))) {
       machine.restore(newest.position, in);
     }
     loadedBytes.set(info.getFile().getFileSize());
@@ -423,12 +424,23 @@ public final class SnapshotFiles {
     return loadedBytes.get();
   }
 
-  private InputStream counted(InputStream file) {
-    return new FilterInputStream(file) {
+  /** Like {@link #check(Named)}, but adds its progress to {@link #verifiedBytes}. */
+  public SingleFileSnapshotInfo verify(Named snapshot) throws IOException {
+    try (InputStream content = openCounted(snapshot.file, verifiedBytes)) {
+      return check(snapshot, content);
+    }
+  }
+
+  long verifiedBytes() {
+    return verifiedBytes.get();
+  }
+
+  private static InputStream openCounted(Path file, AtomicLong readBytes) throws IOException {
+    return new FilterInputStream(Files.newInputStream(file)) {
       @Override
       public int read(byte[] b, int offset, int length) throws IOException {
         int n = super.read(b, offset, length);
-        loadedBytes.addAndGet(Math.max(0, n));
+        readBytes.addAndGet(Math.max(0, n));
         return n;
       }
     };
