@@ -159,6 +159,7 @@ final class NodeRpcService extends NodeLinkGrpc.NodeLinkImplBase {
                   .digest(
                       group(request.getGroupId()),
                       request.getCheckId(),
+                      request.getIndex(),
                       RpcHandlers.timeout(ReplicaDigests.MAX_TIMEOUT));
           Identity identity = node.status().identity();
           return ReplicaDigestResponse.newBuilder()

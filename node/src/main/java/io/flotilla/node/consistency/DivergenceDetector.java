@@ -296,7 +296,7 @@ public final class DivergenceDetector {
     try {
       // Read after the others' digests: if the state was replaced in the meantime, there is no
       // digest.
-      own = checks.digest(group, checkId, OWN_TIMEOUT);
+      own = checks.digest(group, checkId, index, OWN_TIMEOUT);
     } catch (AdminException e) {
       log.warn(
           "cannot verify a report that this replica's data differs from the majority's,"

@@ -79,6 +79,7 @@ public final class ReplicaDigests {
                   ReplicaDigestRequest.newBuilder()
                       .setGroupId(group.toString())
                       .setCheckId(checkId)
+                      .setIndex(index)
                       .build());
     } catch (StatusRuntimeException e) {
       return noDigest(node, RpcErrors.describe(e.getStatus()));

@@ -6,6 +6,7 @@ import io.flotilla.node.consensus.ReplicatedStateMachine;
 import io.flotilla.statemachine.apply.ConsistencyCheckResult;
 import java.io.IOException;
 import java.io.InputStream;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
@@ -33,6 +34,8 @@ public final class DigestResults {
         }
       };
 
+  private final Map<GroupId, Long> snapshotIndexes = new HashMap<>();
+
   /** Records a replica's digest. */
   public void recordResult(GroupId group, ConsistencyCheckResult check) {
     of(group, check.checkId()).complete(check);
@@ -42,7 +45,8 @@ public final class DigestResults {
    * Drops a group's results after its state was replaced, since they describe the old state, and
    * cancels its pending requests.
    */
-  public synchronized void forget(GroupId group) {
+  synchronized void onRestored(GroupId group, long snapshotIndex) {
+    snapshotIndexes.put(group, snapshotIndex);
     results.forEach((key, result) -> {
       if (key.group.equals(group)) {
         result.complete(ConsistencyCheckResult.canceled(key.checkId));
@@ -57,9 +61,17 @@ public final class DigestResults {
       @Override
       public void restore(LogPosition position, InputStream snapshot) throws IOException {
         super.restore(position, snapshot);
-        forget(group);
+        onRestored(group, position.index());
       }
     };
+  }
+
+  /** Like {@link #of}, but cancels a check that a snapshot skipped. The index is 0 if unknown. */
+  public synchronized CompletableFuture<ConsistencyCheckResult> at(
+      GroupId group, long checkId, long index) {
+    return index > 0 && index <= snapshotIndexes.getOrDefault(group, 0L)
+        ? CompletableFuture.completedFuture(ConsistencyCheckResult.canceled(checkId))
+        : of(group, checkId);
   }
 
   /** The result of a check; completes once the replica has computed it. */

@@ -9,8 +9,11 @@ public interface ConsistencyCheckHandler {
   /** Commits a CHECK entry in a group that this node leads. */
   LogPosition check(GroupId group, long checkId, Duration timeout);
 
-  /** Returns the digest that the local replica computed at that CHECK entry. */
-  Digest digest(GroupId group, long checkId, Duration timeout);
+  /**
+   * Returns the digest that the local replica computed at that CHECK entry, whose index is 0 if
+   * unknown.
+   */
+  Digest digest(GroupId group, long checkId, long index, Duration timeout);
 
   /**
    * A digest and the log index at which it was computed.

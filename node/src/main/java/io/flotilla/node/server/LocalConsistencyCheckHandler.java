@@ -48,11 +48,11 @@ final class LocalConsistencyCheckHandler implements ConsistencyCheckHandler {
   }
 
   @Override
-  public Digest digest(GroupId group, long checkId, Duration timeout) {
+  public Digest digest(GroupId group, long checkId, long index, Duration timeout) {
     if (!group.equals(access.member().metadata().id())) {
       shard(access.member(), group);
     }
-    ConsistencyCheckResult check = waitFor(checks.of(group, checkId), timeout);
+    ConsistencyCheckResult check = waitFor(checks.at(group, checkId, index), timeout);
     if (check.isCanceled()) {
       throw new AdminException(
           Kind.FAILED_PRECONDITION,

@@ -392,7 +392,7 @@ final class ModelCluster implements AutoCloseable {
     }
 
     @Override
-    public Digest digest(GroupId id, long checkId, Duration timeout) {
+    public Digest digest(GroupId id, long checkId, long checkIndex, Duration timeout) {
       String hex = digest;
       if (hex == null || !group(id).open.contains(node.getId())) {
         throw new AdminException(Kind.UNAVAILABLE, "busy", "no digest in time");
