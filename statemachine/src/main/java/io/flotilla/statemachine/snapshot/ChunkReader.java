@@ -25,6 +25,9 @@ public final class ChunkReader {
   /** A larger chunk length indicates corruption. */
   private static final int MAX_CHUNK_BYTES = Integer.MAX_VALUE - 64;
 
+  /** A larger length may be corrupt, so its array grows with the bytes that arrive. */
+  private static final int MAX_PREALLOCATED_BYTES = 1 << 20;
+
   private static final byte[] NOTHING = {};
 
   private final DataInputStream in;
@@ -210,7 +213,7 @@ public final class ChunkReader {
       throw new CorruptException("invalid snapshot chunk length: " + length + " bytes");
     }
     int crc = readInt();
-    byte[] payload = in.readNBytes(length);
+    byte[] payload = readUpTo(length);
     if (payload.length < length) {
       throw new CorruptException("snapshot ends within a chunk");
     }
@@ -221,6 +224,15 @@ public final class ChunkReader {
     }
     chunks++;
     return new ByteSource(payload);
+  }
+
+  private byte[] readUpTo(int length) throws IOException {
+    if (length > MAX_PREALLOCATED_BYTES) {
+      return in.readNBytes(length);
+    }
+    byte[] bytes = new byte[length];
+    int read = in.readNBytes(bytes, 0, length);
+    return read == length ? bytes : Arrays.copyOf(bytes, read);
   }
 
   private int readInt() throws IOException {
