@@ -70,8 +70,9 @@ public final class NodeMemory {
 
   // Guarded by this.
   private final UncountedMemory uncounted = new UncountedMemory();
-  private final Set<GroupId> loading = new HashSet<>();
+  private final Set<GroupId> loaded = new HashSet<>();
   private final CollectionScheduler collections;
+  private long uncountedBeforeLoadBytes;
 
   private volatile long usedAfterGcBytes;
   private volatile boolean givesUpLeadership;
@@ -178,14 +179,18 @@ public final class NodeMemory {
 
   private synchronized void deductLoadedSnapshots() {
     List<GroupId> held = limit.shardsOn(self);
-    loading.retainAll(held);
+    loaded.retainAll(held);
     for (GroupId shard : held) {
       ShardSize size = sizes.apply(shard);
       if (size == null || size.isLoading()) {
-        loading.add(shard);
-      } else if (loading.remove(shard)) {
-        uncounted.deduct(size.bytes());
+        loaded.remove(shard);
+      } else if (loaded.add(shard)) {
+        uncounted.deduct(size.bytes(), uncountedBeforeLoadBytes);
       }
+    }
+    // A starting node loads its snapshots before it knows its shards.
+    if (!held.isEmpty() && loaded.size() == held.size()) {
+      uncountedBeforeLoadBytes = uncounted.confirmedBytes();
     }
   }
 

@@ -27,8 +27,9 @@ final class UncountedMemory {
       return new Sample(Math.min(bytes, maxBytes), Math.min(minCountedBytes, countedBytes));
     }
 
-    Sample minus(long countedBytes) {
-      return new Sample(Math.max(0, bytes - countedBytes), minCountedBytes);
+    Sample minus(long countedBytes, long floorBytes) {
+      return new Sample(
+          Math.min(bytes, Math.max(floorBytes, bytes - countedBytes)), minCountedBytes);
     }
 
     long withGrowth(long countedBytes) {
@@ -82,12 +83,16 @@ final class UncountedMemory {
     minOfPreviousCycle = minOfPreviousCycle.capped(currentBytes, counted);
   }
 
-  /** Deducts data that was in the heap before it was counted, as a loaded snapshot is. */
-  void deduct(long bytes) {
-    latest = latest.minus(bytes);
-    confirmed = confirmed.minus(bytes);
-    minSinceLastCycle = minSinceLastCycle.minus(bytes);
-    minOfPreviousCycle = minOfPreviousCycle.minus(bytes);
+  /**
+   * Deducts data that was in the heap before it was counted, as a loaded snapshot is.
+   *
+   * @param floorBytes the amount that was confirmed without that data
+   */
+  void deduct(long bytes, long floorBytes) {
+    latest = latest.minus(bytes, floorBytes);
+    confirmed = confirmed.minus(bytes, floorBytes);
+    minSinceLastCycle = minSinceLastCycle.minus(bytes, floorBytes);
+    minOfPreviousCycle = minOfPreviousCycle.minus(bytes, floorBytes);
   }
 
   /** Returns the amount that is known not to be collectable. */

@@ -396,6 +396,30 @@ final class NodeMemoryTest {
   }
 
   @Test
+  void snapshotLoadedBeforeTheViewIsKnownCountsOnce() {
+    ClusterView known = view;
+    view = ClusterView.EMPTY;
+    Node a = new Node('a', 6000);
+    a.collectionsLeave(4000, CYCLE, CYCLE, CYCLE);
+    a.usedBytes = 5200 * MIB;
+    store(0, 4200);
+    view = known;
+    advance(TICK);
+    assertThat(a.memory.isFull()).isFalse();
+  }
+
+  @Test
+  void loadingASnapshotKeepsTheOverheadConfirmedBefore() {
+    Node a = nodeWithData(1000);
+    a.collectionLeaves(5200);
+    a.loading = true;
+    advance(TICK);
+    a.loading = false;
+    advance(TICK);
+    assertThat(a.memory.isFull()).isTrue();
+  }
+
+  @Test
   void garbageAboveAnEighthOfTheDataStartsOneCycle() {
     Node a = nodeWithData(2400);
     a.collectionsLeave(2790, PARTIAL);

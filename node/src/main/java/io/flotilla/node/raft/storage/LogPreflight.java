@@ -261,7 +261,7 @@ public final class LogPreflight {
       if (logReachesBack) {
         SingleFileSnapshotInfo good;
         try {
-          good = SnapshotFiles.check(older);
+          good = directory.snapshots().verify(older);
         } catch (IOException e) {
           ReplicaFiles.throwUnlessDamage(e);
           throw untrusted(
