@@ -54,7 +54,7 @@ final class AmplificationTest {
   private static final int REPEATED_TRIALS = 2;
 
   /** The table is split so that each part ends within the timeout of one test. */
-  private static final int PARTS = Integer.getInteger("amplification.parts", 5);
+  private static final int PARTS = Integer.getInteger("amplification.parts", 12);
 
   private static final Duration PART_TIME_CAP =
       Duration.ofSeconds(Long.getLong("amplification.seconds", 360));

@@ -328,6 +328,9 @@ final class CommandExecutor {
     List<Reply> replies = new ArrayList<>(commands.size());
     for (byte[][] argv : commands) {
       Reply reply = isSelect(argv) ? select(argv) : call(find(argv), argv);
+      if (context.featureLevel() >= FeatureLevel.DISCARDED_RESULTS) {
+        context.meter().chargeDiscarded(reply);
+      }
       replies.add(buildsReply ? reply : Reply.NIL);
     }
     return Reply.array(replies);

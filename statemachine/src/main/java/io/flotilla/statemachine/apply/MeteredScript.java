@@ -163,6 +163,7 @@ final class MeteredScript implements ScriptBudget {
 
   @Override
   public String error(BudgetExceeded overrun) {
+    meter.discarded(budget.bytesUsed());
     if (commandRejected) {
       return overrun.message();
     }

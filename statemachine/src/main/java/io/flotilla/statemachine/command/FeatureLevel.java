@@ -94,6 +94,9 @@ public final class FeatureLevel {
   /** From this level on, a script's Lua values may take 256 MiB instead of 512 MiB. */
   public static final int SMALLER_SCRIPT_HEAP = 4;
 
+  /** From this level on, a transaction is charged for the results that its commands discard. */
+  public static final int DISCARDED_RESULTS = 4;
+
   /** The newest level that this version supports. */
   public static final int NEWEST = 4;
 

@@ -36,6 +36,9 @@ public final class Meter {
   /** A rejected reservation is charged at most this fraction of the item's step limit. */
   private static final int REJECTION_STEPS_FRACTION = 64;
 
+  /** A discarded result is charged at most this fraction of the item's step limit. */
+  private static final int DISCARD_STEPS_FRACTION = 8;
+
   /** Cap on any single amount, so that sums cannot overflow. */
   private static final long MAX_AMOUNT = 1L << 56;
 
@@ -65,6 +68,7 @@ public final class Meter {
   private long sharedBytes;
   private long steps;
   private long scriptHeapBytes;
+  private long discardedBytes;
 
   // Per command.
   private long reservedBytes;
@@ -197,6 +201,7 @@ public final class Meter {
     sharedBytes = 0;
     steps = 0;
     scriptDepth = 0;
+    discardedBytes = 0;
     scriptHeapBytes = 0;
     resetCommand();
   }
@@ -261,6 +266,23 @@ public final class Meter {
       worked(reservedBytes / BYTES_PER_STEP);
     }
     resetCommand();
+  }
+
+  /** Records memory that a command or script had filled when it exceeded a limit. */
+  public void discarded(long bytes) {
+    discardedBytes = Math.max(discardedBytes, bytes);
+  }
+
+  /**
+   * Charges a step for each byte that a failed command of a transaction has discarded. Each such
+   * command can fill the whole reply limit again, and collecting that costs far more than building
+   * it.
+   */
+  public void chargeDiscarded(Reply reply) {
+    if (reply instanceof Reply.Error) {
+      worked(Math.min(discardedBytes, limits.steps / DISCARD_STEPS_FRACTION));
+    }
+    discardedBytes = 0;
   }
 
   /** Starts a script. Commands until {@link #endScript} belong to it. */
@@ -335,6 +357,7 @@ public final class Meter {
 
   /** Many commands copy an element to learn its size, so a rejection is not free. */
   private void chargeRejection(long bytes) {
+    discarded(commandCopiedBytes + scratchBytes);
     worked(Math.min(bytes / BYTES_PER_STEP, limits.steps / REJECTION_STEPS_FRACTION));
   }
 

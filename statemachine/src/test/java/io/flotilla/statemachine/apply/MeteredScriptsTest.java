@@ -108,6 +108,30 @@ final class MeteredScriptsTest {
     assertThat(run("GET", "started")).isEqualTo("\"1\"");
   }
 
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "HRANDFIELD|h|-150000",
+        "EVAL|local t, s = {}, ('x'):rep(1e5) for i = 1, 999 do t[i] = s .. i end|0"
+      })
+  void transactionIsChargedForDiscardedResultsFromLevel4(String command) {
+    eval("for i = 1, 40 do redis.call('HSET', 'h', i .. ('x'):rep(1e5), 1) end");
+    limitSteps(40 * STEPS);
+    BatchItem repeated =
+        new BatchItem.Transaction(
+            List.of(), Collections.nCopies(12, bytes(command.split("\\|", -1))));
+    assertThat(run(repeated)).contains(OUT_OF_MEMORY).doesNotContain("command-max-steps");
+
+    apply(new LogEntry.Raise(1, FeatureLevel.DISCARDED_RESULTS));
+
+    assertThat(run(repeated)).contains(OUT_OF_MEMORY, "command-max-steps");
+    assertThat(
+            run(
+                new BatchItem.Transaction(
+                    List.of(), List.of(bytes(command.split("\\|", -1)), bytes("SET", "k", "1")))))
+        .doesNotContain("command-max-steps");
+  }
+
   @Test
   void longScriptExhaustsEntryBudget() {
     BatchItem quick = item("EVAL", "return 1", "0");
