@@ -268,7 +268,7 @@ public final class Meter {
     resetCommand();
   }
 
-  /** Records memory that a command or script had filled when it exceeded a limit. */
+  /** Records memory that a command or script had reserved when it exceeded a limit. */
   public void discarded(long bytes) {
     discardedBytes = Math.max(discardedBytes, bytes);
   }
