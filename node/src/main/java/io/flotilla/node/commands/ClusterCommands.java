@@ -10,7 +10,8 @@ import io.flotilla.node.metadata.ClusterView.Shard;
 import io.flotilla.node.metadata.ClusterView.SlotRange;
 import io.flotilla.node.routing.RouteTable;
 import io.flotilla.node.session.CommandRegistry.Bindings;
-import io.flotilla.node.session.Session;
+import io.flotilla.node.session.ServerQuery;
+import io.flotilla.node.session.SessionContext;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.HashSlot;
 import io.flotilla.statemachine.command.CommandSpec;
@@ -78,30 +79,26 @@ final class ClusterCommands {
 
   void bind(Bindings bindings) {
     bindings
+        .inOrder("cluster|info", query((context, argv) -> CommandUtils.text(info(routes(context)))))
+        .immediate("cluster|keyslot", query((context, argv) -> Reply.integer(HashSlot.of(argv[2]))))
+        .inOrder("cluster|links", query((context, argv) -> links()))
+        .immediate("cluster|myid", query((context, argv) -> Reply.bulk(nodeInfo.self().hex())))
         .inOrder(
-            "cluster|info",
-            CommandUtils.prompt((session, argv) -> CommandUtils.text(info(routes(session)))))
-        .immediate(
-            "cluster|keyslot",
-            CommandUtils.prompt((session, argv) -> Reply.integer(HashSlot.of(argv[2]))))
-        .inOrder("cluster|links", CommandUtils.prompt((session, argv) -> links()))
-        .immediate(
-            "cluster|myid",
-            CommandUtils.prompt((session, argv) -> Reply.bulk(nodeInfo.self().hex())))
+            "cluster|myshardid", query((context, argv) -> Reply.bulk(myShard(routes(context)))))
         .inOrder(
-            "cluster|myshardid",
-            CommandUtils.prompt((session, argv) -> Reply.bulk(myShard(routes(session)))))
-        .inOrder(
-            "cluster|nodes",
-            CommandUtils.prompt((session, argv) -> CommandUtils.text(nodes(routes(session)))))
-        .inOrder("cluster|replicas", CommandUtils.prompt(this::replicas))
-        .inOrder("cluster|slaves", CommandUtils.prompt(this::replicas))
-        .inOrder("cluster|shards", CommandUtils.prompt((session, argv) -> shards(routes(session))))
-        .inOrder("cluster|slots", CommandUtils.prompt((session, argv) -> slots(routes(session))));
+            "cluster|nodes", query((context, argv) -> CommandUtils.text(nodes(routes(context)))))
+        .inOrder("cluster|replicas", query(this::replicas))
+        .inOrder("cluster|slaves", query(this::replicas))
+        .inOrder("cluster|shards", query((context, argv) -> shards(routes(context))))
+        .inOrder("cluster|slots", query((context, argv) -> slots(routes(context))));
   }
 
-  private static RouteTable routes(Session session) {
-    return session.context().router().table();
+  private static ServerQuery query(ServerQuery query) {
+    return query;
+  }
+
+  private static RouteTable routes(SessionContext context) {
+    return context.router().table();
   }
 
   /**
@@ -278,8 +275,8 @@ final class ClusterCommands {
     return line.toString();
   }
 
-  private Reply replicas(Session session, byte[][] argv) {
-    RouteTable routes = routes(session);
+  private Reply replicas(SessionContext context, byte[][] argv) {
+    RouteTable routes = routes(context);
     String nodeId = Ascii.text(argv[2]);
     Node master =
         routes.view().nodes().values().stream()
@@ -344,8 +341,12 @@ final class ClusterCommands {
         + "cluster_my_epoch:"
         + epoch
         + "\r\n"
-        + "cluster_stats_messages_sent:0\r\n"
-        + "cluster_stats_messages_received:0\r\n"
+        + "cluster_stats_messages_sent:"
+        + nodeInfo.messagesSent()
+        + "\r\n"
+        + "cluster_stats_messages_received:"
+        + nodeInfo.messagesReceived()
+        + "\r\n"
         + "total_cluster_links_buffer_limit_exceeded:0\r\n";
   }
 

@@ -5,7 +5,7 @@ import static io.flotilla.statemachine.command.CommandFlag.STALE;
 
 import io.flotilla.node.session.CommandRegistry.Bindings;
 import io.flotilla.node.session.GlobMatchBudget;
-import io.flotilla.node.session.Session;
+import io.flotilla.node.session.ServerQuery;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.command.AclCategory;
 import io.flotilla.statemachine.command.Command;
@@ -25,6 +25,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.function.Predicate;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -83,17 +84,28 @@ final class CommandCommands {
   }
 
   void bind(Bindings bindings) {
-    bindings
-        .immediate("command", CommandUtils.prompt((session, argv) -> info(table.commands())))
-        .immediate(
-            "command|count",
-            CommandUtils.prompt((session, argv) -> Reply.integer(table.commands().size())))
-        .immediate("command|docs", CommandUtils.lookup(this::docs))
-        .immediate("command|getkeys", CommandUtils.prompt((session, argv) -> keys(argv, false)))
-        .immediate(
-            "command|getkeysandflags", CommandUtils.prompt((session, argv) -> keys(argv, true)))
-        .immediate("command|info", CommandUtils.lookup(this::info))
-        .immediate("command|list", CommandUtils.lookup(this::list));
+    for (String subcommand :
+        List.of("", "|count", "|docs", "|getkeys", "|getkeysandflags", "|info", "|list")) {
+      String fullName = "command" + subcommand;
+      bindings.immediate(fullName, (ServerQuery) (context, argv) -> reply(fullName, argv));
+    }
+  }
+
+  /** Replies to COMMAND or to any subcommand except HELP. */
+  Reply reply(String fullName, byte[][] argv) {
+    return switch (fullName) {
+      case "command|count" -> Reply.integer(table.commands().size());
+      case "command|docs" -> lookup(argv, () -> docs(argv));
+      case "command|getkeys" -> keys(argv, false);
+      case "command|getkeysandflags" -> keys(argv, true);
+      case "command|info" -> lookup(argv, () -> info(argv));
+      case "command|list" -> lookup(argv, () -> GlobMatchBudget.run(budget -> list(argv, budget)));
+      default -> info(table.commands());
+    };
+  }
+
+  private static Reply lookup(byte[][] argv, Supplier<Reply> reply) {
+    return CommandUtils.hasTooManyLookups(argv) ? CommandUtils.TOO_MANY_LOOKUPS : reply.get();
   }
 
   /** Finds a command by name, or a subcommand by {@code container|name}. */
@@ -109,7 +121,7 @@ final class CommandCommands {
         : container.subcommands().get(text.substring(bar + 1).toLowerCase(Locale.ROOT));
   }
 
-  private Reply info(Session session, byte[][] argv) {
+  private Reply info(byte[][] argv) {
     if (argv.length == 2) {
       return info(table.commands());
     }
@@ -196,7 +208,7 @@ final class CommandCommands {
         List.of(Reply.bulk("type"), Reply.bulk(type), Reply.bulk("spec"), new Reply.Map(fields)));
   }
 
-  private Reply docs(Session session, byte[][] argv) {
+  private Reply docs(byte[][] argv) {
     List<Reply> docs = new ArrayList<>();
     if (argv.length == 2) {
       table.commands().forEach(command -> addDocs(docs, command));
@@ -248,10 +260,6 @@ final class CommandCommands {
   private Reply keys(byte[][] argv, boolean withFlags) {
     byte[][] commandArgv = java.util.Arrays.copyOfRange(argv, 2, argv.length);
     return KeyUses.reply(table.find(commandArgv), commandArgv, withFlags);
-  }
-
-  private Reply list(Session session, byte[][] argv) {
-    return GlobMatchBudget.run(budget -> list(argv, budget));
   }
 
   private Reply list(byte[][] argv, GlobMatchBudget budget) {

@@ -16,8 +16,8 @@ import org.jspecify.annotations.Nullable;
 final class CommandUtils {
   private static final int MAX_LOOKUPS = 1024;
   private static final int MAX_LOOKUP_BYTES = 64 << 10;
-  private static final Reply TOO_MANY_LOOKUPS =
-      Reply.error(
+  static final Reply.Error TOO_MANY_LOOKUPS =
+      new Reply.Error(
           "ERR this command takes at most "
               + MAX_LOOKUPS
               + " arguments totaling "
@@ -63,10 +63,11 @@ final class CommandUtils {
    */
   static NodeCommand.Sync lookup(NodeCommand.Sync command) {
     return (session, argv) ->
-        argv.length - 2 > MAX_LOOKUPS
-                || Arrays.stream(argv).skip(2).mapToLong(each -> each.length).sum()
-                    > MAX_LOOKUP_BYTES
-            ? TOO_MANY_LOOKUPS
-            : command.execute(session, argv);
+        hasTooManyLookups(argv) ? TOO_MANY_LOOKUPS : command.execute(session, argv);
+  }
+
+  static boolean hasTooManyLookups(byte[][] argv) {
+    return argv.length - 2 > MAX_LOOKUPS
+        || Arrays.stream(argv).skip(2).mapToLong(each -> each.length).sum() > MAX_LOOKUP_BYTES;
   }
 }

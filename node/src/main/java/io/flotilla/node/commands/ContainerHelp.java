@@ -1,7 +1,7 @@
 package io.flotilla.node.commands;
 
 import io.flotilla.node.session.CommandRegistry.Bindings;
-import io.flotilla.node.session.NodeCommand;
+import io.flotilla.node.session.ServerQuery;
 import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.command.Command.Body;
 import io.flotilla.statemachine.command.CommandTable;
@@ -22,7 +22,7 @@ final class ContainerHelp {
       Command help = container.subcommands().get("help");
       if (help != null && help.body() instanceof Body.Node) {
         Reply lines = lines(container);
-        bindings.immediate(help.fullName(), (NodeCommand.Sync) (session, argv) -> lines);
+        bindings.immediate(help.fullName(), (ServerQuery) (context, argv) -> lines);
       }
     }
   }

@@ -7,10 +7,12 @@ import io.flotilla.node.scripts.ScriptCommands;
 import io.flotilla.node.session.ClusterScanCommand;
 import io.flotilla.node.session.CommandFeature;
 import io.flotilla.node.session.CommandRegistry;
+import io.flotilla.node.session.EntryCommand;
 import io.flotilla.node.session.SlotStatsCommand;
 import io.flotilla.statemachine.command.AclCategory;
 import io.flotilla.statemachine.command.CommandGroup;
 import io.flotilla.statemachine.command.CommandTable;
+import io.flotilla.statemachine.reply.Reply;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
@@ -95,6 +97,13 @@ public final class NodeCommands {
     bindings.run("clusterscan", new ClusterScanCommand());
     ContainerHelp.bind(bindings, table);
     features.forEach(feature -> feature.bind(bindings));
+    for (String name : List.of("readonly", "readwrite", "asking")) {
+      // As in Redis, these do not reach the connection of the script's client.
+      bindings.forScripts(
+          name, (context, call) -> call.plain() ? PortGate.CLUSTER_DISABLED : Reply.OK);
+    }
+    bindings.inEntry("time", EntryCommand.UNCHANGED);
+    bindings.inEntry("client|no-touch", EntryCommand.thenOnNode(EntryCommand.UNCHANGED));
     bindings.gate(new PortGate());
     return new CommandRegistry(table, bindings);
   }

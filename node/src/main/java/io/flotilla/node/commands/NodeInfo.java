@@ -58,6 +58,12 @@ public interface NodeInfo {
   /** The connections to other nodes, for CLUSTER LINKS. */
   List<Link> links();
 
+  /** The number of frames that this node has sent over those links. */
+  long messagesSent();
+
+  /** The number of frames that it has received over them. */
+  long messagesReceived();
+
   /**
    * Requests current values for {@link #replicas} and {@link #processUsage}. Completes when they
    * have arrived.

@@ -9,7 +9,7 @@ import org.jspecify.annotations.Nullable;
 
 /** Rejects the commands that exist at only one of the two client ports. */
 final class PortGate implements RequestGate {
-  private static final Reply CLUSTER_DISABLED =
+  static final Reply CLUSTER_DISABLED =
       Reply.error("ERR This instance has cluster support disabled");
 
   /** At the cluster port, MIGRATE serves only slot migration tools. */
@@ -30,7 +30,12 @@ final class PortGate implements RequestGate {
 
   @Override
   public @Nullable Reply rejection(Session session, ClientRequest request) {
-    return rejection(request.entry().command(), session.isPlain());
+    Reply error = rejection(request.entry().command(), session.isPlain());
+    if (error != null && session.client().queuedCommands() >= 0) {
+      request.failInExec(error); // Redis reports it only when the command runs.
+      return null;
+    }
+    return error;
   }
 
   private static @Nullable Reply rejection(Command command, boolean plain) {

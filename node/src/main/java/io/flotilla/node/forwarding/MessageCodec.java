@@ -19,6 +19,7 @@ import io.flotilla.statemachine.bytes.HashSlot;
 import io.flotilla.statemachine.command.Scope;
 import io.flotilla.statemachine.keyspace.Databases;
 import io.flotilla.statemachine.log.EntryCodec;
+import io.flotilla.statemachine.log.ReplyCodec;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.reply.ReplySize;
 import java.util.ArrayList;

@@ -4,12 +4,22 @@ import java.util.concurrent.atomic.LongAdder;
 
 /** Monotonic event counters of this node's peer connections since startup. Thread-safe. */
 public final class PeerCounters {
+  private final LongAdder framesSent = new LongAdder();
+  private final LongAdder framesReceived = new LongAdder();
   private final LongAdder framesDropped = new LongAdder();
   private final LongAdder framesUnknown = new LongAdder();
   private final LongAdder flushes = new LongAdder();
   private final LongAdder connects = new LongAdder();
   private final LongAdder disconnects = new LongAdder();
   private final LongAdder rejections = new LongAdder();
+
+  void sent() {
+    framesSent.increment();
+  }
+
+  void received() {
+    framesReceived.increment();
+  }
 
   void dropped() {
     framesDropped.increment();
@@ -33,6 +43,16 @@ public final class PeerCounters {
 
   void rejected() {
     rejections.increment();
+  }
+
+  /** Frames written to a connection. */
+  public long framesSent() {
+    return framesSent.sum();
+  }
+
+  /** Frames received from peers. */
+  public long framesReceived() {
+    return framesReceived.sum();
   }
 
   /** Frames dropped because there was no connection or its send buffer was full. */

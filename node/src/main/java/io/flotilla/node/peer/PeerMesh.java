@@ -393,6 +393,7 @@ public final class PeerMesh implements AutoCloseable {
   }
 
   void dispatch(NodeId from, int kind, ByteBuffer body, FrameHandler.Responder responder) {
+    counters.received();
     FrameHandler handler = handlers[kind];
     if (handler == null) {
       counters.unknown();

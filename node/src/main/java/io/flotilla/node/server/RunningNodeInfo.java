@@ -9,6 +9,7 @@ import io.flotilla.node.consensus.ShardLog;
 import io.flotilla.node.guards.NodeMemory;
 import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.node.metadata.ClusterViews;
+import io.flotilla.node.peer.PeerCounters;
 import io.flotilla.node.raft.GroupStatus;
 import io.flotilla.node.shard.LocalShards;
 import io.flotilla.node.shard.ShardReplica;
@@ -185,6 +186,16 @@ final class RunningNodeInfo implements NodeInfo {
   @Override
   public List<Link> links() {
     return peers.up();
+  }
+
+  @Override
+  public long messagesSent() {
+    return peers.count(PeerCounters::framesSent);
+  }
+
+  @Override
+  public long messagesReceived() {
+    return peers.count(PeerCounters::framesReceived);
   }
 
   @Override

@@ -16,6 +16,8 @@ import org.jspecify.annotations.Nullable;
 public final class ClientRequest implements ReplyCallback {
   static final byte[][] NO_ARGUMENTS = {};
 
+  private @Nullable Reply errorInExec;
+
   /** Sentinel for a request that replies with pushes or not at all. Never written. */
   private static final Reply NO_REPLY = new Reply.Simple("");
 
@@ -249,5 +251,14 @@ public final class ClientRequest implements ReplyCallback {
   /** The execution time in a state machine or on the node, as reported by SLOWLOG. */
   long executionNanos() {
     return executionNanos;
+  }
+
+  /** Makes EXEC return this error for the queued command, and still run the other commands. */
+  public void failInExec(Reply error) {
+    errorInExec = error;
+  }
+
+  @Nullable Reply errorInExec() {
+    return errorInExec;
   }
 }

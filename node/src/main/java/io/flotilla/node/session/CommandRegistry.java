@@ -29,6 +29,8 @@ public final class CommandRegistry {
     private final List<RequestGate> gates = new ArrayList<>();
     private final Map<String, ClientFilter> clientFilters = new HashMap<>();
     private final Map<String, LongSupplier> gauges = new HashMap<>();
+    private final Map<String, EntryCommand> entryCommands = new HashMap<>();
+    private final Map<String, ScriptCommand> scriptCommands = new HashMap<>();
     private @Nullable Authenticator authenticator;
     private PauseExemption pauseExemption = (command, argv, recheck) -> false;
 
@@ -37,7 +39,7 @@ public final class CommandRegistry {
      * anything that observes, changes or emits.
      */
     public Bindings inOrder(String fullName, NodeCommand command) {
-      return run(fullName, new NodeCommandRunner(command, Ordering.IN_ORDER));
+      return onNode(fullName, command, Ordering.IN_ORDER);
     }
 
     /**
@@ -45,7 +47,7 @@ public final class CommandRegistry {
      * else.
      */
     public Bindings immediate(String fullName, NodeCommand command) {
-      return run(fullName, new NodeCommandRunner(command, Ordering.IMMEDIATE));
+      return onNode(fullName, command, Ordering.IMMEDIATE);
     }
 
     /** Binds a custom runner, which is also allowed for shard commands. */
@@ -63,6 +65,25 @@ public final class CommandRegistry {
     public Bindings gate(RequestGate gate) {
       gates.add(gate);
       return this;
+    }
+
+    /** Binds the part of a node command that runs in the log entry of a transaction. */
+    public Bindings inEntry(String fullName, EntryCommand command) {
+      entryCommands.put(fullName, command);
+      return this;
+    }
+
+    /** Lets scripts call a node command. A {@link ServerQuery} needs no such binding. */
+    public Bindings forScripts(String fullName, ScriptCommand command) {
+      scriptCommands.put(fullName, command);
+      return this;
+    }
+
+    private Bindings onNode(String fullName, NodeCommand command, Ordering ordering) {
+      if (command instanceof ServerQuery query) {
+        forScripts(fullName, (context, call) -> query.reply(context, call.argv()));
+      }
+      return run(fullName, new NodeCommandRunner(command, ordering));
     }
 
     /** Sets the authenticator, which is required. */
@@ -93,6 +114,8 @@ public final class CommandRegistry {
   private final CommandTable table;
   private final IdentityHashMap<Command, BoundCommand> entries = new IdentityHashMap<>();
   private final Map<String, BoundCommand> byFullName = new HashMap<>();
+  private final Map<String, EntryCommand> entryCommands;
+  private final Map<String, ScriptCommand> scriptCommands;
   private final Authenticator authenticator;
   private final PauseExemption pauseExemption;
   private final Map<String, ClientFilter> clientFilters;
@@ -119,6 +142,8 @@ public final class CommandRegistry {
     pauseExemption = bindings.pauseExemption;
     clientFilters = Map.copyOf(bindings.clientFilters);
     gauges = Map.copyOf(bindings.gauges);
+    entryCommands = Map.copyOf(bindings.entryCommands);
+    scriptCommands = Map.copyOf(bindings.scriptCommands);
   }
 
   /** The default runner of an unbound command; null for a command that never runs. */
@@ -152,6 +177,14 @@ public final class CommandRegistry {
 
   PauseExemption pauseExemption() {
     return pauseExemption;
+  }
+
+  @Nullable EntryCommand entryCommand(BoundCommand entry) {
+    return entryCommands.get(entry.command().fullName());
+  }
+
+  @Nullable ScriptCommand scriptCommand(Command command) {
+    return scriptCommands.get(command.fullName());
   }
 
   /** The table. */

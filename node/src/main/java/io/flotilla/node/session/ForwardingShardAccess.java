@@ -93,7 +93,7 @@ final class ForwardingShardAccess extends ShardAccess {
     transaction.watches().forEach(each -> route.addWatched(each.condition()));
     for (int i = 0; i < commands.size(); i++) {
       ClientRequest each = commands.get(i);
-      if (runsOnShard(each.entry())) {
+      if (runsOnShard(each.entry()) && each.errorInExec() == null) {
         route.addCommand(each.entry(), each.arguments(), access.rejection(i) == null);
       }
     }

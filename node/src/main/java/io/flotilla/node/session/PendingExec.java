@@ -7,14 +7,16 @@ import io.flotilla.statemachine.acl.Permissions;
 import io.flotilla.statemachine.command.CommandFlag;
 import io.flotilla.statemachine.command.CommandTrait;
 import io.flotilla.statemachine.command.DatabaseArguments;
+import io.flotilla.statemachine.command.RedisErrors;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.reply.ReplySize;
 import java.util.List;
 import java.util.Queue;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Builds EXEC's reply by interleaving the shard's replies with those of the node commands, which
- * run at this point.
+ * run or {@linkplain EntryCommand#finish finish} at this point, one after another.
  */
 final class PendingExec {
   /** Assumed size of a pending node command reply: about the size of INFO. */
@@ -29,6 +31,7 @@ final class PendingExec {
   private final ClientRequest exec;
   private final List<ClientRequest> commands;
   private final TransactionAccess access;
+  private final TransactionPlan plan;
   private final Reply[] replies;
 
   /** Whether later requests wait for its reply, because it may change how they are handled. */
@@ -44,7 +47,7 @@ final class PendingExec {
   /** The node commands that have started and not yet replied. */
   private int running;
 
-  /** Whether the next pass waits for the reply to a command that may change permissions. */
+  /** Whether the next pass waits for the reply to a node command. */
   private boolean paused;
 
   /** The permissions that the commands were checked against. */
@@ -59,7 +62,7 @@ final class PendingExec {
       ClientRequest exec,
       List<ClientRequest> commands,
       TransactionAccess access,
-      boolean selects) {
+      TransactionPlan plan) {
     this.session = session;
     this.context = session.context();
     this.pendingExecs = pendingExecs;
@@ -67,9 +70,10 @@ final class PendingExec {
     this.exec = exec;
     this.commands = commands;
     this.access = access;
+    this.plan = plan;
     this.replies = new Reply[commands.size()];
     this.missing = replies.length + 1;
-    this.changesSession = selects || access.changesAccess();
+    this.changesSession = plan.holdsLaterRequests();
     if (changesSession) {
       session.waits().begin(Reason.CHANGING_SESSION);
     }
@@ -135,7 +139,7 @@ final class PendingExec {
   private boolean runPass() {
     long busyNanos = 0;
     while (nextCommand < replies.length && busyNanos < Session.MAX_BUSY_NANOS) {
-      if (running > 0 && access.changesAccess()) {
+      if (running > 0 && !mayOverlapPrevious(nextCommand)) {
         paused = true;
         break;
       }
@@ -151,6 +155,10 @@ final class PendingExec {
           session.client().database(DatabaseArguments.parse(each.arguments()[1]));
         }
         onReply(i, reply);
+      } else if (plan.hasEntryCommand(i)) {
+        long startNanos = context.nanoTime();
+        runOnNode(i, each, shardReplies.get(nextShardReply++));
+        busyNanos += context.nanoTime() - startNanos;
       } else if (session.isClosed()
           && each.entry().command().has(CommandTrait.NEEDS_OPEN_CONNECTION)) {
         put(i, Reply.NIL);
@@ -162,7 +170,7 @@ final class PendingExec {
                 ? null
                 : permissions.denial(each.entry().command(), each.arguments());
         if (denial == null) {
-          runOnNode(i, each);
+          runOnNode(i, each, null);
         } else {
           each.entry().recordRejection();
           put(i, denial.reply());
@@ -172,6 +180,16 @@ final class PendingExec {
     }
     session.addBusyTime(busyNanos);
     return nextCommand == replies.length;
+  }
+
+  /**
+   * Messages stay in order, and reports change nothing, so a series of either runs concurrently.
+   */
+  private boolean mayOverlapPrevious(int position) {
+    BoundCommand entry = commands.get(position).entry();
+    return entry.equals(commands.get(position - 1).entry())
+        && (entry.command().has(CommandTrait.PUBLISHES)
+            || entry.command().fullName().equals("info"));
   }
 
   /** Charges its commands to the node, not the connection, because it outlives a close. */
@@ -191,7 +209,7 @@ final class PendingExec {
   }
 
   /** A fast command's reply is no larger than its request, so it is not limited. */
-  private void runOnNode(int at, ClientRequest command) {
+  private void runOnNode(int at, ClientRequest command, @Nullable Reply fromShard) {
     boolean limited = !command.entry().command().has(CommandFlag.FAST);
     if (limited && nodeReplyBytes > NodeReplyLimit.MAX_BYTES) {
       command.entry().recordRejection();
@@ -211,7 +229,16 @@ final class PendingExec {
         };
     running++;
     startingCommand = true;
-    command.entry().runner().runInExec(session, command, callback);
+    EntryCommand part = context.registry().entryCommand(command.entry());
+    // A shard reaches a feature level shortly after the cluster does.
+    if (part == null
+        || fromShard == null
+        || (fromShard instanceof Reply.Error
+            && fromShard.equals(RedisErrors.notForShard(command.entry().command().fullName())))) {
+      command.entry().runner().runInExec(session, command, callback);
+    } else {
+      part.finish(session, command, fromShard, callback);
+    }
     startingCommand = false;
   }
 

@@ -1,10 +1,12 @@
 package io.flotilla.node.session;
 
 import io.flotilla.node.forwarding.ScriptCallReport;
+import io.flotilla.node.shard.hooks.NodeCall;
 import io.flotilla.node.shard.hooks.ScriptCallListener;
 import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.concurrent.atomic.AtomicLong;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Reports the commands that scripts call to monitors, and counts them like any other command.
@@ -44,6 +46,20 @@ public final class ScriptCallReporter implements ScriptCallListener {
   @Override
   public void caught(Reply.Error error) {
     context.counters().error(error);
+  }
+
+  @Override
+  public @Nullable Reply nodeReply(NodeCall call) {
+    ScriptCommand bound = context.registry().scriptCommand(call.command());
+    return bound == null ? null : bound.reply(context, call);
+  }
+
+  @Override
+  public void applyNodeCommand(Command command) {
+    ScriptCommand bound = context.registry().scriptCommand(command);
+    if (bound != null) {
+      bound.apply(context);
+    }
   }
 
   /** Reports the calls of a forwarded request, except commands that this release does not know. */

@@ -20,7 +20,7 @@ import java.util.Set;
  *   BACKPRESSURE  a shard has applied backpressure                ── the shard releases it
  *   YIELDING      its commands have kept the loop busy too long   ── the loop's next pass
  *   EXECUTING     an EXEC's node commands take several passes     ── the last one has started
- *   CHANGING_SESSION  an EXEC may change permissions or database ── its reply is ready
+ *   CHANGING_SESSION  an EXEC has node commands or a SELECT      ── its reply is ready
  *   CLOSING       the connection closes after its replies         ── never
  * </pre>
  *

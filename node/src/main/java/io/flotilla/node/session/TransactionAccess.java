@@ -2,6 +2,8 @@ package io.flotilla.node.session;
 
 import io.flotilla.statemachine.acl.Permissions;
 import io.flotilla.statemachine.reply.Reply;
+import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
@@ -15,6 +17,19 @@ import org.jspecify.annotations.Nullable;
  */
 public record TransactionAccess(
     Map<Integer, Reply> rejections, Permissions scriptPermissions, boolean changesAccess) {
+
+  /** Adds the errors that were set with {@link ClientRequest#failInExec}. */
+  TransactionAccess withErrorsOf(List<ClientRequest> commands) {
+    Map<Integer, Reply> all = null;
+    for (int i = 0; i < commands.size(); i++) {
+      Reply error = commands.get(i).errorInExec();
+      if (error != null) {
+        all = all == null ? new HashMap<>(rejections) : all;
+        all.putIfAbsent(i, error);
+      }
+    }
+    return all == null ? this : new TransactionAccess(all, scriptPermissions, changesAccess);
+  }
 
   /** The error for the command at this position; null if it may run. */
   @Nullable Reply rejection(int position) {

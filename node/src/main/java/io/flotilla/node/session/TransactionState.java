@@ -319,7 +319,7 @@ final class TransactionState {
     }
     TransactionAccess access =
         context.registry().authenticator().checkTransaction(session, commands);
-    session.shards().routeTransaction(request, commands, access);
+    session.shards().routeTransaction(request, commands, access.withErrorsOf(commands));
   }
 
   private boolean runsOnShard(ClientRequest queued) {
@@ -339,23 +339,15 @@ final class TransactionState {
       return;
     }
     List<BatchItem.Watched> conditions = watched.values().stream().map(Watch::condition).toList();
-    List<byte[][]> onShard = new ArrayList<>();
-    boolean scripts = false;
-    boolean selects = false;
-    for (int i = 0; i < commands.size(); i++) {
-      ClientRequest each = commands.get(i);
-      if (runsOnShard(each) && access.rejection(i) == null) {
-        onShard.add(each.arguments());
-        scripts |= session.shards().needsPermissions(each.entry().command());
-        selects |= PlainTransactionRoute.isSelect(each.entry());
-      }
-    }
+    TransactionPlan plan =
+        new TransactionPlan(session, commands, access, shard != null && !ofReplica);
+    List<byte[][]> onShard = plan.onShard();
     commands.forEach(each -> Monitor.feed(session, each));
     Monitor.feed(session, request);
     end();
     session.replyQueue().add(request);
     PendingExec pendingExec =
-        new PendingExec(session, pendingExecs, request, commands, access, selects);
+        new PendingExec(session, pendingExecs, request, commands, access, plan);
     if (shard == null) {
       pendingExec.begin(List.of());
     } else if (ofReplica) {
@@ -370,7 +362,9 @@ final class TransactionState {
                   shard,
                   request.slot() >= 0 ? request.slot() : ShardRequest.NO_SLOT,
                   new BatchItem.Transaction(
-                      conditions, onShard, scripts ? access.scriptPermissions() : Permissions.ALL),
+                      conditions,
+                      onShard,
+                      plan.needsPermissions() ? access.scriptPermissions() : Permissions.ALL),
                   request,
                   pendingExec::onShardReply));
     }

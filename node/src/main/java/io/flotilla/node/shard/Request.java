@@ -109,6 +109,9 @@ public abstract class Request {
   /** Whether it is a read followed by a write from the same connection in the same batch. */
   boolean precedesWrite;
 
+  /** Whether its batch must pass through {@link ReplyRecording}. */
+  boolean mayNeedReplies;
+
   /** Whether it is a read that its batch writes to the log. */
   boolean isLoggedRead;
 
@@ -265,6 +268,11 @@ public abstract class Request {
     }
     Reply reply = timeoutReply;
     return reply == null && replyCapacity() == ReplyCapacity.CLOSED ? Reply.NIL_ARRAY : reply;
+  }
+
+  /** Whether it is a transaction or runs a script. */
+  final boolean hasNestedCommands() {
+    return command == null || command.runsScript();
   }
 
   final boolean mayBeSlow() {

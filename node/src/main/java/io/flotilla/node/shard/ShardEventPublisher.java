@@ -4,6 +4,7 @@ import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.shard.hooks.ClientTrackingListener;
 import io.flotilla.node.shard.hooks.ClientTrackingListener.KeyUse;
 import io.flotilla.node.shard.hooks.ClientTrackingListener.Use;
+import io.flotilla.node.shard.hooks.NodeCall;
 import io.flotilla.node.shard.hooks.PubSubListener;
 import io.flotilla.node.shard.hooks.ScriptCallListener;
 import io.flotilla.statemachine.acl.Denial;
@@ -225,8 +226,8 @@ final class ShardEventPublisher implements StateMachineObserver {
   private void announce(int database, NotificationClass eventClass, String event, byte[] key) {
     if (anyEvents && !eventsLost && machine.notificationConfig().has(eventClass)) {
       eventBytes += EVENT_OVERHEAD_BYTES + key.length;
-      messages.add(() ->
-          subscribers.notifyKeyspaceEvent(machine.notificationConfig(), database, event, key));
+      NotificationConfig config = machine.notificationConfig();
+      messages.add(() -> subscribers.notifyKeyspaceEvent(config, database, event, key));
     }
   }
 
@@ -364,6 +365,25 @@ final class ShardEventPublisher implements StateMachineObserver {
     if (own && denials.size() < MAX_DENIALS) {
       denials.add(denial);
     }
+  }
+
+  @Override
+  public @Nullable Reply nodeReply(Command command, boolean plain, byte[][] argv) {
+    return scriptCallListener == null
+        ? null
+        : scriptCallListener.nodeReply(new NodeCall(command, argv, plain, shard, machine.stats()));
+  }
+
+  @Override
+  public void nodeCommandCalled(Command command, boolean plain) {
+    if (scriptCallListener != null && (own || plain)) {
+      scriptCallListener.applyNodeCommand(command);
+    }
+  }
+
+  @Override
+  public void settingsChanged() {
+    anyEvents = own && notifiesSubscribers();
   }
 
   @Override

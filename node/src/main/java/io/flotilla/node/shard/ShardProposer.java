@@ -4,7 +4,6 @@ import io.flotilla.node.consensus.Failure;
 import io.flotilla.node.consensus.Proposal;
 import io.flotilla.node.consensus.ShardLog;
 import io.flotilla.node.shard.hooks.Clocks;
-import io.flotilla.statemachine.apply.CostEstimate;
 import io.flotilla.statemachine.apply.EntryResult;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.ArrayDeque;
@@ -127,6 +126,7 @@ final class ShardProposer {
       slice.deliver();
       return;
     }
+    shard.recording.mark(slice);
     int maxEntryBytes = entryBytesMax.getAsInt();
     BatchSlice tooLarge = null;
     boolean rejected;
@@ -315,8 +315,9 @@ final class ShardProposer {
       if (inFlight > 0 && !Collections.disjoint(pendingStrands(), batch.strands())) {
         return null;
       }
-    } else if (needsAdmissionCheck(batch)) {
-      checkingAdmission = inFlight == 0 && shard.estimate(this::checkAdmission);
+    }
+    if (needsAdmissionCheck(batch)) {
+      checkingAdmission = inFlight == 0 && shard.tryExecute(this::checkAdmission);
       return null;
     }
     if (gated) {
@@ -351,12 +352,13 @@ final class ShardProposer {
 
   private boolean needsAdmissionCheck(WriteBatch batch) {
     return !batch.admitted
-        && shard.isLimited()
-        && batch.requests().stream().anyMatch(Request::mayAmplify);
+        && (shard.hasBudgets()
+            ? batch.mayNeedReplies
+            : shard.isLimited() && batch.requests().stream().anyMatch(Request::mayAmplify));
   }
 
-  /** Trims the first batch to the requests that are estimated to fit. Runs on the shard loop. */
-  private void checkAdmission(CostEstimate estimate) {
+  /** Trims the first batch to the requests that the next entry can take. Runs on the shard loop. */
+  private void checkAdmission() {
     WriteBatch batch;
     long epoch;
     synchronized (lock) {
@@ -366,13 +368,16 @@ final class ShardProposer {
         linger.completed(batch.lingerToken, nanoTime.getAsLong());
       }
     }
-    BatchAdmission result = batch == null ? null : BatchAdmission.of(batch, estimate);
+    BatchAdmission result = batch == null ? null : shard.admit(batch);
     List<Request> tooLate = new ArrayList<>();
     synchronized (lock) {
       checkingAdmission = false;
       if (result != null && epoch == queueEpoch) {
-        queue.putBack(result.deferred(), Set.of(), nanoTime.getAsLong());
-        queue.addAdmitted(result.admitted(), nanoTime.getAsLong());
+        long now = nanoTime.getAsLong();
+        queue
+            .putBack(result.deferred(), result.yielding(), now)
+            .forEach(strand -> queue.resume(strand, now));
+        queue.addAdmitted(result, now);
       } else if (result != null) {
         tooLate.addAll(result.admitted());
         tooLate.addAll(result.deferred());

@@ -21,7 +21,6 @@ import io.flotilla.proto.log.MoveStep;
 import io.flotilla.proto.nodes.MoveStanding;
 import io.flotilla.statemachine.apply.BatchItemListener;
 import io.flotilla.statemachine.apply.ConsistencyCheckResult;
-import io.flotilla.statemachine.apply.CostEstimate;
 import io.flotilla.statemachine.apply.EntryResult;
 import io.flotilla.statemachine.apply.ServedSlots;
 import io.flotilla.statemachine.apply.ShardStateMachine;
@@ -75,6 +74,7 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
   final LeaderClock clock;
   final ShardEventPublisher events;
   final ShardEvictor evictor;
+  final ReplyRecording recording;
   final ChunkedCommandSender chunkSender;
 
   private final LocalShards node;
@@ -127,6 +127,7 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
     this.counters = node.counters;
     this.rounds = rounds;
     this.checkResults = checks;
+    this.recording = new ReplyRecording(table);
     this.progress = node.progress().open(log);
     this.machine =
         new ShardStateMachine(
@@ -270,6 +271,7 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
     supportsChunking = machine.featureLevel() >= FeatureLevel.CHUNKED_COMMANDS;
     limitsForwardedReplies = machine.featureLevel() >= FeatureLevel.REPLY_COPIES;
     hasBudgets = machine.featureLevel() >= FeatureLevel.ENTRY_BUDGET;
+    recording.update(machine);
     ServedSlots before = slots;
     slots = machine.moves().served();
     if (slots.served().size() < before.served().size()) {
@@ -443,16 +445,20 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
     return node.budgets.forBatch(group());
   }
 
-  /**
-   * Starts estimating the next batch asynchronously on the loop. Returns false if the replica is
-   * closing.
-   */
-  boolean estimate(Consumer<CostEstimate> callback) {
+  /** Selects the requests of a batch for the next entry. Called on the loop. */
+  BatchAdmission admit(WriteBatch batch) {
+    events.begin(false);
+    return batch.mayNeedReplies
+        ? recording.record(
+            batch,
+            machine.recorder(budget(), clock.nowMillis(), node.entryBytesMax() - batch.entryBytes))
+        : BatchAdmission.of(batch, machine.estimate(budget()));
+  }
+
+  /** Runs a task asynchronously on the loop. Returns false if the replica is closing. */
+  boolean tryExecute(Runnable task) {
     try {
-      loop.execute(() -> {
-        events.begin(false);
-        callback.accept(machine.estimate(budget()));
-      });
+      loop.execute(task);
       return true;
     } catch (RejectedExecutionException e) {
       return false;
@@ -627,6 +633,7 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
     evictor.checkMemory();
     if (entry instanceof LogEntry.Move
         || entry instanceof LogEntry.Own
+        || entry instanceof LogEntry.Libraries
         || entry instanceof LogEntry.Raise) {
       publish();
     }

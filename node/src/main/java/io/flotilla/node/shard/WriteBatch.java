@@ -10,6 +10,7 @@ import io.flotilla.statemachine.log.BatchItem;
 import io.flotilla.statemachine.log.EntryBudget;
 import io.flotilla.statemachine.log.EntryCodec;
 import io.flotilla.statemachine.log.LogEntry;
+import io.flotilla.statemachine.log.RecordedReplies;
 import io.flotilla.statemachine.log.SubscriberCounts;
 import io.flotilla.statemachine.reply.Reply;
 import java.nio.ByteBuffer;
@@ -53,8 +54,11 @@ final class WriteBatch implements Proposal {
   long entryBytes;
   private boolean hasReads;
 
-  /** Whether it passed the leader's admission check, which runs below feature level 3. */
+  /** Whether it passed the leader's admission check; see {@link BatchAdmission}. */
   boolean admitted;
+
+  boolean mayNeedReplies;
+  RecordedReplies recorded = RecordedReplies.NONE;
 
   private @Nullable BatchId id;
   private LogEntry.@Nullable Batch entry;
@@ -97,6 +101,7 @@ final class WriteBatch implements Proposal {
     }
     slice.add(request);
     count++;
+    mayNeedReplies |= request.mayNeedReplies;
     hasReads |= request.kind != Request.Kind.WRITE;
     entryBytes += request.entryBytes();
   }
@@ -184,7 +189,8 @@ final class WriteBatch implements Proposal {
             : SubscriberCounts.NONE;
     LogEntry.Batch sealed =
         new LogEntry.Batch(
-            requireNonNull(id), timestampMillis, Arrays.asList(items), budget, subscribers);
+                requireNonNull(id), timestampMillis, Arrays.asList(items), budget, subscribers)
+            .with(recorded);
     ByteSink sink = new ByteSink((int) Math.min(Integer.MAX_VALUE / 2, HEADER_BYTES + entryBytes));
     EntryCodec.encode(sealed, sink);
     entry = sealed;

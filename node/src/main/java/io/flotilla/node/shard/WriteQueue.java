@@ -147,7 +147,8 @@ final class WriteQueue {
   }
 
   /** Puts a batch of these requests at the front of the queue, marked as already admitted. */
-  void addAdmitted(List<Request> requests, long nowNanos) {
+  void addAdmitted(BatchAdmission admission, long nowNanos) {
+    List<Request> requests = admission.admitted();
     if (!requests.isEmpty()) {
       WriteBatch batch = new WriteBatch(proposer, nowNanos);
       for (Request request : requests) {
@@ -155,6 +156,8 @@ final class WriteQueue {
         linger.join(request.strand().inWrites);
       }
       batch.admitted = true;
+      batch.recorded = admission.recorded();
+      batch.entryBytes += admission.recordedBytes();
       batch.lingerToken = linger.sent();
       full.addFirst(batch);
     }

@@ -458,6 +458,16 @@ public final class TestNode implements AutoCloseable, NodeInfo {
   }
 
   @Override
+  public long messagesSent() {
+    return 0;
+  }
+
+  @Override
+  public long messagesReceived() {
+    return 0;
+  }
+
+  @Override
   public List<Link> links() {
     return List.of(new Link(B, true, 5, 0));
   }

@@ -9,6 +9,7 @@ import io.flotilla.node.shard.hooks.ConnectionLoop;
 import io.flotilla.node.shard.hooks.PubSubListener;
 import io.flotilla.node.shard.hooks.ScriptCallListener;
 import io.flotilla.statemachine.apply.BlockedClientEffects.Effect;
+import io.flotilla.statemachine.apply.ReplyRecorder;
 import io.flotilla.statemachine.apply.ServedSlots;
 import io.flotilla.statemachine.apply.ShardStateMachine;
 import io.flotilla.statemachine.blocking.Waiter;
@@ -273,8 +274,11 @@ public final class InMemoryShard implements LocalShard {
         events.subscriberCounter.hasSubscribers()
             ? events.subscriberCounter.count(List.of(item), Long.MAX_VALUE)
             : SubscriberCounts.NONE;
+    ReplyRecorder recorder = machine.recorder(EntryBudget.UNLIMITED, nowMillis, Long.MAX_VALUE);
+    recorder.add(item, true, request.usesKeys());
     LogEntry entry =
-        new LogEntry.Batch(id, nowMillis, List.of(item), EntryBudget.UNLIMITED, counts);
+        new LogEntry.Batch(id, nowMillis, List.of(item), EntryBudget.UNLIMITED, counts)
+            .with(recorder.recorded());
     return machine.apply(1, ++index, entry)[0];
   }
 

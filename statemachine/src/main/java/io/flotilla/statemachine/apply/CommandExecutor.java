@@ -30,6 +30,7 @@ import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.snapshot.MoveRecords;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -58,6 +59,8 @@ final class CommandExecutor {
   private final ReadCost lastRead = new ReadCost();
   private final DeterministicRandom random = new DeterministicRandom(0);
   private final ScriptService scripts;
+  private final ReplicaLocalValues localValues = new ReplicaLocalValues(this);
+  private Runnable settingsListener = () -> {};
   private ShardState state;
   private Databases databases;
   private RequiredSlots requiredSlots;
@@ -205,6 +208,11 @@ final class CommandExecutor {
     return context.meter().usedReplyBytes();
   }
 
+  /** The work of the last item. */
+  long lastSteps() {
+    return context.meter().usedSteps();
+  }
+
   /** Changes the database and rules for the rest of the current item or read. */
   @SuppressWarnings("ReferenceEquality") // only a shortcut: instances are usually shared
   void scope(Scope value) {
@@ -326,14 +334,38 @@ final class CommandExecutor {
       return RedisErrors.execAbort(Meter.OUT_OF_MEMORY);
     }
     List<Reply> replies = new ArrayList<>(commands.size());
+    TransactionCalls nodeCommands = new TransactionCalls(this, state, context);
     for (byte[][] argv : commands) {
-      Reply reply = isSelect(argv) ? select(argv) : call(find(argv), argv);
+      Command command = find(argv);
+      Reply reply = isSelect(argv) ? select(argv) : nodeCommands.call(command, argv);
+      if (reply == null) {
+        reply = command == null ? unknown(argv) : localValues.call(context, command, argv);
+      }
       if (context.featureLevel() >= FeatureLevel.DISCARDED_RESULTS) {
         context.meter().chargeDiscarded(reply);
       }
       replies.add(buildsReply ? reply : Reply.NIL);
     }
+    nodeCommands.end();
     return Reply.array(replies);
+  }
+
+  /** Changes the settings within a transaction. */
+  void useSettings(Map<String, String> values) {
+    state.settings.override(values);
+    context.limits(state.settings.at(state.featureLevel).limits());
+    databases.accessStats().settings(state.settings.memory(state.featureLevel));
+    settingsListener.run();
+    observer.settingsChanged();
+  }
+
+  /** Sets the listener for {@link #useSettings}. */
+  void settingsListener(Runnable listener) {
+    settingsListener = listener;
+  }
+
+  ReplicaLocalValues localValues() {
+    return localValues;
   }
 
   private @Nullable Reply ownershipRejection(BatchItem.Transaction transaction) {
@@ -422,8 +454,7 @@ final class CommandExecutor {
         case Body.Read read ->
             context.meter().checkedRead(executeRead(command, read, context, argv));
         case Body.Fixed fixed -> fixed.reply();
-        case Body.Node node ->
-            new Reply.Error("ERR '" + command.fullName() + "' is not a command for a shard");
+        case Body.Node node -> RedisErrors.notForShard(command.fullName());
         case Body.Container container ->
             new Reply.Error("ERR '" + command.fullName() + "' needs a subcommand");
       };
@@ -491,7 +522,7 @@ final class CommandExecutor {
 
   private Reply dispatchScriptCall(ReadContext outer, Command command, byte[][] argv) {
     if (outer instanceof WriteContext) {
-      return call(command, argv);
+      return localValues.call(context, command, argv);
     }
     Reply rejection = ownershipRejection(command, argv);
     if (rejection != null) {

@@ -49,6 +49,12 @@ final class ReplicatedSettings implements SnapshotHeaderSection {
     return true;
   }
 
+  /** Replaces the values but not their version. The caller restores them within the same entry. */
+  void override(Map<String, String> temporary) {
+    values = temporary;
+    parsed = null;
+  }
+
   @Override
   public void save(ShardHead.Builder header) {
     header.setSettingsVersion(version).addAllSettings(EntryCodec.settings(values));

@@ -12,6 +12,7 @@ import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.command.ReadContext;
 import io.flotilla.statemachine.command.ScriptRunner;
 import io.flotilla.statemachine.reply.Reply;
+import io.flotilla.statemachine.reply.ReplySize;
 import io.flotilla.statemachine.scripting.interpreter.Host;
 import io.flotilla.statemachine.scripting.values.Budget;
 import org.jspecify.annotations.Nullable;
@@ -27,12 +28,17 @@ import org.jspecify.annotations.Nullable;
 final class ScriptCalls implements Host {
   private static final int RULE_BYTES_PER_STEP = 16;
 
+  /** The work of building a report such as INFO, apart from its size. */
+  private static final int NODE_REPLY_STEPS = 20_000;
+
   /** Argument bytes that a node-level command hashes or compares per step. */
   private static final int HASHED_BYTES_PER_STEP = 4;
 
-  private static final Reply.Error NOT_ALLOWED =
+  static final Reply.Error NOT_ALLOWED =
       new Reply.Error("ERR This Redis command is not allowed from script");
 
+  private static final Reply.Error UNKNOWN =
+      new Reply.Error("ERR Unknown Redis command called from script");
   private static final Reply.Error NON_LOCAL_KEY =
       new Reply.Error("ERR Script attempted to access a non local key in a cluster node");
   private static final Reply.Error ON_ANOTHER_SHARD =
@@ -100,7 +106,9 @@ final class ScriptCalls implements Host {
           ScriptPubSub.isPublish(argv)
               ? pubSub.publish(argv, mayWrite)
               : NodeCommandReplies.reply(context, argv);
-      if (nodeReply == null && context.featureLevel() >= FeatureLevel.REDIS_8) {
+      if (nodeReply == null
+          && context.featureLevel() >= FeatureLevel.REDIS_8
+          && !isRecorded(command)) {
         nodeReply = replyFromLevel3(argv);
       }
       if (nodeReply != null) {
@@ -115,11 +123,14 @@ final class ScriptCalls implements Host {
       return NOT_ALLOWED;
     }
     if (command == null || (command.body() instanceof Body.Container && argv.length > 1)) {
-      return new Reply.Error("ERR Unknown Redis command called from script");
+      return UNKNOWN;
     }
     if (!command.acceptsCount(argv.length)) {
       return rejected(
           command, new Reply.Error("ERR Wrong number of args calling Redis command from script"));
+    }
+    if (isRecorded(command)) {
+      return callNode(command, argv);
     }
     if (command.has(CommandFlag.NOSCRIPT) || command.body() instanceof Body.Node) {
       return rejected(command, NOT_ALLOWED);
@@ -136,6 +147,33 @@ final class ScriptCalls implements Host {
     if (reply instanceof Reply.Elsewhere) {
       return executor.scope().isPlain() ? ON_ANOTHER_SHARD : NON_LOCAL_KEY;
     }
+    return reply;
+  }
+
+  private boolean isRecorded(@Nullable Command command) {
+    return command != null
+        && context.featureLevel() >= FeatureLevel.RECORDED_REPLIES
+        && CallForecast.needsNode(command);
+  }
+
+  private Reply callNode(Command command, byte[][] argv) {
+    if (command.hasSubcommands() && argv.length > 1) {
+      return UNKNOWN;
+    }
+    budget.chargeSteps(NODE_REPLY_STEPS);
+    for (byte[] argument : argv) {
+      budget.chargeSteps(Meter.ELEMENT_STEPS + (long) argument.length);
+    }
+    Reply reply = executor.localValues().nodeReply(context, command, argv);
+    // An error may follow a long search.
+    budget.chargeSteps(reply instanceof Reply.Error ? 10L * NODE_REPLY_STEPS : ReplySize.of(reply));
+    if (reply.equals(NOT_ALLOWED)) {
+      return rejected(command, NOT_ALLOWED);
+    }
+    if (!(reply instanceof Reply.Error)) {
+      executor.observer().nodeCommandCalled(command, executor.scope().isPlain());
+    }
+    called(command, argv, reply);
     return reply;
   }
 

@@ -31,6 +31,16 @@ final class ShardLibraries implements SnapshotHeaderSection {
     return set;
   }
 
+  List<ByteString> texts() {
+    return texts;
+  }
+
+  /** Shares the compiled libraries of another state. */
+  void copyFrom(ShardLibraries other) {
+    set = other.set();
+    texts = other.texts;
+  }
+
   /** Replaces all libraries if this version is newer. */
   void replace(long newVersion, List<ByteString> newTexts) {
     if (newVersion > version) {

@@ -80,6 +80,7 @@ public final class ShardStateMachine {
   private final BlockingService blocking;
   private final PointInTimeScans scans;
   private final SlotMoves moves;
+  private final CallForecast forecast;
   private final BlockedClientEffects effects = new BlockedClientEffects();
   private final PrefetchHints prefetchHints = new PrefetchHints();
   private final BatchReads reads = new BatchReads();
@@ -107,6 +108,8 @@ public final class ShardStateMachine {
     this.blocking = new BlockingService(executor, effects, deduplicator, groupSeed, state);
     this.scans = new PointInTimeScans(checks);
     this.moves = new SlotMoves(executor, blocking, state);
+    this.forecast = new CallForecast(table);
+    executor.settingsListener(() -> moves.rebind(state));
   }
 
   // ---------------------------------------------------------------- the log
@@ -160,6 +163,7 @@ public final class ShardStateMachine {
   private EntryResult run(LogEntry entry, BatchItemListener listener) {
     switch (entry) {
       case LogEntry.Batch batch -> {
+        executor.localValues().beginBatch(batch.recorded());
         executor.subscribers(batch.subscribers());
         return runBatch(batch.items(), listener);
       }
@@ -316,7 +320,10 @@ public final class ShardStateMachine {
       long maxReplyBytes,
       @Nullable Command command,
       int position) {
-    long randomSeed = DeterministicRandom.seed(seed, state.index, position);
+    long randomSeed =
+        executor
+            .localValues()
+            .beginItem(position, DeterministicRandom.seed(seed, state.index, position));
     if (item instanceof BatchItem.Transaction transaction) {
       executor.begin(
           item.caller(), scope, keepsReply, maxReplyBytes, /* transaction= */ true, randomSeed);
@@ -378,6 +385,25 @@ public final class ShardStateMachine {
     return requireNonNull(
         executor.read(command, argv, caller, Scope.CLUSTER, nowMillis, randomSeed, limitBytes),
         "a read at the replicated clock's time needed a clock advance");
+  }
+
+  /**
+   * Starts recording up to {@code maxBytes} of replies for the next batch, on the current state.
+   */
+  public ReplyRecorder recorder(EntryBudget budget, long nowMillis, long maxBytes) {
+    return new ReplyRecorder(
+        forecast,
+        state,
+        executor.observer(),
+        budget,
+        Math.max(nowMillis, state.replicatedTimeMillis),
+        maxBytes);
+  }
+
+  /** Whether {@link CallForecast#mentionsCommand} holds for any function library. */
+  public boolean librariesMentionCommand() {
+    return state.libraries.texts().stream()
+        .anyMatch(text -> CallForecast.mentionsCommand(text.toByteArray()));
   }
 
   /** Starts a cost estimate, on the current state, for a batch that has no budget in the log. */

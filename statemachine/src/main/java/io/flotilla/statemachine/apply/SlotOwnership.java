@@ -98,6 +98,11 @@ final class SlotOwnership implements SnapshotHeaderSection {
     return ranges;
   }
 
+  /** Serves the same slots as the other, without their epochs. */
+  void copyFrom(SlotOwnership other) {
+    System.arraycopy(other.owned, 0, owned, 0, owned.length);
+  }
+
   @Override
   public void save(ShardHead.Builder header) {
     ranges().forEach(range -> header.addOwned(EntryCodec.range(range)));

@@ -6,6 +6,7 @@ import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.keyspace.KeyspaceEventListener;
 import io.flotilla.statemachine.log.SubscriberCounts;
 import io.flotilla.statemachine.reply.Reply;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Observes the commands that a state machine runs, for Pub/Sub, keyspace notifications and
@@ -71,4 +72,17 @@ public interface StateMachineObserver extends KeyspaceEventListener {
   default boolean usesKeys(int position) {
     return true;
   }
+
+  /** This node's reply to a script's call; null if it has none. Never used to apply an entry. */
+  default @Nullable Reply nodeReply(Command command, boolean plain, byte[][] argv) {
+    return null;
+  }
+
+  /** Called when a script has received such a reply, from this node or from its entry. */
+  default void nodeCommandCalled(Command command, boolean plain) {}
+
+  /**
+   * Called when a transaction has changed the settings for its remaining commands, or has ended.
+   */
+  default void settingsChanged() {}
 }

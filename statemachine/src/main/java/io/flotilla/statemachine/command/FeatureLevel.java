@@ -88,6 +88,12 @@ public final class FeatureLevel {
   /** From this level on, the cluster stores the replica count that it was initialized with. */
   public static final int TARGET_REPLICAS = 4;
 
+  /** From this level on, the entry of a transaction has the node commands that affect it. */
+  public static final int NODE_COMMANDS_IN_ENTRY = 4;
+
+  /** From this level on, the leader records the replies that differ between replicas. */
+  public static final int RECORDED_REPLIES = 4;
+
   /** From this level on, small keys are counted at the size that they have in a page. */
   public static final int PACKED_SIZES = 4;
 

@@ -20,7 +20,7 @@ public sealed class ReadContext permits WriteContext {
   private static final int EXPIRED_FIELD_STEPS = 64;
 
   private final Databases databases;
-  private final EncodingLimits limits;
+  private EncodingLimits limits;
   private final DeterministicRandom random;
   private final int featureLevel;
   private final ScriptRunner scripts;
@@ -112,6 +112,11 @@ public sealed class ReadContext permits WriteContext {
   /** The size limits of the compact encodings. */
   public final EncodingLimits limits() {
     return limits;
+  }
+
+  /** Sets the size limits of the compact encodings. */
+  public final void limits(EncodingLimits value) {
+    limits = value;
   }
 
   /** The PRNG. For write commands it gives the same results on all replicas. */

@@ -60,4 +60,9 @@ public final class RedisErrors {
   public static Reply.Error invalidExpireTime(String fullName) {
     return new Reply.Error("ERR invalid expire time in '" + fullName + "' command");
   }
+
+  /** The reply of a state machine to a node command that it cannot run. */
+  public static Reply.Error notForShard(String fullName) {
+    return new Reply.Error("ERR '" + fullName + "' is not a command for a shard");
+  }
 }

@@ -49,6 +49,7 @@ import org.jspecify.annotations.Nullable;
  * <pre>
  *   entry   := 0x01 batch | 0x02 ControlEntry (protobuf) | 0x03 budget batch             0x03 from feature level 3 on
  *            | 0x04 SubscriberCounts (a block) budget batch                      from feature level 3 on
+ *            | 0x06 RecordedReplies (a block) entry             before a batch; from feature level 4 on
  *   budget  := free:varint growth:varint reply:varint steps:varint
  *   batch   := node[20] incarnation:u64 number:varint stamp:varint count:varint item*
  *   item    := argc&lt;&lt;1:varint argument*                                               a command
@@ -69,6 +70,7 @@ public final class EntryCodec {
   private static final int CONTROL = 2;
   private static final int BATCH_WITH_BUDGET = 3;
   private static final int BATCH_WITH_SUBSCRIBERS = 4;
+  private static final int RECORDED_REPLIES = 6;
   private static final int FACTS = 0;
   private static final int CONTINUES_RUN = 1;
   private static final int SPLIT = 2;
@@ -81,6 +83,9 @@ public final class EntryCodec {
   /** Writes an entry. A batch's {@link BatchItem.LocalRead}s are skipped. */
   public static void encode(LogEntry entry, ByteSink sink) {
     if (entry instanceof LogEntry.Batch batch) {
+      if (!batch.recorded().isEmpty()) {
+        sink.u8(RECORDED_REPLIES).block(batch.recorded().encode());
+      }
       encodeBatch(batch, sink);
     } else {
       sink.u8(CONTROL);
@@ -104,6 +109,17 @@ public final class EntryCodec {
   public static LogEntry decode(ByteBuffer bytes) {
     ByteSource source = new ByteSource(bytes);
     int kind = source.u8();
+    if (kind != RECORDED_REPLIES) {
+      return decode(kind, source);
+    }
+    RecordedReplies recorded = RecordedReplies.decode(source.block());
+    if (decode(source.u8(), source) instanceof LogEntry.Batch batch) {
+      return batch.with(recorded);
+    }
+    throw new CorruptException("recorded replies are not followed by a batch");
+  }
+
+  private static LogEntry decode(int kind, ByteSource source) {
     return switch (kind) {
       case BATCH -> decodeBatch(source, null, SubscriberCounts.NONE);
       case BATCH_WITH_BUDGET -> decodeBatch(source, budget(source), SubscriberCounts.NONE);

@@ -27,8 +27,19 @@ public sealed interface LogEntry {
       long timestampMillis,
       List<BatchItem> items,
       @Nullable EntryBudget budget,
-      SubscriberCounts subscribers)
+      SubscriberCounts subscribers,
+      RecordedReplies recorded)
       implements LogEntry {
+    /** A batch without recorded replies. */
+    public Batch(
+        BatchId id,
+        long timestampMillis,
+        List<BatchItem> items,
+        @Nullable EntryBudget budget,
+        SubscriberCounts subscribers) {
+      this(id, timestampMillis, items, budget, subscribers, RecordedReplies.NONE);
+    }
+
     /** A batch from a node without subscribers. */
     public Batch(
         BatchId id, long timestampMillis, List<BatchItem> items, @Nullable EntryBudget budget) {
@@ -38,6 +49,11 @@ public sealed interface LogEntry {
     /** A batch without a budget, as below feature level 3. */
     public Batch(BatchId id, long timestampMillis, List<BatchItem> items) {
       this(id, timestampMillis, items, null);
+    }
+
+    /** Returns this batch with the leader's replies. */
+    public Batch with(RecordedReplies replies) {
+      return new Batch(id, timestampMillis, items, budget, subscribers, replies);
     }
   }
 

@@ -47,6 +47,21 @@ class EntryCodecTest {
   @Test
   void goldenBytesOfEveryKind() {
     golden(
+        new LogEntry.Batch(new BatchId(NODE, 1, 2), 3, List.of())
+            .with(
+                new RecordedReplies(
+                    4,
+                    List.of(
+                        new RecordedReplies.Recorded(
+                            5, Reply.array(Reply.integer(6), Reply.bulk("a")))))),
+        "0617"
+            + "0000000000000004"
+            + "0000000000000005"
+            + "0702030c040161"
+            + "01"
+            + NODE.hex()
+            + "0000000000000001020300");
+    golden(
         new LogEntry.Batch(
             new BatchId(NODE, 0x0102030405060708L, 300),
             1_700_000_000_000L,

@@ -1,4 +1,4 @@
-package io.flotilla.node.forwarding;
+package io.flotilla.statemachine.log;
 
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.ByteSink;
@@ -12,13 +12,14 @@ import java.util.Objects;
 import java.util.function.Consumer;
 
 /**
- * Encodes a {@link Reply} for the link to its origin, which chooses the client's protocol.
+ * Encodes a {@link Reply} for the link to its origin, which chooses the client's protocol, and for
+ * {@link RecordedReplies}. The format must stay readable forever.
  *
  * <pre>
  *   reply := tag:u8 content       an aggregate's content is count:varint reply*
  * </pre>
  */
-final class ReplyCodec {
+public final class ReplyCodec {
   /** Deeper than a script can nest its reply. */
   private static final int MAX_DEPTH = 512;
 
@@ -49,7 +50,7 @@ final class ReplyCodec {
    *
    * @param blocks writes bytes with their length, like {@link ByteSink#block}
    */
-  static void encode(Reply reply, ByteSink sink, Consumer<byte[]> blocks) {
+  public static void encode(Reply reply, ByteSink sink, Consumer<byte[]> blocks) {
     switch (reply) {
       case Reply.Bulk bulk -> {
         sink.u8(BULK);
@@ -107,7 +108,7 @@ final class ReplyCodec {
    *
    * @throws CorruptException if the bytes are not a valid reply
    */
-  static Reply decode(ByteSource source) {
+  public static Reply decode(ByteSource source) {
     int tag = source.u8();
     return switch (tag) {
       case LOST -> Reply.NoReply.LOST;

@@ -1,0 +1,80 @@
+package io.flotilla.node.session;
+
+import io.flotilla.statemachine.command.Command;
+import io.flotilla.statemachine.command.CommandTrait;
+import io.flotilla.statemachine.command.FeatureLevel;
+import java.util.ArrayList;
+import java.util.BitSet;
+import java.util.List;
+import java.util.Set;
+
+/** Divides a transaction's commands between its shard and the client's node. */
+final class TransactionPlan {
+  /** Node commands that neither observe nor affect the requests that follow EXEC. */
+  private static final Set<String> INDEPENDENT = Set.of("ping", "echo", "time", "unwatch");
+
+  private final List<byte[][]> onShard = new ArrayList<>();
+  private final BitSet entryCommands = new BitSet(0);
+  private boolean needsPermissions;
+  private boolean holdsLaterRequests;
+
+  /** Plans a transaction, which is {@code logged} unless it needs no shard or reads a replica. */
+  TransactionPlan(
+      Session session, List<ClientRequest> commands, TransactionAccess access, boolean logged) {
+    boolean takesNodeCommands =
+        logged
+            && session.context().router().table().view().featureLevel()
+                >= FeatureLevel.NODE_COMMANDS_IN_ENTRY;
+    boolean subscriptionsChanged = false;
+    holdsLaterRequests = access.changesAccess();
+    for (int i = 0; i < commands.size(); i++) {
+      if (access.rejection(i) != null) {
+        continue;
+      }
+      ClientRequest each = commands.get(i);
+      Command command = each.entry().command();
+      if (session.shards().runsOnShard(each.entry())) {
+        onShard.add(each.arguments());
+        needsPermissions |= session.shards().needsPermissions(command);
+        holdsLaterRequests |= PlainTransactionRoute.isSelect(each.entry());
+        continue;
+      }
+      // The node changes subscriptions after the entry, and a later message must follow the change.
+      subscriptionsChanged |= command.fullName().endsWith("subscribe");
+      boolean publishes = command.has(CommandTrait.PUBLISHES);
+      if (takesNodeCommands && !(publishes && subscriptionsChanged)) {
+        addEntryCommand(session, i, each);
+      }
+      holdsLaterRequests |= !publishes && !INDEPENDENT.contains(command.fullName());
+    }
+  }
+
+  private void addEntryCommand(Session session, int position, ClientRequest queued) {
+    EntryCommand part = session.context().registry().entryCommand(queued.entry());
+    byte[][] argv = part == null ? null : part.argv(session, queued.arguments());
+    if (argv != null) {
+      onShard.add(argv);
+      entryCommands.set(position);
+    }
+  }
+
+  /** The commands that the shard runs, in order. */
+  List<byte[][]> onShard() {
+    return onShard;
+  }
+
+  /** Whether the node command at this position has an {@link EntryCommand} among them. */
+  boolean hasEntryCommand(int position) {
+    return entryCommands.get(position);
+  }
+
+  /** Whether the shard checks the ACL for any of them. */
+  boolean needsPermissions() {
+    return needsPermissions;
+  }
+
+  /** Whether later requests wait for EXEC's reply, because they would overtake a node command. */
+  boolean holdsLaterRequests() {
+    return holdsLaterRequests;
+  }
+}

@@ -1,0 +1,296 @@
+package io.flotilla.statemachine.apply;
+
+import io.flotilla.statemachine.bytes.Ascii;
+import io.flotilla.statemachine.command.Arguments;
+import io.flotilla.statemachine.command.Command;
+import io.flotilla.statemachine.command.CommandException;
+import io.flotilla.statemachine.command.Coverage;
+import io.flotilla.statemachine.command.DatabaseKey;
+import io.flotilla.statemachine.command.Meter;
+import io.flotilla.statemachine.command.ReadContext;
+import io.flotilla.statemachine.command.Scope;
+import io.flotilla.statemachine.command.WriteContext;
+import io.flotilla.statemachine.datatypes.StreamValue;
+import io.flotilla.statemachine.datatypes.StringValue;
+import io.flotilla.statemachine.datatypes.Value;
+import io.flotilla.statemachine.keyspace.Databases;
+import io.flotilla.statemachine.keyspace.Keyspace;
+import io.flotilla.statemachine.log.BatchItem;
+import io.flotilla.statemachine.reply.Reply;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Set;
+import java.util.TreeSet;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Runs one script or transaction on the leader before it is proposed, to find the calls whose
+ * replies its entry must contain.
+ *
+ * <p>It writes to a scratch state, into which each key is copied when a command first names it.
+ * Large collections share their leaves with the copy. Commands that list keys read the real state,
+ * so they do not see those writes. The dry run has the same limits and PRNG seed as the item.
+ */
+final class DryRun {
+  /** The memory of a copied key, beyond its name and value. */
+  private static final int KEY_BYTES = 200;
+
+  /** A larger collection shares its leaves, and the copy has only their index. */
+  private static final int UNSHARED_BYTES = 16 << 10;
+
+  private static final int INDEX_FRACTION = 64;
+
+  /** The memory of a stream's pending entry or consumer, which are not shared. */
+  private static final int STREAM_RECORD_BYTES = 140;
+
+  private final ReplyRecorder recorder;
+  private final boolean records;
+  private final Databases real;
+  private final ShardState scratch = new ShardState();
+  private final CommandExecutor executor;
+  private final Set<DatabaseKey> copied = new TreeSet<>();
+
+  /** Keys that the item may list and inspect although the dry run did not. */
+  private final List<DatabaseKey> unlisted = new ArrayList<>();
+
+  private @Nullable Runnable nextScan;
+  private long copiedBytes;
+  private boolean listsKeys;
+  private boolean neededReplies;
+
+  /** Ends the dry run. The item's calls beyond this point will fail. */
+  private static final class Stopped extends RuntimeException {
+    private static final long serialVersionUID = 1;
+
+    Stopped() {
+      super(null, null, false, false);
+    }
+  }
+
+  /** Unless it {@code records}, the dry run ends at the first call that needs a reply. */
+  DryRun(ReplyRecorder recorder, boolean records) {
+    this.recorder = recorder;
+    this.records = records;
+    ShardState state = recorder.state;
+    real = state.databases();
+    scratch.initialize(recorder.hash());
+    scratch.index = state.index + 1;
+    scratch.featureLevel = state.featureLevel;
+    scratch.replicatedTimeMillis = recorder.nowMillis;
+    scratch.settings.override(state.settings.values());
+    scratch.libraries.copyFrom(state.libraries);
+    scratch.ownership.copyFrom(state.ownership);
+    scratch.databases().accessStats().settings(real.accessStats().settings());
+    scratch.databases().countPackedSizes(true);
+    scratch.databases().beginWrite(recorder.nowMillis, scratch.index);
+    executor = new CommandExecutor(recorder.forecast.table, scratch);
+  }
+
+  void run(BatchItem item, Scope scope, boolean usesKeys, long randomSeed) {
+    List<byte[][]> commands =
+        ReplyRecorder.commandsOf(item).stream().map(this::withSource).toList();
+    real.beginRead(recorder.nowMillis, recorder.state.replicatedTimeMillis);
+    scratch.databases().accessStats().counting(usesKeys);
+    executor.localValues().dryRun(this);
+    executor.repliesNeeded(false);
+    executor.beginEntry(recorder.budget);
+    executor.begin(
+        item.caller(), scope, /* keepsReply= */ false, 0, /* transaction= */ true, randomSeed);
+    try {
+      executor.call(new BatchItem.Transaction(List.of(), commands, item.caller()));
+      if (records && listsKeys) {
+        recordUnlisted();
+      }
+    } catch (Stopped stopped) {
+      neededReplies = true;
+    } finally {
+      real.stats().rollBackRead();
+    }
+  }
+
+  boolean neededReplies() {
+    return neededReplies;
+  }
+
+  long steps() {
+    return executor.lastSteps();
+  }
+
+  /** The scratch state has no cached scripts. */
+  private byte[][] withSource(byte[][] argv) {
+    boolean writes = Ascii.equalsIgnoreCase(argv[0], "EVALSHA");
+    byte[] source =
+        argv.length > 1 && (writes || Ascii.equalsIgnoreCase(argv[0], "EVALSHA_RO"))
+            ? recorder.source(argv[1])
+            : null;
+    if (source == null) {
+      return argv;
+    }
+    byte[][] eval = argv.clone();
+    eval[0] = Ascii.bytes(writes ? "EVAL" : "EVAL_RO");
+    eval[1] = source;
+    return eval;
+  }
+
+  Reply nodeReply(Command command, boolean plain, byte[][] argv) {
+    neededReplies = true;
+    Reply reply = records ? recorder.nodeReply(command, plain, argv) : null;
+    if (reply == null) {
+      throw new Stopped();
+    }
+    return reply;
+  }
+
+  Reply call(WriteContext context, Command command, byte[][] argv) {
+    if (!command.acceptsCount(argv.length) || command.runsScript()) {
+      return executor.call(command, argv);
+    }
+    if (CallForecast.inspectsAccess(command)) {
+      return inspect(context, command, argv);
+    }
+    if (command.coverage() == Coverage.NAMED_DATABASES) {
+      throw new Stopped(); // After SWAPDB, keys would be copied from the wrong database.
+    }
+    if (command.coverage().hasUnnamedKeys() && !command.writes()) {
+      return list(context, command, argv);
+    }
+    int[] keyIndexes = command.keyIndexes(argv);
+    boolean deletes = command.fullName().equals("del") || command.fullName().equals("unlink");
+    for (int i = 0; keyIndexes != null && i < keyIndexes.length; i++) {
+      copy(context, argv[keyIndexes[i]], !deletes);
+    }
+    return executor.call(command, argv);
+  }
+
+  private Reply inspect(WriteContext context, Command command, byte[][] argv) {
+    neededReplies = true;
+    if (!records) {
+      throw new Stopped();
+    }
+    DatabaseKey key = new DatabaseKey(context.scope().database(), argv[2]);
+    // The command needs the key only to check that it exists.
+    boolean temporary = copy(context, argv[2], false);
+    Reply reply = executor.call(command, argv);
+    if (reply instanceof Reply.Int) {
+      reply = record(temporary ? real : scratch.databases(), key);
+    }
+    if (temporary) {
+      context.keyspace().take(argv[2]);
+      copied.remove(key);
+      copiedBytes -= KEY_BYTES + argv[2].length;
+    }
+    return reply;
+  }
+
+  private Reply record(Databases databases, DatabaseKey key) {
+    Keyspace keyspace = databases.at(key.database());
+    boolean lfu = scratch.databases().accessStats().settings().policy().isLfu();
+    Reply reply =
+        Reply.integer(lfu ? keyspace.frequency(key.key()) : keyspace.idleSeconds(key.key()));
+    if (!recorder.record(ReplicaLocalValues.keyId(keyspace, key.key()), reply)) {
+      throw new Stopped();
+    }
+    return reply;
+  }
+
+  /** Returns false if the key does not exist, or if the scratch state is already current for it. */
+  private boolean copy(WriteContext context, byte[] name, boolean withValue) {
+    // LFU counts one access per array.
+    DatabaseKey key = new DatabaseKey(context.scope().database(), name.clone());
+    if (!copied.add(key)) {
+      return false;
+    }
+    Keyspace from = real.at(key.database());
+    Keyspace to = context.keyspace();
+    boolean exists = from.exists(name) && !to.exists(name);
+    Value value = exists && withValue ? from.inspect(name) : null;
+    copiedBytes += KEY_BYTES + name.length + (value == null ? 0 : bytesOfCopy(value));
+    if (copiedBytes > recorder.budget.replyBytes()) {
+      throw new Stopped();
+    }
+    if (exists) {
+      to.restore(
+          key.key(),
+          value == null ? StringValue.of(new byte[0]) : value.copy(),
+          from.expiresAtMillis(name),
+          scratch.index);
+      to.setAccessStats(key.key(), from.idleSeconds(name), from.frequency(name));
+    } else {
+      unlisted.add(key);
+    }
+    real.stats().rollBackRead();
+    real.beginRead(recorder.nowMillis, recorder.state.replicatedTimeMillis);
+    return exists;
+  }
+
+  private static long bytesOfCopy(Value value) {
+    long bytes = value.footprint();
+    if (value instanceof StringValue string && string.isChangedInPlace()) {
+      return bytes;
+    }
+    long streamRecords = value instanceof StreamValue stream ? stream.weight() - stream.size() : 0;
+    return Math.min(bytes, UNSHARED_BYTES)
+        + bytes / INDEX_FRACTION
+        + streamRecords * STREAM_RECORD_BYTES;
+  }
+
+  private Reply list(WriteContext context, Command command, byte[][] argv) {
+    listsKeys = true;
+    Scope scope = context.scope();
+    Reply reply = readReal(context, scope, command, argv);
+    if (command.fullName().equals("scan")
+        && reply instanceof Reply.Array page
+        && page.elements().getFirst() instanceof Reply.Bulk cursor) {
+      byte[][] next = argv.clone();
+      next[1] = cursor.bytes();
+      nextScan =
+          Ascii.text(next[1]).equals("0")
+              ? null
+              : () -> addPage(scope, readReal(context, scope, command, next));
+    }
+    return reply;
+  }
+
+  private Reply readReal(WriteContext context, Scope scope, Command command, byte[][] argv) {
+    ReadContext read =
+        new ReadContext(
+            real, context.limits(), context.random(), context.featureLevel(), context.scripts());
+    read.scope(scope);
+    read.inScript(context.isInScript());
+    read.meter().beginItem(context.meter().limits(), true);
+    try {
+      context.meter().work(Meter.ELEMENT_STEPS);
+      return ((Command.Body.Read) command.body()).function().execute(read, new Arguments(argv));
+    } catch (CommandException rejected) {
+      return rejected.reply();
+    } finally {
+      context.meter().worked(read.meter().usedSteps());
+    }
+  }
+
+  private void addPage(Scope scope, Reply reply) {
+    if (reply instanceof Reply.Array page
+        && page.elements().getLast() instanceof Reply.Array keys) {
+      keys.elements()
+          .forEach(
+              each -> unlisted.add(new DatabaseKey(scope.database(), ((Reply.Bulk) each).bytes())));
+    }
+  }
+
+  /**
+   * Records the keys that the item has created, and those after its last SCAN page, which the page
+   * reaches if other keys expire or are evicted before the entry is applied.
+   */
+  private void recordUnlisted() {
+    if (nextScan != null) {
+      nextScan.run();
+    }
+    for (DatabaseKey key : unlisted) {
+      Databases databases = copied.contains(key) ? scratch.databases() : real;
+      if (databases.at(key.database()).exists(key.key())) {
+        neededReplies = true;
+        record(databases, key);
+      }
+    }
+  }
+}

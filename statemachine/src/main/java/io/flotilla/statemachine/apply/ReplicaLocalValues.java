@@ -1,0 +1,113 @@
+package io.flotilla.statemachine.apply;
+
+import io.flotilla.statemachine.bytes.ByteSink;
+import io.flotilla.statemachine.bytes.SipHash;
+import io.flotilla.statemachine.command.Command;
+import io.flotilla.statemachine.command.FeatureLevel;
+import io.flotilla.statemachine.command.ReadContext;
+import io.flotilla.statemachine.command.WriteContext;
+import io.flotilla.statemachine.keyspace.Keyspace;
+import io.flotilla.statemachine.log.RecordedReplies;
+import io.flotilla.statemachine.reply.Reply;
+import java.util.ArrayDeque;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Queue;
+import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Supplies scripts and transactions with values that differ between replicas: the replies of node
+ * commands, and the access statistics of keys. In the log they come from the entry's {@link
+ * RecordedReplies}, and a call that has none fails on all replicas.
+ */
+final class ReplicaLocalValues {
+  private static final Reply NO_REPLY =
+      Reply.error(
+          "ERR The leader did not record the reply to this call. Write the command and its arguments"
+              + " literally in redis.call(), or use a read-only script command such as EVAL_RO");
+
+  private static final Reply NO_ACCESS_STATS =
+      Reply.error(
+          "ERR The leader did not record the access statistics of this key. Inspect fewer keys per"
+              + " script or transaction, pass them in KEYS, or use a read-only script command such as EVAL_RO");
+
+  private static final int CLUSTER_CALL = 0;
+  private static final int PLAIN_CALL = 1;
+  private static final int KEY_ACCESS = 2;
+
+  private final CommandExecutor executor;
+
+  /** The replies by call. A key has one for each time that it is inspected. */
+  private final Map<Long, Queue<Reply>> replies = new TreeMap<>();
+
+  private long dryRunSeed;
+  private boolean isFirstItem;
+  private @Nullable DryRun dryRun;
+
+  ReplicaLocalValues(CommandExecutor executor) {
+    this.executor = executor;
+  }
+
+  static long callId(SipHash hash, boolean plain, byte[][] argv) {
+    ByteSink sink = new ByteSink(64).u8(plain ? PLAIN_CALL : CLUSTER_CALL);
+    for (byte[] argument : argv) {
+      sink.u64(hash.hash(argument));
+    }
+    return hash.hash(sink.array(), 0, sink.size());
+  }
+
+  static long keyId(Keyspace keyspace, byte[] key) {
+    ByteSink sink =
+        new ByteSink(16).u8(KEY_ACCESS).u8(keyspace.database()).u64(keyspace.hashOf(key));
+    return keyspace.hash().hash(sink.array(), 0, sink.size());
+  }
+
+  /** Passes all calls to a dry run, whose scratch state this executor has. */
+  void dryRun(DryRun run) {
+    dryRun = run;
+  }
+
+  void beginBatch(RecordedReplies recorded) {
+    dryRunSeed = recorded.randomSeed();
+    replies.clear();
+    for (RecordedReplies.Recorded each : recorded.replies()) {
+      replies.computeIfAbsent(each.call(), call -> new ArrayDeque<>(1)).add(each.reply());
+    }
+  }
+
+  /** Returns the PRNG seed of the logged item at this position. */
+  long beginItem(int position, long usualSeed) {
+    isFirstItem = position == 0;
+    return isFirstItem && dryRunSeed != 0 ? dryRunSeed : usualSeed;
+  }
+
+  /** Runs a shard command of a logged script or transaction. */
+  Reply call(WriteContext context, Command command, byte[][] argv) {
+    if (dryRun != null) {
+      return dryRun.call(context, command, argv);
+    }
+    Reply reply = executor.call(command, argv);
+    if (!(reply instanceof Reply.Int)
+        || !CallForecast.inspectsAccess(command)
+        || context.featureLevel() < FeatureLevel.RECORDED_REPLIES) {
+      return reply;
+    }
+    Queue<Reply> recorded = isFirstItem ? replies.get(keyId(context.keyspace(), argv[2])) : null;
+    return recorded == null || recorded.isEmpty() ? NO_ACCESS_STATS : recorded.remove();
+  }
+
+  /** Replies to a script's call of a command for which {@link CallForecast#needsNode} holds. */
+  Reply nodeReply(ReadContext context, Command command, byte[][] argv) {
+    boolean plain = context.scope().isPlain();
+    if (dryRun != null) {
+      return dryRun.nodeReply(command, plain, argv);
+    }
+    if (!context.isLogged()) {
+      return Objects.requireNonNullElse(
+          executor.observer().nodeReply(command, plain, argv), ScriptCalls.NOT_ALLOWED);
+    }
+    Queue<Reply> recorded = replies.get(callId(context.hash(), plain, argv));
+    return recorded == null || recorded.isEmpty() ? NO_REPLY : recorded.element();
+  }
+}
