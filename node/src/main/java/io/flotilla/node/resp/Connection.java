@@ -72,12 +72,15 @@ public interface Connection {
    */
   long heldOutputBytes();
 
-  /** For how many {@link ConnectionHandler#tick}s in a row the client has left replies unread. */
+  /**
+   * For how many {@link ConnectionHandler#tick}s in a row the client has left replies unread
+   * without adding to a long pipeline.
+   */
   int stalledTicks();
 
   /**
-   * Bytes read that do not form a complete request yet. Thread-safe; other threads see the value as
-   * of the last read.
+   * Bytes read that have not become a request yet. Thread-safe; other threads see the value as of
+   * the last read.
    */
   long inputBytes();
 
@@ -86,6 +89,9 @@ public interface Connection {
 
   /** Approximate bytes received since the connection was opened. Thread-safe. */
   long bytesIn();
+
+  /** How many of {@link #bytesIn} have been decoded. */
+  long decodedBytes();
 
   /** The number of socket reads so far. Call on the connection's loop. */
   long reads();

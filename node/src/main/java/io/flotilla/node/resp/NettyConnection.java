@@ -35,8 +35,8 @@ import org.slf4j.LoggerFactory;
  * <p>Requests are decoded only while {@link #mayDecode} holds: the session is not stalled, the
  * socket accepts replies, and neither this connection nor the node holds too many request bytes.
  * While decoding is paused the socket is not read either, so TCP flow control makes the client
- * wait. The exception is a stalled session; see {@link #mayReadAhead}. Every event that could
- * release backpressure leads to {@link #pump}.
+ * wait. The exceptions are {@link #mayBufferInDecoder} and {@link ReadAhead}. Every event that
+ * could release backpressure leads to {@link #pump}.
  */
 final class NettyConnection extends ChannelInboundHandlerAdapter implements Connection {
   private static final Logger log = LoggerFactory.getLogger(NettyConnection.class);
@@ -52,6 +52,9 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
    * flight. Whether the client is still there cannot be detected until something is sent.
    */
   private static final int HALF_CLOSE_TIMEOUT_TICKS = 60;
+
+  /** How much buffered input is decoded before the loop serves its other sockets. */
+  private static final int CHUNKS_PER_PASS = (256 << 10) / ReadAhead.CHUNK_BYTES;
 
   /** Connection states. Transitions only go forward. */
   private enum State {
@@ -70,6 +73,7 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
   private final RequestMemoryLimit requestMemory;
   private final RequestDecoder decoder;
   private final ReplyMemoryLimit replies;
+  private final ReadAhead readAhead;
   private @Nullable ConnectionHandler handler;
   private @Nullable Channel channel;
   private @Nullable PacedOutput output;
@@ -85,6 +89,7 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
   private int quietTicks;
 
   private boolean pumping;
+  private boolean decodingScheduled;
 
   /** Whether to shut down the output once everything has been written to the socket. */
   private boolean closeWhenSent;
@@ -109,6 +114,7 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
     this.loop = loop;
     this.requestMemory = options.requestMemory();
     this.replies = options.replies();
+    this.readAhead = new ReadAhead(requestMemory, replies, options.sockets());
     this.decoder = new RequestDecoder(options.limits(), options.sockets(), options.authenticated());
   }
 
@@ -135,9 +141,13 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
       reads++;
       byte[] scratch = loop.scratch();
       while (bytes.isReadable() && state == State.OPEN) {
-        int length = Math.min(scratch.length, bytes.readableBytes());
-        bytes.readBytes(scratch, 0, length);
-        decoder.append(scratch, 0, length);
+        if (readAhead.isEmpty() && (mayDecode() || mayBufferInDecoder())) {
+          int length = Math.min(scratch.length, bytes.readableBytes());
+          bytes.readBytes(scratch, 0, length);
+          decoder.append(scratch, 0, length);
+        } else {
+          readAhead.add(bytes);
+        }
         pump();
       }
     } finally {
@@ -205,6 +215,9 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
       return;
     }
     output().tick();
+    if (state == State.OPEN) {
+      checkProgress();
+    }
     if (inputEnded
         && state == State.OPEN
         && output().isEmpty()
@@ -221,12 +234,33 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
     }
   }
 
+  private void checkProgress() {
+    readAhead.tick(
+        decoder.position(),
+        !mayDecode(),
+        blocked || output().stalledTicks() > 0,
+        inputEnded || socket().config().isAutoRead());
+    if (readAhead.isDeadlocked()) {
+      requestMemory.disconnections().increment();
+      log.warn(
+          "disconnecting a client whose pipeline exceeds {}: client={} bufferedBytes={}"
+              + " unreadReplyBytes={} blocked={}. Split the pipeline or raise the limit",
+          readAhead.reachedLimit(),
+          remote(),
+          inputBytes,
+          outputBytes(),
+          blocked);
+      abort();
+    }
+  }
+
   private void end() {
     if (state == State.CLOSED) {
       return;
     }
     state = State.CLOSED;
     loop.remove(this);
+    readAhead.discard();
     output().discard();
     inFlight = 0;
     requestMemory.add(-reported);
@@ -273,11 +307,25 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
     decoder.releaseInput();
     report();
     maybeGrow();
+    if (!readAhead.isEmpty() && !decodingScheduled && mayDecode()) {
+      decodingScheduled = true;
+      loop.schedule(this::decodeReadAhead, 1);
+    }
     if (!inputEnded) {
       updateAutoRead();
-    } else if (inFlight == 0 && mayDecode()) { // so no complete request is left
+    } else if (inFlight == 0 && mayDecode() && readAhead.isEmpty()) { // so no request is left
       closeAfterReplies();
     }
+  }
+
+  private void decodeReadAhead() {
+    pump();
+    for (int i = 0; i < CHUNKS_PER_PASS && !readAhead.isEmpty() && mayDecode(); i++) {
+      decoder.append(loop.scratch(), 0, readAhead.take(loop.scratch()));
+      pump();
+    }
+    decodingScheduled = false;
+    pumpAndFlush();
   }
 
   /** A dropped or malformed request has no cost and is not in flight. */
@@ -326,15 +374,22 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
    * A stalled connection keeps reading into a bounded buffer to see the client's close. NIO does
    * not report it on a socket that is not read, and epoll only if all earlier bytes have arrived.
    */
-  private boolean mayReadAhead() {
-    return stalled
-        && decoder.unread()
+  private boolean mayBufferInDecoder() {
+    return (stalled || readAhead.isNeededAt(decoder.position()))
+        && decoder.unread() + readAhead.bytes()
             < (blocked ? requestMemory.readAheadBytes() : RequestMemoryLimit.ALWAYS_ACCEPTED_BYTES);
   }
 
+  private boolean mayReadAhead() {
+    return readAhead.isNeededAt(decoder.position())
+        && readAhead.hasCapacity()
+        && decoder.isAuthenticated();
+  }
+
   private void report() {
-    inputBytes = decoder.unread() + decoder.bufferedBytes();
-    long held = inFlight + retained + inputBytes;
+    long inDecoder = decoder.unread() + decoder.bufferedBytes();
+    inputBytes = inDecoder + readAhead.bytes();
+    long held = inFlight + retained + inDecoder;
     if (held != reported) {
       requestMemory.add(held - reported);
       reported = held;
@@ -342,7 +397,9 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
   }
 
   private void updateAutoRead() {
-    boolean read = state != State.OPEN || mayDecode() || mayReadAhead();
+    boolean read =
+        state != State.OPEN
+            || (mayDecode() ? readAhead.isEmpty() : mayBufferInDecoder() || mayReadAhead());
     if (socket().config().isAutoRead() != read) {
       socket().config().setAutoRead(read);
     }
@@ -380,12 +437,19 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
   public void releaseRequest(long cost) {
     inFlight -= withOverhead(cost);
     quietTicks = 0;
-    if (!pumping && state == State.OPEN && (!socket().config().isAutoRead() || inFlight == 0)) {
+    if (!pumping && state == State.OPEN && (isPaused() || inFlight == 0)) {
       report();
-      if ((inputEnded || !socket().config().isAutoRead()) && mayDecode()) {
+      if ((inputEnded || isPaused()) && mayDecode()) {
         loop.execute(this::pumpAndFlush);
       }
     }
+  }
+
+  /** Whether input may be waiting that no socket event will report. */
+  private boolean isPaused() {
+    return !socket().config().isAutoRead()
+        || !readAhead.isEmpty()
+        || readAhead.isNeededAt(decoder.position());
   }
 
   @Override
@@ -440,13 +504,15 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
     state = State.CLOSING;
     output().finish();
     output().flush();
+    readAhead.discard();
+    Channel socket = socket();
+    // Further input is discarded, so that the client can finish writing and closing sends no reset.
+    if (!inputEnded) {
+      socket.config().setAutoRead(true);
+    }
     closeWhenSent = !output().isEmpty();
     if (closeWhenSent) {
       return;
-    }
-    Channel socket = socket();
-    if (!inputEnded) { // discard further input, so that closing sends no reset
-      socket.config().setAutoRead(true);
     }
     var unused =
         socket
@@ -482,6 +548,7 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
     if (state != State.CLOSED) {
       state = State.CLOSING;
       var unused = socket().close();
+      readAhead.discard();
       output().discard();
     }
   }
@@ -503,7 +570,7 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
 
   @Override
   public int stalledTicks() {
-    return output().stalledTicks();
+    return Math.min(output().stalledTicks(), readAhead.ticksSinceWriting());
   }
 
   @Override
@@ -513,12 +580,17 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
 
   @Override
   public long requestBytes() {
-    return inFlight + retained + decoder.unread() + decoder.bufferedBytes();
+    return inFlight + retained + decoder.unread() + decoder.bufferedBytes() + readAhead.bytes();
   }
 
   @Override
   public long bytesIn() {
     return bytesIn;
+  }
+
+  @Override
+  public long decodedBytes() {
+    return decoder.position();
   }
 
   @Override

@@ -20,9 +20,8 @@ import org.jspecify.annotations.Nullable;
  */
 public final class ReplyMemoryLimit {
   /**
-   * A connection with this many unsent bytes gets no further replies. The value is far above the
-   * replies expected by a client that sends a whole pipeline before reading, because such a client
-   * would otherwise deadlock with the node.
+   * A connection with this many unsent bytes gets no further replies. Its further input waits in
+   * {@link ReadAhead}.
    */
   public static final long CONNECTION_BYTES = 64L << 20;
 

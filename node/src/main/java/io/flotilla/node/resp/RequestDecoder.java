@@ -105,6 +105,7 @@ public final class RequestDecoder {
   private long argumentsCost;
 
   private long lastCost;
+  private long appendedBytes;
 
   /**
    * Creates a decoder.
@@ -133,6 +134,7 @@ public final class RequestDecoder {
    * @param bytes read, never written; must not change until {@link #releaseInput}
    */
   public void append(byte[] bytes, int from, int length) {
+    appendedBytes += length;
     if (at == end) {
       window = bytes;
       at = from;
@@ -166,6 +168,15 @@ public final class RequestDecoder {
       at = 0;
       owned = true;
     }
+  }
+
+  boolean isAuthenticated() {
+    return authenticated;
+  }
+
+  /** The number of bytes consumed so far. */
+  long position() {
+    return appendedBytes - unread();
   }
 
   /** The number of appended bytes not consumed yet. */

@@ -1,6 +1,7 @@
 package io.flotilla.node.resp;
 
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.atomic.LongAdder;
 
 /**
  * Tracks and limits the bytes of complete and partial requests that the node holds across all
@@ -36,6 +37,8 @@ public final class RequestMemoryLimit {
   private final long maxPerConnectionBytes;
   private final long maxBytes;
   private final AtomicLong held = new AtomicLong();
+  private final AtomicLong readAhead = new AtomicLong();
+  private final LongAdder disconnections = new LongAdder();
 
   public RequestMemoryLimit(long maxPerConnectionBytes, long maxBytes) {
     this.maxPerConnectionBytes = maxPerConnectionBytes;
@@ -76,6 +79,20 @@ public final class RequestMemoryLimit {
    */
   long readAheadBytes() {
     return held.get() < maxBytes / 2 ? MAX_READ_AHEAD_BYTES : ALWAYS_ACCEPTED_BYTES;
+  }
+
+  /** The bytes in all {@link ReadAhead} buffers, which {@link #heldBytes} does not include. */
+  public long readAheadHeldBytes() {
+    return readAhead.get();
+  }
+
+  void addReadAhead(long delta) {
+    readAhead.addAndGet(delta);
+  }
+
+  /** Counts the clients that were disconnected because their input did not fit. */
+  public LongAdder disconnections() {
+    return disconnections;
   }
 
   /** Counts bytes of requests as held, or with a negative amount as released. */

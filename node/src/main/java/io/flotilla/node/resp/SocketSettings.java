@@ -15,7 +15,7 @@ public final class SocketSettings {
     keepAliveSeconds = (int) Math.min(seconds, MAX_KEEP_ALIVE_SECONDS);
   }
 
-  /** Sets Redis's client-query-buffer-limit: a larger argument closes its connection. */
+  /** Sets Redis's client-query-buffer-limit: the limit on an argument and on {@link ReadAhead}. */
   public void setQueryBufferBytes(long bytes) {
     queryBufferBytes = bytes;
   }

@@ -111,7 +111,9 @@ final class OutputLimits {
             + " client={} unreadBytes={}{}",
         connection.remote(),
         output,
-        overNodeShare ? " (the limit is the heap share for all clients' replies)" : "");
+        overNodeShare
+            ? " (the limit is the heap share for all clients' replies)"
+            : client.isMonitoring() ? "" : " (client-output-buffer-limit)");
     connection.abort();
   }
 

@@ -193,7 +193,7 @@ public final class SessionContext implements RespServer.Sessions {
 
   /** The memory used by all clients' requests and unsent replies. */
   public long clientBytes() {
-    return requestMemory().heldBytes() + replyMemory.bytes();
+    return requestMemory.heldBytes() + requestMemory.readAheadHeldBytes() + replyMemory.bytes();
   }
 
   /** Commands per second, over the last few seconds. */

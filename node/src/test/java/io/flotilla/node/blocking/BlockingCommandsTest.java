@@ -194,7 +194,7 @@ final class BlockingCommandsTest {
   }
 
   @Test
-  void pipelineBehindABlockedCommandIsBufferedUpToALimitAndRunsAfterwards() throws Exception {
+  void pipelineBehindABlockedCommandIsBufferedAndRunsAfterwards() throws Exception {
     int commands = 100;
     String command = "SET k " + "v".repeat(40_000) + "\r\n";
     try (RespClient worker = node.connect();
@@ -202,10 +202,8 @@ final class BlockingCommandsTest {
       worker.pipeline("BLPOP jobs 0");
       awaitBlocked(1);
       Thread writer = Thread.ofVirtual().start(() -> worker.raw(command.repeat(commands)));
-      await().until(() -> node.context.requestMemory().heldBytes() >= 1 << 20);
-      await()
-          .during(Duration.ofMillis(200))
-          .until(() -> node.context.requestMemory().heldBytes() < 2 << 20);
+      await().until(() -> node.context.clientBytes() >= (long) commands * command.length());
+      assertThat(node.context.requestMemory().heldBytes()).isLessThan(2 << 20);
 
       producer.expect("RPUSH jobs a", "1");
       worker.expectNext("[\"jobs\", \"a\"]");

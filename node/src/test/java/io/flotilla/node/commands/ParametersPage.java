@@ -20,7 +20,7 @@ final class ParametersPage {
           "requirepass", "See [Security](../security.md#set-a-password).",
           "client-output-buffer-limit",
               "The `slave` class has no effect: replicas are not clients.",
-          "client-query-buffer-limit", "A larger argument closes its connection.",
+          "client-query-buffer-limit", "Limits one argument, and the buffered part of a pipeline.",
           "latency-tracking", "`no` only hides the percentiles in INFO.",
           "tcp-keepalive", "Applies to new connections.",
           "proto-max-bulk-len", "Depends on `write.max-command-mebibytes` and the heap size.");

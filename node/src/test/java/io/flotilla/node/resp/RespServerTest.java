@@ -24,15 +24,20 @@ import java.nio.file.Path;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.BooleanSupplier;
 import javax.net.ssl.SSLSocketFactory;
 import jdk.net.ExtendedSocketOptions;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedClass;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.MethodSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * Uses real sockets to test what the decoder and encoder tests cannot: backpressure and the ways a
@@ -43,6 +48,10 @@ import org.junit.jupiter.params.provider.MethodSource;
 class RespServerTest {
   private static final int TIMEOUT_MILLIS = Math.toIntExact(TestTimeouts.WAIT.toMillis());
 
+  /** A thousand of these exceed the buffers of both sockets. */
+  private static final String VALUE = "v".repeat(24_000);
+
+  private final ReplyMemoryLimit replies = new ReplyMemoryLimit(1L << 30);
   private final SocketSettings sockets = new SocketSettings();
   private final List<Echo> sessions = new CopyOnWriteArrayList<>();
   private @org.jspecify.annotations.Nullable RespServer server;
@@ -265,6 +274,109 @@ class RespServerTest {
   }
 
   @Test
+  void pipelineThatIsWrittenBeforeAnyReplyIsReadIsServed() throws IOException {
+    replies.limit(32 << 20, Long.MAX_VALUE);
+    replies.addBuffered(31 << 20);
+    RequestMemoryLimit memory = new RequestMemoryLimit(1 << 20, 1 << 20);
+    try (Socket client = connect(memory)) {
+      assertThat(writePipeline(client, "")).succeedsWithin(TestTimeouts.WAIT);
+      assertThat(memory.readAheadHeldBytes()).isPositive();
+      assertThat(memory.isFull()).isFalse();
+
+      expectPipeline(client);
+      assertThat(memory.readAheadHeldBytes()).isZero();
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"BLOCK", "STALL"})
+  void pipelineBehindAWaitingCommandCanBeWritten(String command) throws IOException {
+    try (Socket client = connect(RequestMemoryLimit.forHeap(0))) {
+      tickUntil(writePipeline(client, command + " a\r\n")::isDone);
+      only().connection.loop().execute(only().connection::resume);
+
+      expect(client, "$1\r\na\r\n");
+      expectPipeline(client);
+    }
+  }
+
+  @ParameterizedTest
+  @CsvSource({"ECHO, true", "ECHO, false", "BLOCK, true"})
+  void pipelineAboveALimitIsDisconnected(String first, boolean ofNode) throws IOException {
+    if (ofNode) {
+      replies.limit(1 << 20, Long.MAX_VALUE);
+    } else {
+      replies.addBuffered(replies.limitBytes());
+      sockets.setQueryBufferBytes(1 << 20);
+    }
+    RequestMemoryLimit memory = RequestMemoryLimit.forHeap(0);
+    try (Socket client = connect(memory)) {
+      var unused = writePipeline(client, first + " a\r\n");
+      tickUntil(() -> {
+        assertThat(memory.readAheadHeldBytes()).isLessThan(2 << 20);
+        return only().closed;
+      });
+      assertThat(memory.disconnections().sum()).isOne();
+      assertThat(memory.heldBytes() + memory.readAheadHeldBytes()).isZero();
+    }
+  }
+
+  @Test
+  void writerThatWaitsOnlyForTheNodeIsNotDisconnected() throws IOException {
+    replies.limit(1 << 20, Long.MAX_VALUE);
+    RequestMemoryLimit memory = RequestMemoryLimit.forHeap(0);
+    try (Socket client = connect(memory)) {
+      var unused = writePipeline(client, "STALL a\r\n");
+      tickUntil(() -> memory.readAheadHeldBytes() >= 1 << 18);
+      tick(1000);
+      assertThat(memory.readAheadHeldBytes()).isLessThan(1 << 19);
+      only().connection.loop().execute(only().connection::resume);
+
+      expect(client, "$1\r\na\r\n");
+      expectPipeline(client);
+    }
+  }
+
+  private static CompletableFuture<?> writePipeline(Socket client, String first) {
+    return CompletableFuture.runAsync(
+        () -> {
+          send(client, first);
+          for (int i = 1000; i < 2000; i++) {
+            send(client, "*2\r\n$4\r\nECHO\r\n" + numberedValue(i));
+          }
+        },
+        Thread.ofVirtual()::start);
+  }
+
+  private static void expectPipeline(Socket client) throws IOException {
+    for (int i = 1000; i < 2000; i++) {
+      expect(client, numberedValue(i));
+    }
+  }
+
+  private static String numberedValue(int number) {
+    String value = number + VALUE;
+    return "$" + value.length() + "\r\n" + value + "\r\n";
+  }
+
+  private void tickUntil(BooleanSupplier condition) {
+    await().until(() -> !sessions.isEmpty());
+    await()
+        .until(() -> {
+          tick(50);
+          return condition.getAsBoolean();
+        });
+  }
+
+  /** Advances the connection's time. */
+  private void tick(int count) {
+    NettyConnection connection = (NettyConnection) only().connection;
+    for (int i = 0; i < count; i++) {
+      CompletableFuture.runAsync(connection::tick, connection.loop()::execute).join();
+    }
+  }
+
+  @Test
   void blockedConnectionBuffersLittleWhenRequestMemoryIsShort() throws Exception {
     RequestMemoryLimit requestMemory = new RequestMemoryLimit(1 << 20, 100_000);
     String value = "v".repeat(1000);
@@ -371,14 +483,7 @@ class RespServerTest {
 
   private RespServer.Options options(InetSocketAddress address, RequestMemoryLimit requestMemory) {
     return new RespServer.Options(
-        address,
-        1,
-        RequestLimits.DEFAULTS,
-        requestMemory,
-        new ReplyMemoryLimit(1L << 30),
-        true,
-        sockets,
-        tls);
+        address, 1, RequestLimits.DEFAULTS, requestMemory, replies, true, sockets, tls);
   }
 
   private static void send(Socket client, String bytes) {
