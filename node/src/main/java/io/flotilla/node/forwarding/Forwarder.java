@@ -11,6 +11,7 @@ import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.LongAdder;
@@ -35,6 +36,7 @@ public final class Forwarder implements AutoCloseable {
   /** Leaders are probed when none has responded for this long. */
   private static final long PROBE_NANOS = TimeUnit.MILLISECONDS.toNanos(250);
 
+  /** The indexes below this one number the rounds of the {@link InvalidationBarrier}. */
   private static final long PROBE_INDEX = -1;
 
   /** Each connection in WAIT needs one count per shard. */
@@ -45,6 +47,7 @@ public final class Forwarder implements AutoCloseable {
 
   final ConnectionLoop home;
   final long incarnation;
+  final InvalidationBarrier barrier;
   final LongAdder resentRuns = new LongAdder();
   private final Supplier<List<GroupId>> groups;
   private final LeaderHints hints;
@@ -86,6 +89,7 @@ public final class Forwarder implements AutoCloseable {
     this.groups = groups;
     this.hints = hints;
     this.caches = caches;
+    this.barrier = new InvalidationBarrier(groups, this::requestEcho, this::invalidateCaches);
     this.replyBytes = replyBytes;
     this.deadlineNanos = deadline.toNanos();
     this.nanoTime = nanoTime;
@@ -119,6 +123,13 @@ public final class Forwarder implements AutoCloseable {
   /** Asks all leaders for invalidations. Call when a plain client has enabled tracking. */
   public void startTracking() {
     onHome(() -> track(true));
+  }
+
+  /** Completes once the caches have the invalidations of all writes acknowledged so far. */
+  public CompletableFuture<Boolean> fetchInvalidations() {
+    CompletableFuture<Boolean> fetched = new CompletableFuture<>();
+    home.execute(() -> barrier.afterRound(() -> fetched.complete(true)));
+    return fetched;
   }
 
   /** The number of commands and transactions submitted for forwarding, including retries. */
@@ -234,20 +245,30 @@ public final class Forwarder implements AutoCloseable {
       case Message.Served served -> senderOf(served.group()).onServed(served.attempt());
       case Message.SenderOpened opened -> senderOf(opened.group()).onOpened(opened.sender());
       case Message.ReplicasCounted counted -> onCounted(counted);
-      case Message.KeysAccessed keys ->
-          caches.keysAccessed(keys.group(), true, keys.client(), keys.uses());
+      case Message.KeysAccessed keys -> {
+        barrier.onMessage(keys.group());
+        caches.keysAccessed(keys.group(), true, keys.client(), keys.uses());
+      }
       case Message.InvalidateAll all -> invalidateCaches(all.group());
     }
   }
 
   private void onCounted(Message.ReplicasCounted counted) {
     contactNanos = nanoTime();
-    if (counted.index() != PROBE_INDEX) {
+    if (counted.index() < PROBE_INDEX) {
+      barrier.onEcho(counted.group(), PROBE_INDEX - counted.index());
+    } else if (counted.index() != PROBE_INDEX) {
       if (counts.size() >= MAX_COUNTS) {
         counts.clear();
       }
       counts.put(new Position(counted.group(), counted.index()), counted.counts());
     }
+  }
+
+  private boolean requestEcho(GroupId group, long round) {
+    Sender sender = senderOf(group);
+    sender.send(new Message.CountReplicas(group, PROBE_INDEX - round));
+    return sender.hasLink();
   }
 
   private void track(boolean on) {
@@ -268,6 +289,7 @@ public final class Forwarder implements AutoCloseable {
       senderOf(group).send(new Message.CountReplicas(group, PROBE_INDEX));
     }
     track(caches.hasTrackingClients());
+    barrier.tick();
     home.schedule(this::probe, PROBE_NANOS);
   }
 }

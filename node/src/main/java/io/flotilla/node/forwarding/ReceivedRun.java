@@ -362,7 +362,7 @@ final class ReceivedRun implements ConnectionListener {
     @Override
     protected void orderPushesAfterReply() {
       if (execute.blocking()) {
-        receiver.home.execute(
+        receiver.tracking.sendInOrder(
             () -> origin.link.send(new Message.Served(execute.group(), execute.attempt())));
       }
     }

@@ -27,7 +27,7 @@ public final class Receiver {
   final Admission admission;
   private final Function<GroupId, @Nullable ShardReplica> shards;
   private final RunMemory runMemory;
-  private final TrackingRelay tracking;
+  final TrackingRelay tracking;
 
   /**
    * Creates a receiver without origins.
@@ -128,6 +128,7 @@ public final class Receiver {
       if (execute.blocking()) {
         blocking.remove(new Attempt(execute.group(), execute.attempt()));
       }
+      tracking.sendPending();
       link.send(result);
     }
 
@@ -150,6 +151,7 @@ public final class Receiver {
             index < 0
                 ? ReplicaCounts.NONE
                 : new ReplicaCounts(shard.replicasPersisted(index), shard.replicasApplied(index));
+        tracking.sendPending();
         link.send(new Message.ReplicasCounted(count.group(), index, counts));
       }
     }

@@ -111,6 +111,10 @@ final class Sender {
     }
   }
 
+  boolean hasLink() {
+    return link != null;
+  }
+
   /** Follows a change of the shard's leader or of the links. */
   void refresh() {
     Link current = forwarder.linkToLeader(group, link);
@@ -122,6 +126,7 @@ final class Sender {
       forwarder.invalidateCaches(group); // The next leader does not know what was read.
     }
     link = current;
+    forwarder.barrier.onLinkChanged(group);
     opening = false;
     for (Run run : List.copyOf(sent.values()).reversed()) {
       if (!run.mayHaveRun) {

@@ -4,7 +4,9 @@ import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.shard.hooks.ClientTrackingListener;
 import io.flotilla.node.shard.hooks.ConnectionLoop;
 import java.util.List;
+import java.util.Queue;
 import java.util.Set;
+import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.CopyOnWriteArraySet;
 
 /**
@@ -24,6 +26,7 @@ public final class TrackingRelay implements ClientTrackingListener {
   private final ConnectionLoop home;
   private final ClientTrackingListener local;
   private final Set<Receiver.Origin> origins = new CopyOnWriteArraySet<>();
+  private final Queue<Runnable> pending = new ConcurrentLinkedQueue<>();
 
   /** Creates a relay without origins. */
   public TrackingRelay(ConnectionLoop home, ClientTrackingListener local) {
@@ -39,6 +42,21 @@ public final class TrackingRelay implements ClientTrackingListener {
     }
   }
 
+  /** Runs a task that sends messages on the home loop, in order with the relayed keys. */
+  void sendInOrder(Runnable task) {
+    pending.add(task);
+    home.execute(this::sendPending);
+  }
+
+  /**
+   * Sends the keys reported so far. Call on the home loop, before a message that must follow them.
+   */
+  void sendPending() {
+    for (Runnable task = pending.poll(); task != null; task = pending.poll()) {
+      task.run();
+    }
+  }
+
   @Override
   public boolean hasTrackingClients() {
     return local.hasTrackingClients() || !origins.isEmpty();
@@ -51,7 +69,7 @@ public final class TrackingRelay implements ClientTrackingListener {
     }
     if (asLeader && !origins.isEmpty()) {
       List<KeyUse> all = List.copyOf(uses);
-      home.execute(() -> origins.forEach(origin -> relay(origin, shard, client, all)));
+      sendInOrder(() -> origins.forEach(origin -> relay(origin, shard, client, all)));
     }
   }
 
@@ -73,7 +91,7 @@ public final class TrackingRelay implements ClientTrackingListener {
   public void invalidateAll(GroupId shard, boolean asLeader) {
     local.invalidateAll(shard, asLeader);
     if (asLeader && !origins.isEmpty()) {
-      home.execute(
+      sendInOrder(
           () -> origins.forEach(origin -> origin.link.send(new Message.InvalidateAll(shard))));
     }
   }

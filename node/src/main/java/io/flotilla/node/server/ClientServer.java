@@ -54,6 +54,7 @@ import io.flotilla.node.session.WriteAdmission;
 import io.flotilla.node.session.stats.SlotLoad;
 import io.flotilla.node.shard.LocalShards;
 import io.flotilla.node.tls.NodeTls;
+import io.flotilla.node.tracking.RedirectLinks;
 import io.flotilla.node.tracking.TrackingCommands;
 import io.flotilla.node.tracking.TrackingTable;
 import io.flotilla.proto.identity.Membership;
@@ -85,6 +86,7 @@ final class ClientServer {
   private final PeerQueries queries;
   private final TrackingTable tracked;
   private final TrackingTable plainTracked;
+  private final RedirectLinks redirects = new RedirectLinks();
   private final BlockingCommands blocking;
   private final WriteAdmission admission;
   private final NodeMemory memory;
@@ -236,7 +238,7 @@ final class ClientServer {
         new ScriptCommands(rpc.leaders(), ScriptCommands.TIMEOUT),
         blocking,
         new PubSubCommands(broker, messages, plainRelay, queries),
-        new TrackingCommands(tracked, plainTracked),
+        new TrackingCommands(tracked, plainTracked, redirects),
         new SlotMoveCommands(new SlotOperations(rpc.migration(), System::currentTimeMillis)));
   }
 
@@ -256,7 +258,9 @@ final class ClientServer {
     PeerCalls calls = new PeerCalls(peers);
     probes.start(calls, this::isListening);
     // Answers return over the dedicated connections, so a large one delays no ReadIndex round.
-    queries.connect(sessionContext, calls, new PeerCalls(links));
+    PeerCalls outgoing = new PeerCalls(links);
+    queries.connect(sessionContext, calls, outgoing);
+    redirects.connect(sessionContext, calls, outgoing, links);
   }
 
   /**

@@ -4,6 +4,8 @@ import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.routing.Route;
 import io.flotilla.node.session.NodeCommand.ReplyCallback;
 import io.flotilla.statemachine.reply.Reply;
+import java.util.Arrays;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -17,6 +19,9 @@ public final class ClientRequest implements ReplyCallback {
   static final byte[][] NO_ARGUMENTS = {};
 
   private @Nullable Reply errorInExec;
+
+  /** Bounds the work of {@link #mayUse}. */
+  private static final int MAX_KEY_COMPARISONS = 64;
 
   /** Sentinel for a request that replies with pushes or not at all. Never written. */
   private static final Reply NO_REPLY = new Reply.Simple("");
@@ -144,6 +149,26 @@ public final class ClientRequest implements ReplyCallback {
 
   boolean isCached() {
     return cached;
+  }
+
+  /** Whether it may read or write one of these keys. */
+  boolean mayUse(List<byte[]> keys) {
+    if (entry == null || notRun || !(entry.isExec() || entry.isShardCommand())) {
+      return false;
+    }
+    if (entry.target() != CommandRunner.Target.KEYS
+        || entry.command().runsScript()
+        || (long) keys.size() * arguments.length > MAX_KEY_COMPARISONS) {
+      return true;
+    }
+    for (byte[] key : keys) {
+      for (byte[] argument : arguments) {
+        if (Arrays.equals(key, argument)) {
+          return true;
+        }
+      }
+    }
+    return false;
   }
 
   long cost() {

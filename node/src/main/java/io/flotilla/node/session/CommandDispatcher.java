@@ -9,6 +9,7 @@ import io.flotilla.statemachine.command.CommandTrait;
 import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.command.RedisErrors;
 import io.flotilla.statemachine.reply.Reply;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
@@ -72,8 +73,35 @@ final class CommandDispatcher {
   /** Dispatches a new request. */
   void onRequest(byte[][] argv, long cost, boolean muted, long sinceNanos) {
     busy = true;
-    dispatch(new ClientRequest(session, find(argv), argv, cost, muted, sinceNanos));
+    ClientRequest request = new ClientRequest(session, find(argv), argv, cost, muted, sinceNanos);
+    PushSource source = session.pushSource();
+    if (source == null) {
+      dispatch(request);
+    } else {
+      dispatchAfterPushes(request, source);
+    }
     busy = false;
+  }
+
+  private void dispatchAfterPushes(ClientRequest request, PushSource source) {
+    CompletableFuture<?> fetched = source.fetchEarlier();
+    if (fetched == null) {
+      source.queuePending();
+      dispatch(request);
+      return;
+    }
+    hold(request, Reason.PUSHES);
+    var unused =
+        fetched.whenComplete(
+            (result, failure) -> session.connection().loop().execute(this::onPushesFetched));
+  }
+
+  private void onPushesFetched() {
+    if (!session.isClosing()) {
+      session.queuePendingPushes();
+      waits.end(Reason.PUSHES);
+      recheck();
+    }
   }
 
   /** Looks up the request's command, which is often the same as the last one. */
@@ -280,6 +308,7 @@ final class CommandDispatcher {
     if (!session.isClosed()
         && shards.parked() == null
         && !waits.has(Reason.IN_ORDER)
+        && !waits.has(Reason.PUSHES)
         && held != null) {
       dispatchHeld();
       session.flushCompleted();

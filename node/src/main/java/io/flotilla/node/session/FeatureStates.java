@@ -6,7 +6,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The per-feature state of one session. Most sessions have none and the rest a handful, so lookup
- * is linear. Written on the connection's loop, read by any thread.
+ * is linear. Thread-safe.
  */
 final class FeatureStates {
   private static final SessionFeature[] NONE = {};
@@ -22,7 +22,7 @@ final class FeatureStates {
     return null;
   }
 
-  <T extends SessionFeature> T add(T state) {
+  synchronized <T extends SessionFeature> T add(T state) {
     SessionFeature[] old = states;
     SessionFeature[] grown = Arrays.copyOf(old, old.length + 1);
     grown[old.length] = state;

@@ -12,6 +12,7 @@ import java.util.Arrays;
 import java.util.Iterator;
 import java.util.List;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Queue of a connection's requests that have no reply yet, or whose reply waits for earlier ones.
@@ -26,6 +27,9 @@ import java.util.stream.Stream;
  * one: a value that was read before a key changed must not reach the client after the invalidation.
  */
 final class ReplyQueue {
+  /** Bounds the search for a push's position. */
+  private static final int MAX_OVERTAKEN = 256;
+
   /** A push, and the completed request after which it is written. */
   private record Push(ClientRequest behind, Reply reply) {}
 
@@ -178,11 +182,22 @@ final class ReplyQueue {
     log.add(context.wallMillis() / 1000, amount, shown, connection.remote(), name, maxLength);
   }
 
-  /** Sends a push, ordered as the class comment describes. */
-  void push(Reply reply) {
+  /**
+   * Sends a push, ordered as the class comment describes.
+   *
+   * @param keys if not null, it may also overtake queued replies that do not depend on these keys
+   */
+  @SuppressWarnings("ReferenceEquality") // identity is intended
+  void push(Reply reply, @Nullable List<byte[]> keys) {
+    ClientRequest earliest = pushes.isEmpty() ? queue.peekFirst() : pushes.getLast().behind();
+    int overtaken = 0;
     for (Iterator<ClientRequest> last = queue.descendingIterator(); last.hasNext(); ) {
       ClientRequest request = last.next();
-      if (request.hasStartedReply()) {
+      if (request.hasStartedReply()
+          && (keys == null
+              || request == earliest
+              || overtaken++ == MAX_OVERTAKEN
+              || request.mayUse(keys))) {
         pushes.add(new Push(request, reply));
         pushBytes += ReplySize.of(reply);
         return;

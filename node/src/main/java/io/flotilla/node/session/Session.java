@@ -12,6 +12,7 @@ import io.flotilla.node.session.SessionPauseReasons.Reason;
 import io.flotilla.node.shard.hooks.ConnectionListener;
 import io.flotilla.statemachine.acl.Permissions;
 import io.flotilla.statemachine.reply.Reply;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
@@ -51,6 +52,7 @@ public final class Session implements ConnectionHandler, ConnectionListener {
   private final CommandDispatcher dispatcher;
   private final FeatureStates features = new FeatureStates();
 
+  private volatile @Nullable PushSource pushSource;
   private boolean authenticated;
   private boolean muteAll;
   private boolean muteNext;
@@ -286,9 +288,17 @@ public final class Session implements ConnectionHandler, ConnectionListener {
 
   /** Writes the replies that are next in order, and dispatches any request that waited for them. */
   private void drain() {
+    queuePendingPushes();
     do {
       replyQueue.drain();
     } while (replyQueue.isEmpty() && continueAfterDrain());
+  }
+
+  void queuePendingPushes() {
+    PushSource source = pushSource;
+    if (source != null) {
+      source.queuePending();
+    }
   }
 
   private boolean continueAfterDrain() {
@@ -312,6 +322,10 @@ public final class Session implements ConnectionHandler, ConnectionListener {
 
   ReplyQueue replyQueue() {
     return replyQueue;
+  }
+
+  @Nullable PushSource pushSource() {
+    return pushSource;
   }
 
   ReplyFlowControl flow() {
@@ -417,8 +431,23 @@ public final class Session implements ConnectionHandler, ConnectionListener {
    */
   public void queuePush(Reply reply) {
     if (!closed && !waits.has(Reason.CLOSING)) {
-      replyQueue.push(reply);
+      replyQueue.push(reply, null);
     }
+  }
+
+  /**
+   * Like {@link #queuePush}, for a push about these keys. It overtakes waiting replies that cannot
+   * depend on them, so that it is sent together with the reply to the write that caused it.
+   */
+  public void queuePushAbout(List<byte[]> keys, Reply reply) {
+    if (!closed && !waits.has(Reason.CLOSING)) {
+      replyQueue.push(reply, keys);
+    }
+  }
+
+  /** Keeps replies from overtaking the source's pushes. A session has one source. Thread-safe. */
+  public void orderRepliesAfter(PushSource source) {
+    pushSource = source;
   }
 
   /**

@@ -14,6 +14,7 @@ import java.util.Set;
  *   NO_LEADER     a request waits for its shard to have a known   ── a new view or leader, or timeout
  *                 leader, or for its slot's cutover to end
  *   PAUSED        a request waits for CLIENT PAUSE to end         ── UNPAUSE, or the pause expires
+ *   PUSHES        a request waits for a {@link PushSource}        ── earlier pushes have arrived
  *   PARKED        requests failed without effect: {@link ParkedRequests} ── each has its reply
  *   BLOCKED       a blocking command has started                  ── its reply is ready
  *   HELD          a running command must not be overtaken         ── its reply is ready
@@ -24,7 +25,7 @@ import java.util.Set;
  *   CLOSING       the connection closes after its replies         ── never
  * </pre>
  *
- * <p>The first three hold the request in the {@link CommandDispatcher}; there is at most one, since
+ * <p>The first four hold the request in the {@link CommandDispatcher}; there is at most one, since
  * nothing is decoded after it. When such a wait ends, the request is dispatched again from the
  * start and may hit another reason.
  */
@@ -33,6 +34,7 @@ final class SessionPauseReasons {
     IN_ORDER,
     NO_LEADER,
     PAUSED,
+    PUSHES,
     PARKED,
     BLOCKED,
     HELD,

@@ -7,6 +7,7 @@ import io.flotilla.node.session.Session;
 import io.flotilla.node.session.SessionFeature;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.command.Arguments;
+import io.flotilla.statemachine.command.CommandException;
 import io.flotilla.statemachine.command.RedisErrors;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.ArrayList;
@@ -25,7 +26,7 @@ final class TrackingClient implements SessionFeature {
   /** Null while tracking is off. */
   private volatile @Nullable TrackingOptions options;
 
-  private volatile Invalidations invalidations;
+  private volatile @Nullable Invalidations invalidations;
 
   /** Whether CLIENT CACHING has overridden the default for the next command or transaction. */
   private boolean cachingOverride;
@@ -39,12 +40,25 @@ final class TrackingClient implements SessionFeature {
   TrackingClient(Session session, TrackingTable table) {
     this.session = session;
     this.table = table;
-    this.invalidations = new Invalidations(session, 0);
   }
 
-  /** CLIENT TRACKING. */
-  Reply track(Arguments arguments, TrackingOptions given) {
-    if (arguments.is(2, "OFF")) {
+  /** CLIENT TRACKING. Closes the destination unless it is used from now on. */
+  Reply track(
+      Arguments arguments, TrackingOptions given, Invalidations destination, boolean inExec) {
+    try {
+      return apply(arguments, given, destination, inExec);
+    } catch (CommandException e) {
+      return e.reply();
+    } finally {
+      if (!destination.equals(invalidations)) {
+        destination.close();
+      }
+    }
+  }
+
+  private Reply apply(
+      Arguments arguments, TrackingOptions given, Invalidations queue, boolean inExec) {
+    if (arguments.is(2, "OFF") || session.isClosing()) {
       reset();
       return Reply.OK;
     }
@@ -52,7 +66,6 @@ final class TrackingClient implements SessionFeature {
       return RedisErrors.SYNTAX;
     }
     TrackingOptions next = given.mergeWith(options);
-    Invalidations queue = new Invalidations(session, next.redirect());
     if (!table.tryRegister(session, next, queue)) {
       return Reply.error(
           "ERR too many tracked prefixes on this node; raise client.tracking-mebibytes");
@@ -60,16 +73,29 @@ final class TrackingClient implements SessionFeature {
     if (session.isPlain()) {
       session.trackAtLeaders();
     }
-    if (session.isInTransaction()) {
-      queue.invalidateAll(); // the transaction's reads have already run, untracked
-    }
     options = next;
     prefixBytes =
         next.prefixes().stream()
             .mapToLong(prefix -> prefix.length() + ClientMemory.NAME_OVERHEAD_BYTES)
             .sum();
-    invalidations = queue;
+    if (inExec) {
+      queue.invalidateAll(); // the transaction's reads have already run, untracked
+    }
+    sendTo(queue);
     return Reply.OK;
+  }
+
+  private void sendTo(@Nullable Invalidations destination) {
+    Invalidations before = invalidations;
+    invalidations = destination;
+    if (before != null) {
+      before.close();
+    }
+  }
+
+  private boolean isBroken() {
+    Invalidations current = invalidations;
+    return current != null && current.isBroken();
   }
 
   /** CLIENT CACHING. */
@@ -150,7 +176,7 @@ final class TrackingClient implements SessionFeature {
     if (current.noLoop()) {
       flags.add("noloop");
     }
-    if (invalidations.isBroken()) {
+    if (isBroken()) {
       flags.add("broken_redirect");
     }
     return flags;
@@ -163,6 +189,7 @@ final class TrackingClient implements SessionFeature {
   @Override
   public void reset() {
     table.unregister(session);
+    sendTo(null);
     options = null;
     prefixBytes = 0;
     cachingOverride = false;
@@ -191,7 +218,7 @@ final class TrackingClient implements SessionFeature {
       if (current.broadcast()) {
         client.flag('B');
       }
-      if (invalidations.isBroken()) {
+      if (isBroken()) {
         client.flag('R');
       }
     }

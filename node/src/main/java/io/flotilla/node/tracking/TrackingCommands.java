@@ -1,5 +1,6 @@
 package io.flotilla.node.tracking;
 
+import io.flotilla.node.session.ClientRegistry;
 import io.flotilla.node.session.ClientRequest;
 import io.flotilla.node.session.CommandFeature;
 import io.flotilla.node.session.CommandRegistry.Bindings;
@@ -8,13 +9,16 @@ import io.flotilla.node.session.RequestGate;
 import io.flotilla.node.session.Session;
 import io.flotilla.statemachine.command.Arguments;
 import io.flotilla.statemachine.command.CommandException;
+import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.statemachine.reply.Reply;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /** Binds CLIENT TRACKING and related subcommands to the {@link TrackingTable}. */
 public final class TrackingCommands implements CommandFeature {
   private final TrackingTable table;
   private final TrackingTable plainTable;
+  private final RedirectLinks links;
 
   /**
    * Creates the feature.
@@ -22,15 +26,16 @@ public final class TrackingCommands implements CommandFeature {
    * @param table for cluster clients, which learn of changes from this node's replicas
    * @param plainTable for plain clients, which learn of changes from the shards' leaders
    */
-  public TrackingCommands(TrackingTable table, TrackingTable plainTable) {
+  public TrackingCommands(TrackingTable table, TrackingTable plainTable, RedirectLinks links) {
     this.table = table;
     this.plainTable = plainTable;
+    this.links = links;
   }
 
   @Override
   public void bind(Bindings bindings) {
     bindings
-        .inOrder("client|tracking", (NodeCommand.Sync) this::tracking)
+        .inOrder("client|tracking", (NodeCommand.Async) this::tracking)
         .immediate(
             "client|caching",
             (NodeCommand.Sync) (session, argv) -> of(session).caching(new Arguments(argv)))
@@ -51,13 +56,58 @@ public final class TrackingCommands implements CommandFeature {
         each -> new TrackingClient(each, each.isPlain() ? plainTable : table));
   }
 
-  private Reply tracking(Session session, byte[][] argv) {
+  private void tracking(Session session, byte[][] argv, NodeCommand.ReplyCallback callback) {
+    ClientRegistry clients = session.context().clients();
+    TrackingOptions given;
     try {
-      return of(session)
-          .track(new Arguments(argv), TrackingOptions.parse(argv, session.context().clients()));
+      given =
+          TrackingOptions.parse(
+              argv, id -> clients.find(id) != null || links.nodeOf(session, id) != null);
     } catch (CommandException e) {
-      return e.reply();
+      callback.complete(e.reply());
+      return;
     }
+    boolean inExec = session.isInTransaction();
+    Function<@Nullable Invalidations, Reply> track =
+        destination ->
+            destination == null
+                ? Reply.error("ERR " + TrackingOptions.NO_TARGET)
+                : of(session).track(new Arguments(argv), given, destination, inExec);
+    long redirect = given.redirect();
+    Session target = redirect == 0 ? session : clients.find(redirect);
+    NodeId node = target == null ? links.nodeOf(session, redirect) : null;
+    if (node != null) {
+      session.hold(true);
+      links.attach(
+          session,
+          node,
+          redirect,
+          destination -> replyAfterLeaders(session, track.apply(destination), callback));
+      return;
+    }
+    Reply reply =
+        track.apply(target == null ? null : new LocalInvalidations(session, target, redirect));
+    if (session.isPlain() && given.broadcast()) {
+      session.hold(true);
+      replyAfterLeaders(session, reply, callback);
+    } else {
+      callback.complete(reply);
+    }
+  }
+
+  /** Once BCAST is confirmed, every leader must report its changes to this node. */
+  private static void replyAfterLeaders(
+      Session session, Reply reply, NodeCommand.ReplyCallback callback) {
+    var unused =
+        InvalidationInbox.fetchFromLeaders(session)
+            .thenRun(() ->
+                session
+                    .connection()
+                    .loop()
+                    .execute(() -> {
+                      session.hold(false);
+                      callback.complete(reply);
+                    }));
   }
 
   /** Never rejects a request; it is a gate only to see all requests in arrival order. */

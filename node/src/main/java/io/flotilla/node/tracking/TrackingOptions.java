@@ -1,6 +1,5 @@
 package io.flotilla.node.tracking;
 
-import io.flotilla.node.session.ClientRegistry;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.command.Arguments;
 import io.flotilla.statemachine.command.CommandException;
@@ -10,6 +9,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.function.LongPredicate;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -30,7 +30,9 @@ record TrackingOptions(
     boolean optOut,
     boolean noLoop,
     List<String> prefixes) {
-  /** Limit per client, because prefixes are compared pairwise on its event loop. */
+  static final String NO_TARGET = "The client ID you want redirect to does not exist";
+
+  /** Limit per client, because prefixes are sorted on a loop that carries Raft's heartbeats. */
   private static final int MAX_PREFIXES = 1024;
 
   /**
@@ -38,7 +40,7 @@ record TrackingOptions(
    *
    * @throws CommandException with Redis's error text
    */
-  static TrackingOptions parse(byte[][] argv, ClientRegistry clients) {
+  static TrackingOptions parse(byte[][] argv, LongPredicate mayExist) {
     Arguments arguments = new Arguments(argv);
     long redirect = 0;
     Set<String> flags = new HashSet<>();
@@ -49,8 +51,7 @@ record TrackingOptions(
       if (option.equals("REDIRECT") && hasValue) {
         rejectIf(redirect != 0, "A client can only redirect to a single other client");
         redirect = arguments.integer(++i);
-        rejectIf(
-            clients.find(redirect) == null, "The client ID you want redirect to does not exist");
+        rejectIf(!mayExist.test(redirect), NO_TARGET);
       } else if (option.equals("PREFIX") && hasValue) {
         prefixes.add(Ascii.text(argv[++i]));
       } else if (Set.of("BCAST", "OPTIN", "OPTOUT", "NOLOOP").contains(option)) {

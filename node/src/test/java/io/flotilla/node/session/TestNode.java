@@ -45,6 +45,7 @@ import io.flotilla.node.session.stats.SlotLoad;
 import io.flotilla.node.shard.InMemoryShard;
 import io.flotilla.node.shard.LocalShard;
 import io.flotilla.node.tls.PortTls;
+import io.flotilla.node.tracking.RedirectLinks;
 import io.flotilla.node.tracking.TrackingCommands;
 import io.flotilla.node.tracking.TrackingTable;
 import io.flotilla.proto.metadata.MetadataState;
@@ -164,7 +165,7 @@ public final class TestNode implements AutoCloseable, NodeInfo {
         new ScriptCommands(cluster, ScriptCommands.TIMEOUT),
         new BlockingCommands(MAX_WAITING_BYTES, queries),
         new PubSubCommands(broker, new ToOthers(), relay, queries),
-        new TrackingCommands(tracked, new TrackingTable(1 << 20)),
+        new TrackingCommands(tracked, new TrackingTable(1 << 20), new RedirectLinks()),
         new SlotMoveCommands(new SlotOperations(moves, () -> 0)));
   }
 

@@ -67,6 +67,20 @@ final class TrackingCommandsTest {
   }
 
   @Test
+  void writersInvalidationDoesNotWaitForUnrelatedReplies() {
+    try (TestNode two = TestNode.leading(2);
+        RespClient client = two.connect()) {
+      client.call("HELLO 3");
+      client.expect("CLIENT TRACKING ON", "OK").expect("GET a", "nil");
+      two.shards.getFirst().hold();
+
+      client.pipeline("SET a 1", "SET b 1", "PING");
+
+      client.expectNext("OK").expectNext(invalidation("a"));
+    }
+  }
+
+  @Test
   void blockedClientReceivesInvalidations() {
     track("");
     cache.expect("GET a", "nil").pipeline("XREAD BLOCK 0 STREAMS s $");
