@@ -23,8 +23,7 @@ import org.jspecify.annotations.Nullable;
  * <p>Confined to the connection's event loop, except for {@link #describe}.
  */
 final class BlockedClient implements SessionFeature {
-  private static final Reply UNBLOCKED =
-      Reply.error("UNBLOCKED client unblocked via CLIENT UNBLOCK");
+  static final Reply UNBLOCKED = Reply.error("UNBLOCKED client unblocked via CLIENT UNBLOCK");
 
   private final Session session;
   private final BlockingStats stats;

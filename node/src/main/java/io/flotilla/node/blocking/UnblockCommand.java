@@ -3,6 +3,7 @@ package io.flotilla.node.blocking;
 import io.flotilla.node.clusterwide.PeerQueries;
 import io.flotilla.node.clusterwide.PeerQueries.Query;
 import io.flotilla.node.forwarding.ClientIds;
+import io.flotilla.node.session.ErrorReplies;
 import io.flotilla.node.session.NodeCommand;
 import io.flotilla.node.session.Session;
 import io.flotilla.statemachine.bytes.Ascii;
@@ -12,6 +13,7 @@ import io.flotilla.statemachine.reply.Reply;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.function.Consumer;
 
 /** CLIENT UNBLOCK. At the plain port it reaches the plain clients of all nodes. */
 final class UnblockCommand implements NodeCommand.Async {
@@ -26,7 +28,7 @@ final class UnblockCommand implements NodeCommand.Async {
   public void begin(Session session, byte[][] argv, NodeCommand.ReplyCallback later) {
     Long id = TimeoutPosition.integer(argv[2]);
     if (argv.length > 4) {
-      later.complete(RedisErrors.SYNTAX);
+      later.complete(ErrorReplies.tooManyArguments(argv));
     } else if (argv.length == 4 && !isError(argv) && !Ascii.equalsIgnoreCase(argv[3], "TIMEOUT")) {
       later.complete(Reply.error("ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR"));
     } else if (id == null) {
@@ -49,14 +51,26 @@ final class UnblockCommand implements NodeCommand.Async {
   /** Answers 1 if the client is on this node and this call ended its wait. */
   private static CompletionStage<List<byte[]>> unblockHere(PeerQueries.Request request) {
     Session other = request.context().clients().find(Integers.parseStrict(request.argv()[2]));
-    BlockedClient blocked = other == null ? null : other.featureIfUsed(BlockedClient.class);
+
     CompletableFuture<Boolean> unblocked = new CompletableFuture<>();
-    if (other == null || blocked == null || !request.covers(other)) {
+    if (other == null || !request.covers(other)) {
       unblocked.complete(false);
     } else {
       boolean asError = isError(request.argv());
-      other.connection().loop().execute(() -> blocked.unblock(asError, unblocked::complete));
+      other.connection().loop().execute(() -> unblock(other, asError, unblocked::complete));
     }
     return unblocked.thenApply(ended -> List.of(PeerQueries.element(ended ? 1 : 0)));
+  }
+
+  private static void unblock(Session client, boolean asError, Consumer<Boolean> callback) {
+    PollingClient polling = client.featureIfUsed(PollingClient.class);
+    BlockedClient blocked = client.featureIfUsed(BlockedClient.class);
+    if (polling != null && polling.unblock(asError)) {
+      callback.accept(true);
+    } else if (blocked != null) {
+      blocked.unblock(asError, callback);
+    } else {
+      callback.accept(false);
+    }
   }
 }

@@ -36,6 +36,20 @@ final class CommandUtils {
     return Integers.isStrict(argument) ? (Long) Integers.parseStrict(argument) : null;
   }
 
+  /** Validates a timeout in milliseconds; returns null if it is valid. */
+  static @Nullable Reply timeoutError(Session session, byte[] argument) {
+    Long millis = integer(argument);
+    if (millis == null) {
+      return Reply.error("ERR timeout is not an integer or out of range");
+    }
+    if (millis < 0) {
+      return Reply.error("ERR timeout is negative");
+    }
+    return millis > Long.MAX_VALUE - session.context().wallMillis()
+        ? Reply.error("ERR timeout is out of range")
+        : null;
+  }
+
   /** Creates a verbatim text reply, as used by INFO and similar commands. */
   static Reply text(String text) {
     return new Reply.Verbatim("txt", text.getBytes(java.nio.charset.StandardCharsets.UTF_8));

@@ -2,19 +2,21 @@ package io.flotilla.node.commands;
 
 import static io.flotilla.statemachine.command.CommandFlag.NOSCRIPT;
 
+import io.flotilla.node.blocking.PollingClient;
 import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.node.session.CommandRegistry.Bindings;
 import io.flotilla.node.session.NodeCommand;
 import io.flotilla.node.session.NodeCommand.ReplyCallback;
 import io.flotilla.node.session.Session;
+import io.flotilla.statemachine.bytes.Integers;
 import io.flotilla.statemachine.command.CommandSpec;
 import io.flotilla.statemachine.command.RedisErrors;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.IntFunction;
 import java.util.function.IntSupplier;
-import org.jspecify.annotations.Nullable;
 
 /**
  * WAIT and WAITAOF, which report how many replicas have a connection's writes.
@@ -46,13 +48,6 @@ final class WaitCommands {
               .flags(NOSCRIPT)
               .tips("request_policy:all_shards", "response_policy:agg_min"));
 
-  /**
-   * Initial polling interval: about half of a replica's disk latency. The interval then backs off.
-   */
-  private static final long MIN_POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(1);
-
-  private static final long MAX_POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(50);
-
   private static final Reply WAIT_ON_REPLICA =
       Reply.error(
           "ERR WAIT cannot be used with replica instances. Please also note that since Redis 4.0 if a replica is configured to be"
@@ -62,9 +57,6 @@ final class WaitCommands {
       Reply.error(
           "ERR WAITAOF cannot be used with replica instances. Please also note that writes to replicas are just local and are not"
               + " propagated.");
-
-  private static final Reply BAD_TIMEOUT =
-      Reply.error("ERR timeout is not an integer or out of range");
 
   private WaitCommands() {}
 
@@ -78,7 +70,9 @@ final class WaitCommands {
     Reply error =
         isReplica(session)
             ? WAIT_ON_REPLICA
-            : required == null ? RedisErrors.NOT_AN_INTEGER : timeoutError(argv[2]);
+            : required == null
+                ? RedisErrors.NOT_AN_INTEGER
+                : CommandUtils.timeoutError(session, argv[2]);
     if (error != null || required == null) {
       later.complete(error == null ? RedisErrors.NOT_AN_INTEGER : error);
       return;
@@ -95,7 +89,7 @@ final class WaitCommands {
   private static void awaitDisks(Session session, byte[][] argv, ReplyCallback later) {
     Long local = CommandUtils.integer(argv[1]);
     Long required = CommandUtils.integer(argv[2]);
-    Reply error = timeoutError(argv[3]);
+    Reply error = CommandUtils.timeoutError(session, argv[3]);
     if (local == null || required == null) {
       error = RedisErrors.NOT_AN_INTEGER;
     } else if (local < 0 || local > 1) {
@@ -122,13 +116,6 @@ final class WaitCommands {
     return !session.isPlain() && session.context().router().table().led().isEmpty();
   }
 
-  private static @Nullable Reply timeoutError(byte[] argument) {
-    Long millis = CommandUtils.integer(argument);
-    return millis == null
-        ? BAD_TIMEOUT
-        : millis < 0 ? Reply.error("ERR timeout is negative") : null;
-  }
-
   private static void awaitCount(
       Session session,
       IntSupplier count,
@@ -141,43 +128,17 @@ final class WaitCommands {
       later.complete(reply.apply(now));
       return;
     }
-    Long millis = CommandUtils.integer(timeout);
-    long deadline = // 0 means no timeout
-        millis == null || millis == 0
-            ? Long.MAX_VALUE
-            : session.context().nanoTime()
-                + Math.min(TimeUnit.MILLISECONDS.toNanos(millis), Long.MAX_VALUE / 2);
-    session.block(true);
-    schedulePoll(session, count, required, deadline, MIN_POLL_NANOS, later, reply);
-  }
-
-  private static void schedulePoll(
-      Session session,
-      IntSupplier count,
-      long required,
-      long deadline,
-      long delayNanos,
-      ReplyCallback later,
-      IntFunction<Reply> reply) {
-    session
-        .connection()
-        .loop()
-        .schedule(
-            () -> {
-              if (session.isClosed()) {
-                return;
-              }
-              int now = count.getAsInt();
-              boolean timedOut =
-                  deadline != Long.MAX_VALUE && session.context().nanoTime() - deadline >= 0;
-              if (now >= required || timedOut) {
-                session.block(false);
-                later.complete(reply.apply(now));
-              } else {
-                long next = Math.min(2 * delayNanos, MAX_POLL_NANOS);
-                schedulePoll(session, count, required, deadline, next, later, reply);
-              }
-            },
-            delayNanos);
+    long timeoutNanos = TimeUnit.MILLISECONDS.toNanos(Integers.parseStrict(timeout));
+    long startNanos = session.context().nanoTime();
+    AtomicInteger latest = new AtomicInteger(now);
+    PollingClient.block(
+        session,
+        () -> {
+          latest.set(count.getAsInt());
+          return latest.get() >= required
+              || (timeoutNanos > 0 && session.context().nanoTime() - startNanos >= timeoutNanos);
+        },
+        () -> reply.apply(latest.get()),
+        later);
   }
 }

@@ -5,6 +5,7 @@ import io.flotilla.node.metadata.ClusterView.Endpoint;
 import io.flotilla.node.routing.Route;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.reply.Reply;
+import java.util.Locale;
 import java.util.Set;
 
 /**
@@ -132,5 +133,12 @@ public final class ErrorReplies {
       end++;
     }
     return new String(bytes, 0, end, java.nio.charset.StandardCharsets.ISO_8859_1);
+  }
+
+  /** The error for a subcommand that has more than its optional arguments. */
+  public static Reply tooManyArguments(byte[][] argv) {
+    return Reply.error(
+        "ERR unknown subcommand or wrong number of arguments for '%s'. Try %s HELP."
+            .formatted(Ascii.text(argv[1]), Ascii.text(argv[0]).toUpperCase(Locale.ROOT)));
   }
 }
