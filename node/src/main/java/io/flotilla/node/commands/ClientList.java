@@ -126,7 +126,7 @@ public final class ClientList {
             .set("qbuf", input)
             .set("qbuf-free", 0)
             .set("argv-mem", 0)
-            .set("multi-mem", 0)
+            .set("multi-mem", client.queuedBytes())
             .set("rbs", 0)
             .set("rbp", 0)
             .set("obl", 0)
@@ -141,7 +141,11 @@ public final class ClientList {
             .set("lib-name", client.libraryName())
             .set("lib-ver", client.libraryVersion())
             .set("tot-net-in", connection.bytesIn())
-            .set("tot-net-out", connection.bytesOut());
+            .set("tot-net-out", connection.bytesOut())
+            .set("tot-cmds", session.requests() - (runningBytes > 0 ? 1 : 0))
+            .set("read-events", connection.reads())
+            .set("watch", client.watchedKeys());
+    flag(line, client.isPaused(), 'b');
     flag(line, client.isMonitoring(), 'O');
     flag(line, client.queuedCommands() >= 0, 'x');
     flag(line, client.isReadOnly(), 'r');

@@ -26,6 +26,9 @@ public final class ClientState {
   private volatile Protocol protocol = Protocol.RESP2;
   private volatile ClientType type = ClientType.NORMAL;
   private volatile int queuedCommands = -1;
+  private volatile long queuedBytes;
+  private volatile int watchedKeys;
+  private volatile boolean paused;
   private volatile long lastNanos;
   private volatile String lastCommand = "NULL";
 
@@ -142,6 +145,33 @@ public final class ClientState {
 
   void queuedCommands(int value) {
     queuedCommands = value;
+  }
+
+  /** The size of the commands queued after MULTI. */
+  public long queuedBytes() {
+    return queuedCommands > 0 ? queuedBytes : 0;
+  }
+
+  void queuedBytes(long value) {
+    queuedBytes = value;
+  }
+
+  /** The number of keys that it watches. */
+  public int watchedKeys() {
+    return watchedKeys;
+  }
+
+  void watchedKeys(int value) {
+    watchedKeys = value;
+  }
+
+  /** Whether its command waits for the end of CLIENT PAUSE. */
+  public boolean isPaused() {
+    return paused;
+  }
+
+  void paused(boolean value) {
+    paused = value;
   }
 
   /** The last command, by its full name. */

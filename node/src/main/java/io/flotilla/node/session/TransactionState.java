@@ -179,6 +179,7 @@ final class TransactionState {
     queuedBytes += request.cost();
     session.connection().retain(request.cost() + RequestMemoryLimit.REQUEST_OVERHEAD_BYTES);
     session.client().queuedCommands(open.size());
+    session.client().queuedBytes(queuedBytes);
     session.replyQueue().add(request);
     request.completeNotRun(Reply.QUEUED);
   }
@@ -279,6 +280,7 @@ final class TransactionState {
             }
           }
           session.connection().retain(watchedBytes - before);
+          session.client().watchedKeys(watched.size());
           return Reply.OK;
         });
   }
@@ -300,6 +302,7 @@ final class TransactionState {
       watched = new LinkedHashMap<>(); // clearing would keep the table of the largest WATCH
       session.connection().retain(-watchedBytes);
       watchedBytes = 0;
+      session.client().watchedKeys(0);
     }
   }
 
