@@ -1,10 +1,15 @@
 package io.flotilla.node.acl;
 
 import io.flotilla.node.clusterwide.ClusterWideCommand;
+import io.flotilla.node.clusterwide.PeerQueries;
+import io.flotilla.node.clusterwide.PeerQueries.Query;
 import io.flotilla.node.session.CommandRegistry.Bindings;
 import io.flotilla.node.session.CommandRunner;
+import io.flotilla.node.session.ErrorReplies;
 import io.flotilla.node.session.NodeCommand;
+import io.flotilla.node.session.NodeCommand.ReplyCallback;
 import io.flotilla.node.session.Session;
+import io.flotilla.node.session.SessionContext;
 import io.flotilla.statemachine.acl.Denial;
 import io.flotilla.statemachine.acl.Selector;
 import io.flotilla.statemachine.bytes.Ascii;
@@ -54,7 +59,7 @@ final class AclCommands {
           spec("HELP", "Lists the subcommands.").withoutFlags(CommandFlag.NOSCRIPT),
           adminSpec("LIST", "Lists all users in ACL file format."),
           adminSpec("LOAD", "Not supported: see 'flotilla acl import'."),
-          adminSpec("LOG [count | RESET]", "Lists recent ACL denials on this node."),
+          adminSpec("LOG [count | RESET]", "Lists recent ACL denials."),
           adminSpec("SAVE", "Does nothing: users are persisted on every change.")
               .tips(ALL_NODES_TIPS),
           adminSpec(
@@ -69,12 +74,17 @@ final class AclCommands {
   private static final int MAX_PASSWORD_BITS = 4096;
   private static final int DEFAULT_LOG_COUNT = 10;
 
+  /** Each node sends at least this many entries, so that older ones count toward their groups. */
+  private static final int MERGED_LOG_COUNT = 512;
+
   private final LocalAclUsers users;
   private final ClusterUsers cluster;
   private final AclLog denials;
+  private final PeerQueries queries;
   private final SecureRandom random = new SecureRandom();
 
-  AclCommands(LocalAclUsers users, ClusterUsers cluster, AclLog denials) {
+  AclCommands(LocalAclUsers users, ClusterUsers cluster, AclLog denials, PeerQueries queries) {
+    this.queries = queries;
     this.users = users;
     this.cluster = cluster;
     this.denials = denials;
@@ -112,8 +122,6 @@ final class AclCommands {
                             ? "ERR This Redis instance is not configured to use an ACL file. Users"
                             : "ERR ACL LOAD is not supported on Flotilla: users")
                         + " are stored cluster-wide; see 'flotilla acl import'"),
-            "log",
-            this::log,
             "save",
             (session, argv) -> Reply.OK,
             "users",
@@ -121,7 +129,16 @@ final class AclCommands {
             "whoami",
             (session, argv) -> Reply.bulk(Login.nameOf(session)));
     handlers.forEach((name, command) -> bindings.inOrder("acl|" + name, command));
+    queries.serveNow(
+        Query.ACL_LOG, request -> denials.latest(PeerQueries.number(request.argv()[0])));
+    queries.serveNow(
+        Query.ACL_LOG_RESET,
+        request -> {
+          denials.reset();
+          return List.of();
+        });
     bindings
+        .inOrder("acl|log", (NodeCommand.Async) this::log)
         .run("acl|setuser", new ClusterWideCommand(CommandRunner.Target.NODE, this::set))
         .run(
             "acl|deluser",
@@ -142,17 +159,10 @@ final class AclCommands {
     return Reply.array(values.<Reply>map(Reply::bulk).toList());
   }
 
-  private static Reply tooManyArguments(byte[][] argv) {
-    return Reply.error(
-        "ERR unknown subcommand or wrong number of arguments for '"
-            + Ascii.text(argv[1])
-            + "'. Try ACL HELP.");
-  }
-
   private static Reply categories(Session session, byte[][] argv) {
     if (argv.length != 3) {
       return argv.length > 3
-          ? tooManyArguments(argv)
+          ? ErrorReplies.tooManyArguments(argv)
           : bulkArray(Arrays.stream(AclCategory.values()).map(AclCategory::redisName));
     }
     AclCategory category = AclCategory.named(Ascii.text(argv[2]));
@@ -185,7 +195,7 @@ final class AclCommands {
   private static Reply withOptionalCount(
       byte[][] argv, long defaultValue, LongFunction<Reply> handler) {
     if (argv.length != 3) {
-      return argv.length > 3 ? tooManyArguments(argv) : handler.apply(defaultValue);
+      return argv.length > 3 ? ErrorReplies.tooManyArguments(argv) : handler.apply(defaultValue);
     }
     return Integers.isStrict(argv[2])
         ? handler.apply(Integers.parseStrict(argv[2]))
@@ -209,15 +219,25 @@ final class AclCommands {
         });
   }
 
-  private Reply log(Session session, byte[][] argv) {
+  private void log(Session session, byte[][] argv, ReplyCallback later) {
     if (argv.length == 3 && Ascii.equalsIgnoreCase(argv[2], "RESET")) {
-      denials.reset();
-      return Reply.OK;
+      queries.askAll(session, Query.ACL_LOG_RESET, argv, answers -> Reply.OK, later);
+      return;
     }
-    return withOptionalCount(
-        argv,
-        DEFAULT_LOG_COUNT,
-        count -> denials.latest(Math.max(0, count), session.context().wallMillis()));
+    Reply parsed = withOptionalCount(argv, DEFAULT_LOG_COUNT, Reply::integer);
+    if (!(parsed instanceof Reply.Int given)) {
+      later.complete(parsed);
+      return;
+    }
+    SessionContext context = session.context();
+    long count = Math.clamp(given.value(), 0, context.settings().denialLogLength());
+    byte[][] request = {PeerQueries.element(Math.max(count, MERGED_LOG_COUNT))};
+    queries.askAll(
+        session,
+        Query.ACL_LOG,
+        request,
+        answers -> AclLog.merged(answers, count, context.wallMillis()),
+        later);
   }
 
   private Reply list(Session session, byte[][] argv) {

@@ -1,5 +1,6 @@
 package io.flotilla.node.acl;
 
+import io.flotilla.node.clusterwide.PeerQueries;
 import io.flotilla.node.metrics.LogThrottle;
 import io.flotilla.node.session.Authenticator;
 import io.flotilla.node.session.ClientRequest;
@@ -53,6 +54,7 @@ public final class AclEnforcer implements CommandFeature, Authenticator, Request
 
   private final LocalAclUsers users;
   private final ClusterUsers cluster;
+  private final PeerQueries queries;
   private final Function<Session, String> clientInfo;
   private final AclLog denials = new AclLog();
   private final LogThrottle failedLoginThrottle = new LogThrottle(Duration.ofSeconds(1));
@@ -66,7 +68,11 @@ public final class AclEnforcer implements CommandFeature, Authenticator, Request
    * @param clientInfo formats a client as in CLIENT LIST
    */
   public AclEnforcer(
-      LocalAclUsers users, ClusterUsers cluster, Function<Session, String> clientInfo) {
+      LocalAclUsers users,
+      ClusterUsers cluster,
+      PeerQueries queries,
+      Function<Session, String> clientInfo) {
+    this.queries = queries;
     this.users = users;
     this.cluster = cluster;
     this.clientInfo = clientInfo;
@@ -74,7 +80,7 @@ public final class AclEnforcer implements CommandFeature, Authenticator, Request
 
   @Override
   public void bind(Bindings bindings) {
-    new AclCommands(users, cluster, denials).bind(bindings);
+    new AclCommands(users, cluster, denials, queries).bind(bindings);
     bindings
         .authenticator(this)
         .gate(this)

@@ -1,13 +1,21 @@
 package io.flotilla.node.acl;
 
+import io.flotilla.node.clusterwide.PeerQueries;
 import io.flotilla.statemachine.acl.Denial;
+import io.flotilla.statemachine.bytes.Ascii;
+import io.flotilla.statemachine.bytes.ByteSink;
+import io.flotilla.statemachine.bytes.ByteSource;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.Deque;
 import java.util.EnumMap;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.stream.Stream;
 
 /** Recent ACL denials on this node, for ACL LOG, and the denial counters for INFO. Thread-safe. */
 final class AclLog {
@@ -23,7 +31,17 @@ final class AclLog {
   private record Kind(String reason, String context, String object, String user) {}
 
   private record DenialEntry(
-      Kind kind, long id, long count, long firstMillis, long lastMillis, String client) {}
+      Kind kind, long id, long count, long firstMillis, long lastMillis, String client) {
+    DenialEntry withId(long value) {
+      return new DenialEntry(kind, value, count, firstMillis, lastMillis, client);
+    }
+
+    DenialEntry plus(DenialEntry newer) {
+      DenialEntry last = newer.lastMillis >= lastMillis ? newer : this;
+      return new DenialEntry(
+          kind, id, count + newer.count, firstMillis, last.lastMillis, last.client);
+    }
+  }
 
   /** Newest first. */
   private final Deque<DenialEntry> entries = new ArrayDeque<>();
@@ -72,8 +90,64 @@ final class AclLog {
     entries.clear();
   }
 
-  synchronized Reply latest(long count, long nowMillis) {
-    return Reply.array(entries.stream().limit(count).map(each -> reply(each, nowMillis)).toList());
+  /** Encodes the number of entries ever created, followed by the most recent entries. */
+  synchronized List<byte[]> latest(long count) {
+    return Stream.concat(
+            Stream.of(PeerQueries.element(nextId)),
+            entries.stream().limit(count).map(AclLog::encode))
+        .toList();
+  }
+
+  /**
+   * Builds ACL LOG's reply from what {@link #latest} returned on one or more nodes. Identical
+   * denials on different nodes become one entry.
+   */
+  static Reply merged(List<List<byte[]>> answers, long count, long nowMillis) {
+    List<DenialEntry> all =
+        answers.stream().flatMap(answer -> answer.stream().skip(1)).map(AclLog::decode).toList();
+    List<DenialEntry> shown = answers.size() == 1 ? all : grouped(all, PeerQueries.sum(answers, 0));
+    return Reply.array(shown.stream().limit(count).map(each -> reply(each, nowMillis)).toList());
+  }
+
+  /** An entry's ID becomes the number of entries that all nodes created before it. */
+  private static List<DenialEntry> grouped(List<DenialEntry> all, long created) {
+    List<DenialEntry> oldestFirst = new ArrayList<>(all);
+    oldestFirst.sort(
+        Comparator.comparingLong(DenialEntry::firstMillis).thenComparingLong(DenialEntry::id));
+    List<DenialEntry> groups = new ArrayList<>();
+    Map<Kind, Integer> lastOfKind = new HashMap<>();
+    long id = created - all.size();
+    for (DenialEntry each : oldestFirst) {
+      Integer index = lastOfKind.get(each.kind());
+      if (index != null && each.firstMillis() - groups.get(index).lastMillis() <= GROUPING_MILLIS) {
+        groups.set(index, groups.get(index).plus(each));
+      } else {
+        lastOfKind.put(each.kind(), groups.size());
+        groups.add(each.withId(id));
+      }
+      id++;
+    }
+    groups.sort(Comparator.comparingLong(DenialEntry::lastMillis));
+    return groups.reversed();
+  }
+
+  private static byte[] encode(DenialEntry entry) {
+    Kind kind = entry.kind();
+    ByteSink sink = new ByteSink(512);
+    Stream.of(kind.reason(), kind.context(), kind.object(), kind.user())
+        .forEach(text -> sink.block(Ascii.bytes(text)));
+    sink.signed(entry.id()).signed(entry.count()).signed(entry.firstMillis());
+    return sink.signed(entry.lastMillis()).block(Ascii.bytes(entry.client())).toByteArray();
+  }
+
+  private static DenialEntry decode(byte[] element) {
+    ByteSource in = new ByteSource(element);
+    Kind kind = new Kind(text(in), text(in), text(in), text(in));
+    return new DenialEntry(kind, in.signed(), in.signed(), in.signed(), in.signed(), text(in));
+  }
+
+  private static String text(ByteSource source) {
+    return Ascii.text(source.block());
   }
 
   private static Reply reply(DenialEntry entry, long nowMillis) {
@@ -85,7 +159,8 @@ final class AclLog {
             Reply.bulk("context"), Reply.bulk(kind.context()),
             Reply.bulk("object"), Reply.bulk(kind.object()),
             Reply.bulk("username"), Reply.bulk(kind.user()),
-            Reply.bulk("age-seconds"), new Reply.Double((nowMillis - entry.lastMillis()) / 1000.0),
+            Reply.bulk("age-seconds"),
+                new Reply.Double(Math.max(0, nowMillis - entry.lastMillis()) / 1000.0),
             Reply.bulk("client-info"), Reply.bulk(entry.client()),
             Reply.bulk("entry-id"), Reply.integer(entry.id()),
             Reply.bulk("timestamp-created"), Reply.integer(entry.firstMillis()),

@@ -15,6 +15,7 @@ import io.flotilla.statemachine.bytes.ByteSource;
 import io.flotilla.statemachine.command.CommandException;
 import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.statemachine.reply.Reply;
+import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -28,6 +29,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.BiFunction;
 import java.util.function.Function;
 import java.util.function.Predicate;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -76,7 +78,19 @@ public final class PeerQueries {
     PUBSUB_SHARD_NUMSUB(8),
     DATASET_STATS(9),
     RESET_STATS(10),
-    ACTIVE_EXPIRE(11);
+    ACTIVE_EXPIRE(11),
+    SHARED_VALUES(12),
+    CLIENT_PAUSE(13),
+    SETTINGS_APPLIED(14),
+    MONITOR_START(15),
+    MONITOR_LINES(16),
+    COMMAND_LOG_GET(17),
+    COMMAND_LOG_RESET(18),
+    LATENCY_EVENTS(19),
+    LATENCY_RESET(20),
+    LATENCY_HISTOGRAM(21),
+    ACL_LOG(22),
+    ACL_LOG_RESET(23);
 
     private final int number;
 
@@ -204,6 +218,18 @@ public final class PeerQueries {
     }
   }
 
+  /**
+   * Runs a plain client's query on all nodes, and replies OK.
+   *
+   * @param argv evaluated when the query starts, so that a queued one holds no memory
+   */
+  void runEverywhere(
+      Session session, Query query, Supplier<byte[][]> argv, ReplyCallback callback) {
+    session
+        .feature(QueryQueue.class, QueryQueue::new)
+        .add(() -> gather(session, query, argv.get(), node -> true), answers -> Reply.OK, callback);
+  }
+
   private void askHere(
       Session session,
       Query query,
@@ -261,6 +287,25 @@ public final class PeerQueries {
         .thenApply(all -> answers.stream().flatMap(each -> each.join().stream()).toList());
   }
 
+  /** Runs a query on one other node, without a client. Fails if the node does not answer. */
+  CompletableFuture<List<byte[]>> send(NodeId node, Query query, List<byte[]> elements) {
+    PeerCalls connected = calls;
+    if (connected == null) {
+      return CompletableFuture.failedFuture(new IOException("the node has no peers yet"));
+    }
+    byte[] body = encode(new ByteSink(64), elements);
+    return connected
+        .call(node, query.subject(), body.length, out -> out.put(body), timeout)
+        .thenApply(response -> answerOf(response).orElseThrow());
+  }
+
+  static List<NodeId> otherNodes(SessionContext context) {
+    RouteTable routes = context.router().table();
+    return routes.view().nodes().keySet().stream()
+        .filter(node -> !node.equals(routes.self()))
+        .toList();
+  }
+
   private static Optional<List<byte[]>> answerOf(byte @Nullable [] response) {
     if (response == null) {
       return Optional.empty();
@@ -279,9 +324,14 @@ public final class PeerQueries {
     return ByteBuffer.allocate(Long.BYTES).putLong(number).array();
   }
 
+  /** Decodes what {@link #element} has encoded. */
+  public static long number(byte[] element) {
+    return ByteBuffer.wrap(element).getLong();
+  }
+
   /** Adds up one element of all answers, which {@link #element} has encoded. */
   public static long sum(List<List<byte[]>> answers, int index) {
-    return answers.stream().mapToLong(each -> ByteBuffer.wrap(each.get(index)).getLong()).sum();
+    return answers.stream().mapToLong(each -> number(each.get(index))).sum();
   }
 
   static long encodedBytes(List<byte[]> elements) {

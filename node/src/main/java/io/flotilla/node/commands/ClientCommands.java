@@ -6,10 +6,15 @@ import static io.flotilla.statemachine.command.CommandFlag.LOADING;
 import static io.flotilla.statemachine.command.CommandFlag.NOSCRIPT;
 import static io.flotilla.statemachine.command.CommandFlag.STALE;
 
+import io.flotilla.node.clusterwide.ClientPause;
 import io.flotilla.node.session.ClientNames;
 import io.flotilla.node.session.CommandRegistry.Bindings;
+import io.flotilla.node.session.ErrorReplies;
+import io.flotilla.node.session.NodeCommand;
+import io.flotilla.node.session.NodeCommand.ReplyCallback;
 import io.flotilla.node.session.Session;
 import io.flotilla.statemachine.bytes.Ascii;
+import io.flotilla.statemachine.bytes.Integers;
 import io.flotilla.statemachine.command.CommandSpec;
 import io.flotilla.statemachine.command.CommandTrait;
 import io.flotilla.statemachine.command.FeatureLevel;
@@ -108,7 +113,7 @@ final class ClientCommands {
     return spec(syntax, since, summary).flags(ADMIN);
   }
 
-  static void bind(Bindings bindings) {
+  static void bind(Bindings bindings, ClientPause pause) {
     bindings
         .inOrder("client|capa", CommandUtils.prompt(ClientCommands::capabilities))
         .inOrder(
@@ -124,16 +129,15 @@ final class ClientCommands {
         .inOrder(
             "client|no-touch",
             CommandUtils.prompt((session, argv) -> onOff(argv[2], session.client()::noTouch)))
-        .inOrder("client|pause", CommandUtils.prompt(ClientCommands::pause))
+        .inOrder(
+            "client|pause",
+            (NodeCommand.Async) (session, argv, callback) -> pause(pause, session, argv, callback))
         .inOrder("client|reply", CommandUtils.prompt(ClientCommands::reply))
         .inOrder("client|setinfo", CommandUtils.prompt(ClientCommands::setInfo))
         .inOrder("client|setname", CommandUtils.prompt(ClientCommands::setName))
         .inOrder(
             "client|unpause",
-            CommandUtils.prompt((session, argv) -> {
-              session.context().clients().unpause();
-              return Reply.OK;
-            }));
+            (NodeCommand.Async) (session, argv, callback) -> pause.end(session, callback));
   }
 
   /** As in Valkey, unknown capabilities are ignored. */
@@ -194,31 +198,18 @@ final class ClientCommands {
     return Reply.OK; // the session suppresses this reply unless replies are on
   }
 
-  private static Reply pause(Session session, byte[][] argv) {
-    boolean all = true;
-    if (argv.length == 4) {
-      switch (CommandUtils.upper(argv[3])) {
-        case "WRITE" -> all = false;
-        case "ALL" -> all = true;
-        default -> {
-          return Reply.error("ERR CLIENT PAUSE mode must be WRITE or ALL");
-        }
-      }
-    } else if (argv.length > 4) {
-      return RedisErrors.SYNTAX;
+  private static void pause(
+      ClientPause pause, Session session, byte[][] argv, ReplyCallback callback) {
+    String mode = argv.length == 4 ? CommandUtils.upper(argv[3]) : "ALL";
+    Reply timeoutError = CommandUtils.timeoutError(session, argv[2]);
+    if (argv.length > 4) {
+      callback.complete(ErrorReplies.tooManyArguments(argv));
+    } else if (!mode.equals("ALL") && !mode.equals("WRITE")) {
+      callback.complete(Reply.error("ERR CLIENT PAUSE mode must be WRITE or ALL"));
+    } else if (timeoutError != null) {
+      callback.complete(timeoutError);
+    } else {
+      pause.start(session, Integers.parseStrict(argv[2]), mode.equals("ALL"), callback);
     }
-    Long millis = CommandUtils.integer(argv[2]);
-    if (millis == null) {
-      return Reply.error("ERR timeout is not an integer or out of range");
-    }
-    if (millis < 0) {
-      return Reply.error("ERR timeout is negative");
-    }
-    long now = session.context().wallMillis();
-    if (millis > Long.MAX_VALUE - now) {
-      return Reply.error("ERR timeout is out of range");
-    }
-    session.context().clients().pause(now, now + millis, all);
-    return Reply.OK;
   }
 }

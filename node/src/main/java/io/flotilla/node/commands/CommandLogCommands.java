@@ -1,17 +1,38 @@
 package io.flotilla.node.commands;
 
+import io.flotilla.node.clusterwide.PeerQueries;
+import io.flotilla.node.clusterwide.PeerQueries.Query;
+import io.flotilla.node.clusterwide.PeerQueries.Request;
 import io.flotilla.node.session.CommandRegistry.Bindings;
+import io.flotilla.node.session.ErrorReplies;
+import io.flotilla.node.session.NodeCommand;
+import io.flotilla.node.session.NodeCommand.ReplyCallback;
 import io.flotilla.node.session.Session;
+import io.flotilla.node.session.SessionContext;
+import io.flotilla.node.session.SessionSettings;
 import io.flotilla.node.session.stats.SlowLog;
+import io.flotilla.statemachine.bytes.Ascii;
+import io.flotilla.statemachine.bytes.ByteSink;
+import io.flotilla.statemachine.bytes.ByteSource;
+import io.flotilla.statemachine.command.CommandException;
 import io.flotilla.statemachine.command.CommandFlag;
 import io.flotilla.statemachine.command.CommandSpec;
 import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.reply.Reply;
+import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
-import java.util.function.Function;
-import java.util.function.IntFunction;
+import java.util.Map;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
 
-/** Valkey's COMMANDLOG: the slow log, and similar logs of large requests and large replies. */
+/**
+ * SLOWLOG, and Valkey's COMMANDLOG, which adds similar logs of large requests and large replies.
+ *
+ * <p>At the plain port, the logs of all nodes are merged by time. An entry's ID is the number of
+ * entries that these nodes logged before it.
+ */
 final class CommandLogCommands {
   private static final String TYPE = "<SLOW | LARGE-REQUEST | LARGE-REPLY>";
 
@@ -37,7 +58,19 @@ final class CommandLogCommands {
   private static final Reply BAD_COUNT =
       Reply.error("ERR count should be greater than or equal to -1");
 
-  private CommandLogCommands() {}
+  private static final byte[] SLOW = Ascii.bytes("SLOW");
+  private static final byte[] DEFAULT_COUNT = Ascii.bytes("10");
+
+  /** An answer has the numbers of added and of present entries, followed by the entries. */
+  private static final int HEADER_ELEMENTS = 2;
+
+  private record Log(SlowLog entries, int maxLength) {}
+
+  private final PeerQueries queries;
+
+  CommandLogCommands(PeerQueries queries) {
+    this.queries = queries;
+  }
 
   private static CommandSpec spec(String syntax, String summary) {
     return CommandSpec.node("COMMANDLOG " + syntax)
@@ -48,56 +81,125 @@ final class CommandLogCommands {
         .flags(CommandFlag.LOADING, CommandFlag.STALE);
   }
 
-  static void bind(Bindings bindings) {
-    bindings
-        .inOrder(
-            "commandlog|get",
-            CommandUtils.prompt((session, argv) ->
-                withCount(argv[2], count -> withLog(session, argv[3], log -> entries(log, count)))))
-        .inOrder(
-            "commandlog|len",
-            CommandUtils.prompt(
-                (session, argv) -> withLog(session, argv[2], log -> Reply.integer(log.length()))))
-        .inOrder(
-            "commandlog|reset",
-            CommandUtils.prompt(
-                (session, argv) -> withLog(session, argv[2], CommandLogCommands::reset)));
+  void bind(Bindings bindings) {
+    queries.serveNow(Query.COMMAND_LOG_GET, CommandLogCommands::excerpt);
+    queries.serveNow(
+        Query.COMMAND_LOG_RESET,
+        request -> {
+          log(request.context(), request.argv()[0]).entries().reset();
+          return List.of();
+        });
+    Map<String, NodeCommand.Async> handlers =
+        Map.of(
+            "commandlog|get", (session, argv, later) -> get(session, argv[3], argv[2], later),
+            "commandlog|len", (session, argv, later) -> length(session, argv[2], later),
+            "commandlog|reset", (session, argv, later) -> reset(session, argv[2], later),
+            "slowlog|get", this::getSlow,
+            "slowlog|len", (session, argv, later) -> length(session, SLOW, later),
+            "slowlog|reset", (session, argv, later) -> reset(session, SLOW, later));
+    handlers.forEach(bindings::inOrder);
   }
 
-  private static Reply reset(SlowLog log) {
-    log.reset();
-    return Reply.OK;
-  }
-
-  private static Reply withLog(Session session, byte[] type, Function<SlowLog, Reply> handler) {
+  private static Log log(SessionContext context, byte[] type) {
+    SessionSettings settings = context.settings();
     return switch (CommandUtils.upper(type)) {
-      case "SLOW" -> handler.apply(session.context().slowLog());
-      case "LARGE-REQUEST" -> handler.apply(session.context().largeRequestLog());
-      case "LARGE-REPLY" -> handler.apply(session.context().largeReplyLog());
+      case "SLOW" -> new Log(context.slowLog(), settings.slowLogLength());
+      case "LARGE-REQUEST" ->
+          new Log(context.largeRequestLog(), settings.largeRequestLog().maxLength());
+      case "LARGE-REPLY" -> new Log(context.largeReplyLog(), settings.largeReplyLog().maxLength());
       default ->
-          Reply.error("ERR type should be one of the following: slow, large-request, large-reply");
+          throw new CommandException(
+              "ERR type should be one of the following: slow, large-request, large-reply");
     };
   }
 
-  /** Computes the reply from a number of entries, for which -1 means all. */
-  static Reply withCount(byte[] argument, IntFunction<Reply> handler) {
-    Long count = CommandUtils.integer(argument);
-    if (count == null || count < -1) {
-      return BAD_COUNT;
+  private void getSlow(Session session, byte[][] argv, ReplyCallback later) {
+    if (argv.length > 3) {
+      later.complete(ErrorReplies.tooManyArguments(argv));
+    } else {
+      get(session, SLOW, argv.length == 3 ? argv[2] : DEFAULT_COUNT, later);
     }
-    return handler.apply(
-        count == -1 ? Integer.MAX_VALUE : (int) Math.min(count, Integer.MAX_VALUE));
   }
 
-  /** Returns the newest entries of a log. */
-  static Reply entries(SlowLog log, int count) {
-    return Reply.array(log.latest(count).stream().map(CommandLogCommands::describe).toList());
+  private void get(Session session, byte[] type, byte[] countArgument, ReplyCallback later) {
+    Long given = CommandUtils.integer(countArgument);
+    if (given == null || given < -1) {
+      later.complete(BAD_COUNT);
+      return;
+    }
+    long count = given == -1 ? Long.MAX_VALUE : given;
+    queries.askAll(
+        session,
+        Query.COMMAND_LOG_GET,
+        new byte[][] {type, PeerQueries.element(count)},
+        answers -> merged(answers, Math.min(count, mergedLength(session, type, answers))),
+        later);
   }
 
-  private static Reply describe(SlowLog.Entry entry) {
+  private void length(Session session, byte[] type, ReplyCallback later) {
+    queries.askAll(
+        session,
+        Query.COMMAND_LOG_GET,
+        new byte[][] {type, PeerQueries.element(0)},
+        answers -> Reply.integer(mergedLength(session, type, answers)),
+        later);
+  }
+
+  private void reset(Session session, byte[] type, ReplyCallback later) {
+    queries.askAll(
+        session, Query.COMMAND_LOG_RESET, new byte[][] {type}, answers -> Reply.OK, later);
+  }
+
+  private static long mergedLength(Session session, byte[] type, List<List<byte[]>> answers) {
+    return Math.min(PeerQueries.sum(answers, 1), log(session.context(), type).maxLength());
+  }
+
+  private static List<byte[]> excerpt(Request request) {
+    byte[][] argv = request.argv();
+    SlowLog.Excerpt excerpt =
+        log(request.context(), argv[0]).entries().latest(PeerQueries.number(argv[1]));
+    List<byte[]> answer = new ArrayList<>();
+    answer.add(PeerQueries.element(excerpt.added()));
+    answer.add(PeerQueries.element(excerpt.length()));
+    for (SlowLog.Entry entry : excerpt.entries()) {
+      ByteSink sink = new ByteSink(128).signed(entry.unixMicros()).signed(entry.amount());
+      sink.varint(entry.arguments().size());
+      entry.arguments().forEach(sink::block);
+      answer.add(
+          sink.block(Ascii.bytes(entry.client())).block(Ascii.bytes(entry.name())).toByteArray());
+    }
+    return answer;
+  }
+
+  private static SlowLog.Entry decode(byte[] element) {
+    ByteSource source = new ByteSource(element);
+    return new SlowLog.Entry(
+        source.signed(),
+        source.signed(),
+        Stream.generate(source::block).limit(source.count(1)).toList(),
+        Ascii.text(source.block()),
+        Ascii.text(source.block()));
+  }
+
+  private static Reply merged(List<List<byte[]>> answers, long count) {
+    List<SlowLog.Entry> newest =
+        answers.stream()
+            .flatMap(answer -> answer.stream().skip(HEADER_ELEMENTS))
+            .map(CommandLogCommands::decode)
+            .sorted(Comparator.comparingLong(SlowLog.Entry::unixMicros).reversed())
+            .limit(count)
+            .toList();
+    long lastId = PeerQueries.sum(answers, 0) - 1;
     return Reply.array(
-        Reply.integer(entry.id()),
-        Reply.integer(entry.unixSeconds()),
+        IntStream.range(0, newest.size())
+            .mapToObj(i -> describe(lastId - i, newest.get(i)))
+            .toList());
+  }
+
+  private static Reply describe(long id, SlowLog.Entry entry) {
+    return Reply.array(
+        Reply.integer(id),
+        Reply.integer(TimeUnit.MICROSECONDS.toSeconds(entry.unixMicros())),
         Reply.integer(entry.amount()),
         Reply.array(entry.arguments().stream().map(Reply::bulk).toList()),
         Reply.bulk(entry.client()),

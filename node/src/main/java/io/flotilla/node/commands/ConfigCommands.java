@@ -8,6 +8,7 @@ import static io.flotilla.statemachine.command.CommandFlag.STALE;
 import io.flotilla.node.clusterwide.ClusterWideCommand;
 import io.flotilla.node.clusterwide.PeerQueries;
 import io.flotilla.node.clusterwide.PeerQueries.Query;
+import io.flotilla.node.clusterwide.SharedValues;
 import io.flotilla.node.session.CommandRegistry.Bindings;
 import io.flotilla.node.session.CommandRunner;
 import io.flotilla.node.session.GlobMatchBudget;
@@ -63,8 +64,11 @@ final class ConfigCommands {
   private final NodeInfo nodeInfo;
   private final ConfigParameters parameters;
   private final PeerQueries queries;
+  private final ConfigPropagation propagation;
 
-  ConfigCommands(NodeInfo nodeInfo, ConfigParameters parameters, PeerQueries queries) {
+  ConfigCommands(
+      NodeInfo nodeInfo, ConfigParameters parameters, PeerQueries queries, SharedValues values) {
+    this.propagation = new ConfigPropagation(parameters, queries, values);
     this.queries = queries;
     this.nodeInfo = nodeInfo;
     this.parameters = parameters;
@@ -79,11 +83,12 @@ final class ConfigCommands {
   }
 
   void bind(Bindings bindings) {
-    queries.serve(Query.RESET_STATS, request -> resetShardCounts());
+    queries.serve(Query.RESET_STATS, request -> resetCounts(request.context()));
     bindings
         .inOrder("config|get", CommandUtils.lookup(this::get))
         .inOrder("config|set", (NodeCommand.Async) this::set)
-        .inOrder("config|resetstat", (NodeCommand.Async) this::resetStat)
+        .inOrder(
+            "config|resetstat", queries.command(Query.RESET_STATS, (argv, answers) -> Reply.OK))
         .inOrder("config|rewrite", CommandUtils.prompt((session, argv) -> rewrite(session)));
   }
 
@@ -111,7 +116,7 @@ final class ConfigCommands {
         .matching(session.context(), patterns, budget)
         .forEach((name, value) -> {
           pairs.add(Reply.bulk(name));
-          String plainValue = PlainParameters.value(session, name);
+          String plainValue = PlainParameters.value(session, name, value);
           pairs.add(Reply.bulk(plainValue == null ? value : plainValue));
         });
     return new Reply.Map(pairs);
@@ -144,7 +149,7 @@ final class ConfigCommands {
     Map<String, String> shared = new LinkedHashMap<>();
     for (Map.Entry<String, String> change : changes.entrySet()) {
       String name = change.getKey();
-      String plainValue = PlainParameters.value(session, name);
+      String plainValue = PlainParameters.value(session, name, parameters.value(context, name));
       if (plainValue != null) {
         if (plainValue.equals(change.getValue())) {
           continue;
@@ -155,9 +160,13 @@ final class ConfigCommands {
       try {
         String value = parameters.check(context, name, change.getValue());
         String sharedName = parameters.sharedName(name);
-        if (sharedName == null) {
+        if (parameters.isInMemory(name)) {
+          if (session.isPlain() && value.length() > SharedValues.MAX_VALUE_BYTES) {
+            throw new BadValue(
+                "argument must have at most " + SharedValues.MAX_VALUE_BYTES + " bytes");
+          }
           local.put(name, value);
-        } else if (!value.equals(parameters.value(context, name))) {
+        } else if (sharedName != null && !value.equals(parameters.value(context, name))) {
           shared.put(sharedName, value);
         }
       } catch (BadValue e) {
@@ -209,13 +218,12 @@ final class ConfigCommands {
       Map<String, String> local,
       Map<String, String> shared,
       NodeCommand.ReplyCallback later) {
-    SessionContext context = session.context();
     if (shared.isEmpty()) {
-      local.forEach((name, value) -> parameters.apply(context, name, value));
-      later.complete(Reply.OK);
+      propagation.set(session, local, later);
       return;
     }
     String first = shared.keySet().iterator().next();
+    session.hold(true); // A pipelined command must run under the new settings.
     nodeInfo.changeSettings(
         shared,
         failure ->
@@ -223,10 +231,13 @@ final class ConfigCommands {
                 .connection()
                 .loop()
                 .execute(() -> {
+                  session.hold(false);
                   if (failure == null) {
-                    local.forEach((name, value) -> parameters.apply(context, name, value));
+                    propagation.awaitSettings(
+                        session, applied -> propagation.set(session, local, later));
+                  } else {
+                    later.complete(failed(first, failure));
                   }
-                  later.complete(failure == null ? Reply.OK : failed(first, failure));
                 }));
   }
 
@@ -241,22 +252,10 @@ final class ConfigCommands {
         "ERR CONFIG SET failed (possibly related to argument '" + name + "') - " + reason);
   }
 
-  /** A plain client's INFO has the leaders' shard counters, so all nodes reset those for it. */
-  private void resetStat(Session session, byte[][] argv, NodeCommand.ReplyCallback later) {
-    queries.askAll(
-        session,
-        Query.RESET_STATS,
-        argv,
-        answers -> {
-          session.context().counters().reset();
-          session.context().registry().resetCounters();
-          return Reply.OK;
-        },
-        later);
-  }
-
   /** Each shard resets its counters on its own loop, so a busy shard resets them slightly later. */
-  private CompletionStage<List<byte[]>> resetShardCounts() {
+  private CompletionStage<List<byte[]>> resetCounts(SessionContext context) {
+    context.counters().reset();
+    context.registry().resetCounters();
     return nodeInfo
         .resetCounts()
         .completeOnTimeout(null, InfoCommand.REFRESH_TIMEOUT_MILLIS, TimeUnit.MILLISECONDS)

@@ -7,6 +7,7 @@ import static io.flotilla.statemachine.settings.ValueSyntax.integer;
 import static io.flotilla.statemachine.settings.ValueSyntax.memory;
 
 import io.flotilla.node.config.LogLevel;
+import io.flotilla.node.config.NodeConfig;
 import io.flotilla.node.logging.LogOutput;
 import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.node.session.ClientMemoryLimit;
@@ -16,6 +17,7 @@ import io.flotilla.node.session.OutputLimit;
 import io.flotilla.node.session.SessionContext;
 import io.flotilla.node.session.SessionSettings;
 import io.flotilla.node.session.SizeLogSettings;
+import io.flotilla.node.session.stats.SlowLog;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.Doubles;
 import io.flotilla.statemachine.settings.ClusterSetting;
@@ -24,10 +26,10 @@ import io.flotilla.statemachine.settings.ValueSyntax;
 import io.flotilla.statemachine.settings.ValueSyntax.BadValue;
 import java.math.BigDecimal;
 import java.nio.charset.StandardCharsets;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
-import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.BiFunction;
@@ -94,10 +96,8 @@ public final class ConfigParameters {
 
   private record Parameter(ValueSyntax type, Kind kind) {}
 
-  /** Returned only when requested by exact name, as in Redis. */
-  private static final Set<String> HIDDEN = Set.of("key-load-delay");
-
   private final Map<String, Parameter> byName = new TreeMap<>();
+  private final Map<String, String> mainNames = new HashMap<>();
   private final Map<String, String> stored = new ConcurrentHashMap<>();
   private final Map<String, LongConsumer> listeners = new ConcurrentHashMap<>();
   private final IgnoredParameters ignored = new IgnoredParameters();
@@ -155,8 +155,21 @@ public final class ConfigParameters {
         integer(0, INT_MAX),
         s -> "" + s.slowLogLength(),
         (s, v) -> s.withSlowLogLength((int) number(v)));
-    byName.put("commandlog-execution-slower-than", parameter("slowlog-log-slower-than"));
-    byName.put("commandlog-slow-execution-max-len", parameter("slowlog-max-len"));
+    local(
+        "slowlog-entry-max-argc",
+        integer(2, INT_MAX),
+        s -> "" + s.slowLogEntry().arguments(),
+        (s, v) ->
+            s.withSlowLogEntry(
+                new SlowLog.EntryLimits((int) number(v), s.slowLogEntry().argumentBytes())));
+    local(
+        "slowlog-entry-max-string-len",
+        integer(1, Long.MAX_VALUE),
+        s -> "" + s.slowLogEntry().argumentBytes(),
+        (s, v) ->
+            s.withSlowLogEntry(new SlowLog.EntryLimits(s.slowLogEntry().arguments(), number(v))));
+    alias("commandlog-execution-slower-than", "slowlog-log-slower-than");
+    alias("commandlog-slow-execution-max-len", "slowlog-max-len");
     sizeLog("request", SessionSettings::largeRequestLog, SessionSettings::withLargeRequestLog);
     sizeLog("reply", SessionSettings::largeReplyLog, SessionSettings::withLargeReplyLog);
     local(
@@ -210,7 +223,8 @@ public final class ConfigParameters {
     stored("key-load-delay", integer(Integer.MIN_VALUE, INT_MAX), "0");
     stored("tcp-keepalive", integer(0, INT_MAX), "300");
     stored("maxmemory-eviction-tenacity", integer(0, 100), "10");
-    stored("hz", integer(1, 500), "10");
+    stored(
+        "hz", value -> "" + Math.clamp(number(integer(0, INT_MAX).normalize(value)), 1, 500), "10");
     stored("dynamic-hz", YES_NO, "yes");
     stored("latency-monitor-threshold", integer(0, Long.MAX_VALUE), "0");
     stored("latency-tracking", YES_NO, "yes");
@@ -223,16 +237,30 @@ public final class ConfigParameters {
     stored("active-expire-effort", integer(1, 10), "1");
     stored("activerehashing", YES_NO, "yes");
     stored("activedefrag", YES_NO, "no");
-    stored("lua-time-limit", integer(0, Long.MAX_VALUE), "5000");
+
     stored("busy-reply-threshold", integer(0, Long.MAX_VALUE), "5000");
     stored("min-replicas-to-write", integer(0, INT_MAX), "0");
     stored("min-replicas-max-lag", integer(0, INT_MAX), "10");
-    stored("min-slaves-to-write", integer(0, INT_MAX), "0");
+
     stored("cluster-node-timeout", integer(0, Long.MAX_VALUE), "15000");
     stored("cluster-allow-reads-when-down", YES_NO, "no");
     stored("tracking-table-max-keys", integer(0, Long.MAX_VALUE), "1000000");
     stored("client-query-buffer-limit", memory(1 << 20), "1073741824");
     stored("list-max-ziplist-entries", integer(0, Long.MAX_VALUE), "512");
+
+    RedisParameters.IGNORED.forEach((name, each) -> stored(name, each.syntax(), each.initial()));
+    RedisParameters.READ_ONLY.forEach((name, each) -> readOnly(name, each.value(), each.reason()));
+    RedisParameters.ALIASES.forEach(this::alias);
+    ConfiguredParameters.SETTINGS.keySet().forEach(name -> fixed(name, ""));
+  }
+
+  /** Makes the parameters that show node settings report this configuration. Call before use. */
+  public void report(NodeConfig config) {
+    ConfiguredParameters.SETTINGS.forEach((name, each) ->
+        readOnly(
+            name,
+            Ascii.text(each.value().apply(config).getBytes(StandardCharsets.UTF_8)),
+            "Change " + each.key() + " in the node's configuration file"));
   }
 
   // ------------------------------------------------------------------ reading and changing
@@ -251,7 +279,7 @@ public final class ConfigParameters {
       }
       Predicate<String> matcher = NamePatterns.of(pattern, budget);
       for (String name : byName.keySet()) {
-        if (!HIDDEN.contains(name) && matcher.test(name)) {
+        if (!RedisParameters.HIDDEN.contains(name) && matcher.test(name)) {
           found.put(name, value(context, name));
         }
       }
@@ -276,7 +304,7 @@ public final class ConfigParameters {
       case Kind.Fixed fixed -> fixed.value();
       case Kind.Rejected rejected -> rejected.value();
       case Kind.Stored initial -> {
-        String value = stored.get(name);
+        String value = stored.get(mainName(name));
         yield value == null ? initial.initial() : value;
       }
     };
@@ -294,6 +322,23 @@ public final class ConfigParameters {
   /** Whether there is such a parameter. */
   boolean exists(String name) {
     return byName.containsKey(name);
+  }
+
+  /** Resolves an alias of a parameter that is not cluster-wide. */
+  String mainName(String name) {
+    return mainNames.getOrDefault(name, name);
+  }
+
+  /** Whether CONFIG SET changes the parameter in the memory of a node. */
+  boolean isInMemory(String name) {
+    return scope(name) == Scope.NODE || parameter(name).kind() instanceof Kind.Stored;
+  }
+
+  /** Returns the whole value after a validated change, which may name only a part of it. */
+  String valueAfter(SessionContext context, String name, String value) {
+    return parameter(name).kind() instanceof Kind.Local local
+        ? local.read().apply(local.write().apply(context.settings(), value))
+        : value;
   }
 
   /** Returns all names, sorted. */
@@ -376,7 +421,7 @@ public final class ConfigParameters {
           throw new IllegalArgumentException(name + " is a cluster-wide parameter");
       case Kind.Local local -> context.settings(settings -> local.write().apply(settings, value));
       case Kind.Stored remembered -> {
-        stored.put(name, value);
+        stored.put(mainName(name), value);
         LongConsumer listener = listeners.get(name);
         if (listener != null) {
           listener.accept(number(value));
@@ -420,6 +465,18 @@ public final class ConfigParameters {
         s -> "" + read.apply(s).maxLength(),
         (s, v) ->
             write.apply(s, new SizeLogSettings(read.apply(s).thresholdBytes(), (int) number(v))));
+  }
+
+  private void alias(String alias, String name) {
+    byName.put(alias, parameter(name));
+    mainNames.put(alias, name);
+  }
+
+  private void readOnly(String name, String value, String reason) {
+    byName.put(
+        name,
+        new Parameter(
+            text -> text, new Kind.Rejected(value, "can't set immutable config. " + reason)));
   }
 
   private void fixed(String name, String value) {

@@ -29,7 +29,6 @@ public final class IgnoredParameters {
     add(
         "A write always needs a majority of its shard's replicas, and WAIT can wait for more",
         "min-replicas-to-write",
-        "min-slaves-to-write",
         "min-replicas-max-lag");
     add(
         "The node settings raft.election-min-millis and raft.election-max-millis control failover",
@@ -39,7 +38,6 @@ public final class IgnoredParameters {
         "cluster-allow-reads-when-down");
     add(
         "Scripts are limited in steps instead of time; see command-max-steps",
-        "lua-time-limit",
         "busy-reply-threshold");
     add(
         "Expiration, eviction and rehashing have no adjustable rate",
@@ -59,6 +57,7 @@ public final class IgnoredParameters {
     add("Lists are never compressed", "list-compress-depth");
     add("It is obsolete in Redis too; see list-max-listpack-size", "list-max-ziplist-entries");
     add("It exists only for Redis's own tests", "key-load-delay");
+    RedisParameters.IGNORED.forEach((name, each) -> add(each.reason(), name));
   }
 
   private final Set<String> logged = ConcurrentHashMap.newKeySet();
@@ -71,7 +70,7 @@ public final class IgnoredParameters {
 
   /** Explains why the parameter has no effect; null if it has one. */
   static @Nullable String reason(String name) {
-    return REASONS.get(name);
+    return REASONS.get(RedisParameters.ALIASES.getOrDefault(name, name));
   }
 
   /** Logs a warning if the parameter has no effect and none was logged for it yet. */

@@ -5,14 +5,19 @@ import static io.flotilla.statemachine.command.CommandFlag.LOADING;
 import static io.flotilla.statemachine.command.CommandFlag.NOSCRIPT;
 import static io.flotilla.statemachine.command.CommandFlag.STALE;
 
+import io.flotilla.node.clusterwide.PeerQueries;
+import io.flotilla.node.clusterwide.PeerQueries.Query;
 import io.flotilla.node.metrics.DurationHistogram;
 import io.flotilla.node.metrics.LatencyEvent;
 import io.flotilla.node.metrics.LatencyEvents.History;
 import io.flotilla.node.metrics.LatencyEvents.Sample;
 import io.flotilla.node.session.BoundCommand;
 import io.flotilla.node.session.CommandRegistry.Bindings;
+import io.flotilla.node.session.NodeCommand;
 import io.flotilla.node.session.Session;
+import io.flotilla.node.session.SessionContext;
 import io.flotilla.statemachine.bytes.Ascii;
+import io.flotilla.statemachine.command.CommandException;
 import io.flotilla.statemachine.command.CommandSpec;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.ArrayList;
@@ -24,8 +29,8 @@ import java.util.Optional;
 import java.util.Set;
 
 /**
- * The LATENCY subcommands, which report this node's latency spikes and per-command latency
- * histograms.
+ * The LATENCY subcommands, which report latency spikes and per-command latency histograms: of this
+ * node, or at the plain port of all nodes.
  */
 final class LatencyCommands {
   private static final String[] LATENCY_TIPS = {
@@ -70,33 +75,61 @@ final class LatencyCommands {
         .flags(ADMIN, NOSCRIPT, LOADING, STALE);
   }
 
-  static void bind(Bindings bindings) {
+  /** A subcommand that presents the latency events. */
+  private interface Report {
+    Reply of(Session session, byte[][] argv, List<History> histories);
+  }
+
+  static void bind(Bindings bindings, PeerQueries queries) {
+    queries.serveNow(
+        Query.LATENCY_EVENTS,
+        request ->
+            request.context().latency().histories().stream().map(LatencyAnswers::encode).toList());
+    queries.serveNow(Query.LATENCY_RESET, request -> reset(request.context(), request.argv()));
+    queries.serveNow(
+        Query.LATENCY_HISTOGRAM, request -> histograms(request.context(), request.argv()));
     bindings
-        .inOrder("latency|latest", CommandUtils.prompt(LatencyCommands::latest))
-        .inOrder("latency|history", CommandUtils.prompt(LatencyCommands::history))
-        .inOrder("latency|reset", CommandUtils.prompt(LatencyCommands::reset))
+        .inOrder("latency|latest", report(queries, (session, argv, all) -> latest(all)))
+        .inOrder("latency|history", report(queries, (session, argv, all) -> history(argv, all)))
+        .inOrder("latency|doctor", report(queries, (session, argv, all) -> doctor(session, all)))
+        .inOrder("latency|graph", report(queries, LatencyCommands::graph))
         .inOrder(
-            "latency|doctor",
-            CommandUtils.prompt((session, argv) ->
-                CommandUtils.text(
-                    LatencyReports.doctor(session.context().latency(), nowSeconds(session)))))
-        .inOrder("latency|graph", CommandUtils.prompt(LatencyCommands::graph))
-        .inOrder("latency|histogram", CommandUtils.lookup(LatencyCommands::histogram));
+            "latency|reset",
+            queries.command(Query.LATENCY_RESET, (argv, answers) -> distinctCount(answers)))
+        .inOrder(
+            "latency|histogram",
+            queries.command(Query.LATENCY_HISTOGRAM, (argv, answers) -> histogram(answers)));
+  }
+
+  private static NodeCommand.Async report(PeerQueries queries, Report report) {
+    return (session, argv, later) ->
+        queries.askAll(
+            session,
+            Query.LATENCY_EVENTS,
+            argv,
+            answers -> report.of(session, argv, LatencyAnswers.histories(answers)),
+            later);
+  }
+
+  private static Reply doctor(Session session, List<History> histories) {
+    long thresholdMillis = session.context().latency().thresholdMillis();
+    return CommandUtils.text(
+        LatencyReports.doctor(histories, thresholdMillis, nowSeconds(session)));
   }
 
   private static long nowSeconds(Session session) {
     return session.context().wallMillis() / 1000;
   }
 
-  private static Optional<History> findHistory(Session session, byte[] name) {
-    return session.context().latency().histories().stream()
+  private static Optional<History> findHistory(List<History> histories, byte[] name) {
+    return histories.stream()
         .filter(each -> each.event().eventName().equals(Ascii.text(name)))
         .findAny();
   }
 
-  private static Reply latest(Session session, byte[][] argv) {
+  private static Reply latest(List<History> histories) {
     List<Reply> replies = new ArrayList<>();
-    for (History each : session.context().latency().histories()) {
+    for (History each : histories) {
       Sample last = each.samples().getLast();
       replies.add(
           Reply.array(
@@ -108,23 +141,24 @@ final class LatencyCommands {
     return Reply.array(replies);
   }
 
-  private static Reply history(Session session, byte[][] argv) {
+  private static Reply history(byte[][] argv, List<History> histories) {
     List<Reply> replies = new ArrayList<>();
-    for (Sample each : findHistory(session, argv[2]).map(History::samples).orElse(List.of())) {
+    for (Sample each : findHistory(histories, argv[2]).map(History::samples).orElse(List.of())) {
       replies.add(Reply.array(Reply.integer(each.unixSeconds()), Reply.integer(each.millis())));
     }
     return Reply.array(replies);
   }
 
-  private static Reply graph(Session session, byte[][] argv) {
-    return findHistory(session, argv[2])
+  private static Reply graph(Session session, byte[][] argv, List<History> histories) {
+    return findHistory(histories, argv[2])
         .map(history -> CommandUtils.text(LatencyReports.graph(history, nowSeconds(session))))
         .orElseGet(
             () -> Reply.error("ERR No samples available for event '" + Ascii.text(argv[2]) + "'"));
   }
 
-  private static Reply reset(Session session, byte[][] argv) {
-    int resetCount = 0;
+  /** Returns the names of the events that had samples. */
+  private static List<byte[]> reset(SessionContext context, byte[][] argv) {
+    List<byte[]> names = new ArrayList<>();
     for (LatencyEvent event : LatencyEvent.values()) {
       boolean selected =
           argv.length == 2
@@ -132,20 +166,27 @@ final class LatencyCommands {
                   .skip(2)
                   .map(Ascii::text)
                   .anyMatch(event.eventName()::equalsIgnoreCase);
-      if (selected && session.context().latency().reset(event)) {
-        resetCount++;
+      if (selected && context.latency().reset(event)) {
+        names.add(Ascii.bytes(event.eventName()));
       }
     }
-    return Reply.integer(resetCount);
+    return names;
   }
 
-  /** LATENCY HISTOGRAM: cumulative counts in power-of-two microsecond buckets, as in Redis. */
-  private static Reply histogram(Session session, byte[][] argv) {
+  private static Reply distinctCount(List<List<byte[]>> answers) {
+    return Reply.integer(
+        answers.stream().flatMap(List::stream).map(Ascii::text).distinct().count());
+  }
+
+  private static List<byte[]> histograms(SessionContext context, byte[][] argv) {
+    if (CommandUtils.hasTooManyLookups(argv)) {
+      throw new CommandException(CommandUtils.TOO_MANY_LOOKUPS);
+    }
     Set<String> names = new LinkedHashSet<>();
     for (int i = 2; i < argv.length; i++) {
       names.add(Ascii.text(argv[i]).toLowerCase(Locale.ROOT));
     }
-    List<BoundCommand> all = session.context().registry().entries();
+    List<BoundCommand> all = context.registry().entries();
     Set<BoundCommand> selected = new LinkedHashSet<>(names.isEmpty() ? all : List.of());
     for (String name : names) {
       String container = name + "|";
@@ -156,24 +197,32 @@ final class LatencyCommands {
         }
       }
     }
+    return selected.stream()
+        .filter(entry -> entry.calls() > 0)
+        .map(LatencyAnswers::encode)
+        .toList();
+  }
+
+  /** LATENCY HISTOGRAM: cumulative counts in power-of-two microsecond buckets, as in Redis. */
+  private static Reply histogram(List<List<byte[]>> answers) {
     List<Reply> replies = new ArrayList<>();
-    selected.forEach(entry -> addHistogram(replies, entry));
+    LatencyAnswers.histograms(answers)
+        .forEach((name, counts) -> addHistogram(replies, name, counts));
     return new Reply.Map(replies);
   }
 
-  private static void addHistogram(List<Reply> replies, BoundCommand entry) {
-    DurationHistogram durations = entry.durations();
+  private static void addHistogram(List<Reply> replies, String name, long[] counts) {
     List<Reply> buckets = new ArrayList<>();
     long calls = 0;
     for (int i = 0; i < DurationHistogram.BUCKETS; i++) {
-      if (durations.count(i) > 0) {
-        calls += durations.count(i);
+      if (counts[i] > 0) {
+        calls += counts[i];
         buckets.add(Reply.integer(1L << i));
         buckets.add(Reply.integer(calls));
       }
     }
     if (calls > 0) {
-      replies.add(Reply.bulk(entry.command().fullName()));
+      replies.add(Reply.bulk(name));
       replies.add(
           new Reply.Map(
               List.of(

@@ -1,6 +1,5 @@
 package io.flotilla.node.commands;
 
-import io.flotilla.node.metrics.LatencyEvents;
 import io.flotilla.node.metrics.LatencyEvents.History;
 import io.flotilla.node.metrics.LatencyEvents.Sample;
 import java.time.Duration;
@@ -14,12 +13,11 @@ final class LatencyReports {
 
   private LatencyReports() {}
 
-  static String doctor(LatencyEvents events, long nowSeconds) {
-    List<History> histories = events.histories();
+  static String doctor(List<History> histories, long thresholdMillis, long nowSeconds) {
     if (histories.isEmpty()) {
-      return events.thresholdMillis() == 0
+      return thresholdMillis == 0
           ? "Latency monitoring is off: CONFIG SET latency-monitor-threshold <milliseconds> turns it on. SLOWLOG works without it.\n"
-          : "Nothing on this node has taken " + events.thresholdMillis() + " ms or longer.\n";
+          : "Nothing has taken " + thresholdMillis + " ms or longer.\n";
     }
     StringBuilder out = new StringBuilder();
     for (History each : histories) {

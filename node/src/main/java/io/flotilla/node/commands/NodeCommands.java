@@ -1,7 +1,9 @@
 package io.flotilla.node.commands;
 
 import io.flotilla.node.acl.AclEnforcer;
+import io.flotilla.node.clusterwide.ClientPause;
 import io.flotilla.node.clusterwide.PeerQueries;
+import io.flotilla.node.clusterwide.SharedValues;
 import io.flotilla.node.pubsub.PubSubCommands;
 import io.flotilla.node.scripts.ScriptCommands;
 import io.flotilla.node.session.ClusterScanCommand;
@@ -77,18 +79,19 @@ public final class NodeCommands {
       NodeInfo nodeInfo,
       ConfigParameters parameters,
       PeerQueries queries,
+      SharedValues shared,
       List<CommandFeature> features) {
     CommandRegistry.Bindings bindings = new CommandRegistry.Bindings();
     ConnectionCommands.bind(bindings, nodeInfo);
-    ClientCommands.bind(bindings);
+    ClientCommands.bind(bindings, new ClientPause(queries, shared));
     ClientList.bind(bindings, queries);
     new CommandCommands(table).bind(bindings);
     long startupBytes = HeapStats.now().used(); // no shard is open yet
     new InfoCommand(nodeInfo, parameters, queries, startupBytes).bind(bindings);
-    new ConfigCommands(nodeInfo, parameters, queries).bind(bindings);
+    new ConfigCommands(nodeInfo, parameters, queries, shared).bind(bindings);
     new ServerCommands(nodeInfo).bind(bindings);
-    CommandLogCommands.bind(bindings);
-    LatencyCommands.bind(bindings);
+    new CommandLogCommands(queries).bind(bindings);
+    LatencyCommands.bind(bindings, queries);
     new DebugCommands(nodeInfo, queries).bind(bindings);
     new MemoryCommands(nodeInfo, startupBytes).bind(bindings);
     WaitCommands.bind(bindings);

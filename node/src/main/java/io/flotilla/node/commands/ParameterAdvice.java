@@ -21,7 +21,8 @@ public final class ParameterAdvice implements MisplacedSettings {
 
   /** The node setting that corresponds to a parameter, if any. */
   static @Nullable ConfigKey<?> nodeSetting(String parameter) {
-    return NODE_SETTINGS.get(parameter);
+    ConfiguredParameters.Source source = ConfiguredParameters.SETTINGS.get(parameter);
+    return source == null ? NODE_SETTINGS.get(parameter) : source.key();
   }
 
   @Override

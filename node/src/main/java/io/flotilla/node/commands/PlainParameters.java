@@ -10,7 +10,7 @@ final class PlainParameters {
   private PlainParameters() {}
 
   /** Returns the value that a plain client sees; null if it is the same as at the cluster port. */
-  static @Nullable String value(Session session, String name) {
+  static @Nullable String value(Session session, String name, String atClusterPort) {
     if (!session.isPlain()) {
       return null;
     }
@@ -18,6 +18,7 @@ final class PlainParameters {
       case "databases" -> Integer.toString(Databases.COUNT);
       case "cluster-enabled" -> "no";
       case "port" -> port(session);
+      case "tls-port" -> atClusterPort.equals("0") ? null : port(session);
       default -> null;
     };
   }

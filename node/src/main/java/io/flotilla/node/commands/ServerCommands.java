@@ -11,7 +11,6 @@ import static io.flotilla.statemachine.command.CommandFlag.STALE;
 
 import io.flotilla.node.session.CommandRegistry.Bindings;
 import io.flotilla.node.session.Session;
-import io.flotilla.node.session.stats.SlowLog;
 import io.flotilla.statemachine.command.AclCategory;
 import io.flotilla.statemachine.command.CommandSpec;
 import io.flotilla.statemachine.command.CommandTrait;
@@ -102,8 +101,6 @@ final class ServerCommands {
               .complexity("O(1)")
               .flags(LOADING, STALE));
 
-  private static final int DEFAULT_SLOWLOG_COUNT = 10;
-
   private final NodeInfo nodeInfo;
 
   ServerCommands(NodeInfo nodeInfo) {
@@ -119,19 +116,7 @@ final class ServerCommands {
             CommandUtils.prompt(
                 (session, argv) -> Reply.integer(session.context().wallMillis() / 1000)))
         .immediate("lolwut", CommandUtils.prompt((session, argv) -> lolwut(session)))
-        .inOrder("monitor", CommandUtils.prompt(ServerCommands::monitor))
         .inOrder("shutdown", CommandUtils.prompt(this::shutdown))
-        .inOrder("slowlog|get", CommandUtils.prompt(ServerCommands::slowLog))
-        .inOrder(
-            "slowlog|len",
-            CommandUtils.prompt(
-                (session, argv) -> Reply.integer(session.context().slowLog().length())))
-        .inOrder(
-            "slowlog|reset",
-            CommandUtils.prompt((session, argv) -> {
-              session.context().slowLog().reset();
-              return Reply.OK;
-            }))
         .immediate("module|list", CommandUtils.prompt((session, argv) -> Reply.EMPTY_ARRAY));
   }
 
@@ -163,11 +148,6 @@ final class ServerCommands {
             + "\n");
   }
 
-  private static Reply monitor(Session session, byte[][] argv) {
-    session.monitor();
-    return Reply.OK;
-  }
-
   private Reply shutdown(Session session, byte[][] argv) {
     boolean now = false;
     for (int i = 1; i < argv.length; i++) {
@@ -187,15 +167,5 @@ final class ServerCommands {
     nodeInfo.shutDown(session.connection().remote(), !now);
     session.closeAfterReply();
     return Reply.OK;
-  }
-
-  private static Reply slowLog(Session session, byte[][] argv) {
-    SlowLog log = session.context().slowLog();
-    return switch (argv.length) {
-      case 2 -> CommandLogCommands.entries(log, DEFAULT_SLOWLOG_COUNT);
-      case 3 ->
-          CommandLogCommands.withCount(argv[2], count -> CommandLogCommands.entries(log, count));
-      default -> RedisErrors.SYNTAX;
-    };
   }
 }

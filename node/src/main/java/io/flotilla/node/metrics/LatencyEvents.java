@@ -16,7 +16,7 @@ import java.util.function.LongSupplier;
  */
 public final class LatencyEvents {
   /** Samples retained per event type, as in Redis. */
-  private static final int MAX_SAMPLES = 160;
+  public static final int MAX_SAMPLES = 160;
 
   /** The worst latency within one second. */
   public record Sample(long unixSeconds, long millis) {}

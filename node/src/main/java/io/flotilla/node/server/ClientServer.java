@@ -4,7 +4,9 @@ import io.flotilla.node.acl.AclEnforcer;
 import io.flotilla.node.acl.ClusterUsers;
 import io.flotilla.node.acl.LocalAclUsers;
 import io.flotilla.node.blocking.BlockingCommands;
+import io.flotilla.node.clusterwide.MonitorCommand;
 import io.flotilla.node.clusterwide.PeerQueries;
+import io.flotilla.node.clusterwide.SharedValues;
 import io.flotilla.node.commands.ClientList;
 import io.flotilla.node.commands.ConfigParameters;
 import io.flotilla.node.commands.NodeCommands;
@@ -84,6 +86,8 @@ final class ClientServer {
   private final MessageSender messages;
   private final PlainRelay plainRelay;
   private final PeerQueries queries;
+  private final SharedValues shared;
+  private final MonitorCommand monitors;
   private final TrackingTable tracked;
   private final TrackingTable plainTracked;
   private final RedirectLinks redirects = new RedirectLinks();
@@ -128,12 +132,15 @@ final class ClientServer {
             listen.port(),
             config.of(ConfigKeys.NODE_DIRECTORY).toString(),
             SettingsMapping.valueBytesMax(config));
+    parameters.report(config);
     RequestMemoryLimit requestMemory = RequestMemoryLimit.forHeap(Runtime.getRuntime().maxMemory());
     limits = SettingsMapping.requestLimits(config, requestMemory.maxBytes());
     broker = new PubSubBroker(bytes(config, ConfigKeys.CLIENT_SUBSCRIPTION_MEBIBYTES));
     messages = new MessageSender();
     plainRelay = new PlainRelay(messages, () -> views.get().hasPlainPorts());
     queries = new PeerQueries(Duration.ofMillis(config.of(ConfigKeys.READ_DEADLINE_MILLIS)));
+    shared = new SharedValues(queries);
+    monitors = new MonitorCommand(queries);
     tracked = new TrackingTable(bytes(config, ConfigKeys.CLIENT_TRACKING_MEBIBYTES));
     plainTracked = new TrackingTable(bytes(config, ConfigKeys.CLIENT_TRACKING_MEBIBYTES));
     blocking = new BlockingCommands(bytes(config, ConfigKeys.CLIENT_WAITING_MEBIBYTES), queries);
@@ -153,12 +160,12 @@ final class ClientServer {
             NodeCommands.names(table),
             () -> sessionContext().settings().password(),
             ClusterUsers.TIMEOUT);
-    access = new AclEnforcer(nodeUsers, users, ClientList::line);
+    access = new AclEnforcer(nodeUsers, users, queries, ClientList::line);
     sessionContext =
         new SessionContext(
             connections,
             slotLoad,
-            NodeCommands.registry(table, nodeInfo, parameters, queries, features(rpc)),
+            NodeCommands.registry(table, nodeInfo, parameters, queries, shared, features(rpc)),
             new Router(views, hints, nodeInfo.self()),
             hints,
             node::replicaOf,
@@ -201,6 +208,13 @@ final class ClientServer {
     return started;
   }
 
+  /**
+   * Whether this node has the pause and the parameters that plain clients set before it started.
+   */
+  boolean hasSharedValues() {
+    return shared.isLoaded(sessionContext);
+  }
+
   ProbeConnections probes() {
     return probes;
   }
@@ -235,6 +249,7 @@ final class ClientServer {
   private List<CommandFeature> features(ClusterClients rpc) {
     return List.of(
         access,
+        monitors,
         new ScriptCommands(rpc.leaders(), ScriptCommands.TIMEOUT),
         blocking,
         new PubSubCommands(broker, messages, plainRelay, queries),
@@ -261,6 +276,8 @@ final class ClientServer {
     PeerCalls outgoing = new PeerCalls(links);
     queries.connect(sessionContext, calls, outgoing);
     redirects.connect(sessionContext, calls, outgoing, links);
+    shared.connect(sessionContext, links, loops().home());
+    monitors.connect(sessionContext, links, loops().home());
   }
 
   /**
@@ -273,6 +290,8 @@ final class ClientServer {
     TrackingRelay relay = new TrackingRelay(loops().home(), tracked);
     shards.setListeners(new ShardMessages(broker, messages, plainRelay), relay);
     shards.onSlotsChanged(sessionContext.router()::refresh);
+    shards.pauseSweepsWhile(
+        () -> sessionContext.clients().pause().isActive(sessionContext.wallMillis()));
     shards.setScriptCallListener(sessionContext.scriptCalls());
     sessionContext.limitRepliesBy(shards::readBytes);
     RunMemory runs =

@@ -130,6 +130,7 @@ final class PlainPort implements AutoCloseable {
     ClusterView view = views.get();
     return forwarder != null
         && view.version() > 0
+        && clients.hasSharedValues()
         && (forwarder.reachesLeader() || view.featureLevel() < FeatureLevel.PLAIN_CLIENTS);
   }
 

@@ -25,17 +25,12 @@ public final class ClientRegistry {
   private final AtomicLong lastId = new AtomicLong();
   private final List<Session> monitors = new CopyOnWriteArrayList<>();
   private final Queue<Session> paused = new ConcurrentLinkedQueue<>();
-  private volatile Pause pause = Pause.NONE;
+  private volatile @Nullable RemoteMonitors remoteMonitors;
+  private Pause nodePause = Pause.NONE;
+  private Pause sharedPause = Pause.NONE;
 
-  /**
-   * The CLIENT PAUSE state.
-   *
-   * @param untilMillis when it expires, on the session context's wall clock
-   * @param all whether reads are paused too
-   */
-  record Pause(long untilMillis, boolean all) {
-    static final Pause NONE = new Pause(0, false);
-  }
+  /** The combination of this node's pause and that of all nodes. */
+  private volatile Pause pause = Pause.NONE;
 
   /** The number of connected clients. */
   public int count() {
@@ -80,35 +75,57 @@ public final class ClientRegistry {
   }
 
   void monitor(Session session) {
-    monitors.add(session);
+    if (!monitors.contains(session)) {
+      monitors.add(session);
+    }
   }
 
   void stopMonitor(Session session) {
     monitors.remove(session);
   }
 
-  List<Session> monitors() {
+  /** This node's MONITOR clients. */
+  public List<Session> monitors() {
     return monitors;
   }
 
-  /**
-   * Pauses clients until the given time. As in Redis, an active pause is never shortened or
-   * weakened.
-   *
-   * @param all whether reads are paused too
-   */
-  public synchronized void pause(long nowMillis, long untilMillis, boolean all) {
-    Pause old = pause;
-    boolean active = old.untilMillis() > nowMillis;
-    pause =
-        new Pause(
-            active ? Math.max(old.untilMillis(), untilMillis) : untilMillis,
-            all || (active && old.all()));
+  /** Sets the recipient of the lines for other nodes' monitors; null while there are none. */
+  public void remoteMonitors(@Nullable RemoteMonitors value) {
+    remoteMonitors = value;
   }
 
-  /** Ends the pause and resumes all clients. */
+  @Nullable RemoteMonitors remoteMonitors() {
+    return remoteMonitors;
+  }
+
+  /** Whether a monitor on any node shows this node's commands. */
+  boolean isMonitored() {
+    return remoteMonitors != null || !monitors.isEmpty();
+  }
+
+  /** Adds a pause of this node only. */
+  public synchronized void pause(long nowMillis, Pause added) {
+    nodePause = nodePause.with(added, nowMillis);
+    pause = nodePause.with(sharedPause, nowMillis);
+  }
+
+  /** The pause in effect, which may have expired. */
+  public Pause pause() {
+    return pause;
+  }
+
+  /** Replaces the pause that applies to all nodes. */
+  public synchronized void sharedPause(long nowMillis, Pause value) {
+    sharedPause = value;
+    pause = nodePause.with(sharedPause, nowMillis);
+    List.copyOf(paused).forEach(Session::scheduleRecheck);
+  }
+
+  /** Ends the pause on this node and resumes its clients. */
   public void unpause() {
     synchronized (this) {
+      nodePause = Pause.NONE;
+      sharedPause = Pause.NONE;
       pause = Pause.NONE;
     }
     for (Session session = paused.poll(); session != null; session = paused.poll()) {
@@ -116,15 +133,13 @@ public final class ClientRegistry {
     }
   }
 
-  Pause pause() {
-    return pause;
-  }
-
   void addPaused(Session session) {
+    session.client().paused(true);
     paused.add(session);
   }
 
   void removePaused(Session session) {
+    session.client().paused(false);
     paused.remove(session);
   }
 

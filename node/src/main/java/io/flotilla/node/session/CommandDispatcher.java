@@ -231,7 +231,7 @@ final class CommandDispatcher {
   }
 
   private boolean isPaused(ClientRequest request) {
-    ClientRegistry.Pause pause = context.clients().pause();
+    Pause pause = context.clients().pause();
     return pause.untilMillis() > 0
         && pause.untilMillis() > context.wallMillis()
         && (pause.all() || isPausedAsWrite(request));

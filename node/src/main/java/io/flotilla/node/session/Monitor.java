@@ -4,6 +4,7 @@ import io.flotilla.statemachine.command.DatabaseArguments;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.HexFormat;
 import java.util.Locale;
+import org.jspecify.annotations.Nullable;
 
 /** Formats each executed command and sends it to all MONITOR clients. */
 final class Monitor {
@@ -14,7 +15,7 @@ final class Monitor {
 
   /** Sends a command that is about to run to the monitors. */
   static void feed(Session source, ClientRequest request) {
-    if (!source.context().clients().monitors().isEmpty() && request.entry().monitored()) {
+    if (source.context().clients().isMonitored() && request.entry().monitored()) {
       feed(
           source,
           databaseOf(source, request),
@@ -33,16 +34,31 @@ final class Monitor {
 
   private static void feed(Session source, int database, byte[][] argv) {
     SessionContext context = source.context();
-    Reply message = line(context.wallMillis(), database, source.connection().remote(), argv);
+    Reply.Simple message = line(context.wallMicros(), database, source.connection().remote(), argv);
+    relay(context, message);
     for (Session monitor : context.clients().monitors()) {
       monitor.connection().loop().execute(() -> monitor.push(message));
     }
   }
 
+  /** Sends a line to the monitors of other nodes. A null line was lost, which disconnects them. */
+  static void relay(SessionContext context, Reply.@Nullable Simple line) {
+    RemoteMonitors remote = context.clients().remoteMonitors();
+    if (remote == null) {
+      return;
+    }
+    if (line == null) {
+      remote.disconnect();
+    } else {
+      remote.show(line.text());
+    }
+  }
+
   /** Formats a command. */
-  static Reply line(long nowMillis, int database, String source, byte[][] argv) {
+  static Reply.Simple line(long nowMicros, int database, String source, byte[][] argv) {
     StringBuilder line = new StringBuilder();
-    line.append(String.format(Locale.ROOT, "%d.%06d", nowMillis / 1000, nowMillis % 1000 * 1000));
+    line.append(
+        String.format(Locale.ROOT, "%d.%06d", nowMicros / 1_000_000, nowMicros % 1_000_000));
     line.append(" [").append(database).append(' ').append(source).append(']');
     for (int i = 0; i < argv.length && line.length() < MAX_LINE_CHARS; i++) {
       line.append(' ');

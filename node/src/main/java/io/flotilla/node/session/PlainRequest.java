@@ -42,7 +42,7 @@ final class PlainRequest implements ForwardedRequest {
         PlainRouting.scope(view(), request.clientRequest().database()),
         request.usesKeys(),
         request.isCached(),
-        !request.session.context().clients().monitors().isEmpty(),
+        request.session.context().clients().isMonitored(),
         request.scanSlots);
   }
 

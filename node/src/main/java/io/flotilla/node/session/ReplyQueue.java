@@ -179,7 +179,14 @@ final class ReplyQueue {
 
   private void addEntry(SlowLog log, long amount, byte[][] shown, int maxLength) {
     String name = Ascii.text(client.name());
-    log.add(context.wallMillis() / 1000, amount, shown, connection.remote(), name, maxLength);
+    log.add(
+        context.wallMicros(),
+        amount,
+        shown,
+        context.settings().slowLogEntry(),
+        connection.remote(),
+        name,
+        maxLength);
   }
 
   /**

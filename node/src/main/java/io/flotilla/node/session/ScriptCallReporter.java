@@ -33,7 +33,7 @@ public final class ScriptCallReporter implements ScriptCallListener {
   public void called(Command command, int database, byte[][] argv, boolean failed) {
     BoundCommand entry = context.registry().entry(command);
     entry.recordNestedCall(failed);
-    if (entry.monitored() && !context.clients().monitors().isEmpty()) {
+    if (entry.monitored() && context.clients().isMonitored()) {
       show(database, argv);
     }
   }
@@ -81,6 +81,7 @@ public final class ScriptCallReporter implements ScriptCallListener {
     }
     if (report.linesLost()) {
       context.clients().monitors().forEach(this::disconnect);
+      Monitor.relay(context, null);
     }
   }
 
@@ -92,10 +93,11 @@ public final class ScriptCallReporter implements ScriptCallListener {
 
   private void show(int database, byte[][] argv) {
     long bytes = LINE_BYTES + Monitor.quotedBytes(argv);
-    Reply line =
+    Reply.Simple line =
         bytes > MAX_WAITING_BYTES
             ? null
-            : Monitor.line(context.wallMillis(), database, "lua", argv);
+            : Monitor.line(context.wallMicros(), database, "lua", argv);
+    Monitor.relay(context, line);
     for (Session monitor : context.clients().monitors()) {
       if (line == null || waitingBytes.get() + bytes > MAX_WAITING_BYTES) {
         disconnect(monitor);

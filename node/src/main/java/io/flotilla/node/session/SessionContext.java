@@ -15,6 +15,8 @@ import io.flotilla.node.session.stats.SlotLoad;
 import io.flotilla.node.session.stats.SlowLog;
 import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.reply.Reply;
+import java.time.Instant;
+import java.time.temporal.ChronoField;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.LongSupplier;
 import java.util.function.UnaryOperator;
@@ -250,6 +252,14 @@ public final class SessionContext implements RespServer.Sessions {
   /** The wall clock, Unix milliseconds. */
   public long wallMillis() {
     return wallMillis.getAsLong();
+  }
+
+  /** The wall clock, Unix microseconds. The system clock supplies the fraction of a millisecond. */
+  public long wallMicros() {
+    Instant system = Instant.now();
+    long millis = wallMillis();
+    return millis * 1000
+        + (system.toEpochMilli() == millis ? system.get(ChronoField.MICRO_OF_SECOND) % 1000 : 0);
   }
 
   Reply unsupported(byte[][] argv, boolean inTransaction, Reply otherwise) {

@@ -2,6 +2,7 @@ package io.flotilla.node.session;
 
 import io.flotilla.node.config.DebugAccess;
 import io.flotilla.node.resp.RequestLimits;
+import io.flotilla.node.session.stats.SlowLog;
 import io.soabase.recordbuilder.core.RecordBuilder;
 import java.util.Collections;
 import java.util.EnumMap;
@@ -20,6 +21,7 @@ import java.util.concurrent.TimeUnit;
  * @param outputLimits Redis's client-output-buffer-limit, for each of its client classes
  * @param slowLogMicros Redis's slowlog-log-slower-than; negative disables the slow log
  * @param slowLogLength Redis's slowlog-max-len
+ * @param slowLogEntry how much of a command the slow log stores
  * @param largeRequestLog the settings of COMMANDLOG's log of large requests
  * @param largeReplyLog the settings of its log of large replies
  * @param denialLogLength Redis's acllog-max-len
@@ -40,6 +42,7 @@ public record SessionSettings(
     Map<ClientType, OutputLimit> outputLimits,
     long slowLogMicros,
     int slowLogLength,
+    SlowLog.EntryLimits slowLogEntry,
     SizeLogSettings largeRequestLog,
     SizeLogSettings largeReplyLog,
     int denialLogLength,
@@ -58,6 +61,7 @@ public record SessionSettings(
           OutputLimit.DEFAULTS,
           10_000,
           128,
+          SlowLog.EntryLimits.DEFAULTS,
           SizeLogSettings.DEFAULTS,
           SizeLogSettings.DEFAULTS,
           128,

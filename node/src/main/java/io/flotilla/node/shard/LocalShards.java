@@ -35,6 +35,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentMap;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BiConsumer;
+import java.util.function.BooleanSupplier;
 import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -74,6 +75,7 @@ public final class LocalShards implements AutoCloseable {
   private volatile Path spillDirectory = Path.of(System.getProperty("java.io.tmpdir"));
   volatile @Nullable ScriptCallListener scriptCallListener;
   volatile boolean sweepsPaused;
+  volatile BooleanSupplier clientsPaused = () -> false;
 
   volatile int commandBytesMax;
   volatile long keptReplyBytesMax = 64 << 20;
@@ -179,6 +181,11 @@ public final class LocalShards implements AutoCloseable {
   /** Pauses or resumes active expiration by the leaders on this node. Used by DEBUG. */
   public void setSweepsPaused(boolean paused) {
     sweepsPaused = paused;
+  }
+
+  /** Suspends active expiration while the condition holds. Used by CLIENT PAUSE. */
+  public void pauseSweepsWhile(BooleanSupplier condition) {
+    clientsPaused = condition;
   }
 
   /** Sets the budgets that limit batches and reads. */

@@ -28,7 +28,10 @@ final class ShardSweeper {
   }
 
   void maybeSweep() {
-    if (!shard.leadsOnLoop() || sweeping || node.sweepsPaused) {
+    if (!shard.leadsOnLoop()
+        || sweeping
+        || node.sweepsPaused
+        || node.clientsPaused.getAsBoolean()) {
       return;
     }
     if (machine.featureLevel() < FeatureLevel.SERVE_AFTER_EVERY_ENTRY && machine.hasReadyKeys()) {

@@ -42,8 +42,8 @@ final class ParametersPage {
 
     Generated from `io.flotilla.node.commands.ConfigParameters`; a test keeps it up to date.
 
-    These are all the parameters of CONFIG GET and CONFIG SET. They have the same meaning as in Redis unless noted. The settings in a
-    node's file are listed under [Node configuration](config.md).
+    These are the parameters of CONFIG GET and CONFIG SET, which include all those of Redis 8.8. They have the same meaning as in Redis
+    unless noted. The settings in a node's file are listed under [Node configuration](config.md).
 
     ## Cluster-wide
 
@@ -53,7 +53,8 @@ final class ParametersPage {
     %s
     ## Per node
 
-    A change applies to the node that receives it, until that node restarts. CONFIG REWRITE fails and names the changed parameters.
+    At the cluster port, a change applies to the node that receives it, until that node restarts. At the
+    [plain port](../plain-clients.md#administration) it applies to all nodes. CONFIG REWRITE fails and names the changed parameters.
 
     %s
     ## Read-only
@@ -82,7 +83,7 @@ final class ParametersPage {
   }
 
   private String defaultOf(String name) {
-    if (WITHOUT_DEFAULT.contains(name)) {
+    if (WITHOUT_DEFAULT.contains(name) || ConfiguredParameters.SETTINGS.containsKey(name)) {
       return "";
     }
     ClusterSetting<?> setting = ClusterSettings.find(name);
@@ -94,11 +95,13 @@ final class ParametersPage {
   }
 
   private String notes(String name) {
-    String shared = Objects.requireNonNullElse(parameters.sharedName(name), name);
+    String shared =
+        Objects.requireNonNullElse(parameters.sharedName(name), parameters.mainName(name));
     ClusterSetting<?> declared = ClusterSettings.find(name);
-    String reason = IgnoredParameters.reason(name);
+    RedisParameters.ReadOnly readOnly = RedisParameters.READ_ONLY.get(name);
+    String reason = readOnly == null ? IgnoredParameters.reason(name) : readOnly.reason();
     ConfigKey<?> setting = ParameterAdvice.nodeSetting(name);
-    return ((shared.equals(name) ? "" : "Alias of `" + shared + "`.")
+    return ((shared.equals(name) ? "" : "Alias of `" + shared + "`. ")
             + (reason == null ? "" : reason.replaceAll("[a-z]+[-.][-a-z.*]*[a-z*]", "`$0`") + ".")
             + (declared == null ? "" : Objects.requireNonNullElse(declared.description(), ""))
             + NOTES.getOrDefault(name, "")

@@ -6,7 +6,9 @@ import io.flotilla.node.acl.AclEnforcer;
 import io.flotilla.node.acl.ClusterUsers;
 import io.flotilla.node.acl.LocalAclUsers;
 import io.flotilla.node.blocking.BlockingCommands;
+import io.flotilla.node.clusterwide.MonitorCommand;
 import io.flotilla.node.clusterwide.PeerQueries;
+import io.flotilla.node.clusterwide.SharedValues;
 import io.flotilla.node.commands.ClientList;
 import io.flotilla.node.commands.ConfigParameters;
 import io.flotilla.node.commands.NodeCommands;
@@ -123,6 +125,7 @@ public final class TestNode implements AutoCloseable, NodeInfo {
   public volatile boolean hasPlainPorts;
   private final PlainRelay relay = new PlainRelay(relayed, () -> hasPlainPorts);
   private final PeerQueries queries = new PeerQueries(TestTimeouts.WAIT);
+  public final SharedValues shared = new SharedValues(queries);
 
   public volatile boolean shutDown;
 
@@ -162,6 +165,7 @@ public final class TestNode implements AutoCloseable, NodeInfo {
   private List<CommandFeature> features() {
     return List.of(
         access(),
+        new MonitorCommand(queries),
         new ScriptCommands(cluster, ScriptCommands.TIMEOUT),
         new BlockingCommands(MAX_WAITING_BYTES, queries),
         new PubSubCommands(broker, new ToOthers(), relay, queries),
@@ -183,6 +187,7 @@ public final class TestNode implements AutoCloseable, NodeInfo {
         users,
         new ClusterUsers(
             cluster, isCommand, () -> context.settings().password(), ClusterUsers.TIMEOUT),
+        queries,
         ClientList::line);
   }
 
@@ -256,7 +261,7 @@ public final class TestNode implements AutoCloseable, NodeInfo {
         new SessionContext(
             new ClientRegistry(),
             new SlotLoad(),
-            NodeCommands.registry(table, this, parameters, queries, all),
+            NodeCommands.registry(table, this, parameters, queries, shared, all),
             router,
             hints,
             local::get,

@@ -19,28 +19,54 @@ import java.util.List;
  * first bytes of each are stored.
  */
 public final class SlowLog {
-  private static final int MAX_ARGUMENTS = 32;
-  private static final int MAX_ARGUMENT_BYTES = 128;
+  /** Redis's slowlog-entry-max-argc and slowlog-entry-max-string-len. */
+  public record EntryLimits(int arguments, long argumentBytes) {
+    public static final EntryLimits DEFAULTS = new EntryLimits(32, 128);
+  }
+
+  /** Caps the stored arguments of one entry, however high the {@link EntryLimits} are. */
+  private static final int MAX_ENTRY_BYTES = 64 << 10;
+
+  /** Overhead of a stored argument beyond its bytes. */
+  private static final int ARGUMENT_BYTES = 24;
+
+  /**
+   * The most recent entries, newest first.
+   *
+   * @param added the number of entries ever added
+   * @param length the number of entries in the log
+   */
+  public record Excerpt(long added, int length, List<Entry> entries) {}
 
   /** A command with its duration in microseconds, or its size in bytes in a log of sizes. */
   public record Entry(
-      long id, long unixSeconds, long amount, List<byte[]> arguments, String client, String name) {}
+      long unixMicros, long amount, List<byte[]> arguments, String client, String name) {}
 
   private final Deque<Entry> entries = new ArrayDeque<>();
-  private long nextId;
+  private long added;
 
   /** Adds a command, and drops the oldest entries beyond the maximum length. */
   public synchronized void add(
-      long unixSeconds, long amount, byte[][] argv, String client, String name, int maxLength) {
-    entries.addFirst(new Entry(nextId++, unixSeconds, amount, truncate(argv), client, name));
+      long unixMicros,
+      long amount,
+      byte[][] argv,
+      EntryLimits limits,
+      String client,
+      String name,
+      int maxLength) {
+    added++;
+    // The logs of several nodes are merged by time, which must keep the order of each.
+    long micros =
+        entries.isEmpty() ? unixMicros : Math.max(unixMicros, entries.getFirst().unixMicros());
+    entries.addFirst(new Entry(micros, amount, truncate(argv, limits), client, name));
     while (entries.size() > maxLength) {
       entries.removeLast();
     }
   }
 
-  /** The most recent entries, newest first. */
-  public synchronized List<Entry> latest(int count) {
-    return entries.stream().limit(count).toList();
+  /** Returns up to this many entries. */
+  public synchronized Excerpt latest(long count) {
+    return new Excerpt(added, entries.size(), entries.stream().limit(count).toList());
   }
 
   /** The number of entries. */
@@ -53,21 +79,23 @@ public final class SlowLog {
     entries.clear();
   }
 
-  private static List<byte[]> truncate(byte[][] argv) {
+  private static List<byte[]> truncate(byte[][] argv, EntryLimits limits) {
+    int freeBytes = MAX_ENTRY_BYTES;
     List<byte[]> arguments = new ArrayList<>();
     for (int i = 0; i < argv.length; i++) {
-      if (argv.length > MAX_ARGUMENTS && i == MAX_ARGUMENTS - 1) {
-        arguments.add(
-            Ascii.bytes("... (" + (argv.length - MAX_ARGUMENTS + 1) + " more arguments)"));
+      if (freeBytes <= 0 || (argv.length > limits.arguments() && i == limits.arguments() - 1)) {
+        arguments.add(Ascii.bytes("... (" + (argv.length - i) + " more arguments)"));
         break;
       }
       byte[] argument = argv[i];
-      if (argument.length > MAX_ARGUMENT_BYTES) {
+      int kept = (int) Math.min(Math.min(argument.length, freeBytes), limits.argumentBytes());
+      freeBytes -= kept + ARGUMENT_BYTES;
+      if (argument.length > kept) {
         arguments.add(
             Ascii.bytes(
-                Ascii.text(Arrays.copyOf(argument, MAX_ARGUMENT_BYTES))
+                Ascii.text(Arrays.copyOf(argument, kept))
                     + "... ("
-                    + (argument.length - MAX_ARGUMENT_BYTES)
+                    + (argument.length - kept)
                     + " more bytes)"));
       } else {
         arguments.add(argument);
