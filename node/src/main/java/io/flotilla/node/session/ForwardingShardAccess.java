@@ -113,10 +113,7 @@ final class ForwardingShardAccess extends ShardAccess {
     ClusterView view = context.router().table().view();
     int slot =
         PlainRouting.slotOfKeyless(view, request.database(), request.entry(), request.arguments());
-    // Once database 0 is split, its slots may move to a second shard while the command is sent.
-    boolean mayMove =
-        view.isSplit() && PlainRouting.coversDatabase0(request.database(), request.entry());
-    Shard shard = slot == ShardRequest.NO_SLOT || mayMove ? null : view.shardOf(slot);
+    Shard shard = slot == ShardRequest.NO_SLOT ? null : view.shardOf(slot);
     if (shard != null) {
       Route.Local route = new Route.Local(shard, true);
       request.setRoute(slot, route);

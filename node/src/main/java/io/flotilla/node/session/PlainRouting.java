@@ -4,7 +4,6 @@ import static java.util.Objects.requireNonNull;
 
 import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.statemachine.bytes.HashSlot;
-import io.flotilla.statemachine.command.Coverage;
 import io.flotilla.statemachine.command.DatabaseArguments;
 import io.flotilla.statemachine.command.Scope;
 import io.flotilla.statemachine.keyspace.Databases;
@@ -45,9 +44,12 @@ final class PlainRouting {
     return slot;
   }
 
-  /** The slot for a command without keys; {@link ShardRequest#NO_SLOT} if it needs all shards. */
+  /**
+   * The slot for a command without keys; {@link ShardRequest#NO_SLOT} if it needs all shards. Once
+   * database 0 is split, slots may move to a second shard at any time.
+   */
   static int slotOfKeyless(ClusterView view, int database, BoundCommand entry, byte[][] argv) {
-    boolean oneShard = view.shardsWithSlots().size() == 1;
+    boolean oneShard = view.shardsWithSlots().size() == 1 && !view.isSplit();
     return switch (entry.command().coverage()) {
       case ALL_DATABASES, ALL_SHARDS -> oneShard ? 0 : ShardRequest.NO_SLOT;
       case NAMED_DATABASES -> Databases.anchorSlot(Math.max(0, DatabaseArguments.parse(argv[1])));
@@ -55,11 +57,5 @@ final class PlainRouting {
           database != 0 || oneShard ? Databases.anchorSlot(database) : ShardRequest.NO_SLOT;
       case NAMED_KEYS, NAMED_SLOT, ANY_SHARD -> Databases.anchorSlot(database);
     };
-  }
-
-  /** Whether a command without keys reads or deletes all keys of database 0. */
-  static boolean coversDatabase0(int database, BoundCommand entry) {
-    Coverage coverage = entry.command().coverage();
-    return coverage == Coverage.ALL_DATABASES || (coverage == Coverage.DATABASE && database == 0);
   }
 }

@@ -1,6 +1,7 @@
 package io.flotilla.node.session;
 
 import io.flotilla.node.metadata.ClusterView;
+import io.flotilla.statemachine.command.Coverage;
 import io.flotilla.statemachine.command.DatabaseArguments;
 import io.flotilla.statemachine.command.RedisErrors;
 import io.flotilla.statemachine.keyspace.Databases;
@@ -42,6 +43,10 @@ final class PlainTransactionRoute {
    */
   void addCommand(BoundCommand entry, byte[][] argv, boolean allowed) {
     needsShard = true;
+    Coverage coverage = entry.command().coverage();
+    if (coverage == Coverage.ANY_SHARD || coverage == Coverage.ALL_SHARDS) {
+      return; // The script cache is available on whichever shard the other commands need.
+    }
     if (isSelect(entry)) {
       int selected = DatabaseArguments.parse(argv[1]);
       database = allowed && selected >= 0 ? selected : database;

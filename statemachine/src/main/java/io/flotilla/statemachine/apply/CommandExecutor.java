@@ -271,6 +271,7 @@ final class CommandExecutor {
   private void reset(Permissions newCaller, Scope newScope, boolean withReply, long randomSeed) {
     caller = newCaller;
     scope(newScope);
+    requiredSlots.beginItem(newScope);
     buildsReply = withReply;
     overLimit = false;
     publishedBytes = 0;

@@ -5,6 +5,7 @@ import io.flotilla.statemachine.bytes.SlotSet;
 import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.command.Coverage;
 import io.flotilla.statemachine.command.DatabaseArguments;
+import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.command.Scope;
 import io.flotilla.statemachine.command.SortPatterns;
 import io.flotilla.statemachine.keyspace.Databases;
@@ -22,6 +23,9 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>A key of database 0 needs its own slot, and any other key the anchor slot of its database.
  *
+ * <p>A shard that serves all slots although database 0 counts as split is in a <i>rehearsal</i>.
+ * Any two slots may later be on different shards, so it limits each item to one.
+ *
  * <p>Confined to the shard loop.
  */
 final class RequiredSlots {
@@ -31,19 +35,44 @@ final class RequiredSlots {
               + " keys in one database other than 0, or move the databases to one shard with"
               + " 'flotilla slots move'");
 
+  private static final Reply.Error FAILS_AFTER_SPLIT =
+      new Reply.Error(
+          "CROSSSLOT The request uses several databases, or keys outside its declared slot, which"
+              + " can fail on several shards. It is rejected while flotilla-plain-split is yes");
+
+  private static final Reply.Error PARTIAL_IN_SCRIPT =
+      new Reply.Error(
+          "ERR Script attempted to access all keys of database 0, which is split by slot. Send the"
+              + " command outside a script, or use another database");
+
   private static final int NONE = -1;
 
   private final ShardState state;
   private boolean anyServed;
   private boolean anyOnOtherShard;
   private int firstUnserved = NONE;
+  private Reply.@Nullable Error splitError;
+
+  // The current item or read.
+  private boolean rehearsal;
+  private int rehearsedSlot = NONE;
 
   RequiredSlots(ShardState state) {
     this.state = state;
   }
 
+  /** Starts an item or a read, which makes one collection for each of its commands. */
+  void beginItem(Scope scope) {
+    rehearsal =
+        scope.mode() == Scope.Mode.PLAIN_SPLIT
+            && state.featureLevel >= FeatureLevel.SPLIT_CHECKS
+            && state.ownership.servedCount() == HashSlot.COUNT;
+    rehearsedSlot = NONE;
+  }
+
   /** Starts a new collection. */
   void clear() {
+    splitError = null;
     anyServed = false;
     anyOnOtherShard = false;
     firstUnserved = NONE;
@@ -52,7 +81,7 @@ final class RequiredSlots {
   /** Returns null if the shard serves all collected slots, and otherwise the reply. */
   @Nullable Reply rejection(Scope scope) {
     if (firstUnserved == NONE) {
-      return null;
+      return splitError;
     }
     return scope.isPlain() && anyServed && anyOnOtherShard
         ? ON_DIFFERENT_SHARDS
@@ -62,6 +91,9 @@ final class RequiredSlots {
   /** Adds what a command with a valid number of arguments needs. */
   void addCommand(Scope scope, Command command, byte[][] argv, boolean withinScript) {
     int database = scope.database();
+    if (withinScript && scope.isPlain() && addScriptCall(scope, command)) {
+      return;
+    }
     if (scope.isPlain() && addUnnamedKeys(scope, command, argv)) {
       return;
     }
@@ -89,6 +121,23 @@ final class RequiredSlots {
         && (command.writes() || !withinScript)) {
       addSlot(inCutOver.first());
     }
+  }
+
+  /** Adds what a call needs because a plain client's script makes it. Returns whether that is all. */
+  private boolean addScriptCall(Scope scope, Command command) {
+    if (rehearsedSlot == NONE) {
+      rehearsedSlot = Databases.anchorSlot(Databases.FIRST); // where scripts without keys run
+    }
+    if (state.featureLevel < FeatureLevel.SPLIT_CHECKS
+        || !command.coverage().includesDatabase0(scope.database())) {
+      return false;
+    }
+    if (scope.mode() == Scope.Mode.PLAIN_SPLIT) {
+      splitError = PARTIAL_IN_SCRIPT;
+    } else {
+      addDatabase(Databases.FIRST); // The client's node may not know of a split yet.
+    }
+    return true;
   }
 
   /**
@@ -134,6 +183,9 @@ final class RequiredSlots {
       addSlot(Databases.anchorSlot(database));
       return;
     }
+    if (rehearsal) {
+      splitError = FAILS_AFTER_SPLIT;
+    }
     int served = state.ownership.servedCount();
     SlotSet inCutOver = state.moving.inCutOver();
     anyServed |= served > 0;
@@ -144,6 +196,10 @@ final class RequiredSlots {
   }
 
   private void addSlot(int slot) {
+    if (rehearsal) {
+      rehearsedSlot = rehearsedSlot == NONE ? slot : rehearsedSlot;
+      splitError = slot == rehearsedSlot ? splitError : FAILS_AFTER_SPLIT;
+    }
     if (state.ownership.owns(slot)) {
       anyServed = true;
     } else {

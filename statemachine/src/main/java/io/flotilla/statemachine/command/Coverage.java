@@ -17,6 +17,11 @@ public enum Coverage {
   /** No keys, and any one shard can reply. */
   ANY_SHARD;
 
+  /** Whether it uses all keys of database 0 when this database is selected. */
+  public boolean includesDatabase0(int selected) {
+    return this == ALL_DATABASES || (this == DATABASE && selected == 0);
+  }
+
   /** Whether it uses whichever keys the shard owns, and so depends on the shard's slots. */
   public boolean hasUnnamedKeys() {
     return switch (this) {

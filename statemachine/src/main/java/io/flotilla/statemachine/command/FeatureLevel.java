@@ -85,6 +85,9 @@ public final class FeatureLevel {
    */
   public static final int REPLY_COPIES = 4;
 
+  /** From this level on, a plain client gets an error for whatever a split makes incomplete. */
+  public static final int SPLIT_CHECKS = 4;
+
   /** From this level on, the cluster stores the replica count that it was initialized with. */
   public static final int TARGET_REPLICAS = 4;
 

@@ -134,8 +134,10 @@ final class MoveSimulationTest {
     long run() throws IOException {
       for (LogEntry entry : history.initialEntries()) {
         if (entry instanceof LogEntry.Own) {
-          reference.apply(1, ++index, entry);
-          deliver(0, entry);
+          // With all slots, a shard would be rehearsing the split.
+          LogEntry own = new LogEntry.Own(entry.timestampMillis(), List.of(new LogEntry.SlotRange(0, HashSlot.COUNT - 2, 1)));
+          reference.apply(1, ++index, own);
+          deliver(0, own);
         } else {
           applyEverywhere(entry);
         }
