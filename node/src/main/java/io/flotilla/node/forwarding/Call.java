@@ -27,8 +27,12 @@ public record Call(
 
   /** This call with other arguments. */
   Call withArguments(byte[][] argv) {
+    return withItem(new BatchItem.Single(argv, false, item.caller()));
+  }
+
+  Call withItem(BatchItem other) {
     return new Call(
-        new BatchItem.Single(argv, false, item.caller()),
+        other,
         scope,
         usesKeys,
         cached,

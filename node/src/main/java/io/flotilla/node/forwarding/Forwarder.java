@@ -46,6 +46,7 @@ public final class Forwarder implements AutoCloseable {
   private record Position(GroupId group, long index) {}
 
   final ConnectionLoop home;
+  final SharedScripts scripts = new SharedScripts(this);
   final long incarnation;
   final InvalidationBarrier barrier;
   final LongAdder resentRuns = new LongAdder();

@@ -55,6 +55,7 @@ public final class ForwardingStrand {
     Call call;
     boolean withdrawn;
     boolean attempted;
+    @Nullable ScriptFollowUp followUp;
 
     /** Set once a blocking command has waited without effect. */
     @Nullable Reply timeoutReply;
@@ -221,6 +222,9 @@ public final class ForwardingStrand {
       writes |= kind == Kind.WRITE || kind == Kind.BLOCKING;
       reads |= kind == Kind.READ || kind == Kind.UNLOGGED_READ;
       unlogged |= kind == Kind.UNLOGGED_READ;
+      if (ScriptFollowUp.endsRun(next.call)) {
+        break;
+      }
     }
     // Writes with small replies go on, because a client may send all of them before it reads.
     if ((reads || maxCalls < MAX_RUN_CALLS)
@@ -265,7 +269,13 @@ public final class ForwardingStrand {
     if (run.index > 0) {
       lastIndexes.merge(run.group, run.index, Math::max);
     }
-    run.outcomes.forEach(this::complete);
+    for (Outcome outcome : run.outcomes) {
+      if (startsFollowUp(run, outcome)) {
+        listener.onRequestsCompleted();
+        return;
+      }
+      complete(outcome);
+    }
     int done = run.outcomes.size();
     int rest = run.calls.size() - done;
     if (done > 0) {
@@ -285,6 +295,34 @@ public final class ForwardingStrand {
       }
     }
     continueAfter(delayNanos);
+  }
+
+  /** Returns whether the first request needs a follow-up. The rest of its run is sent again. */
+  private boolean startsFollowUp(Run run, Outcome outcome) {
+    Pending first = queue.element();
+    if (!ScriptFollowUp.isNeeded(run, first.call, outcome.reply())) {
+      return false;
+    }
+    if (first.followUp == null) {
+      first.followUp =
+          new ScriptFollowUp(
+              forwarder,
+              loop,
+              first.call,
+              call -> endFollowUp(() -> first.call = call),
+              last -> endFollowUp(() -> complete(last)));
+    }
+    maxCalls = run.calls.size() > 1 ? Math.ceilDiv(maxCalls, 2) : maxCalls;
+    inFlight = run; // Nothing is sent meanwhile.
+    first.followUp.handle(run, outcome);
+    return true;
+  }
+
+  private void endFollowUp(Runnable result) {
+    result.run();
+    inFlight = null;
+    progressNanos = forwarder.nanoTime();
+    continueAfter(0);
   }
 
   private void complete(Outcome outcome) {

@@ -68,6 +68,10 @@ sealed interface Message {
     static Outcome of(Reply reply) {
       return new Outcome(reply, 0, List.of(), ScriptCallReport.EMPTY);
     }
+
+    Outcome withReply(Reply other) {
+      return new Outcome(other, executionNanos, denials, scriptCalls);
+    }
   }
 
   /** The reason why an attempt has no further outcomes. The order defines the wire values. */

@@ -241,6 +241,10 @@ final class ReceivedRun implements ConnectionListener {
       if (reply instanceof Reply.NoReply reason && reason != Reply.NoReply.LOST) {
         return switch (reason) {
           case SKIPPED -> result(outcomes, End.SKIPPED, "the slot is being moved");
+          case MISSING_SCRIPT -> {
+            outcomes.add(Outcome.of(reason));
+            yield result(outcomes, End.SKIPPED, "a script is not cached");
+          }
           case UNKNOWN_SENDER ->
               result(outcomes, End.UNKNOWN_SENDER, "this node is not registered");
           case OUT_OF_ORDER, LOST ->

@@ -8,6 +8,7 @@ import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.command.CommandException;
 import io.flotilla.statemachine.command.Coverage;
+import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.command.ReplyMerge;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.function.Consumer;
@@ -70,7 +71,7 @@ final class ShardFanOut implements CommandRunner {
               if ((readsKeys || repeatAny) && haveSlotsMoved(session, routes)) {
                 fanOut(session, request, repeatAny, done);
               } else {
-                done.accept(ShardReplies.merge(merge, replies, request.arguments()));
+                done.accept(ShardReplies.merge(mergeFor(session, routes), replies, request.arguments()));
               }
             });
     Kind kind = command.writes() ? Kind.WRITE : read;
@@ -84,6 +85,13 @@ final class ShardFanOut implements CommandRunner {
       }
     }
     group.begin();
+  }
+
+  /** A plain client can call a script that any shard has, and SCRIPT EXISTS must agree. */
+  private ReplyMerge mergeFor(Session session, RouteTable routes) {
+    boolean fetchesScripts =
+        session.isPlain() && routes.view().featureLevel() >= FeatureLevel.SHARED_SCRIPTS;
+    return merge == ReplyMerge.MIN && fetchesScripts ? ReplyMerge.MAX : merge;
   }
 
   /**

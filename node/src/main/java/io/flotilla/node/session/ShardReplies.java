@@ -29,10 +29,10 @@ final class ShardReplies {
       case CONCATENATION -> concatenation(replies);
       case RANDOM -> random(replies);
       case CURSOR -> throw new IllegalArgumentException("SCAN queries one shard at a time");
-      case MIN ->
+      case MIN, MAX ->
           replies.isEmpty()
               ? Reply.array(Collections.nCopies(argv.length - 2, Reply.ZERO))
-              : min(replies);
+              : extremes(replies, merge == ReplyMerge.MIN);
       case SCRIPT -> script(replies);
     };
   }
@@ -105,24 +105,24 @@ final class ShardReplies {
     return some && replies.get(at + 1) instanceof Reply.Int keys ? keys.value() : 0;
   }
 
-  private static Reply min(List<Reply> replies) {
-    List<Reply> min = new ArrayList<>();
+  private static Reply extremes(List<Reply> replies, boolean smallest) {
+    List<Reply> merged = new ArrayList<>();
     for (Reply reply : replies) {
       if (!(reply instanceof Reply.Array array)) {
         return reply;
       }
       for (int i = 0; i < array.elements().size(); i++) {
         Reply each = array.elements().get(i);
-        if (i == min.size()) {
-          min.add(each);
+        if (i == merged.size()) {
+          merged.add(each);
         } else if (each instanceof Reply.Int number
-            && min.get(i) instanceof Reply.Int other
-            && number.value() < other.value()) {
-          min.set(i, each);
+            && merged.get(i) instanceof Reply.Int other
+            && (number.value() < other.value()) == smallest) {
+          merged.set(i, each);
         }
       }
     }
-    return Reply.array(min);
+    return Reply.array(merged);
   }
 
   private static Reply script(List<Reply> replies) {

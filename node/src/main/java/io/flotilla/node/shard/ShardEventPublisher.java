@@ -70,6 +70,9 @@ final class ShardEventPublisher implements StateMachineObserver {
   /** Counts subscribers for this replica's proposals. Thread-safe. */
   final SubscriberCounter subscriberCounter;
 
+  /** Runs when a read has used a script that the log lacks. */
+  Runnable onLocalScript = () -> {};
+
   /** Replicated clock time of the last FLUSHALL that this replica has seen. */
   long flushedMillis;
 
@@ -358,6 +361,11 @@ final class ShardEventPublisher implements StateMachineObserver {
   @Override
   public int patternCount() {
     return subscribers.subscribedNames(SubscriberCounts.Kind.PATTERN).size();
+  }
+
+  @Override
+  public void localScriptUsed() {
+    onLocalScript.run();
   }
 
   @Override

@@ -174,6 +174,7 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
     this.events =
         new ShardEventPublisher(log.group(), machine, node.subscribers, node.caches, blocked::find);
     events.setScriptCallListener(node.scriptCallListener);
+    events.onLocalScript = new ScriptReplicator(this, machine)::propose;
     machine.observer(events);
     machine.keptReplies().limit(node.keptReplyBytesMax);
     this.agedNanos = node.clocks.nanoTime().getAsLong();
@@ -673,7 +674,7 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
     }
   }
 
-  private void executeIfOpen(Runnable task) {
+  void executeIfOpen(Runnable task) {
     try {
       loop.execute(task);
     } catch (RejectedExecutionException e) {

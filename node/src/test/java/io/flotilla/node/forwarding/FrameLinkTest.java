@@ -288,6 +288,7 @@ final class FrameLinkTest {
             Message.End.UNKNOWN,
             "why"),
         result(Reply.NoReply.LOST),
+        result(Reply.NoReply.MISSING_SCRIPT),
         result(new Reply.Unblocked(new byte[][] {Ascii.bytes("BLPOP")}, Reply.NIL_ARRAY)),
         new Message.Blocked(GROUP, 1),
         new Message.Served(GROUP, 1),

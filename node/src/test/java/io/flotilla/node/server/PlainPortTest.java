@@ -72,6 +72,12 @@ final class PlainPortTest {
     other.expect("RPUSH y job", "1");
     client.expectNext("[\"y\", \"job\"]").expect("BLPOP x y 0.05", "nil array");
 
+    client.expect("CONFIG SET flotilla-plain-split yes", "OK");
+    client.expect("MULTI", "OK").expect("DBSIZE", "QUEUED");
+    assertThat(client.call("EXEC")).contains("'dbsize' spans several shards");
+    assertThat(client.call("SWAPDB 0 2")).contains("flotilla-plain-split");
+    client.expect("DBSIZE", "2").expect("CONFIG SET flotilla-plain-split no", "OK");
+
     String large = "v".repeat(5 << 20);
     client.pipeline("SET large " + large, "GET large", "INCR b", "GET large", "GET large");
     client.expectNext("OK");

@@ -6,8 +6,11 @@ import io.flotilla.statemachine.apply.SenderWindow.Outcome;
 import io.flotilla.statemachine.apply.Senders.CommandId;
 import io.flotilla.statemachine.apply.Senders.Sender;
 import io.flotilla.statemachine.blocking.Waiter;
+import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.log.BatchItem;
+import io.flotilla.statemachine.log.ScriptReferences;
 import io.flotilla.statemachine.reply.Reply;
+import java.util.Collection;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -21,6 +24,7 @@ import org.jspecify.annotations.Nullable;
  *   the number was skipped                          SKIPPED
  *   the previous command of the run is missing      OUT_OF_ORDER; a later copy may run
  *   the previous command was skipped or ended it    SKIPPED, which is final
+ *   it needs a script that is not cached            MISSING_SCRIPT, and later copies are SKIPPED
  *   otherwise                                       it runs; SKIPPED if its slot is not served
  * </pre>
  *
@@ -97,7 +101,16 @@ final class Deduplicator {
       window.set(number, Outcome.SKIPPED);
       return Reply.NoReply.SKIPPED;
     }
+    if (state.featureLevel >= FeatureLevel.SHARED_SCRIPTS && lacksScript(item.item())) {
+      window.set(number, Outcome.SKIPPED);
+      return Reply.NoReply.MISSING_SCRIPT;
+    }
     return null;
+  }
+
+  private boolean lacksScript(BatchItem item) {
+    Collection<String> digests = ScriptReferences.digests(item, ScriptCache.MAX_SCRIPTS);
+    return !digests.isEmpty() && !state.scripts.containsAll(digests);
   }
 
   /**

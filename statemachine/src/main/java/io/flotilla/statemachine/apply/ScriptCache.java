@@ -1,12 +1,14 @@
 package io.flotilla.statemachine.apply;
 
-import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
 import io.flotilla.proto.snapshot.ShardHead;
 import java.util.Collection;
 import java.util.Collections;
 import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
 import java.util.SequencedMap;
+import java.util.Set;
+import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -15,12 +17,13 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Clients that embed values in their scripts send a new script with every call. The cache is
  * therefore bounded and evicts the script least recently used in the log. A client that calls an
- * evicted script gets NOSCRIPT and sends the source again.
+ * evicted script gets NOSCRIPT and sends the source again. Users of SCRIPT LOAD may not expect that,
+ * so from feature level 4 on their scripts are evicted last.
  *
  * <p>Compiled code can be many times larger than its source, so it is cached only for the most
- * recently used scripts. Invariant: these are the longest suffix of the LRU order whose code fits
- * in {@link #MAX_CODE_BYTES}. That depends only on the order of the scripts, so all replicas agree
- * on which calls must compile and charge them equally.
+ * recently used scripts. Invariant: these are a suffix of the LRU order whose code fits in {@link
+ * #MAX_CODE_BYTES}. It is the longest one unless there are loaded scripts, and then snapshots record
+ * its length. All replicas therefore agree on which calls must compile, and charge them equally.
  */
 final class ScriptCache implements SnapshotHeaderSection {
   /** Maximum number of scripts. This limit and the next must be equal on all replicas. */
@@ -32,12 +35,22 @@ final class ScriptCache implements SnapshotHeaderSection {
   /** Maximum total size of cached compiled code. */
   static final long MAX_CODE_BYTES = 8 << 20;
 
+  /** Loaded scripts leave room for this many others: as many as Redis keeps for EVAL. */
+  static final int MIN_EVAL_SCRIPTS = 500;
+
+  /** Not replicated. */
+  final LocalScripts local = new LocalScripts();
+
   /** Scripts by SHA1, least recently used first. */
   private final SequencedMap<String, Script> scripts = new LinkedHashMap<>();
 
   /** The cached code, in the same order. */
   private final SequencedMap<String, Script.Compiled> cache = new LinkedHashMap<>();
 
+  /** The digests of the scripts from SCRIPT LOAD. */
+  private final Set<String> loaded = new LinkedHashSet<>();
+
+  private long loadedBytes;
   private long bytes;
   private long codeBytes;
 
@@ -46,16 +59,32 @@ final class ScriptCache implements SnapshotHeaderSection {
     return scripts.get(sha1);
   }
 
+  boolean containsAll(Collection<String> digests) {
+    return scripts.keySet().containsAll(digests);
+  }
+
   /** The script's code, or null if it is not cached. */
   Script.@Nullable Compiled cached(Script script) {
     return cache.get(script.sha1());
   }
 
-  /** Adds a script from a snapshot or from another shard. */
-  void add(byte[] text) {
+  /** Adds a script that is known to compile. */
+  void add(byte[] text, boolean isLoaded) {
     Script script = new Script(text);
     Script.Compiled code = cached(script);
     use(script, code != null || script.isTooLong() ? code : script.compile());
+    if (isLoaded) {
+      markLoaded(script);
+    }
+  }
+
+  /** Records that SCRIPT LOAD has named this cached script. */
+  void markLoaded(Script script) {
+    loadedBytes += loaded.add(script.sha1()) ? script.text().length : 0;
+  }
+
+  boolean isLoaded(Script script) {
+    return loaded.contains(script.sha1());
   }
 
   /**
@@ -70,12 +99,33 @@ final class ScriptCache implements SnapshotHeaderSection {
       codeBytes += code.bytes();
     }
     if (scripts.putLast(script.sha1(), script) == null) {
+      local.remove(script.sha1());
       bytes += script.text().length;
       while (scripts.size() > MAX_SCRIPTS || (bytes > MAX_SOURCE_BYTES && scripts.size() > 1)) {
-        bytes -= scripts.pollFirstEntry().getValue().text().length;
+        evict();
       }
     }
-    while (codeBytes > MAX_CODE_BYTES || cache.size() > scripts.size()) {
+    trimCode(scripts.size());
+  }
+
+  private void evict() {
+    boolean keepsLoaded =
+        scripts.size() - loaded.size() > MIN_EVAL_SCRIPTS
+            || bytes - loadedBytes > MAX_SOURCE_BYTES / 2;
+    Script oldest =
+        scripts.values().stream()
+            .filter(each -> !keepsLoaded || !isLoaded(each))
+            .findFirst()
+            .orElseThrow();
+    scripts.remove(oldest.sha1());
+    bytes -= oldest.text().length;
+    loadedBytes -= loaded.remove(oldest.sha1()) ? oldest.text().length : 0;
+    Script.Compiled code = cache.remove(oldest.sha1());
+    codeBytes -= code == null ? 0 : code.bytes();
+  }
+
+  private void trimCode(int maxScripts) {
+    while (codeBytes > MAX_CODE_BYTES || cache.size() > maxScripts) {
       codeBytes -= cache.pollFirstEntry().getValue().bytes();
     }
   }
@@ -95,6 +145,9 @@ final class ScriptCache implements SnapshotHeaderSection {
   /** Removes all scripts. */
   void clear() {
     scripts.clear();
+    local.clear();
+    loaded.clear();
+    loadedBytes = 0;
     bytes = 0;
     clearCache();
   }
@@ -107,14 +160,21 @@ final class ScriptCache implements SnapshotHeaderSection {
   @Override
   public void save(ShardHead.Builder header) {
     for (Script script : scripts.values()) {
+      if (isLoaded(script)) {
+        header.addLoadedScripts(header.getScriptsCount()).setCompiledScripts(cache.size());
+      }
       header.addScripts(UnsafeByteOperations.unsafeWrap(script.text()));
     }
   }
 
   @Override
   public void restore(ShardHead header) {
-    for (ByteString text : header.getScriptsList()) {
-      add(text.toByteArray());
+    Set<Integer> positions = new TreeSet<>(header.getLoadedScriptsList());
+    for (int i = 0; i < header.getScriptsCount(); i++) {
+      add(header.getScripts(i).toByteArray(), positions.contains(i));
+    }
+    if (!loaded.isEmpty()) {
+      trimCode(header.getCompiledScripts());
     }
   }
 }

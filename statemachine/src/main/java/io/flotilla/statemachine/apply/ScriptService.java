@@ -69,6 +69,9 @@ final class ScriptService implements ScriptRunner {
   public Reply load(ReadContext context, byte[] text) {
     Script script = findOrCreate(context, text);
     cache.use(script, compiled(context, script));
+    if (context.featureLevel() >= FeatureLevel.SHARED_SCRIPTS) {
+      cache.markLoaded(script);
+    }
     return Reply.bulk(script.sha1());
   }
 
@@ -100,13 +103,15 @@ final class ScriptService implements ScriptRunner {
   }
 
   @Override
-  public byte @Nullable [] source(byte[] sha1) {
-    Script script = find(sha1);
+  public byte @Nullable [] source(ReadContext context, byte[] sha1) {
+    Script script = find(context, sha1);
     return script == null ? null : script.text();
   }
 
-  private @Nullable Script find(byte[] sha1) {
-    return cache.find(Ascii.text(sha1).toLowerCase(Locale.ROOT));
+  private @Nullable Script find(ReadContext context, byte[] sha1) {
+    String digest = Ascii.text(sha1).toLowerCase(Locale.ROOT);
+    Script script = cache.find(digest);
+    return script != null || context.isLogged() ? script : cache.local.find(digest);
   }
 
   @Override
@@ -123,16 +128,20 @@ final class ScriptService implements ScriptRunner {
 
   @Override
   public Reply runCached(byte[] sha1, Call call) {
-    Script script = find(sha1);
+    Script script = find(call.context(), sha1);
     return script == null
-        ? new Reply.Error("NOSCRIPT No matching script. Please use EVAL.")
+        ? NO_SCRIPT
         : run(script, call);
   }
 
   private Reply run(Script script, Call call) {
     Script.Compiled compiled = compiled(call.context(), script);
-    if (call.mayWrite()) {
+    boolean cachesReads = call.context().featureLevel() >= FeatureLevel.SHARED_SCRIPTS;
+    if (call.mayWrite() || (cachesReads && call.context().isLogged())) {
       cache.use(script, compiled);
+    } else if (cachesReads && cache.find(script.sha1()) == null) {
+      cache.local.use(script);
+      executor.observer().localScriptUsed();
     }
     executor.observer().scriptStarted(script.sha1(), script.text());
     return run(

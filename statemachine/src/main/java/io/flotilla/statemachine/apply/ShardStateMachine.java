@@ -187,6 +187,8 @@ public final class ShardStateMachine {
         }
       }
       case LogEntry.Libraries all -> state.libraries.replace(all.version(), all.texts());
+      case LogEntry.Scripts scripts ->
+          scripts.texts().forEach(text -> state.scripts.add(text.toByteArray(), false));
       case LogEntry.Move move -> moves.apply(move.step());
       case LogEntry.Chunk chunk ->
           state.chunkedCommands.add(
@@ -610,6 +612,11 @@ public final class ShardStateMachine {
   /** The version of the current function libraries. */
   public long librariesVersion() {
     return state.libraries.version();
+  }
+
+  /** The scripts that only this replica has cached. */
+  public LocalScripts localScripts() {
+    return state.scripts.local;
   }
 
   /** Statistics on the cached scripts and functions. */

@@ -147,7 +147,7 @@ public final class SlotExport {
     if (!keysLeft) {
       for (Script script : state.scripts.all()) {
         if (sink.size() < targetBytes && destinationScripts.add(script.sha1())) {
-          MoveRecords.script(script.text(), sink);
+          MoveRecords.script(script.text(), state.scripts.isLoaded(script), sink);
         }
       }
       scriptsLeft = sink.size() >= targetBytes;

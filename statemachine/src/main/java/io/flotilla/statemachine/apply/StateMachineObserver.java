@@ -29,6 +29,9 @@ public interface StateMachineObserver extends KeyspaceEventListener {
   /** Called before a script that is not a function runs. */
   default void scriptStarted(String sha1, byte[] source) {}
 
+  /** Called when a read has used one of the {@link LocalScripts}. */
+  default void localScriptUsed() {}
+
   /** Called after a command invoked by a script has run in this database. */
   default void scriptCalled(Command command, int database, byte[][] argv, Reply reply) {}
 

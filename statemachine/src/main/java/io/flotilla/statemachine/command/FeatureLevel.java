@@ -88,6 +88,9 @@ public final class FeatureLevel {
   /** From this level on, a plain client gets an error for whatever a split makes incomplete. */
   public static final int SPLIT_CHECKS = 4;
 
+  /** From this level on, EVAL_RO caches its script, and plain clients see one script cache. */
+  public static final int SHARED_SCRIPTS = 4;
+
   /** From this level on, the cluster stores the replica count that it was initialized with. */
   public static final int TARGET_REPLICAS = 4;
 

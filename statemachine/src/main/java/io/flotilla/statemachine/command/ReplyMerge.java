@@ -16,6 +16,8 @@ public enum ReplyMerge {
   CURSOR,
   /** The element-wise minimum of the arrays, which have one integer per subcommand argument. */
   MIN,
+  /** Like {@link #MIN}, with the maximum. */
+  MAX,
   /** The script, from any shard that caches it. */
   SCRIPT
 }

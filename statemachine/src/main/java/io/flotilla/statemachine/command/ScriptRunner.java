@@ -6,6 +6,9 @@ import org.jspecify.annotations.Nullable;
 
 /** Runs and caches scripts on behalf of the scripting commands. */
 public interface ScriptRunner {
+  /** The reply to EVALSHA with a digest that is not cached. */
+  Reply.Error NO_SCRIPT = new Reply.Error("NOSCRIPT No matching script. Please use EVAL.");
+
   /**
    * The parameters of a script call.
    *
@@ -14,7 +17,7 @@ public interface ScriptRunner {
    */
   record Call(ReadContext context, List<byte[]> keys, List<byte[]> arguments, boolean mayWrite) {}
 
-  /** Runs this source. A script that may write is also cached. */
+  /** Runs and caches this source. Below feature level 4, it is cached only if it may write. */
   Reply run(byte[] text, Call call);
 
   /** Runs the cached script with this SHA1. */
@@ -27,7 +30,7 @@ public interface ScriptRunner {
   Reply load(ReadContext context, byte[] text);
 
   /** Returns the source of the cached script with this SHA1, or null. */
-  byte @Nullable [] source(byte[] sha1);
+  byte @Nullable [] source(ReadContext context, byte[] sha1);
 
   /** Removes all cached scripts. */
   void flush();

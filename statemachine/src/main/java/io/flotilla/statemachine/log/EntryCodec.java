@@ -440,6 +440,7 @@ public final class EntryCodec {
       case LogEntry.Libraries all ->
           control.setLibraries(
               Libraries.newBuilder().setVersion(all.version()).addAllTexts(all.texts()));
+      case LogEntry.Scripts scripts -> control.getScriptsBuilder().addAllTexts(scripts.texts());
       case LogEntry.Move move -> control.setMove(move.step());
       case LogEntry.Chunk chunk ->
           control.setPiece(
@@ -494,6 +495,7 @@ public final class EntryCodec {
               timestamp,
               control.getLibraries().getVersion(),
               control.getLibraries().getTextsList());
+      case SCRIPTS -> new LogEntry.Scripts(timestamp, control.getScripts().getTextsList());
       case MOVE -> new LogEntry.Move(timestamp, control.getMove());
       case PIECE ->
           new LogEntry.Chunk(

@@ -99,6 +99,9 @@ public sealed interface LogEntry {
   record Libraries(long timestampMillis, long version, List<ByteString> texts)
       implements LogEntry {}
 
+  /** Caches scripts that EVAL_RO has compiled and run outside the log. From feature level 4 on. */
+  record Scripts(long timestampMillis, List<ByteString> texts) implements LogEntry {}
+
   /** A step of a slot migration. From feature level 2 on. */
   record Move(long timestampMillis, MoveStep step) implements LogEntry {}
 

@@ -42,6 +42,7 @@ public final class ReplyCodec {
   private static final int OK = 17;
   private static final int LOST = 18;
   private static final int UNBLOCKED = 19;
+  private static final int MISSING_SCRIPT = 20;
 
   private ReplyCodec() {}
 
@@ -84,6 +85,7 @@ public final class ReplyCodec {
         Arrays.stream(unblocked.retryArgv()).forEach(blocks);
       }
       case Reply.NoReply reason when reason == Reply.NoReply.LOST -> sink.u8(LOST);
+      case Reply.NoReply reason when reason == Reply.NoReply.MISSING_SCRIPT -> sink.u8(MISSING_SCRIPT);
       case Reply.NoReply reason -> throw notForOrigin(reply);
       case Reply.Elsewhere elsewhere -> throw notForOrigin(reply);
       case Reply.Waits waits -> throw notForOrigin(reply);
@@ -112,6 +114,7 @@ public final class ReplyCodec {
     int tag = source.u8();
     return switch (tag) {
       case LOST -> Reply.NoReply.LOST;
+      case MISSING_SCRIPT -> Reply.NoReply.MISSING_SCRIPT;
       case UNBLOCKED -> {
         Reply timeoutReply = source.u8() == 0 ? Reply.NIL : Reply.NIL_ARRAY;
         byte[][] argv = new byte[source.count(1)][];

@@ -168,6 +168,8 @@ public sealed interface Reply {
   enum NoReply implements Forwarding {
     /** Neither this command nor a later one of its run has run or will run under its number. */
     SKIPPED,
+    /** Like {@link #SKIPPED}, because the shard lacks a script that another shard may have. */
+    MISSING_SCRIPT,
     /** This copy did not run, because the previous command of its run has not been applied. */
     OUT_OF_ORDER,
     /** This copy did not run, because its sender is not registered. */

@@ -8,6 +8,7 @@ import io.flotilla.statemachine.expiry.Expirable;
 import io.flotilla.statemachine.keyspace.Databases;
 import io.flotilla.statemachine.keyspace.Keyspace;
 import java.util.Arrays;
+import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 
 /**
@@ -20,6 +21,7 @@ import java.util.function.Consumer;
  *            | 0x03 time:signed seed:u64 argc:varint argument:block*        a write to replay
  *            | 0x04 text:block                                              a script
  *            | 0x05 database:varint record                                  a record of a database other than 0
+ *            | 0x09 text:block                                              a script from SCRIPT LOAD
  * </pre>
  *
  * <p>A large collection is built up over many entries, so that no single entry stalls the shard.
@@ -30,6 +32,7 @@ public final class MoveRecords {
   static final int ELEMENTS = 2;
   private static final int CALL = 3;
   private static final int SCRIPT = 4;
+  private static final int LOADED_SCRIPT = 9;
   private static final int DATABASE = 5;
 
   private MoveRecords() {}
@@ -57,9 +60,9 @@ public final class MoveRecords {
     }
   }
 
-  /** Writes a script. */
-  public static void script(byte[] text, ByteSink sink) {
-    sink.u8(SCRIPT).block(text);
+  /** Writes a script. It can be marked as loaded from feature level 4 on. */
+  public static void script(byte[] text, boolean loaded, ByteSink sink) {
+    sink.u8(loaded ? LOADED_SCRIPT : SCRIPT).block(text);
   }
 
   /** Ends a sequence of records. */
@@ -73,7 +76,7 @@ public final class MoveRecords {
       Databases into,
       long version,
       Consumer<Call> calls,
-      Consumer<byte[]> scripts) {
+      BiConsumer<byte[], Boolean> scripts) {
     for (int first = source.u8(); first != END; first = source.u8()) {
       int database = first == DATABASE ? KeyCodec.database(source) : Databases.FIRST;
       int kind = first == DATABASE ? source.u8() : first;
@@ -82,7 +85,7 @@ public final class MoveRecords {
         case ELEMENTS -> elements(source, into.at(database), version);
         case CALL ->
             calls.accept(new Call(database, source.signed(), source.u64(), arguments(source)));
-        case SCRIPT -> scripts.accept(source.block());
+        case SCRIPT, LOADED_SCRIPT -> scripts.accept(source.block(), kind == LOADED_SCRIPT);
         default ->
             throw new CorruptException(
                 "record has unknown kind " + kind + " in slot migration data");

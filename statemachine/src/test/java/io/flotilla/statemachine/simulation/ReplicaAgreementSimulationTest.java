@@ -2,6 +2,7 @@ package io.flotilla.statemachine.simulation;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.google.protobuf.ByteString;
 import io.flotilla.proto.log.MoveStep;
 import io.flotilla.statemachine.apply.BlockedClientEffects.Effect;
 import io.flotilla.statemachine.apply.ShardStateMachine;
@@ -138,6 +139,10 @@ final class ReplicaAgreementSimulationTest {
       nowMillis = Math.max(nowMillis, anyEntry.timestampMillis());
       BatchItem.LocalRead read = workload.read();
       owner.leader().read(read.command(), read.argv(), nowMillis, random.nextLong());
+      List<ByteString> scripts = owner.leader().localScripts().takeUnproposed();
+      if (!scripts.isEmpty()) {
+        commit(owner, new LogEntry.Scripts(nowMillis, scripts));
+      }
       switch (random.nextInt(40)) {
         case 0, 1, 2, 3, 4, 5, 6, 7, 8, 9 -> sweep();
         case 10, 11 -> evict();

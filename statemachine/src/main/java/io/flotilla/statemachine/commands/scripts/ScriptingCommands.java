@@ -217,13 +217,13 @@ public final class ScriptingCommands {
   private static Reply exists(ReadContext context, Arguments arguments) {
     List<Reply> cached = new ArrayList<>();
     for (int i = 2; i < arguments.count(); i++) {
-      cached.add(Reply.yesNo(context.scripts().source(arguments.at(i)) != null));
+      cached.add(Reply.yesNo(context.scripts().source(context, arguments.at(i)) != null));
     }
     return Reply.array(cached);
   }
 
   private static Reply show(ReadContext context, Arguments arguments) {
-    byte[] source = context.scripts().source(arguments.at(2));
+    byte[] source = context.scripts().source(context, arguments.at(2));
     if (source == null) {
       return NO_SCRIPT;
     }
