@@ -31,13 +31,7 @@ public record Call(
   }
 
   Call withItem(BatchItem other) {
-    return new Call(
-        other,
-        scope,
-        usesKeys,
-        cached,
-        monitored,
-        scanSlots);
+    return new Call(other, scope, usesKeys, cached, monitored, scanSlots);
   }
 
   /** A call that changes nothing and returns a null array: a transaction whose WATCH fails. */

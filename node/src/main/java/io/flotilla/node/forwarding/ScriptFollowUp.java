@@ -65,7 +65,8 @@ final class ScriptFollowUp {
   private static boolean isMissing(Run run, Call call, Reply reply) {
     return run.logged
         ? reply == Reply.NoReply.MISSING_SCRIPT
-        : ScriptRunner.NO_SCRIPT.equals(reply) && !ScriptReferences.digests(call.item(), 1).isEmpty();
+        : ScriptRunner.NO_SCRIPT.equals(reply)
+            && !ScriptReferences.digests(call.item(), 1).isEmpty();
   }
 
   /** Handles the call's outcome in this run. */
@@ -75,7 +76,11 @@ final class ScriptFollowUp {
     } else if (call.item() instanceof BatchItem.Transaction transaction
         && outcome.reply() instanceof Reply.Array array) {
       List<byte[][]> commands = transaction.commands();
-      finish(run.group, commands, new ArrayList<>(array.elements().subList(0, commands.size())), outcome);
+      finish(
+          run.group,
+          commands,
+          new ArrayList<>(array.elements().subList(0, commands.size())),
+          outcome);
     } else {
       complete.accept(outcome);
     }
@@ -101,14 +106,17 @@ final class ScriptFollowUp {
   }
 
   /** Repeats a transaction's successful SCRIPT FLUSH on the other shards, and completes it. */
-  private void finish(GroupId shard, List<byte[][]> commands, List<Reply> replies, Outcome outcome) {
+  private void finish(
+      GroupId shard, List<byte[][]> commands, List<Reply> replies, Outcome outcome) {
     List<Integer> flushes =
         IntStream.range(0, commands.size())
             .filter(i -> isFlush(commands.get(i)) && replies.get(i).equals(Reply.OK))
             .boxed()
             .toList();
     List<GroupId> others =
-        forwarder.groups().stream().filter(each -> !flushes.isEmpty() && !each.equals(shard)).toList();
+        forwarder.groups().stream()
+            .filter(each -> !flushes.isEmpty() && !each.equals(shard))
+            .toList();
     Consumer<Reply> callback =
         flushed -> {
           flushes.forEach(i -> replies.set(i, flushed));

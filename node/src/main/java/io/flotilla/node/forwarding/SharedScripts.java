@@ -191,7 +191,11 @@ final class SharedScripts {
   }
 
   private void send(
-      GroupId shard, Kind kind, String subcommand, List<byte[]> arguments, Consumer<Reply> callback) {
+      GroupId shard,
+      Kind kind,
+      String subcommand,
+      List<byte[]> arguments,
+      Consumer<Reply> callback) {
     byte[][] argv =
         Stream.concat(Stream.of("SCRIPT", subcommand).map(Ascii::bytes), arguments.stream())
             .toArray(byte[][]::new);

@@ -38,7 +38,8 @@ import org.jspecify.annotations.Nullable;
  * <p><b>Clients send to every node.</b> In Redis each node has its own libraries, so cluster
  * clients send FUNCTION LOAD and DELETE to all nodes and fail if one rejects the command. Here the
  * first node makes the change for the whole cluster. Each other node finds it already done and
- * reports success once; repeating the command on the same node is rejected, as in Redis.
+ * reports success once; repeating the command on the same node is rejected, as in Redis. Plain
+ * clients see one server, so their repetitions are always rejected.
  *
  * <p>Calls block unless noted. Failures are thrown as {@link CommandException}.
  */
@@ -155,7 +156,11 @@ final class ClusterLibraries {
    *
    * @param existsError returns the error for a library name that is already taken
    */
-  void load(List<FunctionLibrary> libraries, Policy policy, UnaryOperator<String> existsError) {
+  void load(
+      List<FunctionLibrary> libraries,
+      Policy policy,
+      boolean plain,
+      UnaryOperator<String> existsError) {
     change(
         libraries.stream().map(FunctionLibrary::name).toList(),
         (set, doneElsewhere) -> {
@@ -164,6 +169,7 @@ final class ClusterLibraries {
             if (policy == Policy.APPEND
                 && existing != null
                 && !(existing.text().equals(library.text())
+                    && !plain
                     && doneElsewhere.test(library.name()))) {
               throw new CommandException(existsError.apply(library.name()));
             }
@@ -174,11 +180,11 @@ final class ClusterLibraries {
         });
   }
 
-  void delete(String name) {
+  void delete(String name, boolean plain) {
     change(
         List.of(name),
         (set, doneElsewhere) -> {
-          if (set.library(name) == null && !doneElsewhere.test(name)) {
+          if (set.library(name) == null && (plain || !doneElsewhere.test(name))) {
             throw new CommandException("ERR Library not found");
           }
           return set.without(name);

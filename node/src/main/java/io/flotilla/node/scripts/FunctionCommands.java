@@ -9,9 +9,13 @@ import static io.flotilla.statemachine.command.CommandFlag.WRITE;
 
 import io.flotilla.node.clusterwide.ClusterWideCommand;
 import io.flotilla.node.scripts.ClusterLibraries.Policy;
+import io.flotilla.node.session.ClientRequest;
 import io.flotilla.node.session.CommandRegistry.Bindings;
+import io.flotilla.node.session.CommandRunner;
 import io.flotilla.node.session.CommandRunner.Target;
 import io.flotilla.node.session.GlobMatchBudget;
+import io.flotilla.node.session.NodeCommand;
+import io.flotilla.node.session.Session;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.ByteSource.CorruptException;
 import io.flotilla.statemachine.bytes.Glob;
@@ -27,6 +31,7 @@ import io.flotilla.statemachine.scripting.functions.RegisteredFunction;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
+import java.util.function.BiFunction;
 
 /** The FUNCTION subcommands. Any node handles them for the whole cluster. */
 final class FunctionCommands {
@@ -116,16 +121,41 @@ final class FunctionCommands {
 
   void bind(Bindings bindings) {
     bindings
-        .run("function|load", new ClusterWideCommand(Target.NODE, this::load))
-        .run("function|delete", new ClusterWideCommand(Target.NODE, this::delete))
+        .run("function|load", new Change(this::load))
+        .run("function|delete", new Change(this::delete))
         .run("function|flush", new ClusterWideCommand(Target.NODE, this::flush))
-        .run("function|restore", new ClusterWideCommand(Target.NODE, this::restore))
+        .run("function|restore", new Change(this::restore))
         .run("function|dump", new ClusterWideCommand(Target.NODE, argv -> dump()))
         .run("function|list", new ClusterWideCommand(Target.NODE, this::list))
         .run("function|stats", new ClusterWideCommand(Target.NODE, argv -> stats()));
   }
 
-  private Reply load(byte[][] argv) {
+  /** A cluster-wide command whose work also receives whether the client uses the plain port. */
+  private record Change(BiFunction<byte[][], Boolean, Reply> work) implements CommandRunner {
+    @Override
+    public void run(Session session, ClientRequest request) {
+      runInExec(session, request, request);
+    }
+
+    @Override
+    public void runInExec(
+        Session session, ClientRequest request, NodeCommand.ReplyCallback callback) {
+      new ClusterWideCommand(target(), argv -> work.apply(argv, session.isPlain()))
+          .runInExec(session, request, callback);
+    }
+
+    @Override
+    public Target target() {
+      return Target.NODE;
+    }
+
+    @Override
+    public Ordering ordering() {
+      return Ordering.IN_ORDER;
+    }
+  }
+
+  private Reply load(byte[][] argv, boolean plain) {
     int last = argv.length - 1;
     for (int i = 2; i < last; i++) {
       if (!Ascii.equalsIgnoreCase(argv[i], "REPLACE")) {
@@ -136,12 +166,13 @@ final class FunctionCommands {
     libraries.load(
         compiled,
         last > 2 ? Policy.REPLACE : Policy.APPEND,
+        plain,
         name -> "ERR Library '" + name + "' already exists");
     return Reply.bulk(compiled.getFirst().name());
   }
 
-  private Reply delete(byte[][] argv) {
-    libraries.delete(Ascii.text(argv[2]));
+  private Reply delete(byte[][] argv, boolean plain) {
+    libraries.delete(Ascii.text(argv[2]), plain);
     return Reply.OK;
   }
 
@@ -164,13 +195,13 @@ final class FunctionCommands {
                 || Ascii.equalsIgnoreCase(argv[2], "SYNC")));
   }
 
-  private Reply restore(byte[][] argv) {
+  private Reply restore(byte[][] argv, boolean plain) {
     if (argv.length > 4) {
       return tooManyArguments(argv);
     }
     Policy policy = argv.length == 3 ? Policy.APPEND : policy(argv[3]);
     libraries.load(
-        compile(texts(argv[2])), policy, name -> "ERR Library " + name + " already exists");
+        compile(texts(argv[2])), policy, plain, name -> "ERR Library " + name + " already exists");
     return Reply.OK;
   }
 

@@ -71,7 +71,8 @@ final class ShardFanOut implements CommandRunner {
               if ((readsKeys || repeatAny) && haveSlotsMoved(session, routes)) {
                 fanOut(session, request, repeatAny, done);
               } else {
-                done.accept(ShardReplies.merge(mergeFor(session, routes), replies, request.arguments()));
+                done.accept(
+                    ShardReplies.merge(mergeFor(session, routes), replies, request.arguments()));
               }
             });
     Kind kind = command.writes() ? Kind.WRITE : read;

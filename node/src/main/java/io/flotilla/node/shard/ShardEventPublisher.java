@@ -23,6 +23,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.function.Function;
 import java.util.function.IntFunction;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -60,6 +61,7 @@ final class ShardEventPublisher implements StateMachineObserver {
   /** Memory overhead of one field of an event, beyond its name. */
   private static final int FIELD_OVERHEAD_BYTES = 24;
 
+  private final ScriptLogger scriptLogger = new ScriptLogger(System::nanoTime);
   private final GroupId shard;
   private final ShardStateMachine machine;
   private final PubSubListener subscribers;
@@ -361,6 +363,13 @@ final class ShardEventPublisher implements StateMachineObserver {
   @Override
   public int patternCount() {
     return subscribers.subscribedNames(SubscriberCounts.Kind.PATTERN).size();
+  }
+
+  @Override
+  public void scriptLogged(int level, Supplier<byte[]> message) {
+    if (own) {
+      scriptLogger.log(level, message);
+    }
   }
 
   @Override

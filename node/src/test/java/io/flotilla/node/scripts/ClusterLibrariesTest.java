@@ -29,6 +29,7 @@ final class ClusterLibrariesTest {
     node.load(
         ClusterLibraries.compile(List.of(text(name, function))),
         Policy.APPEND,
+        false,
         taken -> "ERR exists");
   }
 
@@ -44,10 +45,10 @@ final class ClusterLibrariesTest {
     assertThatThrownBy(() -> load(one, "lib", "f")).hasMessage("ERR exists");
     assertThatThrownBy(() -> load(other, "lib", "f")).hasMessage("ERR exists");
 
-    one.delete("lib");
-    other.delete("lib");
-    assertThatThrownBy(() -> other.delete("lib")).hasMessage("ERR Library not found");
-    assertThatThrownBy(() -> other.delete("never")).hasMessage("ERR Library not found");
+    one.delete("lib", false);
+    other.delete("lib", false);
+    assertThatThrownBy(() -> other.delete("lib", false)).hasMessage("ERR Library not found");
+    assertThatThrownBy(() -> other.delete("never", false)).hasMessage("ERR Library not found");
   }
 
   @Test

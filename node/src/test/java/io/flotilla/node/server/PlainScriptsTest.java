@@ -27,12 +27,13 @@ final class PlainScriptsTest {
 
   private static NodesInProcess nodes;
 
-  private final RespClient one = new RespClient(nodes.port("n1", "plain"));
-  private final RespClient other = new RespClient(nodes.port("n2", "plain"));
+  private RespClient one;
+  private RespClient other;
 
   @BeforeAll
   static void start(@TempDir Path directory) throws InterruptedException {
-    nodes = new NodesInProcess(directory, 3).withPlainPorts().withLongDeadlines().withStableLeaders();
+    nodes =
+        new NodesInProcess(directory, 3).withPlainPorts().withLongDeadlines().withStableLeaders();
     nodes.with("cluster.shards", "3").startAll();
     for (String name : nodes.names()) {
       await("the plain port")
@@ -48,7 +49,9 @@ final class PlainScriptsTest {
   }
 
   @BeforeEach
-  void flush() {
+  void connect() {
+    one = new RespClient(nodes.port("n1", "plain"));
+    other = new RespClient(nodes.port("n2", "plain"));
     one.expect("FLUSHALL", "OK").expect("SCRIPT FLUSH", "OK");
   }
 
@@ -60,8 +63,10 @@ final class PlainScriptsTest {
 
   @Test
   void scriptOfAnyCommandIsKnownEverywhereUntilAFlush() {
-    for (String line : List.of("EVAL " + READ + " 1 b", "EVAL_RO " + READ + " 1 b", "SCRIPT LOAD " + READ)) {
-      for (Function<String, String> send : List.<Function<String, String>>of(one::call, each -> exec(one, each))) {
+    for (String line :
+        List.of("EVAL " + READ + " 1 b", "EVAL_RO " + READ + " 1 b", "SCRIPT LOAD " + READ)) {
+      for (Function<String, String> send :
+          List.<Function<String, String>>of(one::call, each -> exec(one, each))) {
         assertThat(send.apply(line)).doesNotContain("error");
         other.expect("SCRIPT EXISTS " + sha1(READ) + " " + sha1(COUNT), "[1, 0]");
         other.expect("EVALSHA_RO " + sha1(READ) + " 1 a", "77");
@@ -76,7 +81,14 @@ final class PlainScriptsTest {
 
   @Test
   void pipelineKeepsItsOrderWhileScriptsAreFetched() {
-    one.pipeline("EVAL " + COUNT + " 1 a", "INCR b", call(COUNT, "b"), "INCR b", call(READ, "b"), "INCR b", call(COUNT, "c"));
+    one.pipeline(
+        "EVAL " + COUNT + " 1 a",
+        "INCR b",
+        call(COUNT, "b"),
+        "INCR b",
+        call(READ, "b"),
+        "INCR b",
+        call(COUNT, "c"));
 
     List.of("1", "1", "2", "3", NO_SCRIPT, "4", "1").forEach(one::expectNext);
   }
@@ -111,6 +123,16 @@ final class PlainScriptsTest {
   }
 
   @Test
+  void libraryChangeCannotBeRepeatedAtAnotherNode() {
+    String load = "FUNCTION LOAD #!lua\tname=l\nredis.register_function('f',function()end)";
+
+    one.expect(load, "\"l\"");
+    other.expect(load, "(error) ERR Library 'l' already exists");
+    one.expect("FUNCTION DELETE l", "OK");
+    other.expect("FUNCTION DELETE l", "(error) ERR Library not found");
+  }
+
+  @Test
   void readOnlyScriptIsCachedAtTheClusterPort() {
     await("a leader that stays").until(() -> nodes.names().stream().anyMatch(this::runsByDigest));
   }
@@ -119,7 +141,8 @@ final class PlainScriptsTest {
     String text = READ + "--" + node;
     try (RespClient client = new RespClient(nodes.port(node, "client"))) {
       one.expect("SCRIPT FLUSH", "OK");
-      return Stream.of("EVAL_RO " + text + " 1 a", "EVALSHA_RO " + sha1(text) + " 1 a", call(text, "a"))
+      return Stream.of(
+              "EVAL_RO " + text + " 1 a", "EVALSHA_RO " + sha1(text) + " 1 a", call(text, "a"))
           .allMatch(line -> client.call(line).equals("77"));
     }
   }

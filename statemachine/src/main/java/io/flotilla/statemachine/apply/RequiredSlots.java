@@ -123,7 +123,9 @@ final class RequiredSlots {
     }
   }
 
-  /** Adds what a call needs because a plain client's script makes it. Returns whether that is all. */
+  /**
+   * Adds what a call needs because a plain client's script makes it. Returns whether that is all.
+   */
   private boolean addScriptCall(Scope scope, Command command) {
     if (rehearsedSlot == NONE) {
       rehearsedSlot = Databases.anchorSlot(Databases.FIRST); // where scripts without keys run

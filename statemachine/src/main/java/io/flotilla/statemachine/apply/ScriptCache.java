@@ -17,13 +17,14 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Clients that embed values in their scripts send a new script with every call. The cache is
  * therefore bounded and evicts the script least recently used in the log. A client that calls an
- * evicted script gets NOSCRIPT and sends the source again. Users of SCRIPT LOAD may not expect that,
- * so from feature level 4 on their scripts are evicted last.
+ * evicted script gets NOSCRIPT and sends the source again. Users of SCRIPT LOAD may not expect
+ * that, so from feature level 4 on their scripts are evicted last.
  *
  * <p>Compiled code can be many times larger than its source, so it is cached only for the most
  * recently used scripts. Invariant: these are a suffix of the LRU order whose code fits in {@link
- * #MAX_CODE_BYTES}. It is the longest one unless there are loaded scripts, and then snapshots record
- * its length. All replicas therefore agree on which calls must compile, and charge them equally.
+ * #MAX_CODE_BYTES}. It is the longest one unless there are loaded scripts, and then snapshots
+ * record its length. All replicas therefore agree on which calls must compile, and charge them
+ * equally.
  */
 final class ScriptCache implements SnapshotHeaderSection {
   /** Maximum number of scripts. This limit and the next must be equal on all replicas. */

@@ -15,6 +15,7 @@ import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.reply.ReplySize;
 import io.flotilla.statemachine.scripting.interpreter.Host;
 import io.flotilla.statemachine.scripting.values.Budget;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -74,6 +75,11 @@ final class ScriptCalls implements Host {
   @Override
   public DeterministicRandom random() {
     return context.random();
+  }
+
+  @Override
+  public void log(int level, Supplier<byte[]> message) {
+    executor.observer().scriptLogged(level, message);
   }
 
   @Override

@@ -129,9 +129,7 @@ final class ScriptService implements ScriptRunner {
   @Override
   public Reply runCached(byte[] sha1, Call call) {
     Script script = find(call.context(), sha1);
-    return script == null
-        ? NO_SCRIPT
-        : run(script, call);
+    return script == null ? NO_SCRIPT : run(script, call);
   }
 
   private Reply run(Script script, Call call) {

@@ -6,6 +6,7 @@ import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.keyspace.KeyspaceEventListener;
 import io.flotilla.statemachine.log.SubscriberCounts;
 import io.flotilla.statemachine.reply.Reply;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -28,6 +29,9 @@ public interface StateMachineObserver extends KeyspaceEventListener {
 
   /** Called before a script that is not a function runs. */
   default void scriptStarted(String sha1, byte[] source) {}
+
+  /** Called for {@code redis.log}, with a level from 0 (debug) to 3 (warning). */
+  default void scriptLogged(int level, Supplier<byte[]> message) {}
 
   /** Called when a read has used one of the {@link LocalScripts}. */
   default void localScriptUsed() {}

@@ -85,7 +85,8 @@ public final class ReplyCodec {
         Arrays.stream(unblocked.retryArgv()).forEach(blocks);
       }
       case Reply.NoReply reason when reason == Reply.NoReply.LOST -> sink.u8(LOST);
-      case Reply.NoReply reason when reason == Reply.NoReply.MISSING_SCRIPT -> sink.u8(MISSING_SCRIPT);
+      case Reply.NoReply reason when reason == Reply.NoReply.MISSING_SCRIPT ->
+          sink.u8(MISSING_SCRIPT);
       case Reply.NoReply reason -> throw notForOrigin(reply);
       case Reply.Elsewhere elsewhere -> throw notForOrigin(reply);
       case Reply.Waits waits -> throw notForOrigin(reply);

@@ -13,6 +13,7 @@ import io.flotilla.statemachine.bytes.SipHash;
 import io.flotilla.statemachine.command.CommandTable;
 import io.flotilla.statemachine.commands.CommandGroups;
 import io.flotilla.statemachine.ids.NodeId;
+import io.flotilla.statemachine.keyspace.NotificationClass;
 import io.flotilla.statemachine.log.BatchId;
 import io.flotilla.statemachine.log.BatchItem;
 import io.flotilla.statemachine.log.EntryCodec;
@@ -26,6 +27,7 @@ import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.function.Supplier;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -130,6 +132,25 @@ final class ScriptsTest {
     apply(new LogEntry.Libraries(1, 6, List.of())); // from a leader whose metadata is stale
 
     assertThat(run("FCALL", "f", "0")).isEqualTo("1");
+  }
+
+  @Test
+  void logMessageJoinsStringsAndNumbersUpToALimit() {
+    List<String> messages = new ArrayList<>();
+    machine.observer(
+        new StateMachineObserver() {
+          @Override
+          public void onEvent(int database, NotificationClass type, String event, byte[] key) {}
+
+          @Override
+          public void scriptLogged(int level, Supplier<byte[]> message) {
+            messages.add(level + ":" + Ascii.text(message.get()));
+          }
+        });
+
+    run("EVAL", "redis.log(3, 'a', {}, 1.5) redis.log(2, string.rep('x', 5000), 'y')", "0");
+
+    assertThat(messages).containsExactly("3:a 1.5", "2:" + "x".repeat(1024));
   }
 
   private static String sha1(String text) {

@@ -135,7 +135,10 @@ final class MoveSimulationTest {
       for (LogEntry entry : history.initialEntries()) {
         if (entry instanceof LogEntry.Own) {
           // With all slots, a shard would be rehearsing the split.
-          LogEntry own = new LogEntry.Own(entry.timestampMillis(), List.of(new LogEntry.SlotRange(0, HashSlot.COUNT - 2, 1)));
+          LogEntry own =
+              new LogEntry.Own(
+                  entry.timestampMillis(),
+                  List.of(new LogEntry.SlotRange(0, HashSlot.COUNT - 2, 1)));
           reference.apply(1, ++index, own);
           deliver(0, own);
         } else {

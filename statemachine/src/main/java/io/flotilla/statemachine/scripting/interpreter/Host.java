@@ -3,6 +3,7 @@ package io.flotilla.statemachine.scripting.interpreter;
 import io.flotilla.statemachine.command.DeterministicRandom;
 import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.reply.Reply;
+import java.util.function.Supplier;
 
 /** A script's only interface to the outside, for one invocation. */
 public interface Host {
@@ -21,6 +22,9 @@ public interface Host {
   default int featureLevel() {
     return FeatureLevel.NEWEST;
   }
+
+  /** Receives a message of {@code redis.log}, which can be built only during this call. */
+  default void log(int level, Supplier<byte[]> message) {}
 
   /** The PRNG, which yields the same sequence on every replica. */
   DeterministicRandom random();

@@ -1,6 +1,7 @@
 package io.flotilla.statemachine.scripting.libraries;
 
 import io.flotilla.statemachine.bytes.Ascii;
+import io.flotilla.statemachine.bytes.ByteSink;
 import io.flotilla.statemachine.bytes.Doubles;
 import io.flotilla.statemachine.bytes.Sha1;
 import io.flotilla.statemachine.command.FeatureLevel;
@@ -29,6 +30,10 @@ import org.jspecify.annotations.Nullable;
  */
 public final class RedisLibrary {
   private static final int LOG_WARNING = 3;
+
+  /** Redis truncates log messages at about this length too. */
+  private static final int MAX_LOG_BYTES = 1024;
+
   private static final int REPL_ALL = 3;
 
   /** The work of formatting a number that is not a 64-bit integer. */
@@ -266,6 +271,24 @@ public final class RedisLibrary {
     if (level < 0 || level > LOG_WARNING) {
       throw redisError(call, followsRedis8(call) ? "Invalid log level." : "Invalid debug level.");
     }
+    call.host().log(level.intValue(), () -> logMessage(call));
+  }
+
+  /** Only one replica builds the message, so this must not be charged. */
+  private static byte[] logMessage(Call call) {
+    ByteSink message = new ByteSink(MAX_LOG_BYTES);
+    for (int i = 2; i <= call.count() && message.size() < MAX_LOG_BYTES; i++) {
+      LuaString part = Values.toLuaString(call.value(i));
+      if (part != null) {
+        if (i > 2) {
+          message.u8(' ');
+        }
+        for (int at = 0; at < part.length() && message.size() < MAX_LOG_BYTES; at++) {
+          message.u8(part.byteAt(at));
+        }
+      }
+    }
+    return message.toByteArray();
   }
 
   private static void setresp(Call call) {
