@@ -1,5 +1,6 @@
 package io.flotilla.node.session;
 
+import io.flotilla.node.shard.hooks.ConnectionLoop;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -213,12 +214,10 @@ final class EventLoopWorkTest {
   @Test
   void infoRepliesOfATransactionAreBuiltInSeparatePasses() {
     CompletableFuture<Boolean> doneInOnePass = new CompletableFuture<>();
-    onPublish(text ->
-        session
-            .connection()
-            .loop()
-            .execute(() -> doneInOnePass.complete(session.replyQueue().isEmpty())));
-    queue(List.of("INFO cluster", "INFO cluster", "INFO cluster", "PUBLISH c m"));
+    ConnectionLoop loop = session.connection().loop();
+// The inner task follows those that the INFO commands queue.
+onPublish(text -> loop.execute(() -> loop.execute(() -> doneInOnePass.complete(session.replyQueue().isEmpty()))));
+    queue(List.of("PUBLISH c m", "INFO cluster", "INFO cluster", "INFO cluster"));
     assertThat(client.call("EXEC").split("cluster_enabled:1", -1)).hasSize(4);
     assertThat(doneInOnePass.join()).isFalse();
   }
