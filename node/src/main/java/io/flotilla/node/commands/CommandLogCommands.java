@@ -7,10 +7,12 @@ import io.flotilla.node.session.CommandRegistry.Bindings;
 import io.flotilla.node.session.ErrorReplies;
 import io.flotilla.node.session.NodeCommand;
 import io.flotilla.node.session.NodeCommand.ReplyCallback;
+import io.flotilla.node.session.ScriptCommand;
 import io.flotilla.node.session.Session;
 import io.flotilla.node.session.SessionContext;
 import io.flotilla.node.session.SessionSettings;
 import io.flotilla.node.session.stats.SlowLog;
+import io.flotilla.node.shard.hooks.NodeCall;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.ByteSink;
 import io.flotilla.statemachine.bytes.ByteSource;
@@ -98,6 +100,36 @@ final class CommandLogCommands {
             "slowlog|len", (session, argv, later) -> length(session, SLOW, later),
             "slowlog|reset", (session, argv, later) -> reset(session, SLOW, later));
     handlers.forEach(bindings::inOrder);
+    bindings
+        .forScripts("slowlog|get", (context, call) -> getInScript(context, call.argv()))
+        .forScripts(
+            "slowlog|len", (context, call) -> Reply.integer(context.slowLog().latest(0).length()))
+        .forScripts("slowlog|reset", new ResetInScript());
+  }
+
+  /** A script cannot wait for other nodes, so it reads the log of the node that runs it. */
+  private static Reply getInScript(SessionContext context, byte[][] argv) {
+    if (argv.length > 3) {
+      return ErrorReplies.tooManyArguments(argv);
+    }
+    Long given = CommandUtils.integer(argv.length == 3 ? argv[2] : DEFAULT_COUNT);
+    if (given == null || given < -1) {
+      return BAD_COUNT;
+    }
+    long count = given == -1 ? Long.MAX_VALUE : given;
+    return merged(List.of(encode(context.slowLog().latest(count))), count);
+  }
+
+  private static final class ResetInScript implements ScriptCommand {
+    @Override
+    public Reply reply(SessionContext context, NodeCall call) {
+      return Reply.OK;
+    }
+
+    @Override
+    public void apply(SessionContext context) {
+      context.slowLog().reset();
+    }
   }
 
   private static Log log(SessionContext context, byte[] type) {
@@ -156,8 +188,10 @@ final class CommandLogCommands {
 
   private static List<byte[]> excerpt(Request request) {
     byte[][] argv = request.argv();
-    SlowLog.Excerpt excerpt =
-        log(request.context(), argv[0]).entries().latest(PeerQueries.number(argv[1]));
+    return encode(log(request.context(), argv[0]).entries().latest(PeerQueries.number(argv[1])));
+  }
+
+  private static List<byte[]> encode(SlowLog.Excerpt excerpt) {
     List<byte[]> answer = new ArrayList<>();
     answer.add(PeerQueries.element(excerpt.added()));
     answer.add(PeerQueries.element(excerpt.length()));

@@ -11,6 +11,7 @@ import io.flotilla.node.clusterwide.PeerQueries.Query;
 import io.flotilla.node.clusterwide.SharedValues;
 import io.flotilla.node.session.CommandRegistry.Bindings;
 import io.flotilla.node.session.CommandRunner;
+import io.flotilla.node.session.EntryCommand;
 import io.flotilla.node.session.GlobMatchBudget;
 import io.flotilla.node.session.NodeCommand;
 import io.flotilla.node.session.Session;
@@ -29,6 +30,7 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The CONFIG subcommands, which read and change the {@link ConfigParameters}. CONFIG SET validates
@@ -87,6 +89,7 @@ final class ConfigCommands {
     bindings
         .inOrder("config|get", CommandUtils.lookup(this::get))
         .inOrder("config|set", (NodeCommand.Async) this::set)
+        .inEntry("config|set", EntryCommand.thenOnNode(this::forEntry))
         .inOrder(
             "config|resetstat", queries.command(Query.RESET_STATS, (argv, answers) -> Reply.OK))
         .inOrder("config|rewrite", CommandUtils.prompt((session, argv) -> rewrite(session)));
@@ -122,25 +125,26 @@ final class ConfigCommands {
     return new Reply.Map(pairs);
   }
 
-  private void set(Session session, byte[][] argv, NodeCommand.ReplyCallback later) {
+  /** The validated arguments of CONFIG SET. */
+  private record Changes(
+      @Nullable String password, Map<String, String> local, Map<String, String> shared) {}
+
+  private Changes validate(Session session, byte[][] argv) {
     SessionContext context = session.context();
     if (argv.length % 2 != 0) {
-      later.complete(RedisErrors.SYNTAX);
-      return;
+      throw new CommandException(RedisErrors.SYNTAX);
     }
     Map<String, String> changes = new LinkedHashMap<>();
     for (int i = 2; i < argv.length; i += 2) {
       String given = Ascii.text(argv[i]);
       String name = given.toLowerCase(Locale.ROOT);
       if (!parameters.exists(name)) {
-        later.complete(
+        throw new CommandException(
             Reply.error(
                 "ERR Unknown option or number of arguments for CONFIG SET - '" + given + "'"));
-        return;
       }
       if (changes.containsKey(name)) {
-        later.complete(failed(name, "duplicate parameter"));
-        return;
+        throw new CommandException(failed(name, "duplicate parameter"));
       }
       changes.put(name, Ascii.text(argv[i + 1]));
     }
@@ -154,8 +158,7 @@ final class ConfigCommands {
         if (plainValue.equals(change.getValue())) {
           continue;
         }
-        later.complete(failed(name, PlainParameters.reasonForRejection(name)));
-        return;
+        throw new CommandException(failed(name, PlainParameters.reasonForRejection(name)));
       }
       try {
         String value = parameters.check(context, name, change.getValue());
@@ -166,14 +169,42 @@ final class ConfigCommands {
                 "argument must have at most " + SharedValues.MAX_VALUE_BYTES + " bytes");
           }
           local.put(name, value);
-        } else if (sharedName != null && !value.equals(parameters.value(context, name))) {
+        } else if (sharedName != null) {
           shared.put(sharedName, value);
         }
       } catch (BadValue e) {
-        later.complete(failed(name, String.valueOf(e.getMessage())));
-        return;
+        throw new CommandException(failed(name, String.valueOf(e.getMessage())));
       }
     }
+    return new Changes(password, local, shared);
+  }
+
+  /** Returns CONFIG SET with only the cluster settings; null if it has none or is invalid. */
+  private byte @Nullable [][] forEntry(Session session, byte[][] argv) {
+    List<String> words = new ArrayList<>(List.of("CONFIG", "SET"));
+    try {
+      validate(session, argv).shared().forEach((name, value) -> words.addAll(List.of(name, value)));
+    } catch (CommandException invalid) {
+      return null;
+    }
+    return words.size() == 2 ? null : words.stream().map(Ascii::bytes).toArray(byte[][]::new);
+  }
+
+  private void set(Session session, byte[][] argv, NodeCommand.ReplyCallback later) {
+    SessionContext context = session.context();
+    Changes changes;
+    try {
+      changes = validate(session, argv);
+    } catch (CommandException invalid) {
+      later.complete(invalid.reply());
+      return;
+    }
+    String password = changes.password();
+    Map<String, String> local = changes.local();
+    Map<String, String> shared = changes.shared();
+    shared
+        .entrySet()
+        .removeIf(each -> each.getValue().equals(parameters.value(context, each.getKey())));
     if (password == null) {
       apply(session, local, shared, later);
       return;
@@ -247,7 +278,7 @@ final class ConfigCommands {
         : failed(name, failure.reason());
   }
 
-  private static Reply failed(String name, String reason) {
+  private static Reply.Error failed(String name, String reason) {
     return Reply.error(
         "ERR CONFIG SET failed (possibly related to argument '" + name + "') - " + reason);
   }

@@ -1,11 +1,11 @@
 package io.flotilla.node.session;
 
-import io.flotilla.node.shard.hooks.ConnectionLoop;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import com.sun.management.ThreadMXBean;
 import io.flotilla.node.pubsub.PubSubPeers;
+import io.flotilla.node.shard.hooks.ConnectionLoop;
 import io.flotilla.statemachine.bytes.Ascii;
 import java.lang.management.ManagementFactory;
 import java.util.ArrayList;
@@ -215,8 +215,10 @@ final class EventLoopWorkTest {
   void infoRepliesOfATransactionAreBuiltInSeparatePasses() {
     CompletableFuture<Boolean> doneInOnePass = new CompletableFuture<>();
     ConnectionLoop loop = session.connection().loop();
-// The inner task follows those that the INFO commands queue.
-onPublish(text -> loop.execute(() -> loop.execute(() -> doneInOnePass.complete(session.replyQueue().isEmpty()))));
+    // The inner task follows those that the INFO commands queue.
+    onPublish(text ->
+        loop.execute(
+            () -> loop.execute(() -> doneInOnePass.complete(session.replyQueue().isEmpty()))));
     queue(List.of("PUBLISH c m", "INFO cluster", "INFO cluster", "INFO cluster"));
     assertThat(client.call("EXEC").split("cluster_enabled:1", -1)).hasSize(4);
     assertThat(doneInOnePass.join()).isFalse();

@@ -197,14 +197,18 @@ final class EvictionTest {
 
   /** Otherwise a script could store access statistics that differ between replicas. */
   @Test
-  void loggedScriptsCannotSeeAccessStats() {
+  void loggedScriptsCannotSeeUnrecordedAccessStats() {
     run("SET a 1");
     shard.advance(7000);
-    assertThat(number("EVAL return(redis.call('object','idletime','a')) 0")).isZero();
+    assertThat(run("EVAL return(redis.call('object','idletime','a')) 0"))
+        .asString()
+        .contains("did not record");
     assertThat(number("EVAL_RO return(redis.call('object','idletime','a')) 0")).isEqualTo(7);
     policy("allkeys-lfu");
     repeat(100, "GET a");
-    assertThat(number("EVAL return(redis.call('object','freq','a')) 0")).isEqualTo(5);
+    assertThat(run("EVAL return(redis.call('object','freq','a')) 0"))
+        .asString()
+        .contains("did not record");
   }
 
   @Test
