@@ -1,12 +1,15 @@
 package io.flotilla.bench;
 
+import io.flotilla.bench.load.BackgroundSubscriber;
 import io.flotilla.bench.load.Load;
 import io.flotilla.bench.load.LoadRunner;
 import io.flotilla.bench.load.PairedRatios;
 import io.flotilla.bench.load.Sample;
 import io.flotilla.bench.server.BenchException;
 import io.flotilla.bench.server.FlotillaTarget;
+import io.flotilla.bench.server.Target;
 import io.flotilla.bench.server.Workspace;
+import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -44,6 +47,18 @@ final class AgainstBenchmark implements Callable<Integer> {
           new Load(Load.Kind.GET, 50, 16, KEYS),
           new Load(Load.Kind.GET, 50, 64, KEYS));
 
+  /** Fewer keys shorten the preparation of each of the many rounds. */
+  private static final int PLAIN_KEYS = 10_000;
+
+  private static final List<Load> PLAIN_LOADS =
+      List.of(
+          new Load(Load.Kind.SET, 50, 1, PLAIN_KEYS),
+          new Load(Load.Kind.SET, 50, 16, PLAIN_KEYS),
+          new Load(Load.Kind.GET, 50, 1, PLAIN_KEYS),
+          new Load(Load.Kind.GET, 50, 16, PLAIN_KEYS),
+          new Load(Load.Kind.PUBLISH, 50, 1, 1),
+          new Load(Load.Kind.PUBLISH, 50, 16, 1));
+
   @Mixin private Options options = new Options();
 
   @Parameters(
@@ -65,10 +80,19 @@ final class AgainstBenchmark implements Callable<Integer> {
       defaultValue = "1")
   private List<Integer> counts = List.of(1);
 
+  @Option(
+      names = "--plain",
+      description =
+          "Compare SET, GET and PUBLISH at the cluster port and at the plain ports of the leader and a follower.")
+  private boolean plain;
+
   @Mixin private LoadFilter only = new LoadFilter();
 
   @Override
-  public Integer call() {
+  public Integer call() throws IOException {
+    if (plain && !counts.equals(List.of(1))) {
+      throw new BenchException("--plain measures one shard; omit --shards");
+    }
     Path launcher = other.resolve("bin/flotilla").toAbsolutePath().normalize();
     if (!Files.isExecutable(launcher)) {
       throw new BenchException(
@@ -76,12 +100,13 @@ final class AgainstBenchmark implements Callable<Integer> {
               + launcher
               + "; DIR must be a source tree or an unpacked distribution");
     }
-    List<Load> loads = only.apply(LOADS);
+    List<Load> loads = only.apply(plain ? PLAIN_LOADS : LOADS);
     Report report = new Report("against", options.flags());
     List<List<String>> table = new ArrayList<>();
     table.add(
         List.of(
             "load",
+            "port",
             "shards",
             "this",
             "other",
@@ -90,6 +115,19 @@ final class AgainstBenchmark implements Callable<Integer> {
             "pairs",
             "CPU us/op",
             "stolen"));
+    if (plain) {
+      comparePorts(launcher, loads, report, table);
+    } else {
+      compareShardCounts(launcher, loads, report, table);
+    }
+    System.out.println();
+    Report.print(table);
+    report.write(options.results());
+    return 0;
+  }
+
+  private void compareShardCounts(
+      Path launcher, List<Load> loads, Report report, List<List<String>> table) {
     for (int shards : counts) {
       try (Workspace workspace = new Workspace();
           FlotillaTarget theirs = FlotillaTarget.start(workspace, shards, "other", launcher);
@@ -105,18 +143,56 @@ final class AgainstBenchmark implements Callable<Integer> {
         }
       }
     }
-    System.out.println();
-    Report.print(table);
-    report.write(options.results());
-    return 0;
+  }
+
+  private void comparePorts(
+      Path launcher, List<Load> loads, Report report, List<List<String>> table) throws IOException {
+    try (Workspace workspace = new Workspace();
+        FlotillaTarget theirs = FlotillaTarget.startPlain(workspace, "other", launcher);
+        FlotillaTarget ours = FlotillaTarget.startPlain(workspace)) {
+      LoadRunner runner = LoadRunner.overAllSlots();
+      List<Target> our = warmPorts(runner, ours, loads);
+      List<Target> their = warmPorts(runner, theirs, loads);
+      for (Load load : loads) {
+        for (int i = 0; i < our.size(); i++) {
+          if (load.kind() != Load.Kind.PUBLISH) {
+            measure(runner, load, 1, our.get(i), their.get(i), report, table);
+            continue;
+          }
+          try (BackgroundSubscriber first = subscribe(ours, our.get(i));
+              BackgroundSubscriber second = subscribe(theirs, their.get(i))) {
+            measure(runner, load, 1, our.get(i), their.get(i), report, table);
+            first.requireConnected();
+            second.requireConnected();
+          }
+        }
+      }
+    }
+  }
+
+  private List<Target> warmPorts(LoadRunner runner, FlotillaTarget cluster, List<Load> loads) {
+    cluster.awaitHealthy();
+    LoadRunner.fillAllSlots(cluster, PLAIN_KEYS);
+    List<Target> ports = PlainPort.withClusterPort(cluster);
+    Duration each = options.warmUp().dividedBy((long) ports.size() * loads.size());
+    loads.forEach(load -> ports.forEach(port -> runner.measure(port, load, each)));
+    return ports;
+  }
+
+  /** Subscribes at the publishers' kind of port, on the follower that has no publishers. */
+  private static BackgroundSubscriber subscribe(FlotillaTarget cluster, Target publishers)
+      throws IOException {
+    int node = (cluster.leaderOf(0) + 2) % cluster.nodes();
+    int port = publishers instanceof PlainPort ? cluster.plainPort(node) : cluster.clientPort(node);
+    return new BackgroundSubscriber(port, Load.key(0));
   }
 
   private void measure(
       LoadRunner runner,
       Load load,
       int shards,
-      FlotillaTarget ours,
-      FlotillaTarget theirs,
+      Target ours,
+      Target theirs,
       Report report,
       List<List<String>> table) {
     runner.warmUp(ours, List.of(load), options.rowWarmUp());
@@ -136,11 +212,13 @@ final class AgainstBenchmark implements Callable<Integer> {
     }
     Sample ourMedian = Sample.median(our);
     Sample theirMedian = Sample.median(their);
+    String port = ours instanceof PlainPort at ? "plain, " + at.role() : "cluster";
     String quartiles =
         Report.ratio(ratios.lowerQuartile()) + " to " + Report.ratio(ratios.upperQuartile());
     table.add(
         List.of(
             load.toString(),
+            port,
             Integer.toString(shards),
             Report.rate(ourMedian.perSecond()),
             Report.rate(theirMedian.perSecond()),
@@ -150,9 +228,11 @@ final class AgainstBenchmark implements Callable<Integer> {
             String.format(
                 Locale.ROOT, "%.1f, %.1f", ourMedian.cpuMicros(), theirMedian.cpuMicros()),
             Report.percents(ourMedian.stolenPercent(), theirMedian.stolenPercent())));
-    System.out.println(load + ": " + Report.ratio(ratios.median()) + " (" + quartiles + ")");
+    System.out.println(
+        load + ", " + port + ": " + Report.ratio(ratios.median()) + " (" + quartiles + ")");
     ObjectNode node = report.row();
     node.put("load", load.toString());
+    node.put("port", port);
     node.put("shards", shards);
     node.put("this_cpu_micros", ourMedian.cpuMicros());
     node.put("other_cpu_micros", theirMedian.cpuMicros());

@@ -40,12 +40,7 @@ final class PlainBenchmark implements Callable<Integer> {
     try (Workspace workspace = new Workspace();
         FlotillaTarget cluster = FlotillaTarget.startPlain(workspace)) {
       cluster.awaitHealthy();
-      int leader = cluster.leaderOf(0);
-      List<Target> ports =
-          List.of(
-              cluster,
-              new PlainPort(cluster, "leader", leader),
-              new PlainPort(cluster, "follower", (leader + 1) % cluster.nodes()));
+      List<Target> ports = PlainPort.withClusterPort(cluster);
       LoadRunner runner = new LoadRunner();
       LoadRunner.fill(cluster, KEYS);
       ports.forEach(port -> runner.warmUp(port, LOADS, warmUp));
@@ -81,38 +76,5 @@ final class PlainBenchmark implements Callable<Integer> {
         Report.rate(Report.median(rates)),
         Report.ratio(atLeader.median()),
         Report.ratio(atFollower.median()));
-  }
-
-  /** A view of a cluster through the plain port of one node. */
-  private record PlainPort(FlotillaTarget cluster, String role, int node) implements Target {
-    @Override
-    public String name() {
-      return cluster.name() + "-plain-" + role;
-    }
-
-    @Override
-    public String description() {
-      return cluster.description() + ", plain port of a " + role;
-    }
-
-    @Override
-    public int port() {
-      return cluster.plainPort(node);
-    }
-
-    @Override
-    public int leaders() {
-      return 1;
-    }
-
-    @Override
-    public List<ProcessHandle> processes() {
-      return cluster.processes();
-    }
-
-    @Override
-    public void close() {
-      cluster.close();
-    }
   }
 }

@@ -30,7 +30,9 @@ public record Load(Kind kind, int clients, int pipeline, int keys, int valueByte
     /** Alternating GET and SET within each pipeline. */
     MIXED,
     /** SET followed by WAIT 1. The pair counts as one command. */
-    SET_AND_WAIT
+    SET_AND_WAIT,
+    /** PUBLISH, with the keys as channels. */
+    PUBLISH
   }
 
   @Override

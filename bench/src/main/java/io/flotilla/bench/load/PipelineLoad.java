@@ -101,16 +101,18 @@ public final class PipelineLoad {
   }
 
   private String pipeline(List<String> keys) {
+    String write =
+        load.kind() == Load.Kind.PUBLISH ? "*3\r\n$7\r\nPUBLISH\r\n$" : "*3\r\n$3\r\nSET\r\n$";
     StringBuilder text = new StringBuilder();
     for (int i = 0; i < load.pipeline(); i++) {
       String key = keys.get(random.nextInt(keys.size()));
       boolean get =
           switch (load.kind()) {
             case GET -> true;
-            case SET, SET_AND_WAIT -> false;
+            case SET, SET_AND_WAIT, PUBLISH -> false;
             case MIXED -> i % 2 == 0;
           };
-      text.append(get ? "*2\r\n$3\r\nGET\r\n$" : "*3\r\n$3\r\nSET\r\n$")
+      text.append(get ? "*2\r\n$3\r\nGET\r\n$" : write)
           .append(key.length())
           .append("\r\n")
           .append(key)

@@ -38,6 +38,9 @@ public final class FlotillaTarget implements Target {
   /** The port ranges of {@code flotilla up}, including those of {@code --plain}. */
   private static final int[] OFFSETS = {0, 100, 200, 300, 400, PLAIN_OFFSET, 600};
 
+  /** An inherited FLOTILLA_DIST would make another build's launcher run this build. */
+  private static final Map<String, String> OTHER_BUILD = Map.of("FLOTILLA_DIST", "");
+
   private final String name;
   private final Path launcher;
   private final int nodes;
@@ -94,9 +97,7 @@ public final class FlotillaTarget implements Target {
 
   /** Starts a three-node cluster with another build's {@code bin/flotilla}. */
   public static FlotillaTarget start(Workspace workspace, int shards, String name, Path launcher) {
-    // An inherited FLOTILLA_DIST would make the other build's launcher run this build.
-    Map<String, String> variables = Map.of("FLOTILLA_DIST", "");
-    FlotillaTarget target = prepare(workspace, name, launcher, 3, shards, variables);
+    FlotillaTarget target = prepare(workspace, name, launcher, 3, shards, OTHER_BUILD);
     target.up();
     return target;
   }
@@ -112,6 +113,13 @@ public final class FlotillaTarget implements Target {
   /** Starts a three-node cluster with one shard and plain ports. */
   public static FlotillaTarget startPlain(Workspace workspace) {
     FlotillaTarget target = prepare(workspace, 1);
+    target.upPlain();
+    return target;
+  }
+
+  /** Starts such a cluster with another build's {@code bin/flotilla}. */
+  public static FlotillaTarget startPlain(Workspace workspace, String name, Path launcher) {
+    FlotillaTarget target = prepare(workspace, name, launcher, 3, 1, OTHER_BUILD);
     target.upPlain();
     return target;
   }

@@ -61,6 +61,20 @@ final class PipelineLoadTest {
   }
 
   @Test
+  void publishLoadHasASubscriber() throws IOException {
+    try (Workspace workspace = new Workspace();
+        RedisTarget redis = RedisTarget.noPersistence(workspace);
+        BackgroundSubscriber subscriber = new BackgroundSubscriber(redis.port(), Load.key(0));
+        RespSocket probe = new RespSocket(redis.port(), TestTimeouts.WAIT)) {
+      PipelineLoad.run(redis, new Load(Load.Kind.PUBLISH, 5, 16, 1), 1_600);
+
+      subscriber.requireConnected();
+      assertThat(probe.call("INFO", "commandstats")).contains("cmdstat_publish:calls=1600,");
+      assertThat(probe.call("PUBLISH", Load.key(0), "x")).isEqualTo(":1");
+    }
+  }
+
+  @Test
   void errorReplyAbortsRun() throws IOException {
     try (Workspace workspace = new Workspace();
         RedisTarget redis = RedisTarget.noPersistence(workspace);
