@@ -1,7 +1,9 @@
 package io.flotilla.statemachine.fuzz;
 
+import java.util.List;
 import java.util.Locale;
 import java.util.Random;
+import java.util.stream.IntStream;
 
 /**
  * Generates random arguments. Each kind of argument is identified by a letter defined in {@code
@@ -112,6 +114,12 @@ final class ArgumentGenerator {
       case 12 -> "" + (random.nextInt(5) - 2);
       default -> random.nextBoolean() ? "-" : "*";
     };
+  }
+
+  static List<String> allKeys() {
+    return IntStream.range(0, KEY_TYPE_LETTERS.length() * KEYS_PER_TYPE)
+        .mapToObj(i -> TAG + KEY_TYPE_LETTERS.charAt(i / KEYS_PER_TYPE) + i % KEYS_PER_TYPE)
+        .toList();
   }
 
   String anyKey() {

@@ -65,6 +65,15 @@ final class FuzzCommand {
     return new FuzzCommand(other);
   }
 
+  /** Returns a copy with every occurrence of an argument replaced. */
+  FuzzCommand replaced(String argument, String other) {
+    return of(
+        Arrays.stream(argv)
+            .map(Ascii::text)
+            .map(each -> each.equals(argument) ? other : each)
+            .toArray(String[]::new));
+  }
+
   /** Formats the command as in a transcript. */
   String formatted() {
     StringBuilder text = new StringBuilder();

@@ -75,15 +75,9 @@ final class Generator {
     Random random = new Random(seed * 0x9e3779b97f4a7c15L);
     CaseConfig config = CaseConfig.random(random);
     ArgumentGenerator values = new ArgumentGenerator(random);
-    List<Grammar.Form> allForms = grammar.forms(commandGroups);
-    List<String> chosen = new ArrayList<>();
-    for (int i = random.nextInt(2); i >= 0; i--) {
-      chosen.add(commandGroups.get(random.nextInt(commandGroups.size())));
-    }
-    List<Grammar.Form> focusForms = grammar.forms(chosen);
+    CommandSource source = source(random, values);
     int length = MIN_STEPS + random.nextInt(MAX_STEPS - MIN_STEPS);
     List<Step> steps = new ArrayList<>(length + 16);
-    CommandSource source = new CommandSource(random, values, focusForms, allForms);
     while (steps.size() < length) {
       switch (random.nextInt(1000)) {
         case 0, 1 -> steps.add(Step.RESTART);
@@ -111,8 +105,19 @@ final class Generator {
     return new Case(seed, config, steps);
   }
 
+  /** Returns a source that prefers one or two randomly chosen command groups. */
+  CommandSource source(Random random, ArgumentGenerator values) {
+    List<Grammar.Form> allForms = grammar.forms(commandGroups);
+    List<String> chosen = new ArrayList<>();
+    for (int i = random.nextInt(2); i >= 0; i--) {
+      chosen.add(commandGroups.get(random.nextInt(commandGroups.size())));
+    }
+    List<Grammar.Form> focusForms = grammar.forms(chosen);
+    return new CommandSource(random, values, focusForms, allForms);
+  }
+
   /** Generates commands. */
-  private final class CommandSource {
+  final class CommandSource {
     private final Random random;
     private final ArgumentGenerator values;
     private final List<Grammar.Form> focusForms;

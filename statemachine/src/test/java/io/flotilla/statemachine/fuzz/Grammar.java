@@ -42,10 +42,15 @@ final class Grammar {
 
   /** Reads the templates that this oracle understands. */
   static Grammar read(ServerVersion oracle) {
+    return read(FILE, oracle);
+  }
+
+  /** Reads the templates of another resource. */
+  static Grammar read(String file, ServerVersion oracle) {
     Grammar grammar = new Grammar();
-    try (InputStream in = Grammar.class.getResourceAsStream(FILE)) {
+    try (InputStream in = Grammar.class.getResourceAsStream(file)) {
       if (in == null) {
-        throw new IllegalStateException(FILE + " is missing");
+        throw new IllegalStateException(file + " is missing");
       }
       BufferedReader lines = new BufferedReader(new InputStreamReader(in, StandardCharsets.UTF_8));
       List<Form> group = List.of();

@@ -1,6 +1,6 @@
 /**
- * Differential fuzzer: runs random commands from all command groups against the bare state machine
- * and a real Redis, and minimizes any difference.
+ * Differential fuzzers, which minimize any difference from a real Redis. {@code Fuzz} tests the
+ * bare state machine, and {@code ClusterFuzz} tests node processes with several clients.
  */
 @NullMarked
 package io.flotilla.statemachine.fuzz;

@@ -48,7 +48,12 @@ public final class RealRedis implements AutoCloseable {
 
   /** Starts the server that the environment selects, without cluster mode. */
   public static RealRedis startStandalone() {
-    return start(program().orElseThrow(), false);
+    return startStandalone(program().orElseThrow());
+  }
+
+  /** Starts a server without cluster mode. */
+  public static RealRedis startStandalone(Path program) {
+    return start(program, false);
   }
 
   private static RealRedis start(Path program, boolean cluster) {
@@ -77,6 +82,10 @@ public final class RealRedis implements AutoCloseable {
   /** Whether the process still runs. */
   public boolean isAlive() {
     return process.handle().isAlive();
+  }
+
+  public int port() {
+    return process.port();
   }
 
   /** Opens a new connection. */

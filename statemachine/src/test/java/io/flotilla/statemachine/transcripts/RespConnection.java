@@ -8,6 +8,7 @@ import io.flotilla.testing.redis.RespFrame;
 import io.flotilla.testing.redis.RespSocket;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.time.Duration;
 import java.util.List;
 
 /** A {@link RespSocket} whose replies are the state machine's {@link Reply} values. */
@@ -17,8 +18,13 @@ public final class RespConnection implements AutoCloseable {
 
   /** Connects to a loopback port. */
   public RespConnection(int port) {
+    this(port, TestTimeouts.WAIT);
+  }
+
+  /** Connects to a loopback port, with this timeout for each reply. */
+  public RespConnection(int port, Duration timeout) {
     try {
-      socket = new RespSocket(port, TestTimeouts.WAIT);
+      socket = new RespSocket(port, timeout);
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
@@ -53,6 +59,15 @@ public final class RespConnection implements AutoCloseable {
   public void flush() {
     try {
       socket.flush();
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+  }
+
+  /** Whether the next reply or push has begun to arrive. */
+  public boolean hasMore() {
+    try {
+      return socket.hasMore();
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }

@@ -1,0 +1,45 @@
+package io.flotilla.statemachine.fuzz;
+
+import java.util.Set;
+
+/**
+ * The generated inputs that the cluster fuzzer discards, in addition to those of {@link
+ * CommandFilter}. {@code docs/testing.md} has the same list.
+ */
+final class ClusterExclusions {
+  private static final Set<String> WHOLE_DATABASE = Set.of("KEYS", "DBSIZE", "FLUSHDB", "FLUSHALL");
+  private static final Set<String> REPLACES_DATABASE = Set.of("FLUSHDB", "FLUSHALL", "SWAPDB");
+
+  private final boolean severalShards;
+
+  ClusterExclusions(int shards) {
+    severalShards = shards > 1;
+  }
+
+  /** A command cannot span shards, and databases lie on different ones. */
+  boolean excludes(ClusterFeature feature) {
+    return severalShards && feature == ClusterFeature.DATABASES;
+  }
+
+  boolean excludes(FuzzCommand line) {
+    return switch (line.name()) {
+      // Redis caches the count in the value, which is a write. Flotilla's reads never write.
+      case "PFCOUNT" -> line.size() == 2;
+      // A command cannot span shards.
+      case "MOVE" -> severalShards;
+      case "COPY" -> severalShards && line.size() > 4;
+      default -> false;
+    };
+  }
+
+  /** A transaction or script cannot span shards. */
+  boolean excludesWhenAtomic(FuzzCommand line) {
+    return severalShards && WHOLE_DATABASE.contains(line.name());
+  }
+
+  boolean excludesInRace(FuzzCommand line) {
+    // These would reset the counter that reports the commit order.
+    return REPLACES_DATABASE.contains(line.name())
+        || FuzzScripts.calledBy(line).stream().anyMatch(this::excludesInRace);
+  }
+}
