@@ -10,6 +10,7 @@ import io.flotilla.node.shard.Request;
 import io.flotilla.node.shard.ShardReplica;
 import io.flotilla.node.shard.Strand;
 import io.flotilla.node.shard.hooks.ConnectionListener;
+import io.flotilla.node.shard.hooks.PubSubListener;
 import io.flotilla.node.shard.hooks.ReplyCapacity;
 import io.flotilla.node.shard.hooks.ScriptCallListener;
 import io.flotilla.statemachine.acl.Denial;
@@ -72,6 +73,9 @@ final class ReceivedRun implements ConnectionListener {
 
   /** The size of the reads' replies so far. Written on the shard loop. */
   private volatile long readBytes;
+
+  /** Set on the shard loop if it has published messages, whose delivery its result awaits. */
+  private volatile @Nullable PubSubListener publishedTo;
 
   ReceivedRun(
       Receiver receiver,
@@ -205,6 +209,15 @@ final class ReceivedRun implements ConnectionListener {
       return;
     }
     resultSent = true;
+    PubSubListener subscribers = publishedTo;
+    if (subscribers == null) {
+      finish();
+    } else {
+      subscribers.whenDelivered(() -> receiver.home.execute(this::finish));
+    }
+  }
+
+  private void finish() {
     releaseMemory();
     origin.sendResult(execute, result());
     // A read that outlived the leadership must not stay in a client's cache.
@@ -369,6 +382,11 @@ final class ReceivedRun implements ConnectionListener {
         receiver.tracking.sendInOrder(
             () -> origin.link.send(new Message.Served(execute.group(), execute.attempt())));
       }
+    }
+
+    @Override
+    protected void onPublished(PubSubListener subscribers) {
+      publishedTo = subscribers;
     }
 
     /** A read beyond the run's limit does not run, and {@link #result} leaves it out. */

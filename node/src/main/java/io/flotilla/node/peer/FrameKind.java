@@ -68,6 +68,12 @@ public record FrameKind(int number, String name) {
   /** Acknowledges published messages. */
   public static final FrameKind PUBLISH_ACK = new FrameKind(51, "PUBLISH_ACK");
 
+  /** The subscriber counts that have changed on a node. */
+  public static final FrameKind SUBSCRIPTIONS = new FrameKind(52, "SUBSCRIPTIONS");
+
+  /** The response to {@link #SUBSCRIPTIONS}. */
+  public static final FrameKind SUBSCRIPTIONS_ACK = new FrameKind(53, "SUBSCRIPTIONS_ACK");
+
   /** Small messages between a plain client's node and a shard's leader. */
   public static final FrameKind FORWARD = new FrameKind(64, "FORWARD");
 

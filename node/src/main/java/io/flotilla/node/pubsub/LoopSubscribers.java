@@ -7,6 +7,7 @@ import io.flotilla.node.shard.hooks.ConnectionLoop;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.HashSlot;
 import io.flotilla.statemachine.reply.Reply;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.LinkedHashSet;
@@ -26,7 +27,7 @@ import java.util.function.Predicate;
  * subscriber one flush. A task yields after a limited amount of work, so that the loop can serve
  * its sockets.
  *
- * <p>Confined to the event loop, except for {@link #offer}.
+ * <p>Confined to the event loop, except for {@link #offer} and {@link #whenDelivered}.
  */
 final class LoopSubscribers {
   /** Work limit of one task: a few milliseconds, or a few MB. */
@@ -41,14 +42,17 @@ final class LoopSubscribers {
    */
   private static final long MAX_QUEUED_BYTES = 64L << 20;
 
-  private record Subject(Topic topic, String name) {}
+  /** A task that waits until this many bytes have been delivered. */
+  private record Waiter(long bytes, Runnable task) {}
 
   private final ConnectionLoop loop;
   private final PublishBacklog backlog;
   private final Map<Subject, Set<Subscriber>> subscribers = new HashMap<>();
   private final Queue<Message> queue = new ConcurrentLinkedQueue<>();
   private final AtomicBoolean posted = new AtomicBoolean();
-  private final AtomicLong queuedBytes = new AtomicLong();
+  private final AtomicLong offeredBytes = new AtomicLong();
+  private final AtomicLong deliveredBytes = new AtomicLong();
+  private final Queue<Waiter> waiters = new ArrayDeque<>();
   private List<Subscriber> unflushed = new ArrayList<>();
   private boolean watchingRoutes;
 
@@ -76,9 +80,28 @@ final class LoopSubscribers {
   /** Queues a message for delivery, in order. May be called from any thread. */
   void offer(Message message) {
     backlog.add(message.bytes());
-    queuedBytes.addAndGet(message.bytes());
+    offeredBytes.addAndGet(message.bytes());
     queue.add(message);
     post();
+  }
+
+  /** Runs the task once the messages offered so far have been passed to their connections. */
+  void whenDelivered(Runnable task) {
+    long offered = offeredBytes.get();
+    if (deliveredBytes.get() >= offered) {
+      task.run();
+    } else {
+      loop.execute(() -> {
+        waiters.add(new Waiter(offered, task));
+        releaseWaiters();
+      });
+    }
+  }
+
+  private void releaseWaiters() {
+    while (!waiters.isEmpty() && waiters.element().bytes() <= deliveredBytes.get()) {
+      waiters.remove().task().run();
+    }
   }
 
   private void post() {
@@ -97,7 +120,7 @@ final class LoopSubscribers {
         break;
       }
       bytes += message.bytes();
-      if (queuedBytes.addAndGet(-message.bytes()) > MAX_QUEUED_BYTES) {
+      if (offeredBytes.get() - deliveredBytes.get() - bytes > MAX_QUEUED_BYTES) {
         drop(message);
         units++;
       } else {
@@ -107,7 +130,9 @@ final class LoopSubscribers {
     List<Subscriber> recipients = unflushed;
     unflushed = new ArrayList<>();
     recipients.forEach(Subscriber::flush);
+    deliveredBytes.addAndGet(bytes);
     backlog.add(-bytes);
+    releaseWaiters();
     if (!queue.isEmpty()) {
       post();
     }

@@ -93,7 +93,8 @@ public final class MessageReceiver {
       number++;
     }
     byte[] ack = PubSubPeerFrames.numbers(publisher.incarnation, publisher.next);
-    broker.whenBelowLimit(() -> responder.send(FrameKind.PUBLISH_ACK, ack));
+    broker.whenBelowLimit(
+        () -> broker.whenDelivered(() -> responder.send(FrameKind.PUBLISH_ACK, ack)));
   }
 
   private void onPart(Publisher publisher, byte[] part, int flags) {

@@ -1,5 +1,6 @@
 package io.flotilla.node.pubsub;
 
+import io.flotilla.node.peer.AckWaiters;
 import io.flotilla.node.peer.FrameKind;
 import io.flotilla.node.peer.LinkStatus;
 import io.flotilla.node.peer.PeerMesh;
@@ -86,6 +87,21 @@ public final class MessageSender implements PubSubPeers {
     backlog.whenBelowLimit(task);
   }
 
+  /** Runs the task, on any thread, once the other nodes have acknowledged the messages so far. */
+  void whenAcknowledged(Runnable task) {
+    Links current = links;
+    if (current == null) {
+      task.run();
+    } else {
+      current.loop.execute(() -> {
+        if (!queue.isEmpty()) {
+          current.drainQueue();
+        }
+        current.waiters.await(log.end(), task);
+      });
+    }
+  }
+
   /** Whether publishers are being throttled. */
   boolean isBacklogged() {
     return backlog.isFull();
@@ -134,6 +150,7 @@ public final class MessageSender implements PubSubPeers {
     private final ConnectionLoop loop;
     private final PeerMesh mesh;
     private final long incarnation;
+    private final AckWaiters waiters;
     private final Map<NodeId, PeerProgress> peers = new HashMap<>();
 
     /** Whether {@link #peers} contains all nodes; until then, the log is not truncated. */
@@ -150,6 +167,7 @@ public final class MessageSender implements PubSubPeers {
       this.loop = loop;
       this.mesh = mesh;
       this.incarnation = incarnation;
+      this.waiters = new AckWaiters(loop, System::nanoTime);
     }
 
     void drainQueue() {
@@ -170,11 +188,13 @@ public final class MessageSender implements PubSubPeers {
       PeerProgress progress = progress(node);
       progress.connected = false;
       progress.requestedNanos = System.nanoTime();
+      waiters.acknowledged(node, progress.acked);
       mesh.send(node, FrameKind.PUBLISH_POSITION_REQUEST, PubSubPeerFrames.numbers(incarnation));
     }
 
     void down(NodeId node) {
       progress(node).connected = false;
+      waiters.disconnected(node);
       releaseAcked();
     }
 
@@ -190,6 +210,7 @@ public final class MessageSender implements PubSubPeers {
         progress.acked = resumePoint.number();
         progress.loss = resumePoint.loss();
         progress.connected = true;
+        waiters.acknowledged(node, progress.acked);
         sendFrames(node, progress);
         releaseAcked();
       }
@@ -202,6 +223,7 @@ public final class MessageSender implements PubSubPeers {
         while (!progress.inFlight.isEmpty() && progress.inFlight.element() <= progress.acked) {
           progress.inFlight.remove();
         }
+        waiters.acknowledged(node, progress.acked);
         sendFrames(node, progress);
         releaseAcked();
       }

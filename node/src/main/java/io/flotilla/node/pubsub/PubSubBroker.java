@@ -1,5 +1,6 @@
 package io.flotilla.node.pubsub;
 
+import io.flotilla.node.pubsub.SubscriptionCounts.Subscription;
 import io.flotilla.node.routing.Router;
 import io.flotilla.node.session.GlobMatchBudget;
 import io.flotilla.node.shard.hooks.ConnectionLoop;
@@ -11,6 +12,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.BiConsumer;
 
 /**
  * Tracks this node's subscriptions and routes messages to them.
@@ -23,8 +26,8 @@ import java.util.concurrent.ConcurrentHashMap;
  * </pre>
  *
  * <p>Every message goes to every node, whether or not it has subscribers. Once a subscription is
- * confirmed, the client therefore receives everything published afterward on any node. There is no
- * table of remote subscriptions that could be stale.
+ * confirmed, the client therefore receives everything published afterward on any node. Delivery
+ * does not depend on {@link RemoteSubscriptions}, which can be stale.
  *
  * <p>Thread-safe unless noted otherwise.
  */
@@ -41,24 +44,14 @@ public final class PubSubBroker {
    */
   private static final long OVERHEAD_BYTES = 300;
 
-  /** The subscriber count of one name. The pattern and all listings share the name's bytes. */
-  @SuppressWarnings("ArrayRecordComponent") // never compared
-  private record Subscription(int subscribers, byte[] name, Glob pattern) {
-    static Subscription first(byte[] name) {
-      return new Subscription(1, name, new Glob(name));
-    }
-
-    Subscription plus(int more) {
-      return new Subscription(subscribers + more, name, pattern);
-    }
-  }
-
   private final long maxBytes;
   private final PublishBacklog backlog = new PublishBacklog(BACKLOG_BYTES);
   private final Map<ConnectionLoop, LoopSubscribers> byLoop = new ConcurrentHashMap<>();
-  private final Map<String, Subscription> channels = new ConcurrentHashMap<>();
-  private final Map<String, Subscription> patterns = new ConcurrentHashMap<>();
-  private final Map<String, Subscription> shardChannels = new ConcurrentHashMap<>();
+  private final SubscriptionCounts counts = new SubscriptionCounts();
+  private volatile BiConsumer<Topic, String> changeListener = (topic, name) -> {};
+
+  /** Whether a plain client has ever subscribed. */
+  private volatile boolean servesPlainClients;
 
   /** Memory used by all subscriptions. */
   private long bytes;
@@ -78,12 +71,13 @@ public final class PubSubBroker {
     this.maxBytes = maxBytes;
   }
 
-  private Map<String, Subscription> of(Topic topic) {
-    return switch (topic) {
-      case CHANNEL -> channels;
-      case PATTERN -> patterns;
-      case SHARD_CHANNEL -> shardChannels;
-    };
+  long maxBytes() {
+    return maxBytes;
+  }
+
+  /** Sets the listener that is called after the subscriber count of a name has changed. */
+  void onChange(BiConsumer<Topic, String> listener) {
+    changeListener = listener;
   }
 
   // ------------------------------------------------------------------ subscriptions
@@ -101,28 +95,27 @@ public final class PubSubBroker {
   void add(Topic topic, String name, Subscriber subscriber) {
     loopSubscribers(subscriber).add(topic, name, subscriber);
     synchronized (this) {
-      Subscription before = of(topic).get(name);
-      of(topic).put(name, before == null ? Subscription.first(Ascii.bytes(name)) : before.plus(1));
+      counts.add(topic, name, 1);
+      if (subscriber.session().isPlain()) {
+        servesPlainClients = true;
+      }
       bytes += OVERHEAD_BYTES + name.length();
       if (subscriber.dependsOnOtherNodes(topic) && listening++ == 0) {
         listeningSinceNanos = System.nanoTime();
       }
     }
+    changeListener.accept(topic, name);
   }
 
   /** Must be called on the subscriber's loop. */
   void remove(Topic topic, String name, Subscriber subscriber) {
     loopSubscribers(subscriber).remove(topic, name, subscriber);
     synchronized (this) {
-      Subscription before = of(topic).get(name);
-      if (before == null || before.subscribers() == 1) {
-        of(topic).remove(name);
-      } else {
-        of(topic).put(name, before.plus(-1));
-      }
+      counts.add(topic, name, -1);
       bytes -= OVERHEAD_BYTES + name.length();
       listening -= subscriber.dependsOnOtherNodes(topic) ? 1 : 0;
     }
+    changeListener.accept(topic, name);
   }
 
   private LoopSubscribers loopSubscribers(Subscriber subscriber) {
@@ -137,23 +130,27 @@ public final class PubSubBroker {
 
   /** Returns the number of subscribers of a name. */
   int subscribers(Topic topic, String name) {
-    Subscription subscription = of(topic).get(name);
-    return subscription == null ? 0 : subscription.subscribers();
+    return counts.subscribers(topic, name);
+  }
+
+  /** See {@link SubscriptionCounts#receivers}. */
+  int receivers(Topic topic, byte[] channel) {
+    return counts.receivers(topic, channel);
   }
 
   /** The names that have subscribers. The arrays are shared and must not be modified. */
   List<byte[]> names(Topic topic) {
-    return of(topic).values().stream().map(Subscription::name).toList();
+    return counts.of(topic).values().stream().map(Subscription::name).toList();
   }
 
   /** A live view of the names that have subscribers. It must not be modified. */
   Set<String> subscribedNames(Topic topic) {
-    return of(topic).keySet();
+    return counts.of(topic).keySet();
   }
 
   /** Returns the number of names that have subscribers. */
   int count(Topic topic) {
-    return of(topic).size();
+    return counts.of(topic).size();
   }
 
   // ------------------------------------------------------------------ messages
@@ -172,6 +169,7 @@ public final class PubSubBroker {
     String name = Ascii.text(channel);
     int subscribers = subscribers(Topic.CHANNEL, name);
     List<String> matching = List.of();
+    Map<String, Subscription> patterns = counts.of(Topic.PATTERN);
     if (!patterns.isEmpty()) {
       matching = new ArrayList<>();
       GlobMatchBudget budget = new GlobMatchBudget(channel);
@@ -217,6 +215,30 @@ public final class PubSubBroker {
   /** Runs the task once the event loops keep up with the publishers; usually immediately. */
   void whenBelowLimit(Runnable task) {
     backlog.whenBelowLimit(task);
+  }
+
+  boolean isBacklogged() {
+    return backlog.isFull();
+  }
+
+  /**
+   * Runs the task, on any thread, once the messages published so far have been passed to the
+   * connections of the plain subscribers, and so precede the replies to their next commands.
+   */
+  void whenDelivered(Runnable task) {
+    if (!servesPlainClients) {
+      task.run();
+      return;
+    }
+    List<LoopSubscribers> loops = List.copyOf(byLoop.values());
+    AtomicInteger missing = new AtomicInteger(loops.size());
+    for (LoopSubscribers each : loops) {
+      each.whenDelivered(() -> {
+        if (missing.decrementAndGet() == 0) {
+          task.run();
+        }
+      });
+    }
   }
 
   /** Returns how long this node has continuously had subscribers, or 0 if it has none. */

@@ -9,14 +9,11 @@ import static io.flotilla.statemachine.command.CommandFlag.STALE;
 import io.flotilla.node.clusterwide.PeerQueries;
 import io.flotilla.node.session.CommandFeature;
 import io.flotilla.node.session.CommandRegistry.Bindings;
-import io.flotilla.node.session.NodeCommand;
-import io.flotilla.node.session.Session;
 import io.flotilla.statemachine.command.CommandGroup;
 import io.flotilla.statemachine.command.CommandSpec;
 import io.flotilla.statemachine.command.CommandTrait;
 import io.flotilla.statemachine.command.KeySpec;
 import io.flotilla.statemachine.command.KeySpec.KeyFlag;
-import io.flotilla.statemachine.reply.Reply;
 import java.util.List;
 
 /** The Pub/Sub command specs and their bindings to the {@link PubSubBroker}. */
@@ -67,22 +64,21 @@ public final class PubSubCommands implements CommandFeature {
               .complexity("O(N) where N is the number of clients subscribed to the shard channel.")
               .flags(PUBSUB, LOADING, STALE, FAST),
           introspectionSpec("PUBSUB CHANNELS [pattern]")
-              .summary("Returns the channels that have subscribers on this node.")
+              .summary("Returns the channels that have subscribers.")
               .complexity("O(N) where N is the number of channels with subscribers."),
           introspectionSpec("PUBSUB NUMSUB [channel [channel ...]]")
-              .summary("Returns the number of subscribers of the given channels on this node.")
+              .summary("Returns the number of subscribers of the given channels.")
               .complexity("O(N) where N is the number of requested channels."),
           introspectionSpec("PUBSUB NUMPAT")
-              .summary("Returns the number of patterns that have subscribers on this node.")
+              .summary("Returns the number of patterns that have subscribers.")
               .complexity("O(1)"),
           introspectionSpec("PUBSUB SHARDCHANNELS [pattern]")
               .since("7.0.0")
-              .summary("Returns the shard channels that have subscribers on this node.")
+              .summary("Returns the shard channels that have subscribers.")
               .complexity("O(N) where N is the number of shard channels with subscribers."),
           introspectionSpec("PUBSUB SHARDNUMSUB [shardchannel [shardchannel ...]]")
               .since("7.0.0")
-              .summary(
-                  "Returns the number of subscribers of the given shard channels on this node.")
+              .summary("Returns the number of subscribers of the given shard channels.")
               .complexity("O(N) where N is the number of requested shard channels."),
           CommandSpec.node("PUBSUB HELP")
               .since("6.2.0")
@@ -102,16 +98,22 @@ public final class PubSubCommands implements CommandFeature {
       List.of(CommandGroup.of("pubsub", List.of(SPECS, CONTAINER)));
 
   private final PubSubBroker broker;
+  private final PlainPubSub plain;
   private final PubSubPeers peers;
   private final PlainRelay relay;
   private final PeerQueries queries;
 
   /** Creates the feature from this node's broker and its connection to the other nodes. */
   public PubSubCommands(
-      PubSubBroker broker, PubSubPeers peers, PlainRelay relay, PeerQueries queries) {
+      PubSubBroker broker,
+      PubSubPeers peers,
+      PlainRelay relay,
+      PlainPubSub plain,
+      PeerQueries queries) {
     this.relay = relay;
     this.queries = queries;
     this.broker = broker;
+    this.plain = plain;
     this.peers = peers;
   }
 
@@ -125,30 +127,22 @@ public final class PubSubCommands implements CommandFeature {
 
   @Override
   public void bind(Bindings bindings) {
+    PublishCommand publish = new PublishCommand(Topic.CHANNEL, broker, peers, relay, plain);
+    PublishCommand shardPublish =
+        new PublishCommand(Topic.SHARD_CHANNEL, broker, peers, relay, plain);
     bindings
-        .run("subscribe", new SubscribeCommand(broker, Topic.CHANNEL))
-        .run("psubscribe", new SubscribeCommand(broker, Topic.PATTERN))
-        .run("ssubscribe", new SubscribeCommand(broker, Topic.SHARD_CHANNEL))
-        .run("unsubscribe", new UnsubscribeCommand(broker, Topic.CHANNEL))
-        .run("punsubscribe", new UnsubscribeCommand(broker, Topic.PATTERN))
-        .run("sunsubscribe", new UnsubscribeCommand(broker, Topic.SHARD_CHANNEL))
-        .inOrder("publish", (NodeCommand.Async) this::publish)
-        .run("spublish", new ShardPublishCommand(broker, relay))
+        .run("subscribe", new SubscribeCommand(broker, plain, Topic.CHANNEL))
+        .run("psubscribe", new SubscribeCommand(broker, plain, Topic.PATTERN))
+        .run("ssubscribe", new SubscribeCommand(broker, plain, Topic.SHARD_CHANNEL))
+        .run("unsubscribe", new UnsubscribeCommand(broker, plain, Topic.CHANNEL))
+        .run("punsubscribe", new UnsubscribeCommand(broker, plain, Topic.PATTERN))
+        .run("sunsubscribe", new UnsubscribeCommand(broker, plain, Topic.SHARD_CHANNEL))
+        .run("publish", publish)
+        .run("spublish", shardPublish)
         .gauge("pubsub_channels", () -> broker.count(Topic.CHANNEL))
         .gauge("pubsub_patterns", () -> broker.count(Topic.PATTERN))
         .gauge("pubsubshard_channels", () -> broker.count(Topic.SHARD_CHANNEL))
         .gate(new SubscribedMode());
     new PubSubIntrospection(broker, queries).bind(bindings);
-  }
-
-  /**
-   * Delays the reply, and thus the connection's next message, while this node's loops or other
-   * nodes are behind.
-   */
-  private void publish(Session session, byte[][] argv, NodeCommand.ReplyCallback later) {
-    peers.publish(argv[1], argv[2]);
-    Reply recipients = Reply.integer(broker.publish(argv[1], argv[2]));
-    broker.whenBelowLimit(() ->
-        peers.whenBelowLimit(() -> ShardPublishCommand.sendReply(session, later, recipients)));
   }
 }

@@ -1,6 +1,7 @@
 package io.flotilla.node.pubsub;
 
 import io.flotilla.node.shard.hooks.PubSubListener;
+import io.flotilla.node.shard.hooks.Subscriptions;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.keyspace.NotificationConfig;
 import io.flotilla.statemachine.keyspace.SubkeyChannel;
@@ -8,23 +9,27 @@ import io.flotilla.statemachine.log.SubscriberCounts;
 import java.util.List;
 import java.util.Set;
 import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 
 /**
- * Publishes the messages that originate in shards: keyspace notifications and messages from
- * scripts.
+ * Publishes the messages that originate in shards: keyspace notifications and messages from scripts
+ * and transactions.
  *
  * <p>A publishing client is throttled while the event loops are behind, but a shard must never
  * wait. If it gets too far ahead, the subscribers are closed, like any that miss a message.
  */
 public final class ShardMessages implements PubSubListener {
   private final PubSubBroker broker;
+  private final PlainPubSub plain;
   private final PubSubPeers peers;
   private final PlainRelay relay;
 
   /** Publishes to this node's broker and to the other nodes. */
-  public ShardMessages(PubSubBroker broker, PubSubPeers peers, PlainRelay relay) {
+  public ShardMessages(
+      PubSubBroker broker, PubSubPeers peers, PlainRelay relay, PlainPubSub plain) {
     this.relay = relay;
     this.broker = broker;
+    this.plain = plain;
     this.peers = peers;
   }
 
@@ -105,19 +110,21 @@ public final class ShardMessages implements PubSubListener {
 
   @Override
   public Set<String> subscribedNames(SubscriberCounts.Kind kind) {
-    return broker.subscribedNames(topic(kind));
+    return broker.subscribedNames(Topic.of(kind));
   }
 
   @Override
   public int subscribers(SubscriberCounts.Kind kind, String name) {
-    return broker.subscribers(topic(kind), name);
+    return broker.subscribers(Topic.of(kind), name);
   }
 
-  private static Topic topic(SubscriberCounts.Kind kind) {
-    return switch (kind) {
-      case CHANNEL -> Topic.CHANNEL;
-      case SHARD_CHANNEL -> Topic.SHARD_CHANNEL;
-      case PATTERN -> Topic.PATTERN;
-    };
+  @Override
+  public @Nullable Subscriptions ofAllNodes() {
+    return plain.subscriptions();
+  }
+
+  @Override
+  public void whenDelivered(Runnable task) {
+    plain.whenDelivered(task);
   }
 }

@@ -15,10 +15,12 @@ final class SubscribeCommand implements CommandRunner {
       Reply.error("ERR too many subscriptions on this node; raise client.subscription-mebibytes");
 
   private final PubSubBroker broker;
+  private final PlainPubSub plain;
   private final Topic topic;
 
-  SubscribeCommand(PubSubBroker broker, Topic topic) {
+  SubscribeCommand(PubSubBroker broker, PlainPubSub plain, Topic topic) {
     this.broker = broker;
+    this.plain = plain;
     this.topic = topic;
   }
 
@@ -28,8 +30,7 @@ final class SubscribeCommand implements CommandRunner {
     if (replies.getFirst() instanceof Reply.Error error) {
       request.complete(error);
     } else {
-      replies.forEach(session::push);
-      request.completeWithoutReply();
+      Subscriber.of(session, broker, plain).confirm(request, replies.iterator(), replies.size());
     }
   }
 
@@ -39,6 +40,7 @@ final class SubscribeCommand implements CommandRunner {
    */
   @Override
   public void runInExec(Session session, ClientRequest queued, ReplyCallback later) {
+    plain.awaitAnnouncement(session, null);
     replyInExec(session, subscribe(session, queued).iterator(), later);
   }
 
@@ -52,12 +54,12 @@ final class SubscribeCommand implements CommandRunner {
     byte[][] argv = request.arguments();
     Reply rejection = broker.hasCapacityFor(argv) ? null : TOO_MANY;
     if (rejection == null && topic == Topic.SHARD_CHANNEL) {
-      rejection = ShardPublishCommand.rejection(session, request);
+      rejection = PublishCommand.rejection(session, request);
     }
     if (rejection != null) {
       return List.of(rejection);
     }
-    Subscriber subscriber = Subscriber.of(session, broker);
+    Subscriber subscriber = Subscriber.of(session, broker, plain);
     if (topic == Topic.SHARD_CHANNEL && !session.isPlain()) {
       broker.watchRoutes(subscriber, session.context().router());
     }

@@ -2,6 +2,7 @@ package io.flotilla.node.pubsub;
 
 import io.flotilla.node.session.ClientDescription;
 import io.flotilla.node.session.ClientMemory;
+import io.flotilla.node.session.ClientRequest;
 import io.flotilla.node.session.ClientType;
 import io.flotilla.node.session.Session;
 import io.flotilla.node.session.SessionFeature;
@@ -9,6 +10,7 @@ import io.flotilla.statemachine.acl.Permissions;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.EnumMap;
+import java.util.Iterator;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
@@ -21,8 +23,12 @@ import java.util.Set;
  * <p>Confined to the connection's event loop, except for {@link #describe}.
  */
 final class Subscriber implements SessionFeature {
+  /** Withheld confirmations count toward the output limit, so earlier ones are sent at once. */
+  private static final int MAX_WITHHELD_CONFIRMATIONS = 4096;
+
   private final Session session;
   private final PubSubBroker broker;
+  private final PlainPubSub plain;
   private final Map<Topic, Set<String>> names = new EnumMap<>(Topic.class);
 
   /** Whether there are pushes that have not been flushed. */
@@ -34,13 +40,14 @@ final class Subscriber implements SessionFeature {
   private volatile int patterns;
   private volatile int shardChannels;
 
-  private Subscriber(Session session, PubSubBroker broker) {
+  private Subscriber(Session session, PubSubBroker broker, PlainPubSub plain) {
     this.session = session;
     this.broker = broker;
+    this.plain = plain;
   }
 
-  static Subscriber of(Session session, PubSubBroker broker) {
-    return session.feature(Subscriber.class, each -> new Subscriber(each, broker));
+  static Subscriber of(Session session, PubSubBroker broker, PlainPubSub plain) {
+    return session.feature(Subscriber.class, each -> new Subscriber(each, broker, plain));
   }
 
   Session session() {
@@ -81,6 +88,16 @@ final class Subscriber implements SessionFeature {
   /** Returns the confirmation for unsubscribing from everything when there are no subscriptions. */
   Reply emptyConfirmation(Topic topic) {
     return confirmation(topic.unsubscribed(), Reply.NIL, topic);
+  }
+
+  /** Completes a request with its confirmations, which a plain client gets once all nodes know. */
+  void confirm(ClientRequest request, Iterator<Reply> confirmations, int count) {
+    for (int left = count; left > MAX_WITHHELD_CONFIRMATIONS; left--) {
+      session.push(confirmations.next());
+    }
+    plain.awaitAnnouncement(session, count == 1 ? request.entry() : null);
+    confirmations.forEachRemaining(session::push);
+    request.completeWithoutReply();
   }
 
   /** Returns the subscribed names, oldest first. */
@@ -135,6 +152,13 @@ final class Subscriber implements SessionFeature {
 
   @Override
   public void reset() {
+    if (heldBytes > 0) {
+      plain.awaitAnnouncement(session, null);
+    }
+    removeAll();
+  }
+
+  private void removeAll() {
     names.forEach((topic, all) -> all.forEach(name -> broker.remove(topic, name, this)));
     names.clear();
     heldBytes = 0;
@@ -148,7 +172,7 @@ final class Subscriber implements SessionFeature {
 
   @Override
   public void closed() {
-    reset();
+    removeAll();
   }
 
   @Override

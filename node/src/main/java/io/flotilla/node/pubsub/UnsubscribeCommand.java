@@ -13,27 +13,32 @@ import java.util.List;
 /** UNSUBSCRIBE, PUNSUBSCRIBE and SUNSUBSCRIBE, which send one confirmation per name. */
 final class UnsubscribeCommand implements CommandRunner {
   private final PubSubBroker broker;
+  private final PlainPubSub plain;
   private final Topic topic;
 
-  UnsubscribeCommand(PubSubBroker broker, Topic topic) {
+  UnsubscribeCommand(PubSubBroker broker, PlainPubSub plain, Topic topic) {
     this.broker = broker;
+    this.plain = plain;
     this.topic = topic;
   }
 
   @Override
   public void run(Session session, ClientRequest request) {
-    unsubscribe(session, request.arguments()).forEachRemaining(session::push);
-    request.completeWithoutReply();
+    Subscriber subscriber = Subscriber.of(session, broker, plain);
+    byte[][] argv = request.arguments();
+    int names = argv.length > 1 ? argv.length - 1 : subscriber.names(topic).size();
+    subscriber.confirm(request, unsubscribe(session, argv), names);
   }
 
   @Override
   public void runInExec(Session session, ClientRequest queued, ReplyCallback later) {
+    plain.awaitAnnouncement(session, null);
     SubscribeCommand.replyInExec(session, unsubscribe(session, queued.arguments()), later);
   }
 
   /** Removes one subscription per iteration step, so that the replies are never all in memory. */
   private Iterator<Reply> unsubscribe(Session session, byte[][] argv) {
-    Subscriber subscriber = Subscriber.of(session, broker);
+    Subscriber subscriber = Subscriber.of(session, broker, plain);
     List<byte[]> names =
         argv.length > 1
             ? Arrays.asList(argv).subList(1, argv.length)

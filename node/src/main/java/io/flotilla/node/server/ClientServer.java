@@ -36,6 +36,7 @@ import io.flotilla.node.peer.PeerMesh;
 import io.flotilla.node.peer.ProbeConnections;
 import io.flotilla.node.pubsub.MessageReceiver;
 import io.flotilla.node.pubsub.MessageSender;
+import io.flotilla.node.pubsub.PlainPubSub;
 import io.flotilla.node.pubsub.PlainRelay;
 import io.flotilla.node.pubsub.PubSubBroker;
 import io.flotilla.node.pubsub.PubSubCommands;
@@ -63,6 +64,7 @@ import io.flotilla.proto.identity.Membership;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.command.CommandTable;
+import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.settings.ClusterSettings;
@@ -85,6 +87,7 @@ final class ClientServer {
   private final PubSubBroker broker;
   private final MessageSender messages;
   private final PlainRelay plainRelay;
+  private final PlainPubSub plainPubSub;
   private final PeerQueries queries;
   private final SharedValues shared;
   private final MonitorCommand monitors;
@@ -138,6 +141,13 @@ final class ClientServer {
     broker = new PubSubBroker(bytes(config, ConfigKeys.CLIENT_SUBSCRIPTION_MEBIBYTES));
     messages = new MessageSender();
     plainRelay = new PlainRelay(messages, () -> views.get().hasPlainPorts());
+    plainPubSub =
+        new PlainPubSub(
+            broker,
+            messages,
+            () ->
+                views.get().hasPlainPorts()
+                    && views.get().featureLevel() >= FeatureLevel.SHARED_SUBSCRIPTIONS);
     queries = new PeerQueries(Duration.ofMillis(config.of(ConfigKeys.READ_DEADLINE_MILLIS)));
     shared = new SharedValues(queries);
     monitors = new MonitorCommand(queries);
@@ -252,7 +262,7 @@ final class ClientServer {
         monitors,
         new ScriptCommands(rpc.leaders(), ScriptCommands.TIMEOUT),
         blocking,
-        new PubSubCommands(broker, messages, plainRelay, queries),
+        new PubSubCommands(broker, messages, plainRelay, plainPubSub, queries),
         new TrackingCommands(tracked, plainTracked, redirects),
         new SlotMoveCommands(new SlotOperations(rpc.migration(), System::currentTimeMillis)));
   }
@@ -270,6 +280,8 @@ final class ClientServer {
   void startPubSubForwarding(PeerMesh peers, PeerMesh links, long incarnation) {
     MessageReceiver.serve(peers, broker);
     messages.connect(loops().home(), links, incarnation);
+    plainPubSub.serve(peers);
+    plainPubSub.connect(loops().home(), links);
     PeerCalls calls = new PeerCalls(peers);
     probes.start(calls, this::isListening);
     // Answers return over the dedicated connections, so a large one delays no ReadIndex round.
@@ -288,7 +300,7 @@ final class ClientServer {
    */
   Receiver listenTo(LocalShards shards) {
     TrackingRelay relay = new TrackingRelay(loops().home(), tracked);
-    shards.setListeners(new ShardMessages(broker, messages, plainRelay), relay);
+    shards.setListeners(new ShardMessages(broker, messages, plainRelay, plainPubSub), relay);
     shards.onSlotsChanged(sessionContext.router()::refresh);
     shards.pauseSweepsWhile(
         () -> sessionContext.clients().pause().isActive(sessionContext.wallMillis()));

@@ -213,6 +213,9 @@ final class CommandDispatcher {
   }
 
   private boolean waitsForEarlierReplies(BoundCommand entry) {
+    if (replyQueue.isWithheld()) {
+      return !session.withheldReplies().admits(entry);
+    }
     return switch (entry.ordering()) {
       case IMMEDIATE ->
           entry.target() == Target.NODE && session.flow().pendingBytes() > MAX_AHEAD_BYTES;

@@ -44,6 +44,9 @@ final class ReplyQueue {
 
   private long pushBytes;
 
+  /** The number of delays that {@link WithheldReplies} has begun and not ended. */
+  private int delays;
+
   /** The {@code nanoTime} of the run of replies being written; 0 outside a run. */
   private long runNanos;
 
@@ -75,6 +78,17 @@ final class ReplyQueue {
     return queue;
   }
 
+  void withhold(int moreDelays) {
+    delays += moreDelays;
+    if (moreDelays > 0 && !queue.isEmpty()) {
+      queue.element().replyStarted();
+    }
+  }
+
+  boolean isWithheld() {
+    return delays > 0;
+  }
+
   /** Appends a request. */
   void add(ClientRequest request) {
     queue.add(request);
@@ -89,7 +103,7 @@ final class ReplyQueue {
   void drain() {
     for (ClientRequest first = queue.peekFirst(); first != null; first = queue.peekFirst()) {
       Reply reply = first.reply();
-      if (reply == null) {
+      if (reply == null || isWithheld()) {
         return;
       }
       queue.pollFirst();

@@ -51,6 +51,7 @@ public final class Session implements ConnectionHandler, ConnectionListener {
   private final ShardAccess shards;
   private final CommandDispatcher dispatcher;
   private final FeatureStates features = new FeatureStates();
+  private final WithheldReplies withheldReplies = new WithheldReplies(this);
 
   private volatile @Nullable PushSource pushSource;
   private boolean authenticated;
@@ -395,6 +396,11 @@ public final class Session implements ConnectionHandler, ConnectionListener {
    */
   public <T extends SessionFeature> @Nullable T featureIfUsed(Class<T> type) {
     return features.find(type);
+  }
+
+  /** Lets a command delay its reply. */
+  public WithheldReplies withheldReplies() {
+    return withheldReplies;
   }
 
   /** The current permissions of its user. */

@@ -2,6 +2,7 @@ package io.flotilla.node.shard;
 
 import io.flotilla.node.consensus.Failure;
 import io.flotilla.node.shard.hooks.ClientTrackingListener;
+import io.flotilla.node.shard.hooks.PubSubListener;
 import io.flotilla.node.shard.hooks.ReplyCapacity;
 import io.flotilla.node.shard.hooks.ScriptCallListener;
 import io.flotilla.statemachine.acl.Denial;
@@ -371,6 +372,9 @@ public abstract class Request {
    * reply.
    */
   protected void orderPushesAfterReply() {}
+
+  /** Called on the shard loop, before its reply, if it has published messages or notifications. */
+  protected void onPublished(PubSubListener subscribers) {}
 
   /**
    * Reports the calls of its scripts that its client's ACL denied. Runs on the shard loop, before

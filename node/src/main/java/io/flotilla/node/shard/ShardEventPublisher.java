@@ -19,6 +19,7 @@ import io.flotilla.statemachine.keyspace.SubkeyChannel;
 import io.flotilla.statemachine.log.SubscriberCounts;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.Function;
@@ -30,9 +31,9 @@ import org.jspecify.annotations.Nullable;
  * Publishes a replica's state machine events to subscribers and client-side caches, command by
  * command.
  *
- * <p><b>Source.</b> Keyspace notifications and messages from scripts are published by the node that
- * proposed the entry, so each is published once. Caches are notified of every entry, because a
- * client may have read from a follower or a former leader.
+ * <p><b>Source.</b> Keyspace notifications and messages from scripts and transactions are published
+ * by the node that proposed the entry, so each is published once. Caches are notified of every
+ * entry, because a client may have read from a follower or a former leader.
  *
  * <p><b>Order.</b> Events are sent before the entry's replies, so anything a client does after its
  * reply is ordered after the events. On its own connection the originating client must see the
@@ -356,13 +357,13 @@ final class ShardEventPublisher implements StateMachineObserver {
   }
 
   @Override
-  public int subscribers(SubscriberCounts.Kind kind, String name) {
-    return subscribers.subscribers(kind, name);
+  public int subscribers(boolean plain, SubscriberCounts.Kind kind, String name) {
+    return subscriberCounter.visibleAt(plain).subscribers(kind, name);
   }
 
   @Override
-  public int patternCount() {
-    return subscribers.subscribedNames(SubscriberCounts.Kind.PATTERN).size();
+  public Collection<String> subscribedNames(boolean plain, SubscriberCounts.Kind kind) {
+    return subscriberCounter.visibleAt(plain).subscribedNames(kind);
   }
 
   @Override
@@ -452,6 +453,9 @@ final class ShardEventPublisher implements StateMachineObserver {
       origin.denied(List.copyOf(denials));
     }
     messages.forEach(Runnable::run);
+    if (origin != null && !messages.isEmpty()) {
+      origin.onPublished(subscribers);
+    }
     if (eventsLost) {
       subscribers.missedEvents();
     }

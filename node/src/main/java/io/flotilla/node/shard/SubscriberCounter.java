@@ -1,6 +1,7 @@
 package io.flotilla.node.shard;
 
 import io.flotilla.node.shard.hooks.PubSubListener;
+import io.flotilla.node.shard.hooks.Subscriptions;
 import io.flotilla.statemachine.apply.ShardStateMachine;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.log.BatchItem;
@@ -9,6 +10,7 @@ import io.flotilla.statemachine.log.SubscriberCounts.Coverage;
 import io.flotilla.statemachine.log.SubscriberCounts.Kind;
 import io.flotilla.statemachine.log.SubscriberCounts.Listing;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -17,12 +19,12 @@ import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;
 
 /**
- * Counts this node's subscribers for the scripts of a batch (see {@link SubscriberCounts}).
+ * Counts the subscribers for the scripts of a batch (see {@link SubscriberCounts}).
  *
  * <p>The leader cannot know on which channels a script will publish. It lists all names of a kind
- * if they are few, and otherwise those that the scripts receive as keys or arguments, which is how
- * libraries pass channels. It lists nothing if no script names a Pub/Sub command in its source or
- * in an argument.
+ * if they are few or a script lists channels, and otherwise those that the scripts receive as keys
+ * or arguments, which is how libraries pass channels, or that start with a literal in the source.
+ * It lists nothing if no script names a Pub/Sub command in its source or in an argument.
  *
  * <p>Thread-safe.
  */
@@ -30,7 +32,7 @@ final class SubscriberCounter {
   /** Limit for listing all names of one kind, since every entry with such a script repeats them. */
   private static final int MAX_FULL_LISTING_BYTES = 4096;
 
-  /** Limit for all names in an entry. */
+  /** Limit for all names in an entry, for each port. */
   private static final int MAX_BYTES = 256 << 10;
 
   /** Limit on the arguments that are looked up per batch and kind: about a millisecond. */
@@ -46,28 +48,44 @@ final class SubscriberCounter {
   private static final List<String> EVALSHA = List.of("EVALSHA", "EVALSHA_RO");
   private static final List<String> FCALL = List.of("FCALL", "FCALL_RO");
   private static final List<String> PUB_SUB = List.of("PUBLISH", "SPUBLISH", "PUBSUB");
+  private static final List<String> LISTINGS = List.of("CHANNELS", "SHARDCHANNELS");
+
+  @SuppressWarnings("ArrayRecordComponent") // never compared
+  private record Script(byte[][] argv, PubSubUse use) {}
 
   private final PubSubListener node;
 
-  /** Whether the source of a script that has run names a Pub/Sub command, by its SHA1. */
-  private final Map<String, Boolean> namesPubSub = new ConcurrentHashMap<>();
+  /** The scripts that have run, by SHA1. */
+  private final Map<String, PubSubUse> uses = new ConcurrentHashMap<>();
 
   SubscriberCounter(PubSubListener node) {
     this.node = node;
   }
 
-  /** Whether any client of this node is subscribed to anything. */
+  /** The subscriptions that a client sees at the plain port, or else at the cluster port. */
+  Subscriptions visibleAt(boolean plain) {
+    Subscriptions all = plain ? node.ofAllNodes() : null;
+    return all == null ? node : all;
+  }
+
+  /** Whether there is any subscriber that a script could count. */
   boolean hasSubscribers() {
-    return node.hasSubscribers() || !node.subscribedNames(Kind.SHARD_CHANNEL).isEmpty();
+    return !isEmpty(visibleAt(true));
+  }
+
+  private static boolean isEmpty(Subscriptions source) {
+    return source.minNames(Kind.CHANNEL) == 0
+        && source.minNames(Kind.PATTERN) == 0
+        && source.minNames(Kind.SHARD_CHANNEL) == 0;
   }
 
   /** Examines a script's source, which later calls by EVALSHA do not contain. */
   void remember(String sha1, byte[] source) {
-    if (hasSubscribers() && !namesPubSub.containsKey(sha1)) {
-      if (namesPubSub.size() >= ShardStateMachine.MAX_CACHED_SCRIPTS) {
-        namesPubSub.clear();
+    if (hasSubscribers() && !uses.containsKey(sha1)) {
+      if (uses.size() >= ShardStateMachine.MAX_CACHED_SCRIPTS) {
+        uses.clear();
       }
-      namesPubSub.put(sha1, namesPubSub(source));
+      uses.put(sha1, PubSubUse.of(source));
     }
   }
 
@@ -78,19 +96,35 @@ final class SubscriberCounter {
    * @param freeBytes how much the entry may grow
    */
   SubscriberCounts count(List<BatchItem> items, long freeBytes) {
-    List<byte[][]> scripts = scriptsOf(items);
-    if (scripts.isEmpty()) {
+    Subscriptions all = node.ofAllNodes();
+    if (all == null || items.isEmpty()) {
+      return count(node, scriptsOf(items), freeBytes);
+    }
+    List<BatchItem> ofPlainPort = new ArrayList<>();
+    List<BatchItem> ofClusterPort = new ArrayList<>();
+    items.forEach(
+        each -> (each instanceof BatchItem.Forwarded ? ofPlainPort : ofClusterPort).add(each));
+    List<byte[][]> plainScripts = scriptsOf(ofPlainPort);
+    return plainScripts.isEmpty()
+        ? count(node, scriptsOf(ofClusterPort), freeBytes)
+        : count(node, scriptsOf(ofClusterPort), freeBytes / 2)
+            .withAllNodes(count(all, plainScripts, freeBytes / 2));
+  }
+
+  private SubscriberCounts count(Subscriptions source, List<byte[][]> calls, long freeBytes) {
+    if (calls.isEmpty() || isEmpty(source)) {
       return SubscriberCounts.NONE;
     }
-    if (!mayUsePubSub(scripts)) {
+    List<Script> scripts = examine(calls);
+    if (scripts.stream().noneMatch(each -> each.use().counts() || hasArgument(each, PUB_SUB))) {
       return SubscriberCounts.UNKNOWN;
     }
     long bytesPerKind = Math.min(freeBytes, MAX_BYTES) / Kind.values().length;
     return new SubscriberCounts(
-        channels(Kind.CHANNEL, scripts, bytesPerKind),
-        channels(Kind.SHARD_CHANNEL, scripts, bytesPerKind),
-        all(Kind.PATTERN, bytesPerKind),
-        node.subscribedNames(Kind.PATTERN).size());
+        channels(source, Kind.CHANNEL, scripts, bytesPerKind),
+        channels(source, Kind.SHARD_CHANNEL, scripts, bytesPerKind),
+        all(source, Kind.PATTERN, Math.min(bytesPerKind, MAX_FULL_LISTING_BYTES)),
+        source.subscribedNames(Kind.PATTERN).size());
   }
 
   private static List<byte[][]> scriptsOf(List<BatchItem> items) {
@@ -111,33 +145,36 @@ final class SubscriberCounter {
         && (isOneOf(argv[0], EVALSHA) || isOneOf(argv[0], EVAL) || isOneOf(argv[0], FCALL));
   }
 
-  private boolean mayUsePubSub(List<byte[][]> scripts) {
+  private List<Script> examine(List<byte[][]> calls) {
+    List<Script> scripts = new ArrayList<>();
     long searchedBytes = 0;
-    for (byte[][] argv : scripts) {
-      searchedBytes += argv[1].length;
-      if (searchedBytes > MAX_SEARCHED_BYTES || mayUsePubSub(argv)) {
+    for (byte[][] argv : calls) {
+      Script previous = scripts.isEmpty() ? null : scripts.getLast();
+      if (previous != null && Arrays.equals(previous.argv()[1], argv[1])) {
+        scripts.add(new Script(argv, previous.use()));
+      } else {
+        searchedBytes += argv[1].length;
+        scripts.add(
+            new Script(argv, searchedBytes > MAX_SEARCHED_BYTES ? PubSubUse.ANY : useOf(argv)));
+      }
+    }
+    return scripts;
+  }
+
+  private PubSubUse useOf(byte[][] argv) {
+    if (isOneOf(argv[0], EVALSHA)) {
+      return uses.getOrDefault(Ascii.text(argv[1]).toLowerCase(Locale.ROOT), PubSubUse.ANY);
+    }
+    return isOneOf(argv[0], FCALL) ? PubSubUse.COUNTS : PubSubUse.of(argv[1]);
+  }
+
+  private static boolean hasArgument(Script script, List<String> upperCaseNames) {
+    for (int i = FIRST_ARGUMENT; i < script.argv().length; i++) {
+      if (isOneOf(script.argv()[i], upperCaseNames)) {
         return true;
       }
     }
     return false;
-  }
-
-  /** A function's source can be replaced before the call runs, so any function may. */
-  private boolean mayUsePubSub(byte[][] argv) {
-    for (int i = FIRST_ARGUMENT; i < argv.length; i++) {
-      if (isOneOf(argv[i], PUB_SUB)) {
-        return true;
-      }
-    }
-    if (isOneOf(argv[0], EVALSHA)) {
-      return namesPubSub.getOrDefault(Ascii.text(argv[1]).toLowerCase(Locale.ROOT), true);
-    }
-    return isOneOf(argv[0], FCALL) || namesPubSub(argv[1]);
-  }
-
-  private static boolean namesPubSub(byte[] source) {
-    String text = Ascii.text(source).toLowerCase(Locale.ROOT);
-    return text.contains("publish") || text.contains("pubsub");
   }
 
   private static boolean isOneOf(byte[] word, List<String> upperCaseNames) {
@@ -149,17 +186,21 @@ final class SubscriberCounter {
     return false;
   }
 
-  private Listing channels(Kind kind, List<byte[][]> scripts, long maxBytes) {
-    int names = node.subscribedNames(kind).size();
-    if (names <= MAX_FULL_LISTING_BYTES / SubscriberCounts.NAME_OVERHEAD_BYTES) {
-      Listing all = all(kind, maxBytes);
+  private static Listing channels(
+      Subscriptions source, Kind kind, List<Script> scripts, long maxBytes) {
+    boolean lists =
+        scripts.stream().anyMatch(each -> each.use().lists() || hasArgument(each, LISTINGS));
+    long fullBytes = lists ? maxBytes : Math.min(maxBytes, MAX_FULL_LISTING_BYTES);
+    if (source.minNames(kind) <= fullBytes / SubscriberCounts.NAME_OVERHEAD_BYTES) {
+      Listing all = all(source, kind, fullBytes);
       if (all.coverage() == Coverage.ALL) {
         return all;
       }
     }
-    ListingBuilder listing = new ListingBuilder(kind, maxBytes);
+    ListingBuilder listing = new ListingBuilder(source, kind, maxBytes);
     int lookups = 0;
-    for (byte[][] argv : scripts) {
+    for (Script script : scripts) {
+      byte[][] argv = script.argv();
       for (int i = FIRST_ARGUMENT; i < argv.length; i++) {
         boolean mayBeChannel = argv[i].length <= SubscriberCounts.MAX_ARGUMENT_BYTES;
         if (++lookups > MAX_LOOKUPS || (mayBeChannel && !listing.add(Ascii.text(argv[i])))) {
@@ -167,13 +208,30 @@ final class SubscriberCounter {
         }
       }
     }
+    addLiterals(listing, scripts);
     return listing.build(Coverage.ARGUMENTS);
   }
 
+  /** Adds each literal, alone and followed by each argument, as far as the limits allow. */
+  private static void addLiterals(ListingBuilder listing, List<Script> scripts) {
+    int lookups = 0;
+    for (Script script : scripts) {
+      byte[][] argv = script.argv();
+      for (String literal : script.use().literals()) {
+        listing.add(literal);
+        for (int i = FIRST_ARGUMENT; i < argv.length && ++lookups <= MAX_LOOKUPS; i++) {
+          if (argv[i].length <= SubscriberCounts.MAX_ARGUMENT_BYTES) {
+            listing.add(literal + Ascii.text(argv[i]));
+          }
+        }
+      }
+    }
+  }
+
   /** Lists all names, or as many as fit. */
-  private Listing all(Kind kind, long maxBytes) {
-    ListingBuilder listing = new ListingBuilder(kind, Math.min(maxBytes, MAX_FULL_LISTING_BYTES));
-    for (String name : node.subscribedNames(kind)) {
+  private static Listing all(Subscriptions source, Kind kind, long maxBytes) {
+    ListingBuilder listing = new ListingBuilder(source, kind, maxBytes);
+    for (String name : source.subscribedNames(kind)) {
       if (!listing.add(name)) {
         return listing.build(Coverage.SOME);
       }
@@ -181,19 +239,21 @@ final class SubscriberCounter {
     return listing.build(Coverage.ALL);
   }
 
-  private final class ListingBuilder {
+  private static final class ListingBuilder {
+    private final Subscriptions source;
     private final Kind kind;
     private final SortedMap<String, Integer> counts = new TreeMap<>();
     private long bytesLeft;
 
-    ListingBuilder(Kind kind, long maxBytes) {
+    ListingBuilder(Subscriptions source, Kind kind, long maxBytes) {
+      this.source = source;
       this.kind = kind;
       this.bytesLeft = maxBytes;
     }
 
     /** Adds the name if it has subscribers. Returns false if it does not fit. */
     boolean add(String name) {
-      int subscribers = node.subscribers(kind, name);
+      int subscribers = source.subscribers(kind, name);
       if (subscribers == 0 || counts.containsKey(name)) {
         return true;
       }

@@ -133,6 +133,66 @@ final class MessagesBetweenNodesTest {
     }
   }
 
+  private void announceSubscriptions() {
+    there.hasPlainPorts = true;
+    there.plainPubSub.serve(receiverMesh);
+    here.plainPubSub.connect(loops.home(), links);
+    join();
+  }
+
+  @Test
+  void subscribersCountOnAnotherNodeWhileTheLinkIsUp() {
+    announceSubscriptions();
+    try (RespClient subscriber = here.connectPlain();
+        RespClient publisher = there.connectPlain()) {
+      subscriber.call("SUBSCRIBE news");
+      publisher.expect("PUBLISH news x", "0"); // An older node would not acknowledge the counts.
+      here.hasPlainPorts = true;
+      subscriber.call("PSUBSCRIBE n*");
+      publisher.expect("PUBLISH news x", "2");
+
+      disconnect();
+      await().until(() -> publisher.call("PUBLISH news x").equals("0"));
+      subscriber.call("PUNSUBSCRIBE");
+      join();
+      await().until(() -> publisher.call("PUBLISH news x").equals("1"));
+    }
+  }
+
+  @Test
+  void confirmationWaitsForCountsThatTakeSeveralFrames() {
+    here.hasPlainPorts = true;
+    announceSubscriptions();
+    try (RespClient subscriber = here.connectPlain();
+        RespClient publisher = there.connectPlain()) {
+      String name = "c".repeat(MessageLog.PART_BYTES);
+      subscriber.call("SUBSCRIBE 1%1$s 2%1$s 3%1$s last".formatted(name));
+      publisher.expect("PUBLISH last x", "1");
+    }
+  }
+
+  @Test
+  void pipelinedMessagesShareOneWaitThatOtherCommandsCannotOvertake() {
+    relayForPlainClients();
+    CompletableFuture<Boolean> resumed = new CompletableFuture<>();
+    try (RespClient publisher = here.connectPlain();
+        RespClient subscriber = here.connect();
+        RespClient observer = here.connect()) {
+      subscriber.call("SSUBSCRIBE a");
+      loops.home().execute(resumed::join);
+      publisher.pipeline("SPUBLISH a 1", "SPUBLISH a 2", "CLIENT SETNAME done");
+      subscriber
+          .expectNext("[\"smessage\", \"a\", \"1\"]")
+          .expectNext("[\"smessage\", \"a\", \"2\"]");
+      assertThat(observer.call("CLIENT LIST")).doesNotContain("name=done");
+
+      resumed.complete(true);
+      publisher.expectNext("1").expectNext("1").expectNext("OK");
+    } finally {
+      resumed.complete(true);
+    }
+  }
+
   private void relayForPlainClients() {
     here.hasPlainPorts = true;
     here.relayed.connect(loops.home(), links, 7);

@@ -175,17 +175,43 @@ final class ShardMessagesTest {
   }
 
   @Test
-  void onlyArgumentsAreCountedAmongManyChannels() {
+  void onlyArgumentsAndLiteralsAreCountedAmongManyChannels() {
     for (int i = 0; i < 600; i++) {
       listener.call("SUBSCRIBE c" + i);
     }
     writer
         .expect("EVAL return(redis.call('publish',ARGV[1],'x')) 1 a c7", "1")
         .expect("EVAL return(redis.call('pubsub','numsub',KEYS[1])) 1 a", "[\"a\", 0]")
-        .expect("EVAL return(redis.call('publish','c8','x')) 1 a", "0");
+        .expect("EVAL return(redis.call('publish','c8','x')) 1 a", "1")
+        .expect("EVAL return(redis.call('publish','c'..ARGV[1],'x')) 1 a 9", "1")
+        .expect("EVAL return(#redis.call('pubsub','channels')) 1 a", "600");
     assertThat(writer.call("EVAL return(redis.call('pubsub','numsub','c8')) 1 a"))
         .contains("were not counted");
     listener.expectNext("[\"message\", \"c7\", \"x\"]").expectNext("[\"message\", \"c8\", \"x\"]");
+  }
+
+  @Test
+  void scriptListsChannels() {
+    listener.call("SUBSCRIBE news");
+    listener.call("SSUBSCRIBE a");
+    for (String eval : new String[] {"EVAL", "EVAL_RO"}) {
+      String pubsub = eval + " return(redis.pcall('pubsub',unpack(ARGV))) 1 a ";
+      writer
+          .expect(pubsub + "channels", "[\"news\"]")
+          .expect(pubsub + "channels x*", "[]")
+          .expect(pubsub + "shardchannels ?", "[\"a\"]")
+          .expect(
+              pubsub + "channels a b",
+              "(error) ERR unknown subcommand or wrong number of arguments for 'channels'. Try PUBSUB HELP.");
+    }
+  }
+
+  @Test
+  void scriptNeverGetsAPartialListOfChannels() {
+    listener.call("SUBSCRIBE " + "c".repeat(100_000));
+    assertThat(writer.call("EVAL return(#redis.call('pubsub','channels')) 1 a"))
+        .contains("too many");
+    writer.expect("EVAL_RO return(#redis.call('pubsub','channels')) 1 a", "1");
   }
 
   @Test

@@ -8,6 +8,7 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.stream.Stream;
 import jdk.jfr.Recording;
@@ -281,6 +282,108 @@ final class OneServerAcrossNodesTest {
   }
 
   @Test
+  void confirmedSubscriptionCountsAtEveryPlainPort() {
+    List<RespClient> publishers = onAllNodes("plain");
+    String call = " return(redis.call(unpack(ARGV))) 0 ";
+    for (RespClient subscriber : onAllNodes("plain")) {
+      subscriber.call("SUBSCRIBE counted");
+      subscriber.call("SSUBSCRIBE counted");
+      subscriber.call("PSUBSCRIBE count*");
+      for (RespClient each : publishers) {
+        each.expect("PUBLISH counted x", "2")
+            .expect("SPUBLISH counted x", "1")
+            .expect("EVAL" + call + "PUBLISH counted x", "2")
+            .expect("EVAL" + call + "PUBSUB CHANNELS count*", "[\"counted\"]")
+            .expect("EVAL" + call + "PUBSUB NUMSUB counted", "[\"counted\", 1]")
+            .expect("EVAL_RO" + call + "PUBSUB SHARDNUMSUB counted", "[\"counted\", 1]");
+        each.pipeline("MULTI", "DEL absent", "PUBLISH counted x", "SPUBLISH counted x", "EXEC");
+        assertThat(lastOf(5, each)).isEqualTo("[0, 2, 1]");
+      }
+      assertThat(onAllNodes("client"))
+          .map(each -> each.call("PUBSUB NUMSUB counted"))
+          .containsOnlyOnce("[\"counted\", 1]");
+      subscriber.pipeline("RESET");
+      assertThat(lastOf(8 * publishers.size() + 1, subscriber)).isEqualTo("RESET");
+      publishers.forEach(each -> each.expect("PUBLISH counted x", "0"));
+    }
+  }
+
+  @Test
+  void clusterPortCountsOnlyItsOwnNode() {
+    onAllNodes("plain").forEach(each -> each.call("SUBSCRIBE local"));
+    List<RespClient> cluster = onAllNodes("client");
+    cluster.forEach(each -> each.expect("PUBLISH local x", "1"));
+    assertThat(cluster)
+        .map(each -> each.call("EVAL return(redis.call('publish','local',1)) 1 a"))
+        .containsOnlyOnce("1");
+  }
+
+  @Test
+  void messageWithAReplyIsNeverOvertaken() {
+    String channel = "__keyevent@11__:set";
+    List<String> commands =
+        List.of(
+            "PUBLISH " + channel + " #",
+            "SET # x",
+            "PUBLISH " + channel + " #",
+            "EVAL redis.call('publish',ARGV[1],#) 0 " + channel);
+    List<RespClient> subscribers = onAllNodes("plain");
+    List<RespClient> publishers = onAllNodes("plain");
+    subscribers.forEach(each -> each.call("SUBSCRIBE " + channel));
+    publishers.forEach(each -> each.expect("SELECT 11", "OK"));
+    String[] lines = new String[240];
+    Arrays.setAll(lines, i -> commands.get(i % commands.size()).replace("#", "" + i));
+
+    for (int i = 0; i < lines.length; i++) {
+      publishers.get(i % publishers.size()).call(lines[i]);
+    }
+    publishers.getFirst().pipeline(lines);
+    lastOf(lines.length, publishers.getFirst());
+
+    for (RespClient each : subscribers) {
+      each.pipeline("PING");
+      for (int i = 0; i < 2 * lines.length; i++) {
+        each.expectNext(message(channel, i % lines.length));
+      }
+    }
+  }
+
+  @Test
+  void messagesOfTransactionsArriveInCommandAndCommitOrder() {
+    RespClient subscriber = plain("n2");
+    subscriber.call("SUBSCRIBE commits");
+    List<RespClient> writers = new ArrayList<>(onAllNodes("plain"));
+    onAllNodes("client").stream()
+        .filter(each -> !each.call("DEL commits").contains("MOVED"))
+        .forEach(writers::add);
+    for (int round = 0; round < 20; round++) {
+      for (int i = 0; i < writers.size(); i++) {
+        writers
+            .get(i)
+            .pipeline(
+                "MULTI",
+                "RPUSH commits " + i,
+                "PUBLISH commits " + i,
+                "EVAL redis.call('publish','commits',-1) 1 commits",
+                "EXEC");
+      }
+      writers.forEach(each -> lastOf(5, each));
+      for (RespClient each : writers) {
+        int committed = Integer.parseInt(each.call("LPOP commits").replace("\"", ""));
+        subscriber.expectNext(message("commits", committed)).expectNext(message("commits", -1));
+      }
+    }
+  }
+
+  private static String lastOf(int replies, RespClient client) {
+    return Stream.generate(client::reply).limit(replies).toList().getLast();
+  }
+
+  private static String message(String channel, int payload) {
+    return "[\"message\", \"%s\", \"%d\"]".formatted(channel, payload);
+  }
+
+  @Test
   void shardChannelsConnectPlainAndClusterClients() {
     List<RespClient> subscribers = new ArrayList<>(onAllNodes("plain"));
     subscribers.forEach(each -> each.expect("SSUBSCRIBE news", "[\"ssubscribe\", \"news\", 1]"));
@@ -309,6 +412,7 @@ final class OneServerAcrossNodesTest {
     nodes.stop("n3");
 
     client.expect("PUBSUB NUMSUB last", "[\"last\", 2]");
+    await().until(() -> client.call("PUBLISH last x").equals("2"));
     client.expect("FLUSHALL", "OK").expect("SET a 1", "OK").expect("SET b 1", "OK");
     assertThat(client.call("INFO")).contains("db0:keys=2,");
   }

@@ -30,6 +30,7 @@ import io.flotilla.node.metadata.LeaderHints;
 import io.flotilla.node.migration.MovingCluster;
 import io.flotilla.node.migration.SlotOperations;
 import io.flotilla.node.pubsub.MessageSender;
+import io.flotilla.node.pubsub.PlainPubSub;
 import io.flotilla.node.pubsub.PlainRelay;
 import io.flotilla.node.pubsub.PubSubBroker;
 import io.flotilla.node.pubsub.PubSubCommands;
@@ -124,6 +125,10 @@ public final class TestNode implements AutoCloseable, NodeInfo {
 
   public volatile boolean hasPlainPorts;
   private final PlainRelay relay = new PlainRelay(relayed, () -> hasPlainPorts);
+
+  /** Exchanges subscriber counts once it is connected, while {@link #hasPlainPorts} is set. */
+  public final PlainPubSub plainPubSub = new PlainPubSub(broker, relayed, () -> hasPlainPorts);
+
   private final PeerQueries queries = new PeerQueries(TestTimeouts.WAIT);
   public final SharedValues shared = new SharedValues(queries);
 
@@ -168,7 +173,7 @@ public final class TestNode implements AutoCloseable, NodeInfo {
         new MonitorCommand(queries),
         new ScriptCommands(cluster, ScriptCommands.TIMEOUT),
         new BlockingCommands(MAX_WAITING_BYTES, queries),
-        new PubSubCommands(broker, new ToOthers(), relay, queries),
+        new PubSubCommands(broker, new ToOthers(), relay, plainPubSub, queries),
         new TrackingCommands(tracked, new TrackingTable(1 << 20), new RedirectLinks()),
         new SlotMoveCommands(new SlotOperations(moves, () -> 0)));
   }
@@ -243,7 +248,7 @@ public final class TestNode implements AutoCloseable, NodeInfo {
               table,
               range.first(),
               range.last(),
-              new ShardMessages(broker, new ToOthers(), relay),
+              new ShardMessages(broker, new ToOthers(), relay, plainPubSub),
               tracked);
       shards.add(shard);
       local.put(shard.group(), shard);

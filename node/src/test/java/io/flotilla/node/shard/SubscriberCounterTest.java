@@ -23,7 +23,7 @@ import org.junit.jupiter.api.Test;
 /** Tests which subscriber counts the leader writes into an entry. */
 final class SubscriberCounterTest {
   private final Map<String, Integer> channels = new TreeMap<>(Map.of("news", 2));
-  private final SubscriberCounter counter = new SubscriberCounter(new Subscriptions());
+  private final SubscriberCounter counter = new SubscriberCounter(new Subscribers());
 
   @Test
   void encodedEntryHasCountsFromLevel3() {
@@ -59,7 +59,7 @@ final class SubscriberCounterTest {
 
   private SubscriberCounts proposedAtLevel(int level) {
     ScriptedNode node = new ScriptedNode(ProposalSettings.defaults());
-    node.shards.setListeners(new Subscriptions(), NoListeners.INSTANCE);
+    node.shards.setListeners(new Subscribers(), NoListeners.INSTANCE);
     ScriptedNode.Shard shard = node.lead();
     var raise = shard.replica.propose(time -> new LogEntry.Raise(time, level));
     shard.apply();
@@ -78,7 +78,7 @@ final class SubscriberCounterTest {
     return Arrays.stream(line.split(" ")).map(Ascii::bytes).toArray(byte[][]::new);
   }
 
-  private final class Subscriptions implements PubSubListener {
+  private final class Subscribers implements PubSubListener {
     @Override
     public void notifyFieldEvent(
         NotificationConfig config, int database, String event, byte[] key, List<byte[]> fields) {}

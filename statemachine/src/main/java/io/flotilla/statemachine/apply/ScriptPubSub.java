@@ -2,6 +2,7 @@ package io.flotilla.statemachine.apply;
 
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.Glob;
+import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.command.ScriptRunner;
 import io.flotilla.statemachine.log.SubscriberCounts;
@@ -9,8 +10,10 @@ import io.flotilla.statemachine.log.SubscriberCounts.Kind;
 import io.flotilla.statemachine.log.SubscriberCounts.Listing;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.scripting.values.Budget;
+import io.flotilla.statemachine.scripting.values.LuaString;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Collection;
 import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
@@ -18,7 +21,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * PUBLISH, SPUBLISH and PUBSUB in one script call. Every replica executes a logged script, but only
  * the proposer delivers its messages, and all replicas reply from the entry's {@link
- * SubscriberCounts}. A script outside the log reads its own node's subscriptions.
+ * SubscriberCounts}. A script outside the log reads the current subscriptions.
  *
  * <p>If the entry does not have a count, PUBLISH omits those subscribers from its reply: the
  * message is still delivered, and a client that awaits one acknowledgment per receiver does not
@@ -29,6 +32,11 @@ final class ScriptPubSub {
       new Reply.Error(
           "ERR The subscribers were not counted for this script. Write 'PUBSUB' literally in its"
               + " source and pass the channel in KEYS or ARGV, or call PUBSUB outside the script");
+
+  private static final Reply.Error NOT_LISTED =
+      new Reply.Error(
+          "ERR The channels were not listed for this script, or are too many. Write 'PUBSUB' and"
+              + " 'CHANNELS' literally in its source, or use EVAL_RO or FCALL_RO");
 
   private final CommandExecutor executor;
   private final ScriptRunner.Call call;
@@ -60,7 +68,7 @@ final class ScriptPubSub {
     if (inShard && !executor.servesChannel(channel)) {
       return new Reply.Error("ERR Script attempted to access a non local key in a cluster node");
     }
-    Listing listing = executor.subscribers().of(inShard ? Kind.SHARD_CHANNEL : Kind.CHANNEL);
+    Listing listing = logged().of(inShard ? Kind.SHARD_CHANNEL : Kind.CHANNEL);
     long receivers = listing.subscribers().getOrDefault(Ascii.text(channel), 0);
     if (!inShard) {
       receivers += patternSubscribers(channel);
@@ -72,8 +80,7 @@ final class ScriptPubSub {
   private long patternSubscribers(byte[] channel) {
     Budget budget = scriptBudget.budget();
     long subscribers = 0;
-    for (Map.Entry<String, Integer> each :
-        executor.subscribers().patterns().subscribers().entrySet()) {
+    for (Map.Entry<String, Integer> each : logged().patterns().subscribers().entrySet()) {
       budget.chargeSteps(Meter.ELEMENT_STEPS);
       budget.chargeStepsForBytes(each.getKey().length());
       if (new Glob(Ascii.bytes(each.getKey())).matches(channel, budget::chargeSteps)) {
@@ -83,7 +90,7 @@ final class ScriptPubSub {
     return subscribers;
   }
 
-  /** Replies to PUBSUB NUMSUB, SHARDNUMSUB and NUMPAT. Returns null for any other command. */
+  /** Replies to a PUBSUB subcommand. Returns null for any other command. */
   @Nullable Reply introspect(byte[][] argv) {
     if (argv.length < 2 || !Ascii.equalsIgnoreCase(argv[0], "PUBSUB")) {
       return null;
@@ -97,11 +104,68 @@ final class ScriptPubSub {
     if (Ascii.equalsIgnoreCase(argv[1], "NUMPAT") && argv.length == 2) {
       int patterns =
           call.context().isLogged()
-              ? executor.subscribers().patternCount()
-              : executor.observer().patternCount();
+              ? logged().patternCount()
+              : executor.observer().subscribedNames(isPlain(), Kind.PATTERN).size();
       return patterns < 0 ? NOT_COUNTED : Reply.integer(patterns);
     }
-    return null;
+    if (call.context().featureLevel() < FeatureLevel.SHARED_SUBSCRIPTIONS) {
+      return null;
+    }
+    if (Ascii.equalsIgnoreCase(argv[1], "CHANNELS")) {
+      return names(Kind.CHANNEL, argv);
+    }
+    return Ascii.equalsIgnoreCase(argv[1], "SHARDCHANNELS")
+        ? names(Kind.SHARD_CHANNEL, argv)
+        : null;
+  }
+
+  private boolean isPlain() {
+    return executor.scope().isPlain();
+  }
+
+  /** The entry's counts for the port of the script's client. */
+  private SubscriberCounts logged() {
+    SubscriberCounts allNodes = executor.subscribers().allNodes();
+    return allNodes != null && isPlain() ? allNodes : executor.subscribers();
+  }
+
+  private Reply names(Kind kind, byte[][] argv) {
+    if (argv.length > 3) {
+      return new Reply.Error(
+          "ERR unknown subcommand or wrong number of arguments for '"
+              + Ascii.text(argv[1])
+              + "'. Try PUBSUB HELP.");
+    }
+    if (!call.context().isLogged()) {
+      return matching(executor.observer().subscribedNames(isPlain(), kind), argv);
+    }
+    Listing listing = logged().of(kind);
+    return listing.coverage() == SubscriberCounts.Coverage.ALL
+        ? matching(listing.subscribers().keySet(), argv)
+        : NOT_LISTED;
+  }
+
+  private Reply matching(Collection<String> names, byte[][] argv) {
+    Budget budget = scriptBudget.budget();
+    Glob pattern = argv.length == 3 ? new Glob(argv[2]) : null;
+    List<Reply> matches = new ArrayList<>();
+    long bytes = 0;
+    for (String each : names) {
+      budget.chargeSteps(Meter.ELEMENT_STEPS);
+      budget.chargeStepsForBytes(each.length());
+      byte[] name = Ascii.bytes(each);
+      if (pattern == null || pattern.matches(name, budget::chargeSteps)) {
+        matches.add(Reply.bulk(name));
+        bytes += LuaString.OVERHEAD_BYTES + name.length;
+        if (bytes > budget.bytesLeft()) {
+          budget.collect();
+          if (bytes > budget.bytesLeft()) {
+            throw budget.outOfMemory();
+          }
+        }
+      }
+    }
+    return Reply.array(matches);
   }
 
   private Reply counts(Kind kind, byte[][] argv) {
@@ -120,9 +184,9 @@ final class ScriptPubSub {
   /** Returns null if the entry does not determine the count. */
   private @Nullable Integer subscribers(Kind kind, byte[] channel) {
     if (!call.context().isLogged()) {
-      return executor.observer().subscribers(kind, Ascii.text(channel));
+      return executor.observer().subscribers(isPlain(), kind, Ascii.text(channel));
     }
-    Listing listing = executor.subscribers().of(kind);
+    Listing listing = logged().of(kind);
     Integer listed = listing.subscribers().get(Ascii.text(channel));
     return listed != null || !covers(listing, channel) ? listed : Integer.valueOf(0);
   }

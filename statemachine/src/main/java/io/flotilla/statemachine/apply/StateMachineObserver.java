@@ -8,6 +8,8 @@ import io.flotilla.statemachine.log.SubscriberCounts;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
+import java.util.Collection;
+import java.util.List;
 
 /**
  * Observes the commands that a state machine runs, for Pub/Sub, keyspace notifications and
@@ -42,17 +44,19 @@ public interface StateMachineObserver extends KeyspaceEventListener {
   /** Called when a known command invoked by a script is rejected before it runs. */
   default void scriptCallRejected(Command command, Reply.Error error) {}
 
-  /** Called when a script calls PUBLISH or SPUBLISH. */
+  /** Called when a script or a transaction calls PUBLISH or SPUBLISH. */
   default void published(byte[] channel, byte[] text, boolean inShard) {}
 
-  /** The number of subscribers of a name on this node. Only for scripts outside the log. */
-  default int subscribers(SubscriberCounts.Kind kind, String name) {
+  /**
+   * The subscribers of a name that a client of this port sees. Only for scripts outside the log.
+   */
+  default int subscribers(boolean plain, SubscriberCounts.Kind kind, String name) {
     return 0;
   }
 
-  /** The number of patterns with subscribers on this node. Only for scripts outside the log. */
-  default int patternCount() {
-    return 0;
+  /** The names that have such subscribers. Only for scripts outside the log. */
+  default Collection<String> subscribedNames(boolean plain, SubscriberCounts.Kind kind) {
+    return List.of();
   }
 
   /** Called when the caller's ACL permissions deny a script's command. */

@@ -99,6 +99,8 @@ public final class FeatureLevel {
 
   /** From this level on, the leader records the replies that differ between replicas. */
   public static final int RECORDED_REPLIES = 4;
+  /** From this level on, nodes exchange subscriber counts, and scripts can list channels. */
+  public static final int SHARED_SUBSCRIPTIONS = 4;
 
   /** From this level on, small keys are counted at the size that they have in a page. */
   public static final int PACKED_SIZES = 4;

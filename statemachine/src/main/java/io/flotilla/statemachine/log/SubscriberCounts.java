@@ -7,6 +7,7 @@ import io.flotilla.statemachine.bytes.ByteSource.CorruptException;
 import java.util.Collections;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The subscriptions on the node that proposed a batch. The leader writes them into the entry, so
@@ -14,14 +15,21 @@ import java.util.TreeMap;
  * on.
  *
  * <pre>
+ *   block   := counts all_nodes:counts?
  *   counts  := channels:listing shard_channels:listing patterns:listing pattern_count:signed
  *   listing := coverage:u8 size:varint (name:block subscribers:varint)*
  * </pre>
  *
  * @param patternCount the number of patterns with subscribers, listed or not; negative if unknown
+ * @param allNodes the subscriptions on all nodes, for plain clients' scripts; from feature level 4
+ *     on
  */
 public record SubscriberCounts(
-    Listing channels, Listing shardChannels, Listing patterns, int patternCount) {
+    Listing channels,
+    Listing shardChannels,
+    Listing patterns,
+    int patternCount,
+    @Nullable SubscriberCounts allNodes) {
   /** Longer arguments are not part of {@link Coverage#ARGUMENTS}. */
   public static final int MAX_ARGUMENT_BYTES = 1024;
 
@@ -83,6 +91,17 @@ public record SubscriberCounts(
     }
   }
 
+  /** Creates counts that apply at both ports. */
+  public SubscriberCounts(
+      Listing channels, Listing shardChannels, Listing patterns, int patternCount) {
+    this(channels, shardChannels, patterns, patternCount, null);
+  }
+
+  /** Returns a copy with separate counts for plain clients. */
+  public SubscriberCounts withAllNodes(SubscriberCounts counts) {
+    return new SubscriberCounts(channels, shardChannels, patterns, patternCount, counts);
+  }
+
   private static SubscriberCounts empty(Coverage coverage, int patternCount) {
     Listing empty = new Listing(coverage, Collections.emptySortedMap());
     return new SubscriberCounts(empty, empty, empty, patternCount);
@@ -99,21 +118,35 @@ public record SubscriberCounts(
 
   byte[] encode() {
     ByteSink sink = new ByteSink(64);
+    encode(sink);
+    if (allNodes != null) {
+      allNodes.encode(sink);
+    }
+    return sink.toByteArray();
+  }
+
+  private void encode(ByteSink sink) {
     channels.encode(sink);
     shardChannels.encode(sink);
     patterns.encode(sink);
-    return sink.signed(patternCount).toByteArray();
+    sink.signed(patternCount);
   }
 
   static SubscriberCounts decode(byte[] bytes) {
     ByteSource source = new ByteSource(bytes);
-    SubscriberCounts counts =
-        new SubscriberCounts(
-            Listing.decode(source),
-            Listing.decode(source),
-            Listing.decode(source),
-            (int) source.signed());
+    SubscriberCounts counts = decode(source);
+    if (source.remaining() > 0) {
+      counts = counts.withAllNodes(decode(source));
+    }
     source.end();
     return counts;
+  }
+
+  private static SubscriberCounts decode(ByteSource source) {
+    return new SubscriberCounts(
+        Listing.decode(source),
+        Listing.decode(source),
+        Listing.decode(source),
+        (int) source.signed());
   }
 }

@@ -1,14 +1,13 @@
 package io.flotilla.node.shard.hooks;
 
 import io.flotilla.statemachine.keyspace.NotificationConfig;
-import io.flotilla.statemachine.log.SubscriberCounts;
 import java.util.List;
-import java.util.Set;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The shards' interface to this node's pub/sub subscribers. Called on any shard loop; never blocks.
  */
-public interface PubSubListener {
+public interface PubSubListener extends Subscriptions {
   /** Whether any client of this node is subscribed. */
   boolean hasSubscribers();
 
@@ -30,12 +29,19 @@ public interface PubSubListener {
    */
   void missedEvents();
 
-  /** Publishes a message from a script. */
+  /** Publishes a message from a script or a transaction. */
   void publish(byte[] channel, byte[] text, boolean inShard);
 
-  /** A live view of the names that have subscribers on this node. Callable from any thread. */
-  Set<String> subscribedNames(SubscriberCounts.Kind kind);
+  /** The subscriptions that plain clients see; null while those are only this node's. */
+  default @Nullable Subscriptions ofAllNodes() {
+    return null;
+  }
 
-  /** The number of subscribers of a name on this node. Callable from any thread. */
-  int subscribers(SubscriberCounts.Kind kind, String name);
+  /**
+   * Runs the task once no later message can overtake those published so far. Both the call and the
+   * task may be on any thread.
+   */
+  default void whenDelivered(Runnable task) {
+    task.run();
+  }
 }

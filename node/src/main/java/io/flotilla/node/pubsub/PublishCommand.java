@@ -2,6 +2,7 @@ package io.flotilla.node.pubsub;
 
 import io.flotilla.node.routing.Route;
 import io.flotilla.node.session.ClientRequest;
+import io.flotilla.node.session.ClientType;
 import io.flotilla.node.session.CommandRunner;
 import io.flotilla.node.session.NodeCommand.ReplyCallback;
 import io.flotilla.node.session.Session;
@@ -10,42 +11,73 @@ import io.flotilla.statemachine.reply.Reply;
 import org.jspecify.annotations.Nullable;
 
 /**
- * SPUBLISH. The cluster clients of a shard channel are all connected to the shard's leader, so
- * other nodes are involved only for plain clients.
+ * PUBLISH and SPUBLISH. The cluster clients of a shard channel are all connected to the shard's
+ * leader, so other nodes are involved only for plain clients.
  */
-final class ShardPublishCommand implements CommandRunner {
+final class PublishCommand implements CommandRunner {
+  private final Topic topic;
   private final PubSubBroker broker;
+  private final PubSubPeers peers;
   private final PlainRelay relay;
+  private final PlainPubSub plain;
 
-  ShardPublishCommand(PubSubBroker broker, PlainRelay relay) {
-    this.relay = relay;
+  PublishCommand(
+      Topic topic, PubSubBroker broker, PubSubPeers peers, PlainRelay relay, PlainPubSub plain) {
+    this.topic = topic;
     this.broker = broker;
+    this.peers = peers;
+    this.relay = relay;
+    this.plain = plain;
   }
 
+  /** A subscriber publishes one message at a time, because each may follow its own reply. */
   @Override
   public void run(Session session, ClientRequest request) {
+    long startNanos = session.context().nanoTime();
+    plain.awaitDelivery(
+        session, session.client().type() == ClientType.PUBSUB ? null : request.entry());
     publish(session, request, request);
+    session.addBusyTime(session.context().nanoTime() - startNanos);
   }
 
   @Override
   public void runInExec(Session session, ClientRequest queued, ReplyCallback later) {
+    plain.awaitDelivery(session, null);
     publish(session, queued, later);
   }
 
   private void publish(Session session, ClientRequest request, ReplyCallback later) {
-    Reply rejection = rejection(session, request);
+    Reply rejection = topic == Topic.SHARD_CHANNEL ? rejection(session, request) : null;
     if (rejection != null) {
       later.complete(rejection);
       return;
     }
     byte[][] argv = request.arguments();
-    relay.shardMessage(argv[1], argv[2]);
-    Reply recipients = Reply.integer(broker.publishInShard(argv[1], argv[2]));
-    broker.whenBelowLimit(() -> relay.whenBelowLimit(() -> sendReply(session, later, recipients)));
+    int receivers = plain.remoteReceivers(session, topic, argv[1]);
+    if (topic == Topic.SHARD_CHANNEL) {
+      relay.shardMessage(argv[1], argv[2]);
+      receivers += broker.publishInShard(argv[1], argv[2]);
+    } else {
+      peers.publish(argv[1], argv[2]);
+      receivers += broker.publish(argv[1], argv[2]);
+    }
+    replyWhenBelowLimit(session, later, Reply.integer(receivers));
+  }
+
+  /**
+   * Delays the reply, and thus the connection's next message, while this node's loops or other
+   * nodes are behind.
+   */
+  private void replyWhenBelowLimit(Session session, ReplyCallback later, Reply reply) {
+    Runnable send = () -> sendReply(session, later, reply);
+    broker.whenBelowLimit(
+        topic == Topic.SHARD_CHANNEL
+            ? () -> relay.whenBelowLimit(send)
+            : () -> peers.whenBelowLimit(send));
   }
 
   /** Sends the reply; may be called from any thread. */
-  static void sendReply(Session session, ReplyCallback later, Reply reply) {
+  private static void sendReply(Session session, ReplyCallback later, Reply reply) {
     ConnectionLoop loop = session.connection().loop();
     if (loop.isOnLoop()) {
       later.complete(reply);
@@ -73,7 +105,7 @@ final class ShardPublishCommand implements CommandRunner {
 
   @Override
   public Target target() {
-    return Target.KEYS;
+    return topic == Topic.SHARD_CHANNEL ? Target.KEYS : Target.NODE;
   }
 
   @Override
