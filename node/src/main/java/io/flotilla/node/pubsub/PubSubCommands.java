@@ -139,6 +139,8 @@ public final class PubSubCommands implements CommandFeature {
         .run("sunsubscribe", new UnsubscribeCommand(broker, plain, Topic.SHARD_CHANNEL))
         .run("publish", publish)
         .run("spublish", shardPublish)
+        .inEntry("publish", publish)
+        .inEntry("spublish", shardPublish)
         .gauge("pubsub_channels", () -> broker.count(Topic.CHANNEL))
         .gauge("pubsub_patterns", () -> broker.count(Topic.PATTERN))
         .gauge("pubsubshard_channels", () -> broker.count(Topic.SHARD_CHANNEL))

@@ -4,9 +4,12 @@ import io.flotilla.node.routing.Route;
 import io.flotilla.node.session.ClientRequest;
 import io.flotilla.node.session.ClientType;
 import io.flotilla.node.session.CommandRunner;
+import io.flotilla.node.session.EntryCommand;
 import io.flotilla.node.session.NodeCommand.ReplyCallback;
 import io.flotilla.node.session.Session;
 import io.flotilla.node.shard.hooks.ConnectionLoop;
+import io.flotilla.statemachine.bytes.Ascii;
+import io.flotilla.statemachine.command.RedisErrors;
 import io.flotilla.statemachine.reply.Reply;
 import org.jspecify.annotations.Nullable;
 
@@ -14,7 +17,7 @@ import org.jspecify.annotations.Nullable;
  * PUBLISH and SPUBLISH. The cluster clients of a shard channel are all connected to the shard's
  * leader, so other nodes are involved only for plain clients.
  */
-final class PublishCommand implements CommandRunner {
+final class PublishCommand implements CommandRunner, EntryCommand {
   private final Topic topic;
   private final PubSubBroker broker;
   private final PubSubPeers peers;
@@ -44,6 +47,41 @@ final class PublishCommand implements CommandRunner {
   public void runInExec(Session session, ClientRequest queued, ReplyCallback later) {
     plain.awaitDelivery(session, null);
     publish(session, queued, later);
+  }
+
+  /**
+   * Appends the number of receivers, which the shard returns. It is counted in advance, because a
+   * receiver may unsubscribe as soon as it has the message. A transaction that has kept the loop
+   * busy for too long counts the rest in {@link #finish}, where it can yield.
+   */
+  @Override
+  public byte[][] argv(Session session, byte[][] argv) {
+    if (session.isYielding()) {
+      return argv;
+    }
+    long startNanos = session.context().nanoTime();
+    int receivers = receivers(session, argv[1]);
+    session.addBusyTime(session.context().nanoTime() - startNanos);
+    return new byte[][] {argv[0], argv[1], argv[2], Ascii.bytes(Integer.toString(receivers))};
+  }
+
+  @Override
+  public void finish(Session session, ClientRequest queued, Reply fromShard, ReplyCallback later) {
+    if (fromShard instanceof Reply.Error
+        && fromShard.equals(RedisErrors.wrongArity(queued.entry().command().fullName()))) {
+      runInExec(session, queued, later); // The shard has not reached the cluster's level yet.
+    } else {
+      replyWhenBelowLimit(
+          session,
+          later,
+          fromShard.equals(Reply.NIL)
+              ? Reply.integer(receivers(session, queued.arguments()[1]))
+              : fromShard);
+    }
+  }
+
+  private int receivers(Session session, byte[] channel) {
+    return broker.receivers(topic, channel) + plain.remoteReceivers(session, topic, channel);
   }
 
   private void publish(Session session, ClientRequest request, ReplyCallback later) {

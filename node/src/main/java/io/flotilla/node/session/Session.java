@@ -158,6 +158,11 @@ public final class Session implements ConnectionHandler, ConnectionListener {
     }
   }
 
+  /** Whether its commands have used up their time in this pass of the loop. */
+  public boolean isYielding() {
+    return waits.has(Reason.YIELDING);
+  }
+
   private void endYield() {
     busyNanos = 0;
     waits.end(Reason.YIELDING);

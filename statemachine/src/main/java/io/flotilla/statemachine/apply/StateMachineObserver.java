@@ -6,10 +6,10 @@ import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.keyspace.KeyspaceEventListener;
 import io.flotilla.statemachine.log.SubscriberCounts;
 import io.flotilla.statemachine.reply.Reply;
-import java.util.function.Supplier;
-import org.jspecify.annotations.Nullable;
 import java.util.Collection;
 import java.util.List;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Observes the commands that a state machine runs, for Pub/Sub, keyspace notifications and

@@ -53,6 +53,12 @@ final class TransactionCalls {
 
   private @Nullable Reply run(byte[][] argv) {
     Arguments arguments = new Arguments(argv);
+    if (argv.length >= 3 && (arguments.is(0, "PUBLISH") || arguments.is(0, "SPUBLISH"))) {
+      // The client's node may have appended the number of receivers.
+      Reply receivers = argv.length > 3 ? Reply.integer(arguments.integer(3)) : Reply.NIL;
+      executor.observer().published(argv[1], argv[2], arguments.is(0, "SPUBLISH"));
+      return receivers;
+    }
     if (arguments.is(0, "TIME")) {
       return NodeCommandReplies.reply(context, argv);
     }

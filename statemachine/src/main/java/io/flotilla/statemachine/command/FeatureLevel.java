@@ -99,6 +99,7 @@ public final class FeatureLevel {
 
   /** From this level on, the leader records the replies that differ between replicas. */
   public static final int RECORDED_REPLIES = 4;
+
   /** From this level on, nodes exchange subscriber counts, and scripts can list channels. */
   public static final int SHARED_SUBSCRIPTIONS = 4;
 
