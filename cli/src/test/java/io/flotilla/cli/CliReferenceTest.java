@@ -20,7 +20,7 @@ final class CliReferenceTest {
   @Test
   void sharedOptionsAreListedOnce() {
     assertThat(page())
-        .containsOnlyOnce("--cacert=FILE")
+        .containsOnlyOnce("FLOTILLA_CACERT")
         .containsOnlyOnce("--color=")
         .containsOnlyOnce("-V, --version")
         .contains("Also accepts the [connection options](#connection-options) and the [output");

@@ -8,6 +8,7 @@ import io.flotilla.cli.client.ExitCode;
 import io.flotilla.cli.client.HostPort;
 import io.flotilla.cli.local.LocalCluster;
 import io.flotilla.cli.local.LocalClusterPlan;
+import io.flotilla.cli.local.LocalTls;
 import io.flotilla.cli.local.NodePlan;
 import io.grpc.ChannelCredentials;
 import io.grpc.ManagedChannel;
@@ -66,7 +67,7 @@ final class ConnectionOptions {
       paramLabel = "FILE",
       description =
           "Connect with TLS and verify nodes against the CA certificates in this PEM"
-              + " file. Default: FLOTILLA_CACERT, or no TLS.")
+              + " file. Default: FLOTILLA_CACERT, the CA of a local cluster that requires TLS, or no TLS.")
   private @Nullable String caFile;
 
   /** Opens a session with the first node that responds. */
@@ -87,8 +88,21 @@ final class ConnectionOptions {
   }
 
   private Function<HostPort, ManagedChannel> channels(CliContext context) {
+    boolean local =
+        endpoints.isEmpty()
+            && (directory != null
+                || context.environment().getOrDefault("FLOTILLA_ENDPOINTS", "").isBlank());
+    return channels(context, caFile, local ? localCluster(context) : null);
+  }
+
+  /** Uses the CA of the option, the environment or the local cluster, in that order. */
+  static Function<HostPort, ManagedChannel> channels(
+      CliContext context, @Nullable String caFile, @Nullable LocalCluster local) {
     String file =
         caFile == null ? context.environment().getOrDefault("FLOTILLA_CACERT", "") : caFile;
+    if (file.isBlank() && local != null) {
+      file = LocalTls.caFile(local, context.environment());
+    }
     if (file.isBlank()) {
       return context.channels();
     }

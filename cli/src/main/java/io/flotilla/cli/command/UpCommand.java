@@ -55,7 +55,7 @@ import picocli.CommandLine.Option;
           + " --nodes to add nodes.",
       "Node i (from 0) listens on P+i for clients, P+100+i for Raft, P+200+i for"
           + " peers, P+300+i for admin and P+400+i for HTTP. With --plain, it also listens"
-          + " on P+500+i for plain clients and P+600+i for Sentinel clients."
+          + " on P+500+i for plain clients, P+600+i for Sentinel clients and P+700+i as their replica."
     })
 public final class UpCommand implements Callable<Integer> {
   private static final Duration DEFAULT_TIMEOUT = Duration.ofSeconds(60);
@@ -141,6 +141,14 @@ public final class UpCommand implements Callable<Integer> {
       paramLabel = "TOKEN",
       description = "Admin token, if the cluster requires one. Default: FLOTILLA_TOKEN.")
   private @Nullable String token;
+
+  @Option(
+      names = "--cacert",
+      paramLabel = "FILE",
+      description =
+          "PEM file with the CA certificates that verify the nodes. Default: their tls.ca-file,"
+              + " if tls.nodes is required.")
+  private String caFile = "";
 
   @Option(
       names = "--timeout",
@@ -307,7 +315,8 @@ public final class UpCommand implements Callable<Integer> {
         targets.stream().map(NodePlan::adminEndpoint).toList(),
         token == null ? context.environment().getOrDefault("FLOTILLA_TOKEN", "") : token,
         callTimeout,
-        context.channels());
+        ConnectionOptions.channels(
+            context, caFile, LocalCluster.at(LocalCluster.directory(context, directory))));
   }
 
   /**
@@ -566,7 +575,7 @@ public final class UpCommand implements Callable<Integer> {
         List<String> replaying = Readiness.replaying(status, firstServing, names);
         return replaying.isEmpty() ? closedPlainPorts(alive) : replaying;
       } catch (CliException e) {
-        if (e.reason().equals("unauthenticated")) {
+        if (e.reason().equals("unauthenticated") || e.reason().equals("bad-cacert")) {
           throw e;
         }
         close();
