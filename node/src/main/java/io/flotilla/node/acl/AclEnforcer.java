@@ -29,6 +29,7 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.function.Function;
 import java.util.function.Predicate;
+import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -152,6 +153,28 @@ public final class AclEnforcer implements CommandFeature, Authenticator, Request
           denials.count(Denial.Reason.AUTH));
     }
     return false;
+  }
+
+  @Override
+  public @Nullable Supplier<@Nullable Permissions> logIn(String user, byte[] password) {
+    AclUser account = users.users().get(user);
+    if (account == null
+        || user.equals(AclUser.DEFAULT_NAME)
+        || !account.acceptsPassword(password)) {
+      return null;
+    }
+    return () -> {
+      AclUser now = users.users().get(user);
+      return now != null && now.creationVersion() == account.creationVersion()
+          ? now.permissions()
+          : null;
+    };
+  }
+
+  @Override
+  public void recordDenial(SessionContext context, Denial denial, String client) {
+    denials.add(
+        denial, "toplevel", client, context.wallMillis(), context.settings().denialLogLength());
   }
 
   @Override

@@ -8,7 +8,6 @@ import io.flotilla.node.backup.BackupMetadataFields;
 import io.flotilla.node.backup.ClusterBackup;
 import io.flotilla.node.config.TextFile;
 import io.flotilla.node.consensus.GroupId;
-import io.flotilla.node.consensus.ShardLog.LeaderHint;
 import io.flotilla.node.consistency.ConsistencyCheckStats;
 import io.flotilla.node.consistency.ReplicaDigests;
 import io.flotilla.node.consistency.ReplicaVerification;
@@ -509,10 +508,7 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
             new ClusterBackup(
                     request,
                     cluster.state(),
-                    shard -> {
-                      LeaderHint leader = cluster.hints().leader(ClusterViewBuilder.group(shard));
-                      return leader == null ? null : leader.node().hex();
-                    },
+                    cluster::leaderOf,
                     new BackupRpcClient(clients.grpc()),
                     executor,
                     node.status().identity().getVersion(),

@@ -119,6 +119,16 @@ public final class ClusterBackup {
     }
   }
 
+  /** Writes a file with these function libraries and no keys, which needs no snapshot. */
+  public static void writeLibraries(List<Library> libraries, Consumer<ByteString> output) {
+    ChunkBuffer chunks = new ChunkBuffer(output);
+    RdbFileWriter file = new RdbFileWriter(chunks);
+    file.begin(RdbVersion.REDIS_7_0.number);
+    libraries.forEach(library -> file.library(library.getCode().toByteArray()));
+    file.end();
+    chunks.flush();
+  }
+
   // ---------------------------------------------------------------- snapshot
 
   private ClusterSnapshot snapshot() throws BackupException {

@@ -77,6 +77,8 @@ public final class PeerQueries {
     PUBSUB_NUMSUB(7),
     PUBSUB_SHARD_NUMSUB(8),
     DATASET_STATS(9),
+    SAVE(50),
+    REWRITE(51),
     RESET_STATS(10),
     ACTIVE_EXPIRE(11),
     SHARED_VALUES(12),

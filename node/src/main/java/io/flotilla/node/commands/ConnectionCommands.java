@@ -213,7 +213,11 @@ final class ConnectionCommands {
             Reply.bulk("proto"), Reply.integer(protocol.version()),
             Reply.bulk("id"), Reply.integer(session.id()),
             Reply.bulk("mode"), Reply.bulk(CommandUtils.redisMode(session)),
-            Reply.bulk("role"), Reply.bulk(isMaster ? "master" : "replica"),
+            Reply.bulk("role"),
+                Reply.bulk(
+                    isMaster && ClientPort.of(session) != ClientPort.REPLICA
+                        ? "master"
+                        : "replica"),
             Reply.bulk("modules"), Reply.EMPTY_ARRAY));
   }
 }

@@ -27,7 +27,7 @@ final class ContainerHelp {
     }
   }
 
-  private static Reply lines(Command container) {
+  static Reply lines(Command container) {
     String name = container.fullName().toUpperCase(Locale.ROOT);
     List<Reply> lines = new ArrayList<>();
     lines.add(new Reply.Simple(name + " <subcommand> [<arg> [value] [opt] ...]. Subcommands are:"));

@@ -8,15 +8,20 @@ import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.ByteSink;
 import io.flotilla.statemachine.bytes.ByteSource;
 import io.flotilla.statemachine.ids.ShardId;
+import io.flotilla.statemachine.keyspace.KeySizes;
+import io.flotilla.statemachine.keyspace.KeyspaceStats.Expirations;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.TreeMap;
 import java.util.function.BinaryOperator;
+import java.util.function.Function;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * What INFO reports about the stored keys: those of one node's shards or, for plain clients, those
@@ -25,6 +30,7 @@ import java.util.stream.Stream;
  * @param usedBytes the size of the keys on the fullest node covered, since maxmemory is per node
  * @param scripts the counts of the replica that caches the most scripts
  * @param databases the sizes of the databases, once per shard that stores a part
+ * @param expirations null if a node of an earlier release leads a shard
  */
 record DatasetStats(
     long usedBytes,
@@ -34,7 +40,9 @@ record DatasetStats(
     long evictedKeys,
     long keyspaceHits,
     long keyspaceMisses,
-    List<DatabaseSize> databases) {
+    List<DatabaseSize> databases,
+    @Nullable Expirations expirations,
+    PersistenceInfo jobs) {
   /** Orders the replicas of one shard by how current their counts are. */
   private static final Comparator<Replica> RECENCY =
       Comparator.comparingLong(Replica::term)
@@ -48,18 +56,27 @@ record DatasetStats(
   static DatasetStats ofNode(NodeInfo node) {
     List<Replica> all = node.replicas();
     List<Replica> led = all.stream().filter(Replica::leading).toList();
-    return of(node.memory().used(), node.scripts(), led.isEmpty() ? all : led, all);
+    return of(
+        node.memory().used(),
+        node.scripts(),
+        led.isEmpty() ? all : led,
+        all,
+        PersistenceInfo.of(node));
   }
 
   /** Covers each shard once, by its most current replica in the nodes' {@link #answer}s. */
   static DatasetStats ofCluster(List<List<byte[]>> answers) {
     record Reported(Replica replica, long nodeBytes, ScriptCounts scripts) {}
     Map<ShardId, Reported> byShard = new HashMap<>();
+    List<PersistenceInfo> jobs = new ArrayList<>();
     for (List<byte[]> answer : answers) {
       ByteSource node = new ByteSource(answer.getFirst());
       long nodeBytes = node.signed();
       ScriptCounts scripts =
           new ScriptCounts(node.u32(), node.signed(), node.u32(), node.u32(), node.signed());
+      if (node.remaining() > 0) {
+        jobs.add(PersistenceInfo.read(node));
+      }
       for (byte[] encoded : answer.subList(1, answer.size())) {
         Replica replica = decode(new ByteSource(encoded));
         byShard.merge(
@@ -76,11 +93,16 @@ record DatasetStats(
             .max(Comparator.comparingInt(ScriptCounts::scripts))
             .orElse(ScriptCounts.NONE),
         current,
-        current);
+        current,
+        jobs.stream().reduce(PersistenceInfo::and).orElseThrow());
   }
 
   private static DatasetStats of(
-      long usedBytes, ScriptCounts scripts, List<Replica> writers, List<Replica> readers) {
+      long usedBytes,
+      ScriptCounts scripts,
+      List<Replica> writers,
+      List<Replica> readers,
+      PersistenceInfo jobs) {
     return new DatasetStats(
         usedBytes,
         scripts,
@@ -89,14 +111,47 @@ record DatasetStats(
         writers.stream().mapToLong(each -> each.stats().evictedKeys()).sum(),
         readers.stream().mapToLong(each -> each.stats().keyspaceHits()).sum(),
         readers.stream().mapToLong(each -> each.stats().keyspaceMisses()).sum(),
-        writers.stream().flatMap(each -> each.stats().databases().stream()).toList());
+        writers.stream().flatMap(each -> each.stats().databases().stream()).toList(),
+        total(writers, each -> each.stats().expirations(), Expirations.NONE, Expirations::plus),
+        jobs);
+  }
+
+  /** Returns null if a part lacks the value, because a partial sum would be wrong. */
+  private static <P, T> @Nullable T total(
+      List<P> parts, Function<P, @Nullable T> valueOf, T zero, BinaryOperator<T> plus) {
+    T sum = zero;
+    for (P part : parts) {
+      T value = valueOf.apply(part);
+      if (value == null) {
+        return null;
+      }
+      sum = plus.apply(sum, value);
+    }
+    return sum;
   }
 
   /** Writes INFO's keyspace section: one line for each database that has keys. */
   void writeKeyspace(long nowMillis, StringBuilder out) {
-    databases.stream()
-        .collect(Collectors.groupingBy(DatabaseSize::database, TreeMap::new, Collectors.toList()))
+    byDatabase()
         .forEach((database, parts) -> InfoText.field(out, "db" + database, line(parts, nowMillis)));
+  }
+
+  /** Writes INFO's keysizes section. */
+  void writeKeySizes(StringBuilder out) {
+    byDatabase()
+        .forEach((database, parts) -> {
+          KeySizes sizes = sizesOf(parts);
+          out.append(sizes == null ? "" : sizes.lines(database));
+        });
+  }
+
+  private Map<Integer, List<DatabaseSize>> byDatabase() {
+    return databases.stream()
+        .collect(Collectors.groupingBy(DatabaseSize::database, TreeMap::new, Collectors.toList()));
+  }
+
+  private static @Nullable KeySizes sizesOf(List<DatabaseSize> parts) {
+    return total(parts, DatabaseSize::sizes, KeySizes.NONE, KeySizes::plus);
   }
 
   private static String line(List<DatabaseSize> parts, long nowMillis) {
@@ -107,7 +162,9 @@ record DatasetStats(
       double weight = part.keysWithTtl() / (double) Math.max(1, expires);
       meanTtlMillis += (long) (weight * Math.max(0, part.meanExpiresAtMillis() - nowMillis));
     }
-    return "keys=" + keys + ",expires=" + expires + ",avg_ttl=" + meanTtlMillis;
+    KeySizes sizes = sizesOf(parts);
+    String subexpiry = sizes == null ? "" : ",subexpiry=" + sizes.withFieldTtls();
+    return "keys=" + keys + ",expires=" + expires + ",avg_ttl=" + meanTtlMillis + subexpiry;
   }
 
   // ------------------------------------------------------------------ between nodes
@@ -123,6 +180,7 @@ record DatasetStats(
             .u32(scripts.libraries())
             .u32(scripts.functions())
             .signed(scripts.libraryBytes());
+    PersistenceInfo.of(node).write(totals);
     return Stream.concat(
             Stream.of(totals.toByteArray()), node.replicas().stream().map(DatasetStats::encode))
         .toList();
@@ -150,6 +208,12 @@ record DatasetStats(
           .signed(each.keysWithTtl())
           .signed(each.meanExpiresAtMillis());
     }
+    // Nodes of feature level 3 neither send nor read the rest.
+    replica.stats().databases().forEach(each -> Objects.requireNonNull(each.sizes()).write(sink));
+    Expirations expirations = Objects.requireNonNull(replica.stats().expirations());
+    sink.signed(expirations.fields())
+        .signed(expirations.sweptKeys())
+        .signed(expirations.sweptFields());
     return sink.toByteArray();
   }
 
@@ -169,13 +233,23 @@ record DatasetStats(
             in.signed(),
             in.signed(),
             in.signed(),
-            decodeDatabases(in)));
+            decodeDatabases(in),
+            in.remaining() > 0 ? new Expirations(in.signed(), in.signed(), in.signed()) : null));
   }
 
   private static List<DatabaseSize> decodeDatabases(ByteSource in) {
     List<DatabaseSize> databases = new ArrayList<>();
     for (int left = in.count(1); left > 0; left--) {
-      databases.add(new DatabaseSize(in.u8(), in.signed(), in.signed(), in.signed()));
+      databases.add(new DatabaseSize(in.u8(), in.signed(), in.signed(), in.signed(), null));
+    }
+    if (in.remaining() > 0) {
+      databases.replaceAll(each ->
+          new DatabaseSize(
+              each.database(),
+              each.keys(),
+              each.keysWithTtl(),
+              each.meanExpiresAtMillis(),
+              KeySizes.read(in)));
     }
     return databases;
   }

@@ -21,6 +21,7 @@ import io.flotilla.statemachine.apply.ScriptCounts;
 import io.flotilla.statemachine.command.AclCategory;
 import io.flotilla.statemachine.command.CommandSpec;
 import io.flotilla.statemachine.ids.NodeId;
+import io.flotilla.statemachine.keyspace.KeyspaceStats;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.Collections;
 import java.util.LinkedHashMap;
@@ -38,8 +39,7 @@ import java.util.function.BiConsumer;
  * The INFO command. Reports the node's state with the sections and field names that Redis tools
  * expect, plus Flotilla's own raft section.
  *
- * <p>Raft logs are reported as the AOF, and snapshots as the RDB. Fields that do not apply are in
- * {@link ConstantInfoFields}.
+ * <p>Raft logs are reported as the AOF. Fields that do not apply are in {@link ConstantInfoFields}.
  */
 final class InfoCommand {
   static final List<CommandSpec> SPECS =
@@ -72,11 +72,12 @@ final class InfoCommand {
               "errorstats",
               "cluster",
               "keyspace",
+              "keysizes",
               "raft"));
 
   /** Sections that report {@link DatasetStats}. */
   private static final Set<String> DATASET_SECTIONS =
-      Set.of("memory", "persistence", "stats", "keyspace");
+      Set.of("memory", "persistence", "stats", "keyspace", "keysizes");
 
   private final NodeInfo nodeInfo;
   private final PeerQueries queries;
@@ -85,9 +86,10 @@ final class InfoCommand {
   private final Map<String, BiConsumer<Report, StringBuilder>> sections = new LinkedHashMap<>();
 
   /** The inputs of one reply. */
-  private record Report(Session session, DatasetStats dataset) {
-    SessionContext context() {
-      return session.context();
+  private record Report(
+      SessionContext context, ClientPort port, int portNumber, DatasetStats dataset) {
+    boolean isPlain() {
+      return port != ClientPort.CLUSTER;
     }
   }
 
@@ -103,7 +105,7 @@ final class InfoCommand {
     sections.put("persistence", this::persistence);
     sections.put("stats", this::stats);
     sections.put("replication", this::replication);
-    sections.put("cpu", this::cpu);
+    sections.put("cpu", (report, out) -> ProcessInfo.cpu(nodeInfo.processUsage(), out));
     sections.put("modules", (report, out) -> {});
     sections.put(
         "commandstats", (report, out) -> CommandStatistics.commandStats(report.context(), out));
@@ -113,9 +115,9 @@ final class InfoCommand {
         "latencystats",
         (report, out) -> CommandStatistics.latencyStats(report.context(), parameters, out));
     sections.put(
-        "cluster",
-        (report, out) -> field(out, "cluster_enabled", report.session().isPlain() ? 0 : 1));
+        "cluster", (report, out) -> field(out, "cluster_enabled", report.isPlain() ? 0 : 1));
     sections.put("keyspace", InfoCommand::keyspace);
+    sections.put("keysizes", (report, out) -> report.dataset().writeKeySizes(out));
     sections.put("raft", this::raft);
   }
 
@@ -139,13 +141,21 @@ final class InfoCommand {
   /** Only the leaders are certain to have applied the client's writes. */
   private void askLeaders(Session session, byte[][] argv, NodeCommand.ReplyCallback later) {
     RouteTable routes = session.context().router().table();
+    boolean asksAll = reportsJobs(argv);
     queries.ask(
         session,
         Query.DATASET_STATS,
         new byte[0][],
-        node -> routes.view().shards().stream().map(routes::leader).anyMatch(node::equals),
+        node ->
+            asksAll || routes.view().shards().stream().map(routes::leader).anyMatch(node::equals),
         answers -> info(session, argv, DatasetStats.ofCluster(answers)),
         later);
+  }
+
+  /** Every node runs BGSAVE, but the INFO that libraries send on connecting waits for few nodes. */
+  private boolean reportsJobs(byte[][] argv) {
+    return requested(argv).contains("persistence")
+        && (argv.length > 1 || PersistenceInfo.of(nodeInfo).isUsed());
   }
 
   /** Uses the previous values if a shard loop is too busy to respond before the query times out. */
@@ -190,8 +200,27 @@ final class InfoCommand {
   }
 
   private Reply info(Session session, byte[][] argv, DatasetStats dataset) {
+    return session.isPlain()
+        ? info(
+            new Report(
+                session.context(),
+                ClientPort.of(session),
+                Integer.parseInt(PlainParameters.port(session)),
+                dataset),
+            argv)
+        : info(session.context(), false, argv, dataset);
+  }
+
+  /** Builds the reply without a connection. Does not block; thread-safe. */
+  Reply info(SessionContext context, boolean plain, byte[][] argv, DatasetStats dataset) {
+    Node self = context.router().table().view().node(nodeInfo.self());
+    var address = self == null ? null : plain ? self.plain() : self.client();
+    ClientPort port = plain ? ClientPort.PLAIN : ClientPort.CLUSTER;
+    return info(new Report(context, port, address == null ? 0 : address.port(), dataset), argv);
+  }
+
+  private Reply info(Report report, byte[][] argv) {
     Set<String> requested = requested(argv);
-    Report report = new Report(session, dataset);
     StringBuilder out = new StringBuilder();
     sections.forEach((name, section) -> {
       if (requested.contains(name)) {
@@ -210,42 +239,10 @@ final class InfoCommand {
   }
 
   private void server(Report report, StringBuilder out) {
-    SessionContext context = report.context();
-    Node self = context.router().table().view().node(nodeInfo.self());
-    long uptime = Math.max(0, context.wallMillis() - nodeInfo.startedMillis()) / 1000;
-    field(out, "redis_version", CommandUtils.redisVersion(context));
-    field(out, "flotilla_version", nodeInfo.version());
-    field(out, "flotilla_commit", System.getProperty("flotilla.commit", "")); // set by the launcher
-    field(out, "redis_git_sha1", "00000000");
-    field(out, "redis_git_dirty", 0);
-    field(out, "redis_build_id", "flotilla");
-    field(out, "redis_mode", CommandUtils.redisMode(report.session()));
-    field(
-        out,
-        "os",
-        System.getProperty("os.name")
-            + " "
-            + System.getProperty("os.version")
-            + " "
-            + System.getProperty("os.arch"));
-    field(out, "arch_bits", 64);
-    field(out, "java_version", Runtime.version());
-    field(out, "process_id", ProcessHandle.current().pid());
-    field(out, "process_supervised", "no");
-    field(out, "run_id", nodeInfo.self().hex());
-    if (report.session().isPlain()) {
-      field(out, "tcp_port", PlainParameters.port(report.session()));
-    } else {
-      field(out, "tcp_port", self == null ? 0 : self.client().port());
-    }
-    field(out, "server_time_usec", context.wallMillis() * 1000);
-    field(out, "uptime_in_seconds", uptime);
-    field(out, "uptime_in_days", uptime / 86_400);
-    field(out, "hz", 10);
-    field(out, "configured_hz", 10);
-    field(out, "executable", "flotilla");
-    field(out, "config_file", nodeInfo.configFile());
-    field(out, "io_threads_active", 0);
+    field(out, "redis_version", CommandUtils.redisVersion(report.context()));
+    ProcessInfo.server(nodeInfo, report.context().wallMillis(), out);
+    field(out, "redis_mode", report.isPlain() ? "standalone" : "cluster");
+    field(out, "tcp_port", report.portNumber());
   }
 
   private void clients(Report report, StringBuilder out) {
@@ -264,6 +261,8 @@ final class InfoCommand {
     field(out, "client_recent_max_input_buffer", input);
     field(out, "client_recent_max_output_buffer", output);
     field(out, "pubsub_clients", subscribers);
+    field(out, "watching_clients", context.counters().watches.clients());
+    field(out, "total_watched_keys", context.counters().watches.keys());
     field(
         out, "blocked_clients", context.clients().blockedCount() + context.clients().pausedCount());
     field(out, "tracking_clients", context.registry().gauge("tracking_clients"));
@@ -305,6 +304,10 @@ final class InfoCommand {
     field(out, "mem_fragmentation_ratio", decimal((double) memory.resident() / memory.needed()));
     field(out, "mem_fragmentation_bytes", memory.resident() - memory.needed());
     field(out, "mem_clients_normal", context.clientBytes());
+    field(
+        out,
+        "mem_cluster_links",
+        nodeInfo.links().stream().mapToLong(NodeInfo.Link::sendBufferBytes).sum());
     field(out, "mem_allocator", "jvm");
     field(out, "used_memory_startup", startupBytes);
     field(out, "used_memory_dataset_perc", decimal(100.0 * dataset / memory.needed()) + "%");
@@ -335,24 +338,14 @@ final class InfoCommand {
   }
 
   private void persistence(Report report, StringBuilder out) {
-    SessionContext context = report.context();
     // Clients wait while a server is loading, but plain clients do not need the local replicas.
-    boolean loading = nodeInfo.isLoading() && !report.session().isPlain();
+    boolean loading = nodeInfo.isLoading() && !report.isPlain();
     field(out, "loading", loading ? 1 : 0);
     if (loading) {
       field(out, "loading_eta_seconds", 1);
     }
     field(out, "rdb_changes_since_last_save", report.dataset().changesSinceSnapshot());
-    NodeInfo.Storage storage = nodeInfo.storage();
-    field(out, "rdb_bgsave_in_progress", storage.writing() ? 1 : 0);
-    field(out, "rdb_last_save_time", context.wallMillis() / 1000);
-    field(out, "rdb_last_bgsave_status", storage.lastFailed() ? "err" : "ok");
-    field(out, "rdb_last_bgsave_time_sec", Math.floorDiv(storage.lastMillis(), 1000));
-    field(out, "rdb_saves", storage.snapshots());
-    field(out, "aof_enabled", 1);
-    field(out, "aof_last_write_status", "ok"); // a failed log write stops the process
-    field(out, "aof_current_size", storage.snapshotBytes() + storage.logBytes());
-    field(out, "aof_base_size", storage.snapshotBytes());
+    report.dataset().jobs().writeFields(nodeInfo.storage(), out);
   }
 
   private void stats(Report report, StringBuilder out) {
@@ -369,8 +362,22 @@ final class InfoCommand {
     field(out, "rejected_connections", counters.rejectedConnections.sum());
     field(
         out, "client_output_buffer_limit_disconnections", counters.outputLimitDisconnections.sum());
+    field(
+        out,
+        "client_query_buffer_limit_disconnections",
+        context.requestMemory().disconnections().sum());
+    field(out, "sync_full", counters.fullSyncs.sum());
+    field(out, "slowlog_commands_count", counters.slowCommands.sum());
+    field(out, "slowlog_commands_time_ms_max", decimal(counters.slowestMicros.get() / 1000.0));
+    field(out, "slowlog_commands_time_ms_sum", decimal(counters.slowMicros.sum() / 1000.0));
     field(out, "total_error_replies", counters.errorReplies.sum());
     field(out, "expired_keys", report.dataset().expiredKeys());
+    KeyspaceStats.Expirations expirations = report.dataset().expirations();
+    if (expirations != null) {
+      field(out, "expired_keys_active", expirations.sweptKeys());
+      field(out, "expired_subkeys", expirations.fields());
+      field(out, "expired_subkeys_active", expirations.sweptFields());
+    }
     field(out, "evicted_keys", report.dataset().evictedKeys());
     field(out, "evicted_clients", counters.evictedClients.sum());
     field(out, "keyspace_hits", report.dataset().keyspaceHits());
@@ -393,16 +400,8 @@ final class InfoCommand {
 
   private void replication(Report report, StringBuilder out) {
     SessionContext context = report.context();
-    new ReplicationInfo(nodeInfo, report.session())
+    new ReplicationInfo(nodeInfo, context, report.port())
         .info(context.wallMillis(), (name, value) -> field(out, name, value));
-  }
-
-  private void cpu(Report report, StringBuilder out) {
-    ProcessUsage usage = nodeInfo.processUsage();
-    field(out, "used_cpu_sys", String.format(Locale.ROOT, "%.6f", usage.systemSeconds()));
-    field(out, "used_cpu_user", String.format(Locale.ROOT, "%.6f", usage.userSeconds()));
-    field(out, "used_cpu_sys_children", "0.000000");
-    field(out, "used_cpu_user_children", "0.000000");
   }
 
   private static void keyspace(Report report, StringBuilder out) {

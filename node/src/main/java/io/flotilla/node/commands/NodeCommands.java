@@ -6,6 +6,7 @@ import io.flotilla.node.clusterwide.PeerQueries;
 import io.flotilla.node.clusterwide.SharedValues;
 import io.flotilla.node.pubsub.PubSubCommands;
 import io.flotilla.node.scripts.ScriptCommands;
+import io.flotilla.node.sentinel.SentinelTable;
 import io.flotilla.node.session.ClusterScanCommand;
 import io.flotilla.node.session.CommandFeature;
 import io.flotilla.node.session.CommandRegistry;
@@ -20,6 +21,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /** Assembles the commands that the node handles itself: their specs and their handlers. */
 public final class NodeCommands {
@@ -43,6 +45,8 @@ public final class NodeCommands {
             "server",
             List.of(
                 ServerCommands.SPECS,
+                PersistenceCommands.SPECS,
+                ReplicationCommands.SPECS,
                 CommandLogCommands.SPECS,
                 LatencyCommands.SPECS,
                 DebugCommands.SPECS,
@@ -58,7 +62,10 @@ public final class NodeCommands {
             List.of(
                 ClusterCommands.SPECS,
                 SlotMoveCommands.SPECS,
-                List.of(SlotStatsCommand.SPEC, ClusterScanCommand.SPEC))));
+                List.of(
+                    SlotStatsCommand.SPEC,
+                    ClusterScanCommand.SPEC,
+                    PersistenceCommands.SAVE_CONFIG))));
   }
 
   /** Builds the full command table from the node's, the features' and the data command groups. */
@@ -94,6 +101,8 @@ public final class NodeCommands {
     LatencyCommands.bind(bindings, queries);
     new DebugCommands(nodeInfo, queries).bind(bindings);
     new MemoryCommands(nodeInfo, startupBytes).bind(bindings);
+    new PersistenceCommands(nodeInfo.persistence(), queries).bind(bindings);
+    ReplicationCommands.bind(bindings, nodeInfo.persistence().export());
     WaitCommands.bind(bindings);
     new ClusterCommands(nodeInfo).bind(bindings);
     bindings.run("cluster|slot-stats", new SlotStatsCommand());
@@ -117,7 +126,9 @@ public final class NodeCommands {
    */
   public static Predicate<String> names(CommandTable table) {
     Set<String> supported =
-        table.all().stream().map(each -> each.fullName()).collect(Collectors.toSet());
+        Stream.concat(table.all().stream(), SentinelTable.TABLE.all().stream())
+            .map(each -> each.fullName())
+            .collect(Collectors.toSet());
     return name -> supported.contains(name) || UnsupportedCommands.has(name);
   }
 }

@@ -1,5 +1,6 @@
 package io.flotilla.node.commands;
 
+import io.flotilla.node.backup.Persistence;
 import io.flotilla.statemachine.apply.DatabaseSize;
 import io.flotilla.statemachine.apply.ScriptCounts;
 import io.flotilla.statemachine.apply.ShardStats;
@@ -105,13 +106,11 @@ public interface NodeInfo {
    */
   void changeSettings(Map<String, String> changes, Consumer<@Nullable SettingsFailure> done);
 
-  /**
-   * Starts shutting down the node's process.
-   *
-   * @param client the address of the requesting client, for the log
-   * @param drain whether to transfer leaderships and wait for pending replies first
-   */
-  void shutDown(String client, boolean drain);
+  /** Stops the node gracefully, at the request of the client with this address. */
+  void shutDown(String client);
+
+  /** The RDB export and the background jobs. */
+  Persistence persistence();
 
   /** A node's health, as named in CLUSTER SHARDS. */
   enum Health {

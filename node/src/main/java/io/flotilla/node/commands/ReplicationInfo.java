@@ -6,7 +6,7 @@ import io.flotilla.node.metadata.ClusterView.Endpoint;
 import io.flotilla.node.metadata.ClusterView.Node;
 import io.flotilla.node.metadata.ClusterView.Shard;
 import io.flotilla.node.routing.RouteTable;
-import io.flotilla.node.session.Session;
+import io.flotilla.node.session.SessionContext;
 import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.ArrayList;
@@ -19,7 +19,8 @@ import org.jspecify.annotations.Nullable;
 /**
  * Presents this node's current state as that of a Redis master or replica, for ROLE and INFO
  * replication. Offsets count Raft log entries, summed over a node's shards. To a plain client every
- * node is a master without replicas.
+ * node is a master without replicas, and at its replica port a replica of the named master that
+ * never lags.
  */
 final class ReplicationInfo {
   /** A connected follower of this node. */
@@ -28,12 +29,12 @@ final class ReplicationInfo {
   private final NodeInfo nodeInfo;
   private final RouteTable routes;
   private final long offset;
-  private final boolean plain;
+  private final ClientPort port;
 
-  ReplicationInfo(NodeInfo nodeInfo, Session session) {
+  ReplicationInfo(NodeInfo nodeInfo, SessionContext context, ClientPort port) {
     this.nodeInfo = nodeInfo;
-    this.routes = session.context().router().table();
-    this.plain = session.isPlain();
+    this.routes = context.router().table();
+    this.port = port;
     this.offset = nodeInfo.offset(nodeInfo.self());
   }
 
@@ -54,8 +55,8 @@ final class ReplicationInfo {
     Node master = master();
     return Reply.array(
         Reply.bulk("slave"),
-        Reply.bulk(master == null ? "" : master.client().host()),
-        Reply.integer(master == null ? 0 : master.client().port()),
+        Reply.bulk(master == null ? "" : address(master).host()),
+        Reply.integer(master == null ? 0 : address(master).port()),
         Reply.bulk(!isLinked() ? "connect" : isCatchingUp() ? "sync" : "connected"),
         Reply.integer(offset));
   }
@@ -91,8 +92,8 @@ final class ReplicationInfo {
     long lastContactMillis = master == null ? 0 : nodeInfo.lastContactMillis(master.id());
     long silentSeconds =
         lastContactMillis == 0 ? -1 : Math.max(0, nowMillis - lastContactMillis) / 1000;
-    field.accept("master_host", master == null ? "" : master.client().host());
-    field.accept("master_port", master == null ? 0 : master.client().port());
+    field.accept("master_host", master == null ? "" : address(master).host());
+    field.accept("master_port", master == null ? 0 : address(master).port());
     field.accept("master_link_status", up ? "up" : "down");
     field.accept("master_last_io_seconds_ago", up ? silentSeconds : -1);
     field.accept("master_sync_in_progress", isLinked() && !up ? 1 : 0);
@@ -102,18 +103,25 @@ final class ReplicationInfo {
       field.accept("master_link_down_since_seconds", silentSeconds);
     }
     field.accept("slave_priority", 100);
-    field.accept("slave_read_only", 1);
+    field.accept("slave_read_only", port == ClientPort.REPLICA ? 0 : 1);
   }
 
   private boolean isMaster() {
-    return plain || !routes.led().isEmpty() || routes.held().isEmpty();
+    return switch (port) {
+      case CLUSTER -> !routes.led().isEmpty() || routes.held().isEmpty();
+      case PLAIN -> true;
+      case REPLICA -> false;
+    };
   }
 
   private boolean isCatchingUp() {
-    return nodeInfo.health(nodeInfo.self()) == Health.LOADING;
+    return port == ClientPort.CLUSTER && nodeInfo.health(nodeInfo.self()) == Health.LOADING;
   }
 
   private boolean isLinked() {
+    if (port == ClientPort.REPLICA) {
+      return true; // the port closes when the node reaches no leader
+    }
     NodeId leader = routes.leader(routes.held().getFirst());
     return leader != null && nodeInfo.health(leader) != Health.FAIL;
   }
@@ -123,14 +131,22 @@ final class ReplicationInfo {
    * node.
    */
   private @Nullable Node master() {
+    if (port == ClientPort.REPLICA) {
+      return routes.view().namedMaster();
+    }
     Shard shard = routes.held().getFirst();
     NodeId leader = routes.leader(shard);
     NodeId master = leader == null ? shard.recordedLeader() : leader;
     return master == null || master.equals(nodeInfo.self()) ? null : routes.view().node(master);
   }
 
+  private Endpoint address(Node master) {
+    Endpoint plain = master.plain();
+    return port == ClientPort.REPLICA && plain != null ? plain : master.client();
+  }
+
   private List<Connected> connected() {
-    if (plain) {
+    if (port != ClientPort.CLUSTER) {
       return List.of();
     }
     Map<NodeId, Follower> byNode = new TreeMap<>();

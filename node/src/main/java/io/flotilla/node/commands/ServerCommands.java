@@ -1,16 +1,16 @@
 package io.flotilla.node.commands;
 
 import static io.flotilla.statemachine.command.CommandFlag.ADMIN;
-import static io.flotilla.statemachine.command.CommandFlag.ALLOW_BUSY;
 import static io.flotilla.statemachine.command.CommandFlag.FAST;
 import static io.flotilla.statemachine.command.CommandFlag.LOADING;
 import static io.flotilla.statemachine.command.CommandFlag.NOSCRIPT;
-import static io.flotilla.statemachine.command.CommandFlag.NO_MULTI;
 import static io.flotilla.statemachine.command.CommandFlag.READONLY;
 import static io.flotilla.statemachine.command.CommandFlag.STALE;
 
 import io.flotilla.node.session.CommandRegistry.Bindings;
 import io.flotilla.node.session.Session;
+import io.flotilla.statemachine.bytes.Ascii;
+import io.flotilla.statemachine.bytes.Integers;
 import io.flotilla.statemachine.command.AclCategory;
 import io.flotilla.statemachine.command.CommandSpec;
 import io.flotilla.statemachine.command.CommandTrait;
@@ -34,14 +34,6 @@ final class ServerCommands {
               .complexity("O(1)")
               .flags(NOSCRIPT, LOADING, STALE, FAST)
               .categories(AclCategory.ADMIN, AclCategory.DANGEROUS),
-          CommandSpec.node("LASTSAVE")
-              .summary(
-                  "Returns the Unix timestamp of the last successful save to disk: the current"
-                      + " time, since every write is persisted.")
-              .complexity("O(1)")
-              .flags(LOADING, STALE, FAST)
-              .categories(AclCategory.ADMIN, AclCategory.DANGEROUS)
-              .tips("nondeterministic_output"),
           CommandSpec.node("LOLWUT [VERSION version]")
               .since("5.0.0")
               .summary("Displays a flotilla and the version.")
@@ -53,10 +45,7 @@ final class ServerCommands {
               .summary("Listens for all requests received by the server in real-time.")
               .complexity("O(1) per request")
               .flags(ADMIN, NOSCRIPT, LOADING, STALE),
-          CommandSpec.node("SHUTDOWN [NOSAVE | SAVE] [NOW] [FORCE] [ABORT]")
-              .summary("Stops the node.")
-              .complexity("O(1)")
-              .flags(ADMIN, NOSCRIPT, LOADING, STALE, NO_MULTI, ALLOW_BUSY),
+          ShutdownCommand.SPEC,
           CommandSpec.container("MODULE")
               .since("4.0.0")
               .summary("A container for module commands.")
@@ -111,12 +100,8 @@ final class ServerCommands {
     bindings
         .immediate("time", CommandUtils.prompt(ServerCommands::time))
         .inOrder("role", CommandUtils.prompt(this::role))
-        .immediate(
-            "lastsave",
-            CommandUtils.prompt(
-                (session, argv) -> Reply.integer(session.context().wallMillis() / 1000)))
-        .immediate("lolwut", CommandUtils.prompt((session, argv) -> lolwut(session)))
-        .inOrder("shutdown", CommandUtils.prompt(this::shutdown))
+        .immediate("lolwut", CommandUtils.prompt(this::lolwut))
+        .run("shutdown", new ShutdownCommand(nodeInfo))
         .immediate("module|list", CommandUtils.prompt((session, argv) -> Reply.EMPTY_ARRAY));
   }
 
@@ -127,10 +112,15 @@ final class ServerCommands {
   }
 
   private Reply role(Session session, byte[][] argv) {
-    return new ReplicationInfo(nodeInfo, session).role();
+    return new ReplicationInfo(nodeInfo, session.context(), ClientPort.of(session)).role();
   }
 
-  private Reply lolwut(Session session) {
+  private Reply lolwut(Session session, byte[][] argv) {
+    if (argv.length > 2
+        && Ascii.equalsIgnoreCase(argv[1], "VERSION")
+        && !Integers.isStrict(argv[2])) {
+      return RedisErrors.NOT_AN_INTEGER;
+    }
     String boats =
         """
               |\\         |\\         |\\
@@ -146,26 +136,5 @@ final class ServerCommands {
             + ", Flotilla ver. "
             + nodeInfo.version()
             + "\n");
-  }
-
-  private Reply shutdown(Session session, byte[][] argv) {
-    boolean now = false;
-    for (int i = 1; i < argv.length; i++) {
-      switch (CommandUtils.upper(argv[i])) {
-        case "NOSAVE",
-            "SAVE",
-            "FORCE" -> {} // no effect: every acknowledged write is already on disk
-        case "NOW" -> now = true;
-        case "ABORT" -> {
-          return Reply.error("ERR No shutdown in progress.");
-        }
-        default -> {
-          return RedisErrors.SYNTAX;
-        }
-      }
-    }
-    nodeInfo.shutDown(session.connection().remote(), !now);
-    session.closeAfterReply();
-    return Reply.OK;
   }
 }

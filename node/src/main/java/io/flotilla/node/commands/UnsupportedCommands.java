@@ -24,14 +24,9 @@ public final class UnsupportedCommands implements SessionContext.Unsupported {
   static {
     register(
         "the metadata group places replicas; see 'flotilla shards' and 'flotilla rebalance'",
-        "replicaof",
-        "slaveof",
         "cluster|replicate");
     register(
-        "there is no replication stream; to get an RDB file, run 'flotilla backup FILE'",
-        "sync",
-        "psync",
-        "replconf");
+        "there is no replication stream; to get an RDB file, run 'flotilla backup FILE'", "psync");
     register("leaders are elected; see 'flotilla transfer-leader'", "failover", "cluster|failover");
     register(
         "a node joins with 'flotilla node add', and leaves with 'flotilla node remove'",
@@ -63,19 +58,22 @@ public final class UnsupportedCommands implements SessionContext.Unsupported {
         "hotkeys|stop");
     register("the metadata group manages epochs", "cluster|bumpepoch", "cluster|set-config-epoch");
     register(
-        "the metadata group persists the cluster state; there is nothing to save",
-        "cluster|saveconfig");
-    register(
         "Raft detects failures, not gossip; see 'flotilla status'",
         "cluster|count-failure-reports");
     register("there are no modules", "module|load", "module|loadex", "module|unload");
+    // Only while the command table hides them.
     register(
-        "every acknowledged write is already on disk; to get an RDB file, run 'flotilla backup FILE'",
+        "it needs feature level 4; run 'flotilla upgrade finalize', or 'flotilla backup FILE' for an RDB file",
         "save",
-        "bgsave");
+        "bgsave",
+        "sync",
+        "replconf");
     register(
-        "the logs are compacted automatically; to do it now, run 'flotilla snapshot'",
-        "bgrewriteaof");
+        "it needs feature level 4; run 'flotilla upgrade finalize'",
+        "bgrewriteaof",
+        "replicaof",
+        "slaveof",
+        "cluster|saveconfig");
     // Only at the cluster port: see PortGate.
     register("a cluster has one database", "swapdb");
   }

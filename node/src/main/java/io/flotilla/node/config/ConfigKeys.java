@@ -113,6 +113,15 @@ public final class ConfigKeys {
               "Off by default. Sentinel's standard port, 26379, is the default of `listen.peer`,"
                   + " so the examples use 26380."));
 
+  public static final ConfigKey<List<HostPort>> LISTEN_REPLICA =
+      key(
+          ConfigKey.optionalEndpoint(
+              "listen.replica",
+              "Listen address of a second plain port, which reports the role of a replica."
+                  + " Sentinels list it in place of `listen.plain`, which it requires.",
+              "Some Sentinel clients reject a replica that reports the role of a master, and"
+                  + " other clients reject a server that does not."));
+
   public static final ConfigKey<HostPort> LISTEN_RAFT =
       key(
           ConfigKey.endpoint(
@@ -154,6 +163,9 @@ public final class ConfigKeys {
       key(advertised("plain", "plain clients"));
   public static final ConfigKey<List<HostPort>> ADVERTISE_SENTINEL =
       key(advertised("sentinel", "Sentinel clients"));
+
+  public static final ConfigKey<List<HostPort>> ADVERTISE_REPLICA =
+      key(advertised("replica", "clients of the replica port"));
   public static final ConfigKey<List<HostPort>> ADVERTISE_RAFT =
       key(advertised("raft", "other nodes"));
   public static final ConfigKey<List<HostPort>> ADVERTISE_PEER =
@@ -213,8 +225,7 @@ public final class ConfigKeys {
               "",
               "File whose first line is the password of this node's Sentinel port. Without one,"
                   + " protected mode applies to that port.",
-              "As in Redis, Sentinel has a password of its own and knows none of the cluster's"
-                  + " users."));
+              "As in Redis, Sentinel's default user has a password of its own."));
 
   public static final ConfigKey<DebugAccess> CLIENT_DEBUG_COMMAND =
       key(

@@ -325,7 +325,7 @@ public final class NodeConfig {
       listeners.put(key, of(key));
     }
     for (ConfigKey<List<HostPort>> key :
-        List.of(ConfigKeys.LISTEN_PLAIN, ConfigKeys.LISTEN_SENTINEL)) {
+        List.of(ConfigKeys.LISTEN_PLAIN, ConfigKeys.LISTEN_SENTINEL, ConfigKeys.LISTEN_REPLICA)) {
       of(key).forEach(address -> listeners.put(key, address));
     }
     return listeners;
@@ -495,8 +495,11 @@ public final class NodeConfig {
   private void validatePlainPorts(List<String> problems) {
     validateOptionalEndpoint(ConfigKeys.LISTEN_PLAIN, ConfigKeys.ADVERTISE_PLAIN, problems);
     validateOptionalEndpoint(ConfigKeys.LISTEN_SENTINEL, ConfigKeys.ADVERTISE_SENTINEL, problems);
-    if (!of(ConfigKeys.LISTEN_SENTINEL).isEmpty() && of(ConfigKeys.LISTEN_PLAIN).isEmpty()) {
-      problems.add(ConfigKeys.LISTEN_SENTINEL + " needs " + ConfigKeys.LISTEN_PLAIN);
+    validateOptionalEndpoint(ConfigKeys.LISTEN_REPLICA, ConfigKeys.ADVERTISE_REPLICA, problems);
+    for (var listen : List.of(ConfigKeys.LISTEN_SENTINEL, ConfigKeys.LISTEN_REPLICA)) {
+      if (!of(listen).isEmpty() && of(ConfigKeys.LISTEN_PLAIN).isEmpty()) {
+        problems.add(listen + " needs " + ConfigKeys.LISTEN_PLAIN);
+      }
     }
     List<String> names = of(ConfigKeys.SENTINEL_NAMES);
     if (new HashSet<>(names).size() < names.size()) {

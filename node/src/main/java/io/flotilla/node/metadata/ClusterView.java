@@ -215,6 +215,7 @@ public final class ClusterView {
    * @param metadataVoter whether it votes in the metadata group; all other nodes are listeners
    * @param plain where plain clients connect; null if the node has no such port
    * @param sentinel where Sentinel clients connect; null if the node has no such port
+   * @param replica where those clients connect to a replica; null if the node has no such port
    */
   public record Node(
       NodeId id,
@@ -227,7 +228,8 @@ public final class ClusterView {
       int featureLevel,
       boolean metadataVoter,
       @Nullable Endpoint plain,
-      @Nullable Endpoint sentinel) {
+      @Nullable Endpoint sentinel,
+      @Nullable Endpoint replica) {
     /** Creates a node without a plain port or a Sentinel port. */
     public Node(
         NodeId id,
@@ -239,7 +241,8 @@ public final class ClusterView {
         Endpoint http,
         int featureLevel,
         boolean metadataVoter) {
-      this(id, name, client, raft, peer, admin, http, featureLevel, metadataVoter, null, null);
+      this(
+          id, name, client, raft, peer, admin, http, featureLevel, metadataVoter, null, null, null);
     }
   }
 

@@ -89,7 +89,8 @@ public final class ClusterViewBuilder {
         n.getFeatureLevel(),
         n.getMetadataVoter(),
         n.hasPlain() ? endpoint(n.getPlain()) : null,
-        n.hasSentinel() ? endpoint(n.getSentinel()) : null);
+        n.hasSentinel() ? endpoint(n.getSentinel()) : null,
+        n.hasReplica() ? endpoint(n.getReplica()) : null);
   }
 
   /** A shard's Raft group. */

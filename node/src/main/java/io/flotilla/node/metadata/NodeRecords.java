@@ -9,8 +9,13 @@ public final class NodeRecords {
 
   /** Returns the record without the fields that a cluster at this feature level must not store. */
   public static Node atLevel(Node node, int featureLevel) {
-    return featureLevel >= FeatureLevel.PLAIN_CLIENTS
-        ? node
-        : node.toBuilder().clearPlain().clearSentinel().build();
+    Node.Builder stored = node.toBuilder();
+    if (featureLevel < FeatureLevel.PLAIN_CLIENTS) {
+      stored.clearPlain().clearSentinel();
+    }
+    if (featureLevel < FeatureLevel.OPERATOR_TOOLS) {
+      stored.clearReplica();
+    }
+    return stored.build();
   }
 }

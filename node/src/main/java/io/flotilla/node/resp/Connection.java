@@ -14,6 +14,9 @@ public interface Connection {
   /** Appends a reply, which is sent with the next {@link #flush}. */
   void reply(Reply reply, Protocol protocol);
 
+  /** Like {@link #reply}, for bytes that are not RESP. They are copied. */
+  void sendRaw(byte[] bytes);
+
   /**
    * Sends the encoded replies. This happens automatically after each {@link ConnectionHandler} call
    * triggered by the socket; code that replies at any other time must call it once when done.

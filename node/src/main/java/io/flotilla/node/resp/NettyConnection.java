@@ -415,6 +415,14 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
   }
 
   @Override
+  public void sendRaw(byte[] bytes) {
+    if (state != State.CLOSED) {
+      quietTicks = 0;
+      output().writeRaw(bytes);
+    }
+  }
+
+  @Override
   public void flush() {
     if (state == State.CLOSED) {
       return;

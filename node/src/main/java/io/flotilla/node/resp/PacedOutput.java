@@ -110,6 +110,11 @@ final class PacedOutput {
     }
   }
 
+  /** Adds bytes that need no encoding. */
+  void writeRaw(byte[] bytes) {
+    smallReplies.raw(bytes, 0, bytes.length);
+  }
+
   private boolean isLarge(Reply reply) {
     if (!ReplyParts.isLongerThan(reply, SMALL_BYTES_WHEN_SCARCE)) {
       return false;

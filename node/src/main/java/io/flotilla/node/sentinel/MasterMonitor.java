@@ -14,10 +14,12 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -95,7 +97,7 @@ public final class MasterMonitor {
     this.self = self;
     this.host = host;
     this.lastTickNanos = nowNanos;
-    this.current = new SentinelView(ClusterView.EMPTY, self, Map.of(), null);
+    this.current = new SentinelView(ClusterView.EMPTY, self, Map.of(), null, Set.of());
   }
 
   /** The result of the last tick. */
@@ -115,17 +117,23 @@ public final class MasterMonitor {
     lastTickNanos = nowNanos;
     ClusterView cluster = host.view();
     if (cluster.nodes().values().stream().allMatch(node -> node.sentinel() == null)) {
-      current = new SentinelView(cluster, self, Map.of(), null);
+      current = new SentinelView(cluster, self, Map.of(), null, Set.of());
       return;
     }
-    SentinelView observed = new SentinelView(cluster, self, silences(cluster, elapsedMillis), null);
+    SentinelView observed =
+        new SentinelView(cluster, self, silences(cluster, elapsedMillis), null, Set.of());
     Node recorded = cluster.namedMaster();
     Node usable = recorded == null || recorded.plain() == null ? null : recorded;
     withoutMasterMillis = usable == null ? withoutMasterMillis + elapsedMillis : 0;
     if (host.leadsMetadata() || (usable != null && usable.id().equals(self))) {
       maybeReplace(observed, usable);
     }
-    SentinelView next = observed.withMaster(masterToName(observed, usable));
+    Set<NodeId> unavailable =
+        cluster.nodes().values().stream()
+            .filter(node -> suitability(observed, node) == Suitability.UNAVAILABLE)
+            .map(Node::id)
+            .collect(Collectors.toSet());
+    SentinelView next = observed.with(masterToName(observed, usable), unavailable);
     current = next;
     listeners.forEach(listener -> listener.accept(next));
   }

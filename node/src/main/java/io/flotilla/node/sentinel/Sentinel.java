@@ -6,10 +6,11 @@ import io.flotilla.node.resp.Connection;
 import io.flotilla.node.resp.ConnectionHandler;
 import io.flotilla.node.resp.RequestLimits;
 import io.flotilla.node.resp.RespServer;
+import io.flotilla.node.session.SessionContext;
 import io.flotilla.statemachine.reply.Reply;
+import java.util.HashMap;
 import java.util.List;
-import java.util.Set;
-import java.util.concurrent.ConcurrentHashMap;
+import java.util.Map;
 import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -38,21 +39,27 @@ public final class Sentinel implements RespServer.Sessions {
 
   private final Settings settings;
   private final SentinelCommands commands;
-  private final Set<SentinelSession> sessions = ConcurrentHashMap.newKeySet();
+  private final SessionContext context;
+  private final SentinelClients clients = new SentinelClients();
   private final AtomicLong lastClientId = new AtomicLong();
 
   /** The address that clients were last told. Accessed only under the monitor's lock. */
   private @Nullable Endpoint announced;
 
-  private Sentinel(Settings settings, MasterMonitor monitor) {
+  /** Whether each listed replica was available when clients were last told. Guarded likewise. */
+  private Map<Endpoint, Boolean> replicas = Map.of();
+
+  private Sentinel(Settings settings, MasterMonitor monitor, SentinelHost host) {
+    this.context = host.context();
     this.settings = settings;
-    this.commands = new SentinelCommands(settings, monitor, sessions::size);
+    this.commands = new SentinelCommands(settings, monitor, host, clients);
   }
 
   /** Creates a Sentinel that follows the monitor. Call before the monitor's first tick. */
-  public static Sentinel following(MasterMonitor monitor, Settings settings) {
-    Sentinel sentinel = new Sentinel(settings, monitor);
+  public static Sentinel following(MasterMonitor monitor, Settings settings, SentinelHost host) {
+    Sentinel sentinel = new Sentinel(settings, monitor, host);
     monitor.subscribe(sentinel::announce);
+    monitor.subscribe(sentinel::announceReplicas);
     return sentinel;
   }
 
@@ -64,15 +71,12 @@ public final class Sentinel implements RespServer.Sessions {
             lastClientId.incrementAndGet(),
             settings.password(),
             commands,
-            sessions::remove);
-    if (!admit(session)) {
+            clients,
+            context);
+    if (!clients.admit(session, settings.maxClients())) {
       session.closeWith(Reply.error("ERR max number of clients reached"));
     }
     return session;
-  }
-
-  private synchronized boolean admit(SentinelSession session) {
-    return sessions.size() < settings.maxClients() && sessions.add(session);
   }
 
   private void announce(SentinelView view) {
@@ -87,8 +91,37 @@ public final class Sentinel implements RespServer.Sessions {
     if (previous != null) {
       String addresses =
           " " + previous.host() + " " + previous.port() + " " + next.host() + " " + next.port();
-      List<String> messages = settings.names().stream().map(name -> name + addresses).toList();
-      sessions.forEach(session -> session.publish(SWITCH_MASTER, messages));
+      publish(SWITCH_MASTER, "", addresses);
     }
+  }
+
+  /** Clients that keep a pool of replicas update it on these events. */
+  private void announceReplicas(SentinelView view) {
+    Node master = view.master();
+    Endpoint source = master == null ? null : master.plain();
+    if (source == null) {
+      return;
+    }
+    Map<Endpoint, Boolean> current = new HashMap<>();
+    for (Node node : view.replicas()) {
+      Endpoint address = SentinelReplies.replicaAddress(node);
+      boolean available = !view.unavailable().contains(node.id());
+      current.put(address, available);
+      Boolean before = replicas.get(address);
+      if (before == null || before != available) {
+        publish(
+            !available ? "+sdown" : before == null ? "+slave" : "-sdown",
+            "slave " + address + " " + address.host() + " " + address.port() + " @ ",
+            " " + source.host() + " " + source.port());
+      }
+    }
+    replicas = current;
+  }
+
+  /** Publishes one message for each master name. */
+  private void publish(String channel, String beforeName, String afterName) {
+    List<String> messages =
+        settings.names().stream().map(name -> beforeName + name + afterName).toList();
+    clients.all().forEach(session -> session.publish(channel, messages));
   }
 }

@@ -1,29 +1,29 @@
 package io.flotilla.node.sentinel;
 
-import static io.flotilla.node.sentinel.SentinelReplies.help;
 import static io.flotilla.node.sentinel.SentinelReplies.lowerCase;
-import static io.flotilla.node.sentinel.SentinelReplies.wrongArity;
 
 import io.flotilla.node.metadata.ClusterView.Endpoint;
 import io.flotilla.node.metadata.ClusterView.Node;
 import io.flotilla.node.resp.Protocol;
 import io.flotilla.node.session.ErrorReplies;
+import io.flotilla.node.session.GlobMatchBudget;
 import io.flotilla.statemachine.bytes.Ascii;
+import io.flotilla.statemachine.bytes.Glob;
+import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.reply.Reply;
-import io.flotilla.statemachine.settings.ClusterSettings;
-import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.function.Function;
-import java.util.function.IntSupplier;
-import java.util.function.Predicate;
-import java.util.stream.Collectors;
 import java.util.stream.Stream;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** The Sentinel port's commands that do not depend on the connection. Thread-safe. */
 final class SentinelCommands {
+  private static final Logger log = LoggerFactory.getLogger(SentinelCommands.class);
+
   private static final Reply NO_SUCH_MASTER = Reply.error("ERR No such master with that name");
   private static final Reply NEEDS_UPGRADE =
       Reply.error(
@@ -32,38 +32,51 @@ final class SentinelCommands {
       Reply.error(
           "ERR this Sentinel monitors only its own cluster and cannot be changed at run time; see the"
               + " settings sentinel.names, sentinel.password-file and listen.sentinel");
-  private static final Reply HELP =
-      help(
-          "SENTINEL",
-          "CKQUORUM <master-name>",
-          "Checks whether enough nodes respond for the master to be replaced.",
-          "FAILOVER <master-name>",
-          "Names another node as the master. No data or leadership moves.",
-          "GET-MASTER-ADDR-BY-NAME <master-name>",
-          "Returns the host and the plain port of the master.",
-          "MASTER <master-name>",
-          "Describes the master.",
-          "MASTERS",
-          "Describes the master under each of its names.",
-          "MYID",
-          "Returns the ID of this node.",
-          "REPLICAS <master-name>",
-          "Returns an empty list: no node is read-only.",
-          "SENTINELS <master-name>",
-          "Describes the other nodes that have a Sentinel port.");
-
   private final Sentinel.Settings settings;
   private final MasterMonitor monitor;
-  private final IntSupplier clientCount;
+  private final SentinelHost host;
+  private final SentinelInfo info;
 
-  SentinelCommands(Sentinel.Settings settings, MasterMonitor monitor, IntSupplier clientCount) {
+  SentinelCommands(
+      Sentinel.Settings settings,
+      MasterMonitor monitor,
+      SentinelHost host,
+      SentinelClients clients) {
     this.settings = settings;
     this.monitor = monitor;
-    this.clientCount = clientCount;
+    this.host = host;
+    this.info = new SentinelInfo(settings, host, clients);
+  }
+
+  /** Returns the error for a subcommand that is not in the table. */
+  static Reply unknownSubcommand(byte[][] argv) {
+    return switch (lowerCase(argv[0]) + "|" + lowerCase(argv[1])) {
+      case "sentinel|set", "sentinel|monitor", "sentinel|remove", "sentinel|reset" ->
+          NOT_CONFIGURABLE;
+      case "acl|setuser", "acl|deluser", "acl|getuser", "acl|list", "acl|users", "acl|log" ->
+          Reply.error(
+              "ERR this Sentinel has the named users of its cluster; send the command to the master");
+      default -> ErrorReplies.unknownSubcommand(argv);
+    };
+  }
+
+  /** Runs a command whose arity and permissions have been checked. */
+  Reply execute(Command command, byte[][] argv) {
+    if (command.fullName().endsWith("|help")) {
+      return host.describe(command, argv);
+    }
+    return switch (lowerCase(argv[0])) {
+      case "command" -> host.describe(command, argv);
+      case "info" -> info.reply(monitor.view(), Stream.of(argv).skip(1).map(Ascii::text).toList());
+      case "publish" -> Reply.error("ERR Only HELLO messages are accepted by Sentinel instances.");
+      case "role" -> role();
+      case "sentinel" -> sentinel(argv);
+      default -> throw new AssertionError(command.fullName() + " has no implementation");
+    };
   }
 
   /** Runs SENTINEL, under Redis's and Valkey's names of the subcommands. */
-  Reply sentinel(byte[][] argv) {
+  private Reply sentinel(byte[][] argv) {
     SentinelView view = monitor.view();
     return switch (lowerCase(argv[1])) {
       case "get-master-addr-by-name", "get-primary-addr-by-name" ->
@@ -74,15 +87,16 @@ final class SentinelCommands {
               argv,
               NO_SUCH_MASTER,
               master -> SentinelReplies.master(view, Ascii.text(argv[2]), master));
-      case "masters", "primaries" -> argv.length == 2 ? masters(view) : wrongSubcommandArity(argv);
+      case "masters", "primaries" -> masters(view);
       case "replicas", "slaves" ->
-          forMaster(view, argv, NO_SUCH_MASTER, master -> Reply.EMPTY_ARRAY);
+          forMaster(view, argv, NO_SUCH_MASTER, master -> replicas(view, master));
       case "sentinels" -> forMaster(view, argv, NO_SUCH_MASTER, master -> sentinels(view));
       case "ckquorum" -> forMaster(view, argv, NO_SUCH_MASTER, master -> checkQuorum(view));
       case "failover" -> forMaster(view, argv, NO_SUCH_MASTER, master -> failOver());
-      case "myid" -> argv.length == 2 ? Reply.bulk(view.self().hex()) : wrongSubcommandArity(argv);
-      case "set", "monitor", "remove", "reset", "config", "flushconfig" -> NOT_CONFIGURABLE;
-      case "help" -> HELP;
+      case "myid" -> Reply.bulk(view.self().hex());
+      case "config" -> config(view, argv);
+      case "flushconfig" -> Reply.OK;
+      case "pending-scripts" -> Reply.EMPTY_ARRAY;
       default -> ErrorReplies.unknownSubcommand(argv);
     };
   }
@@ -90,9 +104,7 @@ final class SentinelCommands {
   /** Runs a subcommand whose only argument is a master name. */
   private Reply forMaster(
       SentinelView view, byte[][] argv, Reply ifUnknown, Function<Node, Reply> command) {
-    if (argv.length != 3) {
-      return wrongSubcommandArity(argv);
-    }
+
     if (!view.isEnabled()) {
       return NEEDS_UPGRADE;
     }
@@ -102,8 +114,50 @@ final class SentinelCommands {
         : ifUnknown;
   }
 
-  private static Reply wrongSubcommandArity(byte[][] argv) {
-    return wrongArity("sentinel|" + lowerCase(argv[1]));
+  private Reply replicas(SentinelView view, Node master) {
+    return Reply.array(
+        view.replicas().stream()
+            .map(node -> SentinelReplies.replica(view, node, master, host.offset(node.id())))
+            .toList());
+  }
+
+  private static Reply config(SentinelView view, byte[][] argv) {
+    return switch (lowerCase(argv[2])) {
+      case "get" -> GlobMatchBudget.run(budget -> matching(parameters(view), argv, budget));
+      case "set" -> NOT_CONFIGURABLE;
+      default ->
+          Reply.error(
+              "ERR Only SENTINEL CONFIG GET <param> [<param> <param> ...] / SET <param> <value>"
+                  + " [<param> <value> ...] are supported.");
+    };
+  }
+
+  /** Addresses are announced as they are configured, and Sentinels do not log in to each other. */
+  private static Map<String, String> parameters(SentinelView view) {
+    Node self = view.cluster().node(view.self());
+    Endpoint address = self == null ? null : self.sentinel();
+    Map<String, String> values = new LinkedHashMap<>();
+    values.put("resolve-hostnames", "yes");
+    values.put("announce-hostnames", "yes");
+    values.put("announce-ip", address == null ? "" : address.host());
+    values.put("announce-port", address == null ? "0" : Integer.toString(address.port()));
+    values.put("sentinel-user", "");
+    values.put("sentinel-pass", "");
+    values.put(
+        "loglevel", log.isDebugEnabled() ? "debug" : log.isInfoEnabled() ? "notice" : "warning");
+    return values;
+  }
+
+  private static Reply matching(Map<String, String> values, byte[][] argv, GlobMatchBudget budget) {
+    List<Glob> patterns = Stream.of(argv).skip(3).map(each -> new Glob(each, true)).toList();
+    return new Reply.Map(
+        values.entrySet().stream()
+            .filter(each ->
+                patterns.stream()
+                    .anyMatch(glob -> budget.matches(glob, Ascii.bytes(each.getKey()))))
+            .flatMap(each -> Stream.of(each.getKey(), each.getValue()))
+            .map(Reply::bulk)
+            .toList());
   }
 
   private static Reply address(Node master) {
@@ -146,7 +200,7 @@ final class SentinelCommands {
     };
   }
 
-  Reply role() {
+  private Reply role() {
     return Reply.array(
         Reply.bulk("sentinel"), Reply.array(settings.names().stream().map(Reply::bulk).toList()));
   }
@@ -156,66 +210,10 @@ final class SentinelCommands {
     return new Reply.Map(
         List.of(
             Reply.bulk("server"), Reply.bulk("redis"),
-            Reply.bulk("version"), Reply.bulk(version(monitor.view())),
+            Reply.bulk("version"), Reply.bulk(monitor.view().redisVersion()),
             Reply.bulk("proto"), Reply.integer(protocol.version()),
             Reply.bulk("id"), Reply.integer(clientId),
             Reply.bulk("mode"), Reply.bulk("sentinel"),
             Reply.bulk("modules"), Reply.EMPTY_ARRAY));
-  }
-
-  private static String version(SentinelView view) {
-    return ClusterSettings.redisVersion(
-            view.cluster().settings().values(), view.cluster().featureLevel())
-        .toString();
-  }
-
-  /** Runs INFO with these section names. */
-  Reply info(List<String> requested) {
-    SentinelView view = monitor.view();
-    Map<String, List<String>> sections = new LinkedHashMap<>();
-    sections.put(
-        "Server",
-        List.of(
-            "redis_version:" + version(view),
-            "redis_mode:sentinel",
-            "process_id:" + ProcessHandle.current().pid(),
-            "run_id:" + view.self().hex(),
-            "tcp_port:" + settings.port()));
-    sections.put(
-        "Clients",
-        List.of(
-            "connected_clients:" + clientCount.getAsInt(), "maxclients:" + settings.maxClients()));
-    sections.put("Sentinel", sentinelSection(view));
-    Predicate<String> isRequested = name -> requested.stream().anyMatch(name::equalsIgnoreCase);
-    boolean all =
-        requested.isEmpty() || Stream.of("all", "default", "everything").anyMatch(isRequested);
-    String text =
-        sections.entrySet().stream()
-            .filter(section -> all || isRequested.test(section.getKey()))
-            .map(section ->
-                "# " + section.getKey() + "\r\n" + String.join("\r\n", section.getValue()) + "\r\n")
-            .collect(Collectors.joining("\r\n"));
-    return new Reply.Verbatim("txt", Ascii.bytes(text));
-  }
-
-  private List<String> sentinelSection(SentinelView view) {
-    Node master = view.master();
-    List<String> lines = new ArrayList<>();
-    lines.add("sentinel_masters:" + (master == null ? 0 : settings.names().size()));
-    lines.add("sentinel_tilt:0");
-    for (int i = 0; master != null && i < settings.names().size(); i++) {
-      lines.add(
-          "master"
-              + i
-              + ":name="
-              + settings.names().get(i)
-              + ",status="
-              + (view.isDown(master) ? "sdown" : "ok")
-              + ",address="
-              + master.plain()
-              + ",slaves=0,sentinels="
-              + (view.otherSentinels().size() + 1));
-    }
-    return lines;
   }
 }

@@ -24,12 +24,36 @@ final class SentinelReplies {
         .add("role-reported", "master")
         .add("role-reported-time", 0)
         .add("config-epoch", view.cluster().namedMasterEpoch())
-        .add("num-slaves", 0)
+        .add("num-slaves", view.replicas().size())
         .add("num-other-sentinels", others)
         .add("quorum", (others + 1) / 2 + 1)
         .add("failover-timeout", SentinelView.OVERDUE_AFTER_MILLIS)
         .add("parallel-syncs", 1)
         .reply();
+  }
+
+  /** Describes a node other than the master, as SENTINEL REPLICAS does. */
+  static Reply replica(SentinelView view, Node node, Node master, long offset) {
+    Endpoint address = replicaAddress(node);
+    Endpoint source = Objects.requireNonNull(master.plain());
+    boolean unavailable = view.unavailable().contains(node.id());
+    return instance(
+            view, address.toString(), node, address, unavailable ? "slave,disconnected" : "slave")
+        .add("info-refresh", view.silentMillis(node.id()))
+        .add("role-reported", "slave")
+        .add("role-reported-time", 0)
+        .add("master-link-down-time", unavailable ? view.silentMillis(node.id()) : 0)
+        .add("master-link-status", unavailable ? "err" : "ok")
+        .add("master-host", source.host())
+        .add("master-port", source.port())
+        .add("slave-priority", 100)
+        .add("slave-repl-offset", offset)
+        .add("replica-announced", 1)
+        .reply();
+  }
+
+  static Endpoint replicaAddress(Node node) {
+    return Objects.requireNonNull(node.replica() == null ? node.plain() : node.replica());
   }
 
   /** Describes another Sentinel, as SENTINEL SENTINELS does. */
@@ -45,20 +69,21 @@ final class SentinelReplies {
   private static Fields instance(
       SentinelView view, String name, Node node, Endpoint address, String role) {
     long silentMillis = view.silentMillis(node.id());
+    boolean down = view.isDown(node) || role.endsWith("disconnected");
     Fields fields =
         new Fields()
             .add("name", name)
             .add("ip", address.host())
             .add("port", address.port())
             .add("runid", node.id().hex())
-            .add("flags", view.isDown(node) ? "s_down," + role : role)
+            .add("flags", down ? "s_down," + role : role)
             .add("link-pending-commands", 0)
             .add("link-refcount", 1)
             .add("last-ping-sent", 0)
             .add("last-ok-ping-reply", silentMillis)
             .add("last-ping-reply", silentMillis);
-    if (view.isDown(node)) {
-      fields.add("s-down-time", silentMillis - SentinelView.DOWN_AFTER_MILLIS);
+    if (down) {
+      fields.add("s-down-time", Math.max(0, silentMillis - SentinelView.DOWN_AFTER_MILLIS));
     }
     return fields.add("down-after-milliseconds", SentinelView.DOWN_AFTER_MILLIS);
   }
@@ -76,21 +101,6 @@ final class SentinelReplies {
     Reply reply() {
       return new Reply.Map(keysAndValues);
     }
-  }
-
-  /** Returns the reply to HELP, given each subcommand's syntax followed by its description. */
-  static Reply help(String command, String... entries) {
-    List<Reply> lines = new ArrayList<>();
-    lines.add(
-        new Reply.Simple(command + " <subcommand> [<arg> [value] [opt] ...]. Subcommands are:"));
-    for (int i = 0; i < entries.length; i++) {
-      lines.add(new Reply.Simple((i % 2 == 0 ? "" : "    ") + entries[i]));
-    }
-    return Reply.array(lines);
-  }
-
-  static Reply wrongArity(String command) {
-    return Reply.error("ERR wrong number of arguments for '" + command + "' command");
   }
 
   /** Returns a command's or subcommand's name as error messages spell it. */

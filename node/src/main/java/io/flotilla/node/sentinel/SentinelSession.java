@@ -1,33 +1,48 @@
 package io.flotilla.node.sentinel;
 
-import static io.flotilla.node.sentinel.SentinelReplies.help;
 import static io.flotilla.node.sentinel.SentinelReplies.lowerCase;
-import static io.flotilla.node.sentinel.SentinelReplies.wrongArity;
 
 import io.flotilla.node.resp.Connection;
 import io.flotilla.node.resp.ConnectionHandler;
 import io.flotilla.node.resp.Protocol;
 import io.flotilla.node.resp.ProtocolException;
 import io.flotilla.node.resp.RequestLimits;
+import io.flotilla.node.session.Authenticator;
+import io.flotilla.node.session.ClientDescription;
+import io.flotilla.node.session.ClientNames;
 import io.flotilla.node.session.ErrorReplies;
+import io.flotilla.node.session.HelloArguments;
+import io.flotilla.node.session.SessionContext;
+import io.flotilla.statemachine.acl.Denial;
+import io.flotilla.statemachine.acl.Permissions;
 import io.flotilla.statemachine.bytes.Ascii;
-import io.flotilla.statemachine.bytes.Integers;
+import io.flotilla.statemachine.command.Command;
+import io.flotilla.statemachine.command.CommandException;
+import io.flotilla.statemachine.command.CommandFlag;
+import io.flotilla.statemachine.command.RedisErrors;
 import io.flotilla.statemachine.reply.Reply;
 import java.nio.charset.StandardCharsets;
 import java.security.MessageDigest;
 import java.util.List;
-import java.util.Map;
+import java.util.Locale;
 import java.util.Set;
-import java.util.function.Consumer;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * One client of the Sentinel port: its login, protocol and subscriptions, and the commands that
  * change them. Every command is answered at once. Confined to the connection's loop, except for
- * {@link #publish}.
+ * {@link #publish} and the getters.
  */
 final class SentinelSession implements ConnectionHandler {
+  private static final Logger log = LoggerFactory.getLogger(SentinelSession.class);
+
+  private static final String DEFAULT_USER = "default";
+
   /** A client with more unread replies is disconnected. The largest reply has half this size. */
   static final long MAX_OUTPUT_BYTES = 1 << 20;
 
@@ -36,27 +51,6 @@ final class SentinelSession implements ConnectionHandler {
 
   private static final Reply WRONG_PASSWORD =
       Reply.error("WRONGPASS invalid username-password pair or user is disabled.");
-  private static final Reply BAD_NAME =
-      Reply.error("ERR Client names cannot contain spaces, newlines or special characters.");
-
-  /** Each command with Redis's arity: the number of words, or the negated minimum. */
-  private static final Map<String, Integer> ARITIES =
-      Map.ofEntries(
-          Map.entry("auth", -2),
-          Map.entry("client", -2),
-          Map.entry("hello", -1),
-          Map.entry("info", -1),
-          Map.entry("ping", -1),
-          Map.entry("psubscribe", -2),
-          Map.entry("publish", 3),
-          Map.entry("punsubscribe", -1),
-          Map.entry("quit", -1),
-          Map.entry("role", 1),
-          Map.entry("sentinel", -2),
-          Map.entry("subscribe", -2),
-          Map.entry("unsubscribe", -1));
-
-  private static final Set<String> BEFORE_LOGIN = Set.of("auth", "hello", "quit");
   private static final Set<String> WHILE_SUBSCRIBED =
       Set.of("subscribe", "psubscribe", "unsubscribe", "punsubscribe", "ping", "quit");
 
@@ -64,23 +58,36 @@ final class SentinelSession implements ConnectionHandler {
   private final long id;
   private final @Nullable String password;
   private final SentinelCommands commands;
-  private final Consumer<SentinelSession> onClose;
+  private final SentinelClients clients;
+  private final SessionContext context;
+  private final long createdNanos;
   private final SentinelSubscriptions subscriptions = new SentinelSubscriptions();
-  private Protocol protocol = Protocol.RESP2;
   private boolean authenticated;
-  private String clientName = "";
+  private boolean aborted;
+  private Supplier<@Nullable Permissions> login = () -> Permissions.ALL;
+  private volatile Permissions permissions = Permissions.ALL;
+  private volatile Protocol protocol = Protocol.RESP2;
+  private volatile String clientName = "";
+  private volatile String libraryName = "";
+  private volatile String libraryVersion = "";
+  private volatile String lastCommand = "NULL";
+  private volatile long activeNanos;
 
   SentinelSession(
       Connection connection,
       long id,
       @Nullable String password,
       SentinelCommands commands,
-      Consumer<SentinelSession> onClose) {
+      SentinelClients clients,
+      SessionContext context) {
     this.connection = connection;
     this.id = id;
     this.password = password;
     this.commands = commands;
-    this.onClose = onClose;
+    this.clients = clients;
+    this.context = context;
+    this.createdNanos = context.nanoTime();
+    this.activeNanos = createdNanos;
     this.authenticated = password == null;
   }
 
@@ -91,26 +98,52 @@ final class SentinelSession implements ConnectionHandler {
       connection.abort(); // As in Redis: a web page must not be able to send commands.
       return;
     }
-    Reply rejection = rejection(name, argv);
+    if (!recheckUser()) {
+      return;
+    }
+    activeNanos = context.nanoTime();
+    Command command = SentinelTable.TABLE.find(argv);
+    Reply rejection =
+        command == null ? ErrorReplies.unknownCommand(argv) : rejection(command, argv);
     if (rejection != null) {
       reply(rejection);
-    } else {
-      execute(name, argv);
+    } else if (command != null) {
+      try {
+        execute(command, argv);
+      } catch (CommandException e) {
+        reply(e.reply());
+      }
     }
     connection.releaseRequest(cost);
     limitOutput();
   }
 
-  private @Nullable Reply rejection(String name, byte[][] argv) {
-    Integer arity = ARITIES.get(name);
-    if (arity == null) {
-      return ErrorReplies.unknownCommand(argv);
+  /** As in Redis, disconnects a client whose user was deleted or has lost a subscribed channel. */
+  private boolean recheckUser() {
+    Permissions now = login.get();
+    if (now == null || (!now.equals(permissions) && !subscriptions.areAllowedBy(now))) {
+      connection.abort();
+      return false;
     }
-    if (arity > 0 ? argv.length != arity : argv.length < -arity) {
-      return wrongArity(name);
+    permissions = now;
+    return true;
+  }
+
+  private @Nullable Reply rejection(Command command, byte[][] argv) {
+    String name = command.fullName();
+    if (argv.length > 1 && command.hasSubcommands()) {
+      return SentinelCommands.unknownSubcommand(argv);
     }
-    if (!authenticated && !BEFORE_LOGIN.contains(name)) {
+    if (!command.acceptsCount(argv.length)) {
+      return RedisErrors.wrongArity(name);
+    }
+    if (!authenticated && !command.has(CommandFlag.NO_AUTH)) {
       return Reply.error("NOAUTH Authentication required.");
+    }
+    Denial denial = permissions.denial(command, argv);
+    if (denial != null) {
+      context.registry().authenticator().recordDenial(context, denial, description());
+      return denial.reply();
     }
     if (isInSubscriberMode() && !WHILE_SUBSCRIBED.contains(name)) {
       return Reply.error(
@@ -122,24 +155,33 @@ final class SentinelSession implements ConnectionHandler {
     return null;
   }
 
-  private void execute(String name, byte[][] argv) {
-    List<String> arguments = Stream.of(argv).skip(1).map(Ascii::text).toList();
+  private void execute(Command command, byte[][] argv) {
+    String name = command.fullName();
+    lastCommand = name;
+    clients.counters.commands.increment();
+    List<String> arguments =
+        Stream.of(argv).skip(name.contains("|") ? 2 : 1).map(Ascii::text).toList();
     switch (name) {
+      case "acl|whoami" -> reply(Reply.bulk(user()));
       case "auth" -> reply(auth(argv));
-      case "client" -> reply(client(argv));
-      case "hello" -> reply(hello(argv));
-      case "info" -> reply(commands.info(arguments));
+      case "client|getname" -> reply(clientName.isEmpty() ? Reply.NIL : Reply.bulk(clientName));
+      case "client|id" -> reply(Reply.integer(id));
+      case "client|info" -> reply(SentinelClients.lines(List.of(this)));
+      case "client|kill" -> reply(clients.kill(this, arguments));
+      case "client|list" -> reply(clients.list(arguments));
+      case "client|setinfo" -> reply(setInfo(Ascii.text(argv[2]), argv[3]));
+      case "client|setname" -> {
+        clientName = validName("Client names", argv[2]);
+        reply(Reply.OK);
+      }
+      case "hello" -> reply(hello(HelloArguments.parse(argv)));
       case "ping" -> reply(ping(argv));
-      case "publish" ->
-          reply(Reply.error("ERR Only HELLO messages are accepted by Sentinel instances."));
       case "quit" -> closeWith(Reply.OK);
-      case "role" -> reply(commands.role());
-      case "sentinel" -> reply(commands.sentinel(argv));
       case "subscribe", "psubscribe" ->
           subscriptions.subscribe(arguments, name.startsWith("p")).forEach(this::reply);
       case "unsubscribe", "punsubscribe" ->
           subscriptions.unsubscribe(arguments, name.startsWith("p")).forEach(this::reply);
-      default -> throw new AssertionError(name + " has an arity but no implementation");
+      default -> reply(commands.execute(command, argv));
     }
   }
 
@@ -149,7 +191,7 @@ final class SentinelSession implements ConnectionHandler {
 
   private Reply ping(byte[][] argv) {
     if (argv.length > 2) {
-      return wrongArity("ping");
+      return RedisErrors.wrongArity("ping");
     }
     Reply message = argv.length == 2 ? Reply.bulk(argv[1]) : Reply.EMPTY_BULK;
     if (isInSubscriberMode()) {
@@ -167,52 +209,35 @@ final class SentinelSession implements ConnectionHandler {
           "ERR AUTH <password> called without any password configured for the default user. Are you"
               + " sure your configuration is correct?");
     }
-    return logIn(argv.length == 2 ? "default" : Ascii.text(argv[1]), argv[argv.length - 1])
+    return logIn(argv.length == 2 ? DEFAULT_USER : Ascii.text(argv[1]), argv[argv.length - 1])
         ? Reply.OK
         : WRONG_PASSWORD;
   }
 
+  /** The default user has this port's password. All others are the cluster's users. */
   private boolean logIn(String user, byte[] attempt) {
-    if (!user.equals("default")
-        || (password != null
-            && !MessageDigest.isEqual(attempt, password.getBytes(StandardCharsets.UTF_8)))) {
+    Authenticator users = context.registry().authenticator();
+    Supplier<@Nullable Permissions> accepted = null;
+    if (!user.equals(DEFAULT_USER)) {
+      accepted = users.logIn(user, attempt);
+    } else if (password == null
+        || MessageDigest.isEqual(attempt, password.getBytes(StandardCharsets.UTF_8))) {
+      accepted = () -> Permissions.ALL;
+    }
+    if (accepted == null) {
+      users.recordDenial(context, new Denial(user, Denial.Reason.AUTH, "AUTH", 0), description());
       return false;
     }
+    login = accepted;
     authenticated = true;
     connection.authenticated(true);
-    return true;
+    return recheckUser();
   }
 
-  private Reply hello(byte[][] argv) {
-    Protocol requested = protocol;
-    if (argv.length > 1) {
-      if (!Integers.isStrict(argv[1])) {
-        return Reply.error("ERR Protocol version is not an integer or out of range");
-      }
-      long version = Integers.parseStrict(argv[1]);
-      if (version != 2 && version != 3) {
-        return Reply.error("NOPROTO unsupported protocol version");
-      }
-      requested = version == 2 ? Protocol.RESP2 : Protocol.RESP3;
-    }
-    int authAt = 0;
-    String name = clientName;
-    int at = 2;
-    while (at < argv.length) {
-      if (Ascii.equalsIgnoreCase(argv[at], "AUTH") && at + 2 < argv.length) {
-        authAt = at;
-        at += 3;
-      } else if (Ascii.equalsIgnoreCase(argv[at], "SETNAME") && at + 1 < argv.length) {
-        name = Ascii.text(argv[at + 1]);
-        at += 2;
-      } else {
-        return Reply.error("ERR Syntax error in HELLO option '" + Ascii.text(argv[at]) + "'");
-      }
-    }
-    if (!isValidName(name)) {
-      return BAD_NAME;
-    }
-    if (authAt != 0 && !logIn(Ascii.text(argv[authAt + 1]), argv[authAt + 2])) {
+  private Reply hello(HelloArguments hello) {
+    if (hello.user() != null
+        && hello.password() != null
+        && !logIn(Ascii.text(hello.user()), hello.password())) {
       return WRONG_PASSWORD;
     }
     if (!authenticated) {
@@ -221,46 +246,83 @@ final class SentinelSession implements ConnectionHandler {
               + " <proto> AUTH <user> <pass> option can be used to authenticate the client and select the"
               + " RESP protocol version at the same time");
     }
-    clientName = name;
-    protocol = requested;
+    if (hello.name() != null) {
+      clientName = Ascii.text(hello.name());
+    }
+    if (hello.protocol() != null) {
+      protocol = hello.protocol();
+    }
     return commands.greeting(protocol, id);
   }
 
-  private Reply client(byte[][] argv) {
-    String subcommand = lowerCase(argv[1]);
-    Reply wrongArity = wrongArity("client|" + subcommand);
-    return switch (subcommand) {
-      case "id" -> argv.length == 2 ? Reply.integer(id) : wrongArity;
-      case "getname" ->
-          argv.length != 2 ? wrongArity : clientName.isEmpty() ? Reply.NIL : Reply.bulk(clientName);
-      case "setname" -> argv.length == 3 ? setName(Ascii.text(argv[2])) : wrongArity;
-      // Libraries send their name and version, which no command of this port shows.
-      case "setinfo" -> argv.length == 4 ? Reply.OK : wrongArity;
-      case "help" ->
-          help(
-              "CLIENT",
-              "GETNAME",
-              "Returns the name of this connection.",
-              "ID",
-              "Returns the ID of this connection.",
-              "SETINFO <attribute> <value>",
-              "Accepted, but has no effect.",
-              "SETNAME <name>",
-              "Names this connection.");
-      default -> ErrorReplies.unknownSubcommand(argv);
-    };
-  }
-
-  private Reply setName(String name) {
-    if (!isValidName(name)) {
-      return BAD_NAME;
+  private Reply setInfo(String attribute, byte[] value) {
+    switch (attribute.toLowerCase(Locale.ROOT)) {
+      case "lib-name" -> libraryName = validName(attribute, value);
+      case "lib-ver" -> libraryVersion = validName(attribute, value);
+      default -> throw new CommandException("ERR Unrecognized option '" + attribute + "'");
     }
-    clientName = name;
     return Reply.OK;
   }
 
-  private static boolean isValidName(String name) {
-    return name.chars().allMatch(c -> c >= '!' && c <= '~');
+  private static String validName(String attribute, byte[] name) {
+    Reply.Error error = ClientNames.error(attribute, name);
+    if (error != null) {
+      throw new CommandException(error);
+    }
+    return Ascii.text(name);
+  }
+
+  long id() {
+    return id;
+  }
+
+  String user() {
+    return permissions.user();
+  }
+
+  Connection connection() {
+    return connection;
+  }
+
+  SentinelSubscriptions subscriptions() {
+    return subscriptions;
+  }
+
+  /** This client's line of CLIENT LIST. */
+  String description() {
+    long now = context.nanoTime();
+    ClientDescription line =
+        new ClientDescription()
+            .set("id", id)
+            .set("addr", connection.remote())
+            .set("laddr", connection.local())
+            .set("fd", connection.fileDescriptor())
+            .set("name", clientName)
+            .set("age", TimeUnit.NANOSECONDS.toSeconds(now - createdNanos))
+            .set("idle", TimeUnit.NANOSECONDS.toSeconds(now - activeNanos))
+            .set("flags", "")
+            .set("db", 0)
+            .set("sub", subscriptions.names(false).size())
+            .set("psub", subscriptions.names(true).size())
+            .set("ssub", 0)
+            .set("multi", -1)
+            .set("watch", 0)
+            .set("qbuf", connection.inputBytes());
+    // Libraries expect the fields for Redis's internal buffers.
+    List.of("qbuf-free", "argv-mem", "multi-mem", "obl", "oll")
+        .forEach(field -> line.set(field, 0));
+    line.set("omem", connection.outputBytes())
+        .set("tot-mem", connection.inputBytes() + connection.outputBytes())
+        .set("events", "r")
+        .set("cmd", lastCommand)
+        .set("user", user())
+        .set("redir", -1)
+        .set("resp", protocol.version())
+        .set("lib-name", libraryName)
+        .set("lib-ver", libraryVersion)
+        .set("tot-net-in", connection.bytesIn())
+        .set("tot-net-out", connection.bytesOut());
+    return (subscriptions.isEmpty() ? line : line.flag('P')).toString();
   }
 
   /** Sends the messages to this client if it has subscribed to the channel. Thread-safe. */
@@ -268,6 +330,9 @@ final class SentinelSession implements ConnectionHandler {
     connection
         .loop()
         .execute(() -> {
+          if (!recheckUser()) {
+            return;
+          }
           messages.forEach(
               message -> subscriptions.deliveries(channel, message).forEach(this::reply));
           connection.flush();
@@ -283,12 +348,24 @@ final class SentinelSession implements ConnectionHandler {
   }
 
   private void reply(Reply reply) {
+    if (reply instanceof Reply.Error) {
+      clients.counters.errorReplies.increment();
+    }
     connection.reply(reply, protocol);
   }
 
   private void limitOutput() {
     long limit = authenticated ? MAX_OUTPUT_BYTES : RequestLimits.MAX_UNAUTHENTICATED_OUTPUT_BYTES;
-    if (connection.outputBytes() > limit || connection.stalledTicks() > MAX_STALLED_TICKS) {
+    if (!aborted
+        && (connection.outputBytes() > limit || connection.stalledTicks() > MAX_STALLED_TICKS)) {
+      aborted = true;
+      clients.counters.outputLimitDisconnections.increment();
+      log.warn(
+          "disconnecting a Sentinel client whose replies exceed the limit or were unread for 10 s:"
+              + " client={} unreadBytes={} limitBytes={}",
+          connection.remote(),
+          connection.outputBytes(),
+          limit);
       connection.abort();
     }
   }
@@ -316,12 +393,14 @@ final class SentinelSession implements ConnectionHandler {
 
   @Override
   public void tick() {
-    limitOutput();
+    if (recheckUser()) {
+      limitOutput();
+    }
   }
 
   @Override
   public void closed() {
     subscriptions.clear();
-    onClose.accept(this);
+    clients.remove(this);
   }
 }

@@ -1,19 +1,18 @@
 package io.flotilla.node.sentinel;
 
+import io.flotilla.statemachine.acl.Permissions;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.Glob;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.ArrayList;
-import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
+import java.util.concurrent.CopyOnWriteArraySet;
 import java.util.stream.Stream;
 
-/** The channels and patterns of one Sentinel client. Confined to its connection's loop. */
+/** The channels and patterns of one Sentinel client. Any thread may read them. */
 final class SentinelSubscriptions {
-  /**
-   * Enough for all of Redis Sentinel's channels, although only one of them carries messages here.
-   */
+  /** Enough for all of Redis Sentinel's channels, although few of them carry messages here. */
   static final int MAX_BYTES = 8 << 10;
 
   /** The approximate memory of a subscription, beyond its name. */
@@ -22,11 +21,20 @@ final class SentinelSubscriptions {
   private static final Reply TOO_MANY =
       Reply.error("ERR too many subscriptions for one Sentinel client; none of these was added");
 
-  private final Set<String> channels = new LinkedHashSet<>();
-  private final Set<String> patterns = new LinkedHashSet<>();
+  private final Set<String> channels = new CopyOnWriteArraySet<>();
+  private final Set<String> patterns = new CopyOnWriteArraySet<>();
 
   boolean isEmpty() {
     return channels.isEmpty() && patterns.isEmpty();
+  }
+
+  Set<String> names(boolean pattern) {
+    return pattern ? patterns : channels;
+  }
+
+  boolean areAllowedBy(Permissions permissions) {
+    return channels.stream().allMatch(name -> permissions.allowChannel(Ascii.bytes(name), false))
+        && patterns.stream().allMatch(name -> permissions.allowChannel(Ascii.bytes(name), true));
   }
 
   void clear() {
@@ -36,7 +44,7 @@ final class SentinelSubscriptions {
 
   /** Runs SUBSCRIBE or PSUBSCRIBE, and returns its replies. */
   List<Reply> subscribe(List<String> names, boolean pattern) {
-    Set<String> own = pattern ? patterns : channels;
+    Set<String> own = names(pattern);
     long bytes =
         Stream.of(
                 channels.stream(),
@@ -58,7 +66,7 @@ final class SentinelSubscriptions {
 
   /** Runs UNSUBSCRIBE or PUNSUBSCRIBE, and returns its replies. No names mean all. */
   List<Reply> unsubscribe(List<String> names, boolean pattern) {
-    Set<String> own = pattern ? patterns : channels;
+    Set<String> own = names(pattern);
     String kind = pattern ? "punsubscribe" : "unsubscribe";
     List<Reply> replies = new ArrayList<>();
     for (String name : names.isEmpty() ? List.copyOf(own) : names) {

@@ -4,8 +4,10 @@ import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.node.metadata.ClusterView.Node;
 import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.ids.NodeId;
+import io.flotilla.statemachine.settings.ClusterSettings;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -13,9 +15,14 @@ import org.jspecify.annotations.Nullable;
  *
  * @param silences for how many milliseconds this node has heard nothing from each other node
  * @param master the node to name, which has a plain port; null if there is none yet
+ * @param unavailable the nodes that are silent or stopping, or have closed their plain ports
  */
 public record SentinelView(
-    ClusterView cluster, NodeId self, Map<NodeId, Long> silences, @Nullable Node master) {
+    ClusterView cluster,
+    NodeId self,
+    Map<NodeId, Long> silences,
+    @Nullable Node master,
+    Set<NodeId> unavailable) {
   /** A node that is silent for this long counts as down. It has then missed a ping. */
   static final long DOWN_AFTER_MILLIS = 1_000;
 
@@ -79,7 +86,19 @@ public record SentinelView(
         .toList();
   }
 
-  SentinelView withMaster(@Nullable Node node) {
-    return new SentinelView(cluster, self, silences, node);
+  /** The nodes other than the master that have a plain port. */
+  List<Node> replicas() {
+    return cluster.nodes().values().stream()
+        .filter(node -> node.plain() != null && (master == null || !node.id().equals(master.id())))
+        .toList();
+  }
+
+  String redisVersion() {
+    return ClusterSettings.redisVersion(cluster.settings().values(), cluster.featureLevel())
+        .toString();
+  }
+
+  SentinelView with(@Nullable Node node, Set<NodeId> unavailableNodes) {
+    return new SentinelView(cluster, self, silences, node, unavailableNodes);
   }
 }

@@ -8,6 +8,7 @@ import io.flotilla.node.clusterwide.MonitorCommand;
 import io.flotilla.node.clusterwide.PeerQueries;
 import io.flotilla.node.clusterwide.SharedValues;
 import io.flotilla.node.commands.ClientList;
+import io.flotilla.node.commands.ClientPort;
 import io.flotilla.node.commands.ConfigParameters;
 import io.flotilla.node.commands.NodeCommands;
 import io.flotilla.node.commands.NodeInfo;
@@ -98,6 +99,7 @@ final class ClientServer {
   private final WriteAdmission admission;
   private final NodeMemory memory;
   private final NodeConfig config;
+  private final NodeInfo nodeInfo;
   private final ClusterViews views;
   private final AclEnforcer access;
   private final RequestLimits limits;
@@ -123,6 +125,7 @@ final class ClientServer {
       ClusterClients rpc)
       throws ConfigException {
     this.config = config;
+    this.nodeInfo = nodeInfo;
     this.views = views;
     HostPort listen = config.of(ConfigKeys.LISTEN_CLIENT);
     String password = config.secret(ConfigKeys.CLIENT_PASSWORD_FILE);
@@ -223,6 +226,19 @@ final class ClientServer {
    */
   boolean hasSharedValues() {
     return shared.isLoaded(sessionContext);
+  }
+
+  /** Like {@link #listenPlain}, for the replica port. */
+  RespServer listenReplica(HostPort listen, NodeTls tls, DataDirectory directory)
+      throws IOException {
+    return RespServer.start(
+        options(listen, tls),
+        loops(),
+        protect(connection -> ClientPort.openReplica(sessionContext, connection), tls, directory));
+  }
+
+  NodeInfo nodeInfo() {
+    return nodeInfo;
   }
 
   ProbeConnections probes() {

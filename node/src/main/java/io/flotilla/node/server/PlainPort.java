@@ -18,13 +18,13 @@ import io.flotilla.node.tls.NodeTls;
 import io.flotilla.statemachine.command.FeatureLevel;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.ReentrantLock;
-import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -33,7 +33,7 @@ import org.slf4j.LoggerFactory;
  *
  * <p>It listens only while the node reaches the leader of some shard. A node that is cut off closes
  * the port and its connections, so that a load balancer's TCP check removes the node and clients
- * connect to another.
+ * connect to another. The replica port opens and closes with it.
  *
  * <p>Thread-safe.
  */
@@ -56,7 +56,7 @@ final class PlainPort implements AutoCloseable {
   private final ReentrantLock lock = new ReentrantLock();
 
   // Guarded by the lock.
-  private @Nullable RespServer server;
+  private final List<RespServer> servers = new ArrayList<>();
   private boolean stopping;
 
   private volatile boolean closedAtLastCheck;
@@ -137,11 +137,14 @@ final class PlainPort implements AutoCloseable {
   private void check() {
     lock.lock();
     try {
-      if (stopping || shouldListen() == (server != null)) {
+      if (stopping || shouldListen() != servers.isEmpty()) {
         return;
       }
-      if (server == null) {
-        server = clients.listenPlain(address, tls, directory);
+      if (servers.isEmpty()) {
+        for (HostPort replica : config.of(ConfigKeys.LISTEN_REPLICA)) {
+          servers.add(clients.listenReplica(replica, tls, directory));
+        }
+        servers.add(clients.listenPlain(address, tls, directory));
       } else {
         log.warn(
             "closing the plain port until this node reaches the leader of a shard again: address={}",
@@ -149,11 +152,12 @@ final class PlainPort implements AutoCloseable {
         closeServer();
       }
     } catch (IOException e) {
+      closeServer();
       if (failures.isDue(System.nanoTime())) {
         log.error("cannot open the plain port, retrying: {}", e.getMessage());
       }
     } finally {
-      closedAtLastCheck = server == null;
+      closedAtLastCheck = servers.isEmpty();
       lock.unlock();
     }
   }
@@ -168,9 +172,7 @@ final class PlainPort implements AutoCloseable {
     lock.lock();
     try {
       stopping = true;
-      if (server != null) {
-        server.stopListening();
-      }
+      servers.forEach(RespServer::stopListening);
     } finally {
       lock.unlock();
     }
@@ -184,10 +186,8 @@ final class PlainPort implements AutoCloseable {
   }
 
   private void closeServer() {
-    if (server != null) {
-      server.close();
-      server = null;
-    }
+    servers.forEach(RespServer::close);
+    servers.clear();
   }
 
   @Override

@@ -6,6 +6,7 @@ import io.flotilla.node.acl.LocalAclUsers;
 import io.flotilla.node.admin.AdminServer;
 import io.flotilla.node.admin.AdminService;
 import io.flotilla.node.backup.LocalBackupSnapshots;
+import io.flotilla.node.backup.Persistence;
 import io.flotilla.node.commands.NodeCommands;
 import io.flotilla.node.config.ConfigException;
 import io.flotilla.node.config.ConfigKey;
@@ -215,6 +216,9 @@ public final class RunningNode implements AutoCloseable {
       for (HostPort address : plain) {
         resources.probe(ConfigKeys.LISTEN_PLAIN, address);
       }
+      for (HostPort address : config.of(ConfigKeys.LISTEN_REPLICA)) {
+        resources.probe(ConfigKeys.LISTEN_REPLICA, address);
+      }
       List<HostPort> sentinel = config.of(ConfigKeys.LISTEN_SENTINEL);
       for (HostPort address : sentinel) {
         resources.probe(ConfigKeys.LISTEN_SENTINEL, address);
@@ -298,7 +302,8 @@ public final class RunningNode implements AutoCloseable {
           new LocalMigrationHandler(self, state, member, memory, disk, slotLoad);
       rpc = new ClusterClients(status, imports, migration, nodeClient, calls);
       movers = new SlotMovers(rpc.migration(), calls);
-      clientServer = newClientServer(diskAdmission);
+      clientServer =
+          newClientServer(diskAdmission, NodePersistence.open(config, member, rpc, calls));
       LocalConsistencyCheckHandler localChecks = new LocalConsistencyCheckHandler(member, checks);
       detector =
           new DivergenceDetector(
@@ -343,7 +348,7 @@ public final class RunningNode implements AutoCloseable {
               memory,
               detector,
               clientServer);
-      meters = resources.push(new NodeMeters(sources, newNodeInfo()));
+      meters = resources.push(new NodeMeters(sources, clientServer.nodeInfo()));
       meters.node();
       meters.clients(clientServer);
       AdminService admin =
@@ -390,14 +395,15 @@ public final class RunningNode implements AutoCloseable {
     }
   }
 
-  private ClientServer newClientServer(DiskAdmission disk) throws StartupException {
+  private ClientServer newClientServer(DiskAdmission disk, Persistence persistence)
+      throws StartupException {
     return resources.forPort(
         ConfigKeys.LISTEN_CLIENT,
         () ->
             new ClientServer(
                 config,
                 state,
-                newNodeInfo(),
+                newNodeInfo(persistence),
                 users,
                 memory,
                 disk,
@@ -415,8 +421,9 @@ public final class RunningNode implements AutoCloseable {
         && !"no".equals(views.get().settings().values().get(ClusterSettings.PROTECTED_MODE.name()));
   }
 
-  private RunningNodeInfo newNodeInfo() {
-    return new RunningNodeInfo(config, directory.nodeId(), state, views, peers, memory, shutdown);
+  private RunningNodeInfo newNodeInfo(Persistence persistence) {
+    return new RunningNodeInfo(
+        config, directory.nodeId(), state, views, peers, memory, shutdown, persistence);
   }
 
   private void openPorts() throws StartupException {

@@ -1,5 +1,6 @@
 package io.flotilla.node.server;
 
+import io.flotilla.node.backup.Persistence;
 import io.flotilla.node.commands.NodeInfo;
 import io.flotilla.node.commands.ProcessUsage;
 import io.flotilla.node.commands.SettingsFailure;
@@ -59,6 +60,7 @@ final class RunningNodeInfo implements NodeInfo {
   private final PeerLinks peers;
   private final NodeMemory memory;
   private final NodeShutdown shutdown;
+  private final Persistence persistence;
   private final AtomicLong peakBytes = new AtomicLong();
   private final StorageUsage storageUsage = new StorageUsage();
   private volatile ProcessUsage processUsage = ProcessUsage.now();
@@ -84,7 +86,8 @@ final class RunningNodeInfo implements NodeInfo {
       ClusterViews views,
       PeerLinks peers,
       NodeMemory memory,
-      NodeShutdown shutdown) {
+      NodeShutdown shutdown,
+      Persistence persistence) {
     this.config = config;
     this.self = self;
     this.state = state;
@@ -92,6 +95,7 @@ final class RunningNodeInfo implements NodeInfo {
     this.peers = peers;
     this.memory = memory;
     this.shutdown = shutdown;
+    this.persistence = persistence;
   }
 
   @Override
@@ -301,6 +305,11 @@ final class RunningNodeInfo implements NodeInfo {
   }
 
   @Override
+  public Persistence persistence() {
+    return persistence;
+  }
+
+  @Override
   public Storage storage() {
     ClusterMember member = state.member();
     return member == null ? Storage.NONE : storageUsage.storage(member.raft().counters());
@@ -408,7 +417,7 @@ final class RunningNodeInfo implements NodeInfo {
   }
 
   @Override
-  public void shutDown(String client, boolean drain) {
-    shutdown.requestStop("requested by client " + client + (drain ? "" : ", without draining"));
+  public void shutDown(String client) {
+    shutdown.requestStop("requested by client " + client);
   }
 }

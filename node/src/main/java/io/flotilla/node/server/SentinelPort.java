@@ -1,5 +1,6 @@
 package io.flotilla.node.server;
 
+import io.flotilla.node.commands.SentinelSupport;
 import io.flotilla.node.config.ConfigException;
 import io.flotilla.node.config.ConfigKeys;
 import io.flotilla.node.config.HostPort;
@@ -85,9 +86,11 @@ final class SentinelPort implements AutoCloseable {
 
   /** Starts following the monitor, which must not have ticked yet. */
   void start(MasterMonitor monitor) {
+    SentinelSupport host = new SentinelSupport(clients.sessionContext(), clients.nodeInfo());
+    var ignored = checks.scheduleWithFixedDelay(host::sample, 1, 1, TimeUnit.SECONDS);
     RespServer.Sessions sessions =
         new ProtectedMode(
-            Sentinel.following(monitor, settings),
+            Sentinel.following(monitor, settings, host),
             () -> settings.password() != null || tls.requiresClientCertificates(),
             isProtected,
             ConfigKeys.SENTINEL_PASSWORD_FILE,

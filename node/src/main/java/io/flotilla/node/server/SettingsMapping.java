@@ -161,6 +161,9 @@ public final class SettingsMapping {
     config
         .advertisedIfOn(ConfigKeys.LISTEN_SENTINEL, ConfigKeys.ADVERTISE_SENTINEL)
         .ifPresent(address -> node.setSentinel(endpoint(address)));
+    config
+        .advertisedIfOn(ConfigKeys.LISTEN_REPLICA, ConfigKeys.ADVERTISE_REPLICA)
+        .ifPresent(address -> node.setReplica(endpoint(address)));
     return node.setId(id.hex())
         .setName(config.of(ConfigKeys.NODE_NAME))
         .setZone(config.of(ConfigKeys.NODE_ZONE))

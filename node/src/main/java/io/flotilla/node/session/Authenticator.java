@@ -3,6 +3,8 @@ package io.flotilla.node.session;
 import io.flotilla.statemachine.acl.Denial;
 import io.flotilla.statemachine.acl.Permissions;
 import java.util.List;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The sessions' interface to the ACL: authentication and permissions. Called on the connection's
@@ -31,6 +33,17 @@ public interface Authenticator {
 
   /** Authenticates the session as this user if the password is one of the user's. */
   boolean authenticate(Session session, byte[] user, byte[] password);
+
+  /**
+   * Checks the password of a named user for a client that has no session.
+   *
+   * @return the user's permissions at any later time, which are null once the user is deleted; null
+   *     if the login fails
+   */
+  @Nullable Supplier<@Nullable Permissions> logIn(String user, byte[] password);
+
+  /** Adds a denial to ACL LOG for a client that has no session. */
+  void recordDenial(SessionContext context, Denial denial, String clientInfo);
 
   /** The current permissions of the session's user. */
   Permissions permissions(Session session);

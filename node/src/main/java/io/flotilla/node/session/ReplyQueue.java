@@ -188,6 +188,7 @@ final class ReplyQueue {
 
   private void recordSlow(ClientRequest request, byte[][] shown) {
     long micros = request.executionNanos() / 1000;
+    context.counters().slow(micros);
     addEntry(context.slowLog(), micros, shown, context.settings().slowLogLength());
   }
 

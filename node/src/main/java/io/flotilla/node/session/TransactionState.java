@@ -288,7 +288,8 @@ final class TransactionState {
   /** An already watched key keeps its first version, so that changes since then are detected. */
   private void remember(BatchItem.Watched condition, ShardId shard) {
     WatchedKey key = new WatchedKey(condition.database(), ByteBuffer.wrap(condition.key()));
-    if (watched.putIfAbsent(key, new Watch(condition, shard)) == null) {
+    if (!session.isClosed() && watched.putIfAbsent(key, new Watch(condition, shard)) == null) {
+      session.context().counters().watches.add(key, watched.size() == 1);
       watchedBytes += condition.key().length + ClientMemory.NAME_OVERHEAD_BYTES;
     }
   }
@@ -299,6 +300,7 @@ final class TransactionState {
 
   private void unwatch() {
     if (!watched.isEmpty()) {
+      session.context().counters().watches.removeClient(watched.keySet());
       watched = new LinkedHashMap<>(); // clearing would keep the table of the largest WATCH
       session.connection().retain(-watchedBytes);
       watchedBytes = 0;

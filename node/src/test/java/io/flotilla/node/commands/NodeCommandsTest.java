@@ -569,7 +569,7 @@ class NodeCommandsTest {
               "mem_fragmentation_bytes:2000\r",
               "mem_clients_normal:",
               "total_reads_processed:",
-              "avg_ttl=5000\r");
+              "avg_ttl=5000,subexpiry=0\r");
     }
   }
 
@@ -639,7 +639,7 @@ class NodeCommandsTest {
   @Test
   void shutdownStopsTheNode() {
     try (RespClient client = node.connect()) {
-      client.expect("SHUTDOWN NOSAVE", "OK");
+      client.pipeline("SHUTDOWN NOSAVE");
       assertThat(client.isClosedByServer()).isTrue();
       assertThat(node.shutDown).isTrue();
     }
@@ -685,11 +685,11 @@ class NodeCommandsTest {
   // tools
 
   @Test
-  void timeAndLastsaveReturnNodeClock() {
+  void timeReturnsNodeClock() {
     try (RespClient client = node.connect()) {
-      client.expect("TIME", "[\"1700000000\", \"0\"]").expect("LASTSAVE", "1700000000");
+      client.expect("TIME", "[\"1700000000\", \"0\"]");
       node.wallMillis.addAndGet(1_234);
-      client.expect("TIME", "[\"1700000001\", \"234000\"]").expect("LASTSAVE", "1700000001");
+      client.expect("TIME", "[\"1700000001\", \"234000\"]");
     }
   }
 
@@ -802,6 +802,9 @@ class NodeCommandsTest {
     use(new TestNode(1, 1, SessionSettings.DEFAULTS.withDebugCommand(DebugAccess.YES)));
     for (BoundCommand entry : node.context.registry().entries()) {
       String name = entry.command().fullName().replace('|', ' ');
+      if (name.equals("sync")) {
+        continue; // its reply is not RESP
+      }
       int nameTokens = name.split(" ", -1).length;
       int arity = Math.abs(entry.command().arity());
       StringBuilder request = new StringBuilder(name);

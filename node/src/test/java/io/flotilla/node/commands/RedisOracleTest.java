@@ -15,6 +15,8 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.Assumptions;
 import org.junit.jupiter.api.BeforeAll;
@@ -371,13 +373,18 @@ class RedisOracleTest {
       assumeTrue(expected.contains("redis_version:7.0."), "later versions have more fields");
       String actual = ours.call(request);
       String omitted = page.substring(page.indexOf("Left out are"), page.indexOf("## Latency"));
+      String patterns =
+          Pattern.compile("`(.+?)`")
+              .matcher(omitted)
+              .results()
+              .map(each -> each.group(1).replace("…", ".*"))
+              .collect(Collectors.joining("|"));
       assertThat(
               expected
                   .lines()
                   .filter(line -> line.contains(":"))
                   .map(line -> line.substring(0, line.indexOf(':')))
-                  .filter(name ->
-                      !actual.contains("\n" + name + ":") && !omitted.contains("`" + name + "`")))
+                  .filter(name -> !actual.contains("\n" + name + ":") && !name.matches(patterns)))
           .isEmpty();
     }
   }

@@ -117,7 +117,8 @@ final class NodeMemoryTest {
         new ClusterView.Builder()
             .featureLevel(3)
             .shard(view.shards().getFirst())
-            .node(new ClusterView.Node(node('d'), "d", at, at, at, at, at, 3, false, at, null))
+            .node(
+                new ClusterView.Node(node('d'), "d", at, at, at, at, at, 3, false, at, null, null))
             .build();
     Node a = new Node('a', 4096);
     var unused = new Node('d', 256);

@@ -4,10 +4,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIOException;
 import static org.awaitility.Awaitility.await;
 
+import io.flotilla.node.commands.SentinelSupport;
 import io.flotilla.node.resp.ReplyMemoryLimit;
 import io.flotilla.node.resp.RequestMemoryLimit;
 import io.flotilla.node.resp.RespServer;
 import io.flotilla.node.resp.SocketSettings;
+import io.flotilla.node.session.RespClient;
+import io.flotilla.node.session.TestNode;
 import io.flotilla.node.tls.PortTls;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.command.FeatureLevel;
@@ -32,13 +35,15 @@ final class SentinelTest {
 
   private final List<AutoCloseable> opened = new ArrayList<>();
   private MonitoredCluster cluster = new MonitoredCluster(FeatureLevel.PLAIN_CLIENTS);
+  private final TestNode node = TestNode.leading(1);
   private int port;
 
   private void start(@Nullable String password, int maxClients) throws IOException {
     Sentinel sentinel =
         Sentinel.following(
             cluster.monitor(2),
-            new Sentinel.Settings(List.of("mymaster", "jobs"), password, maxClients, 7602));
+            new Sentinel.Settings(List.of("mymaster", "jobs"), password, maxClients, 7602),
+            new SentinelSupport(node.context, node));
     RespServer server =
         RespServer.start(
             new RespServer.Options(
@@ -66,6 +71,7 @@ final class SentinelTest {
     for (AutoCloseable each : opened.reversed()) {
       each.close();
     }
+    node.close();
   }
 
   /** Sends inline commands, and returns each reply with "|" in place of the line ends. */
@@ -127,15 +133,18 @@ final class SentinelTest {
         .startsWith("*2|*28|")
         .contains("|7601|", "|7603|", "|flags|$8|sentinel|")
         .doesNotContain("|7602|");
-    assertThat(client.call("SENTINEL REPLICAS jobs")).isEqualTo("*0|");
-    assertThat(client.call("SENTINEL SLAVES jobs")).isEqualTo("*0|");
+    assertThat(client.call("SENTINEL REPLICAS jobs"))
+        .startsWith("*2|*42|")
+        .contains(
+            "|10.0.0.1:7502|", "|10.0.0.1:7503|", "|flags|$5|slave|", "|master-port|$4|7501|");
+    assertThat(client.call("SENTINEL SLAVES jobs")).startsWith("*2|*42|");
     assertThat(client.call("SENTINEL MYID")).isEqualTo("$40|" + MonitoredCluster.id(2).hex() + "|");
     assertThat(client.call("SENTINEL CKQUORUM jobs")).startsWith("+OK 3 usable Sentinels.");
     assertThat(client.call("ROLE")).isEqualTo("*2|$8|sentinel|*2|$8|mymaster|$4|jobs|");
     assertThat(client.call("INFO"))
         .contains(
             "|redis_mode:sentinel|",
-            "|master1:name=jobs,status=ok,address=10.0.0.1:7501,slaves=0,sentinels=3|");
+            "|master1:name=jobs,status=ok,address=10.0.0.1:7501,slaves=2,sentinels=3|");
     assertThat(client.call("INFO server")).contains("# Server").doesNotContain("# Sentinel");
   }
 
@@ -228,6 +237,85 @@ final class SentinelTest {
     assertThat(client.call("AUTH secret")).isEqualTo("+OK|");
     assertThat(client.call("SENTINEL GET-MASTER-ADDR-BY-NAME jobs")).isEqualTo(ADDRESS);
     assertThat(new Client().call("HELLO 3 AUTH default secret")).startsWith("%6|");
+  }
+
+  @Test
+  void namedUsersHaveTheClustersPasswordsAndPermissions() throws IOException {
+    start("secret", 10);
+    RespClient admin = node.connect();
+    opened.add(admin);
+    admin.expect(
+        "ACL SETUSER app on >pw &+switch-master +subscribe +acl|whoami +sentinel|get-master-addr-by-name",
+        "OK");
+    Client client = new Client();
+    Client subscriber = new Client();
+
+    assertThat(client.call("AUTH default pw")).startsWith("-WRONGPASS ");
+    assertThat(client.call("AUTH app secret")).startsWith("-WRONGPASS ");
+    assertThat(client.call("AUTH app pw")).isEqualTo("+OK|");
+    assertThat(client.call("ACL WHOAMI")).isEqualTo("$3|app|");
+    assertThat(client.call("SENTINEL GET-MASTER-ADDR-BY-NAME jobs")).isEqualTo(ADDRESS);
+    assertThat(client.call("SENTINEL FAILOVER jobs"))
+        .isEqualTo("-NOPERM User app has no permissions to run the 'sentinel|failover' command|");
+    assertThat(client.call("PSUBSCRIBE *")).startsWith("-NOPERM ");
+    assertThat(client.call("SUBSCRIBE +sdown")).startsWith("-NOPERM ");
+    assertThat(admin.call("ACL LOG")).contains("sentinel|failover");
+    assertThat(subscriber.call("HELLO 3 AUTH app pw")).startsWith("%6|");
+    assertThat(subscriber.call("SUBSCRIBE +switch-master")).endsWith(":1|");
+
+    admin.expect("ACL SETUSER app resetchannels", "OK");
+    assertThat(subscriber.read()).isEqualTo("closed");
+    admin.expect("ACL DELUSER app", "1");
+    assertThat(client.read()).isEqualTo("closed");
+  }
+
+  @Test
+  void silentReplicaIsFlaggedAndAnnounced() throws IOException {
+    Client client = startAndConnect();
+    client.call("HELLO 3");
+    client.call("PSUBSCRIBE ?sdown");
+
+    cluster.isolated.add(3);
+    cluster.advance(1_500);
+    assertThat(client.read())
+        .contains("|+sdown|", "|slave 10.0.0.1:7503 10.0.0.1 7503 @ mymaster 10.0.0.1 7501|");
+    assertThat(client.read()).contains("@ jobs");
+    assertThat(client.call("SENTINEL REPLICAS jobs"))
+        .containsOnlyOnce("|s_down,slave,disconnected|");
+
+    cluster.isolated.clear();
+    cluster.advance(1_500);
+    assertThat(client.read()).contains("|-sdown|");
+  }
+
+  @Test
+  void operatorsCanInspectSettingsCommandsAndClients() throws IOException {
+    Client client = startAndConnect();
+    Client subscriber = new Client();
+    subscriber.call("CLIENT SETINFO lib-name ioredis");
+    subscriber.call("SUBSCRIBE +switch-master");
+
+    assertThat(client.call("SENTINEL CONFIG GET *")).startsWith("*14|$17|resolve-hostnames|");
+    assertThat(client.call("SENTINEL CONFIG GET *-PORT announce-port"))
+        .isEqualTo("*2|$13|announce-port|$4|7602|");
+    assertThat(client.call("COMMAND COUNT")).isEqualTo(":15|");
+    assertThat(client.call("COMMAND INFO get sentinel|myid"))
+        .startsWith("*2|$-1|*10|$13|sentinel|myid|:2|*1|+admin|");
+    assertThat(client.call("COMMAND DOCS")).startsWith("*30|");
+    assertThat(client.call("SENTINEL HELP")).contains("|+REPLICAS name|");
+    assertThat(client.call("INFO"))
+        .contains(
+            "|uptime_in_seconds:",
+            "|used_cpu_sys:",
+            "|pubsub_clients:1|",
+            "|total_connections_received:2|");
+    assertThat(client.call("CLIENT INFO")).contains(" flags=N ", " cmd=client|info user=default ");
+    assertThat(client.call("CLIENT LIST TYPE pubsub"))
+        .containsOnlyOnce("id=")
+        .contains(" flags=P ", " sub=1 ", " lib-name=ioredis ");
+    assertThat(client.call("CLIENT LIST ID x")).isEqualTo("-ERR Invalid client ID|");
+    assertThat(client.call("CLIENT KILL USER default")).isEqualTo(":1|");
+    assertThat(subscriber.read()).isEqualTo("closed");
   }
 
   @Test

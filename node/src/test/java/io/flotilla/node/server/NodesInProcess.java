@@ -80,9 +80,12 @@ final class NodesInProcess implements AutoCloseable {
         .with("raft.election-max-millis", "5000");
   }
 
-  /** Gives every node added so far the listeners {@code plain} and {@code sentinel}. */
+  /**
+   * Gives every node added so far the listeners {@code plain}, {@code sentinel} and {@code
+   * replica}.
+   */
   NodesInProcess withPlainPorts() {
-    names.forEach(name -> move(name, "plain", "sentinel"));
+    names.forEach(name -> move(name, "plain", "sentinel", "replica"));
     return this;
   }
 

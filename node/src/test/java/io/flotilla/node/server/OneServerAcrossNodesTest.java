@@ -6,6 +6,8 @@ import static org.awaitility.Awaitility.await;
 import io.flotilla.node.session.RespClient;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -151,8 +153,46 @@ final class OneServerAcrossNodesTest {
       client.pipeline("SET a 1", "SET b 1", "SELECT 1", "SET c 1 EX 1000", "INFO keyspace");
       client.expectNext("OK").expectNext("OK").expectNext("OK").expectNext("OK");
       assertThat(client.reply())
-          .contains("db0:keys=2,expires=0,avg_ttl=0\r\ndb1:keys=1,expires=1,avg_ttl=");
+          .contains("db0:keys=2,expires=0,avg_ttl=0,subexpiry=0\r\ndb1:keys=1,expires=1,avg_ttl=");
     }
+  }
+
+  @Test
+  void keySizesCoverAllShards() {
+    RespClient client = plain("n3").expect("FLUSHALL", "OK");
+    client.expect("SET a 12345", "OK").expect("SET b 1234", "OK").expect("HSET h a 1 b 2", "2");
+    client.expect("HEXPIRE h 1000 FIELDS 1 a", "[1]");
+
+    assertThat(client.call("INFO keyspace keysizes"))
+        .contains(
+            ",subexpiry=1\r", "db0_distrib_strings_sizes:4=2\r", "db0_distrib_hashes_items:2=1\r");
+  }
+
+  @Test
+  void saveWritesAllKeysButNoUsersOnEveryNode() throws IOException {
+    RespClient client = plain("n2").expect("ACL SETUSER unsaved-user", "OK");
+    client.expect("SET a saved-a", "OK").expect("SET b saved-b", "OK");
+
+    client.pipeline("SAVE", "FLUSHALL");
+    client.expectNext("OK").expectNext("OK");
+
+    String lastSave = client.call("LASTSAVE");
+    for (String name : NAMES) {
+      assertThat(
+              Files.readString(
+                  directory.resolve(name).resolve("dump.rdb"), StandardCharsets.ISO_8859_1))
+          .startsWith("REDIS")
+          .contains("saved-a", "saved-b")
+          .doesNotContain("unsaved-user");
+      assertThat(plain(name).expect("LASTSAVE", lastSave).call("INFO persistence"))
+          .contains("rdb_last_save_time:" + lastSave);
+    }
+    client.expect("BGREWRITEAOF", "Background append only file rewriting started");
+    RespClient other = connect("n3", "client");
+    await()
+        .untilAsserted(() ->
+            assertThat(other.call("INFO persistence"))
+                .contains("aof_rewrites:1\r", "aof_last_bgrewrite_status:ok"));
   }
 
   @Test

@@ -105,18 +105,6 @@ final class OperatorMessagesTest {
   }
 
   @Test
-  void commandsThatAskForFilePointToBackup() throws Exception {
-    try (NodesInProcess nodes = new NodesInProcess(directory, 1)) {
-      nodes.startAll();
-      try (RespClient client = new RespClient(nodes.port("n1", "client"))) {
-        for (String command : List.of("SAVE", "BGSAVE", "SYNC")) {
-          assertThat(client.call(command)).contains("flotilla backup FILE");
-        }
-      }
-    }
-  }
-
-  @Test
   void checkWarnsIfFileDoesNotFitInMemory() throws Exception {
     try (NodesInProcess nodes = new NodesInProcess(directory, 1)) {
       nodes.startAll();

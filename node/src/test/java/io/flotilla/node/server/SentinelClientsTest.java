@@ -59,6 +59,7 @@ final class SentinelClientsTest {
           RedisClient client = RedisClient.create(uri.build());
           StatefulRedisConnection<String, String> lettuce = client.connect()) {
         awaitWrites(jedis, lettuce, "start");
+        assertReplicasServeReads(nodes);
 
         Object jedisId = jedis.executeCommand(new CommandArguments(Command.CLIENT).add("ID"));
         long lettuceId = lettuce.sync().clientId();
@@ -116,6 +117,28 @@ final class SentinelClientsTest {
           await().until(() -> sentinel.call("SENTINEL FAILOVER " + NAME).contains("NOGOODSLAVE"));
         }
       }
+    }
+  }
+
+  /** ioredis and other libraries disconnect from a replica that reports another role. */
+  private static void assertReplicasServeReads(NodesInProcess nodes) {
+    try (Jedis sentinel = new Jedis(HOST, nodes.port("n1", "sentinel"))) {
+      await()
+          .ignoreExceptions()
+          .untilAsserted(() ->
+              assertThat(sentinel.sentinelReplicas(NAME))
+                  .hasSize(2)
+                  .allSatisfy(listed -> {
+                    try (Jedis replica = new Jedis(HOST, Integer.parseInt(listed.get("port")))) {
+                      assertThat(replica.info("replication"))
+                          .contains(
+                              "role:slave",
+                              "master_link_status:up",
+                              "master_port:" + listed.get("master-port"));
+                      assertThat(replica.role()).startsWith("slave");
+                      assertThat(replica.get("jedis")).isEqualTo("start");
+                    }
+                  }));
     }
   }
 

@@ -130,7 +130,7 @@ final class TlsTest {
       try (RespClient sentinel = connect(nodes, "sentinel", application)) {
         sentinel.expect("PING", "PONG");
       }
-      for (String listener : List.of("plain", "sentinel")) {
+      for (String listener : List.of("plain", "sentinel", "replica")) {
         assertRejected(nodes, new RespClient(nodes.port("n1", listener)));
         assertRejected(nodes, connect(nodes, listener, nodeCa.client("node", nodeCa)));
       }

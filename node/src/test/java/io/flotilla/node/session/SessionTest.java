@@ -131,8 +131,8 @@ class SessionTest {
   @Test
   void unsupportedCommandErrorNamesAlternative() {
     try (RespClient client = node.connect()) {
-      assertThat(client.call("REPLICAOF no one"))
-          .startsWith("(error) ERR REPLICAOF is not supported on Flotilla: ");
+      assertThat(client.call("FAILOVER"))
+          .startsWith("(error) ERR FAILOVER is not supported on Flotilla: ");
       assertThat(client.call("CLUSTER MEET h 1"))
           .contains("CLUSTER MEET is not supported on Flotilla")
           .contains("flotilla node");

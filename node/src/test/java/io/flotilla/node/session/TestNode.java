@@ -5,6 +5,10 @@ import static org.awaitility.Awaitility.await;
 import io.flotilla.node.acl.AclEnforcer;
 import io.flotilla.node.acl.ClusterUsers;
 import io.flotilla.node.acl.LocalAclUsers;
+import io.flotilla.node.backup.BackgroundJob;
+import io.flotilla.node.backup.ClusterBackup;
+import io.flotilla.node.backup.Persistence;
+import io.flotilla.node.backup.RdbExport;
 import io.flotilla.node.blocking.BlockingCommands;
 import io.flotilla.node.clusterwide.MonitorCommand;
 import io.flotilla.node.clusterwide.PeerQueries;
@@ -61,6 +65,8 @@ import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.commands.CommandGroups;
 import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.statemachine.ids.ShardId;
+import io.flotilla.statemachine.keyspace.KeySizes;
+import io.flotilla.statemachine.keyspace.KeyspaceStats;
 import io.flotilla.testing.TestTimeouts;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -133,6 +139,20 @@ public final class TestNode implements AutoCloseable, NodeInfo {
   public final SharedValues shared = new SharedValues(queries);
 
   public volatile boolean shutDown;
+
+  /** What SAVE runs. */
+  public volatile BackgroundJob.Task save = () -> {};
+
+  /** What SYNC sends. */
+  public volatile RdbExport export = (content, out) -> ClusterBackup.writeLibraries(List.of(), out);
+
+  private final Persistence persistence =
+      new Persistence(
+          (content, out) -> export.write(content, out),
+          new BackgroundJob(
+              "saving", () -> save.run(), Thread::startVirtualThread, wallMillis::get),
+          new BackgroundJob(
+              "log compaction", () -> {}, Thread::startVirtualThread, wallMillis::get));
 
   /** The nodes that are not online. */
   public final Map<NodeId, Health> health = new ConcurrentHashMap<>(Map.of(C, Health.FAIL));
@@ -502,7 +522,8 @@ public final class TestNode implements AutoCloseable, NodeInfo {
                   shards.get(i).keyspaceHits(),
                   shards.get(i).keyspaceMisses(),
                   1_000_000,
-                  List.of(new DatabaseSize(0, 2, 1, wallMillis.get() + 5000)))));
+                  List.of(new DatabaseSize(0, 2, 1, wallMillis.get() + 5000, KeySizes.NONE)),
+                  KeyspaceStats.Expirations.NONE)));
     }
     return replicas;
   }
@@ -554,7 +575,12 @@ public final class TestNode implements AutoCloseable, NodeInfo {
   }
 
   @Override
-  public void shutDown(String client, boolean drain) {
+  public Persistence persistence() {
+    return persistence;
+  }
+
+  @Override
+  public void shutDown(String client) {
     shutDown = true;
   }
 }

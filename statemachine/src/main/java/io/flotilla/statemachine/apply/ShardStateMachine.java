@@ -642,7 +642,11 @@ public final class ShardStateMachine {
             .filter(each -> each.size() > 0)
             .map(each ->
                 new DatabaseSize(
-                    each.database(), each.size(), each.sizeWithTtl(), each.meanExpiresAtMillis()))
+                    each.database(),
+                    each.size(),
+                    each.sizeWithTtl(),
+                    each.meanExpiresAtMillis(),
+                    each.sizes()))
             .toList();
     return new ShardStats(
         counts.changes() - changesAtSnapshot,
@@ -651,7 +655,15 @@ public final class ShardStateMachine {
         counts.hits(),
         counts.misses(),
         state.replicatedTimeMillis,
-        sizes);
+        sizes,
+        counts.expirations());
+  }
+
+  /** Returns a task that counts the changes made until now as saved. Run it on the shard loop. */
+  public Runnable beginSave() {
+    long changes = databases.stats().changes();
+    return () ->
+        changesAtSnapshot = Math.clamp(changes, changesAtSnapshot, databases.stats().changes());
   }
 
   /** Resets the expired, evicted, hit and miss counters. */

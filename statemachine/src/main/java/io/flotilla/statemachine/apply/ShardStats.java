@@ -1,6 +1,8 @@
 package io.flotilla.statemachine.apply;
 
+import io.flotilla.statemachine.keyspace.KeyspaceStats;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A replica's statistics at one point in time.
@@ -12,6 +14,7 @@ import java.util.List;
  * @param keyspaceMisses the number of failed lookups
  * @param clockMillis its replicated clock
  * @param databases the sizes of its databases that have keys, by number
+ * @param expirations null if a node of an earlier release reported the counts
  */
 public record ShardStats(
     long changesSinceSnapshot,
@@ -20,6 +23,8 @@ public record ShardStats(
     long keyspaceHits,
     long keyspaceMisses,
     long clockMillis,
-    List<DatabaseSize> databases) {
-  public static final ShardStats NONE = new ShardStats(0, 0, 0, 0, 0, 0, List.of());
+    List<DatabaseSize> databases,
+    KeyspaceStats.@Nullable Expirations expirations) {
+  public static final ShardStats NONE =
+      new ShardStats(0, 0, 0, 0, 0, 0, List.of(), KeyspaceStats.Expirations.NONE);
 }

@@ -112,6 +112,9 @@ public final class FeatureLevel {
   /** From this level on, a transaction is charged for the results that its commands discard. */
   public static final int DISCARDED_RESULTS = 4;
 
+  /** SAVE, SYNC, REPLICAOF and related commands exist, and nodes record their replica ports. */
+  public static final int OPERATOR_TOOLS = 4;
+
   /** The newest level that this version supports. */
   public static final int NEWEST = 4;
 

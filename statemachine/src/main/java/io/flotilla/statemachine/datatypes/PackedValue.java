@@ -121,9 +121,12 @@ public final class PackedValue {
     };
   }
 
+  /** The number of elements of a written collection. */
+  public static int elements(byte[] source, int from) {
+    return Byte.toUnsignedInt(source[from]) | Byte.toUnsignedInt(source[from + 1]) << Byte.SIZE;
+  }
+
   private static Leaf leaf(byte[] source, int from, int to) {
-    int count =
-        Byte.toUnsignedInt(source[from]) | Byte.toUnsignedInt(source[from + 1]) << Byte.SIZE;
-    return Leaf.of(Arrays.copyOfRange(source, from + COUNT_BYTES, to), count);
+    return Leaf.of(Arrays.copyOfRange(source, from + COUNT_BYTES, to), elements(source, from));
   }
 }

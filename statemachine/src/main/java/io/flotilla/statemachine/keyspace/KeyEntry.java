@@ -113,6 +113,11 @@ final class KeyEntry {
         : unpacked.savedBytes;
   }
 
+  /** The {@link SizeClass} of the value when it was stored. */
+  int sizeClass() {
+    return unpacked == null ? PackedRecord.sizeClass(page, at) : unpacked.sizeClass;
+  }
+
   /** The earliest expiration time of the key and its hash fields. */
   long dueMillis() {
     return range.dueMillis(position);
@@ -175,6 +180,7 @@ final class KeyEntry {
       stored.value(value);
     }
     stored.words = words;
-    stored.savedBytes = savedBytes;
+    stored.savedBytes = (short) savedBytes;
+    stored.sizeClass = (short) SizeClass.of(value);
   }
 }

@@ -82,6 +82,7 @@ public final class Keyspace {
   private final SlotExpiryIndex expiryIndex = new SlotExpiryIndex();
   private final KeyspaceBytes bytes;
   private final KeyspaceStats stats;
+  private final SizeCounts sizes = new SizeCounts();
   private final OpenWalks walks = new OpenWalks();
   private int database;
   private long lastReplacement;
@@ -261,6 +262,11 @@ public final class Keyspace {
   public int sizeOfSlot(int slot) {
     SlotTable table = tables[slot];
     return table == null || hidden.has(slot) ? 0 : table.size;
+  }
+
+  /** The distribution of the keys that {@link #size} counts. */
+  public KeySizes sizes() {
+    return sizes.current();
   }
 
   /** The number of keys with a TTL. */
@@ -457,6 +463,7 @@ public final class Keyspace {
   private void replaceValue(byte[] key, KeyEntry entry, Value value, int words, long version) {
     long oldBytes = entry.bytes();
     long oldSaved = entry.savedBytes();
+    int oldClass = entry.sizeClass();
     int accessBits = entry.accessBits();
     entry.store(key, value, words, shared.pagePool);
     entry.accessBits(accessBits);
@@ -465,6 +472,10 @@ public final class Keyspace {
     long saved = entry.savedBytes() - oldSaved;
     if (grown != 0 || saved != 0) { // accessing the table is a likely cache miss
       bytes.add(table(slotOf(key)), grown, saved);
+    }
+    if (entry.sizeClass() != oldClass) {
+      sizes.add(table(slotOf(key)), oldClass, -1);
+      sizes.add(table(slotOf(key)), entry.sizeClass(), 1);
     }
   }
 
@@ -593,8 +604,9 @@ public final class Keyspace {
     }
     if (isKeyDue(entry)) {
       delete(key, entry, NotificationClass.EXPIRED, "expired");
+      stats.countSweptKey();
     } else {
-      removeDueFields(key, entry, MAX_SWEPT_FIELDS);
+      stats.countSweptFields(removeDueFields(key, entry, MAX_SWEPT_FIELDS));
     }
     return true;
   }
@@ -677,6 +689,7 @@ public final class Keyspace {
     int sign = in ? 1 : -1;
     keys += (long) sign * table.size;
     bytes.count(table, sign);
+    sizes.count(table, sign);
     keysWithTtl += sign * table.keysWithTtl;
     if (in) {
       occupied[table.slot >>> 6] |= 1L << table.slot;
@@ -936,15 +949,18 @@ public final class Keyspace {
     return expiresAt != Expirable.NEVER && expiresAt <= shared.now;
   }
 
-  private void removeDueFields(byte[] key, KeyEntry entry, long limit) {
+  private int removeDueFields(byte[] key, KeyEntry entry, long limit) {
     beforeWrite(key, entry);
     HashValue hash = (HashValue) entry.value(this.hash);
-    notifyEvent(NotificationClass.HASH, "hexpired", key, hash.removeExpired(shared.now, limit));
+    List<byte[]> removed = hash.removeExpired(shared.now, limit);
+    stats.countExpiredFields(removed.size());
+    notifyEvent(NotificationClass.HASH, "hexpired", key, removed);
     if (hash.isEmpty()) {
       delete(key, entry, NotificationClass.GENERIC, "del");
     } else {
       rewrite(key, entry, hash, entry.keyExpiresAtMillis(), shared.version);
     }
+    return removed.size();
   }
 
   private void allocate() {
@@ -980,6 +996,7 @@ public final class Keyspace {
     schedule(key, entry, Expirable.NEVER, expiresAtMillis);
     walks.inserted(entry);
     bytes.add(table, entry.bytes(), entry.savedBytes());
+    sizes.add(table, entry.sizeClass(), 1);
     table.size++;
     keys++;
     if (SlotTable.needsSplit(range)) {
@@ -1005,6 +1022,7 @@ public final class Keyspace {
     shared.copies.superseded(this, key);
     walks.removed(entry);
     bytes.add(table, -entry.bytes(), -entry.savedBytes());
+    sizes.add(table, entry.sizeClass(), -1);
     countTtl(table, entry.keyExpiresAtMillis(), Expirable.NEVER);
     expiryIndex.schedule(table, entry, Expirable.NEVER);
     range.delete(entry.position, shared.pagePool);

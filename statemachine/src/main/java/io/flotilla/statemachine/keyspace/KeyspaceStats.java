@@ -9,8 +9,23 @@ import org.jspecify.annotations.Nullable;
  * <p>Confined to the shard loop.
  */
 public final class KeyspaceStats {
+  /**
+   * The hash fields that expired, and the keys and fields that a sweep removed before any write.
+   */
+  public record Expirations(long fields, long sweptKeys, long sweptFields) {
+    public static final Expirations NONE = new Expirations(0, 0, 0);
+
+    public Expirations plus(Expirations other) {
+      return new Expirations(
+          fields + other.fields, sweptKeys + other.sweptKeys, sweptFields + other.sweptFields);
+    }
+  }
+
   private long changes;
   private long expired;
+  private long expiredFields;
+  private long sweptKeys;
+  private long sweptFields;
   private long evicted;
   private long hits;
   private long misses;
@@ -35,6 +50,11 @@ public final class KeyspaceStats {
     return expired;
   }
 
+  /** Further counts of expirations over the same period. */
+  public Expirations expirations() {
+    return new Expirations(expiredFields, sweptKeys, sweptFields);
+  }
+
   /** The number of keys that this replica has evicted over the same period. */
   public long evicted() {
     return evicted;
@@ -57,6 +77,9 @@ public final class KeyspaceStats {
   /** Resets the expired, evicted, hit and miss counters, for CONFIG RESETSTAT. */
   public void reset() {
     expired = 0;
+    expiredFields = 0;
+    sweptKeys = 0;
+    sweptFields = 0;
     evicted = 0;
     hits = 0;
     misses = 0;
@@ -93,5 +116,17 @@ public final class KeyspaceStats {
       case EVICTED -> evicted++;
       default -> changes += eventClass.isSupplementary() ? 0 : 1;
     }
+  }
+
+  void countExpiredFields(int fields) {
+    expiredFields += fields;
+  }
+
+  void countSweptKey() {
+    sweptKeys++;
+  }
+
+  void countSweptFields(int fields) {
+    sweptFields += fields;
   }
 }

@@ -94,6 +94,13 @@ final class PackedRecord {
     return (header(page, at) >>> LENGTH_BITS) & LENGTH_MASK;
   }
 
+  static int sizeClass(byte[] page, int at) {
+    Format format = format(page, at);
+    return SizeClass.of(
+        format,
+        format.isString() ? valueLength(page, at) : PackedValue.elements(page, keyEnd(page, at)));
+  }
+
   static Format format(byte[] page, int at) {
     return FORMATS[header(page, at) >>> FORMAT_SHIFT];
   }

@@ -40,6 +40,11 @@ final class SlotTable {
   int size;
   int keysWithTtl;
 
+  // Maintained by SizeCounts. The array holds pairs of a class and its number of keys.
+  int firstSizeClass;
+  int keysOfFirstSizeClass;
+  int[] otherSizeClasses = SizeCounts.NO_CLASSES;
+
   /** The sum of its entries' bytes. */
   long bytes;
 

@@ -16,7 +16,8 @@ final class UnpackedKey {
 
   // The counted size, cached because a value that was modified in place cannot report its old one.
   int words;
-  int savedBytes;
+  short savedBytes;
+  short sizeClass;
 
   UnpackedKey(byte[] key, Value value, long expiresAtMillis) {
     this.key = key;

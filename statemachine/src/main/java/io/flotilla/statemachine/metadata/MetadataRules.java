@@ -114,6 +114,9 @@ final class MetadataRules {
     if (featureLevel >= FeatureLevel.PLAIN_CLIENTS && node.hasSentinel()) {
       endpoints.add(node.getSentinel());
     }
+    if (featureLevel >= FeatureLevel.OPERATOR_TOOLS && node.hasReplica()) {
+      endpoints.add(node.getReplica());
+    }
     for (Endpoint e : endpoints) {
       if (e.getHost().isEmpty()
           || bytes(e.getHost()) > 255

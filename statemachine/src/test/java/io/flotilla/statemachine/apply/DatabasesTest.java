@@ -36,8 +36,10 @@ final class DatabasesTest {
     assertThat(shard.events).contains("0 set k", "2 set k", "2 expire k");
     assertThat(shard.machine.keys()).isEqualTo(3);
     assertThat(shard.machine.stats().databases())
+        .usingRecursiveFieldByFieldElementComparatorIgnoringFields("sizes")
         .containsExactly(
-            new DatabaseSize(0, 1, 0, 0), new DatabaseSize(2, 2, 1, shard.nowMillis + 100_000));
+            new DatabaseSize(0, 1, 0, 0, null),
+            new DatabaseSize(2, 2, 1, shard.nowMillis + 100_000, null));
   }
 
   @Test

@@ -10,9 +10,16 @@ import org.jspecify.annotations.Nullable;
 
 /** Checks that the cases reach the code of every command, rather than its argument checks. */
 public final class Coverage {
-  /** Commands that are not sent, because they stop or reconfigure the cluster. */
+  /** Commands that are not sent, because they stop, reconfigure or export the cluster. */
   public static final Set<String> EXCLUDED =
-      Set.of("shutdown", "cluster|setslot", "cluster|migrateslots");
+      Set.of(
+          "shutdown",
+          "cluster|setslot",
+          "cluster|migrateslots",
+          "save",
+          "bgsave",
+          "bgrewriteaof",
+          "sync");
 
   /**
    * Commands that always return an error at the cluster port of a healthy cluster with default
@@ -28,6 +35,8 @@ public final class Coverage {
           "migrate",
           "move",
           "object|freq",
+          "replicaof",
+          "slaveof",
           "script|kill",
           "swapdb");
 

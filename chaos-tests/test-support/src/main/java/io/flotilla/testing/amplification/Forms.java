@@ -276,6 +276,9 @@ final class Forms {
       LOLWUT VERSION 5 $million $million
       INFO everything|[,everything,]
       DEBUG HELP
+      REPLCONF $huge,1|rdb-filter-only,$huge|[,capa,eof,]
+      REPLICAOF|SLAVEOF NO ONE
+      CLUSTER SAVECONFIG
       WAIT 3 1
       WAITAOF 1 3 1
       MIGRATE 127.0.0.1 $port @string 0 1

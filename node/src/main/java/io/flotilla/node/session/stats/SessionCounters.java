@@ -4,6 +4,7 @@ import io.flotilla.statemachine.reply.Reply;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.LongAdder;
 
 /** Counters for all sessions since startup or CONFIG RESETSTAT. Thread-safe. */
@@ -23,6 +24,15 @@ public final class SessionCounters {
   public final LongAdder bytesOut = new LongAdder();
   public final LongAdder outputLimitDisconnections = new LongAdder();
   public final LongAdder evictedClients = new LongAdder();
+  public final LongAdder fullSyncs = new LongAdder();
+
+  // The commands that entered the slow log.
+  public final LongAdder slowCommands = new LongAdder();
+  public final LongAdder slowMicros = new LongAdder();
+  public final AtomicLong slowestMicros = new AtomicLong();
+
+  /** Current values, which are never reset. */
+  public final WatchCounts watches = new WatchCounts();
 
   /** Commands that failed without effect and waited for their shard's leader. */
   public final LongAdder parked = new LongAdder();
@@ -48,6 +58,13 @@ public final class SessionCounters {
   /** Bytes sent per second, over the last few seconds. */
   public long bytesOutPerSecond() {
     return outRate.perSecond();
+  }
+
+  /** Counts a command that entered the slow log. */
+  public void slow(long micros) {
+    slowCommands.increment();
+    slowMicros.add(micros);
+    slowestMicros.accumulateAndGet(micros, Math::max);
   }
 
   /** Counts an error reply under its code. */
@@ -103,11 +120,15 @@ public final class SessionCounters {
           bytesOut,
           outputLimitDisconnections,
           evictedClients,
+          fullSyncs,
+          slowCommands,
+          slowMicros,
           parked,
           leaderWaitTimeouts
         }) {
       counter.reset();
     }
+    slowestMicros.set(0);
     errors.clear();
   }
 }

@@ -1,0 +1,9 @@
+package io.flotilla.node.backup;
+
+/**
+ * What a node provides to Redis's persistence commands.
+ *
+ * @param save writes the node's RDB file
+ * @param rewrite compacts the logs of the node's replicas
+ */
+public record Persistence(RdbExport export, BackgroundJob save, BackgroundJob rewrite) {}

@@ -1,0 +1,122 @@
+package io.flotilla.node.server;
+
+import com.google.protobuf.ByteString;
+import io.flotilla.node.backup.BackgroundJob;
+import io.flotilla.node.backup.BackupException;
+import io.flotilla.node.backup.ClusterBackup;
+import io.flotilla.node.backup.Persistence;
+import io.flotilla.node.backup.RdbExport;
+import io.flotilla.node.config.ConfigKeys;
+import io.flotilla.node.config.NodeConfig;
+import io.flotilla.node.consensus.GroupId;
+import io.flotilla.node.metadata.MetadataGroup;
+import io.flotilla.node.metadata.MetadataUnavailableException;
+import io.flotilla.node.raft.RaftHost;
+import io.flotilla.node.replicas.ReplicaRegistry;
+import io.flotilla.node.rpc.BackupRpcClient;
+import io.flotilla.node.rpc.ClusterClients;
+import io.flotilla.node.rpc.ClusterContext;
+import io.flotilla.node.shard.ShardReplica;
+import io.flotilla.proto.admin.BackupRequest;
+import io.flotilla.statemachine.apply.ShardStateMachine;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutorService;
+import java.util.function.Consumer;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Implements Redis's persistence commands with the cluster's backups and this node's snapshots. */
+final class NodePersistence implements RdbExport {
+  private static final Logger log = LoggerFactory.getLogger(NodePersistence.class);
+
+  /** A save fails this far below the disk usage at which the node would reject writes. */
+  private static final int DISK_MARGIN_PERCENT = 2;
+
+  private static final Duration SNAPSHOT_TIMEOUT = Duration.ofHours(1);
+
+  private final MemberAccess access;
+  private final ClusterClients rpc;
+  private final ExecutorService executor;
+
+  private NodePersistence(MemberAccess access, ClusterClients rpc, ExecutorService executor) {
+    this.access = access;
+    this.rpc = rpc;
+    this.executor = executor;
+  }
+
+  static Persistence open(
+      NodeConfig config, MemberAccess access, ClusterClients rpc, ExecutorService executor)
+      throws IOException {
+    NodePersistence node = new NodePersistence(access, rpc, executor);
+    DumpFile file =
+        new DumpFile(
+            config.of(ConfigKeys.NODE_DIRECTORY),
+            config.of(ConfigKeys.DISK_REFUSE_WRITES_PERCENT) - DISK_MARGIN_PERCENT);
+    return new Persistence(
+        node,
+        new BackgroundJob("saving", () -> node.save(file), executor, System::currentTimeMillis),
+        new BackgroundJob(
+            "log compaction", node::compactLogs, executor, System::currentTimeMillis));
+  }
+
+  @Override
+  public void write(Content content, Consumer<ByteString> output) throws IOException {
+    ClusterContext cluster = rpc.context();
+    if (cluster == null) {
+      throw new IOException("the node does not belong to a cluster yet");
+    }
+    try {
+      switch (content) {
+        case ALL -> backUp(cluster, output);
+        case FUNCTIONS -> {
+          rpc.migration().change(MetadataGroup.BARRIER); // this node's copy may lag
+          ClusterBackup.writeLibraries(cluster.state().get().getLibrariesList(), output);
+        }
+        case NOTHING -> ClusterBackup.writeLibraries(List.of(), output);
+      }
+    } catch (BackupException | MetadataUnavailableException e) {
+      throw new IOException(e.getMessage(), e);
+    }
+  }
+
+  private void backUp(ClusterContext cluster, Consumer<ByteString> output) throws BackupException {
+    new ClusterBackup(
+            BackupRequest.getDefaultInstance(),
+            () -> cluster.state().get().toBuilder().clearUsers().clearSettings().build(),
+            cluster::leaderOf,
+            new BackupRpcClient(rpc.grpc()),
+            executor,
+            NodeRuntimeState.VERSION,
+            System::currentTimeMillis,
+            part -> output.accept(part.getData()))
+        .run();
+  }
+
+  private void save(DumpFile file) throws IOException {
+    CompletableFuture<Boolean> saved = new CompletableFuture<>();
+    for (ShardReplica replica : access.member().shards().shards()) {
+      var unused =
+          replica
+              .onLoop(ShardStateMachine::beginSave)
+              .thenCombine(saved, (count, done) -> count)
+              .thenCompose(count ->
+                  replica.onLoop(machine -> {
+                    count.run();
+                    return true;
+                  }));
+    }
+    file.write(this);
+    saved.complete(true);
+    log.info("saved the cluster's keys as an RDB file in the data directory");
+  }
+
+  private void compactLogs() {
+    RaftHost raft = access.member().raft();
+    for (GroupId group : raft.groups()) {
+      ReplicaRegistry.awaitChange(raft.takeSnapshot(group), SNAPSHOT_TIMEOUT);
+    }
+  }
+}

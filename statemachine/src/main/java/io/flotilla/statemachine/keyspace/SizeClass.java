@@ -1,0 +1,65 @@
+package io.flotilla.statemachine.keyspace;
+
+import io.flotilla.statemachine.datatypes.HashValue;
+import io.flotilla.statemachine.datatypes.ListValue;
+import io.flotilla.statemachine.datatypes.PackedValue;
+import io.flotilla.statemachine.datatypes.SetValue;
+import io.flotilla.statemachine.datatypes.SortedSetValue;
+import io.flotilla.statemachine.datatypes.StringValue;
+import io.flotilla.statemachine.datatypes.Value;
+import io.flotilla.statemachine.expiry.Expirable;
+
+/**
+ * Encodes a value's type and the binary order of magnitude of its length as one small number. Keys
+ * are counted by this number for {@link KeySizes}. Nodes exchange it, so the encoding is fixed.
+ */
+final class SizeClass {
+  /** One magnitude for the length 0, and one for each power of two up to 2³⁰. */
+  static final int MAGNITUDES = 32;
+
+  static final int STRING = 0;
+  static final int LIST = MAGNITUDES;
+  static final int SET = 2 * MAGNITUDES;
+  static final int SORTED_SET = 3 * MAGNITUDES;
+  static final int HASH = 4 * MAGNITUDES;
+  static final int HASH_WITH_TTLS = 5 * MAGNITUDES;
+
+  /** As in Redis, streams are not counted by length. */
+  static final int STREAM = 6 * MAGNITUDES;
+
+  static final int COUNT = STREAM + 1;
+
+  private SizeClass() {}
+
+  static int of(Value value) {
+    if (value instanceof StringValue string) {
+      return STRING + magnitude(string.length());
+    }
+    return switch (value) {
+      case ListValue list -> LIST + magnitude(list.size());
+      case SetValue set -> SET + magnitude(set.size());
+      case SortedSetValue set -> SORTED_SET + magnitude(set.size());
+      case HashValue hash ->
+          (hash.firstExpiresAtMillis() == Expirable.NEVER ? HASH : HASH_WITH_TTLS)
+              + magnitude(hash.size());
+      default -> STREAM;
+    };
+  }
+
+  /** The class of a packed value with this many bytes or elements. */
+  static int of(PackedValue.Format format, int length) {
+    int type =
+        switch (format) {
+          case STRING, STRING_CHANGED_IN_PLACE -> STRING;
+          case LIST -> LIST;
+          case SET, INTEGER_SET -> SET;
+          case SORTED_SET -> SORTED_SET;
+          case HASH -> HASH;
+        };
+    return type + magnitude(length);
+  }
+
+  private static int magnitude(long length) {
+    return Math.min(MAGNITUDES - 1, Long.SIZE - Long.numberOfLeadingZeros(length));
+  }
+}
