@@ -44,9 +44,6 @@ import org.jspecify.annotations.Nullable;
  * <p>Calls block unless noted. Failures are thrown as {@link CommandException}.
  */
 final class ClusterLibraries {
-  /** Every shard holds the compiled libraries, and dense code is 30 times the size of its text. */
-  private static final long MAX_CODE_BYTES = 8 << 20;
-
   /**
    * How existing libraries are treated when others are loaded; the policies of FUNCTION RESTORE.
    */
@@ -103,10 +100,10 @@ final class ClusterLibraries {
   }
 
   private static void checkCodeSize(LibrarySet set) {
-    if (set.all().stream().mapToLong(FunctionLibrary::codeBytes).sum() > MAX_CODE_BYTES) {
+    if (set.codeBytes() > LibrarySet.MAX_CODE_BYTES) {
       throw new CommandException(
           "ERR the compiled size of all function libraries must not exceed "
-              + MAX_CODE_BYTES
+              + LibrarySet.MAX_CODE_BYTES
               + " bytes");
     }
   }

@@ -13,6 +13,7 @@ import io.flotilla.node.session.ClientRequest;
 import io.flotilla.node.session.CommandRegistry.Bindings;
 import io.flotilla.node.session.CommandRunner;
 import io.flotilla.node.session.CommandRunner.Target;
+import io.flotilla.node.session.EntryCommand;
 import io.flotilla.node.session.GlobMatchBudget;
 import io.flotilla.node.session.NodeCommand;
 import io.flotilla.node.session.Session;
@@ -120,6 +121,9 @@ final class FunctionCommands {
   }
 
   void bind(Bindings bindings) {
+    for (String change : List.of("load", "delete", "flush", "restore")) {
+      bindings.inEntry("function|" + change, EntryCommand.thenOnNode(EntryCommand.UNCHANGED));
+    }
     bindings
         .run("function|load", new Change(this::load))
         .run("function|delete", new Change(this::delete))

@@ -133,6 +133,20 @@ final class PlainScriptsTest {
   }
 
   @Test
+  void functionCallSeesTheEarlierChangesOfItsTransaction() {
+    String library = "#!lua\tname=t\nredis.register_function('t',function()return(%d)end)";
+    String call = "FCALL t 1 a";
+
+    assertThat(exec(one, "FUNCTION LOAD " + library.formatted(1), call)).isEqualTo("[\"t\", 1]");
+    assertThat(exec(one, "FUNCTION LOAD " + library.formatted(2), call))
+        .isEqualTo("[(error) ERR Library 't' already exists, 1]");
+    assertThat(exec(one, call, "FUNCTION LOAD REPLACE " + library.formatted(3), call))
+        .isEqualTo("[1, \"t\", 3]");
+    assertThat(exec(other, call, "FUNCTION DELETE t", call))
+        .isEqualTo("[3, OK, (error) ERR Function not found]");
+  }
+
+  @Test
   void readOnlyScriptIsCachedAtTheClusterPort() {
     await("a leader that stays").until(() -> nodes.names().stream().anyMatch(this::runsByDigest));
   }

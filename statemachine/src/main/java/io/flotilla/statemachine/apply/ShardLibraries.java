@@ -10,6 +10,9 @@ import java.util.List;
  * group.
  */
 final class ShardLibraries implements SnapshotHeaderSection {
+  /** Has no changes between items, so it is not part of a snapshot. */
+  final TransactionLibraries inTransaction = new TransactionLibraries(this);
+
   private long version;
   private List<ByteString> texts = List.of();
   private LibrarySet set = LibrarySet.EMPTY;

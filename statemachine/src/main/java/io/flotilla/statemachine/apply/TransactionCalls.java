@@ -68,6 +68,10 @@ final class TransactionCalls {
       }
       return Reply.OK;
     }
+    if (argv.length > 1 && arguments.is(0, "FUNCTION")) {
+      state.libraries.inTransaction.add(arguments);
+      return Reply.OK;
+    }
     if (argv.length % 2 == 0 && arguments.is(0, "CONFIG") && arguments.is(1, "SET")) {
       return configure(arguments);
     }
@@ -92,6 +96,7 @@ final class TransactionCalls {
 
   /** Called after the transaction's last command. */
   void end() {
+    state.libraries.inTransaction.clear();
     if (originalSettings != null) {
       executor.useSettings(originalSettings);
     }

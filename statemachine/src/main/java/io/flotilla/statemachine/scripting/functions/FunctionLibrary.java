@@ -31,7 +31,7 @@ public final class FunctionLibrary {
    * Step limit of the top level, which each invocation is charged for again. Must be equal on all
    * replicas, like the memory limit below.
    */
-  private static final long MAX_STEPS = 1_000_000;
+  public static final long MAX_STEPS = 1_000_000;
 
   private static final long MAX_BYTES = 16L << 20;
 

@@ -13,6 +13,9 @@ import org.jspecify.annotations.Nullable;
 
 /** A set of function libraries in which function names are unique. Immutable and thread-safe. */
 public final class LibrarySet {
+  /** Every shard holds the compiled libraries, and dense code is 30 times the size of its text. */
+  public static final long MAX_CODE_BYTES = 8 << 20;
+
   /** No libraries. */
   public static final LibrarySet EMPTY = new LibrarySet(List.of());
 
@@ -80,6 +83,11 @@ public final class LibrarySet {
   /** Returns the named function, ignoring case, or null. */
   public @Nullable Found function(byte[] name) {
     return functions.get(RegisteredFunction.key(Ascii.text(name)));
+  }
+
+  /** The heap size of all compiled code. */
+  public long codeBytes() {
+    return libraries.values().stream().mapToLong(FunctionLibrary::codeBytes).sum();
   }
 
   /** The total number of functions. */
