@@ -2,7 +2,7 @@ package io.flotilla.node.session;
 
 import io.flotilla.node.metadata.ClusterView.Shard;
 import io.flotilla.node.shard.Request.Kind;
-import io.flotilla.statemachine.bytes.Ascii;
+import io.flotilla.statemachine.commands.transactions.TransactionCommands;
 import io.flotilla.statemachine.log.BatchItem;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.List;
@@ -22,7 +22,7 @@ import java.util.function.Consumer;
 @SuppressWarnings("ArrayRecordComponent") // never compared
 record ReplicaTransaction(
     ClientRequest exec, List<BatchItem.Watched> watched, List<byte[][]> reads) {
-  private static final byte[] WATCH = Ascii.bytes("WATCH");
+  
 
   /**
    * Starts the transaction.
@@ -36,8 +36,8 @@ record ReplicaTransaction(
     SubRequestGroup group =
         new SubRequestGroup(session, exec, replies -> callback.accept(result(replies)));
     for (BatchItem.Watched each : watched) {
-      byte[][] argv = {WATCH, each.key()};
-      group.add(shard, slot, kind, registry.command(argv), argv);
+      byte[][] argv = TransactionCommands.checkTokenArguments(each.key(), each.version());
+      group.add(shard, slot, kind, TransactionCommands.CHECK_TOKEN, argv);
     }
     for (byte[][] argv : reads) {
       group.add(shard, slot, kind, registry.command(argv), argv);
@@ -52,7 +52,7 @@ record ReplicaTransaction(
       }
     }
     for (int i = 0; i < watched.size(); i++) {
-      if (!replies.get(i).equals(Reply.array(Reply.integer(watched.get(i).version())))) {
+      if (!replies.get(i).equals(Reply.ONE)) {
         return Reply.NIL_ARRAY;
       }
     }

@@ -327,7 +327,7 @@ final class CommandExecutor {
       return rejection; // all or nothing
     }
     for (BatchItem.Watched watched : transaction.watched()) {
-      if (databases.at(watched.database()).versionOf(watched.key()) != watched.version()) {
+      if (!databases.watchTokens().isUnchanged(watched.database(), watched.key(), watched.version())) {
         return Reply.NIL_ARRAY;
       }
     }
@@ -478,7 +478,7 @@ final class CommandExecutor {
 
   /** Replays a source shard's write on keys being migrated from it, exactly as it ran there. */
   void replayMigratedWrite(MoveRecords.Call call, EncodingLimits limits) {
-    databases.beginWrite(call.timeMillis(), state.index);
+    databases.beginWrite(call.timeMillis(), state.version());
     Command command = table.find(call.argv());
     if (command != null && command.body() instanceof Body.Write write) {
       WriteContext replay =

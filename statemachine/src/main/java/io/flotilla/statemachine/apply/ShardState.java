@@ -1,10 +1,12 @@
 package io.flotilla.statemachine.apply;
 
+import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
 import io.flotilla.proto.snapshot.HashKey;
 import io.flotilla.proto.snapshot.LastDeletion;
 import io.flotilla.proto.snapshot.LastReplacement;
 import io.flotilla.proto.snapshot.ShardHead;
+import io.flotilla.statemachine.bytes.ByteSource;
 import io.flotilla.statemachine.bytes.ByteSource.CorruptException;
 import io.flotilla.statemachine.bytes.HashSlot;
 import io.flotilla.statemachine.bytes.SipHash;
@@ -25,6 +27,10 @@ final class ShardState {
   long index = -1;
   long replicatedTimeMillis;
   int featureLevel;
+
+  /** The commands and transactions that have run with a version of their own. */
+  long versionedItems;
+
   final SlotOwnership ownership = new SlotOwnership();
   final ReplicatedSettings settings = new ReplicatedSettings();
   final BlockedClientsSection blocked = new BlockedClientsSection();
@@ -40,6 +46,11 @@ final class ShardState {
 
   private @Nullable SipHash hash;
   private Databases databases = new Databases(new SipHash(0, 0));
+
+  /** The version of the keys that change now. Below feature level 4, it is the log index. */
+  long version() {
+    return index + versionedItems;
+  }
 
   /** Whether the shard has applied its Genesis entry. */
   boolean isInitialized() {
@@ -72,6 +83,10 @@ final class ShardState {
     }
     for (Keyspace keyspace : databases.all()) {
       saveVersions(keyspace, header);
+    }
+    if (featureLevel >= FeatureLevel.EXACT_WATCH) {
+      header.setVersionedItems(versionedItems);
+      header.setTombstones(ByteString.copyFrom(databases.tombstones().encode()));
     }
     sections.forEach(section -> section.save(header));
     return header.build().toByteArray();
@@ -121,7 +136,11 @@ final class ShardState {
       initialize(new SipHash(header.getHash().getKey0(), header.getHash().getKey1()));
     }
     sections.forEach(section -> section.restore(header));
-    databases.beginWrite(0, index); // before all expiration times
+    versionedItems = header.getVersionedItems();
+    if (!header.getTombstones().isEmpty()) {
+      databases.tombstones().restore(new ByteSource(header.getTombstones().asReadOnlyByteBuffer()));
+    }
+    databases.beginWrite(0, version()); // before all expiration times
     databases.accessStats().settings(settings.memory(featureLevel));
     databases.accessStats().setTime(replicatedTimeMillis);
     for (LastDeletion deletion : header.getLastDeletionsList()) {

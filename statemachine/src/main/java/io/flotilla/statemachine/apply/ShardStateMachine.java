@@ -127,7 +127,7 @@ public final class ShardStateMachine {
       long entryTerm, long entryIndex, LogEntry entry, BatchItemListener listener) {
     skip(entryTerm, entryIndex);
     state.replicatedTimeMillis = Math.max(state.replicatedTimeMillis, entry.timestampMillis());
-    databases.beginWrite(state.replicatedTimeMillis, state.index);
+    databases.beginWrite(state.replicatedTimeMillis, state.version());
     state.chunkedCommands.dropAbandoned(state.replicatedTimeMillis);
     executor.beginEntry(
         entry instanceof LogEntry.Batch batch && batch.budget() != null
@@ -250,10 +250,11 @@ public final class ShardStateMachine {
    */
   private void rebind() {
     databases = state.databases();
-    databases.beginWrite(state.replicatedTimeMillis, state.index);
+    databases.beginWrite(state.replicatedTimeMillis, state.version());
     databases.events(executor.observer());
     databases.accessStats().settings(state.settings.memory(state.featureLevel));
     databases.countPackedSizes(state.featureLevel >= FeatureLevel.PACKED_SIZES);
+    databases.exactWatch(state.featureLevel >= FeatureLevel.EXACT_WATCH);
     executor.rebind(state);
     deduplicator.rebind(state);
     blocking.rebind(state);
@@ -322,6 +323,10 @@ public final class ShardStateMachine {
       long maxReplyBytes,
       @Nullable Command command,
       int position) {
+    if (state.featureLevel >= FeatureLevel.EXACT_WATCH) {
+      state.versionedItems++;
+      databases.version(state.version());
+    }
     long randomSeed =
         executor
             .localValues()
@@ -375,8 +380,11 @@ public final class ShardStateMachine {
     Reply reply =
         readAtReplicatedTime(
             read.command(), read.argv(), read.caller(), randomSeed, reads.nextLimitBytes());
-    databases.beginWrite(state.replicatedTimeMillis, state.index);
+    databases.beginWrite(state.replicatedTimeMillis, state.version());
     reads.charge(executor.lastRead());
+    if (state.featureLevel >= FeatureLevel.EXACT_WATCH) {
+      return reply;
+    }
     boolean mayServe = !state.blocked.waiters.isEmpty();
     return watchedVersions.adjusted(items, position, state.index, mayServe, read, reply);
   }

@@ -135,7 +135,7 @@ public final class SlotMoves {
     Databases databases = databases();
     databases.events(KeyspaceEventListener.NO_OP);
     databases.hide(SlotSet.NONE);
-    databases.beginWrite(0, state.index); // before all expiration times
+    databases.beginWrite(0, state.version()); // before all expiration times
     databases.accessStats().setTime(state.replicatedTimeMillis);
     EncodingLimits limits =
         ClusterSettings.encodingLimits(
@@ -144,11 +144,11 @@ public final class SlotMoves {
         ByteSource.of(
             state.chunkedCommands.take(ChunkedCommands.MIGRATION_ID).concat(copy.getContent())),
         databases,
-        state.index,
+        state.version(),
         call -> executor.replayMigratedWrite(call, limits),
         state.scripts::add);
     if (copy.hasSealedAtMillis()) {
-      databases.beginWrite(copy.getSealedAtMillis(), state.index);
+      databases.beginWrite(copy.getSealedAtMillis(), state.version());
       databases.expireAll(state.moving.slots());
     }
     databases.hide(state.moving.slots());
@@ -190,7 +190,7 @@ public final class SlotMoves {
       slots
           .ranges((first, last) -> new LogEntry.SlotRange(first, last, epoch))
           .forEach(state.ownership::own);
-      databases().arrived(slots, state.index);
+      databases().arrived(slots, state.version());
     }
     end(number);
   }

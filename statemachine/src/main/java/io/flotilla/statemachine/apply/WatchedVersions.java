@@ -2,6 +2,7 @@ package io.flotilla.statemachine.apply;
 
 import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.command.Command.Body;
+import io.flotilla.statemachine.keyspace.WatchTokens;
 import io.flotilla.statemachine.log.BatchItem;
 import io.flotilla.statemachine.reply.Reply;
 import java.nio.ByteBuffer;
@@ -11,16 +12,15 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * Adjusts the key versions that a WATCH inside an entry records. A version is a log index, so it
+ * Adjusts the key versions that a WATCH inside an entry records below feature level 4. There, a version is a log index, so it
  * cannot distinguish two changes in the same entry. A key that this entry has already changed and
- * may change again is therefore watched at {@link #NO_VERSION}, and its transaction aborts, as it
+ * may change again is therefore watched at {@link WatchTokens#CHANGED}, and its transaction aborts, as it
  * must if the second change happens.
  */
 final class WatchedVersions {
   private static final String WATCH = "watch";
 
-  /** A version that no key ever has. */
-  private static final long NO_VERSION = -1;
+  
 
   private final CommandExecutor executor;
 
@@ -64,7 +64,7 @@ final class WatchedVersions {
           adjusted.get(i) instanceof Reply.Int version && version.value() == index;
       if (isOfThisEntry
           && (mayServe || lastTouching(items, index, read.argv()[i + 1]) > position)) {
-        adjusted.set(i, Reply.integer(NO_VERSION));
+        adjusted.set(i, Reply.integer(WatchTokens.CHANGED));
       }
     }
     return Reply.array(adjusted);

@@ -3,6 +3,7 @@ package io.flotilla.statemachine.command;
 import io.flotilla.statemachine.datatypes.DataType;
 import io.flotilla.statemachine.datatypes.EncodingLimits;
 import io.flotilla.statemachine.datatypes.HashValue;
+import io.flotilla.statemachine.datatypes.StreamValue;
 import io.flotilla.statemachine.datatypes.StringValue;
 import io.flotilla.statemachine.datatypes.Value;
 import io.flotilla.statemachine.expiry.Expirable;
@@ -130,9 +131,16 @@ public final class WriteContext extends ReadContext {
     keyspace().notifyEvent(NotificationClass.HASH, event, key, fields);
   }
 
-  /** Stores a changed or new non-empty value without a notification. */
+  /** Stores a changed or new non-empty value without a notification, and without aborting a WATCH. */
   public void changedSilently(byte[] key, Value value) {
     keyspace().changed(key, value);
+  }
+
+  /** Like {@link #changed}, for a stream's groups or counters, which a WATCH does not cover. */
+  public void streamMetadataChanged(byte[] key, StreamValue stream, String event) {
+    changedSilently(key, stream);
+    notifyEvent(NotificationClass.STREAM, event, key);
+    signalReady(key);
   }
 
   /** Retries the clients that are blocked on a key after {@link #changedSilently}. */

@@ -35,6 +35,7 @@ public final class Databases {
 
   private final SharedKeyspaceState shared = new SharedKeyspaceState();
   private final Keyspace[] keyspaces = new Keyspace[COUNT];
+  private final WatchTokens watchTokens = new WatchTokens(this, shared);
 
   /** Creates empty databases that use this hash function for their keys. */
   public Databases(SipHash hash) {
@@ -67,13 +68,18 @@ public final class Databases {
   // ---------------------------------------------------------------- common to all databases
 
   /** See {@link Keyspace#beginWrite}. */
-  public void beginWrite(long replicatedTimeMillis, long logIndex) {
-    shared.beginWrite(replicatedTimeMillis, logIndex);
+  public void beginWrite(long replicatedTimeMillis, long version) {
+    shared.beginWrite(replicatedTimeMillis, version);
   }
 
   /** See {@link Keyspace#beginRead}. */
   public void beginRead(long nowMillis, long replicatedTimeMillis) {
     shared.beginRead(nowMillis, replicatedTimeMillis);
+  }
+
+  /** Sets the version of the current write's further changes. */
+  public void version(long version) {
+    shared.version = version;
   }
 
   /** Ends a logged command: the values that it looked up must no longer be modified. */
@@ -87,6 +93,21 @@ public final class Databases {
       shared.countsPackedSizes = on;
       all().forEach(Keyspace::recountHidden);
     }
+  }
+
+  /** Sets whether only the changes that Redis signals abort a WATCH, which needs a feature level. */
+  public void exactWatch(boolean on) {
+    shared.exactWatch = on;
+  }
+
+  /** The tokens that WATCH records and EXEC checks. */
+  public WatchTokens watchTokens() {
+    return watchTokens;
+  }
+
+  /** The deleted keys that WATCH may need. */
+  public Tombstones tombstones() {
+    return shared.tombstones;
   }
 
   /** See {@link Keyspace#needsClockAdvance}. */
@@ -207,14 +228,19 @@ public final class Databases {
   }
 
   /**
-   * Records that these slots have arrived from another shard with the entry at this index. A WATCH
+   * Records that these slots have arrived from another shard at this version. A WATCH
    * on a key that was absent before they moved away must see it as changed.
    */
-  public void arrived(SlotSet slots, long logIndex) {
-    slots.stream().forEach(slot -> at(FIRST).lastDeletion(slot, logIndex));
+  public void arrived(SlotSet slots, long version) {
+    slots.stream().forEach(slot -> at(FIRST).lastDeletion(slot, version));
     for (int number = FIRST + 1; number < COUNT; number++) {
       if (slots.has(anchorSlot(number))) {
-        at(number).lastReplacement(logIndex);
+        at(number).lastReplacement(version);
+      }
+    }
+    for (Keyspace keyspace : keyspaces) {
+      if (shared.exactWatch && !partOf(keyspace, slots).isEmpty()) {
+        shared.tombstones.markIncomplete(keyspace.database(), version);
       }
     }
   }

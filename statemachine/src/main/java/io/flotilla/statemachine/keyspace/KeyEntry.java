@@ -70,7 +70,7 @@ final class KeyEntry {
     return unpacked != null && unpacked.holds(value);
   }
 
-  /** The log index of the last modification, for WATCH. */
+  /** The version of the last modification, for WATCH. */
   long version() {
     return unpacked == null ? PackedRecord.version(page, at) : unpacked.version;
   }

@@ -29,9 +29,7 @@ import org.jspecify.annotations.Nullable;
  * way: a write to a hash removes its expired fields, a read gets the hash without them, and a hash
  * with no fields left is absent.
  *
- * <p><b>Versions.</b> A key's version is the log index of its last modification; an absent key's is
- * the index of the last deletion in its slot. No version is below the index at which the database
- * was last replaced as a whole. A spurious abort of a transaction is allowed, a missed one is not.
+ * <p><b>Versions.</b> Each write has a version, which grows with its position in the log. A key has the version of its last modification, and an absent key that of the last deletion in its slot. No version is below that at which the database was last replaced as a whole. See {@link WatchTokens}.
  *
  * <p><b>Walks.</b> A walk sees every key as it was when the walk started: before a key is changed,
  * all walks that have not passed it visit it ({@link #beforeWrite}).
@@ -130,11 +128,10 @@ public final class Keyspace {
   // ---------------------------------------------------------------- time and position
 
   /**
-   * Starts a write at this replicated time, in Unix milliseconds. Changes get the log index as
-   * their version.
+   * Starts a write at this replicated time, in Unix milliseconds. Changes get this version.
    */
-  public void beginWrite(long replicatedTimeMillis, long logIndex) {
-    shared.beginWrite(replicatedTimeMillis, logIndex);
+  public void beginWrite(long replicatedTimeMillis, long version) {
+    shared.beginWrite(replicatedTimeMillis, version);
   }
 
   /** Starts a read at {@code nowMillis}, which must not be before the replicated time. */
@@ -245,12 +242,16 @@ public final class Keyspace {
   }
 
   /**
-   * The version that WATCH records: the log index of the key's last modification or, if it is
+   * The version of the key's last modification or, if it is
    * absent, of the last deletion in its slot; but at least that of the last replacement.
    */
   public long versionOf(byte[] key) {
     KeyEntry entry = live(key);
     return Math.max(lastReplacement, entry == null ? lastDeletions[slotOf(key)] : entry.version());
+  }
+
+  long versionOf(KeyEntry entry) {
+    return Math.max(lastReplacement, entry.version());
   }
 
   /** The number of keys, including expired keys that have not been removed yet (as in Redis). */
@@ -412,11 +413,15 @@ public final class Keyspace {
   }
 
   /**
-   * Stores a non-empty value without an event. For changes that no client can be blocked on, such
-   * as a consumer's seen time.
+   * Stores a non-empty value without an event. For changes that do not abort a WATCH in Redis, such as those of consumer groups.
    */
   public void changed(byte[] key, Value value) {
-    store(key, live(key), value);
+    KeyEntry entry = live(key);
+    if (entry != null && shared.exactWatch) {
+      overwrite(key, entry, value, entry.keyExpiresAtMillis(), entry.version());
+    } else {
+      store(key, entry, value);
+    }
   }
 
   /** Stores the value of an existing key in another encoding, without changing its version. */
@@ -437,16 +442,16 @@ public final class Keyspace {
     if (entry == null) {
       insert(key, value, Expirable.NEVER);
     } else {
-      overwrite(key, entry, value, entry.keyExpiresAtMillis());
+      overwrite(key, entry, value, entry.keyExpiresAtMillis(), shared.version);
     }
   }
 
-  private void overwrite(byte[] key, KeyEntry entry, Value value, long expiresAtMillis) {
+  private void overwrite(byte[] key, KeyEntry entry, Value value, long expiresAtMillis, long version) {
     beforeWrite(key, entry);
     if (walks.anyRunning() && !entry.holds(value)) {
       walks.removed(entry);
     }
-    rewrite(key, entry, value, expiresAtMillis, shared.version);
+    rewrite(key, entry, value, expiresAtMillis, version);
     accessStats.maybeRecordAccess(entry, key);
   }
 
@@ -505,7 +510,7 @@ public final class Keyspace {
     if (entry == null) {
       insert(key, value, expiresAtMillis);
     } else {
-      overwrite(key, entry, value, expiresAtMillis);
+      overwrite(key, entry, value, expiresAtMillis, shared.version);
       touched(key);
     }
     return replaced;
@@ -567,8 +572,15 @@ public final class Keyspace {
    * Removes all keys in the slots that match the predicate. Running walks retain what they need.
    */
   public void clear(java.util.function.IntPredicate slots) {
+    boolean addsTombstones = shared.exactWatch && keys <= Tombstones.MAX_FLUSHED_KEYS;
+    if (shared.exactWatch && !addsTombstones) {
+      shared.tombstones.markIncomplete(database, shared.version);
+    }
     for (int slot = nextSlotWithKeys(0); slot < HashSlot.COUNT; slot = nextSlotWithKeys(slot + 1)) {
       if (slots.test(slot)) {
+        if (addsTombstones) {
+          addTombstones(table(slot));
+        }
         clearSlot(slot);
       }
     }
@@ -581,6 +593,15 @@ public final class Keyspace {
     for (int slot = nextSlotWithKeys(0); slot < HashSlot.COUNT; slot = nextSlotWithKeys(slot + 1)) {
       count(table(slot), false);
       vacate(slot);
+    }
+  }
+
+  private void addTombstones(SlotTable table) {
+    for (KeyRange range = table.first(); range != null; range = table.after(range)) {
+      for (int index = 0; index < range.size; index++) {
+        KeyEntry entry = range.at(index);
+        shared.tombstones.add(database, hash.hash(entry.key()), versionOf(entry));
+      }
     }
   }
 
@@ -805,12 +826,12 @@ public final class Keyspace {
     insert(key, value, expiresAtMillis);
   }
 
-  /** The log index of the last deletion in a slot. */
+  /** The version of the last deletion in a slot. */
   public long lastDeletion(int slot) {
     return lastDeletions[slot];
   }
 
-  /** Restores the log index of the last deletion in a slot. */
+  /** Restores the version of the last deletion in a slot. */
   public void lastDeletion(int slot, long index) {
     allocate();
     lastDeletions[slot] = index;
@@ -821,12 +842,12 @@ public final class Keyspace {
     return allocated;
   }
 
-  /** The log index at which the database was last swapped or arrived from another shard, or 0. */
+  /** The version at which the database was last swapped or arrived from another shard, or 0. */
   public long lastReplacement() {
     return lastReplacement;
   }
 
-  /** Restores the log index of the last replacement. */
+  /** Restores the version of the last replacement. */
   public void lastReplacement(long index) {
     lastReplacement = index;
   }
@@ -861,7 +882,7 @@ public final class Keyspace {
     return value;
   }
 
-  private @Nullable KeyEntry find(byte[] key) {
+  @Nullable KeyEntry find(byte[] key) {
     locate(key);
     KeyRange range = maybeRange(locatedSlot, locatedHash);
     if (range == null) {
@@ -909,7 +930,7 @@ public final class Keyspace {
     return entry;
   }
 
-  private @Nullable KeyEntry live(byte[] key) {
+  @Nullable KeyEntry live(byte[] key) {
     KeyEntry entry = find(key);
     if (entry == null || !isDue(entry)) {
       return entry;
@@ -1019,6 +1040,9 @@ public final class Keyspace {
     locate(key);
     SlotTable table = table(locatedSlot);
     KeyRange range = entry.range;
+    if (shared.exactWatch) {
+      shared.tombstones.add(database, locatedHash, versionOf(entry));
+    }
     shared.copies.superseded(this, key);
     walks.removed(entry);
     bytes.add(table, -entry.bytes(), -entry.savedBytes());

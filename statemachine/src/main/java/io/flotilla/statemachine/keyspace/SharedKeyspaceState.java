@@ -17,6 +17,7 @@ final class SharedKeyspaceState {
   final KeyspaceStats stats = new KeyspaceStats();
   final PagePool pagePool = new PagePool();
   final ValueCopies copies = new ValueCopies();
+  final Tombstones tombstones = new Tombstones();
 
   /**
    * The keyspaces that have allocated their per-slot arrays; all others are empty. Its content and
@@ -30,6 +31,7 @@ final class SharedKeyspaceState {
   @Nullable KeyChangeListener changeListener;
 
   boolean countsPackedSizes;
+  boolean exactWatch;
   boolean writing;
   long now;
   long replicatedTime;
@@ -57,13 +59,13 @@ final class SharedKeyspaceState {
     }
   }
 
-  void beginWrite(long replicatedTimeMillis, long logIndex) {
+  void beginWrite(long replicatedTimeMillis, long writeVersion) {
     copies.begin();
     writing = true;
     now = replicatedTimeMillis;
     accessStats.setTime(now);
     replicatedTime = replicatedTimeMillis;
-    version = logIndex;
+    version = writeVersion;
   }
 
   void beginRead(long nowMillis, long replicatedTimeMillis) {

@@ -57,7 +57,7 @@ public sealed interface BatchItem {
    * A key that must be unchanged for a transaction or an eviction to take effect.
    *
    * @param key the key
-   * @param version the result of {@code Keyspace.versionOf} when it was watched
+   * @param version the token from {@code WatchTokens}; for an eviction, the key's version
    * @param database the key's database; in a transaction, not 0 only if it is {@link Forwarded}
    */
   @SuppressWarnings("ArrayRecordComponent")

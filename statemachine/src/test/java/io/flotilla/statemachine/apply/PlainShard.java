@@ -72,6 +72,24 @@ final class PlainShard {
         });
   }
 
+  /** Raises the shard from feature level 3 to the newest. */
+  PlainShard raised() {
+    apply(new LogEntry.Raise(nowMillis, FeatureLevel.NEWEST));
+    return this;
+  }
+
+  /** A read between the writes of a batch. Such a batch must be applied without being encoded. */
+  static BatchItem localRead(String line) {
+    byte[][] argv = Notation.arguments(line);
+    return new BatchItem.LocalRead(requireNonNull(TABLE.find(argv)), argv);
+  }
+
+  /** Applies a batch as its leader does. */
+  Reply[] batchOnLeader(BatchItem... items) {
+    BatchId id = new BatchId(NODE, 1, index);
+    return machine.apply(1, ++index, new LogEntry.Batch(id, nowMillis, List.of(items), budget));
+  }
+
   /** Applies an entry as a follower reads it from its log. */
   Reply[] apply(LogEntry entry) {
     Reply[] replies =

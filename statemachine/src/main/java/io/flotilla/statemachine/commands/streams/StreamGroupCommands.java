@@ -243,7 +243,7 @@ final class StreamGroupCommands {
     }
     context.meter().worked(2 * StreamCosts.LOOKUP_STEPS);
     stream.addGroup(arguments.at(3), last, options.entriesReadOf(context, stream));
-    context.changed(key, stream, NotificationClass.STREAM, "xgroup-create");
+    context.streamMetadataChanged(key, stream, "xgroup-create");
     return Reply.OK;
   }
 
@@ -261,7 +261,7 @@ final class StreamGroupCommands {
     StreamId last =
         arguments.text(4).equals("$") ? stream.lastId() : StreamIds.idOrMinMaxAt(arguments, 4);
     group.setReadPosition(last, options.entriesReadOf(context, stream));
-    context.changed(arguments.at(2), stream, NotificationClass.STREAM, "xgroup-setid");
+    context.streamMetadataChanged(arguments.at(2), stream, "xgroup-setid");
     return Reply.OK;
   }
 
@@ -272,7 +272,7 @@ final class StreamGroupCommands {
       return Reply.ZERO;
     }
     stream.remove(group);
-    context.changed(arguments.at(2), stream, NotificationClass.STREAM, "xgroup-destroy");
+    context.streamMetadataChanged(arguments.at(2), stream, "xgroup-destroy");
     return Reply.ONE;
   }
 
@@ -284,7 +284,7 @@ final class StreamGroupCommands {
     }
     reserveConsumer(context, group, arguments.at(4));
     group.addConsumer(arguments.at(4), context.nowMillis());
-    context.changed(arguments.at(2), stream, NotificationClass.STREAM, "xgroup-createconsumer");
+    context.streamMetadataChanged(arguments.at(2), stream, "xgroup-createconsumer");
     return Reply.ONE;
   }
 
@@ -298,7 +298,7 @@ final class StreamGroupCommands {
     final long pending = consumer.pendingCount();
     context.meter().worked((1 + pending) * StreamCosts.LOOKUP_STEPS);
     group.remove(consumer);
-    context.changed(arguments.at(2), stream, NotificationClass.STREAM, "xgroup-delconsumer");
+    context.streamMetadataChanged(arguments.at(2), stream, "xgroup-delconsumer");
     return Reply.integer(pending);
   }
 }

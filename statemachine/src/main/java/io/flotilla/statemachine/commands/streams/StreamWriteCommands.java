@@ -220,7 +220,7 @@ final class StreamWriteCommands {
         last,
         added == -1 ? stream.entriesAdded() : added,
         maxDeleted.isZero() ? stream.maxDeletedId() : maxDeleted);
-    context.changed(key, stream, NotificationClass.STREAM, "xsetid");
+    context.streamMetadataChanged(key, stream, "xsetid");
     return Reply.OK;
   }
 }

@@ -9,13 +9,18 @@ import static io.flotilla.statemachine.command.CommandFlag.READONLY;
 import static io.flotilla.statemachine.command.CommandFlag.SKIP_SLOWLOG;
 import static io.flotilla.statemachine.command.CommandFlag.STALE;
 
+import io.flotilla.statemachine.bytes.Ascii;
+import io.flotilla.statemachine.bytes.Integers;
 import io.flotilla.statemachine.command.AclCategory;
 import io.flotilla.statemachine.command.Arguments;
+import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.command.CommandGroup;
 import io.flotilla.statemachine.command.CommandSpec;
 import io.flotilla.statemachine.command.CommandTrait;
 import io.flotilla.statemachine.command.KeySpec.KeyFlag;
 import io.flotilla.statemachine.command.ReadContext;
+import io.flotilla.statemachine.command.ReadFunction;
+import io.flotilla.statemachine.keyspace.WatchTokens;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.ArrayList;
 import java.util.List;
@@ -32,6 +37,9 @@ public final class TransactionCommands {
   /** MULTI EXEC DISCARD WATCH UNWATCH. */
   public static final CommandGroup GROUP =
       CommandGroup.of("transactions", AclCategory.TRANSACTION, List.of(specs()));
+
+  /** An internal read for transactions outside the log: returns 1 if a watched key is unchanged. */
+  public static final Command CHECK_TOKEN = watchSpec("WATCH key token", TransactionCommands::checkToken).command();
 
   private TransactionCommands() {}
 
@@ -55,14 +63,7 @@ public final class TransactionCommands {
             .since("2.0.0")
             .complexity("O(N) where N is the number of queued commands")
             .flags(NOSCRIPT, LOADING, STALE, FAST, ALLOW_BUSY),
-        CommandSpec.read("WATCH key [key ...]", TransactionCommands::watch)
-            .traits(CommandTrait.NEVER_QUEUED, CommandTrait.DIFFERS_WHEN_LOGGED)
-            .summary("Makes the next EXEC abort if any of the keys changes first.")
-            .since("2.2.0")
-            .complexity("O(1) for every key.")
-            .withoutFlags(READONLY)
-            .flags(NOSCRIPT, LOADING, STALE, FAST, ALLOW_BUSY, NO_MULTI)
-            .keyFlags(KeyFlag.RO),
+        watchSpec("WATCH key [key ...]", TransactionCommands::watch),
         CommandSpec.node("UNWATCH")
             .summary("Stops watching all keys.")
             .since("2.2.0")
@@ -70,11 +71,32 @@ public final class TransactionCommands {
             .flags(NOSCRIPT, LOADING, STALE, FAST, ALLOW_BUSY));
   }
 
-  /** Returns each key's version for the session to record. The client receives OK. */
+  private static CommandSpec watchSpec(String syntax, ReadFunction function) {
+    return CommandSpec.read(syntax, function)
+            .traits(CommandTrait.NEVER_QUEUED, CommandTrait.DIFFERS_WHEN_LOGGED)
+            .summary("Makes the next EXEC abort if any of the keys changes first.")
+            .since("2.2.0")
+            .complexity("O(1) for every key.")
+            .withoutFlags(READONLY)
+            .flags(NOSCRIPT, LOADING, STALE, FAST, ALLOW_BUSY, NO_MULTI)
+            .keyFlags(KeyFlag.RO);
+  }
+
+  /** The arguments of {@link #CHECK_TOKEN}. */
+  public static byte[][] checkTokenArguments(byte[] key, long token) {
+    return new byte[][] {Ascii.bytes("WATCH"), key, Integers.format(token)};
+  }
+
+  private static Reply checkToken(ReadContext context, Arguments arguments) {
+    WatchTokens tokens = context.databases().watchTokens();
+    return Reply.yesNo(tokens.isUnchanged(context.scope().database(), arguments.at(1), arguments.integer(2)));
+  }
+
+  /** Returns each key's token for the session to record. The client receives OK. */
   private static Reply watch(ReadContext context, Arguments arguments) {
     List<Reply> versions = new ArrayList<>(arguments.count() - 1);
     for (int i = 1; i < arguments.count(); i++) {
-      versions.add(new Reply.Int(context.keyspace().versionOf(arguments.at(i))));
+      versions.add(new Reply.Int(context.databases().watchTokens().issue(context.scope().database(), arguments.at(i))));
     }
     return new Reply.Array(versions);
   }
