@@ -18,7 +18,6 @@ import io.flotilla.statemachine.bytes.Printable;
 import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.command.CommandException;
 import io.flotilla.statemachine.command.CommandGroup;
-import io.flotilla.statemachine.command.Scope;
 import io.flotilla.statemachine.command.SortPatterns;
 import io.flotilla.statemachine.reply.Reply;
 import java.time.Duration;
@@ -240,7 +239,7 @@ public final class AclEnforcer implements CommandFeature, Authenticator, Request
       if (denial != null) {
         logDenial(session, denial, true);
         rejections.put(i, deniedInExec(denial));
-      } else if (!isCheckedByShard(session, each)) {
+      } else if (!isCheckedByShard( each)) {
         changes.add(each);
       } else if (ofScripts == null) {
         ofScripts = permissions;
@@ -253,11 +252,10 @@ public final class AclEnforcer implements CommandFeature, Authenticator, Request
   }
 
   /** Scripts and SORT's patterns use keys that they do not name. */
-  private static boolean isCheckedByShard(Session session, ClientRequest queued) {
+  private static boolean isCheckedByShard( ClientRequest queued) {
     Command command = queued.entry().command();
-    Scope scope = session.isPlain() ? new Scope(0, Scope.Mode.PLAIN) : Scope.CLUSTER;
     return command.runsScript()
-        || SortPatterns.firstOption(scope, command, queued.arguments()) != null;
+        || SortPatterns.firstOption( command, queued.arguments()) != null;
   }
 
   private static Reply deniedInExec(Denial denial) {

@@ -10,9 +10,7 @@ import io.flotilla.node.metadata.ClusterView.Shard;
 import io.flotilla.node.routing.Route;
 import io.flotilla.node.routing.RouteTable;
 import io.flotilla.node.session.SessionPauseReasons.Reason;
-import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.command.Meter;
-import io.flotilla.statemachine.command.SortPatterns;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -64,10 +62,7 @@ final class ForwardingShardAccess extends ShardAccess {
     return null;
   }
 
-  @Override
-  boolean needsPermissions(Command command) {
-    return command.runsScript() || SortPatterns.isSort(command);
-  }
+  
 
   @Override
   Reply.@Nullable Error queuingRejection(BoundCommand entry) {

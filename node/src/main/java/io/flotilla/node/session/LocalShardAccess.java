@@ -172,10 +172,7 @@ final class LocalShardAccess extends ShardAccess {
     return growthRejection(queued);
   }
 
-  @Override
-  boolean needsPermissions(Command command) {
-    return command.runsScript();
-  }
+  
 
   @Override
   void runKeyless(ClientRequest request, ShardFanOut fanOut) {

@@ -8,6 +8,7 @@ import io.flotilla.node.shard.LocalShard;
 import io.flotilla.node.shard.Request.Kind;
 import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.command.Command.Body;
+import io.flotilla.statemachine.command.SortPatterns;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.List;
 import java.util.function.UnaryOperator;
@@ -37,7 +38,9 @@ abstract sealed class ShardAccess permits LocalShardAccess, ForwardingShardAcces
   abstract @Nullable Reply growthRejectionAtExec(ClientRequest queued);
 
   /** Whether the command may use keys that it does not name, so that its shard checks the ACL. */
-  abstract boolean needsPermissions(Command command);
+  final boolean needsPermissions(Command command) {
+    return command.runsScript() || SortPatterns.isSort(command);
+  }
 
   /** The error if MULTI cannot queue the command; null if it can. */
   abstract Reply.@Nullable Error queuingRejection(BoundCommand entry);

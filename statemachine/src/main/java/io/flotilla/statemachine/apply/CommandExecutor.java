@@ -413,7 +413,8 @@ final class CommandExecutor {
     meter.beginCommand(
         command.has(CommandFlag.DENYOOM) ? bytes : 0,
         COMMAND_STEPS + (long) Meter.ELEMENT_STEPS * argv.length + bytes / Meter.BYTES_PER_STEP);
-    String option = caller.allowsAll() ? null : SortPatterns.firstOption(scope, command, argv);
+    boolean checksPatterns = !caller.allowsAll() && (scope.allowsAnyKeys() || state.featureLevel >= FeatureLevel.SORT_IN_SLOT);
+    String option = checksPatterns ? SortPatterns.firstOption(command, argv) : null;
     if (option != null) {
       meter.work(Meter.product(argv.length + bytes / Meter.BYTES_PER_STEP, caller.text().length()));
       if (!caller.allowsWithAnyKeyRead(command, argv)) {

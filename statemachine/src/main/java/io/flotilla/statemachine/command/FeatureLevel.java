@@ -106,6 +106,12 @@ public final class FeatureLevel {
   /** From this level on, small keys are counted at the size that they have in a page. */
   public static final int PACKED_SIZES = 4;
 
+  /** From this level on, SCAN has no fixed limit on COUNT, and cursors are parsed as in Redis 8. */
+  public static final int REDIS_8_SCANS = 4;
+
+  /** From this level on, SORT accepts patterns that stay in its key's slot at every port. */
+  public static final int SORT_IN_SLOT = 4;
+
   /** From this level on, only the changes that Redis signals abort a WATCH. */
   public static final int EXACT_WATCH = 4;
 

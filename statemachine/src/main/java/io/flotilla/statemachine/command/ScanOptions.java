@@ -2,6 +2,7 @@ package io.flotilla.statemachine.command;
 
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.Glob;
+import io.flotilla.statemachine.bytes.Integers;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -69,8 +70,19 @@ public record ScanOptions(@Nullable Glob pattern, long count, boolean namesOnly)
    * Parses the cursor at this index like C's {@code strtoul}. It is an unsigned 64-bit number, so
    * values from 2⁶³ on are negative.
    */
-  public static long cursor(Arguments arguments, int index) {
+  public static long cursor(int featureLevel, Arguments arguments, int index) {
     String text = Ascii.text(arguments.at(index));
+    if (featureLevel >= FeatureLevel.REDIS_8_SCANS) {
+      boolean isNegative = text.startsWith("-") && Integers.isStrict(arguments.at(index));
+      int start = 0;
+      while (start < text.length() && " \t\n\013\f\r".indexOf(text.charAt(start)) >= 0) {
+        start++;
+      }
+      text = text.substring(start);
+      if (isNegative || text.isEmpty()) {
+        throw new CommandException(INVALID_CURSOR);
+      }
+    }
     boolean signed = !text.isEmpty() && (text.charAt(0) == '-' || text.charAt(0) == '+');
     String digits = signed ? text.substring(1) : text;
     if (text.isEmpty()) {

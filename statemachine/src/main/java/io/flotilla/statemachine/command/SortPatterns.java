@@ -4,8 +4,7 @@ import io.flotilla.statemachine.bytes.Ascii;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Recognizes a SORT whose BY or GET pattern reads keys that it does not name. Such a command needs
- * its whole database on one shard, and a caller who may read every key.
+ * Recognizes a SORT whose BY or GET pattern reads keys that it does not name. Such a command needs a caller who may read every key and, unless its scope restricts it to one slot, its whole database on one shard.
  */
 public final class SortPatterns {
   private SortPatterns() {}
@@ -15,9 +14,14 @@ public final class SortPatterns {
     return command.fullName().equals("sort") || command.fullName().equals("sort_ro");
   }
 
-  /** The first option that reads other keys in this scope, BY or GET; null if there is none. */
+  /** The first option that may read keys of other slots in this scope; null if there is none. */
   public static @Nullable String firstOption(Scope scope, Command command, byte[][] argv) {
-    if (!scope.allowsAnyKeys() || !isSort(command)) {
+    return scope.allowsAnyKeys() ? firstOption(command, argv) : null;
+  }
+
+  /** The first option that reads other keys, BY or GET; null if there is none. */
+  public static @Nullable String firstOption(Command command, byte[][] argv) {
+    if (!isSort(command)) {
       return null;
     }
     for (int i = 2; i + 1 < argv.length; i++) {

@@ -8,7 +8,7 @@ import java.util.List;
 /** One client's request within a batch. The arrays must not be modified. */
 public sealed interface BatchItem {
   /**
-   * The permissions for the scripts that it runs, and for the patterns of a plain SORT. May be
+   * The permissions for the scripts that it runs, and for the patterns of SORT. May be
    * restricted only from feature level 2 on.
    */
   Permissions caller();

@@ -5,7 +5,6 @@ import io.flotilla.statemachine.bytes.Integers;
 import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.command.Command.Body;
 import io.flotilla.statemachine.command.CommandTable;
-import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.transcripts.ServerVersion;
 import java.util.List;
 import java.util.Set;
@@ -264,12 +263,7 @@ final class CommandFilter {
       if (name.equals("LSET") && i == 2 && !fitsInt(number(line.argv()[i]))) {
         return false;
       }
-      // Redis 8 accepts patterns that stay in the slot, and has another error for the rest
-      if (name.startsWith("SORT")
-          && oracle.featureLevel() >= FeatureLevel.REDIS_8
-          && isSortPattern(line, i)) {
-        return false;
-      }
+      
       // we accept these options of Valkey; Redis does not
       if (name.equals("HSETEX") && line.upperArg(i).matches("NX|XX")) {
         return false;
@@ -319,13 +313,7 @@ final class CommandFilter {
     return number == (int) number;
   }
 
-  private static boolean isSortPattern(FuzzCommand line, int index) {
-    return switch (line.upperArg(index - 1)) {
-      case "BY" -> line.text(index).contains("*");
-      case "GET" -> !line.text(index).equals("#");
-      default -> false;
-    };
-  }
+  
 
   /** Returns the type letter of the key at this index, or a space if the argument is not a key. */
   private static char kind(FuzzCommand line, int index) {

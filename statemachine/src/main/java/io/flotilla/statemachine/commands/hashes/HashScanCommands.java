@@ -82,7 +82,7 @@ final class HashScanCommands {
   }
 
   private static Reply hscan(ReadContext context, Arguments arguments) {
-    long cursor = ScanOptions.cursor(arguments, 2);
+    long cursor = ScanOptions.cursor(context.featureLevel(), arguments, 2);
     HashValue hash = context.read(arguments.at(1), DataType.HASH);
     if (hash == null) {
       return ScanOptions.reply(0, List.of());

@@ -10,6 +10,7 @@ import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.command.CommandException;
 import io.flotilla.statemachine.command.CommandSpec;
 import io.flotilla.statemachine.command.Coverage;
+import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.command.ReadContext;
 import io.flotilla.statemachine.command.ReadFunction;
@@ -20,6 +21,7 @@ import io.flotilla.statemachine.command.ScanOptions;
 import io.flotilla.statemachine.datatypes.DataType;
 import io.flotilla.statemachine.keyspace.Keyspace;
 import io.flotilla.statemachine.reply.Reply;
+import io.flotilla.statemachine.reply.ReplySize;
 import java.util.List;
 import java.util.Locale;
 import org.jspecify.annotations.Nullable;
@@ -41,10 +43,15 @@ public final class ScanCommand {
   private static final long DEFAULT_COUNT = 10;
 
   /**
-   * Maximum keys examined per call regardless of COUNT: about a millisecond of work. The client
-   * gets fewer keys and a cursor, which it must handle anyway.
+   * Keys that a call examines if COUNT asks for them. Beyond these, a page ends with a cursor before it could exceed the command's limits, and at once below feature level 4.
    */
-  private static final long MAX_COUNT = 10_000;
+  private static final long GUARANTEED_COUNT = 10_000;
+
+  /** A large page uses this fraction of the limits, since a script must also convert and use it. */
+  private static final int LIMITS_FRACTION = 4;
+
+  /** About a million keys, which also fit in the largest Lua heap. */
+  private static final long MAX_PAGE_BYTES = 96 << 20;
 
   private static final int HASHED_BYTES_PER_STEP = 8;
 
@@ -86,7 +93,7 @@ public final class ScanCommand {
   }
 
   private static Reply scan(ReadContext context, Arguments arguments, int first, int last) {
-    ScanCursor cursor = ScanCursor.at(arguments, 1);
+    ScanCursor cursor = ScanCursor.ofNumber(ScanOptions.cursor(context.featureLevel(), arguments, 1));
     Query query = options(context, arguments);
     Keyspace keyspace = context.keyspace();
     Page page = new Page(keyspace, query, context.meter());
@@ -124,7 +131,8 @@ public final class ScanCommand {
         throw arguments.syntaxError();
       }
     }
-    return new Query(Math.min(count, MAX_COUNT), pattern, type);
+    boolean isCapped = context.featureLevel() < FeatureLevel.REDIS_8_SCANS;
+    return new Query(isCapped ? Math.min(count, GUARANTEED_COUNT) : count, pattern, type);
   }
 
   /** Collects the keys of one reply and, once full, the cursor of the next page. */
@@ -133,6 +141,8 @@ public final class ScanCommand {
     private final Query query;
     private final Meter meter;
     private final ReplyElements keys;
+    private final long minStepsLeft;
+    private long bytesLeft;
     private long examined;
     private @Nullable ScanCursor afterLast;
     private @Nullable ScanCursor next;
@@ -142,10 +152,12 @@ public final class ScanCommand {
       this.keys = new ReplyElements(meter);
       this.keyspace = keyspace;
       this.query = query;
+      this.minStepsLeft = meter.stepsLeft() - meter.stepsLeft() / LIMITS_FRACTION;
+      this.bytesLeft = Math.min(MAX_PAGE_BYTES, Math.min(meter.replyBytesLeft(), meter.destination().originBytesLeft()) / LIMITS_FRACTION);
     }
 
     boolean isFull() {
-      return examined >= query.count;
+      return examined >= query.count || (examined >= GUARANTEED_COUNT && (bytesLeft <= 0 || meter.stepsLeft() <= minStepsLeft));
     }
 
     /** Examines keys of a slot until the page is full and a new hash prefix starts. */
@@ -166,6 +178,7 @@ public final class ScanCommand {
             examined++;
             if (query.matches(key, type, meter)) {
               keys.add(key);
+              bytesLeft -= ReplySize.ELEMENT_BYTES + key.length;
             }
             return true;
           });

@@ -2,6 +2,7 @@ package io.flotilla.statemachine.commands.keys;
 
 import io.flotilla.statemachine.bytes.HashSlot;
 import io.flotilla.statemachine.command.Arguments;
+import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.command.ScanOptions;
 
 /**
@@ -52,7 +53,10 @@ public record ScanCursor(int slot, long prefix) {
    * slot, which no server issues, means the end. A non-numeric argument fails the command.
    */
   public static ScanCursor at(Arguments arguments, int index) {
-    long number = ScanOptions.cursor(arguments, index);
+    return ofNumber(ScanOptions.cursor(FeatureLevel.NEWEST, arguments, index));
+  }
+
+  static ScanCursor ofNumber(long number) {
     if (number == 0) {
       return of(0);
     }

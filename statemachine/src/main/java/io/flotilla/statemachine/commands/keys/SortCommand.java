@@ -38,8 +38,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * SORT: sorts the elements of a collection and optionally stores them as a list.
  *
- * <p>As in Redis Cluster 7.2, references to other keys (BY or GET with a {@link SortPattern}) are
- * rejected, unless the scope allows any keys. BY without a {@code *}, which disables sorting, is
+ * <p>Unless the scope allows any keys, references to other keys (BY or GET with a {@link SortPattern}) must stay in the collection's slot, and are rejected below feature level 4. BY without a {@code *}, which disables sorting, is
  * allowed, and so is {@code GET #}, the element itself, from feature level 3. Ties are broken by
  * byte order, so every replica produces the same result.
  */
@@ -216,13 +215,13 @@ final class SortCommand {
       } else if (arguments.is(i, "BY") && remaining >= 1) {
         by = new SortPattern(arguments.at(++i));
         if (by.hasWildcard() && !anyKeys) {
-          throw new CommandException("ERR BY option of SORT denied in Cluster mode.");
+          requireSameSlot(context, "BY", by, arguments.at(1));
         }
         ordered &= by.hasWildcard();
       } else if (arguments.is(i, "GET") && remaining >= 1) {
         SortPattern get = new SortPattern(arguments.at(++i));
         if (!anyKeys && (!get.isElement() || context.featureLevel() < FeatureLevel.REDIS_8)) {
-          throw new CommandException("ERR GET option of SORT denied in Cluster mode.");
+          requireSameSlot(context, "GET", get, arguments.at(1));
         }
         gets.add(get);
       } else {
@@ -230,6 +229,16 @@ final class SortCommand {
       }
     }
     return new Query(ordered, alpha, descending, offset, count, ordered ? by : null, gets, store);
+  }
+
+  private static void requireSameSlot(ReadContext context, String option, SortPattern pattern, byte[] key) {
+    String denied = "ERR " + option + " option of SORT denied in Cluster mode";
+    if (context.featureLevel() < FeatureLevel.SORT_IN_SLOT) {
+      throw new CommandException(denied + ".");
+    }
+    if (!pattern.staysInSlot(context.keyspace().slotOf(key))) {
+      throw new CommandException(denied + " when keys formed by the pattern may be in different slots.");
+    }
   }
 
   /** The sorted elements, each repeated for every {@code GET #}. */

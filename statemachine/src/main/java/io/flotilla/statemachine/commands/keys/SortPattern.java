@@ -1,5 +1,6 @@
 package io.flotilla.statemachine.commands.keys;
 
+import io.flotilla.statemachine.bytes.HashSlot;
 import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.command.ReadContext;
 import io.flotilla.statemachine.command.SortPatterns;
@@ -49,6 +50,25 @@ final class SortPattern {
   /** Whether it stands for the element itself. */
   boolean isElement() {
     return pattern.length == 1 && pattern[0] == '#';
+  }
+
+  /** Whether all keys that it forms are in this slot. As in Redis, it is read as a glob pattern. */
+  boolean staysInSlot(int slot) {
+    int open = -1;
+    boolean mayHaveTag = true;
+    for (int i = 0; i < pattern.length; i++) {
+      if ("*?[\\".indexOf(pattern[i]) >= 0) {
+        return false;
+      } else if (pattern[i] == '{' && open < 0) {
+        open = i;
+      } else if (pattern[i] == '}' && open >= 0 && mayHaveTag) {
+        if (i > open + 1) {
+          break;
+        }
+        mayHaveTag = false;
+      }
+    }
+    return HashSlot.of(pattern) == slot;
   }
 
   boolean hasWildcard() {

@@ -193,7 +193,7 @@ final class SetMemberCommands {
   }
 
   private static Reply sscan(ReadContext context, Arguments arguments) {
-    long cursor = ScanOptions.cursor(arguments, 2);
+    long cursor = ScanOptions.cursor(context.featureLevel(), arguments, 2);
     SetValue set = context.read(arguments.at(1), DataType.SET);
     if (set == null) {
       return ScanOptions.reply(0, List.of());

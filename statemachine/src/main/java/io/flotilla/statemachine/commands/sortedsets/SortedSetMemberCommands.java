@@ -145,7 +145,7 @@ final class SortedSetMemberCommands {
   }
 
   private static Reply zscan(ReadContext context, Arguments arguments) {
-    long cursor = ScanOptions.cursor(arguments, 2);
+    long cursor = ScanOptions.cursor(context.featureLevel(), arguments, 2);
     SortedSetValue set = context.read(arguments.at(1), DataType.SORTED_SET);
     if (set == null) {
       return ScanOptions.reply(0, List.of());

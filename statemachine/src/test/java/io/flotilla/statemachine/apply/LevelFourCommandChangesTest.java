@@ -1,0 +1,52 @@
+package io.flotilla.statemachine.apply;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.flotilla.statemachine.reply.Reply;
+import io.flotilla.statemachine.reply.ReplySize;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+
+/** Commands that return Redis 8.8's result from feature level 4 on, and their earlier one below. */
+final class LevelFourCommandChangesTest {
+  private final PlainShard shard = new PlainShard();
+
+  @Test
+  void sortFollowsPatternsWithinItsSlot() {
+    shard.exec(0, "RPUSH {a}l 1 2", "MSET {a}w1 9 {a}w2 8");
+    String sort = "SORT {a}l BY {a}w* GET {a}w*";
+    assertThat(shard.runAtClusterPort(sort)).endsWith("denied in Cluster mode.");
+
+    assertThat(shard.raised().runAtClusterPort(sort)).isEqualTo("[\"8\", \"9\"]");
+    for (String pattern : List.of("w*", "{b}*", "*{a}", "?{a}*", "{a*}", "{}{a}*")) {
+      assertThat(shard.runAtClusterPort("SORT {a}l BY " + pattern)).endsWith("different slots.");
+    }
+  }
+
+  @Test
+  void scanHonorsALargeCountWithinItsLimits() {
+    shard.run(0, "EVAL \"for i=1,30000 do redis.call('SET',i,1) end\" 0");
+    assertThat(scannedKeys()).isEqualTo(10_000);
+
+    shard.raised();
+    assertThat(scannedKeys()).isEqualTo(30_000);
+
+    shard.machine.limitReads(20_000L * ReplySize.ELEMENT_BYTES);
+    assertThat(scannedKeys()).isEqualTo(10_000);
+  }
+
+  private int scannedKeys() {
+    Reply.Array page = (Reply.Array) shard.read(0, "SCAN 0 COUNT 1000000");
+    return ((Reply.Array) page.elements().getLast()).elements().size();
+  }
+
+  @Test
+  void negativeCursorIsInvalid() {
+    assertChanges("SSCAN s -1", "[\"0\", []]", "-ERR invalid cursor");
+  }
+
+  private void assertChanges(String line, String before, String after) {
+    assertThat(shard.run(0, line)).isEqualTo(before);
+    assertThat(shard.raised().run(0, line)).isEqualTo(after);
+  }
+}
