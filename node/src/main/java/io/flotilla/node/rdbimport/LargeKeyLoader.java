@@ -130,8 +130,7 @@ final class LargeKeyLoader {
         long skipped =
             LargeValueSplitter.write(
                 value,
-                tempKey,
-                packsEntries,
+                tempKey, view.get().featureLevel(), packsEntries,
                 (c, idempotent) -> {
                   sendChunk(key, tempKey, c, first[0], idempotent, stall);
                   first[0] = false;

@@ -2,6 +2,7 @@ package io.flotilla.node.rdbimport;
 
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.Doubles;
+import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.datatypes.DataType;
 import io.flotilla.statemachine.datatypes.HashValue;
 import io.flotilla.statemachine.datatypes.ListValue;
@@ -76,9 +77,9 @@ final class LargeValueSplitter {
    * @return the number of pending entries skipped because the stream no longer contains them; no
    *     command can make those pending again
    */
-  static long write(LargeValue value, byte[] key, boolean packsEntries, Sink sink) {
+  static long write(LargeValue value, byte[] key, int featureLevel, boolean packsEntries, Sink sink) {
     return switch (value) {
-      case LargeValue.Built built -> writeValue(built.value(), key, packsEntries, sink);
+      case LargeValue.Built built -> writeValue(built.value(), key, featureLevel, packsEntries, sink);
       case LargeValue.Listed listed -> {
         new LargeValueSplitter(key, sink, true, packsEntries).members(listed.collection());
         yield 0;
@@ -86,7 +87,7 @@ final class LargeValueSplitter {
     };
   }
 
-  private static long writeValue(Value value, byte[] key, boolean packsEntries, Sink sink) {
+  private static long writeValue(Value value, byte[] key, int featureLevel, boolean packsEntries, Sink sink) {
     boolean idempotent =
         switch (value) {
           case StringValue string -> true;
@@ -99,7 +100,7 @@ final class LargeValueSplitter {
     LargeValueSplitter splitter = new LargeValueSplitter(key, sink, idempotent, packsEntries);
     long skipped = 0;
     switch (value) {
-      case StringValue string -> splitter.string(string);
+      case StringValue string -> splitter.string(string, featureLevel);
       case ListValue list -> {
         VariadicCommand variadic = splitter.new VariadicCommand("RPUSH");
         list.forEach(variadic::add);
@@ -125,12 +126,12 @@ final class LargeValueSplitter {
   /**
    * Returns the minimum command size in bytes that the value needs: roughly its longest element.
    */
-  static long longest(Value value) {
+  static long longest(Value value, int featureLevel) {
     long[] longest = {0};
     switch (value) {
       case StringValue string ->
           longest[0] =
-              string.length() > StringValue.MAX_LENGTH
+              string.length() > FeatureLevel.maxStringLength(featureLevel)
                   ? string.length()
                   : Math.min(string.length(), CHUNK_BYTES);
       case StreamValue stream ->
@@ -230,13 +231,15 @@ final class LargeValueSplitter {
     flush();
   }
 
-  private void string(StringValue string) {
-    if (string.length() > StringValue.MAX_LENGTH) { // SETRANGE cannot grow a string this far
+  private void string(StringValue string, int featureLevel) {
+    if (string.length() > FeatureLevel.maxStringLength(featureLevel)) {
+      // SETRANGE cannot grow a string this far.
       add(ImportBatch.arg("SET"), key, string.bytes());
       return;
     }
-    for (int offset = 0; offset < string.length(); offset += CHUNK_BYTES) {
-      int end = Math.min(string.length(), offset + CHUNK_BYTES);
+    // Starting at the end allocates the string only once.
+    for (int end = string.length(); end > 0; end -= CHUNK_BYTES) {
+      int offset = Math.max(0, end - CHUNK_BYTES);
       add(ImportBatch.arg("SETRANGE"), key, ImportBatch.arg(offset), string.range(offset, end));
     }
   }

@@ -187,7 +187,7 @@ public final class RdbImport {
             : RdbFile.Position.START;
     RdbFile reader =
         new RdbFile(file, from, ANY_HASH, EncodingLimits.DEFAULT)
-            .withStringsUpTo(limits.maxElementBytes());
+            .withStringsUpTo(limits.maxStringBytes());
     reported = from;
     nextKeyPosition = from;
     try {
@@ -254,7 +254,7 @@ public final class RdbImport {
         stream.dropRedis8State();
       }
       if (beginKey(database, key, expiresAtMillis)) {
-        if (limits.isTooLong(value)) {
+        if (limits.isTooLong(value, featureLevel)) {
           window.counters.tooLong(key);
         } else {
           memory.add(target(database), key, value, featureLevel);

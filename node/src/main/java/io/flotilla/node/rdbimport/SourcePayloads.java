@@ -7,7 +7,6 @@ import io.flotilla.statemachine.datatypes.EncodingLimits;
 import io.flotilla.statemachine.datatypes.StreamValue;
 import io.flotilla.statemachine.datatypes.Value;
 import io.flotilla.statemachine.rdb.DumpPayload;
-import io.flotilla.statemachine.rdb.PayloadFormats;
 import io.flotilla.statemachine.rdb.RestoreMeter;
 
 /** Decodes the DUMP payloads of another server, within a limit on memory. */
@@ -41,12 +40,12 @@ public final class SourcePayloads {
     Value value =
         DumpPayload.restore(
                 payload,
-                PayloadFormats.UP_TO_REDIS_8_8,
+                FeatureLevel.payloadFormats(Math.max(featureLevel, FeatureLevel.REDIS_8)),
                 ANY_HASH,
                 EncodingLimits.DEFAULT,
                 new SizeLimit(maxBytes(limits)))
             .value();
-    if (limits.isTooLong(value)) {
+    if (limits.isTooLong(value, featureLevel)) {
       throw new CorruptException("an element that exceeds write.max-command-mebibytes");
     }
     if (value instanceof StreamValue stream && featureLevel < FeatureLevel.REDIS_8) {

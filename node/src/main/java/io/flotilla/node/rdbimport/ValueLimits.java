@@ -2,6 +2,7 @@ package io.flotilla.node.rdbimport;
 
 import io.flotilla.statemachine.datatypes.StreamId;
 import io.flotilla.statemachine.datatypes.StreamValue;
+import io.flotilla.statemachine.datatypes.StringValue;
 import io.flotilla.statemachine.datatypes.Value;
 import io.flotilla.statemachine.rdb.DumpPayload;
 import org.jspecify.annotations.Nullable;
@@ -28,6 +29,8 @@ public record ValueLimits(int maxCommandBytes, int maxElementBytes) {
   /** Elements are less than this many times as long as their packed form. */
   private static final int MAX_UNPACKED_RATIO = 4;
 
+  private static final int STRING_HEAP_FRACTION = 4;
+
   /** Returns the payload for one RESTORE, or null if the value must be sent in chunks. */
   byte @Nullable [] wholePayload(Value value) {
     int payloadMax =
@@ -39,11 +42,17 @@ public record ValueLimits(int maxCommandBytes, int maxElementBytes) {
     return payload == null || payload.length + COMMAND_OVERHEAD_BYTES > payloadMax ? null : payload;
   }
 
+  /** The longest string to read from a file. The importing node holds it beside the stored one. */
+  int maxStringBytes() {
+    long heapShare = Runtime.getRuntime().maxMemory() / STRING_HEAP_FRACTION;
+    return Math.max(maxElementBytes, (int) Math.min(StringValue.MAX_LENGTH, heapShare));
+  }
+
   /** Whether the value has an element too large for any command. */
-  boolean isTooLong(Value value) {
+  boolean isTooLong(Value value, int featureLevel) {
     long harmlessBytes = Math.max(maxCommandBytes, maxElementBytes / MAX_UNPACKED_RATIO);
     return value.bytesUpTo(harmlessBytes) > harmlessBytes
-        && LargeValueSplitter.longest(value) + COMMAND_OVERHEAD_BYTES > maxElementBytes;
+        && LargeValueSplitter.longest(value, featureLevel) + COMMAND_OVERHEAD_BYTES > maxElementBytes;
   }
 
   static boolean isLarge(Value value) {

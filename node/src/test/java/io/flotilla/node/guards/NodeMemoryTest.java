@@ -100,7 +100,7 @@ final class NodeMemoryTest {
   void budgetFollowsTheReplicaWithTheSmallestHeap() {
     Node a = new Node('a', 4096);
     advance(TICK);
-    assertThat(a.budget().growthBytes()).isGreaterThan(StringValue.MAX_LENGTH);
+    assertThat(a.budget().growthBytes()).isGreaterThan(StringValue.LEVEL_3_MAX_LENGTH);
     long readBytes = a.memory.budgets().readBytes();
 
     Node b = new Node('b', 256);

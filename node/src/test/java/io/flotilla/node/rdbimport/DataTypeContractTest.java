@@ -225,7 +225,7 @@ final class DataTypeContractTest {
 
     LargeValueSplitter.write(
         new LargeValue.Built(source.value()),
-        KEY,
+        KEY, FeatureLevel.NEWEST,
         true,
         (commands, idempotent) -> {
           commands.forEach(target::call);

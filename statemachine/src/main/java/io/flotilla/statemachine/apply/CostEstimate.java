@@ -164,7 +164,7 @@ public final class CostEstimate {
             && Meter.product(argv[3].length, MAX_EXPANSION) > budget.sharedReplyBytes();
     long padded = paddedLength(name, argv);
     if (padded > 0) {
-      return padded > StringValue.MAX_LENGTH ? 0 : grow(argv[1], padded);
+      return padded > StringValue.LEVEL_3_MAX_LENGTH ? 0 : grow(argv[1], padded);
     }
     byte[] target = LegacyScriptCosts.destinationKey(command, argv);
     if (target == null || name.startsWith("restore") || name.startsWith("pf")) {

@@ -39,7 +39,7 @@ final class LegacyScriptCosts implements ScriptBudget {
   private static final int MESSAGE_BYTES = 64;
 
   /** Bytes that one script call may store: twice the maximum string length. */
-  private static final long MAX_STORED_BYTES = 2L * StringValue.MAX_LENGTH;
+  private static final long MAX_STORED_BYTES = 2L * StringValue.LEVEL_3_MAX_LENGTH;
 
   /** Approximate overhead of a stored element. */
   private static final int ELEMENT_BYTES = 16;

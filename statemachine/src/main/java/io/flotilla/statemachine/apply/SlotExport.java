@@ -9,6 +9,7 @@ import io.flotilla.statemachine.bytes.SlotSet;
 import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.command.Coverage;
 import io.flotilla.statemachine.command.DatabaseArguments;
+import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.command.Scope;
 import io.flotilla.statemachine.command.SortPatterns;
 import io.flotilla.statemachine.keyspace.Databases;
@@ -79,7 +80,7 @@ public final class SlotExport {
     this.number = number;
     this.slots = slots;
     this.state = state;
-    this.keys = new MoveRecordBuffer(queues);
+    this.keys = new MoveRecordBuffer(queues, state.featureLevel >= FeatureLevel.LONGER_STRINGS);
     this.walk = state.databases().beginWalk(slots, keys);
     if (!isFrozen() && !slots.stream().allMatch(state.ownership::owns)) {
       fail("the shard does not serve the slots yet");

@@ -1,5 +1,8 @@
 package io.flotilla.statemachine.command;
 
+import io.flotilla.statemachine.datatypes.StringValue;
+import io.flotilla.statemachine.rdb.PayloadFormats;
+
 /**
  * Feature levels, which define what a cluster's logs and snapshots may contain and how it is
  * interpreted.
@@ -106,6 +109,9 @@ public final class FeatureLevel {
   /** From this level on, small keys are counted at the size that they have in a page. */
   public static final int PACKED_SIZES = 4;
 
+  /** From this level on, a string can grow to 512 MiB, and a slot move sends it in parts. */
+  public static final int LONGER_STRINGS = 4;
+
   /** From this level on, SCAN has no fixed limit on COUNT, and cursors are parsed as in Redis 8. */
   public static final int REDIS_8_SCANS = 4;
 
@@ -128,4 +134,17 @@ public final class FeatureLevel {
   public static final int NEWEST = 4;
 
   private FeatureLevel() {}
+
+  /** The length that a string can grow to at this level. */
+  public static int maxStringLength(int level) {
+    return level >= LONGER_STRINGS ? StringValue.MAX_LENGTH : StringValue.LEVEL_3_MAX_LENGTH;
+  }
+
+  /** The payloads that RESTORE accepts at this level. */
+  public static PayloadFormats payloadFormats(int level) {
+    if (level >= LONGER_STRINGS) {
+      return PayloadFormats.WITH_LONGER_STRINGS;
+    }
+    return level >= REDIS_8 ? PayloadFormats.UP_TO_REDIS_8_8 : PayloadFormats.UP_TO_REDIS_7_4;
+  }
 }

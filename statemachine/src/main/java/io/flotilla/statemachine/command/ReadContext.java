@@ -132,6 +132,11 @@ public sealed class ReadContext permits WriteContext {
     return featureLevel;
   }
 
+  /** The length that a string can grow to. */
+  public final int maxStringLength() {
+    return FeatureLevel.maxStringLength(featureLevel);
+  }
+
   /** The meter with which a command reserves memory and work before using them. */
   public final Meter meter() {
     return meter;

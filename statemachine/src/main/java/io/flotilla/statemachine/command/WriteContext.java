@@ -29,12 +29,7 @@ import org.jspecify.annotations.Nullable;
  * }</pre>
  */
 public final class WriteContext extends ReadContext {
-  /**
-   * Maximum padding, such as the zeros before SETRANGE's offset, that one command or transaction
-   * may add to strings. Otherwise a MULTI of a few KB could fill the heap of every replica, and
-   * again on every replay.
-   */
-  private static final long MAX_PADDING_BYTES = StringValue.MAX_LENGTH;
+  
 
   private static final Reply WAITS = new Reply.Waits();
 
@@ -83,13 +78,13 @@ public final class WriteContext extends ReadContext {
   }
 
   /**
-   * Records that a string is about to grow by this many bytes of padding.
+   * Records that a string is about to grow by this many bytes of padding, such as the zeros before SETRANGE's offset.
    *
    * @throws CommandException if this exceeds the limit for one command or transaction
    */
   public void pad(long bytes) {
     padding += Math.max(0, bytes);
-    if (padding > MAX_PADDING_BYTES) {
+    if (padding > maxStringLength()) {
       throw new CommandException(RedisErrors.STRING_TOO_LONG);
     }
   }

@@ -20,14 +20,14 @@ import org.jspecify.annotations.Nullable;
  */
 public final class StringValue implements Value {
   /**
-   * Maximum length that a string can grow to: 128 MiB, a bitmap of a billion bits. Redis allows 512
-   * MB, its default {@code proto-max-bulk-len}. A one-byte SETRANGE at a large offset allocates the
-   * whole string on every replica, briefly twice, and again on every replay, so it must fit in a
-   * small heap.
+   * Maximum length that a string can grow to: Redis's default {@code proto-max-bulk-len}. The entry's budget rejects a string that does not fit in the heap.
    *
    * <p>This is replicated behavior, not a setting: changing it requires a new feature level.
    */
-  public static final int MAX_LENGTH = 128 * 1024 * 1024;
+  public static final int MAX_LENGTH = 512 * 1024 * 1024;
+
+  /** The same below feature level 4. */
+  public static final int LEVEL_3_MAX_LENGTH = 128 * 1024 * 1024;
 
   /**
    * Below this length a growing string doubles; from here on it grows by an eighth. G1 rounds large

@@ -119,6 +119,11 @@ public final class DumpPayload {
     return sources;
   }
 
+  /** Whether a payload that passed {@link #hasValidFooter} holds a string. */
+  public static boolean isString(byte[] payload) {
+    return payload[0] == RdbType.STRING;
+  }
+
   /** Whether a payload has a supported version and a valid checksum. */
   public static boolean hasValidFooter(byte[] payload) {
     return hasValidFooter(payload, PayloadFormats.UP_TO_REDIS_8_8);
@@ -184,6 +189,7 @@ public final class DumpPayload {
       RestoreMeter meter) {
     RdbSource source = new RdbSource(payload, 0, payload.length - FOOTER_BYTES);
     source.meter = meter;
+    source.maxStringBytes = formats.maxStringBytes();
     int type = RdbType.of(source.u8(), version(payload));
     if (!formats.hasType(type)) {
       throw RdbReader.unknown(type);

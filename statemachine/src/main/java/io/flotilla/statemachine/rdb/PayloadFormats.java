@@ -1,5 +1,7 @@
 package io.flotilla.statemachine.rdb;
 
+import io.flotilla.statemachine.datatypes.StringValue;
+
 /**
  * The RDB versions and value types that a DUMP payload may have. RESTORE runs in the log, so a
  * feature level accepts the same set forever.
@@ -9,14 +11,21 @@ public enum PayloadFormats {
   UP_TO_REDIS_7_4,
 
   /** Also what Redis up to 8.8 and Valkey 9 write. */
-  UP_TO_REDIS_8_8;
+  UP_TO_REDIS_8_8,
+
+  /** Also strings of up to 512 MiB. */
+  WITH_LONGER_STRINGS;
 
   private static final int VERSION_REDIS_8_8 = 14;
+
+  int maxStringBytes() {
+    return this == WITH_LONGER_STRINGS ? StringValue.MAX_LENGTH : StringValue.LEVEL_3_MAX_LENGTH;
+  }
 
   boolean hasVersion(int version) {
     return switch (this) {
       case UP_TO_REDIS_7_4 -> version <= RdbVersion.REDIS_7_4.number;
-      case UP_TO_REDIS_8_8 ->
+      case UP_TO_REDIS_8_8, WITH_LONGER_STRINGS ->
           version <= VERSION_REDIS_8_8 || version == RdbType.FIRST_VALKEY_VERSION;
     };
   }
@@ -28,7 +37,7 @@ public enum PayloadFormats {
           type <= RdbType.STREAM_3
               || type == RdbType.HASH_TTLS
               || type == RdbType.HASH_LISTPACK_TTLS;
-      case UP_TO_REDIS_8_8 -> type <= RdbType.STREAM_5 || type == RdbType.VALKEY_HASH_TTLS;
+      case UP_TO_REDIS_8_8, WITH_LONGER_STRINGS -> type <= RdbType.STREAM_5 || type == RdbType.VALKEY_HASH_TTLS;
     };
   }
 }

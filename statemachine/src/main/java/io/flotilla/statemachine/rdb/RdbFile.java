@@ -448,7 +448,7 @@ public final class RdbFile {
     }
   }
 
-  /** Also accepts strings up to this length, even though commands cannot grow a string that far. */
+  /** Also accepts strings up to this length. */
   public RdbFile withStringsUpTo(int bytes) {
     source.maxStringBytes = Math.max(source.maxStringBytes, bytes);
     return this;

@@ -29,8 +29,7 @@ import org.jspecify.annotations.Nullable;
  * values, each string is limited, and a longer one is skipped and reported.
  */
 final class RdbSource {
-  /** Maximum length of a string, as for commands, and of all strings that one payload expands. */
-  private static final int MAX_BYTES = StringValue.MAX_LENGTH;
+  
 
   private static final int STEP_BYTES = 1 << 20;
 
@@ -54,8 +53,8 @@ final class RdbSource {
   /** The offset in the buffer up to which {@link #crc} is computed. */
   private int checked;
 
-  /** The longest string that is read from a file. */
-  int maxStringBytes = MAX_BYTES;
+  /** The longest string that is read, and the total that one payload may expand. */
+  int maxStringBytes = StringValue.LEVEL_3_MAX_LENGTH;
 
   /** Notified of each string; for a compressed string, before it is expanded. */
   RestoreMeter meter = RestoreMeter.UNLIMITED;
@@ -165,7 +164,7 @@ final class RdbSource {
   }
 
   byte[] raw(long length) {
-    if (length < 0 || (length > MAX_BYTES && !file)) {
+    if (length < 0 || (length > maxStringBytes && !file)) {
       throw new CorruptException("a string of " + Long.toUnsignedString(length) + " bytes");
     }
     if (length > maxStringBytes) {
@@ -272,7 +271,7 @@ final class RdbSource {
   private byte[] compressed() {
     long size = length();
     long uncompressedSize = length();
-    if (uncompressedSize < 0 || (uncompressedSize > MAX_BYTES && !file)) {
+    if (uncompressedSize < 0 || (uncompressedSize > maxStringBytes && !file)) {
       throw new CorruptException(
           "a compressed string of " + Long.toUnsignedString(uncompressedSize) + " bytes");
     }
@@ -280,7 +279,7 @@ final class RdbSource {
       return skipString(size, uncompressedSize);
     }
     expanded += uncompressedSize;
-    if (expanded > MAX_BYTES && !file) {
+    if (expanded > maxStringBytes && !file) {
       throw new CorruptException("compressed strings of " + expanded + " bytes");
     }
     byte[] compressed = raw(size);

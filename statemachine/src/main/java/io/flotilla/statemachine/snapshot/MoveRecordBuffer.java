@@ -3,6 +3,7 @@ package io.flotilla.statemachine.snapshot;
 import io.flotilla.statemachine.bytes.ByteSink;
 import io.flotilla.statemachine.datatypes.ElementChunks;
 import io.flotilla.statemachine.datatypes.ElementVisitor;
+import io.flotilla.statemachine.datatypes.StringValue;
 import io.flotilla.statemachine.datatypes.Value;
 import io.flotilla.statemachine.expiry.Expirable;
 import io.flotilla.statemachine.keyspace.DatabasesWalk;
@@ -24,13 +25,19 @@ public final class MoveRecordBuffer implements KeyspaceWalk.Visitor {
 
   private final ByteSink range = new ByteSink(1024);
   private final ByteSink fragment = new ByteSink(1024);
+  private final boolean splitsStrings;
   private int database;
   private int remainingKeys;
   private boolean withinRecord;
   private long queuedChunks;
 
-  /** Creates a buffer that keeps its records in queues from this factory. */
-  public MoveRecordBuffer(Supplier<ChunkQueue> queues) {
+  /**
+   * Creates a buffer that keeps its records in queues from this factory.
+   *
+   * @param splitsStrings whether the destination accepts a large string in several records
+   */
+  public MoveRecordBuffer(Supplier<ChunkQueue> queues, boolean splitsStrings) {
+    this.splitsStrings = splitsStrings;
     this.ranges = queues.get();
     this.fragments = queues.get();
   }
@@ -110,7 +117,7 @@ public final class MoveRecordBuffer implements KeyspaceWalk.Visitor {
   @Override
   public KeyspaceWalk.LargeValue large(
       int slot, byte[] key, Value value, long expiresAtMillis, long version) {
-    return ValueCodec.growsByElements(value)
+    return ValueCodec.growsByElements(value) || (splitsStrings && value instanceof StringValue)
         ? new ByElements(key, value, expiresAtMillis)
         : asOneRecord(new ChunkedKeyEncoder(key, value, expiresAtMillis, 0));
   }
@@ -134,10 +141,16 @@ public final class MoveRecordBuffer implements KeyspaceWalk.Visitor {
     private final ElementChunks chunks;
     private int chunk;
 
+    /** The length of a string, or −1 for a collection. */
+    private final int stringLength;
+
+    private long stringOffset;
+
     ByElements(byte[] key, Value value, long expiresAtMillis) {
       this.key = key;
       this.expiresAtMillis = expiresAtMillis;
       this.tag = ValueCodec.tag(value);
+      this.stringLength = value instanceof StringValue string ? string.length() : -1;
       this.chunks = value.capture();
     }
 
@@ -149,11 +162,15 @@ public final class MoveRecordBuffer implements KeyspaceWalk.Visitor {
           && elements.size() < Math.max(ChunkedKeyEncoder.FRAGMENT_BYTES / 2, key.length)) {
         chunks.emit(chunk++, writer);
       }
-      MoveRecords.begin(MoveRecords.ELEMENTS, keyDatabase, fragment)
+      MoveRecords.begin(stringLength < 0 ? MoveRecords.ELEMENTS : MoveRecords.STRING_PART, keyDatabase, fragment)
           .block(key)
           .varint(expiresAtMillis - Expirable.NEVER)
           .u8(tag)
           .block(elements.array(), 0, elements.size());
+      if (stringLength >= 0) {
+        fragment.varint(stringOffset).varint(stringLength);
+        stringOffset += elements.size();
+      }
       return queueFragment(false);
     }
 

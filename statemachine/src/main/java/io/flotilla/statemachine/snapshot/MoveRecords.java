@@ -1,8 +1,11 @@
 package io.flotilla.statemachine.snapshot;
 
+import static java.util.Objects.requireNonNull;
+
 import io.flotilla.statemachine.bytes.ByteSink;
 import io.flotilla.statemachine.bytes.ByteSource;
 import io.flotilla.statemachine.bytes.ByteSource.CorruptException;
+import io.flotilla.statemachine.datatypes.StringValue;
 import io.flotilla.statemachine.datatypes.Value;
 import io.flotilla.statemachine.expiry.Expirable;
 import io.flotilla.statemachine.keyspace.Databases;
@@ -21,6 +24,7 @@ import java.util.function.Consumer;
  *            | 0x03 time:signed seed:u64 argc:varint argument:block*        a write to replay
  *            | 0x04 text:block                                              a script
  *            | 0x05 database:varint record                                  a record of a database other than 0
+ *            | 0x06 (as 0x02) offset:varint length:varint                   the next bytes of a large string; from feature level 4 on
  *            | 0x09 text:block                                              a script from SCRIPT LOAD
  * </pre>
  *
@@ -34,6 +38,7 @@ public final class MoveRecords {
   private static final int SCRIPT = 4;
   private static final int LOADED_SCRIPT = 9;
   private static final int DATABASE = 5;
+  static final int STRING_PART = 6;
 
   private MoveRecords() {}
 
@@ -83,6 +88,7 @@ public final class MoveRecords {
       switch (kind) {
         case KEY -> key(source, into.at(database), version);
         case ELEMENTS -> elements(source, into.at(database), version);
+        case STRING_PART -> stringPart(source, into.at(database), version);
         case CALL ->
             calls.accept(new Call(database, source.signed(), source.u64(), arguments(source)));
         case SCRIPT, LOADED_SCRIPT -> scripts.accept(source.block(), kind == LOADED_SCRIPT);
@@ -108,6 +114,20 @@ public final class MoveRecords {
     Value value = partial == null ? ValueCodec.empty(tag, into.hash()) : partial;
     ValueCodec.grow(value, new ByteSource(source.block()));
     into.restore(key, value, expiresAt, version);
+  }
+
+  /** Writes into the string's final array, so that the destination never holds it twice. */
+  private static void stringPart(ByteSource source, Keyspace into, long version) {
+    byte[] key = source.block();
+    long expiresAt = source.varint() + Expirable.NEVER;
+    StringValue encoding = (StringValue) ValueCodec.empty(source.u8(), into.hash());
+    byte[] part = source.block();
+    int offset = Math.toIntExact(source.varint());
+    int length = Math.toIntExact(source.varint());
+    StringValue string = offset == 0 ? StringValue.changedInPlace(new byte[length]) : (StringValue) requireNonNull(into.take(key));
+    string.write(offset, part);
+    boolean becomesBare = offset + part.length == length && !encoding.isChangedInPlace();
+    into.restore(key, becomesBare ? StringValue.of(string.bytes()) : string, expiresAt, version);
   }
 
   private static byte[][] arguments(ByteSource source) {

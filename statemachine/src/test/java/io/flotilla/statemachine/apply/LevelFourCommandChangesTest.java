@@ -2,6 +2,7 @@ package io.flotilla.statemachine.apply;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.flotilla.statemachine.log.EntryBudget;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.reply.ReplySize;
 import java.util.List;
@@ -48,5 +49,18 @@ final class LevelFourCommandChangesTest {
   private void assertChanges(String line, String before, String after) {
     assertThat(shard.run(0, line)).isEqualTo(before);
     assertThat(shard.raised().run(0, line)).isEqualTo(after);
+  }
+
+  @Test
+  void stringGrowsAsFarAsTheBudgetAllows() {
+    String invalidOffset = "-ERR bit offset is not an integer or out of range";
+    shard.budget = new EntryBudget(1L << 30, 200 << 20, 1 << 20, EntryBudget.DEFAULT_STEPS);
+    assertChanges("SETBIT b 1100000000 1", invalidOffset, "0");
+
+    assertThat(shard.run(0, "BITPOS b 1")).isEqualTo("1100000000");
+    assertThat(shard.run(0, "SETBIT b 4294967295 1")).startsWith("-OOM");
+    assertThat(shard.run(0, "SETBIT b 4294967296 1")).isEqualTo(invalidOffset);
+    assertThat(shard.run(0, "SETRANGE b 536870911 x")).startsWith("-OOM");
+    assertThat(shard.run(0, "SETRANGE b 536870911 xy")).contains("exceeds maximum allowed size");
   }
 }

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.command.CommandTable;
+import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.command.RedisErrors;
 import io.flotilla.statemachine.datatypes.StringValue;
 import io.flotilla.statemachine.reply.Reply;
@@ -17,11 +18,11 @@ import org.junit.jupiter.api.Test;
  * replay. The limits are the same on all replicas, so a rejection is an ordinary reply.
  */
 class BoundedEffectTest {
-  private final BareMachine machine = new BareMachine(new CommandTable(CommandGroups.ALL));
+  private final BareMachine machine = new BareMachine(new CommandTable(CommandGroups.ALL), FeatureLevel.LONGER_STRINGS - 1);
 
   @Test
   void stringCannotExceedMaxLength() {
-    long max = StringValue.MAX_LENGTH;
+    long max = StringValue.LEVEL_3_MAX_LENGTH;
     assertThat(run("SETRANGE", "s", "" + max, "x")).isEqualTo(RedisErrors.STRING_TOO_LONG);
     assertThat(run("SETRANGE", "s", "" + (max - 1), "xy")).isEqualTo(RedisErrors.STRING_TOO_LONG);
     assertThat(run("EXISTS", "s")).isEqualTo(Reply.ZERO);
@@ -34,7 +35,7 @@ class BoundedEffectTest {
 
   @Test
   void bitCommandsCannotExceedMaxLength() {
-    long bits = StringValue.MAX_LENGTH * 8L;
+    long bits = StringValue.LEVEL_3_MAX_LENGTH * 8L;
     Reply rejected = Reply.error("ERR bit offset is not an integer or out of range");
     assertThat(run("SETBIT", "b", "" + bits, "1")).isEqualTo(rejected);
     assertThat(run("BITFIELD", "b", "SET", "u8", "" + (bits - 7), "1")).isEqualTo(rejected);
@@ -48,7 +49,7 @@ class BoundedEffectTest {
   @Test
   void transactionSharesOnePaddingLimit() {
     List<byte[][]> commands = new ArrayList<>();
-    long third = StringValue.MAX_LENGTH / 3 - 1;
+    long third = StringValue.LEVEL_3_MAX_LENGTH / 3 - 1;
     for (int i = 0; i < 4; i++) {
       commands.add(argv("SETRANGE", "{k}" + i, "" + third, "x"));
     }

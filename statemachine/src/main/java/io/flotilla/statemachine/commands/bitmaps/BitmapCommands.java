@@ -26,7 +26,7 @@ public final class BitmapCommands {
       new Reply.Error("ERR bit offset is not an integer or out of range");
 
   /**
-   * Bit length of the longest Redis string. Bits beyond Flotilla's shorter limit also read as 0.
+   * Bit length of the longest Redis string. 
    */
   private static final long MAX_BITS = 1L << 32;
 
@@ -52,7 +52,7 @@ public final class BitmapCommands {
   static int growToBit(WriteContext context, StringValue string, long lastBit) {
     int length = string.length();
     long requiredLength = (lastBit >>> 3) + 1;
-    if (requiredLength > StringValue.MAX_LENGTH) {
+    if (requiredLength > context.maxStringLength()) {
       throw new CommandException(OFFSET);
     }
     context.reserveString(string, requiredLength);

@@ -32,10 +32,9 @@ import java.util.List;
 /** DUMP and RESTORE: exchange values with any Redis server in its serialization format. */
 final class DumpRestoreCommands {
   /**
-   * A payload is one array, built with exclusive access to the shard. A larger one would not fit in
-   * a RESTORE command.
+   * A payload is one array, built with exclusive access to the shard. From feature level 4, it can hold the longest string.
    */
-  private static final long MAX_DUMPED_BYTES = 256L << 20;
+  private static final long LEVEL_3_MAX_DUMPED_BYTES = 256L << 20;
 
   /** The steps for encoding one element. */
   private static final int DUMP_STEPS = 2 * Meter.ELEMENT_STEPS;
@@ -114,7 +113,8 @@ final class DumpRestoreCommands {
     if (value == null) {
       return Reply.NIL;
     }
-    if (value.bytesUpTo(MAX_DUMPED_BYTES) > MAX_DUMPED_BYTES) {
+    long maxBytes = Math.max(LEVEL_3_MAX_DUMPED_BYTES, context.maxStringLength());
+    if (value.bytesUpTo(maxBytes) > maxBytes) {
       throw new CommandException(TOO_LARGE);
     }
     Meter meter = context.meter();
@@ -192,12 +192,12 @@ final class DumpRestoreCommands {
   private static Value value(WriteContext context, byte[] key, byte[] payload) {
     boolean isRedis8 = context.featureLevel() >= FeatureLevel.REDIS_8;
     PayloadFormats formats =
-        isRedis8 ? PayloadFormats.UP_TO_REDIS_8_8 : PayloadFormats.UP_TO_REDIS_7_4;
+        FeatureLevel.payloadFormats(context.featureLevel());
     context.meter().worked(payload.length / CHECKED_BYTES_PER_STEP);
     if (!DumpPayload.hasValidFooter(payload, formats)) {
       throw new CommandException(BAD_VERSION_OR_CHECKSUM);
     }
-    RestoreReservation reservation = new RestoreReservation(context.meter());
+    RestoreReservation reservation = new RestoreReservation(context.meter(), context.featureLevel() >= FeatureLevel.LONGER_STRINGS && DumpPayload.isString(payload));
     DumpPayload.Restored restored;
     try {
       String unsupported = isRedis8 ? DumpPayload.unsupportedType(payload) : null;

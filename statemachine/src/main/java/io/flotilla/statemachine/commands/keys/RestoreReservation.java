@@ -17,17 +17,22 @@ final class RestoreReservation implements RestoreMeter {
   /** Packed elements take two bytes or more, and each is decoded and inserted. */
   private static final int PACKED_BYTES_PER_STEP = 2;
 
+  /** A string value is only decompressed. */
+  private static final int STRING_BYTES_PER_STEP = 5;
+
   private final Meter meter;
+  private final int bytesPerStep;
   private long reservedBytes;
 
-  RestoreReservation(Meter meter) {
+  RestoreReservation(Meter meter, boolean isString) {
+    this.bytesPerStep = isString ? STRING_BYTES_PER_STEP : PACKED_BYTES_PER_STEP;
     this.meter = meter;
   }
 
   @Override
   public void stored(long bytes) {
     store(STORED_BYTES + bytes);
-    meter.work(INSERT_STEPS + bytes / PACKED_BYTES_PER_STEP);
+    meter.work(INSERT_STEPS + bytes / bytesPerStep);
   }
 
   @Override

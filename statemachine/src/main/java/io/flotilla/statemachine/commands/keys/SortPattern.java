@@ -83,7 +83,7 @@ final class SortPattern {
     Meter meter = context.meter();
     long keyLength = keyEnd - 1L + element.length;
     meter.work(LOOKUP_STEPS + ((long) pattern.length + element.length) / HASHED_BYTES_PER_STEP);
-    Value value = keyLength > StringValue.MAX_LENGTH ? null : context.readAny(key(element));
+    Value value = keyLength > context.maxStringLength() ? null : context.readAny(key(element));
     if (field == null && value instanceof StringValue string) {
       reserve(meter, string.length());
       return string.bytes();

@@ -58,7 +58,7 @@ final class SubstringCommands {
     if (value == null) {
       value = StringValue.of(suffix);
     } else {
-      checkLength((long) value.length() + suffix.length);
+      checkLength(context, (long) value.length() + suffix.length);
       context.reserveString(value, (long) value.length() + suffix.length);
       value.append(suffix);
     }
@@ -77,7 +77,7 @@ final class SubstringCommands {
     if (bytes.length == 0) {
       return value == null ? Reply.ZERO : Reply.integer(value.length());
     }
-    checkLength(offset > StringValue.MAX_LENGTH ? Long.MAX_VALUE : offset + bytes.length);
+    checkLength(context, offset > context.maxStringLength() ? Long.MAX_VALUE : offset + bytes.length);
     if (value == null) {
       value = StringValue.changedInPlace(new byte[0]);
     }
@@ -88,8 +88,8 @@ final class SubstringCommands {
     return Reply.integer(value.length());
   }
 
-  private static void checkLength(long length) {
-    if (length > StringValue.MAX_LENGTH) {
+  private static void checkLength(WriteContext context, long length) {
+    if (length > context.maxStringLength()) {
       throw new CommandException(RedisErrors.STRING_TOO_LONG);
     }
   }
