@@ -109,6 +109,12 @@ public final class FeatureLevel {
   /** From this level on, small keys are counted at the size that they have in a page. */
   public static final int PACKED_SIZES = 4;
 
+  /** From this level on, XADD IDMPAUTO derives the same idempotent ID as Redis. */
+  public static final int REDIS_IDMPAUTO = 4;
+
+  /** From this level on, OBJECT and the order of hash fields with TTLs are as in Redis 8. */
+  public static final int REDIS_8_ENCODINGS = 4;
+
   /** From this level on, a string can grow to 512 MiB, and a slot move sends it in parts. */
   public static final int LONGER_STRINGS = 4;
 

@@ -366,6 +366,29 @@ public final class HashValue implements Value {
     return expiringFields != null && expiringFields.remove(field);
   }
 
+  /**
+   * Moves a field of a small hash whose TTL has changed: behind the fields that expire earlier, or
+   * to the end if it has no TTL.
+   */
+  public void orderByTtl(byte[] field) {
+    Leaf small = small();
+    if (small == null) {
+      return;
+    }
+    long expiresAt = expiresAtMillis(field);
+    long rank = expiresAt < 0 ? small.count - 1 : expiredCount(expiresAt - 1);
+    int from = find(small, PackedElement.of(field));
+    byte[] pair = Arrays.copyOfRange(small.array, from, next(small, from));
+    small.remove(from, pair.length);
+    int to = small.start;
+    for (; rank > 0; rank--) {
+      to = next(small, to);
+    }
+    int gap = small.gap(to, 0, pair.length);
+    System.arraycopy(pair, 0, small.array, gap, pair.length);
+    small.count++;
+  }
+
   /** Removes up to {@code limit} expired fields, earliest first, and returns their names. */
   public List<byte[]> removeExpired(long nowMillis, long limit) {
     if (expiringFields == null) {

@@ -2,9 +2,12 @@ package io.flotilla.statemachine.apply;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.flotilla.statemachine.acl.Permissions;
+import io.flotilla.statemachine.log.BatchItem;
 import io.flotilla.statemachine.log.EntryBudget;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.reply.ReplySize;
+import io.flotilla.statemachine.transcripts.Notation;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
@@ -22,6 +25,15 @@ final class LevelFourCommandChangesTest {
     for (String pattern : List.of("w*", "{b}*", "*{a}", "?{a}*", "{a*}", "{}{a}*")) {
       assertThat(shard.runAtClusterPort("SORT {a}l BY " + pattern)).endsWith("different slots.");
     }
+  }
+
+  @Test
+  void sortWithinASlotRequiresReadingEveryKey() {
+    shard.raised().exec(0, "RPUSH {a}l 1", "SET {a}secret1 s");
+    Permissions caller = Permissions.parse("app\n~{a}l +@all");
+    BatchItem sort = new BatchItem.Single(Notation.arguments("SORT {a}l GET {a}secret*"), false, caller);
+
+    assertThat(PlainShard.shown(shard.batch(sort)[0])).endsWith("insufficient ACL permissions.");
   }
 
   @Test
@@ -62,5 +74,22 @@ final class LevelFourCommandChangesTest {
     assertThat(shard.run(0, "SETBIT b 4294967296 1")).isEqualTo(invalidOffset);
     assertThat(shard.run(0, "SETRANGE b 536870911 x")).startsWith("-OOM");
     assertThat(shard.run(0, "SETRANGE b 536870911 xy")).contains("exceeds maximum allowed size");
+  }
+
+  @Test
+  void integersAreNotShared() {
+    shard.run(0, "SET k 1");
+    assertChanges("OBJECT REFCOUNT k", "2147483647", "1");
+  }
+
+  @Test
+  void automaticIdempotentIdIsThatOfRedis() {
+    String beforeRaise = shard.run(0, "XADD s IDMPAUTO p * f v");
+    String fromDump = "\\xe0\\xb4\\xf3\\x67\\x43\\xbc\\x93\\x00\\x4e\\x4d\\xca\\xaa\\xa5\\x41\\x22\\x1a";
+    String imported = shard.raised().run(0, "XADD s IDMP p \"" + fromDump + "\" * a 1 bb 22");
+
+    assertThat(shard.run(0, "XADD s IDMPAUTO p * bb 22 a 1")).isEqualTo(imported);
+    assertThat(shard.run(0, "XADD s IDMPAUTO p * f v")).isEqualTo(beforeRaise);
+    assertThat(shard.run(0, "XLEN s")).isEqualTo("2");
   }
 }

@@ -2,8 +2,10 @@ package io.flotilla.statemachine.commands.hashes;
 
 import io.flotilla.statemachine.command.Arguments;
 import io.flotilla.statemachine.command.CommandException;
+import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.command.ReadContext;
 import io.flotilla.statemachine.command.RedisErrors;
+import io.flotilla.statemachine.command.WriteContext;
 import io.flotilla.statemachine.datatypes.HashValue;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.List;
@@ -20,6 +22,8 @@ final class FieldTtls {
 
   /** The steps for finding and changing one expiration time. */
   private static final int EXPIRY_STEPS = 48;
+
+  private static final int MOVED_BYTES_PER_STEP = 512;
 
   /** The latest allowed expiration time of a field, in Unix milliseconds. Source: Redis. */
   private static final long MAX_EXPIRES_AT_MILLIS = 0xffff_ffff_ffffL >> 2;
@@ -45,6 +49,28 @@ final class FieldTtls {
           RedisErrors.invalidExpireTime(arguments.text(0).toLowerCase(Locale.ROOT)));
     }
     return time * unit + base;
+  }
+
+  /** Sets the expiration time of an existing field. */
+  static void expireAt(WriteContext context, HashValue hash, byte[] field, long expiresAtMillis) {
+    hash.expireAt(field, expiresAtMillis);
+    reorder(context, hash, field);
+  }
+
+  /** Clears a field's TTL, and returns whether it had one. */
+  static boolean persist(WriteContext context, HashValue hash, byte[] field) {
+    boolean hadTtl = hash.persist(field);
+    if (hadTtl) {
+      reorder(context, hash, field);
+    }
+    return hadTtl;
+  }
+
+  private static void reorder(WriteContext context, HashValue hash, byte[] field) {
+    if (context.featureLevel() >= FeatureLevel.REDIS_8_ENCODINGS && !hash.isLarge()) {
+      context.meter().worked(hash.size() + hash.packedBytes() / MOVED_BYTES_PER_STEP);
+      hash.orderByTtl(field);
+    }
   }
 
   /** Reserves the work of finding these fields and their expiration times. */

@@ -87,9 +87,9 @@ final class HashCompoundCommands {
     List<byte[]> changed = new ArrayList<>();
     for (byte[] field : found.fields()) {
       if (options.expires()) {
-        hash.expireAt(field, options.expiresAtMillis);
+        FieldTtls.expireAt(context, hash, field, options.expiresAtMillis);
         changed.add(field);
-      } else if (options.deletes() ? hash.remove(field) : hash.persist(field)) {
+      } else if (options.deletes() ? hash.remove(field) : FieldTtls.persist(context, hash, field)) {
         changed.add(field);
       }
     }
@@ -159,9 +159,9 @@ final class HashCompoundCommands {
       }
       hash.setKeepingTtl(field, pairs.get(2 * i + 1), context.limits());
       if (options.expires()) {
-        hash.expireAt(field, options.expiresAtMillis);
+        FieldTtls.expireAt(context, hash, field, options.expiresAtMillis);
       } else if (options.ttl != Ttl.KEEP) {
-        hash.persist(field);
+        FieldTtls.persist(context, hash, field);
       }
     }
     context.fieldsChanged(key, hash, "hset", fields);

@@ -186,7 +186,7 @@ final class HashExpireCommands {
         changed.add(field);
         replies.add(REMOVED);
       } else {
-        hash.expireAt(field, expiresAt);
+        FieldTtls.expireAt(context, hash, field, expiresAt);
         changed.add(field);
         replies.add(SET);
       }
@@ -227,7 +227,7 @@ final class HashExpireCommands {
     for (byte[] field : fields) {
       if (hash == null || !hash.contains(field)) {
         replies.add(NO_FIELD);
-      } else if (hash.persist(field)) {
+      } else if (FieldTtls.persist(context, hash, field)) {
         changed.add(field);
         replies.add(SET);
       } else {

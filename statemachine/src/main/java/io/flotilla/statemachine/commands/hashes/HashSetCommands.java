@@ -79,7 +79,8 @@ final class HashSetCommands {
     hash.prepareAdd((arguments.count() - 2) / 2, longest, context.limits());
     int added = 0;
     for (int i = 2; i < arguments.count(); i += 2) {
-      added += hash.set(arguments.at(i), arguments.at(i + 1), context.limits()) ? 1 : 0;
+      FieldTtls.persist(context, hash, arguments.at(i));
+      added += hash.setKeepingTtl(arguments.at(i), arguments.at(i + 1), context.limits()) ? 1 : 0;
     }
     List<byte[]> pairs = Arrays.asList(arguments.all()).subList(2, arguments.count());
     context.fieldsChanged(key, hash, "hset", FieldArguments.fieldsOf(pairs));

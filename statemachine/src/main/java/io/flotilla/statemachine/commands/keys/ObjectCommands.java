@@ -12,6 +12,7 @@ import io.flotilla.statemachine.command.Arguments;
 import io.flotilla.statemachine.command.CommandException;
 import io.flotilla.statemachine.command.CommandSpec;
 import io.flotilla.statemachine.command.CommandTrait;
+import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.command.Help;
 import io.flotilla.statemachine.command.ReadContext;
 import io.flotilla.statemachine.command.ReadFunction;
@@ -25,7 +26,10 @@ import org.jspecify.annotations.Nullable;
 
 /** OBJECT: reports a value's encoding and access statistics. */
 final class ObjectCommands {
-  /** Redis shares the objects of the integers from 0 to this. */
+  /** The bytes of a key and its string that Redis 8 stores in one object. */
+  private static final int MAX_EMBEDDED_BYTES = 41;
+
+  /** Redis 7 shares the objects of the integers from 0 to this. */
   private static final long LAST_SHARED_INTEGER = 9999;
 
   private static final Reply.Int SHARED = new Reply.Int(Integer.MAX_VALUE);
@@ -89,6 +93,12 @@ final class ObjectCommands {
 
   private static Reply encoding(ReadContext context, Arguments arguments) {
     Value value = value(context, arguments);
+    if (context.featureLevel() >= FeatureLevel.REDIS_8_ENCODINGS
+        && value instanceof StringValue string
+        && arguments.at(2).length + string.length() > MAX_EMBEDDED_BYTES
+        && string.encoding().equals("embstr")) {
+      return Reply.bulk("raw");
+    }
     return value == null ? Reply.NIL : Reply.bulk(value.encoding());
   }
 
@@ -126,6 +136,9 @@ final class ObjectCommands {
     Value value = value(context, arguments);
     if (value == null) {
       return Reply.NIL;
+    }
+    if (context.featureLevel() >= FeatureLevel.REDIS_8_ENCODINGS) {
+      return Reply.ONE;
     }
     MemorySettings memory = settings(context);
     if (memory.evicts() && (memory.policy().isLru() || memory.policy().isLfu())) {

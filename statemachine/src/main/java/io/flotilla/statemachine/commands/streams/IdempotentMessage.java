@@ -1,10 +1,17 @@
 package io.flotilla.statemachine.commands.streams;
 
+import com.dynatrace.hash4j.hashing.HashStream128;
+import com.dynatrace.hash4j.hashing.HashValue128;
+import com.dynatrace.hash4j.hashing.Hashing;
 import io.flotilla.statemachine.bytes.SipHash;
 import io.flotilla.statemachine.command.Arguments;
 import io.flotilla.statemachine.command.CommandException;
+import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.command.Meter;
+import io.flotilla.statemachine.command.ReadContext;
+import io.flotilla.statemachine.datatypes.StreamValue;
 import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -51,10 +58,37 @@ record IdempotentMessage(byte[] producer, byte @Nullable [] iid) {
   }
 
   /** The given idempotent ID, or a 128-bit hash of the content that ignores the order of fields. */
-  byte[] iidFor(byte[][] fieldsAndValues, Meter meter) {
+  byte[] iidFor(ReadContext context, StreamValue stream, byte[][] fieldsAndValues) {
     if (iid != null) {
       return iid;
     }
+    // A message that was added just before the level was raised must still be recognized.
+    byte[] old = level3Hash(fieldsAndValues, context.meter());
+    return context.featureLevel() < FeatureLevel.REDIS_IDMPAUTO
+            || StreamProducerCommands.find(context, stream, producer, old) != null
+        ? old
+        : redisHash(fieldsAndValues);
+  }
+
+  /** Must equal Redis's, because idempotent IDs move with their streams in RDB files. */
+  private static byte[] redisHash(byte[][] fieldsAndValues) {
+    HashStream128 hasher = Hashing.xxh3_128().hashStream();
+    long[] sums = new long[2];
+    long[] masks = new long[2];
+    for (int i = 0; i < fieldsAndValues.length; i += 2) {
+      byte[] field = fieldsAndValues[i];
+      HashValue128 pair = hasher.reset().putBytes(field).putLong(field.length).putBytes(fieldsAndValues[i + 1]).get();
+      long[] halves = {pair.getLeastSignificantBits(), pair.getMostSignificantBits()};
+      for (int half = 0; half < 2; half++) {
+        sums[half] += halves[half];
+        masks[half] ^= Long.rotateLeft(halves[1 - half], 1);
+      }
+    }
+    ByteBuffer hash = ByteBuffer.allocate(2 * Long.BYTES).order(ByteOrder.LITTLE_ENDIAN);
+    return hash.putLong(sums[0] ^ masks[0]).putLong(sums[1] ^ masks[1]).array();
+  }
+
+  private static byte[] level3Hash(byte[][] fieldsAndValues, Meter meter) {
     long high = 0;
     long low = 0;
     for (int i = 0; i < fieldsAndValues.length; i += 2) {

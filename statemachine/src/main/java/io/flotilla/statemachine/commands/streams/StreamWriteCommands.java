@@ -102,7 +102,7 @@ final class StreamWriteCommands {
     byte[][] all = arguments.all();
     byte[][] fieldsAndValues = Arrays.copyOfRange(all, trim.idIndex() + 1, all.length);
     IdempotentMessage message = trim.message();
-    byte[] iid = message == null ? null : message.iidFor(fieldsAndValues, context.meter());
+    byte[] iid = message == null ? null : message.iidFor(context, stream, fieldsAndValues);
     if (message != null && iid != null) {
       StreamId original = StreamProducerCommands.find(context, stream, message.producer(), iid);
       if (original != null) {
