@@ -106,9 +106,7 @@ final class ServerCommands {
   }
 
   private static Reply time(Session session, byte[][] argv) {
-    long millis = session.context().wallMillis();
-    return Reply.array(
-        Reply.bulk(Long.toString(millis / 1000)), Reply.bulk(Long.toString(millis % 1000 * 1000)));
+    return Reply.time(session.context().wallMicros());
   }
 
   private Reply role(Session session, byte[][] argv) {

@@ -85,11 +85,20 @@ final class LeaderClock {
     long maxSlew = elapsed / SLEW;
     long skewMillis = Math.clamp(wall - millis, -MAX_SKEW_MILLIS, MAX_SKEW_MILLIS);
     long behindNanos = skewMillis * NANOS_PER_MILLI - nanosOfMilli - elapsed;
+    if (behindNanos < 0) {
+      // The wall clock is truncated, so any time within its millisecond may be exact.
+      behindNanos = Math.min(0, behindNanos + NANOS_PER_MILLI - 1);
+    }
     nanosOfMilli += elapsed + Math.clamp(behindNanos, -maxSlew, maxSlew);
     millis += nanosOfMilli / NANOS_PER_MILLI;
     nanosOfMilli %= NANOS_PER_MILLI;
     checkSkew(wall);
     return millis;
+  }
+
+  /** The same in microseconds. */
+  synchronized long nowMicros() {
+    return nowMillis() * 1000 + nanosOfMilli / 1000;
   }
 
   /**

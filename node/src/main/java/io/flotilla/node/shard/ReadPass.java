@@ -110,6 +110,9 @@ final class ReadPass {
   private @Nullable Reply run(Request request, long nowMillis, ReplyCapacity capacity) {
     shard.onReadStarted(request);
     machine.trackAccess(request.usesKeys());
+    if (request.mayBeSlow() && request.command().runsScript()) {
+      machine.leaderTime(shard.clock.nowMicros());
+    }
     Reply reply =
         machine.read(
             request.command(),

@@ -267,8 +267,7 @@ final class ShardProposer {
             log.propose(control);
           }
         } else if (batch != null) {
-          batch.seal(
-              shard.clock.nowMillis(),
+          batch.seal(shard.batchTimeMicros(),
               shard.hasBudgets() ? shard.budget() : null,
               shard.events.subscriberCounter,
               entryBytesMax.getAsInt());

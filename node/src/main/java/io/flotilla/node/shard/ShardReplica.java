@@ -109,6 +109,7 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
   private volatile ServedSlots slots = ServedSlots.NONE;
   private volatile boolean supportsChunking;
   private volatile boolean hasBudgets;
+  private volatile boolean hasMicros;
   private volatile boolean limitsForwardedReplies;
 
   ShardReplica(
@@ -271,6 +272,7 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
   private void publish() {
     supportsChunking = machine.featureLevel() >= FeatureLevel.CHUNKED_COMMANDS;
     limitsForwardedReplies = machine.featureLevel() >= FeatureLevel.REPLY_COPIES;
+    hasMicros = machine.featureLevel() >= FeatureLevel.MICROSECOND_TIME;
     hasBudgets = machine.featureLevel() >= FeatureLevel.ENTRY_BUDGET;
     recording.update(machine);
     ServedSlots before = slots;
@@ -434,6 +436,11 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
   /** Whether the shard's feature level lets a batch carry a budget. */
   boolean hasBudgets() {
     return hasBudgets;
+  }
+
+  /** The next batch's timestamp, in whole milliseconds below feature level 4. */
+  long batchTimeMicros() {
+    return hasMicros ? clock.nowMicros() : clock.nowMillis() * 1000;
   }
 
   /** Whether this node limits batches at all. */

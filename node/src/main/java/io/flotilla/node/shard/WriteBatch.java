@@ -169,7 +169,7 @@ final class WriteBatch implements Proposal {
 
   /** Builds the entry, which has a budget and subscriber counts from feature level 3 on. */
   void seal(
-      long timestampMillis,
+      long timestampMicros,
       @Nullable EntryBudget budget,
       SubscriberCounter counter,
       int maxEntryBytes) {
@@ -189,8 +189,8 @@ final class WriteBatch implements Proposal {
             : SubscriberCounts.NONE;
     LogEntry.Batch sealed =
         new LogEntry.Batch(
-                requireNonNull(id), timestampMillis, Arrays.asList(items), budget, subscribers)
-            .with(recorded);
+                requireNonNull(id), timestampMicros / 1000, Arrays.asList(items), budget, subscribers)
+            .with(recorded).withMicrosOfMilli((int) (timestampMicros % 1000));
     ByteSink sink = new ByteSink((int) Math.min(Integer.MAX_VALUE / 2, HEADER_BYTES + entryBytes));
     EntryCodec.encode(sealed, sink);
     entry = sealed;

@@ -47,6 +47,20 @@ final class LeaderClockTest {
   }
 
   @Test
+  void findsTheMicrosecondsOfATruncatedWallClock() {
+    long micros = wall * 1000 + 700;
+    clock.elected(0);
+    for (int i = 0; i < 5000; i++) {
+      micros += 37;
+      nanos += 37_000;
+      wall = micros / 1000;
+      clock.nowMillis();
+    }
+
+    assertThat(clock.nowMicros()).isBetween(micros - 5, micros);
+  }
+
+  @Test
   void forwardJumpIsSlewedAndRaisesOneAlarm() {
     clock.elected(0);
     wall += 3_600_000;

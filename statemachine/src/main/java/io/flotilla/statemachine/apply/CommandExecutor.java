@@ -79,6 +79,7 @@ final class CommandExecutor {
   private Permissions caller = Permissions.ALL;
   private Scope scope = Scope.CLUSTER;
   private boolean buildsReply;
+  private @Nullable Reply time;
   private boolean overLimit;
   private long publishedBytes;
 
@@ -273,6 +274,7 @@ final class CommandExecutor {
     scope(newScope);
     requiredSlots.beginItem(newScope);
     buildsReply = withReply;
+    time = null;
     overLimit = false;
     publishedBytes = 0;
     random.reseed(randomSeed);
@@ -295,6 +297,18 @@ final class CommandExecutor {
   long addPublishedBytes(long bytes) {
     publishedBytes += bytes;
     return publishedBytes;
+  }
+
+  /** The reply to TIME, which is constant within an item or read. */
+  Reply time(ReadContext running) {
+    long millis = running.nowMillis();
+    if (state.featureLevel < FeatureLevel.MICROSECOND_TIME) {
+      return Reply.time(millis * 1000);
+    }
+    if (time == null) {
+      time = Reply.time(running.isLogged() ? state.clock.nextLogged(millis) : state.clock.nextRead(millis));
+    }
+    return time;
   }
 
   /** Whether the proposer of the current item was over its memory limit. */

@@ -21,16 +21,12 @@ final class NodeCommandReplies {
   private NodeCommandReplies() {}
 
   /** Returns the reply, or null if the command is not available to scripts. */
-  static @Nullable Reply reply(ReadContext context, byte[][] argv) {
+  static @Nullable Reply reply(CommandExecutor executor, ReadContext context, byte[][] argv) {
     String name = Ascii.text(argv[0]).toUpperCase(Locale.ROOT);
     return switch (name + " " + (argv.length - 1)) {
       case "PING 0" -> Reply.PONG;
       case "PING 1", "ECHO 1" -> Reply.bulk(argv[1]);
-      case "TIME 0" -> {
-        long now = context.nowMillis();
-        yield Reply.array(
-            Reply.bulk(Long.toString(now / 1000)), Reply.bulk(Long.toString(now % 1000 * 1000)));
-      }
+      case "TIME 0" -> executor.time(context);
       case "SELECT 1" ->
           Ascii.text(argv[1]).equals("0")
               ? Reply.OK

@@ -111,7 +111,7 @@ final class ScriptCalls implements Host {
       Reply nodeReply =
           ScriptPubSub.isPublish(argv)
               ? pubSub.publish(argv, mayWrite)
-              : NodeCommandReplies.reply(context, argv);
+              : NodeCommandReplies.reply(executor, context, argv);
       if (nodeReply == null
           && context.featureLevel() >= FeatureLevel.REDIS_8
           && !isRecorded(command)) {

@@ -39,10 +39,11 @@ final class ShardState {
   final MovingSlots moving = new MovingSlots();
   final ChunkedCommands chunkedCommands = new ChunkedCommands();
   final Senders senders = new Senders();
+  final MicrosecondClock clock = new MicrosecondClock();
 
   /** Register new header sections here. */
   private final List<SnapshotHeaderSection> sections =
-      List.of(ownership, settings, blocked, scripts, libraries, moving, chunkedCommands, senders);
+      List.of(ownership, settings, blocked, scripts, libraries, moving, chunkedCommands, senders, clock);
 
   private @Nullable SipHash hash;
   private Databases databases = new Databases(new SipHash(0, 0));

@@ -165,6 +165,7 @@ public final class ShardStateMachine {
       case LogEntry.Batch batch -> {
         executor.localValues().beginBatch(batch.recorded());
         executor.subscribers(batch.subscribers());
+        state.clock.beginBatch(batch);
         return runBatch(batch.items(), listener);
       }
       case LogEntry.Advance advance -> {}
@@ -552,6 +553,11 @@ public final class ShardStateMachine {
       long nowMillis,
       long randomSeed) {
     return executor.read(command, argv, caller, scope, nowMillis, randomSeed, reads.limitBytes());
+  }
+
+  /** Sets the leader's time in Unix microseconds, which refines the TIME of subsequent reads. */
+  public void leaderTime(long micros) {
+    state.clock.leaderTime(micros);
   }
 
   /** Limits the memory for the reply and the temporary results of each subsequent read. */

@@ -60,7 +60,7 @@ final class TransactionCalls {
       return receivers;
     }
     if (arguments.is(0, "TIME")) {
-      return NodeCommandReplies.reply(context, argv);
+      return NodeCommandReplies.reply(executor, context, argv);
     }
     if (argv.length == 3 && arguments.is(0, "CLIENT") && arguments.is(1, "NO-TOUCH")) {
       if (arguments.is(2, "ON") || arguments.is(2, "OFF")) {

@@ -109,6 +109,12 @@ public final class FeatureLevel {
   /** From this level on, small keys are counted at the size that they have in a page. */
   public static final int PACKED_SIZES = 4;
 
+  /** From this level on, an unseeded math.random has 64 bits of state instead of 32. */
+  public static final int LONGER_LUA_SEEDS = 4;
+
+  /** From this level on, batches have microseconds, and each script or transaction its own TIME. */
+  public static final int MICROSECOND_TIME = 4;
+
   /** From this level on, XADD IDMPAUTO derives the same idempotent ID as Redis. */
   public static final int REDIS_IDMPAUTO = 4;
 

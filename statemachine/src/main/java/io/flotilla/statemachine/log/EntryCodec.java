@@ -49,6 +49,7 @@ import org.jspecify.annotations.Nullable;
  * <pre>
  *   entry   := 0x01 batch | 0x02 ControlEntry (protobuf) | 0x03 budget batch             0x03 from feature level 3 on
  *            | 0x04 SubscriberCounts (a block) budget batch                      from feature level 3 on
+ *            | 0x05 micros:varint entry                         before 0x01, 0x03 or 0x04; from feature level 4 on
  *            | 0x06 RecordedReplies (a block) entry             before a batch; from feature level 4 on
  *   budget  := free:varint growth:varint reply:varint steps:varint
  *   batch   := node[20] incarnation:u64 number:varint stamp:varint count:varint item*
@@ -70,6 +71,7 @@ public final class EntryCodec {
   private static final int CONTROL = 2;
   private static final int BATCH_WITH_BUDGET = 3;
   private static final int BATCH_WITH_SUBSCRIBERS = 4;
+  private static final int MICROS = 5;
   private static final int RECORDED_REPLIES = 6;
   private static final int FACTS = 0;
   private static final int CONTINUES_RUN = 1;
@@ -86,7 +88,10 @@ public final class EntryCodec {
       if (!batch.recorded().isEmpty()) {
         sink.u8(RECORDED_REPLIES).block(batch.recorded().encode());
       }
-      encodeBatch(batch, sink);
+      if (batch.microsOfMilli() != 0) {
+ sink.u8(MICROS).varint(batch.microsOfMilli());
+}
+encodeBatch(batch, sink);
     } else {
       sink.u8(CONTROL);
       byte[] control = control(entry).toByteArray();
@@ -127,9 +132,19 @@ public final class EntryCodec {
         SubscriberCounts subscribers = SubscriberCounts.decode(source.block());
         yield decodeBatch(source, budget(source), subscribers);
       }
-      case CONTROL -> decodeControl(source.raw(source.remaining()));
+      case MICROS -> decodeWithMicros(source);
+case CONTROL -> decodeControl(source.raw(source.remaining()));
       default -> throw new CorruptException("log entry has unknown kind " + kind);
     };
+  }
+
+  private static LogEntry decodeWithMicros(ByteSource source) {
+    int micros = (int) source.varint();
+    int kind = source.u8();
+    if (kind != MICROS && decode(kind, source) instanceof LogEntry.Batch batch) {
+      return batch.withMicrosOfMilli(micros);
+    }
+    throw new CorruptException("microseconds are not followed by a batch");
   }
 
   private static EntryBudget budget(ByteSource source) {

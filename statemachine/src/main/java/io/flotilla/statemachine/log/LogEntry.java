@@ -28,7 +28,7 @@ public sealed interface LogEntry {
       List<BatchItem> items,
       @Nullable EntryBudget budget,
       SubscriberCounts subscribers,
-      RecordedReplies recorded)
+      RecordedReplies recorded, int microsOfMilli)
       implements LogEntry {
     /** A batch without recorded replies. */
     public Batch(
@@ -37,7 +37,7 @@ public sealed interface LogEntry {
         List<BatchItem> items,
         @Nullable EntryBudget budget,
         SubscriberCounts subscribers) {
-      this(id, timestampMillis, items, budget, subscribers, RecordedReplies.NONE);
+      this(id, timestampMillis, items, budget, subscribers, RecordedReplies.NONE, 0);
     }
 
     /** A batch from a node without subscribers. */
@@ -53,7 +53,12 @@ public sealed interface LogEntry {
 
     /** Returns this batch with the leader's replies. */
     public Batch with(RecordedReplies replies) {
-      return new Batch(id, timestampMillis, items, budget, subscribers, replies);
+      return new Batch(id, timestampMillis, items, budget, subscribers, replies, microsOfMilli);
+    }
+
+    /** Returns this batch with 0 to 999 microseconds after its timestamp. From feature level 4 on. */
+    public Batch withMicrosOfMilli(int micros) {
+      return new Batch(id, timestampMillis, items, budget, subscribers, recorded, micros);
     }
   }
 

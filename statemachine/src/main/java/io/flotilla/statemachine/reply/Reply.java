@@ -221,4 +221,9 @@ public sealed interface Reply {
   static Error error(String text) {
     return new Error(text);
   }
+
+  /** The reply to TIME at this many Unix microseconds. */
+  static Reply time(long micros) {
+    return array(bulk(Long.toString(micros / 1_000_000)), bulk(Long.toString(micros % 1_000_000)));
+  }
 }

@@ -1,17 +1,21 @@
 package io.flotilla.statemachine.scripting.libraries;
 
+import io.flotilla.statemachine.command.DeterministicRandom;
+import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.scripting.interpreter.Call;
+import io.flotilla.statemachine.scripting.interpreter.Host;
 import io.flotilla.statemachine.scripting.interpreter.Library;
 import io.flotilla.statemachine.scripting.interpreter.LibraryFunction;
 import io.flotilla.statemachine.scripting.values.Budget;
 import io.flotilla.statemachine.scripting.values.Values;
 import java.util.function.DoubleUnaryOperator;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The {@code math} library. Uses {@code StrictMath}, so results are identical on every platform.
  *
  * <p>The PRNG is POSIX {@code lrand48}, as in Redis, so a script that seeds it gets the same
- * numbers as on Redis. Otherwise it is seeded from the invocation's PRNG.
+ * numbers as on Redis. Otherwise the numbers come from the invocation's PRNG.
  */
 public final class MathLibrary {
   private MathLibrary() {}
@@ -140,7 +144,7 @@ public final class MathLibrary {
   }
 
   private static Rand48 generator(Call call) {
-    return call.state(Rand48.class, () -> new Rand48((int) call.host().random().next()));
+    return call.state(Rand48.class, () -> new Rand48(call.host()));
   }
 
   /** {@code lrand48}: a 48-bit linear congruential generator that outputs its upper 31 bits. */
@@ -150,17 +154,25 @@ public final class MathLibrary {
 
     private long state;
 
-    Rand48(int seed) {
-      seed(seed);
+    /**
+     * The source until the script sets a seed. With 32-bit seeds, two of about 80,000 calls would
+     * draw the same sequence, and so generate the same identifier.
+     */
+    private @Nullable DeterministicRandom unseeded;
+
+    Rand48(Host host) {
+      seed((int) host.random().next());
+      unseeded = host.featureLevel() >= FeatureLevel.LONGER_LUA_SEEDS ? host.random() : null;
     }
 
     void seed(int seed) {
+      unseeded = null;
       state = (seed & 0xffffffffL) << 16 | 0x330e;
     }
 
     /** Returns a value from 0 (inclusive) to 1 (exclusive). */
     double next() {
-      state = (state * MULTIPLIER + 11) & MASK;
+      state = (unseeded == null ? state * MULTIPLIER + 11 : unseeded.next()) & MASK;
       return (double) ((state >>> 17) % Integer.MAX_VALUE) / Integer.MAX_VALUE;
     }
   }
