@@ -239,7 +239,7 @@ public final class AclEnforcer implements CommandFeature, Authenticator, Request
       if (denial != null) {
         logDenial(session, denial, true);
         rejections.put(i, deniedInExec(denial));
-      } else if (!isCheckedByShard( each)) {
+      } else if (!isCheckedByShard(each)) {
         changes.add(each);
       } else if (ofScripts == null) {
         ofScripts = permissions;
@@ -252,10 +252,9 @@ public final class AclEnforcer implements CommandFeature, Authenticator, Request
   }
 
   /** Scripts and SORT's patterns use keys that they do not name. */
-  private static boolean isCheckedByShard( ClientRequest queued) {
+  private static boolean isCheckedByShard(ClientRequest queued) {
     Command command = queued.entry().command();
-    return command.runsScript()
-        || SortPatterns.firstOption( command, queued.arguments()) != null;
+    return command.runsScript() || SortPatterns.firstOption(command, queued.arguments()) != null;
   }
 
   private static Reply deniedInExec(Denial denial) {

@@ -130,7 +130,9 @@ final class LargeKeyLoader {
         long skipped =
             LargeValueSplitter.write(
                 value,
-                tempKey, view.get().featureLevel(), packsEntries,
+                tempKey,
+                view.get().featureLevel(),
+                packsEntries,
                 (c, idempotent) -> {
                   sendChunk(key, tempKey, c, first[0], idempotent, stall);
                   first[0] = false;

@@ -77,9 +77,11 @@ final class LargeValueSplitter {
    * @return the number of pending entries skipped because the stream no longer contains them; no
    *     command can make those pending again
    */
-  static long write(LargeValue value, byte[] key, int featureLevel, boolean packsEntries, Sink sink) {
+  static long write(
+      LargeValue value, byte[] key, int featureLevel, boolean packsEntries, Sink sink) {
     return switch (value) {
-      case LargeValue.Built built -> writeValue(built.value(), key, featureLevel, packsEntries, sink);
+      case LargeValue.Built built ->
+          writeValue(built.value(), key, featureLevel, packsEntries, sink);
       case LargeValue.Listed listed -> {
         new LargeValueSplitter(key, sink, true, packsEntries).members(listed.collection());
         yield 0;
@@ -87,7 +89,8 @@ final class LargeValueSplitter {
     };
   }
 
-  private static long writeValue(Value value, byte[] key, int featureLevel, boolean packsEntries, Sink sink) {
+  private static long writeValue(
+      Value value, byte[] key, int featureLevel, boolean packsEntries, Sink sink) {
     boolean idempotent =
         switch (value) {
           case StringValue string -> true;

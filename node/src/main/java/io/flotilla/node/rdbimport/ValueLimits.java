@@ -52,7 +52,8 @@ public record ValueLimits(int maxCommandBytes, int maxElementBytes) {
   boolean isTooLong(Value value, int featureLevel) {
     long harmlessBytes = Math.max(maxCommandBytes, maxElementBytes / MAX_UNPACKED_RATIO);
     return value.bytesUpTo(harmlessBytes) > harmlessBytes
-        && LargeValueSplitter.longest(value, featureLevel) + COMMAND_OVERHEAD_BYTES > maxElementBytes;
+        && LargeValueSplitter.longest(value, featureLevel) + COMMAND_OVERHEAD_BYTES
+            > maxElementBytes;
   }
 
   static boolean isLarge(Value value) {

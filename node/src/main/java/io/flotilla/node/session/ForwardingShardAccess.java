@@ -62,8 +62,6 @@ final class ForwardingShardAccess extends ShardAccess {
     return null;
   }
 
-  
-
   @Override
   Reply.@Nullable Error queuingRejection(BoundCommand entry) {
     return null;

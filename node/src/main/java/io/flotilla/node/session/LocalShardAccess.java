@@ -172,8 +172,6 @@ final class LocalShardAccess extends ShardAccess {
     return growthRejection(queued);
   }
 
-  
-
   @Override
   void runKeyless(ClientRequest request, ShardFanOut fanOut) {
     fanOut.fanOut(session, request, /* repeatAny= */ false, request::complete);

@@ -22,7 +22,6 @@ import java.util.function.Consumer;
 @SuppressWarnings("ArrayRecordComponent") // never compared
 record ReplicaTransaction(
     ClientRequest exec, List<BatchItem.Watched> watched, List<byte[][]> reads) {
-  
 
   /**
    * Starts the transaction.

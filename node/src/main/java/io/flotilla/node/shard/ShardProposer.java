@@ -267,7 +267,8 @@ final class ShardProposer {
             log.propose(control);
           }
         } else if (batch != null) {
-          batch.seal(shard.batchTimeMicros(),
+          batch.seal(
+              shard.batchTimeMicros(),
               shard.hasBudgets() ? shard.budget() : null,
               shard.events.subscriberCounter,
               entryBytesMax.getAsInt());

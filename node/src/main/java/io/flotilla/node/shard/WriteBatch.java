@@ -189,8 +189,13 @@ final class WriteBatch implements Proposal {
             : SubscriberCounts.NONE;
     LogEntry.Batch sealed =
         new LogEntry.Batch(
-                requireNonNull(id), timestampMicros / 1000, Arrays.asList(items), budget, subscribers)
-            .with(recorded).withMicrosOfMilli((int) (timestampMicros % 1000));
+                requireNonNull(id),
+                timestampMicros / 1000,
+                Arrays.asList(items),
+                budget,
+                subscribers)
+            .with(recorded)
+            .withMicrosOfMilli((int) (timestampMicros % 1000));
     ByteSink sink = new ByteSink((int) Math.min(Integer.MAX_VALUE / 2, HEADER_BYTES + entryBytes));
     EntryCodec.encode(sealed, sink);
     entry = sealed;

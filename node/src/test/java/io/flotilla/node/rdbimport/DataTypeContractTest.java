@@ -225,7 +225,8 @@ final class DataTypeContractTest {
 
     LargeValueSplitter.write(
         new LargeValue.Built(source.value()),
-        KEY, FeatureLevel.NEWEST,
+        KEY,
+        FeatureLevel.NEWEST,
         true,
         (commands, idempotent) -> {
           commands.forEach(target::call);

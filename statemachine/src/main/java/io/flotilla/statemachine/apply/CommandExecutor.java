@@ -306,7 +306,9 @@ final class CommandExecutor {
       return Reply.time(millis * 1000);
     }
     if (time == null) {
-      time = Reply.time(running.isLogged() ? state.clock.nextLogged(millis) : state.clock.nextRead(millis));
+      time =
+          Reply.time(
+              running.isLogged() ? state.clock.nextLogged(millis) : state.clock.nextRead(millis));
     }
     return time;
   }
@@ -341,7 +343,9 @@ final class CommandExecutor {
       return rejection; // all or nothing
     }
     for (BatchItem.Watched watched : transaction.watched()) {
-      if (!databases.watchTokens().isUnchanged(watched.database(), watched.key(), watched.version())) {
+      if (!databases
+          .watchTokens()
+          .isUnchanged(watched.database(), watched.key(), watched.version())) {
         return Reply.NIL_ARRAY;
       }
     }
@@ -427,7 +431,9 @@ final class CommandExecutor {
     meter.beginCommand(
         command.has(CommandFlag.DENYOOM) ? bytes : 0,
         COMMAND_STEPS + (long) Meter.ELEMENT_STEPS * argv.length + bytes / Meter.BYTES_PER_STEP);
-    boolean checksPatterns = !caller.allowsAll() && (scope.allowsAnyKeys() || state.featureLevel >= FeatureLevel.SORT_IN_SLOT);
+    boolean checksPatterns =
+        !caller.allowsAll()
+            && (scope.allowsAnyKeys() || state.featureLevel >= FeatureLevel.SORT_IN_SLOT);
     String option = checksPatterns ? SortPatterns.firstOption(command, argv) : null;
     if (option != null) {
       meter.work(Meter.product(argv.length + bytes / Meter.BYTES_PER_STEP, caller.text().length()));

@@ -43,7 +43,16 @@ final class ShardState {
 
   /** Register new header sections here. */
   private final List<SnapshotHeaderSection> sections =
-      List.of(ownership, settings, blocked, scripts, libraries, moving, chunkedCommands, senders, clock);
+      List.of(
+          ownership,
+          settings,
+          blocked,
+          scripts,
+          libraries,
+          moving,
+          chunkedCommands,
+          senders,
+          clock);
 
   private @Nullable SipHash hash;
   private Databases databases = new Databases(new SipHash(0, 0));

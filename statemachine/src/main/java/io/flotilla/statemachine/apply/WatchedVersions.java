@@ -12,15 +12,13 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * Adjusts the key versions that a WATCH inside an entry records below feature level 4. There, a version is a log index, so it
- * cannot distinguish two changes in the same entry. A key that this entry has already changed and
- * may change again is therefore watched at {@link WatchTokens#CHANGED}, and its transaction aborts, as it
- * must if the second change happens.
+ * Adjusts the key versions that a WATCH inside an entry records below feature level 4. There, a
+ * version is a log index, so it cannot distinguish two changes in the same entry. A key that this
+ * entry has already changed and may change again is therefore watched at {@link
+ * WatchTokens#CHANGED}, and its transaction aborts, as it must if the second change happens.
  */
 final class WatchedVersions {
   private static final String WATCH = "watch";
-
-  
 
   private final CommandExecutor executor;
 

@@ -4,7 +4,9 @@ import io.flotilla.statemachine.bytes.Ascii;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Recognizes a SORT whose BY or GET pattern reads keys that it does not name. Such a command needs a caller who may read every key and, unless its scope restricts it to one slot, its whole database on one shard.
+ * Recognizes a SORT whose BY or GET pattern reads keys that it does not name. Such a command needs
+ * a caller who may read every key and, unless its scope restricts it to one slot, its whole
+ * database on one shard.
  */
 public final class SortPatterns {
   private SortPatterns() {}

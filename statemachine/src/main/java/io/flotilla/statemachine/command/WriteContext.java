@@ -29,7 +29,6 @@ import org.jspecify.annotations.Nullable;
  * }</pre>
  */
 public final class WriteContext extends ReadContext {
-  
 
   private static final Reply WAITS = new Reply.Waits();
 
@@ -78,7 +77,8 @@ public final class WriteContext extends ReadContext {
   }
 
   /**
-   * Records that a string is about to grow by this many bytes of padding, such as the zeros before SETRANGE's offset.
+   * Records that a string is about to grow by this many bytes of padding, such as the zeros before
+   * SETRANGE's offset.
    *
    * @throws CommandException if this exceeds the limit for one command or transaction
    */
@@ -126,7 +126,9 @@ public final class WriteContext extends ReadContext {
     keyspace().notifyEvent(NotificationClass.HASH, event, key, fields);
   }
 
-  /** Stores a changed or new non-empty value without a notification, and without aborting a WATCH. */
+  /**
+   * Stores a changed or new non-empty value without a notification, and without aborting a WATCH.
+   */
   public void changedSilently(byte[] key, Value value) {
     keyspace().changed(key, value);
   }

@@ -20,7 +20,8 @@ import org.jspecify.annotations.Nullable;
  */
 public final class StringValue implements Value {
   /**
-   * Maximum length that a string can grow to: Redis's default {@code proto-max-bulk-len}. The entry's budget rejects a string that does not fit in the heap.
+   * Maximum length that a string can grow to: Redis's default {@code proto-max-bulk-len}. The
+   * entry's budget rejects a string that does not fit in the heap.
    *
    * <p>This is replicated behavior, not a setting: changing it requires a new feature level.
    */

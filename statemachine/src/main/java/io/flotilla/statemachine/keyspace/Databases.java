@@ -95,7 +95,9 @@ public final class Databases {
     }
   }
 
-  /** Sets whether only the changes that Redis signals abort a WATCH, which needs a feature level. */
+  /**
+   * Sets whether only the changes that Redis signals abort a WATCH, which needs a feature level.
+   */
   public void exactWatch(boolean on) {
     shared.exactWatch = on;
   }
@@ -228,8 +230,8 @@ public final class Databases {
   }
 
   /**
-   * Records that these slots have arrived from another shard at this version. A WATCH
-   * on a key that was absent before they moved away must see it as changed.
+   * Records that these slots have arrived from another shard at this version. A WATCH on a key that
+   * was absent before they moved away must see it as changed.
    */
   public void arrived(SlotSet slots, long version) {
     slots.stream().forEach(slot -> at(FIRST).lastDeletion(slot, version));

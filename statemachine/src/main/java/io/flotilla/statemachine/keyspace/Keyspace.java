@@ -29,7 +29,10 @@ import org.jspecify.annotations.Nullable;
  * way: a write to a hash removes its expired fields, a read gets the hash without them, and a hash
  * with no fields left is absent.
  *
- * <p><b>Versions.</b> Each write has a version, which grows with its position in the log. A key has the version of its last modification, and an absent key that of the last deletion in its slot. No version is below that at which the database was last replaced as a whole. See {@link WatchTokens}.
+ * <p><b>Versions.</b> Each write has a version, which grows with its position in the log. A key has
+ * the version of its last modification, and an absent key that of the last deletion in its slot. No
+ * version is below that at which the database was last replaced as a whole. See {@link
+ * WatchTokens}.
  *
  * <p><b>Walks.</b> A walk sees every key as it was when the walk started: before a key is changed,
  * all walks that have not passed it visit it ({@link #beforeWrite}).
@@ -127,9 +130,7 @@ public final class Keyspace {
 
   // ---------------------------------------------------------------- time and position
 
-  /**
-   * Starts a write at this replicated time, in Unix milliseconds. Changes get this version.
-   */
+  /** Starts a write at this replicated time, in Unix milliseconds. Changes get this version. */
   public void beginWrite(long replicatedTimeMillis, long version) {
     shared.beginWrite(replicatedTimeMillis, version);
   }
@@ -242,8 +243,8 @@ public final class Keyspace {
   }
 
   /**
-   * The version of the key's last modification or, if it is
-   * absent, of the last deletion in its slot; but at least that of the last replacement.
+   * The version of the key's last modification or, if it is absent, of the last deletion in its
+   * slot; but at least that of the last replacement.
    */
   public long versionOf(byte[] key) {
     KeyEntry entry = live(key);
@@ -413,7 +414,8 @@ public final class Keyspace {
   }
 
   /**
-   * Stores a non-empty value without an event. For changes that do not abort a WATCH in Redis, such as those of consumer groups.
+   * Stores a non-empty value without an event. For changes that do not abort a WATCH in Redis, such
+   * as those of consumer groups.
    */
   public void changed(byte[] key, Value value) {
     KeyEntry entry = live(key);
@@ -446,7 +448,8 @@ public final class Keyspace {
     }
   }
 
-  private void overwrite(byte[] key, KeyEntry entry, Value value, long expiresAtMillis, long version) {
+  private void overwrite(
+      byte[] key, KeyEntry entry, Value value, long expiresAtMillis, long version) {
     beforeWrite(key, entry);
     if (walks.anyRunning() && !entry.holds(value)) {
       walks.removed(entry);

@@ -4,9 +4,9 @@ package io.flotilla.statemachine.keyspace;
  * Issues the number that WATCH records for a key, and checks it at EXEC. WATCH is a read, so the
  * shard does not know which keys are watched.
  *
- * <p>The token of an existing key is its {@linkplain Keyspace#versionOf version}. From feature level
- * 4, that of an absent key is negative and holds the shard's version at the WATCH, for comparison
- * with the {@link Tombstones}. A token stays valid when the level is raised.
+ * <p>The token of an existing key is its {@linkplain Keyspace#versionOf version}. From feature
+ * level 4, that of an absent key is negative and holds the shard's version at the WATCH, for
+ * comparison with the {@link Tombstones}. A token stays valid when the level is raised.
  */
 public final class WatchTokens {
   /** A token for which the key always counts as changed. */
@@ -46,7 +46,8 @@ public final class WatchTokens {
     // Any keyspace that has been swapped since may have had the watched database's number.
     return databases.all().stream()
         .filter(each -> each.lastReplacement() > watchedAt)
-        .noneMatch(each -> isStoredAfter(each, key, watchedAt) || hasTombstone(each, key, watchedAt));
+        .noneMatch(
+            each -> isStoredAfter(each, key, watchedAt) || hasTombstone(each, key, watchedAt));
   }
 
   /** An expired key that has not been removed yet is its own tombstone. */

@@ -8,8 +8,8 @@ import java.util.List;
 /** One client's request within a batch. The arrays must not be modified. */
 public sealed interface BatchItem {
   /**
-   * The permissions for the scripts that it runs, and for the patterns of SORT. May be
-   * restricted only from feature level 2 on.
+   * The permissions for the scripts that it runs, and for the patterns of SORT. May be restricted
+   * only from feature level 2 on.
    */
   Permissions caller();
 

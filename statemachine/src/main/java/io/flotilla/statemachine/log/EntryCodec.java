@@ -89,9 +89,9 @@ public final class EntryCodec {
         sink.u8(RECORDED_REPLIES).block(batch.recorded().encode());
       }
       if (batch.microsOfMilli() != 0) {
- sink.u8(MICROS).varint(batch.microsOfMilli());
-}
-encodeBatch(batch, sink);
+        sink.u8(MICROS).varint(batch.microsOfMilli());
+      }
+      encodeBatch(batch, sink);
     } else {
       sink.u8(CONTROL);
       byte[] control = control(entry).toByteArray();
@@ -133,7 +133,7 @@ encodeBatch(batch, sink);
         yield decodeBatch(source, budget(source), subscribers);
       }
       case MICROS -> decodeWithMicros(source);
-case CONTROL -> decodeControl(source.raw(source.remaining()));
+      case CONTROL -> decodeControl(source.raw(source.remaining()));
       default -> throw new CorruptException("log entry has unknown kind " + kind);
     };
   }

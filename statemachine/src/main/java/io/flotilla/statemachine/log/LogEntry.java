@@ -28,7 +28,8 @@ public sealed interface LogEntry {
       List<BatchItem> items,
       @Nullable EntryBudget budget,
       SubscriberCounts subscribers,
-      RecordedReplies recorded, int microsOfMilli)
+      RecordedReplies recorded,
+      int microsOfMilli)
       implements LogEntry {
     /** A batch without recorded replies. */
     public Batch(
@@ -56,7 +57,9 @@ public sealed interface LogEntry {
       return new Batch(id, timestampMillis, items, budget, subscribers, replies, microsOfMilli);
     }
 
-    /** Returns this batch with 0 to 999 microseconds after its timestamp. From feature level 4 on. */
+    /**
+     * Returns this batch with 0 to 999 microseconds after its timestamp. From feature level 4 on.
+     */
     public Batch withMicrosOfMilli(int micros) {
       return new Batch(id, timestampMillis, items, budget, subscribers, recorded, micros);
     }

@@ -37,7 +37,8 @@ public enum PayloadFormats {
           type <= RdbType.STREAM_3
               || type == RdbType.HASH_TTLS
               || type == RdbType.HASH_LISTPACK_TTLS;
-      case UP_TO_REDIS_8_8, WITH_LONGER_STRINGS -> type <= RdbType.STREAM_5 || type == RdbType.VALKEY_HASH_TTLS;
+      case UP_TO_REDIS_8_8, WITH_LONGER_STRINGS ->
+          type <= RdbType.STREAM_5 || type == RdbType.VALKEY_HASH_TTLS;
     };
   }
 }

@@ -29,7 +29,6 @@ import org.jspecify.annotations.Nullable;
  * values, each string is limited, and a longer one is skipped and reported.
  */
 final class RdbSource {
-  
 
   private static final int STEP_BYTES = 1 << 20;
 

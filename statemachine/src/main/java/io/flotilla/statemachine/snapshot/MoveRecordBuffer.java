@@ -162,7 +162,10 @@ public final class MoveRecordBuffer implements KeyspaceWalk.Visitor {
           && elements.size() < Math.max(ChunkedKeyEncoder.FRAGMENT_BYTES / 2, key.length)) {
         chunks.emit(chunk++, writer);
       }
-      MoveRecords.begin(stringLength < 0 ? MoveRecords.ELEMENTS : MoveRecords.STRING_PART, keyDatabase, fragment)
+      MoveRecords.begin(
+              stringLength < 0 ? MoveRecords.ELEMENTS : MoveRecords.STRING_PART,
+              keyDatabase,
+              fragment)
           .block(key)
           .varint(expiresAtMillis - Expirable.NEVER)
           .u8(tag)

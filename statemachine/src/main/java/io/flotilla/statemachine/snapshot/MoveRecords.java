@@ -124,7 +124,10 @@ public final class MoveRecords {
     byte[] part = source.block();
     int offset = Math.toIntExact(source.varint());
     int length = Math.toIntExact(source.varint());
-    StringValue string = offset == 0 ? StringValue.changedInPlace(new byte[length]) : (StringValue) requireNonNull(into.take(key));
+    StringValue string =
+        offset == 0
+            ? StringValue.changedInPlace(new byte[length])
+            : (StringValue) requireNonNull(into.take(key));
     string.write(offset, part);
     boolean becomesBare = offset + part.length == length && !encoding.isChangedInPlace();
     into.restore(key, becomesBare ? StringValue.of(string.bytes()) : string, expiresAt, version);

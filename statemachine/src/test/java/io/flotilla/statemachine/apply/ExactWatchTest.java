@@ -51,7 +51,8 @@ final class ExactWatchTest {
           SET k 1 PX 5; wait | DEL k                                   | true
           DEL k              | SET k 1 PX 5; wait                      | false
           """)
-  void followsRedisAcrossASnapshot(String setup, String afterWatch, boolean runs) throws IOException {
+  void followsRedisAcrossASnapshot(String setup, String afterWatch, boolean runs)
+      throws IOException {
     run(setup.equals("group") ? GROUP : setup);
     BatchItem.Watched watched = shard.watch(0, "k");
     run(afterWatch);
@@ -73,7 +74,8 @@ final class ExactWatchTest {
   })
   void watchWithinABatchSeesOnlyLaterChanges(String before, String after, boolean runs) {
     Reply[] replies =
-        shard.batchOnLeader(shard.forwarded(0, before), PlainShard.localRead("WATCH k"), shard.forwarded(0, after));
+        shard.batchOnLeader(
+            shard.forwarded(0, before), PlainShard.localRead("WATCH k"), shard.forwarded(0, after));
     long token = ((Reply.Int) ((Reply.Array) replies[1]).elements().getFirst()).value();
 
     assertThat(shard.isUnchanged(new BatchItem.Watched(Ascii.bytes("k"), token))).isEqualTo(runs);
@@ -127,7 +129,9 @@ final class ExactWatchTest {
   }
 
   private void forKeys(String command, String prefix, int count) {
-    run("EVAL \"for i=1,%d do redis.call('%s','{k}%s'..i) end\" 0".formatted(count, command, prefix));
+    run(
+        "EVAL \"for i=1,%d do redis.call('%s','{k}%s'..i) end\" 0"
+            .formatted(count, command, prefix));
   }
 
   private void run(String lines) {

@@ -31,7 +31,8 @@ final class LevelFourCommandChangesTest {
   void sortWithinASlotRequiresReadingEveryKey() {
     shard.raised().exec(0, "RPUSH {a}l 1", "SET {a}secret1 s");
     Permissions caller = Permissions.parse("app\n~{a}l +@all");
-    BatchItem sort = new BatchItem.Single(Notation.arguments("SORT {a}l GET {a}secret*"), false, caller);
+    BatchItem sort =
+        new BatchItem.Single(Notation.arguments("SORT {a}l GET {a}secret*"), false, caller);
 
     assertThat(PlainShard.shown(shard.batch(sort)[0])).endsWith("insufficient ACL permissions.");
   }
@@ -85,7 +86,8 @@ final class LevelFourCommandChangesTest {
   @Test
   void automaticIdempotentIdIsThatOfRedis() {
     String beforeRaise = shard.run(0, "XADD s IDMPAUTO p * f v");
-    String fromDump = "\\xe0\\xb4\\xf3\\x67\\x43\\xbc\\x93\\x00\\x4e\\x4d\\xca\\xaa\\xa5\\x41\\x22\\x1a";
+    String fromDump =
+        "\\xe0\\xb4\\xf3\\x67\\x43\\xbc\\x93\\x00\\x4e\\x4d\\xca\\xaa\\xa5\\x41\\x22\\x1a";
     String imported = shard.raised().run(0, "XADD s IDMP p \"" + fromDump + "\" * a 1 bb 22");
 
     assertThat(shard.run(0, "XADD s IDMPAUTO p * bb 22 a 1")).isEqualTo(imported);

@@ -34,7 +34,8 @@ final class SharedBatchTest {
 
   @Test
   void timeIsConstantInATransaction() {
-    assertThat(shard.exec(0, "EVAL" + TIME, "EVAL_RO" + TIME)).isEqualTo("[1000000000, 1000000000]");
+    assertThat(shard.exec(0, "EVAL" + TIME, "EVAL_RO" + TIME))
+        .isEqualTo("[1000000000, 1000000000]");
   }
 
   @Test
@@ -61,9 +62,11 @@ final class SharedBatchTest {
   @Test
   void timeHasTheMicrosecondsOfTheEntry() {
     BatchId id = new BatchId(new NodeId("ab".repeat(20)), 1, 1);
-    LogEntry.Batch batch = new LogEntry.Batch(id, shard.nowMillis, List.of(shard.forwarded(0, "EVAL" + TIME)));
+    LogEntry.Batch batch =
+        new LogEntry.Batch(id, shard.nowMillis, List.of(shard.forwarded(0, "EVAL" + TIME)));
 
-    assertThat(shard.apply(batch.withMicrosOfMilli(789))).containsExactly(Reply.integer(1_000_000_789));
+    assertThat(shard.apply(batch.withMicrosOfMilli(789)))
+        .containsExactly(Reply.integer(1_000_000_789));
   }
 
   @Test

@@ -18,7 +18,8 @@ import org.junit.jupiter.api.Test;
  * replay. The limits are the same on all replicas, so a rejection is an ordinary reply.
  */
 class BoundedEffectTest {
-  private final BareMachine machine = new BareMachine(new CommandTable(CommandGroups.ALL), FeatureLevel.LONGER_STRINGS - 1);
+  private final BareMachine machine =
+      new BareMachine(new CommandTable(CommandGroups.ALL), FeatureLevel.LONGER_STRINGS - 1);
 
   @Test
   void stringCannotExceedMaxLength() {

@@ -263,7 +263,7 @@ final class CommandFilter {
       if (name.equals("LSET") && i == 2 && !fitsInt(number(line.argv()[i]))) {
         return false;
       }
-      
+
       // we accept these options of Valkey; Redis does not
       if (name.equals("HSETEX") && line.upperArg(i).matches("NX|XX")) {
         return false;
@@ -312,8 +312,6 @@ final class CommandFilter {
   private static boolean fitsInt(long number) {
     return number == (int) number;
   }
-
-  
 
   /** Returns the type letter of the key at this index, or a space if the argument is not a key. */
   private static char kind(FuzzCommand line, int index) {

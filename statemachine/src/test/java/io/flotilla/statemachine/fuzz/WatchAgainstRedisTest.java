@@ -40,7 +40,8 @@ final class WatchAgainstRedisTest {
       ServerVersion version = redis.version();
       assumeTrue(version.meets("8.8"), "older versions signal other writes");
       Grammar grammar = Grammar.read(version);
-      Generator generator = new Generator(grammar, grammar.names(), new CommandFilter(TABLE, version));
+      Generator generator =
+          new Generator(grammar, grammar.names(), new CommandFilter(TABLE, version));
       ours.verifyReads(false);
       for (int i = 0; i < CASES; i++) {
         ours.clock(System.currentTimeMillis());
@@ -66,7 +67,8 @@ final class WatchAgainstRedisTest {
     long token = ((Reply.Int) ((Reply.Array) ours.execute(watch)).elements().getFirst()).value();
     Reply reply = ours.execute(line.argv());
     byte[][] check = TransactionCommands.checkTokenArguments(key, token);
-    boolean runs = Reply.ONE.equals(ours.machine().read(TransactionCommands.CHECK_TOKEN, check, 0, 0));
+    boolean runs =
+        Reply.ONE.equals(ours.machine().read(TransactionCommands.CHECK_TOKEN, check, 0, 0));
 
     theirs.call(watch);
     theirs.call(line.argv());
@@ -76,7 +78,12 @@ final class WatchAgainstRedisTest {
     if (runs != (theirs.call("EXEC") instanceof Reply.Array) && !createdSilently) {
       differences.putIfAbsent(
           line.name() + runs,
-          "%s returns %s and %s %s%n".formatted(line, Notation.inline(reply), runs ? "does not signal" : "signals", Ascii.text(key)));
+          "%s returns %s and %s %s%n"
+              .formatted(
+                  line,
+                  Notation.inline(reply),
+                  runs ? "does not signal" : "signals",
+                  Ascii.text(key)));
     }
   }
 }

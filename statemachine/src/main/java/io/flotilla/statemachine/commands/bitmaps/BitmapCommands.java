@@ -25,9 +25,7 @@ public final class BitmapCommands {
   static final Reply.Error OFFSET =
       new Reply.Error("ERR bit offset is not an integer or out of range");
 
-  /**
-   * Bit length of the longest Redis string. 
-   */
+  /** Bit length of the longest Redis string. */
   private static final long MAX_BITS = 1L << 32;
 
   /** Bytes counted, searched or combined per step. */

@@ -32,7 +32,8 @@ import java.util.List;
 /** DUMP and RESTORE: exchange values with any Redis server in its serialization format. */
 final class DumpRestoreCommands {
   /**
-   * A payload is one array, built with exclusive access to the shard. From feature level 4, it can hold the longest string.
+   * A payload is one array, built with exclusive access to the shard. From feature level 4, it can
+   * hold the longest string.
    */
   private static final long LEVEL_3_MAX_DUMPED_BYTES = 256L << 20;
 
@@ -191,13 +192,15 @@ final class DumpRestoreCommands {
 
   private static Value value(WriteContext context, byte[] key, byte[] payload) {
     boolean isRedis8 = context.featureLevel() >= FeatureLevel.REDIS_8;
-    PayloadFormats formats =
-        FeatureLevel.payloadFormats(context.featureLevel());
+    PayloadFormats formats = FeatureLevel.payloadFormats(context.featureLevel());
     context.meter().worked(payload.length / CHECKED_BYTES_PER_STEP);
     if (!DumpPayload.hasValidFooter(payload, formats)) {
       throw new CommandException(BAD_VERSION_OR_CHECKSUM);
     }
-    RestoreReservation reservation = new RestoreReservation(context.meter(), context.featureLevel() >= FeatureLevel.LONGER_STRINGS && DumpPayload.isString(payload));
+    RestoreReservation reservation =
+        new RestoreReservation(
+            context.meter(),
+            context.featureLevel() >= FeatureLevel.LONGER_STRINGS && DumpPayload.isString(payload));
     DumpPayload.Restored restored;
     try {
       String unsupported = isRedis8 ? DumpPayload.unsupportedType(payload) : null;

@@ -43,7 +43,8 @@ public final class ScanCommand {
   private static final long DEFAULT_COUNT = 10;
 
   /**
-   * Keys that a call examines if COUNT asks for them. Beyond these, a page ends with a cursor before it could exceed the command's limits, and at once below feature level 4.
+   * Keys that a call examines if COUNT asks for them. Beyond these, a page ends with a cursor
+   * before it could exceed the command's limits, and at once below feature level 4.
    */
   private static final long GUARANTEED_COUNT = 10_000;
 
@@ -93,7 +94,8 @@ public final class ScanCommand {
   }
 
   private static Reply scan(ReadContext context, Arguments arguments, int first, int last) {
-    ScanCursor cursor = ScanCursor.ofNumber(ScanOptions.cursor(context.featureLevel(), arguments, 1));
+    ScanCursor cursor =
+        ScanCursor.ofNumber(ScanOptions.cursor(context.featureLevel(), arguments, 1));
     Query query = options(context, arguments);
     Keyspace keyspace = context.keyspace();
     Page page = new Page(keyspace, query, context.meter());
@@ -153,11 +155,17 @@ public final class ScanCommand {
       this.keyspace = keyspace;
       this.query = query;
       this.minStepsLeft = meter.stepsLeft() - meter.stepsLeft() / LIMITS_FRACTION;
-      this.bytesLeft = Math.min(MAX_PAGE_BYTES, Math.min(meter.replyBytesLeft(), meter.destination().originBytesLeft()) / LIMITS_FRACTION);
+      this.bytesLeft =
+          Math.min(
+              MAX_PAGE_BYTES,
+              Math.min(meter.replyBytesLeft(), meter.destination().originBytesLeft())
+                  / LIMITS_FRACTION);
     }
 
     boolean isFull() {
-      return examined >= query.count || (examined >= GUARANTEED_COUNT && (bytesLeft <= 0 || meter.stepsLeft() <= minStepsLeft));
+      return examined >= query.count
+          || (examined >= GUARANTEED_COUNT
+              && (bytesLeft <= 0 || meter.stepsLeft() <= minStepsLeft));
     }
 
     /** Examines keys of a slot until the page is full and a new hash prefix starts. */

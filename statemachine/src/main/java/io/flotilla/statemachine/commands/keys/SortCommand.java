@@ -38,9 +38,11 @@ import org.jspecify.annotations.Nullable;
 /**
  * SORT: sorts the elements of a collection and optionally stores them as a list.
  *
- * <p>Unless the scope allows any keys, references to other keys (BY or GET with a {@link SortPattern}) must stay in the collection's slot, and are rejected below feature level 4. BY without a {@code *}, which disables sorting, is
- * allowed, and so is {@code GET #}, the element itself, from feature level 3. Ties are broken by
- * byte order, so every replica produces the same result.
+ * <p>Unless the scope allows any keys, references to other keys (BY or GET with a {@link
+ * SortPattern}) must stay in the collection's slot, and are rejected below feature level 4. BY
+ * without a {@code *}, which disables sorting, is allowed, and so is {@code GET #}, the element
+ * itself, from feature level 3. Ties are broken by byte order, so every replica produces the same
+ * result.
  */
 final class SortCommand {
   private static final String OPTIONS =
@@ -231,13 +233,15 @@ final class SortCommand {
     return new Query(ordered, alpha, descending, offset, count, ordered ? by : null, gets, store);
   }
 
-  private static void requireSameSlot(ReadContext context, String option, SortPattern pattern, byte[] key) {
+  private static void requireSameSlot(
+      ReadContext context, String option, SortPattern pattern, byte[] key) {
     String denied = "ERR " + option + " option of SORT denied in Cluster mode";
     if (context.featureLevel() < FeatureLevel.SORT_IN_SLOT) {
       throw new CommandException(denied + ".");
     }
     if (!pattern.staysInSlot(context.keyspace().slotOf(key))) {
-      throw new CommandException(denied + " when keys formed by the pattern may be in different slots.");
+      throw new CommandException(
+          denied + " when keys formed by the pattern may be in different slots.");
     }
   }
 

@@ -77,7 +77,13 @@ record IdempotentMessage(byte[] producer, byte @Nullable [] iid) {
     long[] masks = new long[2];
     for (int i = 0; i < fieldsAndValues.length; i += 2) {
       byte[] field = fieldsAndValues[i];
-      HashValue128 pair = hasher.reset().putBytes(field).putLong(field.length).putBytes(fieldsAndValues[i + 1]).get();
+      HashValue128 pair =
+          hasher
+              .reset()
+              .putBytes(field)
+              .putLong(field.length)
+              .putBytes(fieldsAndValues[i + 1])
+              .get();
       long[] halves = {pair.getLeastSignificantBits(), pair.getMostSignificantBits()};
       for (int half = 0; half < 2; half++) {
         sums[half] += halves[half];

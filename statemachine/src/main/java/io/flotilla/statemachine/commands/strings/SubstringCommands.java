@@ -77,7 +77,8 @@ final class SubstringCommands {
     if (bytes.length == 0) {
       return value == null ? Reply.ZERO : Reply.integer(value.length());
     }
-    checkLength(context, offset > context.maxStringLength() ? Long.MAX_VALUE : offset + bytes.length);
+    checkLength(
+        context, offset > context.maxStringLength() ? Long.MAX_VALUE : offset + bytes.length);
     if (value == null) {
       value = StringValue.changedInPlace(new byte[0]);
     }

@@ -39,7 +39,8 @@ public final class TransactionCommands {
       CommandGroup.of("transactions", AclCategory.TRANSACTION, List.of(specs()));
 
   /** An internal read for transactions outside the log: returns 1 if a watched key is unchanged. */
-  public static final Command CHECK_TOKEN = watchSpec("WATCH key token", TransactionCommands::checkToken).command();
+  public static final Command CHECK_TOKEN =
+      watchSpec("WATCH key token", TransactionCommands::checkToken).command();
 
   private TransactionCommands() {}
 
@@ -73,13 +74,13 @@ public final class TransactionCommands {
 
   private static CommandSpec watchSpec(String syntax, ReadFunction function) {
     return CommandSpec.read(syntax, function)
-            .traits(CommandTrait.NEVER_QUEUED, CommandTrait.DIFFERS_WHEN_LOGGED)
-            .summary("Makes the next EXEC abort if any of the keys changes first.")
-            .since("2.2.0")
-            .complexity("O(1) for every key.")
-            .withoutFlags(READONLY)
-            .flags(NOSCRIPT, LOADING, STALE, FAST, ALLOW_BUSY, NO_MULTI)
-            .keyFlags(KeyFlag.RO);
+        .traits(CommandTrait.NEVER_QUEUED, CommandTrait.DIFFERS_WHEN_LOGGED)
+        .summary("Makes the next EXEC abort if any of the keys changes first.")
+        .since("2.2.0")
+        .complexity("O(1) for every key.")
+        .withoutFlags(READONLY)
+        .flags(NOSCRIPT, LOADING, STALE, FAST, ALLOW_BUSY, NO_MULTI)
+        .keyFlags(KeyFlag.RO);
   }
 
   /** The arguments of {@link #CHECK_TOKEN}. */
@@ -89,14 +90,20 @@ public final class TransactionCommands {
 
   private static Reply checkToken(ReadContext context, Arguments arguments) {
     WatchTokens tokens = context.databases().watchTokens();
-    return Reply.yesNo(tokens.isUnchanged(context.scope().database(), arguments.at(1), arguments.integer(2)));
+    return Reply.yesNo(
+        tokens.isUnchanged(context.scope().database(), arguments.at(1), arguments.integer(2)));
   }
 
   /** Returns each key's token for the session to record. The client receives OK. */
   private static Reply watch(ReadContext context, Arguments arguments) {
     List<Reply> versions = new ArrayList<>(arguments.count() - 1);
     for (int i = 1; i < arguments.count(); i++) {
-      versions.add(new Reply.Int(context.databases().watchTokens().issue(context.scope().database(), arguments.at(i))));
+      versions.add(
+          new Reply.Int(
+              context
+                  .databases()
+                  .watchTokens()
+                  .issue(context.scope().database(), arguments.at(i))));
     }
     return new Reply.Array(versions);
   }
