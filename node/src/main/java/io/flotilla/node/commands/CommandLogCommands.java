@@ -180,6 +180,9 @@ final class CommandLogCommands {
   private void reset(Session session, byte[] type, ReplyCallback later) {
     queries.askAll(
         session, Query.COMMAND_LOG_RESET, new byte[][] {type}, answers -> Reply.OK, later);
+    if (session.isPlain()) {
+      later.recordTime(); // before the commands that run while the other nodes respond
+    }
   }
 
   private static long mergedLength(Session session, byte[] type, List<List<byte[]>> answers) {

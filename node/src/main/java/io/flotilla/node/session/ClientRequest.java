@@ -58,6 +58,7 @@ public final class ClientRequest implements ReplyCallback {
   private Route.@Nullable Local route;
   private @Nullable Reply reply;
   private long executionNanos;
+  private boolean timeRecorded;
 
   /**
    * Creates a request that has just arrived.
@@ -271,6 +272,16 @@ public final class ClientRequest implements ReplyCallback {
   @Override
   public void addExecutionTime(long nanos) {
     executionNanos += nanos;
+  }
+
+  @Override
+  public void recordTime() {
+    session.replyQueue().recordTime(this);
+    timeRecorded = true;
+  }
+
+  boolean isTimeRecorded() {
+    return timeRecorded;
   }
 
   /** The execution time in a state machine or on the node, as reported by SLOWLOG. */

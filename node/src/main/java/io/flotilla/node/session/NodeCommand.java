@@ -29,5 +29,8 @@ public sealed interface NodeCommand {
 
     /** Counts this much of the elapsed time as execution time, for SLOWLOG and LATENCY. */
     default void addExecutionTime(long nanos) {}
+
+    /** Reports the command to SLOWLOG and LATENCY now, instead of when it replies. */
+    default void recordTime() {}
   }
 }

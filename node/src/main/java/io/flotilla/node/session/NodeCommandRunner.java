@@ -75,5 +75,10 @@ final class NodeCommandRunner implements CommandRunner {
     public void addExecutionTime(long nanos) {
       queued.addExecutionTime(nanos);
     }
+
+    @Override
+    public void recordTime() {
+      queued.recordTime();
+    }
   }
 }

@@ -154,6 +154,9 @@ final class ReplyQueue {
 
   /** Reports an executed request to SLOWLOG and LATENCY. */
   void recordTime(ClientRequest request) {
+    if (request.isTimeRecorded()) {
+      return;
+    }
     if (request.executionNanos() > 0) {
       boolean fast = request.entry().command().has(CommandFlag.FAST);
       context

@@ -1618,8 +1618,9 @@ final class ShardReplicaTest {
     assertThat(a.received).containsExactly("GET NotLeader");
   }
 
-  @Test
-  void pausedSweepsWaitUntilResumed() {
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void pausedSweepsWaitUntilResumed(boolean byClientPause) {
     lead();
     shards.start();
     shards.setSweepsPaused(true);
@@ -1627,7 +1628,8 @@ final class ShardReplicaTest {
     home.pass();
     apply();
     for (boolean held : List.of(true, false)) {
-      shards.setSweepsPaused(held);
+      shards.setSweepsPaused(held && !byClientPause);
+      shards.pauseSweepsWhile(() -> held && byClientPause);
       advance(200);
       home.pass();
       loop.pass();
