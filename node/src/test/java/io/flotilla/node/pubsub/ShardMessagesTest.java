@@ -156,6 +156,16 @@ final class ShardMessagesTest {
   }
 
   @Test
+  void transactionPublishesBetweenTheEventsOfItsCommands() {
+    listen("E$");
+    writer.expect("MULTI", "OK").expect("SET a 1", "QUEUED").expect("PUBLISH news 1", "QUEUED");
+    writer.expect("SET a 2", "QUEUED").expect("EXEC", "[OK, 1, OK]");
+    expectMessage("__keyevent@0__:set", "a");
+    expectMessage("news", "1");
+    expectMessage("__keyevent@0__:set", "a");
+  }
+
+  @Test
   void scriptCountsReceiversLikePlainPublish() {
     listener.call("SUBSCRIBE news");
     listener.call("PSUBSCRIBE n*");
