@@ -201,7 +201,7 @@ final class ClientCommands {
   private static void pause(
       ClientPause pause, Session session, byte[][] argv, ReplyCallback callback) {
     String mode = argv.length == 4 ? CommandUtils.upper(argv[3]) : "ALL";
-    Reply timeoutError = CommandUtils.timeoutError(session, argv[2]);
+    Reply timeoutError = CommandUtils.timeoutError(session.context(), argv[2]);
     if (argv.length > 4) {
       callback.complete(ErrorReplies.tooManyArguments(argv));
     } else if (!mode.equals("ALL") && !mode.equals("WRITE")) {

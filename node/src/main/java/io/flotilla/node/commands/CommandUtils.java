@@ -37,7 +37,7 @@ final class CommandUtils {
   }
 
   /** Validates a timeout in milliseconds; returns null if it is valid. */
-  static @Nullable Reply timeoutError(Session session, byte[] argument) {
+  static @Nullable Reply timeoutError(SessionContext context, byte[] argument) {
     Long millis = integer(argument);
     if (millis == null) {
       return Reply.error("ERR timeout is not an integer or out of range");
@@ -45,7 +45,7 @@ final class CommandUtils {
     if (millis < 0) {
       return Reply.error("ERR timeout is negative");
     }
-    return millis > Long.MAX_VALUE - session.context().wallMillis()
+    return millis > Long.MAX_VALUE - context.wallMillis()
         ? Reply.error("ERR timeout is out of range")
         : null;
   }

@@ -16,10 +16,9 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import java.util.TreeMap;
 import java.util.function.BinaryOperator;
 import java.util.function.Function;
-import java.util.stream.Collectors;
+import java.util.function.UnaryOperator;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -53,19 +52,23 @@ record DatasetStats(
    * Covers the shards that this node leads or, if it leads none, all of its replicas. Hits and
    * misses cover all replicas, because followers serve reads too.
    */
-  static DatasetStats ofNode(NodeInfo node) {
-    List<Replica> all = node.replicas();
+  static DatasetStats ofNode(NodeInfo node, UnaryOperator<Replica> adjust) {
+    List<Replica> all = node.replicas().stream().map(adjust).toList();
+    return ofNode(node, covered(all), all);
+  }
+
+  /** Selects the replicas whose keys a node reports at the cluster port. */
+  static List<Replica> covered(List<Replica> all) {
     List<Replica> led = all.stream().filter(Replica::leading).toList();
-    return of(
-        node.memory().used(),
-        node.scripts(),
-        led.isEmpty() ? all : led,
-        all,
-        PersistenceInfo.of(node));
+    return led.isEmpty() ? all : led;
+  }
+
+  static DatasetStats ofNode(NodeInfo node, List<Replica> covered, List<Replica> all) {
+    return of(node.memory().used(), node.scripts(), covered, all, PersistenceInfo.of(node));
   }
 
   /** Covers each shard once, by its most current replica in the nodes' {@link #answer}s. */
-  static DatasetStats ofCluster(List<List<byte[]>> answers) {
+  static DatasetStats ofCluster(List<List<byte[]>> answers, UnaryOperator<Replica> adjust) {
     record Reported(Replica replica, long nodeBytes, ScriptCounts scripts) {}
     Map<ShardId, Reported> byShard = new HashMap<>();
     List<PersistenceInfo> jobs = new ArrayList<>();
@@ -85,7 +88,7 @@ record DatasetStats(
             BinaryOperator.maxBy(Comparator.comparing(Reported::replica, RECENCY)));
       }
     }
-    List<Replica> current = byShard.values().stream().map(Reported::replica).toList();
+    List<Replica> current = byShard.values().stream().map(Reported::replica).map(adjust).toList();
     return of(
         byShard.values().stream().mapToLong(Reported::nodeBytes).max().orElse(0),
         byShard.values().stream()
@@ -128,43 +131,6 @@ record DatasetStats(
       sum = plus.apply(sum, value);
     }
     return sum;
-  }
-
-  /** Writes INFO's keyspace section: one line for each database that has keys. */
-  void writeKeyspace(long nowMillis, StringBuilder out) {
-    byDatabase()
-        .forEach((database, parts) -> InfoText.field(out, "db" + database, line(parts, nowMillis)));
-  }
-
-  /** Writes INFO's keysizes section. */
-  void writeKeySizes(StringBuilder out) {
-    byDatabase()
-        .forEach((database, parts) -> {
-          KeySizes sizes = sizesOf(parts);
-          out.append(sizes == null ? "" : sizes.lines(database));
-        });
-  }
-
-  private Map<Integer, List<DatabaseSize>> byDatabase() {
-    return databases.stream()
-        .collect(Collectors.groupingBy(DatabaseSize::database, TreeMap::new, Collectors.toList()));
-  }
-
-  private static @Nullable KeySizes sizesOf(List<DatabaseSize> parts) {
-    return total(parts, DatabaseSize::sizes, KeySizes.NONE, KeySizes::plus);
-  }
-
-  private static String line(List<DatabaseSize> parts, long nowMillis) {
-    long keys = parts.stream().mapToLong(DatabaseSize::keys).sum();
-    long expires = parts.stream().mapToLong(DatabaseSize::keysWithTtl).sum();
-    long meanTtlMillis = 0;
-    for (DatabaseSize part : parts) {
-      double weight = part.keysWithTtl() / (double) Math.max(1, expires);
-      meanTtlMillis += (long) (weight * Math.max(0, part.meanExpiresAtMillis() - nowMillis));
-    }
-    KeySizes sizes = sizesOf(parts);
-    String subexpiry = sizes == null ? "" : ",subexpiry=" + sizes.withFieldTtls();
-    return "keys=" + keys + ",expires=" + expires + ",avg_ttl=" + meanTtlMillis + subexpiry;
   }
 
   // ------------------------------------------------------------------ between nodes

@@ -17,12 +17,17 @@ import io.flotilla.node.session.NodeCommand;
 import io.flotilla.node.session.Session;
 import io.flotilla.node.session.SessionContext;
 import io.flotilla.node.session.stats.SessionCounters;
+import io.flotilla.node.shard.hooks.NodeCall;
+import io.flotilla.statemachine.apply.DatabaseSize;
+import io.flotilla.statemachine.apply.KeyCounts;
 import io.flotilla.statemachine.apply.ScriptCounts;
+import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.command.AclCategory;
 import io.flotilla.statemachine.command.CommandSpec;
 import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.statemachine.keyspace.KeyspaceStats;
 import io.flotilla.statemachine.reply.Reply;
+import java.util.ArrayList;
 import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
@@ -34,6 +39,8 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BiConsumer;
+import java.util.function.UnaryOperator;
+import java.util.stream.Stream;
 
 /**
  * The INFO command. Reports the node's state with the sections and field names that Redis tools
@@ -79,6 +86,8 @@ final class InfoCommand {
   private static final Set<String> DATASET_SECTIONS =
       Set.of("memory", "persistence", "stats", "keyspace", "keysizes");
 
+  private static final Set<String> KEY_SECTIONS = Set.of("keyspace", "keysizes");
+
   private final NodeInfo nodeInfo;
   private final PeerQueries queries;
   private final ConfigParameters parameters;
@@ -117,29 +126,73 @@ final class InfoCommand {
     sections.put(
         "cluster", (report, out) -> field(out, "cluster_enabled", report.isPlain() ? 0 : 1));
     sections.put("keyspace", InfoCommand::keyspace);
-    sections.put("keysizes", (report, out) -> report.dataset().writeKeySizes(out));
+    sections.put(
+        "keysizes",
+        (report, out) -> out.append(KeyCounts.keySizeLines(report.dataset().databases())));
     sections.put("raft", this::raft);
   }
 
   void bind(Bindings bindings) {
     queries.serve(Query.DATASET_STATS, request -> datasetAnswer());
-    NodeCommand.Async ofNode =
-        withFreshStats(
-            nodeInfo, (session, argv) -> info(session, argv, DatasetStats.ofNode(nodeInfo)));
-    bindings.inOrder(
-        "info",
-        (NodeCommand.Async)
-            (session, argv, later) -> {
-              if (session.isPlain() && !Collections.disjoint(requested(argv), DATASET_SECTIONS)) {
-                askLeaders(session, argv, later);
-              } else {
-                ofNode.begin(session, argv, later);
-              }
-            });
+    DatasetReport info = this::report;
+    bindings.inOrder("info", info).inEntry("info", info).forScripts("info", this::inScript);
+  }
+
+  private void report(
+      Session session,
+      byte[][] argv,
+      UnaryOperator<NodeInfo.Replica> adjust,
+      NodeCommand.ReplyCallback later) {
+    if (session.isPlain() && !Collections.disjoint(requested(argv), DATASET_SECTIONS)) {
+      askLeaders(session, argv, adjust, later);
+    } else {
+      withFreshStats(
+              nodeInfo,
+              (caller, arguments) -> info(caller, arguments, DatasetStats.ofNode(nodeInfo, adjust)))
+          .begin(session, argv, later);
+    }
+  }
+
+  /**
+   * A script cannot wait for other nodes, so it gets the counts of the local replicas. If a plain
+   * client's keys are not all among them, the two sections that count keys are omitted.
+   */
+  private Reply inScript(SessionContext context, NodeCall call) {
+    List<NodeInfo.Replica> all =
+        nodeInfo.replicas().stream().map(DatasetReport.currentFor(context, call)).toList();
+    List<NodeInfo.Replica> covered = new ArrayList<>();
+    List<DatabaseSize> otherShards = new ArrayList<>();
+    for (NodeInfo.Replica each : call.plain() ? all : DatasetStats.covered(all)) {
+      covered.add(each.with(each.stats().with(List.of())));
+      if (!DatasetReport.isOwn(context, call, each)) {
+        otherShards.addAll(each.stats().databases());
+      }
+    }
+    Set<String> requested = requested(call.argv());
+    RouteTable routes = context.router().table();
+    if (call.plain()
+        && !routes.held().containsAll(routes.view().shardsWithSlots())
+        && requested.removeAll(KEY_SECTIONS)
+        && requested.isEmpty()) {
+      return Reply.error(
+          "ERR INFO cannot count the keys of all shards in a script; call it outside the script");
+    }
+    byte[][] argv =
+        Stream.concat(Stream.of("INFO"), requested.stream())
+            .map(Ascii::bytes)
+            .toArray(byte[][]::new);
+    Reply text = info(context, call.plain(), argv, DatasetStats.ofNode(nodeInfo, covered, all));
+    return Collections.disjoint(requested, KEY_SECTIONS)
+        ? text
+        : KeyCounts.template(text, call.stats().databases(), otherShards);
   }
 
   /** Only the leaders are certain to have applied the client's writes. */
-  private void askLeaders(Session session, byte[][] argv, NodeCommand.ReplyCallback later) {
+  private void askLeaders(
+      Session session,
+      byte[][] argv,
+      UnaryOperator<NodeInfo.Replica> adjust,
+      NodeCommand.ReplyCallback later) {
     RouteTable routes = session.context().router().table();
     boolean asksAll = reportsJobs(argv);
     queries.ask(
@@ -148,7 +201,7 @@ final class InfoCommand {
         new byte[0][],
         node ->
             asksAll || routes.view().shards().stream().map(routes::leader).anyMatch(node::equals),
-        answers -> info(session, argv, DatasetStats.ofCluster(answers)),
+        answers -> info(session, argv, DatasetStats.ofCluster(answers, adjust)),
         later);
   }
 
@@ -405,7 +458,8 @@ final class InfoCommand {
   }
 
   private static void keyspace(Report report, StringBuilder out) {
-    report.dataset().writeKeyspace(report.context().wallMillis(), out);
+    out.append(
+        KeyCounts.keyspaceLines(report.dataset().databases(), report.context().wallMillis()));
   }
 
   private void raft(Report report, StringBuilder out) {

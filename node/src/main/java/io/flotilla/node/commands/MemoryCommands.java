@@ -4,11 +4,13 @@ import static io.flotilla.statemachine.command.CommandFlag.LOADING;
 import static io.flotilla.statemachine.command.CommandFlag.STALE;
 
 import io.flotilla.node.session.CommandRegistry.Bindings;
-import io.flotilla.node.session.Session;
+import io.flotilla.node.session.ServerQuery;
+import io.flotilla.node.session.SessionContext;
 import io.flotilla.statemachine.command.CommandSpec;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.UnaryOperator;
 
 /**
  * The MEMORY subcommands, which report JVM memory statistics. MEMORY USAGE runs on the shards
@@ -53,33 +55,43 @@ final class MemoryCommands {
   }
 
   void bind(Bindings bindings) {
+    DatasetReport stats =
+        (session, argv, adjust, later) ->
+            InfoCommand.withFreshStats(
+                    nodeInfo, (caller, arguments) -> stats(caller.context(), adjust))
+                .begin(session, argv, later);
     bindings
-        .inOrder("memory|doctor", InfoCommand.withFreshStats(nodeInfo, this::doctor))
+        .inOrder(
+            "memory|doctor",
+            InfoCommand.withFreshStats(nodeInfo, (session, argv) -> doctor(session.context())))
+        .forScripts("memory|doctor", (context, call) -> doctor(context))
         .immediate(
             "memory|malloc-stats",
-            CommandUtils.prompt((session, argv) ->
-                CommandUtils.text("Stats not supported for the current allocator")))
-        .immediate("memory|purge", CommandUtils.prompt((session, argv) -> Reply.OK))
-        .inOrder("memory|stats", InfoCommand.withFreshStats(nodeInfo, this::stats));
+            (ServerQuery)
+                (context, argv) ->
+                    CommandUtils.text("Stats not supported for the current allocator"))
+        .immediate("memory|purge", (ServerQuery) (context, argv) -> Reply.OK)
+        .inOrder("memory|stats", stats)
+        .inEntry("memory|stats", stats)
+        .forScripts(
+            "memory|stats",
+            (context, call) -> stats(context, DatasetReport.currentFor(context, call)));
   }
 
-  private Reply doctor(Session session, byte[][] argv) {
+  private Reply doctor(SessionContext context) {
     return CommandUtils.text(
         MemoryDoctor.report(
-            nodeInfo.memory(),
-            HeapStats.now(),
-            session.context().clientBytes(),
-            ProcessUsage.SYSTEM_BYTES));
+            nodeInfo.memory(), HeapStats.now(), context.clientBytes(), ProcessUsage.SYSTEM_BYTES));
   }
 
   /**
    * Uses Redis's field names. Counts the keys of all local replicas, including followers, since all
    * use memory.
    */
-  private Reply stats(Session session, byte[][] argv) {
+  private Reply stats(SessionContext context, UnaryOperator<NodeInfo.Replica> adjust) {
     NodeInfo.Memory memory = nodeInfo.memory();
     HeapStats heap = HeapStats.now();
-    long keys = nodeInfo.replicas().stream().mapToLong(NodeInfo.Replica::keys).sum();
+    long keys = nodeInfo.replicas().stream().map(adjust).mapToLong(NodeInfo.Replica::keys).sum();
     long dataset = memory.used();
     List<Reply> pairs = new ArrayList<>();
     add(pairs, "peak.allocated", memory.peak());
@@ -87,7 +99,7 @@ final class MemoryCommands {
     add(pairs, "startup.allocated", startupBytes);
     add(pairs, "replication.backlog", 0);
     add(pairs, "clients.slaves", 0);
-    add(pairs, "clients.normal", session.context().clientBytes());
+    add(pairs, "clients.normal", context.clientBytes());
     add(pairs, "aof.buffer", 0);
     add(pairs, "lua.caches", nodeInfo.scripts().scriptBytes());
     add(pairs, "functions.caches", nodeInfo.scripts().libraryBytes());

@@ -105,7 +105,8 @@ public final class NodeCommands {
     ReplicationCommands.bind(bindings, nodeInfo.persistence().export());
     WaitCommands.bind(bindings);
     new ClusterCommands(nodeInfo).bind(bindings);
-    bindings.run("cluster|slot-stats", new SlotStatsCommand());
+    SlotStatsCommand slotStats = new SlotStatsCommand();
+    bindings.run("cluster|slot-stats", slotStats).inEntry("cluster|slot-stats", slotStats);
     bindings.run("clusterscan", new ClusterScanCommand());
     ContainerHelp.bind(bindings, table);
     features.forEach(feature -> feature.bind(bindings));

@@ -171,6 +171,10 @@ public interface NodeInfo {
       long committedIndex,
       long appliedIndex,
       ShardStats stats) {
+    Replica with(ShardStats other) {
+      return new Replica(shard, number, leading, term, committedIndex, appliedIndex, other);
+    }
+
     /** Returns the number of keys in all databases. */
     public long keys() {
       return stats.databases().stream().mapToLong(DatabaseSize::keys).sum();

@@ -55,10 +55,12 @@ final class PersistenceCommands {
   private static final Reply SAVING = Reply.error("ERR Background save already in progress");
   private static final String REWRITING = "Background append only file rewriting";
 
+  private final Persistence persistence;
   private final JobControl saves;
   private final JobControl rewrites;
 
   PersistenceCommands(Persistence persistence, PeerQueries queries) {
+    this.persistence = persistence;
     saves = new JobControl(persistence.save(), queries, Query.SAVE);
     rewrites = new JobControl(persistence.rewrite(), queries, Query.REWRITE);
   }
@@ -82,6 +84,9 @@ final class PersistenceCommands {
         .inOrder("bgsave", (NodeCommand.Async) this::backgroundSave)
         .inOrder(
             "bgrewriteaof", (NodeCommand.Async) (session, argv, later) -> rewrite(session, later))
+        .forScripts(
+            "lastsave",
+            (context, call) -> Reply.integer(persistence.save().status().succeededMillis() / 1000))
         .inOrder(
             "lastsave",
             (NodeCommand.Async)

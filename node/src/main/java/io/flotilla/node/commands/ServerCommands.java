@@ -8,7 +8,9 @@ import static io.flotilla.statemachine.command.CommandFlag.READONLY;
 import static io.flotilla.statemachine.command.CommandFlag.STALE;
 
 import io.flotilla.node.session.CommandRegistry.Bindings;
+import io.flotilla.node.session.ServerQuery;
 import io.flotilla.node.session.Session;
+import io.flotilla.node.session.SessionContext;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.Integers;
 import io.flotilla.statemachine.command.AclCategory;
@@ -100,7 +102,7 @@ final class ServerCommands {
     bindings
         .immediate("time", CommandUtils.prompt(ServerCommands::time))
         .inOrder("role", CommandUtils.prompt(this::role))
-        .immediate("lolwut", CommandUtils.prompt(this::lolwut))
+        .immediate("lolwut", (ServerQuery) this::lolwut)
         .run("shutdown", new ShutdownCommand(nodeInfo))
         .immediate("module|list", CommandUtils.prompt((session, argv) -> Reply.EMPTY_ARRAY));
   }
@@ -113,7 +115,7 @@ final class ServerCommands {
     return new ReplicationInfo(nodeInfo, session.context(), ClientPort.of(session)).role();
   }
 
-  private Reply lolwut(Session session, byte[][] argv) {
+  private Reply lolwut(SessionContext context, byte[][] argv) {
     if (argv.length > 2
         && Ascii.equalsIgnoreCase(argv[1], "VERSION")
         && !Integers.isStrict(argv[2])) {
@@ -130,7 +132,7 @@ final class ServerCommands {
     return CommandUtils.text(
         boats
             + "\nRedis ver. "
-            + CommandUtils.redisVersion(session.context())
+            + CommandUtils.redisVersion(context)
             + ", Flotilla ver. "
             + nodeInfo.version()
             + "\n");

@@ -1,13 +1,13 @@
 package io.flotilla.node.commands;
 
-import static io.flotilla.statemachine.command.CommandFlag.NOSCRIPT;
-
 import io.flotilla.node.blocking.PollingClient;
 import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.node.session.CommandRegistry.Bindings;
 import io.flotilla.node.session.NodeCommand;
 import io.flotilla.node.session.NodeCommand.ReplyCallback;
 import io.flotilla.node.session.Session;
+import io.flotilla.node.session.SessionContext;
+import io.flotilla.node.shard.hooks.NodeCall;
 import io.flotilla.statemachine.bytes.Integers;
 import io.flotilla.statemachine.command.CommandSpec;
 import io.flotilla.statemachine.command.RedisErrors;
@@ -17,6 +17,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.IntFunction;
 import java.util.function.IntSupplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * WAIT and WAITAOF, which report how many replicas have a connection's writes.
@@ -45,7 +46,6 @@ final class WaitCommands {
                       + " acknowledged writes are already on a quorum.")
               .since("7.2.0")
               .complexity("O(1)")
-              .flags(NOSCRIPT)
               .tips("request_policy:all_shards", "response_policy:agg_min"));
 
   private static final Reply WAIT_ON_REPLICA =
@@ -63,6 +63,7 @@ final class WaitCommands {
   static void bind(Bindings bindings) {
     bindings.inOrder("wait", (NodeCommand.Async) WaitCommands::awaitReplicas);
     bindings.inOrder("waitaof", (NodeCommand.Async) WaitCommands::awaitDisks);
+    bindings.forScripts("waitaof", WaitCommands::disksInScript);
   }
 
   private static void awaitReplicas(Session session, byte[][] argv, ReplyCallback later) {
@@ -72,7 +73,7 @@ final class WaitCommands {
             ? WAIT_ON_REPLICA
             : required == null
                 ? RedisErrors.NOT_AN_INTEGER
-                : CommandUtils.timeoutError(session, argv[2]);
+                : CommandUtils.timeoutError(session.context(), argv[2]);
     if (error != null || required == null) {
       later.complete(error == null ? RedisErrors.NOT_AN_INTEGER : error);
       return;
@@ -86,17 +87,35 @@ final class WaitCommands {
     awaitCount(session, count, required, argv[2], later, Reply::integer);
   }
 
-  private static void awaitDisks(Session session, byte[][] argv, ReplyCallback later) {
+  private static @Nullable Reply diskArgumentError(SessionContext context, byte[][] argv) {
     Long local = CommandUtils.integer(argv[1]);
     Long required = CommandUtils.integer(argv[2]);
-    Reply error = CommandUtils.timeoutError(session, argv[3]);
     if (local == null || required == null) {
-      error = RedisErrors.NOT_AN_INTEGER;
-    } else if (local < 0 || local > 1) {
-      error = Reply.error("ERR value is out of range, value must between 0 and 1");
-    } else if (required < 0) {
-      error = RedisErrors.MUST_BE_POSITIVE;
-    } else if (error == null && isReplica(session)) {
+      return RedisErrors.NOT_AN_INTEGER;
+    }
+    if (local < 0 || local > 1) {
+      return Reply.error("ERR value is out of range, value must between 0 and 1");
+    }
+    return required < 0
+        ? RedisErrors.MUST_BE_POSITIVE
+        : CommandUtils.timeoutError(context, argv[3]);
+  }
+
+  /** Whatever a script has written or read is on the disks of a quorum. */
+  private static Reply disksInScript(SessionContext context, NodeCall call) {
+    Reply error = diskArgumentError(context, call.argv());
+    int replicas =
+        context.router().table().view().shards().stream()
+            .filter(shard -> shard.group().equals(call.shard()))
+            .mapToInt(shard -> shard.replicas().size())
+            .sum();
+    return error != null ? error : Reply.array(Reply.ONE, Reply.integer(replicas / 2));
+  }
+
+  private static void awaitDisks(Session session, byte[][] argv, ReplyCallback later) {
+    Long required = CommandUtils.integer(argv[2]);
+    Reply error = diskArgumentError(session.context(), argv);
+    if (error == null && isReplica(session)) {
       error = WAITAOF_ON_REPLICA;
     }
     if (error != null || required == null) {

@@ -2,6 +2,7 @@ package io.flotilla.node.server;
 
 import io.flotilla.node.acl.LocalAclUsers;
 import io.flotilla.node.backup.LocalBackupSnapshots;
+import io.flotilla.node.commands.NodeInfo;
 import io.flotilla.node.guards.HeapTrimmer;
 import io.flotilla.node.guards.LeaderFitness;
 import io.flotilla.node.guards.NodeMemory;
@@ -49,6 +50,9 @@ final class PeriodicTasks {
 
   /** Interval between checks of the registration and the data directory. */
   private static final Duration HOUSEKEEPING_PERIOD = Duration.ofSeconds(1);
+
+  /** Interval between measurements of the process and of its files. */
+  private static final Duration STATISTICS_PERIOD = Duration.ofSeconds(10);
 
   private final Node self;
   private final NodeHealth health;
@@ -111,6 +115,18 @@ final class PeriodicTasks {
     if (trimmer != null) {
       every(scheduler, HeapTrimmer.PERIOD, "returning unused memory", trimmer::tick);
     }
+  }
+
+  /** Starts refreshing the statistics for INFO in scripts, which cannot wait for a refresh. */
+  static void startStatistics(NodeInfo nodeInfo, ScheduledExecutorService scheduler) {
+    every(scheduler, HOUSEKEEPING_PERIOD, "counting the keys", nodeInfo::replicas);
+    every(
+        scheduler,
+        STATISTICS_PERIOD,
+        "refreshing the statistics",
+        () -> {
+          var unused = nodeInfo.refresh();
+        });
   }
 
   static void startHistory(Runnable tick, ScheduledExecutorService scheduler) {

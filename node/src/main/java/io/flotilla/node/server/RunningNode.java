@@ -554,6 +554,7 @@ public final class RunningNode implements AutoCloseable {
         Duration.ofMinutes(config.of(ConfigKeys.CONSISTENCY_CHECK_INTERVAL_MINUTES)),
         scheduler);
     PeriodicTasks.startMemoryChecks(memory, scheduler);
+    PeriodicTasks.startStatistics(clientServer.nodeInfo(), scheduler);
     raft.scrubber()
         .start(
             Duration.ofSeconds(config.of(ConfigKeys.DISK_SCRUB_INTERVAL_SECONDS)),

@@ -100,6 +100,10 @@ final class PendingExec {
     }
   }
 
+  ClientRequest request() {
+    return exec;
+  }
+
   boolean isStartingCommand() {
     return startingCommand;
   }

@@ -6,8 +6,8 @@ import io.flotilla.statemachine.command.CommandException;
 import io.flotilla.statemachine.reply.Reply;
 
 /**
- * Runs a node command that reads from shards. It cannot be part of a transaction, because its reads
- * would not be in the transaction's log entry.
+ * Runs a node command that reads from shards. By default it cannot be part of a transaction,
+ * because its reads would not be in the transaction's log entry.
  */
 abstract class ShardQueryRunner implements CommandRunner {
   /**
@@ -27,8 +27,7 @@ abstract class ShardQueryRunner implements CommandRunner {
   }
 
   @Override
-  public final void runInExec(
-      Session session, ClientRequest queued, NodeCommand.ReplyCallback callback) {
+  public void runInExec(Session session, ClientRequest queued, NodeCommand.ReplyCallback callback) {
     callback.complete(Reply.error("ERR Command not allowed inside a transaction"));
   }
 

@@ -13,15 +13,17 @@ import io.flotilla.statemachine.command.CommandSpec;
 import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.commands.keys.SlotUsage;
 import io.flotilla.statemachine.reply.Reply;
+import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
 
 /** CLUSTER SLOT-STATS: the number and size of the keys in each slot that DBSIZE covers. */
-public final class SlotStatsCommand extends ShardQueryRunner {
+public final class SlotStatsCommand extends ShardQueryRunner implements EntryCommand {
   public static final CommandSpec SPEC =
       CommandSpec.node(
               "CLUSTER SLOT-STATS <SLOTSRANGE start-slot end-slot | ORDERBY metric [LIMIT limit] [ASC | DESC]>")
@@ -44,13 +46,67 @@ public final class SlotStatsCommand extends ShardQueryRunner {
 
   @Override
   void query(Session session, ClientRequest request, Arguments arguments) {
-    Selection selection = parse(arguments);
+    query(session, request, parse(arguments), null, request);
+  }
+
+  @Override
+  public byte[][] argv(Session session, byte[][] argv) {
+    return QUERY_ARGUMENTS;
+  }
+
+  @Override
+  public void finish(
+      Session session, ClientRequest queued, Reply fromShard, NodeCommand.ReplyCallback callback) {
+    if (fromShard instanceof Reply.Array atPosition) {
+      queryInExec(session, queued, atPosition, callback);
+    } else {
+      callback.complete(fromShard);
+    }
+  }
+
+  @Override
+  public void runInExec(Session session, ClientRequest queued, NodeCommand.ReplyCallback callback) {
+    queryInExec(session, queued, null, callback);
+  }
+
+  private static void queryInExec(
+      Session session,
+      ClientRequest queued,
+      Reply.@Nullable Array atPosition,
+      NodeCommand.ReplyCallback callback) {
+    try {
+      query(
+          session,
+          session.transactions().runningExec(),
+          parse(new Arguments(queued.arguments())),
+          atPosition,
+          callback);
+    } catch (CommandException e) {
+      callback.complete(e.reply());
+    }
+  }
+
+  /**
+   * Queries the shards.
+   *
+   * @param atPosition a slot of the transaction's shard, and the usage that its entry has reported
+   */
+  private static void query(
+      Session session,
+      ClientRequest request,
+      Selection selection,
+      Reply.@Nullable Array atPosition,
+      NodeCommand.ReplyCallback callback) {
+    if (session.isClosed()) {
+      callback.complete(Reply.NIL);
+      return;
+    }
     RouteTable routes = session.context().router().table();
     ShardAccess requests = session.shards();
     boolean useReplicas = requests.coversReplicas(routes);
     List<Shard> shards = useReplicas ? routes.held() : routes.led();
     if (useReplicas && shards.stream().anyMatch(requests::isCatchingUp)) {
-      request.complete(ErrorReplies.LOADING);
+      callback.complete(ErrorReplies.LOADING);
       return;
     }
     SubRequestGroup group =
@@ -59,9 +115,18 @@ public final class SlotStatsCommand extends ShardQueryRunner {
             request,
             replies -> {
               if (ShardFanOut.haveSlotsMoved(session, routes)) {
-                run(session, request);
+                query(session, request, selection, null, callback);
               } else {
-                request.complete(reply(selection, shards, replies));
+                List<Reply> usage = new ArrayList<>(replies);
+                if (atPosition != null
+                    && atPosition.elements().getFirst() instanceof Reply.Int slot
+                    && slot.value() >= 0) {
+                  Shard own = routes.view().shardOf((int) slot.value());
+                  if (own != null && shards.contains(own)) {
+                    usage.set(shards.indexOf(own), atPosition.elements().getLast());
+                  }
+                }
+                callback.complete(reply(selection, shards, usage));
               }
             });
     Kind kind = useReplicas ? requests.replicaRead() : Kind.READ;

@@ -148,6 +148,11 @@ final class TransactionState {
     return !pendingExecs.isEmpty() && pendingExecs.element().isStartingCommand();
   }
 
+  /** The EXEC whose node command is starting. */
+  ClientRequest runningExec() {
+    return pendingExecs.element().request();
+  }
+
   /** Whether a WATCH is still pending, so that the versions EXEC must compare are not yet known. */
   boolean awaitsVersions() {
     return pendingWatches > 0;

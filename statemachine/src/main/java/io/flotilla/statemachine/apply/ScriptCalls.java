@@ -171,6 +171,9 @@ final class ScriptCalls implements Host {
       budget.chargeSteps(Meter.ELEMENT_STEPS + (long) argument.length);
     }
     Reply reply = executor.localValues().nodeReply(context, command, argv);
+    if (command.fullName().equals("info")) {
+      reply = KeyCounts.fill(reply, context);
+    }
     // An error may follow a long search.
     budget.chargeSteps(reply instanceof Reply.Error ? 10L * NODE_REPLY_STEPS : ReplySize.of(reply));
     if (reply.equals(NOT_ALLOWED)) {

@@ -27,4 +27,17 @@ public record ShardStats(
     KeyspaceStats.@Nullable Expirations expirations) {
   public static final ShardStats NONE =
       new ShardStats(0, 0, 0, 0, 0, 0, List.of(), KeyspaceStats.Expirations.NONE);
+
+  /** Returns a copy with these databases. */
+  public ShardStats with(List<DatabaseSize> sizes) {
+    return new ShardStats(
+        changesSinceSnapshot,
+        expiredKeys,
+        evictedKeys,
+        keyspaceHits,
+        keyspaceMisses,
+        clockMillis,
+        sizes,
+        expirations);
+  }
 }

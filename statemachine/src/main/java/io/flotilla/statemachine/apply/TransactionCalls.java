@@ -1,11 +1,13 @@
 package io.flotilla.statemachine.apply;
 
+import io.flotilla.statemachine.bytes.SlotSet;
 import io.flotilla.statemachine.command.Arguments;
 import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.command.CommandException;
 import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.command.WriteContext;
+import io.flotilla.statemachine.commands.keys.SlotUsage;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.Map;
 import java.util.TreeMap;
@@ -15,6 +17,9 @@ import org.jspecify.annotations.Nullable;
 final class TransactionCalls {
   /** The work of parsing all settings again. */
   private static final int CONFIGURE_STEPS = 2_000;
+
+  /** The work of reporting the counts of all databases or slots. */
+  private static final int COUNT_STEPS = 4_000;
 
   private final CommandExecutor executor;
   private final ShardState state;
@@ -62,6 +67,14 @@ final class TransactionCalls {
     if (arguments.is(0, "TIME")) {
       return NodeCommandReplies.reply(executor, context, argv);
     }
+    if (arguments.is(0, "INFO")) {
+      context.meter().work(COUNT_STEPS);
+      return KeyCounts.reply(servedSlot(), context.databases());
+    }
+    if (argv.length == 1 && arguments.is(0, "SLOTUSAGE")) {
+      context.meter().work(COUNT_STEPS);
+      return Reply.array(Reply.integer(servedSlot()), SlotUsage.query(context, arguments));
+    }
     if (argv.length == 3 && arguments.is(0, "CLIENT") && arguments.is(1, "NO-TOUCH")) {
       if (arguments.is(2, "ON") || arguments.is(2, "OFF")) {
         context.databases().accessStats().counting(arguments.is(2, "OFF"));
@@ -92,6 +105,11 @@ final class TransactionCalls {
     }
     executor.useSettings(values);
     return Reply.OK;
+  }
+
+  private int servedSlot() {
+    SlotSet served = state.ownership.served();
+    return served.isEmpty() ? -1 : served.first();
   }
 
   /** Called after the transaction's last command. */

@@ -42,7 +42,7 @@ public final class CommandFacts {
       Map.of(
           "watch", List.of("no_multi"),
           "wait", List.of("blocking"),
-          "waitaof", List.of("blocking", "noscript"),
+          "waitaof", List.of("blocking"),
           "subscribe", List.of("denyoom"),
           "psubscribe", List.of("denyoom"),
           "ssubscribe", List.of("denyoom"),

@@ -20,7 +20,8 @@ public record SlotUsage(int slot, long keys, long bytes) {
 
   private static final int ENCODED_BYTES = 2 * Integer.BYTES + Long.BYTES;
 
-  private static Reply query(ReadContext context, Arguments arguments) {
+  /** Runs {@link #QUERY}. */
+  public static Reply query(ReadContext context, Arguments arguments) {
     Keyspace keyspace = context.keyspace();
     int maxSlots = (int) Math.min(keyspace.size(), HashSlot.COUNT);
     context.meter().work((long) maxSlots * Meter.ELEMENT_STEPS);
