@@ -21,6 +21,8 @@ import java.security.SecureRandom;
 import java.time.Duration;
 import java.util.Collections;
 import java.util.List;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Future;
@@ -133,6 +135,7 @@ public final class ClusterBackup {
 
   private ClusterSnapshot snapshot() throws BackupException {
     SnapshotRetries retries = new SnapshotRetries();
+    Set<String> failedNodes = ConcurrentHashMap.newKeySet();
     for (int attempt = 0; ; attempt++) {
       ClusterSnapshot snapshot = null;
       Duration backoff;
@@ -145,6 +148,7 @@ public final class ClusterBackup {
                 leaders,
                 random.nextLong(1, Long.MAX_VALUE),
                 attempt,
+                failedNodes,
                 request.getSlotsList(),
                 nodes,
                 executor);

@@ -1,5 +1,6 @@
 package io.flotilla.node.backup;
 
+import io.flotilla.node.raft.ScheduledSnapshot;
 import io.flotilla.proto.admin.SlotRange;
 import io.flotilla.proto.metadata.MetadataState;
 import io.flotilla.proto.metadata.Node;
@@ -14,6 +15,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorCompletionService;
 import java.util.concurrent.ExecutorService;
@@ -54,6 +56,7 @@ final class ClusterSnapshot {
   private static final Duration KEEP_ALIVE_INTERVAL = Duration.ofMinutes(1);
 
   private final MetadataState state;
+  private final Set<String> failedNodes;
   private final BackupRpc nodes;
   private final ExecutorService executor;
   private final List<Part> parts = new ArrayList<>();
@@ -82,6 +85,7 @@ final class ClusterSnapshot {
    *
    * @param leaders returns the ID of a shard's last known leader, or null if there is none
    * @param attempt starts at 0; each attempt selects different replicas if possible
+   * @param failedNodes the IDs of the followers to avoid, to which this attempt adds; thread-safe
    * @throws IOException if a shard has no leader
    */
   ClusterSnapshot(
@@ -89,11 +93,13 @@ final class ClusterSnapshot {
       Function<Shard, @Nullable String> leaders,
       long snapshotId,
       int attempt,
+      Set<String> failedNodes,
       List<SlotRange> slots,
       BackupRpc nodes,
       ExecutorService executor)
       throws IOException {
     this.state = state;
+    this.failedNodes = failedNodes;
     this.nodes = nodes;
     this.executor = executor;
     for (Shard shard : state.getShardsList()) {
@@ -119,7 +125,7 @@ final class ClusterSnapshot {
     List<Node> followers = new ArrayList<>();
     for (String replica : shard.getReplicasList()) {
       Node node = node(replica);
-      if (node != null && !node.equals(leader)) {
+      if (node != null && !node.equals(leader) && !failedNodes.contains(replica)) {
         followers.add(node);
       }
     }
@@ -174,13 +180,26 @@ final class ClusterSnapshot {
     }
   }
 
+  /** With many shards, rotation alone selects a dead node for some shard in every attempt. */
+  private void schedule(Part part) throws IOException {
+    try {
+      nodes.schedule(part.exporter, part.request);
+    } catch (IOException e) {
+      boolean busy = String.valueOf(e.getMessage()).contains(ScheduledSnapshot.BUSY);
+      if (!busy && !Thread.currentThread().isInterrupted()) {
+        failedNodes.add(part.exporter.getId());
+      }
+      throw e;
+    }
+  }
+
   /**
    * Takes the snapshot.
    *
    * @throws IOException if a participating node fails; no writes remain held
    */
   void take(LongSupplier wallMillis) throws IOException {
-    forEachPart(part -> nodes.schedule(part.exporter, part.request));
+    forEachPart(this::schedule);
     // Warm-up: the first call to a node opens the connection, which takes longer than a hold
     // should.
     forEachPart(part -> part.term = nodes.hold(part.leader, part.request, NO_HOLD));

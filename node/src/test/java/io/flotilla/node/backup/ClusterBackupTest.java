@@ -2,6 +2,8 @@ package io.flotilla.node.backup;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.flotilla.proto.admin.BackupPart;
+import io.flotilla.proto.admin.BackupReport;
 import io.flotilla.proto.admin.BackupRequest;
 import io.flotilla.proto.admin.SlotRange;
 import io.flotilla.proto.metadata.MetadataState;
@@ -20,6 +22,7 @@ import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
@@ -47,6 +50,26 @@ final class ClusterBackupTest {
             .addShards(Shard.newBuilder().setGroupId("slow"))
             .addShards(Shard.newBuilder().setGroupId("waiting").setNumber(1))
             .build();
+    backUp(state);
+    assertThat(keepAlives).hasValue(MINUTES);
+  }
+
+  @Test
+  void deadFollowerOfEveryShardIsAvoided() throws BackupException {
+    List<String> ids = List.of("n1", "n2", "dead");
+    MetadataState.Builder state = MetadataState.newBuilder();
+    ids.forEach(id -> state.addNodes(Node.newBuilder().setId(id).setName(id)));
+    for (int number = 0; number < 3; number++) {
+      state.addShards(Shard.newBuilder().setNumber(number).addAllReplicas(ids));
+    }
+
+    assertThat(backUp(state.build()).getShardsList())
+        .hasSize(3)
+        .allMatch(shard -> shard.getNodeName().equals("n2"));
+  }
+
+  private BackupReport backUp(MetadataState state) throws BackupException {
+    List<BackupPart> parts = new ArrayList<>();
     try (ExecutorService calls = Executors.newVirtualThreadPerTaskExecutor()) {
       new ClusterBackup(
               BackupRequest.getDefaultInstance(),
@@ -56,11 +79,10 @@ final class ClusterBackupTest {
               calls,
               "test",
               nowMillis::get,
-              part -> {})
+              parts::add)
           .run();
     }
-
-    assertThat(keepAlives).hasValue(MINUTES);
+    return parts.getLast().getReport();
   }
 
   @Test
@@ -115,7 +137,11 @@ final class ClusterBackupTest {
 
   private final class SlowNode implements BackupRpc {
     @Override
-    public void schedule(Node node, CutRequest request) {}
+    public void schedule(Node node, CutRequest request) throws IOException {
+      if (node.getId().equals("dead")) {
+        throw new IOException("connection refused");
+      }
+    }
 
     @Override
     public long hold(Node node, CutRequest request, Duration maxHold) {
