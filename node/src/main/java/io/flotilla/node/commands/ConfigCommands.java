@@ -286,6 +286,7 @@ final class ConfigCommands {
   /** Each shard resets its counters on its own loop, so a busy shard resets them slightly later. */
   private CompletionStage<List<byte[]>> resetCounts(SessionContext context) {
     context.counters().reset();
+    context.requestMemory().disconnections().reset();
     context.registry().resetCounters();
     return nodeInfo
         .resetCounts()
