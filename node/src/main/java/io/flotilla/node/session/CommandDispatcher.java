@@ -140,7 +140,7 @@ final class CommandDispatcher {
     }
     Reply rejection = rejection(request);
     if (rejection != null) {
-      reject(request, rejection);
+      reject(request, withExecAbort(request, rejection));
       return;
     }
     BoundCommand entry = request.entry();
@@ -157,7 +157,7 @@ final class CommandDispatcher {
       rejection = registry.rejection(Stage.MODE, session, request);
     }
     if (rejection != null) {
-      reject(request, rejection);
+      reject(request, withExecAbort(request, rejection));
     } else if (isPaused(request)) {
       pause(request);
     } else if (transactions.isOpen() && entry.isQueued()) {
@@ -199,6 +199,19 @@ final class CommandDispatcher {
       return entry.isWatch() ? ErrorReplies.WATCH_IN_MULTI : ErrorReplies.NOT_IN_MULTI;
     }
     return registry.rejection(Stage.PERMISSIONS, session, request);
+  }
+
+  /**
+   * As in Redis, the error of an EXEC that fails a check says that its transaction is discarded.
+   */
+  private static Reply withExecAbort(ClientRequest request, Reply rejection) {
+    BoundCommand entry = request.entryIfKnown();
+    return entry != null
+            && entry.isExec()
+            && rejection instanceof Reply.Error error
+            && !error.code().equals("EXECABORT")
+        ? RedisErrors.execAbort(new Reply.Error(error.text().replaceFirst("^ERR ", "")))
+        : rejection;
   }
 
   /** Rejects a request without running it. */

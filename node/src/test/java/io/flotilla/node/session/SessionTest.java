@@ -54,6 +54,19 @@ class SessionTest {
   // ------------------------------------------------------------------ order
 
   @Test
+  void rejectedExecReportsThatItsTransactionIsDiscarded() {
+    String aborted = "(error) EXECABORT Transaction discarded because of: ";
+    try (RespClient client = node.connect()) {
+      client
+          .expect("MULTI", "OK")
+          .expect("EXEC x", aborted + "wrong number of arguments for 'exec' command")
+          .expect("PING", "PONG");
+      client.call("SUBSCRIBE c");
+      assertThat(client.call("EXEC")).startsWith(aborted + "Can't execute 'exec'");
+    }
+  }
+
+  @Test
   void repliesFollowRequestOrderRegardlessOfCompletionOrder() {
     node.shards.get(0).hold();
     try (RespClient client = node.connect()) {
