@@ -52,7 +52,7 @@ final class ReplyRecording {
       if (command != null
           && (command.runsScript()
               ? mayCall(command, argv)
-              : CallForecast.inspectsAccess(command))) {
+              : (CallForecast.inspectsAccess(command) || CallForecast.loadsCommand(argv)))) {
         return true;
       }
     }

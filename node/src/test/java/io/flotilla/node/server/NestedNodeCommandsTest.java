@@ -170,6 +170,15 @@ final class NestedNodeCommandsTest {
   }
 
   @Test
+  void functionGetsRepliesInAndAfterTheTransactionThatLoadsIt() {
+    String library =
+        "#!lua\tname=l\nredis.register_function('f',function()return(redis.call('info','cluster'))end)";
+    assertThat(exec(clients.getFirst(), "FUNCTION LOAD " + library, "FCALL f 1 a"))
+        .contains("cluster_enabled:0");
+    assertThat(clients.getLast().call("FCALL f 1 b")).contains("cluster_enabled:0");
+  }
+
+  @Test
   void scriptNeedsThePermissionForANodeCommand() {
     RespClient client =
         clients

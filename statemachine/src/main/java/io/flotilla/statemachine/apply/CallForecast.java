@@ -88,6 +88,11 @@ public final class CallForecast {
     return false;
   }
 
+  /** Whether it is FUNCTION LOAD of such a source, which its transaction may call. */
+  public static boolean loadsCommand(byte[][] argv) {
+    return Ascii.equalsIgnoreCase(argv[0], "FUNCTION") && mentionsCommand(argv[argv.length - 1]);
+  }
+
   private static boolean isWord(byte[] text) {
     if (text.length >= MIN_WORD_BYTES && text.length <= MAX_WORD_BYTES) {
       for (String word : WORDS) {

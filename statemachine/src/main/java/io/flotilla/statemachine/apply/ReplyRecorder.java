@@ -106,6 +106,7 @@ public final class ReplyRecorder {
     for (byte[][] argv : commandsOf(item)) {
       Command command = find(argv);
       certain |= command != null && CallForecast.inspectsAccess(command);
+      certain |= CallForecast.loadsCommand(argv);
       Script script = command == null ? null : scriptOf(command, argv);
       if (command != null && script != null && command.runsScript()) {
         CallForecast.Calls calls = forecast.callsOf(script);

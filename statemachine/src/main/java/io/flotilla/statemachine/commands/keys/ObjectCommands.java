@@ -24,7 +24,10 @@ import io.flotilla.statemachine.reply.Reply;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** OBJECT: reports a value's encoding and access statistics. */
+/**
+ * OBJECT: reports a value's encoding and access statistics. In the log the statistics are
+ * constants, which the caller replaces with recorded replies from feature level 4 on.
+ */
 final class ObjectCommands {
   /** The bytes of a key and its string that Redis 8 stores in one object. */
   private static final int MAX_EMBEDDED_BYTES = 41;
