@@ -111,11 +111,9 @@ public final class ReplyRecorder {
       if (command != null && script != null && command.runsScript()) {
         CallForecast.Calls calls = forecast.callsOf(script);
         calls.literal.forEach(call -> recordLiteral(scope, call));
-        // The call may be in another function of the library.
-        certain |= calls.needsDryRun && !command.fullName().startsWith("fcall");
-        possible |=
-            calls.needsDryRun
-                || (calls.computesCommand && (calls.hasWord || CallForecast.passesCommand(argv)));
+        // Even for a library: only the first item is sure to take the path of its dry run.
+        certain |= calls.needsDryRun;
+        possible |= calls.computesCommand && (calls.hasWord || CallForecast.passesCommand(argv));
       }
     }
     boolean canBeFirst = mayBeFirst && dryRunSeed == 0;

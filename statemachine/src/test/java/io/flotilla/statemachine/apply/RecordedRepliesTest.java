@@ -228,6 +228,50 @@ final class RecordedRepliesTest {
   }
 
   @Test
+  void functionMayInspectAKeyOnlyOnSomePaths() {
+    String library =
+        """
+        #!lua name=l
+        redis.register_function('sample', function()
+          return redis.call('exists', 'k') == 1 and math.random(2) == 1
+            and redis.call('object', 'idletime', 'k') or 0
+        end)
+        """;
+    apply(new LogEntry.Libraries(nowMillis, 1, List.of(ByteString.copyFromUtf8(library))));
+    BatchItem call = multi("FCALL sample 0");
+    // An earlier item of its batch may create the key.
+    Placement behindOthers = recorder().add(call, false, true);
+    run(multi("SET k 1"));
+
+    assertThat(Stream.generate(() -> run(call)).limit(20)).containsOnly("[0]");
+    assertThat(behindOthers).isEqualTo(Placement.LATER_ENTRY);
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {3, 2000})
+  void dryRunLeavesValuesOfAllTypesUnchanged(int elements) {
+    String source =
+        """
+        local r = redis.call
+        for i = 1, ARGV[1] do
+          local n = r('incr', 'n')
+          r('append', 'string', n) r('rpush', 'list', n) r('sadd', 'set', 'm' .. n)
+          r('zincrby', 'zset', n, i) r('hincrby', 'hash', i, n)
+          r('hexpire', 'hash', 99999 - n, 'fields', 1, i)
+          r('xadd', 'stream', 'idmpauto', 'p', '*', 'f', n)
+          r('xreadgroup', 'group', 'g', 'c', 'streams', 'stream', '>')
+        end
+        r('lpop', 'list') r('spop', 'set') r('zpopmin', 'zset') r('xtrim', 'stream', 'maxlen', ARGV[1])
+        return r('object', 'idletime', 'n')
+        """;
+    run(multi("XGROUP CREATE stream g 0 MKSTREAM"));
+    for (int i = 0; i < 3; i++) {
+      assertThat(run(eval(source, Integer.toString(elements)))).isEqualTo("0");
+      run(multi("INFO", "SLOTUSAGE")); // compares the replicas' counted sizes
+    }
+  }
+
+  @Test
   void keysBeyondTheLimitFail() {
     createIdleKeys();
     maxBytes = 30;
