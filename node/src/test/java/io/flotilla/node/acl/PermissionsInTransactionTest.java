@@ -45,6 +45,17 @@ final class PermissionsInTransactionTest {
   }
 
   @Test
+  void sortPatternsNeedEveryKeyAtTheClusterPort() {
+    String denied = "(error) ERR GET option of SORT denied due to insufficient ACL permissions.";
+    client.expect("RPUSH {a}ok no", "1").expect("SET {a}no secret", "OK");
+    client.expect("SORT {a}ok ALPHA GET {a}*", "[\"secret\"]");
+
+    assertThat(exec("AUTH limited p", "SORT {a}ok ALPHA GET {a}*")).isEqualTo("[OK, " + denied + "]");
+    client.expect("SORT {a}ok ALPHA GET {a}*", denied);
+    client.expect("SORT_RO {a}ok ALPHA GET {a}*", denied);
+  }
+
+  @Test
   void authAppliesFromItsPosition() {
     assertThat(
             exec(

@@ -184,6 +184,24 @@ final class DatabaseOwnershipTest {
     assertThat(source.served).containsExactly("unblocked");
   }
 
+  @Test
+  void largeStringMovesInCompleteRecords() {
+    String key = keyOfMovingSlot();
+    source.raised().run(0, "SET " + key + " \"0123456\"*50000 PX 5000");
+    destination.raised();
+    String digest = source.run(0, "DIGEST " + key);
+
+    SlotExport export = open();
+    destination.apply(new LogEntry.Move(0, export.next(1000)));
+    assertThat(export.backlog().hasKeys()).isTrue();
+    assertThat(destination.machine.chunkBytes()).isZero();
+    seal(export);
+    finish(2);
+
+    assertThat(destination.run(0, "DIGEST " + key)).isEqualTo(digest);
+    assertThat(destination.run(0, "PTTL " + key)).isEqualTo("5000");
+  }
+
   private static String keyOfMovingSlot() {
     return IntStream.iterate(0, i -> i + 1)
         .mapToObj(Integer::toString)
