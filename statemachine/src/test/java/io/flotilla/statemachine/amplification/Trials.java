@@ -42,7 +42,7 @@ final class Trials {
   private final MeasuredReplica restoredReader;
   private final byte[] snapshot;
 
-  /** The state after an entry that changes nothing. */
+  /** The state after a command that changes nothing. */
   private final String unchanged;
 
   /** Creates trials that start from the data these commands create. */
@@ -53,7 +53,7 @@ final class Trials {
     reader = MeasuredReplica.replaying(scope, setupCommands, MAX_STEPS);
     snapshot = reader.snapshot();
     restoredReader = MeasuredReplica.restoring(scope, snapshot);
-    reader.run(List.of(), false, EntryBudget.UNLIMITED);
+    reader.run(List.of(List.of("TESTMETER")), false, EntryBudget.UNLIMITED);
     unchanged = reader.state();
   }
 

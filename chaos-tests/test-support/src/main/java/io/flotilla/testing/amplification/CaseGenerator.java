@@ -19,7 +19,7 @@ import java.util.stream.IntStream;
 public final class CaseGenerator {
   private static final List<String> SHAPES = List.of("huge_", "tiny_");
 
-  /** The longest string that SETRANGE and SETBIT create. */
+  /** The longest string that SETRANGE and SETBIT create at every feature level. */
   private static final long MAX_STRING_BYTES = 128L << 20;
 
   private static final int MAX_CLIENT_NAME_BYTES = 4096;
