@@ -50,7 +50,8 @@ final class PermissionsInTransactionTest {
     client.expect("RPUSH {a}ok no", "1").expect("SET {a}no secret", "OK");
     client.expect("SORT {a}ok ALPHA GET {a}*", "[\"secret\"]");
 
-    assertThat(exec("AUTH limited p", "SORT {a}ok ALPHA GET {a}*")).isEqualTo("[OK, " + denied + "]");
+    assertThat(exec("AUTH limited p", "SORT {a}ok ALPHA GET {a}*"))
+        .isEqualTo("[OK, " + denied + "]");
     client.expect("SORT {a}ok ALPHA GET {a}*", denied);
     client.expect("SORT_RO {a}ok ALPHA GET {a}*", denied);
   }

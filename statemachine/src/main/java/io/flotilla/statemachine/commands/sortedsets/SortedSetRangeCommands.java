@@ -11,6 +11,7 @@ import static io.flotilla.statemachine.command.KeySpec.KeyFlag.UPDATE;
 import io.flotilla.statemachine.command.Arguments;
 import io.flotilla.statemachine.command.CommandException;
 import io.flotilla.statemachine.command.CommandSpec;
+import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.command.KeySpec;
 import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.command.ReadContext;
@@ -186,10 +187,9 @@ final class SortedSetRangeCommands {
     long bytes = range.bytes(set);
     context.meter().store(SortedSetCosts.storedBytes(0, bytes));
     context.meter().worked(SortedSetCosts.buildSteps(range.count(), bytes));
-    // Redis knows the size up front only for a rank range; otherwise it starts in the large
-    // encoding
+    // Redis 7.2 starts in the large encoding unless it knows the size up front.
     SortedSetValue stored =
-        query.by == By.RANK
+        query.by == By.RANK || context.featureLevel() >= FeatureLevel.REDIS_8_ENCODINGS
             ? SortedSetValue.sizedFor(context.hash(), range.count(), 0, context.limits())
             : SortedSetValue.empty(context.hash(), true);
     range.forEach(
