@@ -31,6 +31,11 @@ record AllSubscriptions(PubSubBroker local, SubscriptionCounts remote) implement
   }
 
   @Override
+  public int receivers(byte[] channel) {
+    return local.receivers(Topic.CHANNEL, channel) + remote.receivers(Topic.CHANNEL, channel);
+  }
+
+  @Override
   public int subscribers(Kind kind, String name) {
     return local.subscribers(Topic.of(kind), name) + remote.subscribers(Topic.of(kind), name);
   }

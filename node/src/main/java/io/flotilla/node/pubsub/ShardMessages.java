@@ -114,6 +114,11 @@ public final class ShardMessages implements PubSubListener {
   }
 
   @Override
+  public int receivers(byte[] channel) {
+    return broker.receivers(Topic.CHANNEL, channel);
+  }
+
+  @Override
   public int subscribers(SubscriberCounts.Kind kind, String name) {
     return broker.subscribers(Topic.of(kind), name);
   }

@@ -7,6 +7,7 @@ import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.command.CommandTable;
 import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.log.BatchItem;
+import io.flotilla.statemachine.log.SubscriberCounts.Kind;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -38,11 +39,15 @@ final class ReplyRecording {
   }
 
   /** Sets {@link Request#mayNeedReplies} for a slice's scripts and transactions. Thread-safe. */
-  void mark(BatchSlice slice) {
+  void mark(BatchSlice slice, SubscriberCounter counter) {
+    boolean lacksCounts = enabled && slice.mayBeSlow && !counter.listsAll();
     for (int i = 0; slice.mayBeSlow && i < slice.count; i++) {
       Request request = slice.requests[i];
       request.mayNeedReplies =
-          enabled && request.hasNestedCommands() && mayNeedReplies(request.unpackedItem());
+          enabled
+              && request.hasNestedCommands()
+              && (mayNeedReplies(request.unpackedItem())
+                  || (lacksCounts && counter.mayCount(request.unpackedItem())));
     }
   }
 
@@ -71,7 +76,7 @@ final class ReplyRecording {
   /**
    * Records a batch's replies. Each connection's requests stay in order. Runs on the shard loop.
    */
-  BatchAdmission record(WriteBatch batch, ReplyRecorder recorder) {
+  BatchAdmission record(WriteBatch batch, SubscriberCounter counter, ReplyRecorder recorder) {
     List<Request> admitted = new ArrayList<>();
     List<Request> deferred = new ArrayList<>();
     Set<ShardStrand> seen = new HashSet<>();
@@ -101,7 +106,28 @@ final class ReplyRecording {
         }
       }
     }
+    if (!counter.listsAll()) {
+      recordCounts(admitted, counter, recorder);
+    }
     return new BatchAdmission(admitted, deferred, yielding, recorder.recorded(), recorder.bytes());
+  }
+
+  /** Tries the requests up to the last one whose script may use a count that is not listed. */
+  private static void recordCounts(
+      List<Request> requests, SubscriberCounter counter, ReplyRecorder recorder) {
+    boolean listsAllPatterns = counter.listsAll(Kind.PATTERN);
+    for (int i = requests.size() - 1; i >= 0; i--) {
+      Request last = requests.get(i);
+      if (last.mayNeedReplies
+          && recorder.usesUnlistedCount(last.unpackedItem(), listsAllPatterns)) {
+        recorder.recordCounts(
+            requests.subList(0, i + 1).stream()
+                .filter(each -> each.kind == Request.Kind.WRITE || each.mayNeedReplies)
+                .map(Request::unpackedItem)
+                .toList());
+        return;
+      }
+    }
   }
 
   private void rememberScripts(BatchItem item, ReplyRecorder recorder, Set<ByteBuffer> examined) {

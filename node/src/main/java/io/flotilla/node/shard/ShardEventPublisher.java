@@ -357,6 +357,11 @@ final class ShardEventPublisher implements StateMachineObserver {
   }
 
   @Override
+  public int receivers(boolean plain, byte[] channel) {
+    return subscriberCounter.visibleAt(plain).receivers(channel);
+  }
+
+  @Override
   public int subscribers(boolean plain, SubscriberCounts.Kind kind, String name) {
     return subscriberCounter.visibleAt(plain).subscribers(kind, name);
   }

@@ -126,7 +126,7 @@ final class ShardProposer {
       slice.deliver();
       return;
     }
-    shard.recording.mark(slice);
+    shard.recording.mark(slice, shard.events.subscriberCounter);
     int maxEntryBytes = entryBytesMax.getAsInt();
     BatchSlice tooLarge = null;
     boolean rejected;

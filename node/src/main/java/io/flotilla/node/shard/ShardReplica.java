@@ -459,6 +459,7 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
     return batch.mayNeedReplies
         ? recording.record(
             batch,
+            events.subscriberCounter,
             machine.recorder(budget(), clock.nowMillis(), node.entryBytesMax() - batch.entryBytes))
         : BatchAdmission.of(batch, machine.estimate(budget()));
   }

@@ -2,6 +2,7 @@ package io.flotilla.node.shard;
 
 import io.flotilla.node.shard.hooks.PubSubListener;
 import io.flotilla.node.shard.hooks.Subscriptions;
+import io.flotilla.statemachine.apply.CallForecast;
 import io.flotilla.statemachine.apply.ShardStateMachine;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.log.BatchItem;
@@ -24,7 +25,8 @@ import java.util.concurrent.ConcurrentHashMap;
  * <p>The leader cannot know on which channels a script will publish. It lists all names of a kind
  * if they are few or a script lists channels, and otherwise those that the scripts receive as keys
  * or arguments, which is how libraries pass channels, or that start with a literal in the source.
- * It lists nothing if no script names a Pub/Sub command in its source or in an argument.
+ * It lists nothing if no script names a Pub/Sub command in its source or in an argument. {@link
+ * ReplyRecording} adds the counts that a partial listing lacks.
  *
  * <p>Thread-safe.
  */
@@ -47,7 +49,6 @@ final class SubscriberCounter {
   private static final List<String> EVAL = List.of("EVAL", "EVAL_RO");
   private static final List<String> EVALSHA = List.of("EVALSHA", "EVALSHA_RO");
   private static final List<String> FCALL = List.of("FCALL", "FCALL_RO");
-  private static final List<String> PUB_SUB = List.of("PUBLISH", "SPUBLISH", "PUBSUB");
   private static final List<String> LISTINGS = List.of("CHANNELS", "SHARDCHANNELS");
 
   @SuppressWarnings("ArrayRecordComponent") // never compared
@@ -77,6 +78,35 @@ final class SubscriberCounter {
     return source.minNames(Kind.CHANNEL) == 0
         && source.minNames(Kind.PATTERN) == 0
         && source.minNames(Kind.SHARD_CHANNEL) == 0;
+  }
+
+  /** Whether the next entry can list all names of each kind. */
+  boolean listsAll() {
+    return listsAll(Kind.CHANNEL) && listsAll(Kind.SHARD_CHANNEL) && listsAll(Kind.PATTERN);
+  }
+
+  /** Leaves a margin for the subscriptions that are added before the entry is proposed. */
+  boolean listsAll(Kind kind) {
+    Subscriptions source = visibleAt(true);
+    long bytesLeft = MAX_FULL_LISTING_BYTES * 3 / 4;
+    int names = source.minNames(kind);
+    if (names == 0 || names > bytesLeft / SubscriberCounts.NAME_OVERHEAD_BYTES) {
+      return names == 0;
+    }
+    for (String name : source.subscribedNames(kind)) {
+      bytesLeft -= SubscriberCounts.NAME_OVERHEAD_BYTES + name.length();
+    }
+    return bytesLeft >= 0;
+  }
+
+  /** Whether the item has a script that may call a Pub/Sub command. */
+  boolean mayCount(BatchItem item) {
+    return namesPubSub(examine(scriptsOf(List.of(item))));
+  }
+
+  private static boolean namesPubSub(List<Script> scripts) {
+    return scripts.stream()
+        .anyMatch(each -> each.use().counts() || hasArgument(each, CallForecast.PUB_SUB));
   }
 
   /** Examines a script's source, which later calls by EVALSHA do not contain. */
@@ -116,7 +146,7 @@ final class SubscriberCounter {
       return SubscriberCounts.NONE;
     }
     List<Script> scripts = examine(calls);
-    if (scripts.stream().noneMatch(each -> each.use().counts() || hasArgument(each, PUB_SUB))) {
+    if (!namesPubSub(scripts)) {
       return SubscriberCounts.UNKNOWN;
     }
     long bytesPerKind = Math.min(freeBytes, MAX_BYTES) / Kind.values().length;

@@ -12,6 +12,8 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import jdk.jfr.Recording;
 import jdk.jfr.consumer.RecordingFile;
@@ -346,6 +348,35 @@ final class OneServerAcrossNodesTest {
       assertThat(lastOf(8 * publishers.size() + 1, subscriber)).isEqualTo("RESET");
       publishers.forEach(each -> each.expect("PUBLISH counted x", "0"));
     }
+  }
+
+  @Test
+  void scriptsCountAmongThousandsOfSubscriptions() {
+    RespClient subscriber = plain("n2");
+    RespClient client = plain("n1");
+    String names =
+        IntStream.range(0, 2000).mapToObj(i -> " u:" + i + ":in").collect(Collectors.joining());
+    String channel = "'u:'..redis.call('lpop',KEYS[1])..':in'";
+    subscriber.pipeline("SUBSCRIBE" + names, "SSUBSCRIBE" + names);
+    lastOf(4000, subscriber);
+
+    client.pipeline(
+        "RPUSH users 7 nobody 8 9",
+        "EVAL return(redis.call('publish'," + channel + ",1)) 1 users",
+        "EVAL return(redis.call('publish'," + channel + ",1)) 1 users",
+        "EVAL return(redis.call('spublish'," + channel + ",1)) 1 users",
+        "EVAL return(redis.call('pubsub','numsub'," + channel + ")[2]) 1 users");
+    assertThat(Stream.generate(client::reply).limit(5)).containsExactly("4", "1", "0", "1", "1");
+
+    subscriber.pipeline("PSUBSCRIBE" + names.replace("in", "*"));
+    assertThat(lastOf(2 + 2000, subscriber)).contains("u:1999:*"); // each message was sent once
+    String sha1 =
+        client.call("SCRIPT LOAD return(redis.call('publish',ARGV[1],1))").replace("\"", "");
+    for (int i = 0; i < 5; i++) {
+      client.expect("EVALSHA " + sha1 + " 0 u:" + 400 * i + ":in", "2");
+    }
+    subscriber.pipeline("RESET");
+    assertThat(lastOf(11, subscriber)).isEqualTo("RESET");
   }
 
   @Test

@@ -167,6 +167,11 @@ final class ApplyCostTest {
     }
 
     @Override
+    public int receivers(byte[] channel) {
+      return 0;
+    }
+
+    @Override
     public int subscribers(SubscriberCounts.Kind kind, String name) {
       return 0;
     }

@@ -94,6 +94,11 @@ final class SubscriberCounterTest {
     }
 
     @Override
+    public int receivers(byte[] channel) {
+      return subscribers(Kind.CHANNEL, Ascii.text(channel));
+    }
+
+    @Override
     public int subscribers(Kind kind, String name) {
       return kind == Kind.CHANNEL ? channels.getOrDefault(name, 0) : 0;
     }

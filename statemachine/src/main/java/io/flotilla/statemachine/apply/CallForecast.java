@@ -37,6 +37,9 @@ public final class CallForecast {
           "IDLETIME",
           "FREQ");
 
+  /** The commands that count subscribers. */
+  public static final List<String> PUB_SUB = List.of("PUBLISH", "SPUBLISH", "PUBSUB");
+
   private static final int MIN_WORD_BYTES = 4;
   private static final int MAX_WORD_BYTES = 10;
 
@@ -150,6 +153,21 @@ public final class CallForecast {
 
     /** Whether it has a string that may become the name of such a call. */
     boolean hasWord;
+
+    /** Whether it may use the result of PUBLISH, SPUBLISH or PUBSUB. */
+    boolean usesCount;
+
+    /** Whether the channel of such a call may be other than a key or an argument. */
+    boolean computesChannel;
+
+    @Override
+    public void resultUsed(List<byte[]> literals, boolean parameterFollows) {
+      if (literals.isEmpty()
+          || PUB_SUB.stream().anyMatch(name -> Ascii.equalsIgnoreCase(literals.getFirst(), name))) {
+        usesCount = true;
+        computesChannel |= literals.size() != 1 || !parameterFollows;
+      }
+    }
 
     @Override
     public void call(List<byte[]> literals, boolean complete) {

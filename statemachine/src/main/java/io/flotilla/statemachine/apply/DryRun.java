@@ -43,8 +43,17 @@ final class DryRun {
   /** The memory of a stream's pending entry or consumer, which are not shared. */
   private static final int STREAM_RECORD_BYTES = 140;
 
-  private final ReplyRecorder recorder;
-  private final boolean records;
+  enum Purpose {
+    /** Ends at the first call that needs a reply. */
+    DETECT,
+    /** Records the replies for the entry's first item. */
+    RECORD,
+    /** Runs several items for their subscriber counts, and records no access statistics. */
+    COUNT
+  }
+
+  final ReplyRecorder recorder;
+  final Purpose purpose;
   private final Databases real;
   private final ShardState scratch = new ShardState();
   private final CommandExecutor executor;
@@ -55,6 +64,7 @@ final class DryRun {
 
   private @Nullable Runnable nextScan;
   private long copiedBytes;
+  private boolean hasStopped;
   private boolean listsKeys;
   private boolean neededReplies;
 
@@ -67,10 +77,9 @@ final class DryRun {
     }
   }
 
-  /** Unless it {@code records}, the dry run ends at the first call that needs a reply. */
-  DryRun(ReplyRecorder recorder, boolean records) {
+  DryRun(ReplyRecorder recorder, Purpose purpose) {
     this.recorder = recorder;
-    this.records = records;
+    this.purpose = purpose;
     ShardState state = recorder.state;
     real = state.databases();
     scratch.initialize(recorder.hash());
@@ -84,6 +93,7 @@ final class DryRun {
     scratch.databases().countPackedSizes(true);
     scratch.databases().beginWrite(recorder.nowMillis, scratch.index);
     executor = new CommandExecutor(recorder.forecast.table, scratch);
+    executor.beginEntry(recorder.budget);
   }
 
   void run(BatchItem item, Scope scope, boolean usesKeys, long randomSeed) {
@@ -93,19 +103,25 @@ final class DryRun {
     scratch.databases().accessStats().counting(usesKeys);
     executor.localValues().dryRun(this);
     executor.repliesNeeded(false);
-    executor.beginEntry(recorder.budget);
     executor.begin(
         item.caller(), scope, /* keepsReply= */ false, 0, /* transaction= */ true, randomSeed);
     try {
       executor.call(new BatchItem.Transaction(List.of(), commands, item.caller()));
-      if (records && listsKeys) {
+      executor.end();
+      if (purpose == Purpose.RECORD && listsKeys) {
         recordUnlisted();
       }
     } catch (Stopped stopped) {
+      hasStopped = true;
       neededReplies = true;
     } finally {
       real.stats().rollBackRead();
     }
+  }
+
+  /** Whether it can run a further item. */
+  boolean mayContinue() {
+    return !hasStopped && !executor.isExhausted();
   }
 
   boolean neededReplies() {
@@ -134,7 +150,7 @@ final class DryRun {
 
   Reply nodeReply(Command command, boolean plain, byte[][] argv) {
     neededReplies = true;
-    Reply reply = records ? recorder.nodeReply(command, plain, argv) : null;
+    Reply reply = purpose != Purpose.DETECT ? recorder.nodeReply(command, plain, argv) : null;
     if (reply == null) {
       throw new Stopped();
     }
@@ -164,7 +180,7 @@ final class DryRun {
 
   private Reply inspect(WriteContext context, Command command, byte[][] argv) {
     neededReplies = true;
-    if (!records) {
+    if (purpose == Purpose.DETECT) {
       throw new Stopped();
     }
     DatabaseKey key = new DatabaseKey(context.scope().database(), argv[2]);
@@ -187,7 +203,8 @@ final class DryRun {
     boolean lfu = scratch.databases().accessStats().settings().policy().isLfu();
     Reply reply =
         Reply.integer(lfu ? keyspace.frequency(key.key()) : keyspace.idleSeconds(key.key()));
-    if (!recorder.record(ReplicaLocalValues.keyId(keyspace, key.key()), reply)) {
+    if (purpose == Purpose.RECORD
+        && !recorder.record(ReplicaLocalValues.keyId(keyspace, key.key()), reply)) {
       throw new Stopped();
     }
     return reply;

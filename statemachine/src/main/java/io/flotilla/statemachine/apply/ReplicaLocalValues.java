@@ -1,5 +1,6 @@
 package io.flotilla.statemachine.apply;
 
+import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.ByteSink;
 import io.flotilla.statemachine.bytes.SipHash;
 import io.flotilla.statemachine.command.Command;
@@ -8,12 +9,14 @@ import io.flotilla.statemachine.command.ReadContext;
 import io.flotilla.statemachine.command.WriteContext;
 import io.flotilla.statemachine.keyspace.Keyspace;
 import io.flotilla.statemachine.log.RecordedReplies;
+import io.flotilla.statemachine.log.SubscriberCounts.Kind;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.ArrayDeque;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Queue;
 import java.util.TreeMap;
+import java.util.function.IntSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -95,6 +98,40 @@ final class ReplicaLocalValues {
     }
     Queue<Reply> recorded = isFirstItem ? replies.get(keyId(context.keyspace(), argv[2])) : null;
     return recorded == null || recorded.isEmpty() ? NO_ACCESS_STATS : recorded.remove();
+  }
+
+  /** The node whose current subscriptions a script reads; null while an entry is applied. */
+  @Nullable StateMachineObserver subscriptions(ReadContext context) {
+    if (dryRun != null) {
+      return dryRun.recorder.node;
+    }
+    return context.isLogged() ? null : executor.observer();
+  }
+
+  /** The subscribers of a channel; null if the entry has no recorded count. */
+  @Nullable Reply count(ReadContext context, Kind kind, byte[] channel, boolean withPatterns) {
+    StateMachineObserver node = subscriptions(context);
+    if (node == null) {
+      Queue<Reply> recorded =
+          replies.isEmpty() ? null : replies.get(countId(context, kind, channel, withPatterns));
+      return recorded == null ? null : recorded.peek();
+    }
+    boolean plain = context.scope().isPlain();
+    IntSupplier current =
+        () ->
+            withPatterns
+                ? node.receivers(plain, channel)
+                : node.subscribers(plain, kind, Ascii.text(channel));
+    return dryRun != null && dryRun.purpose == DryRun.Purpose.COUNT
+        ? dryRun.recorder.count(countId(context, kind, channel, withPatterns), current)
+        : Reply.integer(current.getAsInt());
+  }
+
+  private static long countId(
+      ReadContext context, Kind kind, byte[] channel, boolean withPatterns) {
+    String name = kind == Kind.SHARD_CHANNEL ? "SHARDNUMSUB" : withPatterns ? "PUBLISH" : "NUMSUB";
+    return callId(
+        context.hash(), context.scope().isPlain(), new byte[][] {Ascii.bytes(name), channel});
   }
 
   /** Replies to a script's call of a command for which {@link CallForecast#needsNode} holds. */

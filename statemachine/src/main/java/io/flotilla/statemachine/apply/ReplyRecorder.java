@@ -21,6 +21,7 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
 import java.util.TreeMap;
+import java.util.function.IntSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -50,7 +51,8 @@ public final class ReplyRecorder {
   final ShardState state;
   final EntryBudget budget;
   final long nowMillis;
-  private final StateMachineObserver node;
+  final StateMachineObserver node;
+  private final long groupSeed;
   private final long maxBytes;
   private final List<Recorded> replies = new ArrayList<>();
   private final Map<Long, Reply> nodeReplies = new TreeMap<>();
@@ -65,12 +67,14 @@ public final class ReplyRecorder {
   private long dryRunSeed;
 
   ReplyRecorder(
+      long groupSeed,
       CallForecast forecast,
       ShardState state,
       StateMachineObserver node,
       EntryBudget budget,
       long nowMillis,
       long maxBytes) {
+    this.groupSeed = groupSeed;
     this.forecast = forecast;
     this.state = state;
     this.node = node;
@@ -100,7 +104,7 @@ public final class ReplyRecorder {
     if (steps > budget.steps() || (!replies.isEmpty() && bytes > maxBytes / 2)) {
       return Placement.LATER_ENTRY;
     }
-    Scope scope = item instanceof BatchItem.Forwarded forwarded ? forwarded.scope() : Scope.CLUSTER;
+    Scope scope = scopeOf(item);
     boolean certain = false;
     boolean possible = false;
     for (byte[][] argv : commandsOf(item)) {
@@ -124,7 +128,7 @@ public final class ReplyRecorder {
       return Placement.ANYWHERE;
     }
     long seed = DeterministicRandom.seed(hash().k0(), state.index, nowMillis) | 1;
-    DryRun run = new DryRun(this, canBeFirst);
+    DryRun run = new DryRun(this, canBeFirst ? DryRun.Purpose.RECORD : DryRun.Purpose.DETECT);
     run.run(item, scope, usesKeys, seed);
     steps += SETUP_STEPS + run.steps();
     if (!certain && !run.neededReplies()) {
@@ -132,6 +136,56 @@ public final class ReplyRecorder {
     }
     dryRunSeed = canBeFirst ? seed : dryRunSeed;
     return canBeFirst ? Placement.FIRST : Placement.LATER_ENTRY;
+  }
+
+  private static Scope scopeOf(BatchItem item) {
+    return item instanceof BatchItem.Forwarded forwarded ? forwarded.scope() : Scope.CLUSTER;
+  }
+
+  /**
+   * Whether a script of the item may use a subscriber count that an entry lacks if it lists only
+   * the channels among the keys and arguments.
+   */
+  public boolean usesUnlistedCount(BatchItem item, boolean listsAllPatterns) {
+    for (byte[][] argv : commandsOf(item)) {
+      Command command = find(argv);
+      Script script = command != null && command.runsScript() ? scriptOf(command, argv) : null;
+      CallForecast.Calls calls = script == null ? null : forecast.callsOf(script);
+      if (calls != null && (listsAllPatterns ? calls.computesChannel : calls.usesCount)) {
+        return true;
+      }
+    }
+    return false;
+  }
+
+  /**
+   * Records the subscriber counts for the first items of the entry. They share one dry run, because
+   * a channel's name may come from an earlier item's write.
+   */
+  public void recordCounts(List<BatchItem> items) {
+    DryRun run = new DryRun(this, DryRun.Purpose.COUNT);
+    int logged = 0;
+    for (int i = 0; i < items.size() && run.mayContinue(); i++) {
+      BatchItem item = items.get(i);
+      long seed =
+          logged == 0 && dryRunSeed != 0
+              ? dryRunSeed
+              : DeterministicRandom.seed(groupSeed, state.index + 1, logged);
+      run.run(item, scopeOf(item), false, seed);
+      logged += item instanceof BatchItem.LocalRead ? 0 : 1;
+    }
+  }
+
+  /** Records a subscriber count, once per entry, if it fits. */
+  Reply count(long call, IntSupplier subscribers) {
+    Reply reply = nodeReplies.get(call);
+    if (reply == null) {
+      reply = Reply.integer(subscribers.getAsInt());
+      if (record(call, reply)) {
+        nodeReplies.put(call, reply);
+      }
+    }
+    return reply;
   }
 
   /** Notes the scripts that are cached by an item that needs no replies itself. */

@@ -21,7 +21,8 @@ import org.jspecify.annotations.Nullable;
 /**
  * PUBLISH, SPUBLISH and PUBSUB in one script call. Every replica executes a logged script, but only
  * the proposer delivers its messages, and all replicas reply from the entry's {@link
- * SubscriberCounts}. A script outside the log reads the current subscriptions.
+ * SubscriberCounts} or recorded replies. A script outside the log or in a dry run reads the current
+ * subscriptions.
  *
  * <p>If the entry does not have a count, PUBLISH omits those subscribers from its reply: the
  * message is still delivered, and a client that awaits one acknowledgment per receiver does not
@@ -68,13 +69,14 @@ final class ScriptPubSub {
     if (inShard && !executor.servesChannel(channel)) {
       return new Reply.Error("ERR Script attempted to access a non local key in a cluster node");
     }
-    Listing listing = logged().of(inShard ? Kind.SHARD_CHANNEL : Kind.CHANNEL);
-    long receivers = listing.subscribers().getOrDefault(Ascii.text(channel), 0);
-    if (!inShard) {
-      receivers += patternSubscribers(channel);
+    Kind kind = inShard ? Kind.SHARD_CHANNEL : Kind.CHANNEL;
+    Reply receivers = executor.localValues().count(call.context(), kind, channel, !inShard);
+    if (receivers == null) {
+      long listed = logged().of(kind).subscribers().getOrDefault(Ascii.text(channel), 0);
+      receivers = Reply.integer(inShard ? listed : listed + patternSubscribers(channel));
     }
     executor.observer().published(channel, argv[2], inShard);
-    return Reply.integer(receivers);
+    return receivers;
   }
 
   private long patternSubscribers(byte[] channel) {
@@ -102,10 +104,11 @@ final class ScriptPubSub {
       return counts(Kind.SHARD_CHANNEL, argv);
     }
     if (Ascii.equalsIgnoreCase(argv[1], "NUMPAT") && argv.length == 2) {
+      StateMachineObserver node = executor.localValues().subscriptions(call.context());
       int patterns =
-          call.context().isLogged()
+          node == null
               ? logged().patternCount()
-              : executor.observer().subscribedNames(isPlain(), Kind.PATTERN).size();
+              : node.subscribedNames(isPlain(), Kind.PATTERN).size();
       return patterns < 0 ? NOT_COUNTED : Reply.integer(patterns);
     }
     if (call.context().featureLevel() < FeatureLevel.SHARED_SUBSCRIPTIONS) {
@@ -136,8 +139,9 @@ final class ScriptPubSub {
               + Ascii.text(argv[1])
               + "'. Try PUBSUB HELP.");
     }
-    if (!call.context().isLogged()) {
-      return matching(executor.observer().subscribedNames(isPlain(), kind), argv);
+    StateMachineObserver node = executor.localValues().subscriptions(call.context());
+    if (node != null) {
+      return matching(node.subscribedNames(isPlain(), kind), argv);
     }
     Listing listing = logged().of(kind);
     return listing.coverage() == SubscriberCounts.Coverage.ALL
@@ -171,24 +175,28 @@ final class ScriptPubSub {
   private Reply counts(Kind kind, byte[][] argv) {
     List<Reply> counts = new ArrayList<>();
     for (int i = 2; i < argv.length; i++) {
-      Integer subscribers = subscribers(kind, argv[i]);
+      Reply subscribers = subscribers(kind, argv[i]);
       if (subscribers == null) {
         return NOT_COUNTED;
       }
       counts.add(Reply.bulk(argv[i]));
-      counts.add(Reply.integer(subscribers));
+      counts.add(subscribers);
     }
     return Reply.array(counts);
   }
 
   /** Returns null if the entry does not determine the count. */
-  private @Nullable Integer subscribers(Kind kind, byte[] channel) {
-    if (!call.context().isLogged()) {
-      return executor.observer().subscribers(isPlain(), kind, Ascii.text(channel));
+  private @Nullable Reply subscribers(Kind kind, byte[] channel) {
+    Reply counted = executor.localValues().count(call.context(), kind, channel, false);
+    if (counted != null) {
+      return counted;
     }
     Listing listing = logged().of(kind);
     Integer listed = listing.subscribers().get(Ascii.text(channel));
-    return listed != null || !covers(listing, channel) ? listed : Integer.valueOf(0);
+    if (listed != null) {
+      return Reply.integer(listed);
+    }
+    return covers(listing, channel) ? Reply.ZERO : null;
   }
 
   /** Whether the listing would contain this channel if it had subscribers. */

@@ -403,6 +403,7 @@ public final class ShardStateMachine {
    */
   public ReplyRecorder recorder(EntryBudget budget, long nowMillis, long maxBytes) {
     return new ReplyRecorder(
+        seed,
         forecast,
         state,
         executor.observer(),

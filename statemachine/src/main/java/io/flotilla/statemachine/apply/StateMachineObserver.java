@@ -54,6 +54,11 @@ public interface StateMachineObserver extends KeyspaceEventListener {
     return 0;
   }
 
+  /** The number of those that a message on this channel reaches, also through patterns. */
+  default int receivers(boolean plain, byte[] channel) {
+    return 0;
+  }
+
   /** The names that have such subscribers. Only for scripts outside the log. */
   default Collection<String> subscribedNames(boolean plain, SubscriberCounts.Kind kind) {
     return List.of();

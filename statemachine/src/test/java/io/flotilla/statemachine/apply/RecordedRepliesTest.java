@@ -33,6 +33,7 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** A leader records what only it knows, and a follower reaches the same replies and state. */
@@ -66,6 +67,11 @@ final class RecordedRepliesTest {
               int database, NotificationClass eventClass, String event, byte[] key) {}
 
           @Override
+          public int receivers(boolean plain, byte[] channel) {
+            return channel.length;
+          }
+
+          @Override
           public Reply nodeReply(Command command, boolean plain, byte[][] argv) {
             return Reply.bulk("leader " + Ascii.text(argv[argv.length - 1]));
           }
@@ -94,6 +100,35 @@ final class RecordedRepliesTest {
     boolean passed = source.contains("ARGV");
     assertThat(CallForecast.mentionsCommand(Ascii.bytes(source))).isEqualTo(!passed);
     assertThat(run(eval(source, passed ? "lolwut" : "x"))).isEqualTo("\"leader 5\"");
+  }
+
+  @ParameterizedTest
+  @CsvSource(
+      delimiter = '|',
+      value = {
+        "redis.call('publish', c, 1) | false | false",
+        "if redis.call('del', k) then redis.call(ARGV[1], c, 1) end | false | false",
+        "return redis.call('publish', KEYS[1], 1) | false | true",
+        "return redis.call('publish', KEYS[1] .. c, 1) | true | true",
+        "return redis.call('publish', 'c', ARGV[1]) | true | true",
+        "n = redis.call('spublish', c, 1) | true | true",
+        "n = n + redis.call('publish', c, 1) | true | true",
+        "return pcall(redis.call, 'publish', c, 1) | true | true"
+      })
+  void onlyAUsedCountNeedsADryRun(String source, boolean withFewPatterns, boolean withMany) {
+    assertThat(recorder().usesUnlistedCount(eval(source), true)).isEqualTo(withFewPatterns);
+    assertThat(recorder().usesUnlistedCount(eval(source), false)).isEqualTo(withMany);
+  }
+
+  @Test
+  void channelsMayComeFromEarlierItemsAndRandomChoices() {
+    BatchItem publish = eval("return redis.call('publish', redis.call('spop', 's'), 1)");
+    List<BatchItem> items =
+        List.of(
+            eval("for i = 100, 999 do redis.call('sadd', 's', i) end return 1"), publish, publish);
+    ReplyRecorder recorder = recorder();
+    recorder.recordCounts(items);
+    assertThat(apply(batch(items, recorder))).isEqualTo("133");
   }
 
   @Test
@@ -208,7 +243,7 @@ final class RecordedRepliesTest {
     ReplyRecorder recorder = recorder();
     recorder.add(item, true, true);
     run(eval("redis.call('del', redis.call('scan', 0)[2][1])"));
-    assertThat(apply(batch(item, recorder))).isEqualTo("1");
+    assertThat(apply(batch(List.of(item), recorder))).isEqualTo("1");
   }
 
   @Test
@@ -327,12 +362,12 @@ final class RecordedRepliesTest {
   private String run(BatchItem item) {
     ReplyRecorder recorder = recorder();
     recorder.add(item, true, true);
-    return apply(batch(item, recorder));
+    return apply(batch(List.of(item), recorder));
   }
 
-  private LogEntry batch(BatchItem item, ReplyRecorder recorder) {
+  private LogEntry batch(List<BatchItem> items, ReplyRecorder recorder) {
     BatchId id = new BatchId(new NodeId("ab".repeat(20)), 1, 1);
-    return new LogEntry.Batch(id, nowMillis, List.of(item), EntryBudget.UNLIMITED)
+    return new LogEntry.Batch(id, nowMillis, items, EntryBudget.UNLIMITED)
         .with(recorder.recorded());
   }
 

@@ -35,6 +35,11 @@ public enum NoListeners implements PubSubListener, ClientTrackingListener {
   }
 
   @Override
+  public int receivers(byte[] channel) {
+    return 0;
+  }
+
+  @Override
   public int subscribers(SubscriberCounts.Kind kind, String name) {
     return 0;
   }

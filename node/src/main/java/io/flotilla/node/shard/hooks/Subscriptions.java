@@ -11,6 +11,9 @@ public interface Subscriptions {
   /** The number of subscribers of a name. */
   int subscribers(SubscriberCounts.Kind kind, String name);
 
+  /** The subscribers of a channel and of the patterns that match it. */
+  int receivers(byte[] channel);
+
   /** A lower bound on the number of names, in constant time; 0 only if there are none. */
   default int minNames(SubscriberCounts.Kind kind) {
     return subscribedNames(kind).size();

@@ -20,6 +20,13 @@ public final class CallSites {
      */
     void call(List<byte[]> literals, boolean complete);
 
+    /**
+     * Called after {@link #call}, unless that is a statement, which discards its result.
+     *
+     * @param parameterFollows whether the argument after the literals is like {@code KEYS[1]}
+     */
+    void resultUsed(List<byte[]> literals, boolean parameterFollows);
+
     /** Called for each string that is not an argument of a command with a literal name. */
     void string(byte[] text);
   }
@@ -30,6 +37,7 @@ public final class CallSites {
   /** The names of the two functions, and of the variables to which they are assigned. */
   private final Set<String> callees = new TreeSet<>(List.of("call", "pcall"));
 
+  private Token previous = Token.SEMICOLON;
   private int depth;
 
   /** The depth of parentheses at which the arguments of a literal command are; -1 outside them. */
@@ -58,7 +66,7 @@ public final class CallSites {
         continue;
       }
       if (scanner.token == Token.STRING && callees.contains(scanner.content.toString())) {
-        visitor.call(List.of(), false); // redis['call']
+        otherUse(); // redis['call']
       } else if (scanner.token == Token.STRING && depth != argumentDepth) {
         visitor.string(scanner.content.bytes());
       } else if (scanner.token == Token.LEFT_PAREN) {
@@ -66,11 +74,12 @@ public final class CallSites {
       } else if (scanner.token == Token.RIGHT_PAREN && depth-- == argumentDepth) {
         argumentDepth = -1;
       }
-      scanner.advance();
+      advance();
     }
   }
 
   private void name() {
+    boolean startsStatement = startsStatement();
     String name = lastOfPath();
     String assigned = null;
     if (accept(Token.ASSIGN) && scanner.token == Token.NAME) {
@@ -81,11 +90,11 @@ public final class CallSites {
       return;
     }
     if (accept(Token.LEFT_PAREN)) {
-      arguments();
+      arguments(!startsStatement || assigned != null);
     } else if (assigned != null && scanner.token != Token.STRING && scanner.token != Token.COMMA) {
       callees.add(assigned);
     } else {
-      visitor.call(List.of(), false);
+      otherUse();
     }
   }
 
@@ -94,17 +103,17 @@ public final class CallSites {
     String name;
     do {
       name = scanner.content.toString();
-      scanner.advance();
+      advance();
     } while (accept(Token.DOT) && scanner.token == Token.NAME);
     return name;
   }
 
-  private void arguments() {
+  private void arguments(boolean resultUsed) {
     depth++;
     List<byte[]> literals = new ArrayList<>();
     boolean complete = false;
     for (byte[] text = literal(); text != null; text = accept(Token.COMMA) ? literal() : null) {
-      scanner.advance();
+      advance();
       complete = scanner.token == Token.RIGHT_PAREN;
       if (complete || scanner.token == Token.COMMA) {
         literals.add(text);
@@ -114,6 +123,38 @@ public final class CallSites {
     }
     argumentDepth = literals.isEmpty() ? argumentDepth : depth;
     visitor.call(literals, complete);
+    if (resultUsed) {
+      visitor.resultUsed(literals, previous == Token.COMMA && acceptParameter());
+    }
+  }
+
+  private void otherUse() {
+    visitor.call(List.of(), false);
+    visitor.resultUsed(List.of(), false);
+  }
+
+  /** Whether the current name cannot be part of an expression. */
+  private boolean startsStatement() {
+    return switch (previous) {
+      case SEMICOLON, DO, THEN, ELSE, REPEAT, END -> true;
+      case NAME, NUMBER, STRING, NIL, TRUE, FALSE, RIGHT_PAREN, RIGHT_BRACKET, RIGHT_BRACE -> true;
+      default -> false;
+    };
+  }
+
+  private boolean acceptParameter() {
+    return scanner.token == Token.NAME
+        && List.of("KEYS", "ARGV").contains(scanner.content.toString())
+        && accept(Token.NAME)
+        && accept(Token.LEFT_BRACKET)
+        && accept(Token.NUMBER)
+        && accept(Token.RIGHT_BRACKET)
+        && scanner.token == Token.COMMA;
+  }
+
+  private void advance() {
+    previous = scanner.token;
+    scanner.advance();
   }
 
   private byte @Nullable [] literal() {
@@ -126,7 +167,7 @@ public final class CallSites {
   private boolean accept(Token token) {
     boolean found = scanner.token == token;
     if (found) {
-      scanner.advance();
+      advance();
     }
     return found;
   }
