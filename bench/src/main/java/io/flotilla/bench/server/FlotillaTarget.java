@@ -36,7 +36,7 @@ public final class FlotillaTarget implements Target {
   private static final int PLAIN_OFFSET = 500;
 
   /** The port ranges of {@code flotilla up}, including those of {@code --plain}. */
-  private static final int[] OFFSETS = {0, 100, 200, 300, 400, PLAIN_OFFSET, 600, 700};
+  private static final int[] OFFSETS = {0, 100, 200, 300, 400, PLAIN_OFFSET, 600};
 
   /** An inherited FLOTILLA_DIST would make another build's launcher run this build. */
   private static final Map<String, String> OTHER_BUILD = Map.of("FLOTILLA_DIST", "");

@@ -32,8 +32,6 @@ public final class TestPorts {
   /** The distance from a node's client port to its Sentinel port. */
   public static final int SENTINEL_OFFSET = 600;
 
-  private static final int REPLICA_OFFSET = 700;
-
   private static final int LOWEST = 10_000;
 
   /** Exclusive. The build's AOT training run uses the ports from here to 32,000. */
@@ -62,7 +60,7 @@ public final class TestPorts {
 
   /** Like {@link #cluster}, with the plain and Sentinel ports of {@code up --plain}. */
   public static int plainCluster(int nodes) {
-    IntStream more = IntStream.of(PLAIN_OFFSET, SENTINEL_OFFSET, REPLICA_OFFSET);
+    IntStream more = IntStream.of(PLAIN_OFFSET, SENTINEL_OFFSET);
     return ranges(nodes, IntStream.concat(IntStream.of(CLUSTER_OFFSETS), more).toArray());
   }
 

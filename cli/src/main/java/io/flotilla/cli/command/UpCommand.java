@@ -55,7 +55,7 @@ import picocli.CommandLine.Option;
           + " --nodes to add nodes.",
       "Node i (from 0) listens on P+i for clients, P+100+i for Raft, P+200+i for"
           + " peers, P+300+i for admin and P+400+i for HTTP. With --plain, it also listens"
-          + " on P+500+i for plain clients, P+600+i for Sentinel clients and P+700+i as their replica."
+          + " on P+500+i for plain clients and P+600+i for Sentinel clients."
     })
 public final class UpCommand implements Callable<Integer> {
   private static final Duration DEFAULT_TIMEOUT = Duration.ofSeconds(60);

@@ -13,9 +13,8 @@ import java.util.regex.Pattern;
  *
  * <p>Node i (from 0) listens on P + i for clients, P + 100 + i for Raft, P + 200 + i for peers, P +
  * 300 + i for admin calls and P + 400 + i for HTTP; with {@code --plain} also on P + 500 + i for
- * plain clients, P + 600 + i for Sentinel clients and P + 700 + i as a replica. With the default of
- * 7000, all ports stay below 32768, where Linux's ephemeral range starts and a port might already
- * be taken.
+ * plain clients and P + 600 + i for Sentinel clients. With the default of 7000, all ports stay
+ * below 32768, where Linux's ephemeral range starts and a port might already be taken.
  */
 public record LocalClusterPlan(List<NodePlan> nodes, int shards, int replicas) {
   public static final int DEFAULT_NODES = 3;
@@ -110,7 +109,7 @@ public record LocalClusterPlan(List<NodePlan> nodes, int shards, int replicas) {
                     node.client() + 5 * PORT_STRIDE,
                     node.client() + 6 * PORT_STRIDE))
             .toList();
-    requireValidPorts(port(), all.stream().mapToInt(NodePlan::replica).max().orElseThrow());
+    requireValidPorts(port(), all.stream().mapToInt(NodePlan::sentinel).max().orElseThrow());
     return new LocalClusterPlan(all, shards, replicas);
   }
 

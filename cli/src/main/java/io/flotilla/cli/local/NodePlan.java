@@ -46,14 +46,8 @@ public record NodePlan(
     if (plain != 0) {
       ports.put("plain", plain);
       ports.put("sentinel", sentinel);
-      ports.put("replica", replica());
     }
     return ports;
-  }
-
-  /** The replica port of a node that has a Sentinel port. */
-  int replica() {
-    return sentinel + LocalClusterPlan.PORT_STRIDE;
   }
 
   public HostPort clientEndpoint() {

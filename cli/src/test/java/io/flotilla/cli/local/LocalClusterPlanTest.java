@@ -52,7 +52,7 @@ final class LocalClusterPlanTest {
         .hasMessageContaining("--replicas 4 must be between 1 and 3")
         .hasMessageContaining("needs its own node");
     assertThatThrownBy(() -> LocalClusterPlan.of(3, 0, 0, 65_200))
-        .hasMessageContaining("requires ports up to 65702");
+        .hasMessageContaining("requires ports up to 65602");
   }
 
   @Test
@@ -109,6 +109,6 @@ final class LocalClusterPlanTest {
     assertThat(grown.nodes().getLast())
         .isEqualTo(new NodePlan("n3", "127.0.0.1", 7002, 7102, 7202, 7302, 7402, 7502, 7602));
     assertThatThrownBy(() -> LocalClusterPlan.of(3, 0, 0, 65_000).withPlainPorts())
-        .hasMessageContaining("requires ports up to 65702");
+        .hasMessageContaining("requires ports up to 65602");
   }
 }

@@ -74,11 +74,9 @@ final class LocalClusterTest {
     assertThat(cluster.read()).isEqualTo(plan.withPlainPorts());
     assertThat(cluster.configurationOf(plan.nodes().getFirst()))
         .content()
-        .endsWith(
-            "'cache'\nlisten.plain: '127.0.0.1:7500'\nlisten.sentinel: '127.0.0.1:7600'\nlisten.replica: '127.0.0.1:7700'\n");
+        .endsWith("'cache'\nlisten.plain: '127.0.0.1:7500'\nlisten.sentinel: '127.0.0.1:7600'\n");
     assertThat(edited)
         .content()
-        .endsWith(
-            "listen.plain: 127.0.0.1:6380\nlisten.sentinel: '127.0.0.1:7601'\nlisten.replica: '127.0.0.1:7701'\n");
+        .endsWith("listen.plain: 127.0.0.1:6380\nlisten.sentinel: '127.0.0.1:7601'\n");
   }
 }
