@@ -219,7 +219,8 @@ final class SentinelSession implements ConnectionHandler {
     Authenticator users = context.registry().authenticator();
     Supplier<@Nullable Permissions> accepted = null;
     if (!user.equals(DEFAULT_USER)) {
-      accepted = users.logIn(user, attempt);
+      Supplier<@Nullable Permissions> named = users.logIn(user, attempt);
+      accepted = named != null && (password == null || namesSentinel(named.get())) ? named : null;
     } else if (password == null
         || MessageDigest.isEqual(attempt, password.getBytes(StandardCharsets.UTF_8))) {
       accepted = () -> Permissions.ALL;
@@ -232,6 +233,12 @@ final class SentinelSession implements ConnectionHandler {
     authenticated = true;
     connection.authenticated(true);
     return recheckUser();
+  }
+
+  /** A rule for the data ports, such as +@all, must not replace this port's password. */
+  private static boolean namesSentinel(@Nullable Permissions user) {
+    return user != null
+        && user.selectors().stream().anyMatch(each -> each.commands().contains(" +sentinel"));
   }
 
   private Reply hello(HelloArguments hello) {

@@ -270,6 +270,21 @@ final class SentinelTest {
   }
 
   @Test
+  void userOfTheDataPortsCannotBypassThePassword() throws IOException {
+    start("secret", 10);
+    RespClient admin = node.connect();
+    opened.add(admin);
+    admin.expect("ACL SETUSER app on nopass ~* &* +@all", "OK");
+    Client client = new Client();
+
+    assertThat(client.call("AUTH app any")).startsWith("-WRONGPASS ");
+    assertThat(client.call("SENTINEL FAILOVER jobs")).startsWith("-NOAUTH ");
+
+    admin.expect("ACL SETUSER app +sentinel", "OK");
+    assertThat(client.call("AUTH app any")).isEqualTo("+OK|");
+  }
+
+  @Test
   void silentReplicaIsFlaggedAndAnnounced() throws IOException {
     Client client = startAndConnect();
     client.call("HELLO 3");
