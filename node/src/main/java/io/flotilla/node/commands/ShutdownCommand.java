@@ -7,7 +7,6 @@ import static io.flotilla.statemachine.command.CommandFlag.NOSCRIPT;
 import static io.flotilla.statemachine.command.CommandFlag.NO_MULTI;
 import static io.flotilla.statemachine.command.CommandFlag.STALE;
 
-import io.flotilla.node.backup.BackgroundJob;
 import io.flotilla.node.session.ClientRequest;
 import io.flotilla.node.session.CommandRunner;
 import io.flotilla.node.session.CommandRunner.Ordering;
@@ -22,6 +21,7 @@ import java.util.stream.Stream;
 
 /**
  * SHUTDOWN. As in Redis, it has no reply if it succeeds: libraries take any reply for a failure.
+ * SAVE has no effect: all writes are on disk, and a dump needs a quorum, which the last nodes lack.
  */
 final class ShutdownCommand implements CommandRunner {
   static final CommandSpec SPEC =
@@ -63,34 +63,10 @@ final class ShutdownCommand implements CommandRunner {
       request.complete(RedisErrors.SYNTAX);
     } else if (options.contains("ABORT")) {
       request.complete(Reply.error("ERR No shutdown in progress."));
-    } else if (options.contains("SAVE")) {
-      saveAndStop(session, request, options.contains("FORCE"));
     } else {
-      stop(session, request);
-    }
-  }
-
-  private void saveAndStop(Session session, ClientRequest request, boolean force) {
-    BackgroundJob save = nodeInfo.persistence().save();
-    session.hold(true);
-    save.start();
-    var unused =
-        save.whenIdle()
-            .thenRunAsync(
-                () -> {
-                  if (force || save.status().error().isEmpty()) {
-                    stop(session, request);
-                  } else {
-                    session.hold(false);
-                    request.complete(Reply.error("ERR Errors trying to SHUTDOWN. Check logs."));
-                  }
-                },
-                session.connection().loop()::execute);
-  }
-
-  private void stop(Session session, ClientRequest request) {
     nodeInfo.shutDown(session.connection().remote());
     session.closeAfterReply();
     request.completeWithoutReply();
+    }
   }
 }
