@@ -5,5 +5,6 @@ package io.flotilla.node.backup;
  *
  * @param save writes the node's RDB file
  * @param rewrite compacts the logs of the node's replicas
+ * @param startedWithDump whether the RDB file existed when the node started
  */
-public record Persistence(RdbExport export, BackgroundJob save, BackgroundJob rewrite) {}
+public record Persistence(RdbExport export, BackgroundJob save, BackgroundJob rewrite, boolean startedWithDump) {}

@@ -398,7 +398,7 @@ final class InfoCommand {
       field(out, "loading_eta_seconds", 1);
     }
     field(out, "rdb_changes_since_last_save", report.dataset().changesSinceSnapshot());
-    report.dataset().jobs().writeFields(nodeInfo.storage(), out);
+    report.dataset().jobs().writeFields(nodeInfo, report.context().wallMillis(), out);
   }
 
   private void stats(Report report, StringBuilder out) {

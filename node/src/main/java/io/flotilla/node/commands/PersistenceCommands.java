@@ -87,15 +87,16 @@ final class PersistenceCommands {
         .forScripts(
             "lastsave",
             (context, call) -> Reply.integer(persistence.save().status().succeededMillis() / 1000))
-        .inOrder(
-            "lastsave",
-            (NodeCommand.Async)
-                (session, argv, later) ->
-                    saves.ask(
-                        session,
-                        Action.POLL,
-                        later,
-                        status -> later.complete(Reply.integer(status.succeededMillis() / 1000))));
+        .inOrder("lastsave", (NodeCommand.Async) (session, argv, later) -> lastSave(session, later));
+  }
+
+  private void lastSave(Session session, ReplyCallback later) {
+    if (session.context().router().table().view().featureLevel() < FeatureLevel.OPERATOR_TOOLS) {
+      later.complete(Reply.integer(session.context().wallMillis() / 1000));
+      return;
+    }
+    saves.ask(session, Action.POLL, later,
+        status -> later.complete(Reply.integer(status.succeededMillis() / 1000)));
   }
 
   private void backgroundSave(Session session, byte[][] argv, ReplyCallback later) {

@@ -41,6 +41,10 @@ final class DumpFile {
     Files.deleteIfExists(partial);
   }
 
+  boolean exists() {
+    return Files.exists(directory.resolve(NAME));
+  }
+
   /** Writes the file. Blocks; one call at a time. */
   void write(RdbExport export) throws IOException {
     FileStore disk = Files.getFileStore(directory);

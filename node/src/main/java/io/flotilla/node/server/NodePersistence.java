@@ -59,7 +59,7 @@ final class NodePersistence implements RdbExport {
         node,
         new BackgroundJob("saving", () -> node.save(file), executor, System::currentTimeMillis),
         new BackgroundJob(
-            "log compaction", node::compactLogs, executor, System::currentTimeMillis));
+            "log compaction", node::compactLogs, executor, System::currentTimeMillis), file.exists());
   }
 
   @Override

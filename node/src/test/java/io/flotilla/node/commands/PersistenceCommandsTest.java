@@ -67,6 +67,19 @@ final class PersistenceCommandsTest {
   }
 
   @Test
+  void lastSaveDoesNotAgeWhereNobodySaves() {
+    node.wallMillis.addAndGet(5_000);
+    assertThat(client.call("INFO persistence")).contains("rdb_last_save_time:1700000005");
+    client.expect("SAVE", "OK");
+    node.wallMillis.addAndGet(2_000);
+    assertThat(client.call("INFO persistence")).contains("rdb_last_save_time:1700000005");
+
+    node.featureLevel = FeatureLevel.OPERATOR_TOOLS - 1;
+    node.publish(1);
+    client.expect("LASTSAVE", "1700000007");
+  }
+
+  @Test
   void belowLevel4TheErrorNamesTheRemedy() {
     node.featureLevel = FeatureLevel.OPERATOR_TOOLS - 1;
     node.publish(1);

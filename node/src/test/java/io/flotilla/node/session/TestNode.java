@@ -152,7 +152,7 @@ public final class TestNode implements AutoCloseable, NodeInfo {
           new BackgroundJob(
               "saving", () -> save.run(), Thread::startVirtualThread, wallMillis::get),
           new BackgroundJob(
-              "log compaction", () -> {}, Thread::startVirtualThread, wallMillis::get));
+              "log compaction", () -> {}, Thread::startVirtualThread, wallMillis::get), false);
 
   /** The nodes that are not online. */
   public final Map<NodeId, Health> health = new ConcurrentHashMap<>(Map.of(C, Health.FAIL));
