@@ -7,4 +7,5 @@ package io.flotilla.node.backup;
  * @param rewrite compacts the logs of the node's replicas
  * @param startedWithDump whether the RDB file existed when the node started
  */
-public record Persistence(RdbExport export, BackgroundJob save, BackgroundJob rewrite, boolean startedWithDump) {}
+public record Persistence(
+    RdbExport export, BackgroundJob save, BackgroundJob rewrite, boolean startedWithDump) {}

@@ -87,7 +87,8 @@ final class PersistenceCommands {
         .forScripts(
             "lastsave",
             (context, call) -> Reply.integer(persistence.save().status().succeededMillis() / 1000))
-        .inOrder("lastsave", (NodeCommand.Async) (session, argv, later) -> lastSave(session, later));
+        .inOrder(
+            "lastsave", (NodeCommand.Async) (session, argv, later) -> lastSave(session, later));
   }
 
   private void lastSave(Session session, ReplyCallback later) {
@@ -95,7 +96,10 @@ final class PersistenceCommands {
       later.complete(Reply.integer(session.context().wallMillis() / 1000));
       return;
     }
-    saves.ask(session, Action.POLL, later,
+    saves.ask(
+        session,
+        Action.POLL,
+        later,
         status -> later.complete(Reply.integer(status.succeededMillis() / 1000)));
   }
 

@@ -64,9 +64,9 @@ final class ShutdownCommand implements CommandRunner {
     } else if (options.contains("ABORT")) {
       request.complete(Reply.error("ERR No shutdown in progress."));
     } else {
-    nodeInfo.shutDown(session.connection().remote());
-    session.closeAfterReply();
-    request.completeWithoutReply();
+      nodeInfo.shutDown(session.connection().remote());
+      session.closeAfterReply();
+      request.completeWithoutReply();
     }
   }
 }

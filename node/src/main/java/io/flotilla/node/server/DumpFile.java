@@ -16,6 +16,7 @@ import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.Set;
+import java.util.function.LongSupplier;
 
 /** The RDB file that SAVE and BGSAVE write. It is replaced only by a complete, durable file. */
 final class DumpFile {
@@ -27,14 +28,18 @@ final class DumpFile {
   private final Path directory;
   private final Path partial;
   private final int maxDiskPercent;
+  private final LongSupplier reserve;
+  private long reservedBytes;
   private long unsyncedBytes;
 
   /**
    * Deletes what an interrupted save has left in the directory.
    *
    * @param maxDiskPercent the disk usage at which a save fails
+   * @param reserve measures the bytes that count as used because other files will need them
    */
-  DumpFile(Path directory, int maxDiskPercent) throws IOException {
+  DumpFile(Path directory, int maxDiskPercent, LongSupplier reserve) throws IOException {
+    this.reserve = reserve;
     this.directory = directory;
     this.partial = directory.resolve(NAME + ".partial");
     this.maxDiskPercent = maxDiskPercent;
@@ -48,6 +53,7 @@ final class DumpFile {
   /** Writes the file. Blocks; one call at a time. */
   void write(RdbExport export) throws IOException {
     FileStore disk = Files.getFileStore(directory);
+    reservedBytes = reserve.getAsLong();
     var ownerOnly =
         PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------"));
     try (FileChannel file = FileChannel.open(partial, Set.of(CREATE_NEW, WRITE), ownerOnly)) {
@@ -65,19 +71,23 @@ final class DumpFile {
   private void append(FileChannel file, ByteString chunk, FileStore disk) {
     try {
       long used = disk.getTotalSpace() - disk.getUnallocatedSpace();
-      if (100.0 * used / (used + disk.getUsableSpace()) >= maxDiskPercent) {
+      if (100.0 * (used + reservedBytes + chunk.size()) / (used + disk.getUsableSpace())
+          >= maxDiskPercent) {
         throw new IOException(
             "the disk of "
                 + directory
                 + " would be more than "
                 + maxDiskPercent
-                + "% full; free some space, or run 'flotilla backup FILE' on another host");
+                + "% full, including "
+                + (reservedBytes >> 20)
+                + " MiB reserved for logs and snapshots; free some space, or run 'flotilla backup FILE' on another host");
       }
       chunk.writeTo(Channels.newOutputStream(file));
       unsyncedBytes += chunk.size();
       if (unsyncedBytes >= SYNC_BYTES) {
         unsyncedBytes = 0;
         file.force(false);
+        reservedBytes = reserve.getAsLong();
       }
     } catch (IOException e) {
       throw new UncheckedIOException(e.getMessage(), e);

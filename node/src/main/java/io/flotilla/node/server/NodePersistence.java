@@ -54,12 +54,13 @@ final class NodePersistence implements RdbExport {
     DumpFile file =
         new DumpFile(
             config.of(ConfigKeys.NODE_DIRECTORY),
-            config.of(ConfigKeys.DISK_REFUSE_WRITES_PERCENT) - DISK_MARGIN_PERCENT);
+            config.of(ConfigKeys.DISK_REFUSE_WRITES_PERCENT) - DISK_MARGIN_PERCENT,
+            () -> node.reservedBytes((long) config.of(ConfigKeys.SNAPSHOT_LOG_MEBIBYTES) << 20));
     return new Persistence(
         node,
         new BackgroundJob("saving", () -> node.save(file), executor, System::currentTimeMillis),
-        new BackgroundJob(
-            "log compaction", node::compactLogs, executor, System::currentTimeMillis), file.exists());
+        new BackgroundJob("log compaction", node::compactLogs, executor, System::currentTimeMillis),
+        file.exists());
   }
 
   @Override
@@ -111,6 +112,21 @@ final class NodePersistence implements RdbExport {
     file.write(this);
     saved.complete(true);
     log.info("saved the cluster's keys as an RDB file in the data directory");
+  }
+
+  /**
+   * Estimates the space that the replicas need before they can release any. Each log grows to its
+   * limit, and the next snapshot may be as large as the last one and the current log together.
+   */
+  private long reservedBytes(long logLimitBytes) {
+    RaftHost raft = access.member().raft();
+    long bytes = 0;
+    for (GroupId group : raft.groups()) {
+      var files = raft.files(group);
+      long fullLogBytes = Math.max(logLimitBytes, files.snapshotBytes());
+      bytes += files.snapshotBytes() + Math.max(fullLogBytes, files.logBytes());
+    }
+    return bytes;
   }
 
   private void compactLogs() {

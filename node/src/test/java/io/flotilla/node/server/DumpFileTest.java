@@ -15,9 +15,20 @@ final class DumpFileTest {
   @TempDir Path directory;
 
   @Test
+  void saveLeavesTheSpaceThatLogsAndSnapshotsNeed() throws IOException {
+    long wholeDisk = Files.getFileStore(directory).getTotalSpace();
+    DumpFile file = new DumpFile(directory, 100, () -> wholeDisk);
+
+    assertThatIOException()
+        .isThrownBy(() -> file.write((content, out) -> out.accept(ByteString.copyFromUtf8("keys"))))
+        .withMessageContaining("reserved for logs and snapshots");
+    assertThat(directory).isEmptyDirectory();
+  }
+
+  @Test
   void failedSaveLeavesOnlyThePreviousFile() throws IOException {
     Files.writeString(directory.resolve("dump.rdb.partial"), "left by a crash");
-    DumpFile file = new DumpFile(directory, 100);
+    DumpFile file = new DumpFile(directory, 100, () -> 0);
     file.write((content, out) -> out.accept(ByteString.copyFromUtf8("first")));
     RdbExport broken =
         (content, out) -> {
@@ -26,7 +37,7 @@ final class DumpFileTest {
         };
 
     assertThatIOException()
-        .isThrownBy(() -> new DumpFile(directory, 0).write(broken))
+        .isThrownBy(() -> new DumpFile(directory, 0, () -> 0).write(broken))
         .withMessageContaining("free some space");
     assertThatIOException().isThrownBy(() -> file.write(broken)).withMessage("node lost");
 

@@ -152,7 +152,8 @@ public final class TestNode implements AutoCloseable, NodeInfo {
           new BackgroundJob(
               "saving", () -> save.run(), Thread::startVirtualThread, wallMillis::get),
           new BackgroundJob(
-              "log compaction", () -> {}, Thread::startVirtualThread, wallMillis::get), false);
+              "log compaction", () -> {}, Thread::startVirtualThread, wallMillis::get),
+          false);
 
   /** The nodes that are not online. */
   public final Map<NodeId, Health> health = new ConcurrentHashMap<>(Map.of(C, Health.FAIL));
