@@ -77,7 +77,8 @@ final class MessageCodec {
   static final int FIXED_BYTES = 32;
 
   private static final List<Message.End> ENDS = List.of(Message.End.values());
-  private static final List<Use> USES = List.of(Use.READ, Use.WRITTEN, Use.EXPIRED);
+  private static final List<Use> USES =
+      List.of(Use.READ, Use.WRITTEN, Use.EXPIRED, Use.WRITTEN_BY_SCRIPT);
   private static final List<Denial.Reason> REASONS =
       List.of(Denial.Reason.COMMAND, Denial.Reason.KEY, Denial.Reason.AUTH, Denial.Reason.CHANNEL);
 

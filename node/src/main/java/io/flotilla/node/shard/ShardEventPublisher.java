@@ -13,6 +13,7 @@ import io.flotilla.statemachine.apply.StateMachineObserver;
 import io.flotilla.statemachine.blocking.Waiter;
 import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.command.CommandFlag;
+import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.keyspace.NotificationClass;
 import io.flotilla.statemachine.keyspace.NotificationConfig;
 import io.flotilla.statemachine.keyspace.SubkeyChannel;
@@ -91,6 +92,10 @@ final class ShardEventPublisher implements StateMachineObserver {
   private final List<Denial> denials = new ArrayList<>();
   private long eventBytes;
   private long useBytes;
+
+  /** The index in {@link #uses} at which the running script's current call starts. */
+  private int callStart;
+
   private boolean eventsLost;
   private boolean cleared;
   private boolean reading;
@@ -292,6 +297,7 @@ final class ShardEventPublisher implements StateMachineObserver {
     if (useBytes > MAX_SCRIPT_EVENT_BYTES) {
       invalidateAllInstead();
     }
+    markScriptWrites();
     ScriptCallListener listener = currentScriptCallListener();
     if (listener != null) {
       reportCaughtError(Reply.OK);
@@ -319,6 +325,16 @@ final class ShardEventPublisher implements StateMachineObserver {
     }
     ScriptCallListener ofRequest = running == null ? null : running.scriptCallListener();
     return ofRequest == null ? scriptCallListener : ofRequest;
+  }
+
+  private void markScriptWrites() {
+    for (int i = callStart; i < uses.size(); i++) {
+      if (uses.get(i).use() == Use.WRITTEN
+          && machine.featureLevel() >= FeatureLevel.TRACKED_SCRIPT_WRITES) {
+        uses.set(i, new KeyUse(Use.WRITTEN_BY_SCRIPT, uses.get(i).key()));
+      }
+    }
+    callStart = uses.size();
   }
 
   /** Keeps one read, so that the originating client's cache is registered with this shard. */
@@ -351,6 +367,7 @@ final class ShardEventPublisher implements StateMachineObserver {
 
   @Override
   public void scriptStarted(String sha1, byte[] source) {
+    callStart = uses.size();
     if (own) {
       subscriberCounter.remember(sha1, source);
     }
@@ -481,6 +498,7 @@ final class ShardEventPublisher implements StateMachineObserver {
     messages.clear();
     uses.clear();
     denials.clear();
+    callStart = 0;
     eventBytes = 0;
     useBytes = 0;
     eventsLost = false;

@@ -137,7 +137,7 @@ public final class TrackingTable implements ClientTrackingListener {
         continue;
       }
       long author = each.use() == ClientTrackingListener.Use.WRITTEN ? client : NO_CLIENT;
-      invalidate(key, author);
+      invalidate(key, each.use() == ClientTrackingListener.Use.EXPIRED ? NO_CLIENT : client);
       prefixes.forEachOf(
           key,
           (prefix, cache) -> {

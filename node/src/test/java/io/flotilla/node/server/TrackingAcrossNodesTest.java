@@ -81,7 +81,7 @@ final class TrackingAcrossNodesTest {
 
   @Test
   void writerReceivesItsInvalidationTogetherWithItsReply() throws IOException {
-    for (String name : NAMES) {
+    for (String name : List.of("n1", "n1", "n2", "n2", "n3", "n3")) { // both loops of each node
       try (Socket socket =
           new Socket(InetAddress.getLoopbackAddress(), nodes.port(name, "plain"))) {
         socket.setSoTimeout(Math.toIntExact(TestTimeouts.WAIT.toMillis()));
@@ -137,6 +137,17 @@ final class TrackingAcrossNodesTest {
           .expect("CLIENT TRACKING OFF", "OK")
           .expect("SET k 1", "OK");
       target.expect("PING", "[\"pong\", \"\"]");
+    }
+  }
+
+  @Test
+  void noloopHidesOwnScriptWritesOnlyWithoutBroadcasting() {
+    String script = "EVAL redis.call('set','k',1) 0";
+    for (int node = 0; node < NAMES.size(); node++) {
+      RespClient cache = connect(node, 3).expect("CLIENT TRACKING ON NOLOOP", "OK");
+      cache.expect("EXISTS k", "1").expect(script, "nil").expect("CLIENT TRACKING OFF", "OK");
+      cache.expect("CLIENT TRACKING ON BCAST NOLOOP", "OK").expect("SET k 1", "OK");
+      cache.expect(script, "nil").expectNext(INVALIDATION);
     }
   }
 

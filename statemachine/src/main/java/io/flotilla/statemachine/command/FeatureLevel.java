@@ -94,6 +94,9 @@ public final class FeatureLevel {
   /** From this level on, EVAL_RO caches its script, and plain clients see one script cache. */
   public static final int SHARED_SCRIPTS = 4;
 
+  /** From this level on, leaders mark the writes of scripts for client-side caches. */
+  public static final int TRACKED_SCRIPT_WRITES = 4;
+
   /** From this level on, the cluster stores the replica count that it was initialized with. */
   public static final int TARGET_REPLICAS = 4;
 

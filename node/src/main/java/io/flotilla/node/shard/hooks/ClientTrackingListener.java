@@ -14,6 +14,8 @@ public interface ClientTrackingListener {
     READ,
     /** Modified by the client. */
     WRITTEN,
+    /** Modified by the client's script. As in Redis, BCAST reports this even with NOLOOP. */
+    WRITTEN_BY_SCRIPT,
     /** Expired or evicted; not caused by a client. */
     EXPIRED
   }
