@@ -295,6 +295,9 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
       }
     } catch (ProtocolException e) {
       state = State.CLOSING;
+      if (RequestDecoder.OVER_QUERY_BUFFER.equals(e.getMessage())) {
+        requestMemory.disconnections().increment();
+      }
       handler().malformed(e);
     } finally {
       pumping = false;

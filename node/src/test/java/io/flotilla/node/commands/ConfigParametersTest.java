@@ -72,6 +72,11 @@ final class ConfigParametersTest {
     client.expect("RPUSH list" + (" " + "v".repeat(10_000)).repeat(200), "200");
     client.raw("*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$2000000\r\n");
     assertThat(client.readToEnd()).contains("client-query-buffer-limit");
+    try (RespClient other = node.connect()) {
+      assertThat(other.call("INFO stats")).contains("query_buffer_limit_disconnections:1");
+      other.expect("CONFIG RESETSTAT", "OK");
+      assertThat(other.call("INFO stats")).contains("query_buffer_limit_disconnections:0");
+    }
   }
 
   @Test
