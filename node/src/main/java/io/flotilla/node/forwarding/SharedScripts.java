@@ -34,15 +34,12 @@ import org.jspecify.annotations.Nullable;
  * <p>Confined to the home loop, which also runs the callbacks.
  */
 final class SharedScripts {
-  /** A search waits for this fraction of the write deadline, which outlasts an election. */
-  private static final int SEARCHES_PER_DEADLINE = 4;
-
   private record Copy(String digest, GroupId from, GroupId to) {}
 
   private final Forwarder forwarder;
 
-  /** The shards whose reply to a search is overdue. Other searches do not wait for them. */
-  private final Set<GroupId> overdue = new HashSet<>();
+  /** The shards that have not replied for a write deadline. Searches do not wait for them. */
+  private final Set<GroupId> unreachable = new HashSet<>();
 
   /**
    * The copies with their callbacks, at most one per connection. They run one at a time for each
@@ -76,7 +73,7 @@ final class SharedScripts {
   }
 
   private final class Search {
-    private List<String> digests;
+    private final List<String> digests;
     private final GroupId target;
     private final Map<String, Copy> found = new HashMap<>();
 
@@ -93,18 +90,21 @@ final class SharedScripts {
     }
 
     void start() {
-      awaited.removeAll(overdue);
+      awaited.removeAll(unreachable);
       List<byte[]> arguments = digests.stream().map(Ascii::bytes).toList();
       for (GroupId shard : awaited) {
         send(shard, Kind.READ, "EXISTS", arguments, reply -> onReply(shard, reply));
       }
-      long timeoutNanos = forwarder.deadlineNanos() / SEARCHES_PER_DEADLINE;
-      forwarder.home.schedule(this::onTimeout, awaited.isEmpty() ? 0 : timeoutNanos);
+      if (awaited.isEmpty()) {
+        end();
+      }
     }
 
     private void onReply(GroupId shard, Reply reply) {
       awaited.remove(shard);
-      overdue.remove(shard);
+      if (reply.equals(InternalRequest.NO_REPLY) && unreachable.add(shard)) {
+        probe(shard);
+      }
       if (reply instanceof Reply.Array cached) {
         for (int i = 0; i < digests.size(); i++) {
           if (cached.elements().get(i).equals(Reply.ONE)) {
@@ -117,20 +117,30 @@ final class SharedScripts {
       }
     }
 
-    private void onTimeout() {
-      overdue.addAll(awaited);
-      end();
-    }
-
     private void end() {
       if (callback != null) {
         copyAll(List.copyOf(found.values()).iterator(), found.size() == digests.size(), callback);
-        // The timer cannot be canceled, and must not retain the request.
         callback = null;
-        digests = List.of();
-        found.clear();
       }
     }
+  }
+
+  /**
+   * Queries an unreachable shard until it replies or has no slots. Each attempt lasts a deadline.
+   */
+  private void probe(GroupId shard) {
+    send(
+        shard,
+        Kind.READ,
+        "EXISTS",
+        List.of(new byte[0]),
+        reply -> {
+          if (reply.equals(InternalRequest.NO_REPLY) && forwarder.groups().contains(shard)) {
+            probe(shard);
+          } else {
+            unreachable.remove(shard);
+          }
+        });
   }
 
   private void copyAll(Iterator<Copy> remaining, boolean complete, Consumer<Boolean> callback) {
