@@ -1,5 +1,7 @@
 package io.flotilla.statemachine.fuzz;
 
+import java.util.stream.IntStream;
+import java.util.HashSet;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.transcripts.Notation;
 import io.flotilla.statemachine.transcripts.ServerVersion;
@@ -20,6 +22,7 @@ final class ClusterComparison {
 
   private final List<Long> ourIds;
   private final List<Long> theirIds;
+  private final Set<Integer> receiversOfNoLoop = new HashSet<>();
   private boolean encodingsMayDiffer;
 
   /** A difference. Those with the same signature probably have the same cause. */
@@ -28,6 +31,19 @@ final class ClusterComparison {
   ClusterComparison(List<Long> ourIds, List<Long> theirIds) {
     this.ourIds = ourIds;
     this.theirIds = theirIds;
+  }
+
+  /**
+   * Notes which clients may receive more invalidations than from Redis. With NOLOOP and without
+   * BCAST, Redis silently stops tracking a key that the client writes, so its cache can become stale.
+   */
+  void noteTrackingModes(ClusterCase.Pipeline pipeline) {
+    for (FuzzCommand line : pipeline.commands()) {
+      String text = line.name().equals("CLIENT") ? line.formatted() : "";
+      if (text.contains("NOLOOP") && !text.contains("BCAST")) {
+        receiversOfNoLoop.add(IntStream.range(0, ourIds.size()).filter(target -> text.contains(ClusterCase.idPlaceholder(target))).findFirst().orElse(pipeline.client()));
+      }
+    }
   }
 
   /** Compares the replies to a pipeline, or to the commands of a transaction or script. */
@@ -94,7 +110,7 @@ final class ClusterComparison {
    * Compares pushes. Messages must have the same order. Invalidations must name the same keys;
    * Redis groups them by iteration of its event loop, so their number and order are not defined.
    */
-  static Optional<Mismatch> pushes(List<Reply> ours, List<Reply> theirs) {
+  Optional<Mismatch> pushes(int client, List<Reply> ours, List<Reply> theirs) {
     List<String> our = messages(ours);
     List<String> their = messages(theirs);
     if (!our.equals(their)) {
@@ -105,6 +121,9 @@ final class ClusterComparison {
     }
     Set<String> ourKeys = invalidated(ours);
     Set<String> theirKeys = invalidated(theirs);
+    if (receiversOfNoLoop.contains(client)) {
+      ourKeys.removeIf(key -> !theirKeys.contains(key) && !key.endsWith(" nil"));
+    }
     String signature = ourKeys.containsAll(theirKeys) ? "extra invalidations" : "invalidations";
     return ourKeys.equals(theirKeys)
         ? Optional.empty()

@@ -1,5 +1,6 @@
 package io.flotilla.statemachine.fuzz;
 
+import java.util.Locale;
 import java.util.Set;
 
 /**
@@ -11,8 +12,10 @@ final class ClusterExclusions {
   private static final Set<String> REPLACES_DATABASE = Set.of("FLUSHDB", "FLUSHALL", "SWAPDB");
 
   private final boolean severalShards;
+  private final boolean tracking;
 
-  ClusterExclusions(int shards) {
+  ClusterExclusions(int shards, boolean tracking) {
+    this.tracking = tracking;
     severalShards = shards > 1;
   }
 
@@ -28,6 +31,10 @@ final class ClusterExclusions {
       // A command cannot span shards.
       case "MOVE" -> severalShards;
       case "COPY" -> severalShards && line.size() > 4;
+      // Redis leaves the clients' caches stale. Flotilla invalidates all keys.
+      case "SWAPDB" -> tracking;
+      // Redis creates the key without invalidating it.
+      case "XGROUP" -> tracking && line.formatted().toUpperCase(Locale.ROOT).contains("MKSTREAM");
       default -> false;
     };
   }
@@ -40,6 +47,8 @@ final class ClusterExclusions {
   boolean excludesInRace(FuzzCommand line) {
     // These would reset the counter that reports the commit order.
     return REPLACES_DATABASE.contains(line.name())
+        // Settings are not in the shard's log. Other clients get them just after the transaction.
+        || line.name().equals("CONFIG")
         || FuzzScripts.calledBy(line).stream().anyMatch(this::excludesInRace);
   }
 }

@@ -50,12 +50,13 @@ final class ClusterGenerator {
     random = new Random(seed * 0x9e3779b97f4a7c15L);
     values = new ArgumentGenerator(random);
     data = DATA_COMMANDS.source(random, values);
-    exclusions = new ClusterExclusions(shards);
     for (ClusterFeature feature : ClusterFeature.values()) {
-      if (random.nextInt(5) < 3 && allowed.contains(feature) && !exclusions.excludes(feature)) {
+      if (random.nextInt(5) < 3 && allowed.contains(feature)) {
         features.add(feature);
       }
     }
+    exclusions = new ClusterExclusions(shards, features.contains(ClusterFeature.TRACKING));
+    features.removeIf(exclusions::excludes);
     for (int i = 0; i < CLIENTS; i++) {
       clients.add(new Client(random.nextInt(LocalCluster.NODES), random.nextInt(3) == 0 ? 2 : 3));
     }
@@ -277,7 +278,8 @@ final class ClusterGenerator {
 
   private FuzzCommand template(String group) {
     Grammar.Form form = pick(SESSIONS.forms(List.of(group)));
-    return FuzzCommand.of(Grammar.arguments(form, random, values).toArray(String[]::new));
+    FuzzCommand line = FuzzCommand.of(Grammar.arguments(form, random, values).toArray(String[]::new));
+return exclusions.excludes(line) ? template(group) : line;
   }
 
   /** Returns one of the command's keys, or sometimes any key. */

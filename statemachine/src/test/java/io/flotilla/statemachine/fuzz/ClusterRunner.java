@@ -62,6 +62,7 @@ final class ClusterRunner {
 
   private void perform(Action action) {
     action.pipelines().forEach(pipeline -> unblock(pipeline.client()));
+    action.pipelines().forEach(comparison::noteTrackingModes);
     action.pipelines().forEach(ours::send);
     Pipeline first = action.pipelines().getFirst();
     switch (action.kind()) {
@@ -140,13 +141,13 @@ final class ClusterRunner {
     }
     List<Reply> received = new ArrayList<>(our.takePushes());
     List<Reply> expected = their.takePushes();
-    Mismatch found = ClusterComparison.pushes(received, expected).orElse(null);
+    Mismatch found = comparison.pushes(pipeline.client(), received, expected).orElse(null);
     if (found != null) {
       LockSupport.parkNanos(LATE_PUSH_WAIT.toNanos());
       our.poll();
       received.addAll(our.takePushes());
       mismatches.add(
-          ClusterComparison.pushes(received, expected)
+          comparison.pushes(pipeline.client(), received, expected)
               .orElse(new Mismatch("late " + found.signature(), found.ours(), found.theirs())));
     }
   }
