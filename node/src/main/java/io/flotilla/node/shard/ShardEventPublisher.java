@@ -99,6 +99,7 @@ final class ShardEventPublisher implements StateMachineObserver {
   private boolean eventsLost;
   private boolean cleared;
   private boolean reading;
+  private boolean followsNewKey;
   private byte @Nullable [] lastMissed;
 
   /** The running item's position in its batch. */
@@ -196,13 +197,23 @@ final class ShardEventPublisher implements StateMachineObserver {
   @Override
   public void onEvent(int database, NotificationClass eventClass, String event, byte[] key) {
     announce(database, eventClass, event, key);
-    if (anyCache && !eventClass.isSupplementary()) {
+    if (anyCache && invalidates(eventClass, event)) {
       boolean byServer =
           eventClass == NotificationClass.EXPIRED
               || eventClass == NotificationClass.EVICTED
               || event.equals("hexpired");
       use(byServer ? Use.EXPIRED : Use.WRITTEN, key);
     }
+  }
+
+  /** As in Redis, a stream's groups and counters are not tracked. Its creation by XGROUP is. */
+  private boolean invalidates(NotificationClass eventClass, String event) {
+    boolean created = followsNewKey;
+    followsNewKey = eventClass == NotificationClass.NEW;
+    boolean streamMetadata =
+        eventClass == NotificationClass.STREAM
+            && (event.startsWith("xgroup-") || event.equals("xsetid"));
+    return streamMetadata ? created : !eventClass.isSupplementary();
   }
 
   @Override

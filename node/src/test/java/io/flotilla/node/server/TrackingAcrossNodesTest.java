@@ -118,6 +118,21 @@ final class TrackingAcrossNodesTest {
   }
 
   @Test
+  void consumerGroupInvalidatesOnlyAStreamThatItCreates() {
+    RespClient cache = connect(0, 3).expect("CLIENT TRACKING ON BCAST PREFIX jobs", "OK");
+    RespClient writer = connect(1, 2).expect("XGROUP CREATE jobs a $ MKSTREAM", "OK");
+    cache.expect("PING", "push[\"invalidate\", [\"jobs\"]]").expectNext("PONG");
+
+    writer
+        .expect("XGROUP CREATE jobs b $", "OK")
+        .expect("XGROUP CREATECONSUMER jobs b c", "1")
+        .expect("XSETID jobs 5", "OK")
+        .expect("XGROUP DESTROY jobs b", "1");
+
+    cache.expect("PING", "PONG");
+  }
+
+  @Test
   void redirectReachesASubscriberOfAnotherNodeBeforeItsNextReply() {
     for (int node = 0; node < NAMES.size(); node++) {
       RespClient target = connect(node, 2);
