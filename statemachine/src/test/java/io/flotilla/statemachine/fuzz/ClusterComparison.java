@@ -1,15 +1,15 @@
 package io.flotilla.statemachine.fuzz;
 
-import java.util.stream.IntStream;
-import java.util.HashSet;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.transcripts.Notation;
 import io.flotilla.statemachine.transcripts.ServerVersion;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /** Compares what one test case's clients receive from the cluster and from Redis. */
@@ -35,13 +35,18 @@ final class ClusterComparison {
 
   /**
    * Notes which clients may receive more invalidations than from Redis. With NOLOOP and without
-   * BCAST, Redis silently stops tracking a key that the client writes, so its cache can become stale.
+   * BCAST, Redis silently stops tracking a key that the client writes, so its cache can become
+   * stale.
    */
   void noteTrackingModes(ClusterCase.Pipeline pipeline) {
     for (FuzzCommand line : pipeline.commands()) {
       String text = line.name().equals("CLIENT") ? line.formatted() : "";
       if (text.contains("NOLOOP") && !text.contains("BCAST")) {
-        receiversOfNoLoop.add(IntStream.range(0, ourIds.size()).filter(target -> text.contains(ClusterCase.idPlaceholder(target))).findFirst().orElse(pipeline.client()));
+        receiversOfNoLoop.add(
+            IntStream.range(0, ourIds.size())
+                .filter(target -> text.contains(ClusterCase.idPlaceholder(target)))
+                .findFirst()
+                .orElse(pipeline.client()));
       }
     }
   }

@@ -5,7 +5,8 @@ import java.util.Set;
 
 /**
  * The generated inputs that the cluster fuzzer discards, in addition to those of {@link
- * CommandFilter}. {@code docs/testing.md} has the same list.
+ * CommandFilter}. {@code docs/testing.md} lists them together with the inputs that have no
+ * template.
  */
 final class ClusterExclusions {
   private static final Set<String> WHOLE_DATABASE = Set.of("KEYS", "DBSIZE", "FLUSHDB", "FLUSHALL");
@@ -28,6 +29,9 @@ final class ClusterExclusions {
     return switch (line.name()) {
       // Redis caches the count in the value, which is a write. Flotilla's reads never write.
       case "PFCOUNT" -> line.size() == 2;
+      // Redis therefore rejects any PFCOUNT in a read-only script. Flotilla runs it.
+      case "EVAL_RO", "EVALSHA_RO", "FCALL_RO" ->
+          FuzzScripts.calledBy(line).stream().anyMatch(called -> called.name().equals("PFCOUNT"));
       // A command cannot span shards.
       case "MOVE" -> severalShards;
       case "COPY" -> severalShards && line.size() > 4;

@@ -104,7 +104,9 @@ class ClusterFuzzerTest {
   }
 
   private static Optional<String> pushes(List<Reply> ours, List<Reply> theirs) {
-    return new ClusterComparison(List.of(), List.of()).pushes(0, ours, theirs).map(Mismatch::signature);
+    return new ClusterComparison(List.of(), List.of())
+        .pushes(0, ours, theirs)
+        .map(Mismatch::signature);
   }
 
   private static List<Reply> frames(String... texts) {

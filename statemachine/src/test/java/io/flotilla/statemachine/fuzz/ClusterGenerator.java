@@ -57,8 +57,11 @@ final class ClusterGenerator {
     }
     exclusions = new ClusterExclusions(shards, features.contains(ClusterFeature.TRACKING));
     features.removeIf(exclusions::excludes);
+    int firstNode = random.nextInt(LocalCluster.NODES);
+    int nodes = random.nextInt(6) == 0 ? 1 : LocalCluster.NODES;
     for (int i = 0; i < CLIENTS; i++) {
-      clients.add(new Client(random.nextInt(LocalCluster.NODES), random.nextInt(3) == 0 ? 2 : 3));
+      int node = (firstNode + random.nextInt(nodes)) % LocalCluster.NODES;
+      clients.add(new Client(node, random.nextInt(3) == 0 ? 2 : 3));
     }
   }
 
@@ -235,12 +238,14 @@ final class ClusterGenerator {
   }
 
   private FuzzCommand script() {
-    return FuzzScripts.calling(
-        Stream.generate(this::simpleCommand)
-            .filter(line -> !exclusions.excludesWhenAtomic(line))
-            .limit(1 + random.nextInt(3))
-            .toList(),
-        random);
+    FuzzCommand line =
+        FuzzScripts.calling(
+            Stream.generate(this::simpleCommand)
+                .filter(called -> !exclusions.excludesWhenAtomic(called))
+                .limit(1 + random.nextInt(3))
+                .toList(),
+            random);
+    return exclusions.excludes(line) ? script() : line;
   }
 
   private FuzzCommand simpleCommand() {
@@ -278,8 +283,9 @@ final class ClusterGenerator {
 
   private FuzzCommand template(String group) {
     Grammar.Form form = pick(SESSIONS.forms(List.of(group)));
-    FuzzCommand line = FuzzCommand.of(Grammar.arguments(form, random, values).toArray(String[]::new));
-return exclusions.excludes(line) ? template(group) : line;
+    FuzzCommand line =
+        FuzzCommand.of(Grammar.arguments(form, random, values).toArray(String[]::new));
+    return exclusions.excludes(line) ? template(group) : line;
   }
 
   /** Returns one of the command's keys, or sometimes any key. */

@@ -147,7 +147,8 @@ final class ClusterRunner {
       our.poll();
       received.addAll(our.takePushes());
       mismatches.add(
-          comparison.pushes(pipeline.client(), received, expected)
+          comparison
+              .pushes(pipeline.client(), received, expected)
               .orElse(new Mismatch("late " + found.signature(), found.ours(), found.theirs())));
     }
   }
