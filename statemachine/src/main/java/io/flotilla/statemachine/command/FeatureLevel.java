@@ -127,7 +127,7 @@ public final class FeatureLevel {
   /** From this level on, a string can grow to 512 MiB, and a slot move sends it in parts. */
   public static final int LONGER_STRINGS = 4;
 
-  /** From this level on, SCAN has no fixed limit on COUNT, and cursors are parsed as in Redis 8. */
+  /** From this level on, SCAN has no fixed limit on COUNT, and a cursor may start with spaces. */
   public static final int REDIS_8_SCANS = 4;
 
   /** From this level on, SORT accepts patterns that stay in its key's slot at every port. */

@@ -68,20 +68,16 @@ public record ScanOptions(@Nullable Glob pattern, long count, boolean namesOnly)
 
   /**
    * Parses the cursor at this index like C's {@code strtoul}. It is an unsigned 64-bit number, so
-   * values from 2⁶³ on are negative.
+   * values from 2⁶³ on are negative. Unlike Redis 8, it accepts empty and negative cursors, which clients send.
    */
   public static long cursor(int featureLevel, Arguments arguments, int index) {
     String text = Ascii.text(arguments.at(index));
     if (featureLevel >= FeatureLevel.REDIS_8_SCANS) {
-      boolean isNegative = text.startsWith("-") && Integers.isStrict(arguments.at(index));
       int start = 0;
-      while (start < text.length() && " \t\n\013\f\r".indexOf(text.charAt(start)) >= 0) {
+      while (start < text.length() - 1 && " \t\n\013\f\r".indexOf(text.charAt(start)) >= 0) {
         start++;
       }
       text = text.substring(start);
-      if (isNegative || text.isEmpty()) {
-        throw new CommandException(INVALID_CURSOR);
-      }
     }
     boolean signed = !text.isEmpty() && (text.charAt(0) == '-' || text.charAt(0) == '+');
     String digits = signed ? text.substring(1) : text;
