@@ -465,7 +465,7 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
                           executor,
                           output)
                       .withElementsUpTo(node.imports().elementBytesMax())
-                      .withMemoryCheck(estimate -> {
+                      .withHeap(node.imports()::reserveHeap).withMemoryCheck(estimate -> {
                         MetadataState state = cluster.state().get();
                         return estimate.warnings(
                             state,

@@ -1,5 +1,6 @@
 package io.flotilla.node.backup;
 
+import java.io.InputStream;
 import com.google.protobuf.ByteString;
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.raft.ScheduledSnapshot;
@@ -114,12 +115,9 @@ public final class LocalBackupSnapshots implements AutoCloseable {
         SnapshotKeyReader.of(
             slots,
             (database, key, value, expiresAtMillis) -> {
-              count.setKeys(count.getKeys() + 1);
-              if (expiresAtMillis != Expirable.NEVER) {
-                count.setKeysWithDeadline(count.getKeysWithDeadline() + 1);
-              }
+countKey(count, expiresAtMillis);
               requireVersion(count, RdbVersion.of(value));
-            });
+}, (database, key, length, expiresAtMillis) -> { countKey(count, expiresAtMillis); return SnapshotKeyReader.DISCARD; });
     keys.read(
         snapshot.open(),
         throttled(() -> output.accept(count.setReadBytes(keys.readBytes()).build())));
@@ -130,6 +128,13 @@ public final class LocalBackupSnapshots implements AutoCloseable {
         .setDone(true)
         .build();
   }
+
+private static void countKey(CutCount.Builder count, long expiresAtMillis) {
+              count.setKeys(count.getKeys() + 1);
+              if (expiresAtMillis != Expirable.NEVER) {
+                count.setKeysWithDeadline(count.getKeysWithDeadline() + 1);
+              }
+}
 
   /** Limits the rate of progress reports. Without any, the coordinator would time out. */
   private static Runnable throttled(Runnable report) {
@@ -171,6 +176,16 @@ public final class LocalBackupSnapshots implements AutoCloseable {
       if (snapshot == null) {
         throw new IOException("the keys in the backup snapshot have not been counted yet");
       }
+exportKeys(snapshot::open, slots, output);
+    } finally {
+      addReaders(tracked, -1);
+    }
+  }
+
+/** A snapshot that can be read repeatedly. */
+interface Source { InputStream open() throws IOException; }
+
+static void exportKeys(Source snapshot, List<SlotRange> slots, Consumer<CutPiece> output) throws IOException {
       SnapshotKeyReader[] readerRef = new SnapshotKeyReader[1];
       Consumer<ByteString> send =
           bytes ->
@@ -181,21 +196,24 @@ public final class LocalBackupSnapshots implements AutoCloseable {
                       .build());
       ChunkBuffer chunks = new ChunkBuffer(send);
       RdbKeyWriter writer = new RdbKeyWriter(chunks);
+boolean[] hasLongStrings = {false};
       readerRef[0] =
           SnapshotKeyReader.of(
               slots,
               (database, key, value, expiresAtMillis) -> {
                 writer.select(database);
                 writer.key(key, value, expiresAtMillis);
-              });
-      readerRef[0].read(snapshot.open(), throttled(() -> send.accept(ByteString.EMPTY)));
+}, (database, key, length, expiresAtMillis) -> { hasLongStrings[0] = true; return SnapshotKeyReader.DISCARD; });
+      Runnable onProgress = throttled(() -> send.accept(ByteString.EMPTY));
+readerRef[0].read(snapshot.open(), onProgress);
+if (hasLongStrings[0]) {
+// They need their own pass, because an RDB file cannot have other keys between their parts.
+SnapshotKeyReader.of(slots, (database, key, value, expiresAtMillis) -> {}, (database, key, length, expiresAtMillis) -> { writer.select(database); writer.beginString(key, length, expiresAtMillis); return chunks; }).read(snapshot.open(), onProgress);
+}
       writer.select(Databases.FIRST); // where the next shard's keys start
       writer.flush();
       chunks.flush();
-    } finally {
-      addReaders(tracked, -1);
-    }
-  }
+}
 
   /** Converts a set of slots to ascending ranges. */
   static List<SlotRange> ranges(BitSet slots) {

@@ -1,5 +1,8 @@
 package io.flotilla.node.guards;
 
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.HashMap;
+import java.util.Map;
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.shard.hooks.EntryBudgets;
 import io.flotilla.node.shard.hooks.MemoryReport;
@@ -29,6 +32,8 @@ import org.jspecify.annotations.Nullable;
  * misses some memory: G1 rounds large arrays up to whole regions, and clients and scripts are not
  * counted. The budget is therefore also capped by the node's measured ceiling.
  *
+ * <p>Data must also leave space below 95 % for {@link ShardSize#copyBytes} and for imports.
+ *
  * <p>A shard has the same size on all replicas. The leader therefore uses its own, current counts
  * for the shards that it holds, and another node's report only for the rest. Thread-safe.
  */
@@ -56,14 +61,15 @@ final class HeapBudgets implements EntryBudgets {
    *
    * @param admissionBytes bytes left until writes are rejected before the log; negative beyond that
    *     point
+   * @param spareBytes bytes below 95 % that are neither used nor reserved
    */
-  private record Headroom(long admissionBytes, long freeBytes, long growthBytes, long replyBytes) {
+  private record Headroom(long admissionBytes, long freeBytes, long growthBytes, long replyBytes, long spareBytes) {
     Headroom min(Headroom other) {
       return new Headroom(
           Math.min(admissionBytes, other.admissionBytes),
           Math.min(freeBytes, other.freeBytes),
           Math.min(growthBytes, other.growthBytes),
-          Math.min(replyBytes, other.replyBytes));
+          Math.min(replyBytes, other.replyBytes), Math.min(spareBytes, other.spareBytes));
     }
   }
 
@@ -73,6 +79,7 @@ final class HeapBudgets implements EntryBudgets {
   private final Function<GroupId, @Nullable ShardSize> sizes;
   private final Predicate<GroupId> leads;
   private volatile LongSupplier unsentReplyBytes = () -> 0;
+private final AtomicLong importBytes = new AtomicLong();
   private volatile long readBytes;
   private volatile boolean wasFull;
 
@@ -204,6 +211,7 @@ final class HeapBudgets implements EntryBudgets {
     MemoryReport report = reports.of(node);
     List<GroupId> held = limit.shardsOn(node);
     long used = 0;
+long reserved = node.equals(self) ? importBytes.get() : 0;
     long uncounted = report.uncountedBytes();
     for (GroupId shard : held) {
       ShardSize size = sizes.apply(shard);
@@ -211,6 +219,7 @@ final class HeapBudgets implements EntryBudgets {
       long bytes =
           size != null && (size.isCurrent() || node.equals(self)) ? size.bytes() : reported;
       used += bytes;
+reserved += size == null ? 0 : size.copyBytes();
       if (reported == 0) { // The node measures a snapshot that it is loading as uncounted memory.
         uncounted = Math.max(0, uncounted - bytes);
       }
@@ -219,15 +228,31 @@ final class HeapBudgets implements EntryBudgets {
     long aboveThreshold = report.heapBytes() - report.thresholdBytes();
     long measured = report.ceilingBytes() - uncounted - unmeasuredBytes - used;
     int shards = Math.max(1, held.size()); // all of them may apply an entry at the same time
-    long perShard = Math.min(belowThreshold + aboveThreshold / 4 * 3, measured) / shards;
+long spare = belowThreshold + marginBytes(report) - reserved;
+    long perShard = Math.min(belowThreshold + marginBytes(report), measured) / shards;
     long forReplies = perShard - (unsentBytes + maxOverheadBytes(unsentBytes)) / shards;
     long minReply = Math.max(MIN_ITEM_BYTES, report.heapBytes() / MIN_REPLY_FRACTION / shards);
     // A report that predates a delete must not delay the next write.
     boolean rejects = report.rejectsWrites() && used + uncounted >= report.thresholdBytes();
     return new Headroom(
-        rejects ? -1 : belowThreshold,
-        Math.min(belowThreshold + aboveThreshold / 4, measured),
+        rejects ? -1 : Math.min(belowThreshold, spare),
+        Math.min(belowThreshold + aboveThreshold / 4, Math.min(measured, spare)),
         Math.max(MIN_ITEM_BYTES, perShard / GROWTH_DIVISOR),
-        Math.max(minReply, forReplies / REPLY_DIVISOR));
+        Math.max(minReply, forReplies / REPLY_DIVISOR), spare);
   }
+
+/** The space between the threshold and 95 %. */
+private static long marginBytes(MemoryReport report) { return (report.heapBytes() - report.thresholdBytes()) / 4 * 3; }
+
+boolean reserveForImport(long bytes) {
+importBytes.addAndGet(bytes);
+if (bytes > 0 && headroomOf(self, 0).spareBytes() < 0) { importBytes.addAndGet(-bytes); return false; }
+return true; }
+
+/** Adds the space for copies to the sizes of the shards, if it exceeds the margin. A leader knows no more than that about the shards that it does not hold. */
+MemoryReport forPeers(MemoryReport own) {
+Map<GroupId, Long> shardBytes = new HashMap<>(own.shardBytes());
+shardBytes.replaceAll((shard, bytes) -> { ShardSize size = sizes.apply(shard); return bytes + (size == null || size.isLoading() ? 0 : size.copyBytes()); });
+MemoryReport padded = new MemoryReport(own.heapBytes(), own.thresholdBytes(), own.ceilingBytes(), own.uncountedBytes(), own.rejectsWrites(), shardBytes);
+return padded.countedBytes() - own.countedBytes() > marginBytes(own) ? padded : own; }
 }

@@ -168,7 +168,7 @@ public final class NodeMemory {
     if (now - sentNanos >= REPORT_EVERY.toNanos() || differsNotably(report)) {
       sent = report;
       sentNanos = now;
-      peers.accept(report);
+      peers.accept(budgets.forPeers(report));
     }
     if (budgets.isFull() != loggedFull && now - loggedNanos >= LOG_EVERY.toNanos()) {
       loggedFull = !loggedFull;
@@ -233,7 +233,7 @@ public final class NodeMemory {
   private void logState() {
     if (!loggedFull) {
       log.info("heap space is available, writes are accepted again");
-    } else if (guard.isFull() || limit.freeHeapBytes() == 0) {
+    } else if (guard.isFull() || limit.freeHeapBytes() == 0 || fullHeaps().contains(self)) {
       log.warn(
           "rejecting writes with OOM because the heap is full: heapMiB={} dataMiB={}"
               + " usedAfterGcMiB={}. Raise -Xmx; see docs/troubleshooting.md#writes-fail-with-oom",
@@ -291,4 +291,7 @@ public final class NodeMemory {
   public EntryBudgets budgets() {
     return budgets;
   }
+
+/** Reserves heap for an import and returns whether it fits. A negative amount releases it. */
+public boolean reserveForImport(long bytes) { return budgets.reserveForImport(bytes); }
 }

@@ -13,7 +13,7 @@ public final class ImportException extends RuntimeException {
     DAMAGED,
     /** The key exists in the cluster with different content and must not be overwritten. */
     KEY_EXISTS,
-    /** The state machine rejected a key, and a retry would fail too. */
+    /** A key was rejected or does not fit in the heap, and a retry would fail too. */
     KEY_REFUSED,
     /** Nothing was acknowledged for a long time. */
     NO_PROGRESS,

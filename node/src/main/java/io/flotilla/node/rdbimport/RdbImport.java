@@ -1,5 +1,6 @@
 package io.flotilla.node.rdbimport;
 
+import java.util.function.LongPredicate;
 import static io.flotilla.proto.admin.ImportLeftOutReason.IMPORT_LEFT_OUT_REASON_DAMAGED;
 import static io.flotilla.proto.admin.ImportLeftOutReason.IMPORT_LEFT_OUT_REASON_ELSEWHERE;
 import static io.flotilla.proto.admin.ImportLeftOutReason.IMPORT_LEFT_OUT_REASON_EMPTY;
@@ -119,6 +120,7 @@ public final class RdbImport {
   private RdbFile.Position nextKeyPosition = RdbFile.Position.START;
 
   private long chunksLoaded;
+private StringReservation strings = new StringReservation(bytes -> true);
 
   /**
    * Creates an import.
@@ -164,6 +166,9 @@ public final class RdbImport {
     return this;
   }
 
+/** Sets the function that reserves heap if it fits, and releases a negative amount. */
+public RdbImport withHeap(LongPredicate reserve) { strings = new StringReservation(reserve); return this; }
+
   /** Whether the key is a temporary key in which an import assembles a large value. */
   public static boolean isTempKey(byte[] key) {
     return LargeKeyLoader.isTempKey(key);
@@ -187,7 +192,7 @@ public final class RdbImport {
             : RdbFile.Position.START;
     RdbFile reader =
         new RdbFile(file, from, ANY_HASH, EncodingLimits.DEFAULT)
-            .withStringsUpTo(limits.maxStringBytes());
+            .withStringsUpTo(limits.maxStringBytes()).beforeLongStrings(strings::add);
     reported = from;
     nextKeyPosition = from;
     try {
@@ -195,7 +200,7 @@ public final class RdbImport {
     } catch (CorruptException e) {
       awaitInFlight();
       throw new ImportException(ImportException.Kind.DAMAGED, String.valueOf(e.getMessage()));
-    }
+    } finally { strings.releaseAll(); }
     awaitUsers();
     send(reader.position());
     awaitInFlight();
@@ -292,6 +297,7 @@ public final class RdbImport {
 
     /** Returns whether the key is to be imported, and counts it otherwise. */
     private boolean beginKey(long database, byte[] key, long expiresAtMillis) {
+strings.releaseBuffer();
       awaitUsers();
       if (!wanted(database)) {
         window.counters.otherDatabase(database);
@@ -306,6 +312,7 @@ public final class RdbImport {
     }
 
     private void endKey() {
+strings.releaseAll();
       maybeReportProgress(reader.position());
       nextKeyPosition = reader.position();
     }
@@ -322,11 +329,13 @@ public final class RdbImport {
 
     @Override
     public void skipped(long database, byte[] key, String reason) {
+strings.releaseAll();
       window.counters.skipped(IMPORT_LEFT_OUT_REASON_UNKNOWN_HERE, reason, true, key);
     }
 
     @Override
     public void damaged(long database, byte[] key, String problem) {
+strings.releaseAll();
       window.counters.skipped(
           IMPORT_LEFT_OUT_REASON_DAMAGED,
           "keys whose value cannot be loaded: " + problem,

@@ -28,4 +28,7 @@ public interface ImportHandler {
   default int elementBytesMax() {
     return commandBytesMax();
   }
+
+/** Reserves heap for an import and returns whether it fits. A negative amount releases it. */
+default boolean reserveHeap(long bytes) { return true; }
 }

@@ -98,4 +98,7 @@ final class LocalImportHandler implements ImportHandler {
                 RequestMemoryLimit.forHeap(Runtime.getRuntime().maxMemory()).maxBytes())
         : commandBytesMax();
   }
+
+@Override
+public boolean reserveHeap(long bytes) { return memory.reserveForImport(bytes); }
 }

@@ -51,6 +51,7 @@ final class ShardEvictor implements ShardSize {
   private final LocalShards node;
 
   private volatile long bytes;
+  private volatile long copyBytes;
   private volatile long servedBytes;
   private volatile boolean loading;
   private volatile boolean canEvict;
@@ -82,6 +83,9 @@ final class ShardEvictor implements ShardSize {
   }
 
   @Override
+public long copyBytes() { return copyBytes; }
+
+@Override
   public long chargedBytes() {
     long departedBytes =
         departed.isEmpty() ? 0 : departed.values().stream().mapToLong(Long::longValue).sum();
@@ -160,6 +164,8 @@ final class ShardEvictor implements ShardSize {
       }
     }
     bytes = machine.bytes();
+// A reply or a snapshot can hold one old array while the string moves to yet another.
+copyBytes = 2 * machine.largestMutableStringBytes();
     servedBytes = hidden.isEmpty() ? bytes : bytes - moves.bytesOf(hidden);
     if (!departed.isEmpty()) {
       departed

@@ -734,6 +734,9 @@ public final class ShardStateMachine {
     return databases.bytes();
   }
 
+/** See {@link Databases#largestMutableStringBytes}. */
+public long largestMutableStringBytes() { return databases.largestMutableStringBytes(); }
+
   /** The size of the chunks that no entry has consumed yet. */
   public long chunkBytes() {
     return state.chunkedCommands.bytes();

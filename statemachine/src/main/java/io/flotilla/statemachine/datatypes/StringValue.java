@@ -163,7 +163,7 @@ public final class StringValue implements Value {
   /**
    * Whether a write that results in this length copies the string to a new array. The result
    * depends only on the lengths, so that replicas agree. After a restore or a read of the whole
-   * string, there is one more copy than this method predicts.
+   * string, there is one more copy than this method predicts, for which the node keeps heap free.
    */
   public boolean reallocatesWhenGrownTo(long newLength) {
     return !changedInPlace || newLength > capacityFor(length);

@@ -83,7 +83,7 @@ public final class Keyspace {
   private final SlotExpiryIndex expiryIndex = new SlotExpiryIndex();
   private final KeyspaceBytes bytes;
   private final KeyspaceStats stats;
-  private final SizeCounts sizes = new SizeCounts();
+  final SizeCounts sizes = new SizeCounts();
   private final OpenWalks walks = new OpenWalks();
   private int database;
   private long lastReplacement;

@@ -12,7 +12,7 @@ import java.util.Arrays;
 final class SizeCounts {
   static final int[] NO_CLASSES = {};
 
-  private final long[] totals = new long[SizeClass.COUNT];
+  private final long[] totals = new long[SizeClass.LOCAL_COUNT];
 
   /** Records that a visible table gained a key of this class (sign 1), or lost one (sign -1). */
   void add(SlotTable table, int sizeClass, int sign) {
@@ -54,6 +54,12 @@ final class SizeCounts {
   }
 
   KeySizes current() {
-    return new KeySizes(totals.clone());
+    long[] counts = Arrays.copyOf(totals, SizeClass.COUNT);
+for (int local = SizeClass.COUNT; local < totals.length; local++) { counts[SizeClass.STRING + SizeClass.magnitudeOfLocal(local)] += totals[local]; }
+return new KeySizes(counts);
   }
+
+long largestMutableStringBytes() {
+for (int local = totals.length - 1; local >= SizeClass.COUNT; local--) { if (totals[local] > 0) { return SizeClass.capacityOfLocal(local); } }
+return 0; }
 }

@@ -1,5 +1,6 @@
 package io.flotilla.statemachine.rdb;
 
+import java.util.function.LongConsumer;
 import static io.flotilla.statemachine.rdb.RdbType.FIRST_VALKEY_VERSION;
 
 import io.flotilla.statemachine.bytes.Ascii;
@@ -453,4 +454,7 @@ public final class RdbFile {
     source.maxStringBytes = Math.max(source.maxStringBytes, bytes);
     return this;
   }
+
+/** Reports the length of each string above 1 MiB before it is allocated. The listener may throw. */
+public RdbFile beforeLongStrings(LongConsumer listener) { source.beforeLongString = listener; return this; }
 }

@@ -1,5 +1,6 @@
 package io.flotilla.statemachine.rdb;
 
+import java.util.function.LongConsumer;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.ByteSource.CorruptException;
 import io.flotilla.statemachine.bytes.Integers;
@@ -57,6 +58,8 @@ final class RdbSource {
 
   /** Notified of each string; for a compressed string, before it is expanded. */
   RestoreMeter meter = RestoreMeter.UNLIMITED;
+
+LongConsumer beforeLongString = length -> {};
 
   private long position;
   private long crc;
@@ -260,12 +263,16 @@ final class RdbSource {
             if (head > 0xc3) {
               throw new CorruptException("no string begins with " + head);
             }
-            yield raw(length(head));
+            long length = length(head);
+announce(length);
+yield raw(length);
           }
         };
     meter.stored(string.length);
     return string;
   }
+
+private void announce(long length) { if (length > STEP_BYTES && length <= maxStringBytes) { beforeLongString.accept(length); } }
 
   private byte[] compressed() {
     long size = length();
@@ -281,6 +288,7 @@ final class RdbSource {
     if (expanded > maxStringBytes && !file) {
       throw new CorruptException("compressed strings of " + expanded + " bytes");
     }
+announce(Math.max(size > maxStringBytes ? 0 : size, uncompressedSize));
     byte[] compressed = raw(size);
     meter.stored(uncompressedSize);
     return Lzf.expand(compressed, (int) uncompressedSize);

@@ -59,6 +59,9 @@ public final class ChunkReader {
      * if the key has no TTL.
      */
     void key(int database, byte[] key, Value value, long expiresAtMillis, long version);
+
+/** May read all bytes of a large string and return true, instead of receiving it as a value. Small keys that lie between its fragments are passed to {@link #key} meanwhile. */
+default boolean readString(int database, byte[] key, long expiresAtMillis, int length, ByteSource content) { return false; }
   }
 
   /**
@@ -85,7 +88,7 @@ public final class ChunkReader {
     for (byte[] first = nextFragment(to, true); first.length > 0; first = nextFragment(to, true)) {
       ByteSource key = new ByteSource(first, () -> continuationFragment(to));
       try {
-        KeyCodec.decode(to, database, key);
+        KeyCodec.decodeLarge(to, database, key);
       } catch (UncheckedIOException failed) {
         throw failed.getCause();
       }

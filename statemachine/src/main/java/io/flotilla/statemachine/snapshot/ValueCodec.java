@@ -122,11 +122,16 @@ final class ValueCodec {
     sink.u64(Double.doubleToRawLongBits(score));
   }
 
-  static Value decode(ByteSource source, SipHash hash) {
-    Tag tag = Tag.of(source.u8());
+static boolean isString(int code) { return code == Tag.STRING.code || code == Tag.STRING_CHANGED_IN_PLACE.code; }
+
+static StringValue string(int code, byte[] bytes) { return code == Tag.STRING.code ? StringValue.of(bytes) : StringValue.changedInPlace(bytes); }
+
+  static Value decode(ByteSource source, SipHash hash) { return decode(source.u8(), source, hash); }
+
+  static Value decode(int code, ByteSource source, SipHash hash) {
+    Tag tag = Tag.of(code);
     return switch (tag) {
-      case STRING -> StringValue.of(source.block());
-      case STRING_CHANGED_IN_PLACE -> StringValue.changedInPlace(source.block());
+      case STRING, STRING_CHANGED_IN_PLACE -> string(code, source.block());
       case HASH_SMALL -> smallHash(elements(source, 2L * source.count(2)), hash);
       case HASH_LARGE -> {
         HashValue value = HashValue.restoring(hash, true);

@@ -1,5 +1,6 @@
 package io.flotilla.statemachine.apply;
 
+import java.io.IOException;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.flotilla.statemachine.acl.Permissions;
@@ -55,8 +56,26 @@ final class LevelFourCommandChangesTest {
   }
 
   @Test
-  void negativeCursorIsInvalid() {
-    assertChanges("SSCAN s -1", "[\"0\", []]", "-ERR invalid cursor");
+void largestMutableStringFollowsWritesAndSnapshots() throws IOException {
+shard.raised().run(0, "SETRANGE a 2097151 x");
+assertThat(shard.machine.largestMutableStringBytes()).isEqualTo(2 << 20);
+shard.run(1, "SETRANGE b 4000000 x");
+shard.run(0, "APPEND a x");
+shard.restore(shard.snapshot());
+assertThat(shard.machine.largestMutableStringBytes()).isEqualTo(4 << 20);
+shard.run(1, "FLUSHDB");
+assertThat(shard.machine.largestMutableStringBytes()).isEqualTo(9 << 18);
+shard.run(0, "SET a x");
+assertThat(shard.machine.largestMutableStringBytes()).isZero();
+}
+
+@Test
+void emptyAndNegativeCursorsStayValid() {
+shard.raised();
+for (String scan : List.of("SCAN ", "SSCAN k ", "HSCAN k ", "ZSCAN k ")) {
+for (String cursor : List.of("\"\"", "-1", "-9223372036854775808")) {
+assertThat(shard.run(0, scan + cursor)).isEqualTo("[\"0\", []]"); }
+assertThat(shard.run(0, scan + "\" \"")).isEqualTo("-ERR invalid cursor"); }
   }
 
   private void assertChanges(String line, String before, String after) {

@@ -22,4 +22,7 @@ public interface ShardSize {
    * Whether the replica has caught up, so that this is the shard's current size and not an old one.
    */
   boolean isCurrent();
+
+/** The heap that must stay free for copies of strings, which no entry's budget covers because they depend on this replica's reads and snapshots. */
+default long copyBytes() { return 0; }
 }
