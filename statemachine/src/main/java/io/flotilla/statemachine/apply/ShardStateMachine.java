@@ -589,6 +589,9 @@ public final class ShardStateMachine {
     executor.repliesNeeded(needed);
   }
 
+/** Sets whether the reads in subsequent entries count as this replica's hits and misses. */
+public void countLoggedReads(boolean on) { executor.countLoggedReads(on); }
+
   /** The replicated clock: the largest timestamp of all applied entries, in Unix milliseconds. */
   public long replicatedTimeMillis() {
     return state.replicatedTimeMillis;

@@ -919,7 +919,7 @@ public final class Keyspace {
     if (entry == null) {
       shared.events.missed(database, key);
     }
-    if (!shared.writing) {
+    if (!shared.writing || stats.isInLoggedRead()) {
       stats.countLookup(key, entry != null);
     }
     return entry;

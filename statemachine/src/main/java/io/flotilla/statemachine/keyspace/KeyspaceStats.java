@@ -32,6 +32,7 @@ public final class KeyspaceStats {
 
   // hit and miss accounting for the current read: two lookups of one argument count once
   private byte @Nullable [] counted;
+  private boolean inLoggedRead;
   private long hitsBefore;
   private long missesBefore;
 
@@ -63,7 +64,7 @@ public final class KeyspaceStats {
   /**
    * The number of successful key lookups by this replica's reads since it started or since {@link
    * #reset}. Not replicated state, because each read runs on one replica. Reads within a
-   * transaction, which every replica applies, do not count.
+   * logged transaction or script count on the replica that proposed it.
    */
   public long hits() {
     return hits;
@@ -90,6 +91,11 @@ public final class KeyspaceStats {
     hits = hitsBefore;
     misses = missesBefore;
   }
+
+/** Starts or stops counting the lookups of a read that is part of a log entry. */
+public void countLoggedRead(boolean on) { inLoggedRead = on; beginRead(); }
+
+boolean isInLoggedRead() { return inLoggedRead; }
 
   void beginRead() {
     counted = null;

@@ -31,7 +31,7 @@ public final class DumpPayload {
 
   /** Serializes a value. */
   public static byte[] of(Value value) {
-    return of(value, bytes -> {});
+    return of(value, /* packsIntegers= */ false, bytes -> {});
   }
 
   /**
@@ -39,7 +39,7 @@ public final class DumpPayload {
    *
    * @param beforeChunk receives the length of each chunk before it is stored, and may throw
    */
-  public static byte[] of(Value value, LongConsumer beforeChunk) {
+  public static byte[] of(Value value, boolean packsIntegers, LongConsumer beforeChunk) {
     List<byte[]> chunks = new ArrayList<>();
     RdbWriter writer =
         new RdbWriter(
@@ -48,6 +48,7 @@ public final class DumpPayload {
               beforeChunk.accept(length);
               chunks.add(Arrays.copyOfRange(bytes, from, from + length));
             });
+writer.packsIntegers = packsIntegers;
     writer.write(value);
     writer.littleEndian(RdbVersion.of(value).number, VERSION_BYTES);
     writer.flush();

@@ -78,6 +78,17 @@ assertThat(shard.run(0, scan + cursor)).isEqualTo("[\"0\", []]"); }
 assertThat(shard.run(0, scan + "\" \"")).isEqualTo("-ERR invalid cursor"); }
   }
 
+@Test
+void dumpPacksIntegers() {
+shard.run(0, "MSET a 10 b -129 c 2147483647 d 2147483648 e 01");
+assertThat(shard.run(0, "DUMP a")).startsWith("\"\\x00\\x0210");
+assertThat(shard.raised().run(0, "DUMP a")).startsWith("\"\\x00\\xc0\\n");
+assertThat(shard.run(0, "DUMP b")).startsWith("\"\\x00\\xc1\\x7f\\xff");
+assertThat(shard.run(0, "DUMP c")).startsWith("\"\\x00\\xc2\\xff\\xff\\xff\\x7f");
+assertThat(shard.run(0, "DUMP d")).startsWith("\"\\x00\\n2147483648");
+assertThat(shard.run(0, "DUMP e")).startsWith("\"\\x00\\x0201");
+}
+
   private void assertChanges(String line, String before, String after) {
     assertThat(shard.run(0, line)).isEqualTo(before);
     assertThat(shard.raised().run(0, line)).isEqualTo(after);

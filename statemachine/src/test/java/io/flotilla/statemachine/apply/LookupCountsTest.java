@@ -1,5 +1,6 @@
 package io.flotilla.statemachine.apply;
 
+import io.flotilla.statemachine.command.FeatureLevel;
 import static io.flotilla.statemachine.apply.Lines.argv;
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -96,7 +97,17 @@ class LookupCountsTest {
   }
 
   @Test
-  void loggedReadsAreNotCounted() {
+void proposerCountsReadsInTransactionsAndScripts() {
+machine.apply(1, ++index, new LogEntry.Raise(1000, FeatureLevel.NEWEST));
+machine.countLoggedReads(true);
+write(new BatchItem.Transaction(List.of(), List.of(argv("GET a"), argv("INCR a"), argv("TTL b"))));
+expect(1, 1);
+write(single("EVAL \"for i=1,3 do redis.call('GET','c') redis.call('INCR','c') end\" 0"));
+expect(2, 1);
+}
+
+@Test
+void otherReplicasDoNotCountLoggedReads() {
     write(new BatchItem.Transaction(List.of(), List.of(argv("GET a"), argv("GET b"))));
     expect(0, 0);
   }

@@ -123,7 +123,7 @@ final class DumpRestoreCommands {
     return Reply.bulk(
         DumpPayload.of(
             value,
-            chunkBytes -> {
+context.featureLevel() >= FeatureLevel.REDIS_8_ENCODINGS, chunkBytes -> {
               meter.scratch(chunkBytes);
               meter.reply(1, chunkBytes);
             }));
