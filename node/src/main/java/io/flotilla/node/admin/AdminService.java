@@ -465,7 +465,8 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
                           executor,
                           output)
                       .withElementsUpTo(node.imports().elementBytesMax())
-                      .withHeap(node.imports()::reserveHeap).withMemoryCheck(estimate -> {
+                      .withHeap(node.imports()::reserveHeap)
+                      .withMemoryCheck(estimate -> {
                         MetadataState state = cluster.state().get();
                         return estimate.warnings(
                             state,

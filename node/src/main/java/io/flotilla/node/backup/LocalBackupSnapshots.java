@@ -1,6 +1,5 @@
 package io.flotilla.node.backup;
 
-import java.io.InputStream;
 import com.google.protobuf.ByteString;
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.raft.ScheduledSnapshot;
@@ -13,6 +12,7 @@ import io.flotilla.statemachine.keyspace.Databases;
 import io.flotilla.statemachine.rdb.RdbKeyWriter;
 import io.flotilla.statemachine.rdb.RdbVersion;
 import java.io.IOException;
+import java.io.InputStream;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.BitSet;
@@ -115,9 +115,13 @@ public final class LocalBackupSnapshots implements AutoCloseable {
         SnapshotKeyReader.of(
             slots,
             (database, key, value, expiresAtMillis) -> {
-countKey(count, expiresAtMillis);
+              countKey(count, expiresAtMillis);
               requireVersion(count, RdbVersion.of(value));
-}, (database, key, length, expiresAtMillis) -> { countKey(count, expiresAtMillis); return SnapshotKeyReader.DISCARD; });
+            },
+            (database, key, length, expiresAtMillis) -> {
+              countKey(count, expiresAtMillis);
+              return SnapshotKeyReader.DISCARD;
+            });
     keys.read(
         snapshot.open(),
         throttled(() -> output.accept(count.setReadBytes(keys.readBytes()).build())));
@@ -129,12 +133,12 @@ countKey(count, expiresAtMillis);
         .build();
   }
 
-private static void countKey(CutCount.Builder count, long expiresAtMillis) {
-              count.setKeys(count.getKeys() + 1);
-              if (expiresAtMillis != Expirable.NEVER) {
-                count.setKeysWithDeadline(count.getKeysWithDeadline() + 1);
-              }
-}
+  private static void countKey(CutCount.Builder count, long expiresAtMillis) {
+    count.setKeys(count.getKeys() + 1);
+    if (expiresAtMillis != Expirable.NEVER) {
+      count.setKeysWithDeadline(count.getKeysWithDeadline() + 1);
+    }
+  }
 
   /** Limits the rate of progress reports. Without any, the coordinator would time out. */
   private static Runnable throttled(Runnable report) {
@@ -176,44 +180,59 @@ private static void countKey(CutCount.Builder count, long expiresAtMillis) {
       if (snapshot == null) {
         throw new IOException("the keys in the backup snapshot have not been counted yet");
       }
-exportKeys(snapshot::open, slots, output);
+      exportKeys(snapshot::open, slots, output);
     } finally {
       addReaders(tracked, -1);
     }
   }
 
-/** A snapshot that can be read repeatedly. */
-interface Source { InputStream open() throws IOException; }
+  /** A snapshot that can be read repeatedly. */
+  interface Source {
+    InputStream open() throws IOException;
+  }
 
-static void exportKeys(Source snapshot, List<SlotRange> slots, Consumer<CutPiece> output) throws IOException {
-      SnapshotKeyReader[] readerRef = new SnapshotKeyReader[1];
-      Consumer<ByteString> send =
-          bytes ->
-              output.accept(
-                  CutPiece.newBuilder()
-                      .setKeys(bytes)
-                      .setReadBytes(readerRef[0].readBytes())
-                      .build());
-      ChunkBuffer chunks = new ChunkBuffer(send);
-      RdbKeyWriter writer = new RdbKeyWriter(chunks);
-boolean[] hasLongStrings = {false};
-      readerRef[0] =
-          SnapshotKeyReader.of(
+  static void exportKeys(Source snapshot, List<SlotRange> slots, Consumer<CutPiece> output)
+      throws IOException {
+    SnapshotKeyReader[] readerRef = new SnapshotKeyReader[1];
+    Consumer<ByteString> send =
+        bytes ->
+            output.accept(
+                CutPiece.newBuilder()
+                    .setKeys(bytes)
+                    .setReadBytes(readerRef[0].readBytes())
+                    .build());
+    ChunkBuffer chunks = new ChunkBuffer(send);
+    RdbKeyWriter writer = new RdbKeyWriter(chunks);
+    boolean[] hasLongStrings = {false};
+    readerRef[0] =
+        SnapshotKeyReader.of(
+            slots,
+            (database, key, value, expiresAtMillis) -> {
+              writer.select(database);
+              writer.key(key, value, expiresAtMillis);
+            },
+            (database, key, length, expiresAtMillis) -> {
+              hasLongStrings[0] = true;
+              return SnapshotKeyReader.DISCARD;
+            });
+    Runnable onProgress = throttled(() -> send.accept(ByteString.EMPTY));
+    readerRef[0].read(snapshot.open(), onProgress);
+    if (hasLongStrings[0]) {
+      // They need their own pass, because an RDB file cannot have other keys between their parts.
+      SnapshotKeyReader.of(
               slots,
-              (database, key, value, expiresAtMillis) -> {
+              (database, key, value, expiresAtMillis) -> {},
+              (database, key, length, expiresAtMillis) -> {
                 writer.select(database);
-                writer.key(key, value, expiresAtMillis);
-}, (database, key, length, expiresAtMillis) -> { hasLongStrings[0] = true; return SnapshotKeyReader.DISCARD; });
-      Runnable onProgress = throttled(() -> send.accept(ByteString.EMPTY));
-readerRef[0].read(snapshot.open(), onProgress);
-if (hasLongStrings[0]) {
-// They need their own pass, because an RDB file cannot have other keys between their parts.
-SnapshotKeyReader.of(slots, (database, key, value, expiresAtMillis) -> {}, (database, key, length, expiresAtMillis) -> { writer.select(database); writer.beginString(key, length, expiresAtMillis); return chunks; }).read(snapshot.open(), onProgress);
-}
-      writer.select(Databases.FIRST); // where the next shard's keys start
-      writer.flush();
-      chunks.flush();
-}
+                writer.beginString(key, length, expiresAtMillis);
+                return chunks;
+              })
+          .read(snapshot.open(), onProgress);
+    }
+    writer.select(Databases.FIRST); // where the next shard's keys start
+    writer.flush();
+    chunks.flush();
+  }
 
   /** Converts a set of slots to ascending ranges. */
   static List<SlotRange> ranges(BitSet slots) {

@@ -1,11 +1,10 @@
 package io.flotilla.node.backup;
 
-import io.flotilla.statemachine.rdb.RdbSink;
-import io.flotilla.statemachine.bytes.ByteSource;
 import com.google.protobuf.InvalidProtocolBufferException;
 import io.flotilla.node.rdbimport.RdbImport;
 import io.flotilla.proto.admin.SlotRange;
 import io.flotilla.proto.snapshot.ShardHead;
+import io.flotilla.statemachine.bytes.ByteSource;
 import io.flotilla.statemachine.bytes.ByteSource.CorruptException;
 import io.flotilla.statemachine.bytes.HashSlot;
 import io.flotilla.statemachine.bytes.SipHash;
@@ -13,6 +12,7 @@ import io.flotilla.statemachine.datatypes.HashValue;
 import io.flotilla.statemachine.datatypes.Value;
 import io.flotilla.statemachine.expiry.Expirable;
 import io.flotilla.statemachine.keyspace.Databases;
+import io.flotilla.statemachine.rdb.RdbSink;
 import io.flotilla.statemachine.snapshot.ChunkReader;
 import java.io.FilterInputStream;
 import java.io.IOException;
@@ -34,18 +34,18 @@ final class SnapshotKeyReader implements ChunkReader.KeyConsumer {
   /** A few milliseconds of work. */
   private static final int PROGRESS_BYTES = 1 << 20;
 
-/** A longer string is never held in memory. */
-static final int MAX_WHOLE_STRING_BYTES = 4 << 20;
+  /** A longer string is never held in memory. */
+  static final int MAX_WHOLE_STRING_BYTES = 4 << 20;
 
-private static final int PART_BYTES = 64 * 1024;
+  private static final int PART_BYTES = 64 * 1024;
 
-static final RdbSink DISCARD = (bytes, from, length) -> {};
+  static final RdbSink DISCARD = (bytes, from, length) -> {};
 
-/** Receives the long strings. Other keys can arrive between the parts of one. */
-interface LongStringConsumer {
-/** Returns the output for the string's content. */
-RdbSink begin(int database, byte[] key, int length, long expiresAtMillis);
-}
+  /** Receives the long strings. Other keys can arrive between the parts of one. */
+  interface LongStringConsumer {
+    /** Returns the output for the string's content. */
+    RdbSink begin(int database, byte[] key, int length, long expiresAtMillis);
+  }
 
   /** Receives the other keys. */
   interface KeyConsumer {
@@ -54,20 +54,22 @@ RdbSink begin(int database, byte[] key, int length, long expiresAtMillis);
 
   private final BitSet requestedSlots;
   private final KeyConsumer consumer;
-private final LongStringConsumer longStrings;
+  private final LongStringConsumer longStrings;
   private final BitSet owned = new BitSet(HashSlot.COUNT);
   private long snapshotMillis;
   private long skippedParts;
   private long readBytes;
 
-  private SnapshotKeyReader(List<SlotRange> slots, KeyConsumer consumer, LongStringConsumer longStrings) {
+  private SnapshotKeyReader(
+      List<SlotRange> slots, KeyConsumer consumer, LongStringConsumer longStrings) {
     this.requestedSlots = slots(slots);
     this.consumer = consumer;
-this.longStrings = longStrings;
+    this.longStrings = longStrings;
   }
 
   /** Creates a reader for the given slots. */
-  static SnapshotKeyReader of(List<SlotRange> slots, KeyConsumer consumer, LongStringConsumer longStrings) {
+  static SnapshotKeyReader of(
+      List<SlotRange> slots, KeyConsumer consumer, LongStringConsumer longStrings) {
     return new SnapshotKeyReader(slots, consumer, longStrings);
   }
 
@@ -113,7 +115,9 @@ this.longStrings = longStrings;
 
   @Override
   public void key(int database, byte[] key, Value value, long expiresAtMillis, long version) {
-if (!admit(database, key, expiresAtMillis)) { return; }
+    if (!admit(database, key, expiresAtMillis)) {
+      return;
+    }
     if (value instanceof HashValue hash && hash.expiringFields() > 0) {
       hash.removeExpired(snapshotMillis, Long.MAX_VALUE);
     }
@@ -122,15 +126,25 @@ if (!admit(database, key, expiresAtMillis)) { return; }
     }
   }
 
-@Override
-public boolean readString(int database, byte[] key, long expiresAtMillis, int length, ByteSource content) {
-if (length <= MAX_WHOLE_STRING_BYTES) { return false; }
-RdbSink output = admit(database, key, expiresAtMillis) ? longStrings.begin(database, key, length, expiresAtMillis) : DISCARD;
-for (int left = length; left > 0; left -= PART_BYTES) { byte[] part = content.raw(Math.min(left, PART_BYTES)); output.write(part, 0, part.length); }
-return true; }
+  @Override
+  public boolean readString(
+      int database, byte[] key, long expiresAtMillis, int length, ByteSource content) {
+    if (length <= MAX_WHOLE_STRING_BYTES) {
+      return false;
+    }
+    RdbSink output =
+        admit(database, key, expiresAtMillis)
+            ? longStrings.begin(database, key, length, expiresAtMillis)
+            : DISCARD;
+    for (int left = length; left > 0; left -= PART_BYTES) {
+      byte[] part = content.raw(Math.min(left, PART_BYTES));
+      output.write(part, 0, part.length);
+    }
+    return true;
+  }
 
-/** Returns whether the key belongs in the backup, and counts it if it is a partial value. */
-private boolean admit(int database, byte[] key, long expiresAtMillis) {
+  /** Returns whether the key belongs in the backup, and counts it if it is a partial value. */
+  private boolean admit(int database, byte[] key, long expiresAtMillis) {
     int slot = Databases.owningSlot(database, key);
     if (!owned.get(slot) || !requestedSlots.get(slot) || isExpired(expiresAtMillis)) {
       return false;
@@ -139,7 +153,8 @@ private boolean admit(int database, byte[] key, long expiresAtMillis) {
       skippedParts++;
       return false;
     }
-return true; }
+    return true;
+  }
 
   private boolean isExpired(long expiresAtMillis) {
     return expiresAtMillis != Expirable.NEVER && expiresAtMillis <= snapshotMillis;

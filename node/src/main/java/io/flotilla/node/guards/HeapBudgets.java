@@ -1,16 +1,16 @@
 package io.flotilla.node.guards;
 
-import java.util.concurrent.atomic.AtomicLong;
-import java.util.HashMap;
-import java.util.Map;
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.shard.hooks.EntryBudgets;
 import io.flotilla.node.shard.hooks.MemoryReport;
 import io.flotilla.node.shard.hooks.ShardSize;
 import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.statemachine.log.EntryBudget;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Function;
 import java.util.function.LongSupplier;
 import java.util.function.Predicate;
@@ -63,13 +63,15 @@ final class HeapBudgets implements EntryBudgets {
    *     point
    * @param spareBytes bytes below 95 % that are neither used nor reserved
    */
-  private record Headroom(long admissionBytes, long freeBytes, long growthBytes, long replyBytes, long spareBytes) {
+  private record Headroom(
+      long admissionBytes, long freeBytes, long growthBytes, long replyBytes, long spareBytes) {
     Headroom min(Headroom other) {
       return new Headroom(
           Math.min(admissionBytes, other.admissionBytes),
           Math.min(freeBytes, other.freeBytes),
           Math.min(growthBytes, other.growthBytes),
-          Math.min(replyBytes, other.replyBytes), Math.min(spareBytes, other.spareBytes));
+          Math.min(replyBytes, other.replyBytes),
+          Math.min(spareBytes, other.spareBytes));
     }
   }
 
@@ -79,7 +81,7 @@ final class HeapBudgets implements EntryBudgets {
   private final Function<GroupId, @Nullable ShardSize> sizes;
   private final Predicate<GroupId> leads;
   private volatile LongSupplier unsentReplyBytes = () -> 0;
-private final AtomicLong importBytes = new AtomicLong();
+  private final AtomicLong importBytes = new AtomicLong();
   private volatile long readBytes;
   private volatile boolean wasFull;
 
@@ -211,7 +213,7 @@ private final AtomicLong importBytes = new AtomicLong();
     MemoryReport report = reports.of(node);
     List<GroupId> held = limit.shardsOn(node);
     long used = 0;
-long reserved = node.equals(self) ? importBytes.get() : 0;
+    long reserved = node.equals(self) ? importBytes.get() : 0;
     long uncounted = report.uncountedBytes();
     for (GroupId shard : held) {
       ShardSize size = sizes.apply(shard);
@@ -219,7 +221,7 @@ long reserved = node.equals(self) ? importBytes.get() : 0;
       long bytes =
           size != null && (size.isCurrent() || node.equals(self)) ? size.bytes() : reported;
       used += bytes;
-reserved += size == null ? 0 : size.copyBytes();
+      reserved += size == null ? 0 : size.copyBytes();
       if (reported == 0) { // The node measures a snapshot that it is loading as uncounted memory.
         uncounted = Math.max(0, uncounted - bytes);
       }
@@ -228,7 +230,7 @@ reserved += size == null ? 0 : size.copyBytes();
     long aboveThreshold = report.heapBytes() - report.thresholdBytes();
     long measured = report.ceilingBytes() - uncounted - unmeasuredBytes - used;
     int shards = Math.max(1, held.size()); // all of them may apply an entry at the same time
-long spare = belowThreshold + marginBytes(report) - reserved;
+    long spare = belowThreshold + marginBytes(report) - reserved;
     long perShard = Math.min(belowThreshold + marginBytes(report), measured) / shards;
     long forReplies = perShard - (unsentBytes + maxOverheadBytes(unsentBytes)) / shards;
     long minReply = Math.max(MIN_ITEM_BYTES, report.heapBytes() / MIN_REPLY_FRACTION / shards);
@@ -238,21 +240,42 @@ long spare = belowThreshold + marginBytes(report) - reserved;
         rejects ? -1 : Math.min(belowThreshold, spare),
         Math.min(belowThreshold + aboveThreshold / 4, Math.min(measured, spare)),
         Math.max(MIN_ITEM_BYTES, perShard / GROWTH_DIVISOR),
-        Math.max(minReply, forReplies / REPLY_DIVISOR), spare);
+        Math.max(minReply, forReplies / REPLY_DIVISOR),
+        spare);
   }
 
-/** The space between the threshold and 95 %. */
-private static long marginBytes(MemoryReport report) { return (report.heapBytes() - report.thresholdBytes()) / 4 * 3; }
+  /** The space between the threshold and 95 %. */
+  private static long marginBytes(MemoryReport report) {
+    return (report.heapBytes() - report.thresholdBytes()) / 4 * 3;
+  }
 
-boolean reserveForImport(long bytes) {
-importBytes.addAndGet(bytes);
-if (bytes > 0 && headroomOf(self, 0).spareBytes() < 0) { importBytes.addAndGet(-bytes); return false; }
-return true; }
+  boolean reserveForImport(long bytes) {
+    importBytes.addAndGet(bytes);
+    if (bytes > 0 && headroomOf(self, 0).spareBytes() < 0) {
+      importBytes.addAndGet(-bytes);
+      return false;
+    }
+    return true;
+  }
 
-/** Adds the space for copies to the sizes of the shards, if it exceeds the margin. A leader knows no more than that about the shards that it does not hold. */
-MemoryReport forPeers(MemoryReport own) {
-Map<GroupId, Long> shardBytes = new HashMap<>(own.shardBytes());
-shardBytes.replaceAll((shard, bytes) -> { ShardSize size = sizes.apply(shard); return bytes + (size == null || size.isLoading() ? 0 : size.copyBytes()); });
-MemoryReport padded = new MemoryReport(own.heapBytes(), own.thresholdBytes(), own.ceilingBytes(), own.uncountedBytes(), own.rejectsWrites(), shardBytes);
-return padded.countedBytes() - own.countedBytes() > marginBytes(own) ? padded : own; }
+  /**
+   * Adds the space for copies to the sizes of the shards, if it exceeds the margin. A leader knows
+   * no more than that about the shards that it does not hold.
+   */
+  MemoryReport forPeers(MemoryReport own) {
+    Map<GroupId, Long> shardBytes = new HashMap<>(own.shardBytes());
+    shardBytes.replaceAll((shard, bytes) -> {
+      ShardSize size = sizes.apply(shard);
+      return bytes + (size == null || size.isLoading() ? 0 : size.copyBytes());
+    });
+    MemoryReport padded =
+        new MemoryReport(
+            own.heapBytes(),
+            own.thresholdBytes(),
+            own.ceilingBytes(),
+            own.uncountedBytes(),
+            own.rejectsWrites(),
+            shardBytes);
+    return padded.countedBytes() - own.countedBytes() > marginBytes(own) ? padded : own;
+  }
 }

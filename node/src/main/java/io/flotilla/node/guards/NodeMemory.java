@@ -292,6 +292,8 @@ public final class NodeMemory {
     return budgets;
   }
 
-/** Reserves heap for an import and returns whether it fits. A negative amount releases it. */
-public boolean reserveForImport(long bytes) { return budgets.reserveForImport(bytes); }
+  /** Reserves heap for an import and returns whether it fits. A negative amount releases it. */
+  public boolean reserveForImport(long bytes) {
+    return budgets.reserveForImport(bytes);
+  }
 }

@@ -1,6 +1,5 @@
 package io.flotilla.node.rdbimport;
 
-import java.util.function.LongPredicate;
 import static io.flotilla.proto.admin.ImportLeftOutReason.IMPORT_LEFT_OUT_REASON_DAMAGED;
 import static io.flotilla.proto.admin.ImportLeftOutReason.IMPORT_LEFT_OUT_REASON_ELSEWHERE;
 import static io.flotilla.proto.admin.ImportLeftOutReason.IMPORT_LEFT_OUT_REASON_EMPTY;
@@ -31,6 +30,7 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Future;
 import java.util.function.Function;
 import java.util.function.IntFunction;
+import java.util.function.LongPredicate;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -120,7 +120,7 @@ public final class RdbImport {
   private RdbFile.Position nextKeyPosition = RdbFile.Position.START;
 
   private long chunksLoaded;
-private StringReservation strings = new StringReservation(bytes -> true);
+  private StringReservation strings = new StringReservation(bytes -> true);
 
   /**
    * Creates an import.
@@ -166,8 +166,11 @@ private StringReservation strings = new StringReservation(bytes -> true);
     return this;
   }
 
-/** Sets the function that reserves heap if it fits, and releases a negative amount. */
-public RdbImport withHeap(LongPredicate reserve) { strings = new StringReservation(reserve); return this; }
+  /** Sets the function that reserves heap if it fits, and releases a negative amount. */
+  public RdbImport withHeap(LongPredicate reserve) {
+    strings = new StringReservation(reserve);
+    return this;
+  }
 
   /** Whether the key is a temporary key in which an import assembles a large value. */
   public static boolean isTempKey(byte[] key) {
@@ -192,7 +195,8 @@ public RdbImport withHeap(LongPredicate reserve) { strings = new StringReservati
             : RdbFile.Position.START;
     RdbFile reader =
         new RdbFile(file, from, ANY_HASH, EncodingLimits.DEFAULT)
-            .withStringsUpTo(limits.maxStringBytes()).beforeLongStrings(strings::add);
+            .withStringsUpTo(limits.maxStringBytes())
+            .beforeLongStrings(strings::add);
     reported = from;
     nextKeyPosition = from;
     try {
@@ -200,7 +204,9 @@ public RdbImport withHeap(LongPredicate reserve) { strings = new StringReservati
     } catch (CorruptException e) {
       awaitInFlight();
       throw new ImportException(ImportException.Kind.DAMAGED, String.valueOf(e.getMessage()));
-    } finally { strings.releaseAll(); }
+    } finally {
+      strings.releaseAll();
+    }
     awaitUsers();
     send(reader.position());
     awaitInFlight();
@@ -297,7 +303,7 @@ public RdbImport withHeap(LongPredicate reserve) { strings = new StringReservati
 
     /** Returns whether the key is to be imported, and counts it otherwise. */
     private boolean beginKey(long database, byte[] key, long expiresAtMillis) {
-strings.releaseBuffer();
+      strings.releaseBuffer();
       awaitUsers();
       if (!wanted(database)) {
         window.counters.otherDatabase(database);
@@ -312,7 +318,7 @@ strings.releaseBuffer();
     }
 
     private void endKey() {
-strings.releaseAll();
+      strings.releaseAll();
       maybeReportProgress(reader.position());
       nextKeyPosition = reader.position();
     }
@@ -329,13 +335,13 @@ strings.releaseAll();
 
     @Override
     public void skipped(long database, byte[] key, String reason) {
-strings.releaseAll();
+      strings.releaseAll();
       window.counters.skipped(IMPORT_LEFT_OUT_REASON_UNKNOWN_HERE, reason, true, key);
     }
 
     @Override
     public void damaged(long database, byte[] key, String problem) {
-strings.releaseAll();
+      strings.releaseAll();
       window.counters.skipped(
           IMPORT_LEFT_OUT_REASON_DAMAGED,
           "keys whose value cannot be loaded: " + problem,

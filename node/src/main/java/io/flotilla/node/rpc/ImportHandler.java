@@ -29,6 +29,8 @@ public interface ImportHandler {
     return commandBytesMax();
   }
 
-/** Reserves heap for an import and returns whether it fits. A negative amount releases it. */
-default boolean reserveHeap(long bytes) { return true; }
+  /** Reserves heap for an import and returns whether it fits. A negative amount releases it. */
+  default boolean reserveHeap(long bytes) {
+    return true;
+  }
 }

@@ -99,6 +99,8 @@ final class LocalImportHandler implements ImportHandler {
         : commandBytesMax();
   }
 
-@Override
-public boolean reserveHeap(long bytes) { return memory.reserveForImport(bytes); }
+  @Override
+  public boolean reserveHeap(long bytes) {
+    return memory.reserveForImport(bytes);
+  }
 }

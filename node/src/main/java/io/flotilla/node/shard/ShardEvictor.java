@@ -83,9 +83,11 @@ final class ShardEvictor implements ShardSize {
   }
 
   @Override
-public long copyBytes() { return copyBytes; }
+  public long copyBytes() {
+    return copyBytes;
+  }
 
-@Override
+  @Override
   public long chargedBytes() {
     long departedBytes =
         departed.isEmpty() ? 0 : departed.values().stream().mapToLong(Long::longValue).sum();
@@ -164,8 +166,8 @@ public long copyBytes() { return copyBytes; }
       }
     }
     bytes = machine.bytes();
-// A reply or a snapshot can hold one old array while the string moves to yet another.
-copyBytes = 2 * machine.largestMutableStringBytes();
+    // A reply or a snapshot can hold one old array while the string moves to yet another.
+    copyBytes = 2 * machine.largestMutableStringBytes();
     servedBytes = hidden.isEmpty() ? bytes : bytes - moves.bytesOf(hidden);
     if (!departed.isEmpty()) {
       departed

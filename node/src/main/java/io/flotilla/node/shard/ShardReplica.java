@@ -618,9 +618,9 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
     machine.limitReads(node.budgets.readBytes());
     BatchItemListener timer = CommandTimer.of(node.clocks.nanoTime(), batch.slices);
     events.begin(batch::request);
-machine.countLoggedReads(true);
+    machine.countLoggedReads(true);
     EntryResult result = machine.apply(term, index, batch.batch(), timer);
-machine.countLoggedReads(false);
+    machine.countLoggedReads(false);
     batch.index = index;
     chunkSender.onApplied(machine.chunkBytes());
     evictor.checkMemory(); // before the replies and the next batch are sent

@@ -1,9 +1,5 @@
 package io.flotilla.node.backup;
 
-import io.flotilla.statemachine.expiry.Expirable;
-import io.flotilla.statemachine.datatypes.StringValue;
-import io.flotilla.statemachine.rdb.RdbKeyWriter;
-import java.util.Random;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.flotilla.proto.admin.BackupPart;
@@ -20,6 +16,9 @@ import io.flotilla.proto.nodes.MakeCutResponse;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.command.CommandTable;
 import io.flotilla.statemachine.commands.CommandGroups;
+import io.flotilla.statemachine.datatypes.StringValue;
+import io.flotilla.statemachine.expiry.Expirable;
+import io.flotilla.statemachine.rdb.RdbKeyWriter;
 import io.flotilla.statemachine.rdb.RdbVersion;
 import io.flotilla.statemachine.transcripts.BareMachine;
 import java.io.ByteArrayInputStream;
@@ -28,6 +27,7 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Random;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -122,38 +122,49 @@ final class ClusterBackupTest {
 
     SnapshotKeyReader.of(
             List.of(SlotRange.getDefaultInstance()),
-            (database, key, value, expiresAtMillis) -> keys.incrementAndGet(), (database, key, length, expiresAtMillis) -> SnapshotKeyReader.DISCARD)
+            (database, key, value, expiresAtMillis) -> keys.incrementAndGet(),
+            (database, key, length, expiresAtMillis) -> SnapshotKeyReader.DISCARD)
         .read(new ByteArrayInputStream(snapshot.toByteArray()), reports::incrementAndGet);
 
     assertThat(keys).hasValue(0);
     assertThat(reports).hasValueGreaterThan(1);
   }
 
-@Test
-void longStringIsExportedInPartsAfterTheKeysBetweenItsFragments() throws IOException {
-BareMachine shard = new BareMachine(new CommandTable(CommandGroups.ALL));
-byte[] content = new byte[SnapshotKeyReader.MAX_WHOLE_STRING_BYTES + 7];
-new Random(1).nextBytes(content);
-byte[] small = Ascii.bytes("a");
-byte[] large = Ascii.bytes("b"); // in an earlier slot
-long expiresAtMillis = 1L << 44;
-shard.execute(new byte[][] {Ascii.bytes("SET"), large, content, Ascii.bytes("PXAT"), Ascii.bytes("" + expiresAtMillis)});
-shard.execute(new byte[][] {Ascii.bytes("SET"), small, small});
-ByteArrayOutputStream snapshot = new ByteArrayOutputStream();
-shard.machine().beginSnapshot(snapshot::writeBytes);
-while (shard.machine().hasWork()) { shard.machine().step(1);
-if (snapshot.size() > content.length / 4) { shard.execute(new byte[][] {Ascii.bytes("DEL"), small}); } }
+  @Test
+  void longStringIsExportedInPartsAfterTheKeysBetweenItsFragments() throws IOException {
+    BareMachine shard = new BareMachine(new CommandTable(CommandGroups.ALL));
+    byte[] content = new byte[SnapshotKeyReader.MAX_WHOLE_STRING_BYTES + 7];
+    new Random(1).nextBytes(content);
+    byte[] small = Ascii.bytes("a");
+    byte[] large = Ascii.bytes("b"); // in an earlier slot
+    long expiresAtMillis = 1L << 44;
+    shard.execute(
+        new byte[][] {
+          Ascii.bytes("SET"), large, content, Ascii.bytes("PXAT"), Ascii.bytes("" + expiresAtMillis)
+        });
+    shard.execute(new byte[][] {Ascii.bytes("SET"), small, small});
+    ByteArrayOutputStream snapshot = new ByteArrayOutputStream();
+    shard.machine().beginSnapshot(snapshot::writeBytes);
+    while (shard.machine().hasWork()) {
+      shard.machine().step(1);
+      if (snapshot.size() > content.length / 4) {
+        shard.execute(new byte[][] {Ascii.bytes("DEL"), small});
+      }
+    }
 
-ByteArrayOutputStream exported = new ByteArrayOutputStream();
-LocalBackupSnapshots.exportKeys(() -> new ByteArrayInputStream(snapshot.toByteArray()), List.of(), piece -> exported.writeBytes(piece.getKeys().toByteArray()));
+    ByteArrayOutputStream exported = new ByteArrayOutputStream();
+    LocalBackupSnapshots.exportKeys(
+        () -> new ByteArrayInputStream(snapshot.toByteArray()),
+        List.of(),
+        piece -> exported.writeBytes(piece.getKeys().toByteArray()));
 
-ByteArrayOutputStream expected = new ByteArrayOutputStream();
-RdbKeyWriter writer = new RdbKeyWriter(expected::write);
-writer.key(small, StringValue.of(small), Expirable.NEVER);
-writer.key(large, StringValue.of(content), expiresAtMillis);
-writer.flush();
-assertThat(exported.toByteArray()).isEqualTo(expected.toByteArray());
-}
+    ByteArrayOutputStream expected = new ByteArrayOutputStream();
+    RdbKeyWriter writer = new RdbKeyWriter(expected::write);
+    writer.key(small, StringValue.of(small), Expirable.NEVER);
+    writer.key(large, StringValue.of(content), expiresAtMillis);
+    writer.flush();
+    assertThat(exported.toByteArray()).isEqualTo(expected.toByteArray());
+  }
 
   @ParameterizedTest
   @EnumSource(RdbVersion.class)

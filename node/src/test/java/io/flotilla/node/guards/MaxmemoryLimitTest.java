@@ -21,7 +21,12 @@ import org.junit.jupiter.api.Test;
 final class MaxmemoryLimitTest {
   private static final long MAX = 900;
 
-  record Size(long bytes, boolean canEvict, boolean isCurrent, long copyBytes) implements ShardSize { Size(long bytes, boolean canEvict, boolean isCurrent) { this(bytes, canEvict, isCurrent, 0); } }
+  record Size(long bytes, boolean canEvict, boolean isCurrent, long copyBytes)
+      implements ShardSize {
+    Size(long bytes, boolean canEvict, boolean isCurrent) {
+      this(bytes, canEvict, isCurrent, 0);
+    }
+  }
 
   private final Map<GroupId, Size> sizes = new HashMap<>();
   private ClusterView view = view(2, "allkeys-lru", "abc", "abc", "abc");

@@ -434,27 +434,27 @@ final class NodeMemoryTest {
     assertThat(a.collecting).as("waits as long as the cycle took").isFalse();
   }
 
-@Test
-void dataLeavesSpaceForCopiesOfAString() {
-Node a = new Node('a', 2048);
-sizes.put(shard(0), new Size(600 * MIB, false, true, 1024 * MIB));
-advance(TICK);
-assertThat(a.memory.isFull()).isFalse();
+  @Test
+  void dataLeavesSpaceForCopiesOfAString() {
+    Node a = new Node('a', 2048);
+    sizes.put(shard(0), new Size(600 * MIB, false, true, 1024 * MIB));
+    advance(TICK);
+    assertThat(a.memory.isFull()).isFalse();
 
-sizes.put(shard(0), new Size(900 * MIB, false, true, 1024 * MIB));
-assertThat(a.budget().freeBytes()).isZero();
-assertThat(a.memory.isFull()).isTrue();
+    sizes.put(shard(0), new Size(900 * MIB, false, true, 1024 * MIB));
+    assertThat(a.budget().freeBytes()).isZero();
+    assertThat(a.memory.isFull()).isTrue();
 
-store(0, 900);
-assertThat(a.memory.isFull()).isFalse();
-}
+    store(0, 900);
+    assertThat(a.memory.isFull()).isFalse();
+  }
 
-@Test
-void importsShareTheFreeHeap() {
-NodeMemory memory = new Node('a', 2048).memory;
-assertThat(memory.reserveForImport(1024 * MIB)).isTrue();
-assertThat(memory.reserveForImport(1024 * MIB)).isFalse();
-assertThat(memory.reserveForImport(-1024 * MIB)).isTrue();
-assertThat(memory.reserveForImport(1024 * MIB)).isTrue();
-}
+  @Test
+  void importsShareTheFreeHeap() {
+    NodeMemory memory = new Node('a', 2048).memory;
+    assertThat(memory.reserveForImport(1024 * MIB)).isTrue();
+    assertThat(memory.reserveForImport(1024 * MIB)).isFalse();
+    assertThat(memory.reserveForImport(-1024 * MIB)).isTrue();
+    assertThat(memory.reserveForImport(1024 * MIB)).isTrue();
+  }
 }

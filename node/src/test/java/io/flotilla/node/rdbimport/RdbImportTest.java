@@ -1,8 +1,5 @@
 package io.flotilla.node.rdbimport;
 
-import io.flotilla.statemachine.expiry.Expirable;
-import io.flotilla.statemachine.datatypes.StringValue;
-import io.flotilla.statemachine.rdb.RdbKeyWriter;
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -29,8 +26,11 @@ import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.command.CommandTable;
 import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.commands.CommandGroups;
+import io.flotilla.statemachine.datatypes.StringValue;
+import io.flotilla.statemachine.expiry.Expirable;
 import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.statemachine.ids.ShardId;
+import io.flotilla.statemachine.rdb.RdbKeyWriter;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.transcripts.BareMachine;
 import io.flotilla.testing.TestSeed;
@@ -715,19 +715,25 @@ final class RdbImportTest {
     assertThat(target.content()).isEqualTo(source.content());
   }
 
-@Test
-void longStringIsReadOnlyIfItFitsInTheHeap() {
-ByteArrayOutputStream file = new ByteArrayOutputStream();
-file.writeBytes(Ascii.bytes("REDIS0010"));
-RdbKeyWriter writer = new RdbKeyWriter(file::write);
-writer.key(Ascii.bytes("fits"), StringValue.of(new byte[2_000_000]), Expirable.NEVER);
-writer.beginString(Ascii.bytes("long"), 100_000_000, Expirable.NEVER);
-List<Long> amounts = new ArrayList<>();
-ImportBegin check = ImportBegin.newBuilder().setCheckOnly(true).build();
-ShardLeaders none = (group, request) -> { throw new AssertionError("a check loads nothing"); };
-RdbImport limited = new RdbImport(check, none, () -> VIEW, COMMAND_BYTES, () -> NOW, executor, progress -> {}).withHeap(bytes -> bytes < 150_000_000 && amounts.add(bytes));
+  @Test
+  void longStringIsReadOnlyIfItFitsInTheHeap() {
+    ByteArrayOutputStream file = new ByteArrayOutputStream();
+    file.writeBytes(Ascii.bytes("REDIS0010"));
+    RdbKeyWriter writer = new RdbKeyWriter(file::write);
+    writer.key(Ascii.bytes("fits"), StringValue.of(new byte[2_000_000]), Expirable.NEVER);
+    writer.beginString(Ascii.bytes("long"), 100_000_000, Expirable.NEVER);
+    List<Long> amounts = new ArrayList<>();
+    ImportBegin check = ImportBegin.newBuilder().setCheckOnly(true).build();
+    ShardLeaders none =
+        (group, request) -> {
+          throw new AssertionError("a check loads nothing");
+        };
+    RdbImport limited =
+        new RdbImport(check, none, () -> VIEW, COMMAND_BYTES, () -> NOW, executor, progress -> {})
+            .withHeap(bytes -> bytes < 150_000_000 && amounts.add(bytes));
 
-assertThatThrownBy(() -> limited.run(new ByteArrayInputStream(file.toByteArray()))).hasMessageContaining("100000000 bytes needs twice as much free heap");
-assertThat(amounts).containsExactly(4_000_000L, -2_000_000L, -2_000_000L);
-}
+    assertThatThrownBy(() -> limited.run(new ByteArrayInputStream(file.toByteArray())))
+        .hasMessageContaining("100000000 bytes needs twice as much free heap");
+    assertThat(amounts).containsExactly(4_000_000L, -2_000_000L, -2_000_000L);
+  }
 }

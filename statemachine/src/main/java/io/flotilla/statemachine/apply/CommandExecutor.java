@@ -79,7 +79,7 @@ final class CommandExecutor {
   private Permissions caller = Permissions.ALL;
   private Scope scope = Scope.CLUSTER;
   private boolean buildsReply;
-private boolean countsLoggedReads;
+  private boolean countsLoggedReads;
   private @Nullable Reply time;
   private boolean overLimit;
   private long publishedBytes;
@@ -474,8 +474,7 @@ private boolean countsLoggedReads;
       beginCommand(context.meter(), command, argv);
       return switch (command.body()) {
         case Body.Write write -> call(write, argv);
-        case Body.Read read ->
-            context.meter().checkedRead(executeLoggedRead(command, read, argv));
+        case Body.Read read -> context.meter().checkedRead(executeLoggedRead(command, read, argv));
         case Body.Fixed fixed -> fixed.reply();
         case Body.Node node -> RedisErrors.notForShard(command.fullName());
         case Body.Container container ->
@@ -563,11 +562,18 @@ private boolean countsLoggedReads;
     return scope.isPlain() || state.ownership.owns(HashSlot.of(channel));
   }
 
-void countLoggedReads(boolean on) { countsLoggedReads = on; }
+  void countLoggedReads(boolean on) {
+    countsLoggedReads = on;
+  }
 
-private Reply executeLoggedRead(Command command, Body.Read read, byte[][] argv) {
-databases.stats().countLoggedRead(countsLoggedReads);
-try { return executeRead(command, read, context, argv); } finally { databases.stats().countLoggedRead(false); } }
+  private Reply executeLoggedRead(Command command, Body.Read read, byte[][] argv) {
+    databases.stats().countLoggedRead(countsLoggedReads);
+    try {
+      return executeRead(command, read, context, argv);
+    } finally {
+      databases.stats().countLoggedRead(false);
+    }
+  }
 
   /** Executes a read that is not in the log. */
   private Reply executeMeteredRead(

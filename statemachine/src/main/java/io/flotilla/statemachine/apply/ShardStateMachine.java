@@ -589,8 +589,10 @@ public final class ShardStateMachine {
     executor.repliesNeeded(needed);
   }
 
-/** Sets whether the reads in subsequent entries count as this replica's hits and misses. */
-public void countLoggedReads(boolean on) { executor.countLoggedReads(on); }
+  /** Sets whether the reads in subsequent entries count as this replica's hits and misses. */
+  public void countLoggedReads(boolean on) {
+    executor.countLoggedReads(on);
+  }
 
   /** The replicated clock: the largest timestamp of all applied entries, in Unix milliseconds. */
   public long replicatedTimeMillis() {
@@ -737,8 +739,10 @@ public void countLoggedReads(boolean on) { executor.countLoggedReads(on); }
     return databases.bytes();
   }
 
-/** See {@link Databases#largestMutableStringBytes}. */
-public long largestMutableStringBytes() { return databases.largestMutableStringBytes(); }
+  /** See {@link Databases#largestMutableStringBytes}. */
+  public long largestMutableStringBytes() {
+    return databases.largestMutableStringBytes();
+  }
 
   /** The size of the chunks that no entry has consumed yet. */
   public long chunkBytes() {

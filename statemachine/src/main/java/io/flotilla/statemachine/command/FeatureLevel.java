@@ -121,7 +121,10 @@ public final class FeatureLevel {
   /** From this level on, XADD IDMPAUTO derives the same idempotent ID as Redis. */
   public static final int REDIS_IDMPAUTO = 4;
 
-  /** From this level on, OBJECT, integers in DUMP and the order of hash fields with TTLs are as in Redis 8. */
+  /**
+   * From this level on, OBJECT, integers in DUMP and the order of hash fields with TTLs are as in
+   * Redis 8.
+   */
   public static final int REDIS_8_ENCODINGS = 4;
 
   /** From this level on, a string can grow to 512 MiB, and a slot move sends it in parts. */

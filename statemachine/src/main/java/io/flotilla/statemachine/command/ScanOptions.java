@@ -2,7 +2,6 @@ package io.flotilla.statemachine.command;
 
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.Glob;
-import io.flotilla.statemachine.bytes.Integers;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -68,7 +67,8 @@ public record ScanOptions(@Nullable Glob pattern, long count, boolean namesOnly)
 
   /**
    * Parses the cursor at this index like C's {@code strtoul}. It is an unsigned 64-bit number, so
-   * values from 2⁶³ on are negative. Unlike Redis 8, it accepts empty and negative cursors, which clients send.
+   * values from 2⁶³ on are negative. Unlike Redis 8, it accepts empty and negative cursors, which
+   * clients send.
    */
   public static long cursor(int featureLevel, Arguments arguments, int index) {
     String text = Ascii.text(arguments.at(index));

@@ -171,10 +171,14 @@ public final class Databases {
     return size;
   }
 
-/** The capacity of the longest string that changes in place; 0 if it is below 1 MiB. */
-public long largestMutableStringBytes() { long largest = 0;
-for (Keyspace keyspace : shared.allocated) { largest = Math.max(largest, keyspace.sizes.largestMutableStringBytes()); }
-return largest; }
+  /** The capacity of the longest string that changes in place; 0 if it is below 1 MiB. */
+  public long largestMutableStringBytes() {
+    long largest = 0;
+    for (Keyspace keyspace : shared.allocated) {
+      largest = Math.max(largest, keyspace.sizes.largestMutableStringBytes());
+    }
+    return largest;
+  }
 
   /** The approximate heap size of the keys and values; the same on all replicas. */
   public long bytes() {

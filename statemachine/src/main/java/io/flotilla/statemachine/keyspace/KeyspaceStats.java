@@ -63,8 +63,8 @@ public final class KeyspaceStats {
 
   /**
    * The number of successful key lookups by this replica's reads since it started or since {@link
-   * #reset}. Not replicated state, because each read runs on one replica. Reads within a
-   * logged transaction or script count on the replica that proposed it.
+   * #reset}. Not replicated state, because each read runs on one replica. Reads within a logged
+   * transaction or script count on the replica that proposed it.
    */
   public long hits() {
     return hits;
@@ -92,10 +92,15 @@ public final class KeyspaceStats {
     misses = missesBefore;
   }
 
-/** Starts or stops counting the lookups of a read that is part of a log entry. */
-public void countLoggedRead(boolean on) { inLoggedRead = on; beginRead(); }
+  /** Starts or stops counting the lookups of a read that is part of a log entry. */
+  public void countLoggedRead(boolean on) {
+    inLoggedRead = on;
+    beginRead();
+  }
 
-boolean isInLoggedRead() { return inLoggedRead; }
+  boolean isInLoggedRead() {
+    return inLoggedRead;
+  }
 
   void beginRead() {
     counted = null;

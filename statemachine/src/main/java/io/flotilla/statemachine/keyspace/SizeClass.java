@@ -35,17 +35,22 @@ final class SizeClass {
   /** The capacities within one magnitude: 8 to 16 eighths of its least length. */
   private static final int CAPACITIES = 9;
 
-  /** From {@link #COUNT} up to here, long strings that change in place are classed by capacity. These classes never leave the node. */
+  /**
+   * From {@link #COUNT} up to here, long strings that change in place are classed by capacity.
+   * These classes never leave the node.
+   */
   static final int LOCAL_COUNT = COUNT + (MAGNITUDES - LONG_MAGNITUDE) * CAPACITIES;
 
   private SizeClass() {}
 
   static int of(Value value) {
     if (value instanceof StringValue string) {
-int magnitude = magnitude(string.length());
-if (magnitude < LONG_MAGNITUDE || !string.isChangedInPlace()) { return STRING + magnitude; }
-int eighths = Math.ceilDiv(string.length(), eighthOf(magnitude));
-return COUNT + (magnitude - LONG_MAGNITUDE) * CAPACITIES + eighths - 8;
+      int magnitude = magnitude(string.length());
+      if (magnitude < LONG_MAGNITUDE || !string.isChangedInPlace()) {
+        return STRING + magnitude;
+      }
+      int eighths = Math.ceilDiv(string.length(), eighthOf(magnitude));
+      return COUNT + (magnitude - LONG_MAGNITUDE) * CAPACITIES + eighths - 8;
     }
     return switch (value) {
       case ListValue list -> LIST + magnitude(list.size());
@@ -75,9 +80,15 @@ return COUNT + (magnitude - LONG_MAGNITUDE) * CAPACITIES + eighths - 8;
     return Math.min(MAGNITUDES - 1, Long.SIZE - Long.numberOfLeadingZeros(length));
   }
 
-static int magnitudeOfLocal(int localClass) { return LONG_MAGNITUDE + (localClass - COUNT) / CAPACITIES; }
+  static int magnitudeOfLocal(int localClass) {
+    return LONG_MAGNITUDE + (localClass - COUNT) / CAPACITIES;
+  }
 
-static long capacityOfLocal(int localClass) { return (8L + (localClass - COUNT) % CAPACITIES) * eighthOf(magnitudeOfLocal(localClass)); }
+  static long capacityOfLocal(int localClass) {
+    return (8L + (localClass - COUNT) % CAPACITIES) * eighthOf(magnitudeOfLocal(localClass));
+  }
 
-private static int eighthOf(int magnitude) { return (1 << (magnitude - 1)) / 8; }
+  private static int eighthOf(int magnitude) {
+    return (1 << (magnitude - 1)) / 8;
+  }
 }

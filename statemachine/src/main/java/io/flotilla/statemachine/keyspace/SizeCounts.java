@@ -55,11 +55,18 @@ final class SizeCounts {
 
   KeySizes current() {
     long[] counts = Arrays.copyOf(totals, SizeClass.COUNT);
-for (int local = SizeClass.COUNT; local < totals.length; local++) { counts[SizeClass.STRING + SizeClass.magnitudeOfLocal(local)] += totals[local]; }
-return new KeySizes(counts);
+    for (int local = SizeClass.COUNT; local < totals.length; local++) {
+      counts[SizeClass.STRING + SizeClass.magnitudeOfLocal(local)] += totals[local];
+    }
+    return new KeySizes(counts);
   }
 
-long largestMutableStringBytes() {
-for (int local = totals.length - 1; local >= SizeClass.COUNT; local--) { if (totals[local] > 0) { return SizeClass.capacityOfLocal(local); } }
-return 0; }
+  long largestMutableStringBytes() {
+    for (int local = totals.length - 1; local >= SizeClass.COUNT; local--) {
+      if (totals[local] > 0) {
+        return SizeClass.capacityOfLocal(local);
+      }
+    }
+    return 0;
+  }
 }

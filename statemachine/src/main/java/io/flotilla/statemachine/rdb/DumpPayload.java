@@ -48,7 +48,7 @@ public final class DumpPayload {
               beforeChunk.accept(length);
               chunks.add(Arrays.copyOfRange(bytes, from, from + length));
             });
-writer.packsIntegers = packsIntegers;
+    writer.packsIntegers = packsIntegers;
     writer.write(value);
     writer.littleEndian(RdbVersion.of(value).number, VERSION_BYTES);
     writer.flush();

@@ -1,6 +1,5 @@
 package io.flotilla.statemachine.rdb;
 
-import java.util.function.LongConsumer;
 import static io.flotilla.statemachine.rdb.RdbType.FIRST_VALKEY_VERSION;
 
 import io.flotilla.statemachine.bytes.Ascii;
@@ -14,6 +13,7 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.io.UncheckedIOException;
 import java.util.Locale;
+import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -455,6 +455,11 @@ public final class RdbFile {
     return this;
   }
 
-/** Reports the length of each string above 1 MiB before it is allocated. The listener may throw. */
-public RdbFile beforeLongStrings(LongConsumer listener) { source.beforeLongString = listener; return this; }
+  /**
+   * Reports the length of each string above 1 MiB before it is allocated. The listener may throw.
+   */
+  public RdbFile beforeLongStrings(LongConsumer listener) {
+    source.beforeLongString = listener;
+    return this;
+  }
 }

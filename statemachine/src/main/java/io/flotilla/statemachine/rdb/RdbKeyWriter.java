@@ -31,13 +31,20 @@ public final class RdbKeyWriter {
 
   /** Writes a key. The expiration time is in Unix milliseconds, or {@link Expirable#NEVER}. */
   public void key(byte[] key, Value value, long expiresAtMillis) {
-expiry(expiresAtMillis); writer.key(key, value); }
+    expiry(expiresAtMillis);
+    writer.key(key, value);
+  }
 
-/** Writes a string key up to its content, which the caller must write to the output next. */
-public void beginString(byte[] key, int length, long expiresAtMillis) {
-expiry(expiresAtMillis); sink.u8(RdbType.STRING); writer.string(key); writer.length(length); writer.flush(); }
+  /** Writes a string key up to its content, which the caller must write to the output next. */
+  public void beginString(byte[] key, int length, long expiresAtMillis) {
+    expiry(expiresAtMillis);
+    sink.u8(RdbType.STRING);
+    writer.string(key);
+    writer.length(length);
+    writer.flush();
+  }
 
-private void expiry(long expiresAtMillis) {
+  private void expiry(long expiresAtMillis) {
     if (expiresAtMillis != Expirable.NEVER) {
       sink.u8(RdbFile.EXPIRETIME_MILLIS);
       writer.littleEndian(expiresAtMillis, Long.BYTES);

@@ -1,6 +1,5 @@
 package io.flotilla.statemachine.rdb;
 
-import java.util.function.LongConsumer;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.ByteSource.CorruptException;
 import io.flotilla.statemachine.bytes.Integers;
@@ -11,6 +10,7 @@ import java.io.UncheckedIOException;
 import java.util.Arrays;
 import java.util.List;
 import java.util.function.Consumer;
+import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -59,7 +59,7 @@ final class RdbSource {
   /** Notified of each string; for a compressed string, before it is expanded. */
   RestoreMeter meter = RestoreMeter.UNLIMITED;
 
-LongConsumer beforeLongString = length -> {};
+  LongConsumer beforeLongString = length -> {};
 
   private long position;
   private long crc;
@@ -264,15 +264,19 @@ LongConsumer beforeLongString = length -> {};
               throw new CorruptException("no string begins with " + head);
             }
             long length = length(head);
-announce(length);
-yield raw(length);
+            announce(length);
+            yield raw(length);
           }
         };
     meter.stored(string.length);
     return string;
   }
 
-private void announce(long length) { if (length > STEP_BYTES && length <= maxStringBytes) { beforeLongString.accept(length); } }
+  private void announce(long length) {
+    if (length > STEP_BYTES && length <= maxStringBytes) {
+      beforeLongString.accept(length);
+    }
+  }
 
   private byte[] compressed() {
     long size = length();
@@ -288,7 +292,7 @@ private void announce(long length) { if (length > STEP_BYTES && length <= maxStr
     if (expanded > maxStringBytes && !file) {
       throw new CorruptException("compressed strings of " + expanded + " bytes");
     }
-announce(Math.max(size > maxStringBytes ? 0 : size, uncompressedSize));
+    announce(Math.max(size > maxStringBytes ? 0 : size, uncompressedSize));
     byte[] compressed = raw(size);
     meter.stored(uncompressedSize);
     return Lzf.expand(compressed, (int) uncompressedSize);

@@ -1,10 +1,9 @@
 package io.flotilla.statemachine.rdb;
 
-import java.util.Arrays;
-import io.flotilla.statemachine.bytes.Integers;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.ByteSink;
 import io.flotilla.statemachine.bytes.Doubles;
+import io.flotilla.statemachine.bytes.Integers;
 import io.flotilla.statemachine.datatypes.HashValue;
 import io.flotilla.statemachine.datatypes.ListValue;
 import io.flotilla.statemachine.datatypes.PackedElement;
@@ -18,6 +17,7 @@ import io.flotilla.statemachine.datatypes.StreamProducers;
 import io.flotilla.statemachine.datatypes.StreamValue;
 import io.flotilla.statemachine.datatypes.StringValue;
 import io.flotilla.statemachine.datatypes.Value;
+import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -39,13 +39,13 @@ final class RdbWriter {
   private static final int NODE_BYTES = 8192;
 
   private static final int CONTAINER_PACKED = 2;
-private static final int MAX_INTEGER_LENGTH = 11;
+  private static final int MAX_INTEGER_LENGTH = 11;
 
   private final ByteSink sink;
   private final @Nullable RdbSink output;
 
-/** Whether strings that are 32-bit integers get their short encoding. */
-boolean packsIntegers;
+  /** Whether strings that are 32-bit integers get their short encoding. */
+  boolean packsIntegers;
 
   RdbWriter(ByteSink sink) {
     this(sink, null);
@@ -191,16 +191,27 @@ boolean packsIntegers;
     string(bytes, bytes.length);
   }
 
-/** Writes the text as an integer of 1, 2 or 4 bytes, and returns whether it is one. */
-private boolean packInteger(byte[] text) {
-if (!Integers.isStrict(text)) { return false; }
-long number = Integers.parseStrict(text);
-if (number != (int) number) { return false; }
-int width = number == (byte) number ? 0 : number == (short) number ? 1 : 2;
-sink.u8(0xc0 | width); littleEndian(number, 1 << width); return true; }
+  /** Writes the text as an integer of 1, 2 or 4 bytes, and returns whether it is one. */
+  private boolean packInteger(byte[] text) {
+    if (!Integers.isStrict(text)) {
+      return false;
+    }
+    long number = Integers.parseStrict(text);
+    if (number != (int) number) {
+      return false;
+    }
+    int width = number == (byte) number ? 0 : number == (short) number ? 1 : 2;
+    sink.u8(0xc0 | width);
+    littleEndian(number, 1 << width);
+    return true;
+  }
 
   private void string(byte[] bytes, int length) {
-if (packsIntegers && length <= MAX_INTEGER_LENGTH && packInteger(Arrays.copyOf(bytes, length))) { return; }
+    if (packsIntegers
+        && length <= MAX_INTEGER_LENGTH
+        && packInteger(Arrays.copyOf(bytes, length))) {
+      return;
+    }
     length(length);
     if (output != null && length >= SPILL_BYTES) {
       flush();

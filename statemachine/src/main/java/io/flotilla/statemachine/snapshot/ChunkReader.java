@@ -60,8 +60,14 @@ public final class ChunkReader {
      */
     void key(int database, byte[] key, Value value, long expiresAtMillis, long version);
 
-/** May read all bytes of a large string and return true, instead of receiving it as a value. Small keys that lie between its fragments are passed to {@link #key} meanwhile. */
-default boolean readString(int database, byte[] key, long expiresAtMillis, int length, ByteSource content) { return false; }
+    /**
+     * May read all bytes of a large string and return true, instead of receiving it as a value.
+     * Small keys that lie between its fragments are passed to {@link #key} meanwhile.
+     */
+    default boolean readString(
+        int database, byte[] key, long expiresAtMillis, int length, ByteSource content) {
+      return false;
+    }
   }
 
   /**

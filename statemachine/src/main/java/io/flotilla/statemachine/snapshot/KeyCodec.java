@@ -36,16 +36,21 @@ final class KeyCodec {
     to.key(database, key, ValueCodec.decode(source, to.hash()), expiresAt, version);
   }
 
-/** Like {@link #decode}, but lets the consumer read a string in parts. */
-static void decodeLarge(ChunkReader.KeyConsumer to, int database, ByteSource source) {
+  /** Like {@link #decode}, but lets the consumer read a string in parts. */
+  static void decodeLarge(ChunkReader.KeyConsumer to, int database, ByteSource source) {
     byte[] key = source.block();
     long expiresAt = source.varint() + Expirable.NEVER;
     long version = source.signed();
-int tag = source.u8();
-if (!ValueCodec.isString(tag)) { to.key(database, key, ValueCodec.decode(tag, source, to.hash()), expiresAt, version); return; }
-int length = source.count(1);
-if (!to.readString(database, key, expiresAt, length, source)) { to.key(database, key, ValueCodec.string(tag, source.raw(length)), expiresAt, version); }
-}
+    int tag = source.u8();
+    if (!ValueCodec.isString(tag)) {
+      to.key(database, key, ValueCodec.decode(tag, source, to.hash()), expiresAt, version);
+      return;
+    }
+    int length = source.count(1);
+    if (!to.readString(database, key, expiresAt, length, source)) {
+      to.key(database, key, ValueCodec.string(tag, source.raw(length)), expiresAt, version);
+    }
+  }
 
   /** Reads the number of a database. */
   static int database(ByteSource source) {

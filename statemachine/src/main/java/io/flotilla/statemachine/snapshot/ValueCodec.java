@@ -122,11 +122,17 @@ final class ValueCodec {
     sink.u64(Double.doubleToRawLongBits(score));
   }
 
-static boolean isString(int code) { return code == Tag.STRING.code || code == Tag.STRING_CHANGED_IN_PLACE.code; }
+  static boolean isString(int code) {
+    return code == Tag.STRING.code || code == Tag.STRING_CHANGED_IN_PLACE.code;
+  }
 
-static StringValue string(int code, byte[] bytes) { return code == Tag.STRING.code ? StringValue.of(bytes) : StringValue.changedInPlace(bytes); }
+  static StringValue string(int code, byte[] bytes) {
+    return code == Tag.STRING.code ? StringValue.of(bytes) : StringValue.changedInPlace(bytes);
+  }
 
-  static Value decode(ByteSource source, SipHash hash) { return decode(source.u8(), source, hash); }
+  static Value decode(ByteSource source, SipHash hash) {
+    return decode(source.u8(), source, hash);
+  }
 
   static Value decode(int code, ByteSource source, SipHash hash) {
     Tag tag = Tag.of(code);

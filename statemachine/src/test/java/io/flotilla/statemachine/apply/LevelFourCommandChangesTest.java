@@ -1,6 +1,5 @@
 package io.flotilla.statemachine.apply;
 
-import java.io.IOException;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.flotilla.statemachine.acl.Permissions;
@@ -9,6 +8,7 @@ import io.flotilla.statemachine.log.EntryBudget;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.reply.ReplySize;
 import io.flotilla.statemachine.transcripts.Notation;
+import java.io.IOException;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
@@ -56,38 +56,40 @@ final class LevelFourCommandChangesTest {
   }
 
   @Test
-void largestMutableStringFollowsWritesAndSnapshots() throws IOException {
-shard.raised().run(0, "SETRANGE a 2097151 x");
-assertThat(shard.machine.largestMutableStringBytes()).isEqualTo(2 << 20);
-shard.run(1, "SETRANGE b 4000000 x");
-shard.run(0, "APPEND a x");
-shard.restore(shard.snapshot());
-assertThat(shard.machine.largestMutableStringBytes()).isEqualTo(4 << 20);
-shard.run(1, "FLUSHDB");
-assertThat(shard.machine.largestMutableStringBytes()).isEqualTo(9 << 18);
-shard.run(0, "SET a x");
-assertThat(shard.machine.largestMutableStringBytes()).isZero();
-}
-
-@Test
-void emptyAndNegativeCursorsStayValid() {
-shard.raised();
-for (String scan : List.of("SCAN ", "SSCAN k ", "HSCAN k ", "ZSCAN k ")) {
-for (String cursor : List.of("\"\"", "-1", "-9223372036854775808")) {
-assertThat(shard.run(0, scan + cursor)).isEqualTo("[\"0\", []]"); }
-assertThat(shard.run(0, scan + "\" \"")).isEqualTo("-ERR invalid cursor"); }
+  void largestMutableStringFollowsWritesAndSnapshots() throws IOException {
+    shard.raised().run(0, "SETRANGE a 2097151 x");
+    assertThat(shard.machine.largestMutableStringBytes()).isEqualTo(2 << 20);
+    shard.run(1, "SETRANGE b 4000000 x");
+    shard.run(0, "APPEND a x");
+    shard.restore(shard.snapshot());
+    assertThat(shard.machine.largestMutableStringBytes()).isEqualTo(4 << 20);
+    shard.run(1, "FLUSHDB");
+    assertThat(shard.machine.largestMutableStringBytes()).isEqualTo(9 << 18);
+    shard.run(0, "SET a x");
+    assertThat(shard.machine.largestMutableStringBytes()).isZero();
   }
 
-@Test
-void dumpPacksIntegers() {
-shard.run(0, "MSET a 10 b -129 c 2147483647 d 2147483648 e 01");
-assertThat(shard.run(0, "DUMP a")).startsWith("\"\\x00\\x0210");
-assertThat(shard.raised().run(0, "DUMP a")).startsWith("\"\\x00\\xc0\\n");
-assertThat(shard.run(0, "DUMP b")).startsWith("\"\\x00\\xc1\\x7f\\xff");
-assertThat(shard.run(0, "DUMP c")).startsWith("\"\\x00\\xc2\\xff\\xff\\xff\\x7f");
-assertThat(shard.run(0, "DUMP d")).startsWith("\"\\x00\\n2147483648");
-assertThat(shard.run(0, "DUMP e")).startsWith("\"\\x00\\x0201");
-}
+  @Test
+  void emptyAndNegativeCursorsStayValid() {
+    shard.raised();
+    for (String scan : List.of("SCAN ", "SSCAN k ", "HSCAN k ", "ZSCAN k ")) {
+      for (String cursor : List.of("\"\"", "-1", "-9223372036854775808")) {
+        assertThat(shard.run(0, scan + cursor)).isEqualTo("[\"0\", []]");
+      }
+      assertThat(shard.run(0, scan + "\" \"")).isEqualTo("-ERR invalid cursor");
+    }
+  }
+
+  @Test
+  void dumpPacksIntegers() {
+    shard.run(0, "MSET a 10 b -129 c 2147483647 d 2147483648 e 01");
+    assertThat(shard.run(0, "DUMP a")).startsWith("\"\\x00\\x0210");
+    assertThat(shard.raised().run(0, "DUMP a")).startsWith("\"\\x00\\xc0\\n");
+    assertThat(shard.run(0, "DUMP b")).startsWith("\"\\x00\\xc1\\x7f\\xff");
+    assertThat(shard.run(0, "DUMP c")).startsWith("\"\\x00\\xc2\\xff\\xff\\xff\\x7f");
+    assertThat(shard.run(0, "DUMP d")).startsWith("\"\\x00\\n2147483648");
+    assertThat(shard.run(0, "DUMP e")).startsWith("\"\\x00\\x0201");
+  }
 
   private void assertChanges(String line, String before, String after) {
     assertThat(shard.run(0, line)).isEqualTo(before);

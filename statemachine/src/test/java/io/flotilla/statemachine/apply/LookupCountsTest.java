@@ -1,6 +1,6 @@
 package io.flotilla.statemachine.apply;
 
-import io.flotilla.statemachine.command.FeatureLevel;
+import io.flotilla.statemachine.transcripts.Notation;
 import static io.flotilla.statemachine.apply.Lines.argv;
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -8,6 +8,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.flotilla.statemachine.bytes.HashSlot;
 import io.flotilla.statemachine.bytes.SipHash;
 import io.flotilla.statemachine.command.CommandTable;
+import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.commands.CommandGroups;
 import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.statemachine.log.BatchId;
@@ -44,7 +45,7 @@ class LookupCountsTest {
   }
 
   private static BatchItem single(String line) {
-    return new BatchItem.Single(argv(line));
+    return new BatchItem.Single(Notation.arguments(line));
   }
 
   private static BatchItem localRead(String line) {
@@ -97,17 +98,19 @@ class LookupCountsTest {
   }
 
   @Test
-void proposerCountsReadsInTransactionsAndScripts() {
-machine.apply(1, ++index, new LogEntry.Raise(1000, FeatureLevel.NEWEST));
-machine.countLoggedReads(true);
-write(new BatchItem.Transaction(List.of(), List.of(argv("GET a"), argv("INCR a"), argv("TTL b"))));
-expect(1, 1);
-write(single("EVAL \"for i=1,3 do redis.call('GET','c') redis.call('INCR','c') end\" 0"));
-expect(2, 1);
-}
+  void proposerCountsReadsInTransactionsAndScripts() {
+    machine.apply(1, ++index, new LogEntry.Raise(1000, FeatureLevel.NEWEST));
+    machine.countLoggedReads(true);
+    write(
+        new BatchItem.Transaction(
+            List.of(), List.of(argv("GET a"), argv("INCR a"), argv("TTL b"))));
+    expect(1, 1);
+    write(single("EVAL \"for i=1,3 do redis.call('GET','c') redis.call('INCR','c') end\" 0"));
+    expect(2, 1);
+  }
 
-@Test
-void otherReplicasDoNotCountLoggedReads() {
+  @Test
+  void otherReplicasDoNotCountLoggedReads() {
     write(new BatchItem.Transaction(List.of(), List.of(argv("GET a"), argv("GET b"))));
     expect(0, 0);
   }

@@ -123,7 +123,8 @@ final class DumpRestoreCommands {
     return Reply.bulk(
         DumpPayload.of(
             value,
-context.featureLevel() >= FeatureLevel.REDIS_8_ENCODINGS, chunkBytes -> {
+            context.featureLevel() >= FeatureLevel.REDIS_8_ENCODINGS,
+            chunkBytes -> {
               meter.scratch(chunkBytes);
               meter.reply(1, chunkBytes);
             }));
