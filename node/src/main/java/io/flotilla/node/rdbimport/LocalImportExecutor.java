@@ -23,6 +23,8 @@ import io.flotilla.statemachine.datatypes.Value;
 import io.flotilla.statemachine.keyspace.Databases;
 import io.flotilla.statemachine.log.BatchItem;
 import io.flotilla.statemachine.rdb.DumpPayload;
+import io.flotilla.statemachine.rdb.PayloadFormats;
+import io.flotilla.statemachine.rdb.RestoreMeter;
 import io.flotilla.statemachine.reply.Reply;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -298,7 +300,13 @@ public final class LocalImportExecutor {
 
   private static Value decode(byte[] payload) {
     try {
-      return DumpPayload.restore(payload, ANY_HASH, EncodingLimits.DEFAULT).value();
+      return DumpPayload.restore(
+              payload,
+              PayloadFormats.WITH_LONGER_STRINGS,
+              ANY_HASH,
+              EncodingLimits.DEFAULT,
+              RestoreMeter.UNLIMITED)
+          .value();
     } catch (CorruptException e) {
       throw new AssertionError("locally created payload is corrupt", e);
     }

@@ -1,6 +1,5 @@
 package io.flotilla.statemachine.apply;
 
-import io.flotilla.statemachine.transcripts.Notation;
 import static io.flotilla.statemachine.apply.Lines.argv;
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -14,6 +13,7 @@ import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.statemachine.log.BatchId;
 import io.flotilla.statemachine.log.BatchItem;
 import io.flotilla.statemachine.log.LogEntry;
+import io.flotilla.statemachine.transcripts.Notation;
 import java.util.List;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
