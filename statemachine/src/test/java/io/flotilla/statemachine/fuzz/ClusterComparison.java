@@ -23,6 +23,8 @@ final class ClusterComparison {
   private final List<Long> ourIds;
   private final List<Long> theirIds;
   private final Set<Integer> receiversOfNoLoop = new HashSet<>();
+  private final Set<Integer> receiversOfBroadcastNoLoop = new HashSet<>();
+  private boolean hasIndirectWrites;
   private boolean encodingsMayDiffer;
 
   /** A difference. Those with the same signature probably have the same cause. */
@@ -33,22 +35,32 @@ final class ClusterComparison {
     this.theirIds = theirIds;
   }
 
-  /**
-   * Notes which clients may receive more invalidations than from Redis. With NOLOOP and without
-   * BCAST, Redis silently stops tracking a key that the client writes, so its cache can become
-   * stale.
-   */
-  void noteTrackingModes(ClusterCase.Pipeline pipeline) {
-    for (FuzzCommand line : pipeline.commands()) {
-      String text = line.name().equals("CLIENT") ? line.formatted() : "";
-      if (text.contains("NOLOOP") && !text.contains("BCAST")) {
-        receiversOfNoLoop.add(
-            IntStream.range(0, ourIds.size())
-                .filter(target -> text.contains(ClusterCase.idPlaceholder(target)))
-                .findFirst()
-                .orElse(pipeline.client()));
+  /** Notes what {@link #mayGetMoreInvalidations} depends on. */
+  void note(ClusterCase.Action action) {
+    hasIndirectWrites |= action.kind() == ClusterCase.Kind.BLOCK;
+    for (ClusterCase.Pipeline pipeline : action.pipelines()) {
+      for (FuzzCommand line : pipeline.commands()) {
+        hasIndirectWrites |= !FuzzScripts.calledBy(line).isEmpty();
+        String text = line.name().equals("CLIENT") ? line.formatted() : "";
+        if (text.contains("NOLOOP")) {
+          int receiver =
+              IntStream.range(0, ourIds.size())
+                  .filter(target -> text.contains(ClusterCase.idPlaceholder(target)))
+                  .findFirst()
+                  .orElse(pipeline.client());
+          (text.contains("BCAST") ? receiversOfBroadcastNoLoop : receiversOfNoLoop).add(receiver);
+        }
       }
     }
+  }
+
+  /**
+   * With NOLOOP, Redis stops tracking a key that the client writes. With BCAST, that write instead
+   * hides one that a script or an unblocked client made earlier in the same pipeline.
+   */
+  private boolean mayGetMoreInvalidations(int client) {
+    return receiversOfNoLoop.contains(client)
+        || (hasIndirectWrites && receiversOfBroadcastNoLoop.contains(client));
   }
 
   /** Compares the replies to a pipeline, or to the commands of a transaction or script. */
@@ -126,7 +138,7 @@ final class ClusterComparison {
     }
     Set<String> ourKeys = invalidated(ours);
     Set<String> theirKeys = invalidated(theirs);
-    if (receiversOfNoLoop.contains(client)) {
+    if (mayGetMoreInvalidations(client)) {
       ourKeys.removeIf(key -> !theirKeys.contains(key) && !key.endsWith(" nil"));
     }
     String signature = ourKeys.containsAll(theirKeys) ? "extra invalidations" : "invalidations";

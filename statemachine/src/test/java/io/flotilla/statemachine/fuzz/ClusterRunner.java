@@ -62,7 +62,7 @@ final class ClusterRunner {
 
   private void perform(Action action) {
     action.pipelines().forEach(pipeline -> unblock(pipeline.client()));
-    action.pipelines().forEach(comparison::noteTrackingModes);
+    comparison.note(action);
     action.pipelines().forEach(ours::send);
     Pipeline first = action.pipelines().getFirst();
     switch (action.kind()) {
