@@ -157,7 +157,7 @@ final class TrackingAcrossNodesTest {
 
   @Test
   void noloopHidesOwnScriptWritesOnlyWithoutBroadcasting() {
-    String script = "EVAL redis.call('set','k',1) 0";
+    String script = "EVAL redis.call('set','k',1) 1 k";
     for (int node = 0; node < NAMES.size(); node++) {
       RespClient cache = connect(node, 3).expect("CLIENT TRACKING ON NOLOOP", "OK");
       cache.expect("EXISTS k", "1").expect(script, "nil").expect("CLIENT TRACKING OFF", "OK");
@@ -171,14 +171,14 @@ final class TrackingAcrossNodesTest {
     RespClient target = connect(0, 3);
     long id = Long.parseLong(target.call("CLIENT ID"));
     RespClient owner = connect(1, 3);
-    owner.pipeline("CLIENT TRACKING ON REDIRECT " + id, "MGET a b");
+    owner.pipeline("CLIENT TRACKING ON REDIRECT " + id, "MGET {k}a {k}b");
     owner.expectNext("OK").expectNext("[nil, nil]");
     owner.expect(
         "CLIENT TRACKING ON REDIRECT " + (id + 1000),
         "(error) ERR The client ID you want redirect to does not exist");
     target.expect("QUIT", "OK");
 
-    connect(2, 2).expect("MSET a 1 b 1", "OK");
+    connect(2, 2).expect("MSET {k}a 1 {k}b 1", "OK");
 
     String broken = "push[\"tracking-redir-broken\", " + id + "]";
     assertThat(owner.expect("CLIENT TRACKINGINFO", broken).expectNext(broken).reply())
