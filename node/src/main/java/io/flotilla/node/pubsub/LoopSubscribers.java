@@ -143,13 +143,13 @@ final class LoopSubscribers {
     int recipients =
         push(
             new Subject(message.topic(), message.channel()),
-            message.audience(),
+            message,
             message.toPush(channel));
     for (String pattern : message.patterns()) {
       recipients +=
           push(
               new Subject(Topic.PATTERN, pattern),
-              message.audience(),
+              message,
               message.toPush(channel, pattern));
     }
     return recipients;
@@ -171,10 +171,10 @@ final class LoopSubscribers {
     }
   }
 
-  private int push(Subject subject, Audience audience, Reply message) {
+  private int push(Subject subject, Message message, Reply push) {
     Set<Subscriber> all = subscribers.getOrDefault(subject, Set.of());
     for (Subscriber each : all) {
-      if (audience.includes(each) && each.push(message)) {
+      if (message.audience().includes(each) && each.push(subject, message, push)) {
         unflushed.add(each);
       }
     }
@@ -213,7 +213,7 @@ final class LoopSubscribers {
         byte[] name = Ascii.bytes(subject.name());
         if (!(routes.route(HashSlot.of(name), false) instanceof Route.Local)) {
           List.copyOf(subscribers.getOrDefault(subject, Set.of())).stream()
-              .filter(each -> !each.session().isPlain())
+              .filter(each -> !each.session().isPlain() && each.has(subject))
               .forEach(each -> each.session().push(each.unsubscribe(Topic.SHARD_CHANNEL, name)));
         }
       }

@@ -1,5 +1,7 @@
 package io.flotilla.node.pubsub;
 
+import org.jspecify.annotations.Nullable;
+import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.List;
@@ -12,10 +14,11 @@ import java.util.List;
  * @param payload the payload
  * @param patterns this node's subscribed patterns that match the channel
  * @param audience which of the subscribers receive it
+ * @param source the node that published it; null for this node
  */
 @SuppressWarnings("ArrayRecordComponent") // never compared
 record Message(
-    Topic topic, String channel, byte[] payload, List<String> patterns, Audience audience) {
+    Topic topic, String channel, byte[] payload, List<String> patterns, Audience audience, @Nullable NodeId source) {
   private static final Reply MESSAGE = Reply.bulk("message");
   private static final Reply PMESSAGE = Reply.bulk("pmessage");
   private static final Reply SMESSAGE = Reply.bulk("smessage");

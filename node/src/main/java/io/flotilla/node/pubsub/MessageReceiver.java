@@ -88,7 +88,7 @@ public final class MessageReceiver {
       if (number >= publisher.next) {
         publisher.begun &= number == publisher.next; // a message with a gap is incomplete
         publisher.next = number + 1;
-        onPart(publisher, part, flags);
+        onPart(from, publisher, part, flags);
       }
       number++;
     }
@@ -97,11 +97,11 @@ public final class MessageReceiver {
         () -> broker.whenDelivered(() -> responder.send(FrameKind.PUBLISH_ACK, ack)));
   }
 
-  private void onPart(Publisher publisher, byte[] part, int flags) {
+  private void onPart(NodeId from, Publisher publisher, byte[] part, int flags) {
     boolean begins = (flags & PubSubPeerFrames.BEGINS) != 0;
     boolean ends = (flags & PubSubPeerFrames.ENDS) != 0;
     if (begins && ends) {
-      PubSubPeerFrames.deliver(part, broker);
+      PubSubPeerFrames.deliver(part, from, broker);
       return;
     }
     if (begins) {
@@ -111,7 +111,7 @@ public final class MessageReceiver {
     publisher.parts.writeBytes(part);
     if (ends) {
       if (publisher.begun) {
-        PubSubPeerFrames.deliver(publisher.parts.toByteArray(), broker);
+        PubSubPeerFrames.deliver(publisher.parts.toByteArray(), from, broker);
       }
       publisher.parts.reset();
       publisher.begun = false;

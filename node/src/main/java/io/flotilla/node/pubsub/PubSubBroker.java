@@ -1,5 +1,8 @@
 package io.flotilla.node.pubsub;
 
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.node.pubsub.SubscriptionCounts.Subscription;
 import io.flotilla.node.routing.Router;
 import io.flotilla.node.session.GlobMatchBudget;
@@ -48,6 +51,13 @@ public final class PubSubBroker {
   private final PublishBacklog backlog = new PublishBacklog(BACKLOG_BYTES);
   private final Map<ConnectionLoop, LoopSubscribers> byLoop = new ConcurrentHashMap<>();
   private final SubscriptionCounts counts = new SubscriptionCounts();
+
+  /**
+   * The names of {@link Reservations}, which get messages but do not count as subscribers. Read
+   * before {@link #counts}, because a name is added there before it is removed here.
+   */
+  private final SubscriptionCounts reserved = new SubscriptionCounts();
+
   private volatile BiConsumer<Topic, String> changeListener = (topic, name) -> {};
 
   /** Whether a plain client has ever subscribed. */
@@ -93,9 +103,19 @@ public final class PubSubBroker {
 
   /** Must be called on the subscriber's loop. */
   void add(Topic topic, String name, Subscriber subscriber) {
+    register(counts, topic, name, subscriber);
+    changeListener.accept(topic, name);
+  }
+
+  /** Like {@link #add}, for a subscription that a transaction is about to make. */
+  void reserve(Subject subject, Subscriber subscriber) {
+    register(reserved, subject.topic(), subject.name(), subscriber);
+  }
+
+  private void register(SubscriptionCounts table, Topic topic, String name, Subscriber subscriber) {
     loopSubscribers(subscriber).add(topic, name, subscriber);
     synchronized (this) {
-      counts.add(topic, name, 1);
+      table.add(topic, name, 1);
       if (subscriber.session().isPlain()) {
         servesPlainClients = true;
       }
@@ -104,18 +124,32 @@ public final class PubSubBroker {
         listeningSinceNanos = System.nanoTime();
       }
     }
-    changeListener.accept(topic, name);
   }
 
   /** Must be called on the subscriber's loop. */
   void remove(Topic topic, String name, Subscriber subscriber) {
     loopSubscribers(subscriber).remove(topic, name, subscriber);
-    synchronized (this) {
-      counts.add(topic, name, -1);
+    unregister(counts, topic, name, subscriber);
+    changeListener.accept(topic, name);
+  }
+
+  /** Ends a reservation. Must be called on the subscriber's loop. */
+  void release(Subject subject, Subscriber subscriber) {
+    if (!subscriber.has(subject)) {
+      loopSubscribers(subscriber).remove(subject.topic(), subject.name(), subscriber);
+    }
+    unregister(reserved, subject.topic(), subject.name(), subscriber);
+  }
+
+  private synchronized void unregister(SubscriptionCounts table, Topic topic, String name, Subscriber subscriber) {
+      table.add(topic, name, -1);
       bytes -= OVERHEAD_BYTES + name.length();
       listening -= subscriber.dependsOnOtherNodes(topic) ? 1 : 0;
-    }
-    changeListener.accept(topic, name);
+  }
+
+  /** Every transaction with reservations has one for its marker's shard channel. */
+  boolean hasReservations() {
+    return !reserved.of(Topic.SHARD_CHANNEL).isEmpty();
   }
 
   private LoopSubscribers loopSubscribers(Subscriber subscriber) {
@@ -161,12 +195,14 @@ public final class PubSubBroker {
    * @return the number of recipients, counting a client once per matching subscription
    */
   int publish(byte[] channel, byte[] payload) {
-    return publish(channel, payload, Audience.ALL);
+    return publish(channel, payload, Audience.ALL, null);
   }
 
   /** Delivers a message to some of this node's subscribers. The result counts all of them. */
-  int publish(byte[] channel, byte[] payload, Audience audience) {
+  int publish(byte[] channel, byte[] payload, Audience audience, @Nullable NodeId source) {
     String name = Ascii.text(channel);
+    List<String> reservedPatterns = reservedPatterns(channel);
+    int reservations = reserved.subscribers(Topic.CHANNEL, name) + reservedPatterns.size();
     int subscribers = subscribers(Topic.CHANNEL, name);
     List<String> matching = List.of();
     Map<String, Subscription> patterns = counts.of(Topic.PATTERN);
@@ -180,8 +216,23 @@ public final class PubSubBroker {
         }
       }
     }
-    offer(subscribers, new Message(Topic.CHANNEL, name, payload, matching, audience));
+    if (!reservedPatterns.isEmpty()) {
+      matching = Stream.concat(matching.stream(), reservedPatterns.stream()).distinct().toList();
+    }
+    offer(subscribers + reservations, new Message(Topic.CHANNEL, name, payload, matching, audience, source));
     return subscribers;
+  }
+
+  private List<String> reservedPatterns(byte[] channel) {
+    Map<String, Subscription> patterns = reserved.of(Topic.PATTERN);
+    if (patterns.isEmpty()) {
+      return List.of();
+    }
+    GlobMatchBudget budget = new GlobMatchBudget(channel);
+    return patterns.entrySet().stream()
+        .filter(each -> matches(each.getKey(), each.getValue().pattern(), channel, budget))
+        .map(Map.Entry::getKey)
+        .toList();
   }
 
   /**
@@ -199,10 +250,11 @@ public final class PubSubBroker {
   }
 
   /** Like {@link #publish}, for a shard channel. */
-  int publishInShard(byte[] channel, byte[] payload) {
+  int publishInShard(byte[] channel, byte[] payload, @Nullable NodeId source) {
     String name = Ascii.text(channel);
+    int reservations = reserved.subscribers(Topic.SHARD_CHANNEL, name);
     int subscribers = subscribers(Topic.SHARD_CHANNEL, name);
-    offer(subscribers, new Message(Topic.SHARD_CHANNEL, name, payload, List.of(), Audience.ALL));
+    offer(subscribers + reservations, new Message(Topic.SHARD_CHANNEL, name, payload, List.of(), Audience.ALL, source));
     return subscribers;
   }
 

@@ -130,10 +130,11 @@ public final class PubSubCommands implements CommandFeature {
     PublishCommand publish = new PublishCommand(Topic.CHANNEL, broker, peers, relay, plain);
     PublishCommand shardPublish =
         new PublishCommand(Topic.SHARD_CHANNEL, broker, peers, relay, plain);
+    for (Topic topic : Topic.values()) {
+      SubscribeCommand subscribe = new SubscribeCommand(broker, plain, topic);
+      bindings.run(topic.subscribed(), subscribe).inEntry(topic.subscribed(), subscribe);
+    }
     bindings
-        .run("subscribe", new SubscribeCommand(broker, plain, Topic.CHANNEL))
-        .run("psubscribe", new SubscribeCommand(broker, plain, Topic.PATTERN))
-        .run("ssubscribe", new SubscribeCommand(broker, plain, Topic.SHARD_CHANNEL))
         .run("unsubscribe", new UnsubscribeCommand(broker, plain, Topic.CHANNEL))
         .run("punsubscribe", new UnsubscribeCommand(broker, plain, Topic.PATTERN))
         .run("sunsubscribe", new UnsubscribeCommand(broker, plain, Topic.SHARD_CHANNEL))

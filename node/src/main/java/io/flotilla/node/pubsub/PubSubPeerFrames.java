@@ -1,5 +1,6 @@
 package io.flotilla.node.pubsub;
 
+import io.flotilla.statemachine.ids.NodeId;
 import java.nio.ByteBuffer;
 
 /**
@@ -80,17 +81,17 @@ final class PubSubPeerFrames {
   }
 
   /** Decodes a received message and delivers it locally. */
-  static void deliver(byte[] message, PubSubBroker broker) {
+  static void deliver(byte[] message, NodeId from, PubSubBroker broker) {
     ByteBuffer in = ByteBuffer.wrap(message);
     int mark = in.getInt(0) < 0 ? in.getInt() : 0;
     byte[] channel = bytes(in, in.getInt());
     byte[] payload = bytes(in, in.remaining());
     if (mark == 0) {
-      broker.publish(channel, payload);
+      broker.publish(channel, payload, Audience.ALL, from);
     } else if (mark == Relayed.KEYSPACE_EVENT.mark) {
-      broker.publish(channel, payload, Audience.PLAIN);
+      broker.publish(channel, payload, Audience.PLAIN, from);
     } else if (mark == Relayed.SHARD_MESSAGE.mark) {
-      broker.publishInShard(channel, payload);
+      broker.publishInShard(channel, payload, from);
     } else if (mark == Relayed.EVENTS_LOST.mark) {
       broker.onMessagesLost(Loss.KEYSPACE_EVENTS);
     } else {

@@ -94,7 +94,7 @@ final class PublishCommand implements CommandRunner, EntryCommand {
     int receivers = plain.remoteReceivers(session, topic, argv[1]);
     if (topic == Topic.SHARD_CHANNEL) {
       relay.shardMessage(argv[1], argv[2]);
-      receivers += broker.publishInShard(argv[1], argv[2]);
+      receivers += broker.publishInShard(argv[1], argv[2], null);
     } else {
       peers.publish(argv[1], argv[2]);
       receivers += broker.publish(argv[1], argv[2]);

@@ -35,7 +35,7 @@ public final class ShardMessages implements PubSubListener {
 
   @Override
   public boolean hasSubscribers() {
-    return broker.count(Topic.CHANNEL) > 0 || broker.count(Topic.PATTERN) > 0;
+    return broker.hasReservations() || broker.count(Topic.CHANNEL) > 0 || broker.count(Topic.PATTERN) > 0;
   }
 
   @Override
@@ -88,7 +88,7 @@ public final class ShardMessages implements PubSubListener {
   private void publishEvent(int database, String family, String subject, byte[] payload) {
     byte[] channel = Ascii.bytes("__" + family + "@" + database + "__:" + subject);
     relay.keyspaceEvent(channel, payload);
-    broker.publish(channel, payload, database == 0 ? Audience.ALL : Audience.PLAIN);
+    broker.publish(channel, payload, database == 0 ? Audience.ALL : Audience.PLAIN, null);
   }
 
   @Override
@@ -101,7 +101,7 @@ public final class ShardMessages implements PubSubListener {
   public void publish(byte[] channel, byte[] payload, boolean inShard) {
     if (inShard) {
       relay.shardMessage(channel, payload);
-      broker.publishInShard(channel, payload);
+      broker.publishInShard(channel, payload, null);
     } else {
       peers.publish(channel, payload);
       broker.publish(channel, payload);

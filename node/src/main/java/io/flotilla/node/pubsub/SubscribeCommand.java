@@ -1,5 +1,7 @@
 package io.flotilla.node.pubsub;
 
+import io.flotilla.node.session.EntryCommand;
+import org.jspecify.annotations.Nullable;
 import io.flotilla.node.session.ClientRequest;
 import io.flotilla.node.session.CommandRunner;
 import io.flotilla.node.session.NodeCommand.ReplyCallback;
@@ -10,7 +12,7 @@ import java.util.Iterator;
 import java.util.List;
 
 /** SUBSCRIBE, PSUBSCRIBE and SSUBSCRIBE, which send one confirmation per name. */
-final class SubscribeCommand implements CommandRunner {
+final class SubscribeCommand implements CommandRunner, EntryCommand {
   private static final Reply TOO_MANY =
       Reply.error("ERR too many subscriptions on this node; raise client.subscription-mebibytes");
 
@@ -44,6 +46,16 @@ final class SubscribeCommand implements CommandRunner {
     replyInExec(session, subscribe(session, queued).iterator(), later);
   }
 
+  @Override
+  public byte @Nullable [][] argv(Session session, byte[][] argv) {
+    return !session.isClosed() && broker.hasCapacityFor(argv) ? Subscriber.of(session, broker, plain).reserve(topic, argv) : null;
+  }
+
+  @Override
+  public boolean onlyPrepares() {
+    return true;
+  }
+
   static void replyInExec(Session session, Iterator<Reply> replies, ReplyCallback later) {
     Reply first = replies.next();
     replies.forEachRemaining(session::push);
@@ -52,14 +64,14 @@ final class SubscribeCommand implements CommandRunner {
 
   private List<Reply> subscribe(Session session, ClientRequest request) {
     byte[][] argv = request.arguments();
-    Reply rejection = broker.hasCapacityFor(argv) ? null : TOO_MANY;
+    Subscriber subscriber = Subscriber.of(session, broker, plain);
+Reply rejection = subscriber.hasReserved(argv) || broker.hasCapacityFor(argv) ? null : TOO_MANY;
     if (rejection == null && topic == Topic.SHARD_CHANNEL) {
       rejection = PublishCommand.rejection(session, request);
     }
     if (rejection != null) {
       return List.of(rejection);
     }
-    Subscriber subscriber = Subscriber.of(session, broker, plain);
     if (topic == Topic.SHARD_CHANNEL && !session.isPlain()) {
       broker.watchRoutes(subscriber, session.context().router());
     }

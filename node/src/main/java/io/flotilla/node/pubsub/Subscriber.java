@@ -1,5 +1,6 @@
 package io.flotilla.node.pubsub;
 
+import org.jspecify.annotations.Nullable;
 import io.flotilla.node.session.ClientDescription;
 import io.flotilla.node.session.ClientMemory;
 import io.flotilla.node.session.ClientRequest;
@@ -34,6 +35,9 @@ final class Subscriber implements SessionFeature {
   /** Whether there are pushes that have not been flushed. */
   private boolean unflushed;
 
+  /** Null unless a transaction that subscribes is running. */
+  private @Nullable Reservations reservations;
+
   private long heldBytes;
 
   private volatile int channels;
@@ -60,6 +64,31 @@ final class Subscriber implements SessionFeature {
    */
   boolean dependsOnOtherNodes(Topic topic) {
     return topic != Topic.SHARD_CHANNEL || session.isPlain();
+  }
+
+  boolean has(Subject subject) {
+    return names.getOrDefault(subject.topic(), Set.of()).contains(subject.name());
+  }
+
+  /** See {@link Reservations#add}. */
+  byte[][] reserve(Topic topic, byte[][] argv) {
+    if (reservations == null) {
+      reservations = new Reservations(this, broker);
+    }
+    return reservations.add(topic, argv);
+  }
+
+  boolean hasReserved(byte[][] argv) {
+    return reservations != null && reservations.includes(argv);
+  }
+
+  @Override
+  public void transactionEnded() {
+    Reservations ended = reservations;
+    if (ended != null) {
+      reservations = null;
+      ended.end();
+    }
   }
 
   /** Subscribes unless already subscribed, and returns the confirmation. */
@@ -123,16 +152,23 @@ final class Subscriber implements SessionFeature {
    *
    * @return whether it is the first push since the last flush
    */
-  boolean push(Reply message) {
+  boolean push(Subject subject, Message message, Reply push) {
     boolean first = !unflushed;
     unflushed = true;
-    session.queuePush(message);
+    if (reservations == null || !reservations.hold(subject, message, push)) {
+session.queuePush(push);
+}
     return first;
   }
 
   void flush() {
     unflushed = false;
-    session.flushPushes();
+    if (reservations != null && reservations.exceedsLimit()) {
+session.context().counters().outputLimitDisconnections.increment();
+session.connection().abort();
+} else {
+session.flushPushes();
+}
   }
 
   /** As in Redis, closes a subscriber that has lost permission for one of its subscriptions. */
@@ -167,11 +203,12 @@ final class Subscriber implements SessionFeature {
 
   @Override
   public long heldBytes() {
-    return heldBytes;
+    return heldBytes + (reservations == null ? 0 : reservations.bytes());
   }
 
   @Override
   public void closed() {
+transactionEnded();
     removeAll();
   }
 

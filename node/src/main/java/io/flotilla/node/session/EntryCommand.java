@@ -14,6 +14,11 @@ public interface EntryCommand {
   /** Returns the command for the entry, or null if this call needs none. */
   byte @Nullable [][] argv(Session session, byte[][] argv);
 
+  /** Whether the runner still executes all of the command, instead of {@link #finish}. */
+  default boolean onlyPrepares() {
+    return false;
+  }
+
   /** Completes the command at its position in EXEC, after the entry has been applied. */
   default void finish(
       Session session, ClientRequest queued, Reply fromShard, NodeCommand.ReplyCallback callback) {

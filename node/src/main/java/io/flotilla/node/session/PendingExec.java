@@ -149,6 +149,9 @@ final class PendingExec {
       }
       int i = nextCommand++;
       ClientRequest each = commands.get(i);
+      if (plan.hasPreparation(i)) {
+nextShardReply++;
+}
       Reply rejection = access.rejection(i);
       if (rejection != null) {
         each.entry().recordRejection();
@@ -270,6 +273,10 @@ final class PendingExec {
   }
 
   private void finish(Reply reply) {
+    if (changesSession) {
+exec.replyStarted();
+session.transactionEnded();
+}
     exec.complete(reply);
     if (changesSession) {
       session

@@ -346,6 +346,10 @@ public final class Session implements ConnectionHandler, ConnectionListener {
     return transactions;
   }
 
+  void transactionEnded() {
+    features.forEach(SessionFeature::transactionEnded);
+  }
+
   ShardAccess shards() {
     return shards;
   }

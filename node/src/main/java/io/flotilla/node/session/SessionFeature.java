@@ -23,6 +23,9 @@ public interface SessionFeature {
   /** Called once when the connection has closed. No calls follow. */
   default void closed() {}
 
+  /** Called just before the reply to an EXEC whose node commands may change the session. */
+  default void transactionEnded() {}
+
   /** Called with the new permissions of the session's user. */
   default void recheck(Permissions permissions) {}
 

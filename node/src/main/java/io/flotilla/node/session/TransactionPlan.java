@@ -15,6 +15,7 @@ final class TransactionPlan {
 
   private final List<byte[][]> onShard = new ArrayList<>();
   private final BitSet entryCommands = new BitSet(0);
+  private final BitSet preparations = new BitSet(0);
   private boolean needsPermissions;
   private boolean holdsLaterRequests;
 
@@ -52,9 +53,9 @@ final class TransactionPlan {
   private void addEntryCommand(Session session, int position, ClientRequest queued) {
     EntryCommand part = session.context().registry().entryCommand(queued.entry());
     byte[][] argv = part == null ? null : part.argv(session, queued.arguments());
-    if (argv != null) {
+    if (part != null && argv != null) {
       onShard.add(argv);
-      entryCommands.set(position);
+      (part.onlyPrepares() ? preparations : entryCommands).set(position);
     }
   }
 
@@ -66,6 +67,11 @@ final class TransactionPlan {
   /** Whether the node command at this position has an {@link EntryCommand} among them. */
   boolean hasEntryCommand(int position) {
     return entryCommands.get(position);
+  }
+
+  /** Like {@link #hasEntryCommand}, for one that {@linkplain EntryCommand#onlyPrepares prepares}. */
+  boolean hasPreparation(int position) {
+    return preparations.get(position);
   }
 
   /** Whether the shard checks the ACL for any of them. */

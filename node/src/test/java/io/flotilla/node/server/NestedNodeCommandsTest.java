@@ -233,6 +233,22 @@ final class NestedNodeCommandsTest {
     assertThat(leaders).isEqualTo(1);
   }
 
+  @Test
+  void subscriptionStartsAtItsPosition() {
+    String publish = "EVAL redis.call(ARGV[1],'c',ARGV[2]) 1 a ";
+    for (String name : NAMES) {
+      for (String kind : List.of("", "P", "S")) {
+        String script = publish + (kind.equals("S") ? "SPUBLISH" : "PUBLISH");
+        try (RespClient client = new RespClient(nodes.port(name, "plain"))) {
+          assertThat(exec(client, script + " before", kind + "SUBSCRIBE c", script + " after"))
+              .endsWith("subscribe\", \"c\", 1], nil]");
+          assertThat(client.reply()).endsWith("\"c\", \"after\"]");
+          client.expect("RESET", "RESET");
+        }
+      }
+    }
+  }
+
   private static String exec(RespClient client, String... commands) {
     client.expect("MULTI", "OK");
     Stream.of(commands).forEach(command -> client.expect(command, "QUEUED"));
