@@ -59,8 +59,10 @@ public final class AclEnforcer implements CommandFeature, Authenticator, Request
   private final AclLog denials = new AclLog();
   private final LogThrottle failedLoginThrottle = new LogThrottle(Duration.ofSeconds(1));
 
-  /** The last password that CONFIG SET received on this node. Only in memory, for CONFIG GET. */
+  /** The last password of CONFIG SET that this node has seen. Only in memory, for CONFIG GET. */
   private volatile String lastRequirepass = "";
+
+  private volatile @Nullable String requirepassHash;
 
   /**
    * Creates an enforcer for the given users.
@@ -119,9 +121,15 @@ public final class AclEnforcer implements CommandFeature, Authenticator, Request
   }
 
   @Override
-  public void setRequirepass(String password) {
+  public String setRequirepass(String password) {
     cluster.setRequirepass(password);
     lastRequirepass = password;
+    return AclUser.hash(Ascii.bytes(password));
+  }
+
+  @Override
+  public void expectRequirepass(String hash) {
+    requirepassHash = hash;
   }
 
   @Override
@@ -140,6 +148,9 @@ public final class AclEnforcer implements CommandFeature, Authenticator, Request
             .acceptsPassword(password)) {
       Login.of(session, users).switchTo(account);
       session.authenticate(true);
+      if (requirepassHash != null && AclUser.hash(password).equals(requirepassHash)) {
+        lastRequirepass = Ascii.text(password);
+      }
       return true;
     }
     logDenial(session, new Denial(name, Denial.Reason.AUTH, "AUTH", 0), session.isInTransaction());

@@ -218,14 +218,14 @@ final class ConfigCommands {
               if (outcome instanceof Reply.Error error && !error.code().equals("UNCONFIRMED")) {
                 later.complete(outcome);
               } else {
-                apply(session, local, shared, rest -> later.complete(combined(outcome, rest)));
+                apply(session, local, shared, rest -> propagation.awaitPassword(session, () -> later.complete(combined(outcome, rest))));
               }
             });
   }
 
-  private static Reply setPassword(SessionContext context, String password) {
+  private Reply setPassword(SessionContext context, String password) {
     try {
-      context.registry().authenticator().setRequirepass(password);
+      propagation.setPassword(context, password);
       return Reply.OK;
     } catch (CommandException e) {
       return e.reply().code().equals("ERR")

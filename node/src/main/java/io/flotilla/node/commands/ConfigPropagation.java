@@ -20,6 +20,7 @@ import org.slf4j.LoggerFactory;
 final class ConfigPropagation {
   private static final Logger log = LoggerFactory.getLogger(ConfigPropagation.class);
   private static final String PREFIX = "config/";
+  private static final String PASSWORD_HASH = "requirepass-hash";
   private static final Executor POLL = CompletableFuture.delayedExecutor(2, TimeUnit.MILLISECONDS);
 
   private final ConfigParameters parameters;
@@ -31,6 +32,7 @@ final class ConfigPropagation {
     this.queries = queries;
     this.shared = shared;
     shared.subscribe(PREFIX, this::apply);
+shared.subscribe(PASSWORD_HASH, (context, name, hash) -> context.registry().authenticator().expectRequirepass(hash));
     queries.serve(
         Query.SETTINGS_APPLIED,
         request -> {
@@ -63,6 +65,20 @@ final class ConfigPropagation {
   void awaitSettings(Session session, ReplyCallback later) {
     byte[][] version = {PeerQueries.element(settingsVersion(session.context()))};
     queries.askAll(session, Query.SETTINGS_APPLIED, version, answers -> Reply.OK, later);
+  }
+
+  /** Sets {@code requirepass}. Blocks. The other nodes receive its hash a little later. */
+  void setPassword(SessionContext context, String password) {
+    shared.put(context, PASSWORD_HASH, context.registry().authenticator().setRequirepass(password));
+  }
+
+  /** For a plain client, waits until the other nodes have that hash. */
+  void awaitPassword(Session session, Runnable next) {
+    if (session.isPlain()) {
+      shared.spread(session, done -> next.run());
+    } else {
+      next.run();
+    }
   }
 
   /** A node of a newer version may send a name or value that this one does not accept. */

@@ -24,9 +24,16 @@ public interface Authenticator {
    * Replaces the default user's passwords on all nodes; an empty password removes them. Blocks, so
    * it must not be called on the loop.
    *
+   * @return the password's hash, for {@link #expectRequirepass} on the other nodes
    * @throws io.flotilla.statemachine.command.CommandException with the client's error
    */
-  void setRequirepass(String password);
+  String setRequirepass(String password);
+
+  /**
+   * Lets this node learn {@code requirepass} from the next login with a password of this hash. The
+   * passwords of ACL SETUSER thus stay secret, and none is sent between nodes. Thread-safe.
+   */
+  void expectRequirepass(String hash);
 
   /** Whether a new connection is served without authenticating. */
   boolean isOpen(SessionContext context);

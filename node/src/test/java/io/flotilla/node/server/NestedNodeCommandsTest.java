@@ -249,6 +249,20 @@ final class NestedNodeCommandsTest {
     }
   }
 
+  @Test
+  void everyNodeReturnsRequirepassButNoOtherPassword() {
+    try {
+      clients.getFirst().expect("CONFIG SET requirepass secret", "OK");
+      clients.getFirst().expect("ACL SETUSER default >hidden", "OK");
+      for (RespClient client : clients) {
+        assertThat(exec(client, "AUTH secret", "AUTH hidden", "CONFIG GET requirepass"))
+            .isEqualTo("[OK, OK, [\"requirepass\", \"secret\"]]");
+      }
+    } finally {
+      clients.getFirst().expect("CONFIG SET requirepass ", "OK");
+    }
+  }
+
   private static String exec(RespClient client, String... commands) {
     client.expect("MULTI", "OK");
     Stream.of(commands).forEach(command -> client.expect(command, "QUEUED"));
