@@ -1,5 +1,6 @@
 package io.flotilla.node.commands;
 
+import java.util.Arrays;
 import io.flotilla.node.clusterwide.PeerQueries;
 import io.flotilla.node.clusterwide.PeerQueries.Query;
 import io.flotilla.node.clusterwide.PeerQueries.Request;
@@ -33,7 +34,7 @@ public final class ClientList {
         .inOrder(
             "client|info",
             CommandUtils.prompt(
-                (session, argv) -> verbatim(line(session, requestBytes(argv)) + "\n")))
+                (session, argv) -> verbatim(callerLine(session, argv) + "\n")))
         .inOrder(
             "client|list", queries.command(Query.CLIENT_LIST, (argv, answers) -> joined(answers)))
         .inOrder("client|kill", queries.command(Query.CLIENT_KILL, ClientList::killed));
@@ -56,8 +57,7 @@ public final class ClientList {
     StringBuilder lines = new StringBuilder();
     for (Session each : covered(request)) {
       if (filter.test(each)) {
-        long runningBytes = isCaller(each, request) ? requestBytes(request.argv()) : 0;
-        lines.append(line(each, runningBytes)).append('\n');
+        lines.append(isCaller(each, request) ? callerLine(each, request.argv()) : line(each)).append('\n');
       }
     }
     return lines.toString().getBytes(StandardCharsets.ISO_8859_1);
@@ -91,16 +91,12 @@ public final class ClientList {
 
   /** Formats a client as CLIENT LIST shows it to other clients. */
   public static String line(Session session) {
-    return line(session, 0);
+    return description(session, 0).toString();
   }
 
-  /**
-   * Formats a client for CLIENT LIST.
-   *
-   * @param runningBytes size in bytes of the running request, if this client is the caller
-   */
-  private static String line(Session session, long runningBytes) {
-    return description(session, runningBytes).toString();
+  /** Formats the client whose request is running. */
+  private static String callerLine(Session session, byte[][] argv) {
+    return description(session, requestBytes(argv)).set("argv-mem", Arrays.stream(argv).mapToLong(each -> each.length).sum()).toString();
   }
 
   static ClientDescription description(Session session, long runningBytes) {

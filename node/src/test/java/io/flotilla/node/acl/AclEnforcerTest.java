@@ -294,6 +294,8 @@ final class AclEnforcerTest {
 
   @Test
   void supportsSubcommandsUsedByTools() {
+    assertThat(admin.call("ACL CAT")).contains("\"string\", \"array\", \"bitmap\"");
+    admin.expect("ACL CAT array", "[]");
     assertThat(admin.call("ACL CAT transaction")).contains("\"multi\"").doesNotContain("\"get\"");
     assertThat(admin.call("ACL GENPASS 9")).matches("\"[0-9a-f]{3}\"");
     assertThat(admin.call("ACL HELP")).contains("SETUSER");

@@ -418,7 +418,7 @@ class NodeCommandsTest {
   void queryBufferIncludesCallersOwnRequest() {
     try (RespClient client = node.connect()) {
       assertThat(client.call("CLIENT LIST")).contains(" qbuf=26 ").contains(" obl=0 oll=0 omem=0 ");
-      assertThat(client.call("CLIENT INFO")).contains(" qbuf=26 ");
+      assertThat(client.call("CLIENT INFO")).contains(" qbuf=26 ", " argv-mem=10 ");
     }
   }
 
