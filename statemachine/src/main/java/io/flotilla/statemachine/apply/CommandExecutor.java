@@ -399,11 +399,16 @@ final class CommandExecutor {
       if (isSelect(argv)) {
         int database = DatabaseArguments.parse(argv[1]);
         selected = database == DatabaseArguments.INVALID ? selected : scope.withDatabase(database);
-      } else if (command != null && command.acceptsCount(argv.length)) {
+      } else if (command != null && command.acceptsCount(argv.length) && !isNodeCall(command)) {
         requiredSlots.addCommand(selected, command, argv, false);
       }
     }
     return requiredSlots.rejection(scope);
+  }
+
+  /** These need no slot: the channel of SPUBLISH is not a key. */
+  private boolean isNodeCall(Command command) {
+    return command.body() instanceof Body.Node && state.featureLevel >= FeatureLevel.NODE_COMMANDS_IN_ENTRY;
   }
 
   private long storedArgumentBytes(BatchItem.Transaction transaction) {
