@@ -163,7 +163,12 @@ final class AclCommands {
     if (argv.length != 3) {
       return argv.length > 3
           ? ErrorReplies.tooManyArguments(argv)
-          : bulkArray(Arrays.stream(AclCategory.values()).flatMap(each -> each == AclCategory.STRING ? Stream.of(each.redisName(), "array") : Stream.of(each.redisName())));
+          : bulkArray(
+              Arrays.stream(AclCategory.values())
+                  .flatMap(each ->
+                      each == AclCategory.STRING
+                          ? Stream.of(each.redisName(), "array")
+                          : Stream.of(each.redisName())));
     }
     if (Ascii.equalsIgnoreCase(argv[2], "ARRAY")) {
       return Reply.EMPTY_ARRAY; // Rules may name it, but its commands are not supported.

@@ -1,6 +1,5 @@
 package io.flotilla.node.commands;
 
-import java.util.Arrays;
 import io.flotilla.node.clusterwide.PeerQueries;
 import io.flotilla.node.clusterwide.PeerQueries.Query;
 import io.flotilla.node.clusterwide.PeerQueries.Request;
@@ -12,6 +11,7 @@ import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.reply.Reply;
 import java.io.ByteArrayOutputStream;
 import java.nio.charset.StandardCharsets;
+import java.util.Arrays;
 import java.util.List;
 import java.util.function.Predicate;
 
@@ -33,8 +33,7 @@ public final class ClientList {
     bindings
         .inOrder(
             "client|info",
-            CommandUtils.prompt(
-                (session, argv) -> verbatim(callerLine(session, argv) + "\n")))
+            CommandUtils.prompt((session, argv) -> verbatim(callerLine(session, argv) + "\n")))
         .inOrder(
             "client|list", queries.command(Query.CLIENT_LIST, (argv, answers) -> joined(answers)))
         .inOrder("client|kill", queries.command(Query.CLIENT_KILL, ClientList::killed));
@@ -57,7 +56,9 @@ public final class ClientList {
     StringBuilder lines = new StringBuilder();
     for (Session each : covered(request)) {
       if (filter.test(each)) {
-        lines.append(isCaller(each, request) ? callerLine(each, request.argv()) : line(each)).append('\n');
+        lines
+            .append(isCaller(each, request) ? callerLine(each, request.argv()) : line(each))
+            .append('\n');
       }
     }
     return lines.toString().getBytes(StandardCharsets.ISO_8859_1);
@@ -96,7 +97,9 @@ public final class ClientList {
 
   /** Formats the client whose request is running. */
   private static String callerLine(Session session, byte[][] argv) {
-    return description(session, requestBytes(argv)).set("argv-mem", Arrays.stream(argv).mapToLong(each -> each.length).sum()).toString();
+    return description(session, requestBytes(argv))
+        .set("argv-mem", Arrays.stream(argv).mapToLong(each -> each.length).sum())
+        .toString();
   }
 
   static ClientDescription description(Session session, long runningBytes) {

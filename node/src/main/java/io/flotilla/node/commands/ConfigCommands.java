@@ -218,7 +218,13 @@ final class ConfigCommands {
               if (outcome instanceof Reply.Error error && !error.code().equals("UNCONFIRMED")) {
                 later.complete(outcome);
               } else {
-                apply(session, local, shared, rest -> propagation.awaitPassword(session, () -> later.complete(combined(outcome, rest))));
+                apply(
+                    session,
+                    local,
+                    shared,
+                    rest ->
+                        propagation.awaitPassword(
+                            session, () -> later.complete(combined(outcome, rest))));
               }
             });
   }

@@ -32,7 +32,9 @@ final class ConfigPropagation {
     this.queries = queries;
     this.shared = shared;
     shared.subscribe(PREFIX, this::apply);
-shared.subscribe(PASSWORD_HASH, (context, name, hash) -> context.registry().authenticator().expectRequirepass(hash));
+    shared.subscribe(
+        PASSWORD_HASH,
+        (context, name, hash) -> context.registry().authenticator().expectRequirepass(hash));
     queries.serve(
         Query.SETTINGS_APPLIED,
         request -> {

@@ -141,16 +141,10 @@ final class LoopSubscribers {
   private int deliver(Message message) {
     Reply channel = message.channelName();
     int recipients =
-        push(
-            new Subject(message.topic(), message.channel()),
-            message,
-            message.toPush(channel));
+        push(new Subject(message.topic(), message.channel()), message, message.toPush(channel));
     for (String pattern : message.patterns()) {
       recipients +=
-          push(
-              new Subject(Topic.PATTERN, pattern),
-              message,
-              message.toPush(channel, pattern));
+          push(new Subject(Topic.PATTERN, pattern), message, message.toPush(channel, pattern));
     }
     return recipients;
   }

@@ -1,10 +1,10 @@
 package io.flotilla.node.pubsub;
 
-import org.jspecify.annotations.Nullable;
-import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.statemachine.bytes.Ascii;
+import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A message queued for this node's subscribers, which share its bytes.
@@ -18,7 +18,12 @@ import java.util.List;
  */
 @SuppressWarnings("ArrayRecordComponent") // never compared
 record Message(
-    Topic topic, String channel, byte[] payload, List<String> patterns, Audience audience, @Nullable NodeId source) {
+    Topic topic,
+    String channel,
+    byte[] payload,
+    List<String> patterns,
+    Audience audience,
+    @Nullable NodeId source) {
   private static final Reply MESSAGE = Reply.bulk("message");
   private static final Reply PMESSAGE = Reply.bulk("pmessage");
   private static final Reply SMESSAGE = Reply.bulk("smessage");

@@ -1,8 +1,5 @@
 package io.flotilla.node.pubsub;
 
-import java.util.stream.Stream;
-import org.jspecify.annotations.Nullable;
-import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.node.pubsub.SubscriptionCounts.Subscription;
 import io.flotilla.node.routing.Router;
 import io.flotilla.node.session.GlobMatchBudget;
@@ -10,6 +7,7 @@ import io.flotilla.node.shard.hooks.ConnectionLoop;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.Glob;
 import io.flotilla.statemachine.command.CommandException;
+import io.flotilla.statemachine.ids.NodeId;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -17,6 +15,8 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BiConsumer;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Tracks this node's subscriptions and routes messages to them.
@@ -141,10 +141,11 @@ public final class PubSubBroker {
     unregister(reserved, subject.topic(), subject.name(), subscriber);
   }
 
-  private synchronized void unregister(SubscriptionCounts table, Topic topic, String name, Subscriber subscriber) {
-      table.add(topic, name, -1);
-      bytes -= OVERHEAD_BYTES + name.length();
-      listening -= subscriber.dependsOnOtherNodes(topic) ? 1 : 0;
+  private synchronized void unregister(
+      SubscriptionCounts table, Topic topic, String name, Subscriber subscriber) {
+    table.add(topic, name, -1);
+    bytes -= OVERHEAD_BYTES + name.length();
+    listening -= subscriber.dependsOnOtherNodes(topic) ? 1 : 0;
   }
 
   /** Every transaction with reservations has one for its marker's shard channel. */
@@ -219,7 +220,9 @@ public final class PubSubBroker {
     if (!reservedPatterns.isEmpty()) {
       matching = Stream.concat(matching.stream(), reservedPatterns.stream()).distinct().toList();
     }
-    offer(subscribers + reservations, new Message(Topic.CHANNEL, name, payload, matching, audience, source));
+    offer(
+        subscribers + reservations,
+        new Message(Topic.CHANNEL, name, payload, matching, audience, source));
     return subscribers;
   }
 
@@ -254,7 +257,9 @@ public final class PubSubBroker {
     String name = Ascii.text(channel);
     int reservations = reserved.subscribers(Topic.SHARD_CHANNEL, name);
     int subscribers = subscribers(Topic.SHARD_CHANNEL, name);
-    offer(subscribers + reservations, new Message(Topic.SHARD_CHANNEL, name, payload, List.of(), Audience.ALL, source));
+    offer(
+        subscribers + reservations,
+        new Message(Topic.SHARD_CHANNEL, name, payload, List.of(), Audience.ALL, source));
     return subscribers;
   }
 

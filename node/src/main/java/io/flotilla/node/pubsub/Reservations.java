@@ -3,8 +3,8 @@ package io.flotilla.node.pubsub;
 import io.flotilla.node.session.ClientType;
 import io.flotilla.node.session.Session;
 import io.flotilla.statemachine.bytes.Ascii;
-import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.ids.NodeId;
+import io.flotilla.statemachine.reply.Reply;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.HashMap;
@@ -105,7 +105,7 @@ final class Reservations {
     Session session = subscriber.session();
     for (int i = 0; i < held.size(); i++) {
       Subject subject = held.get(i).subject();
-if (!markers.containsKey(subject) || (subscriber.has(subject) && !precedesMarker(i))) {
+      if (!markers.containsKey(subject) || (subscriber.has(subject) && !precedesMarker(i))) {
         session.queuePush(held.get(i).push());
       }
     }

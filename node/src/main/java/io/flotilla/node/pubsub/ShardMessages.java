@@ -35,7 +35,9 @@ public final class ShardMessages implements PubSubListener {
 
   @Override
   public boolean hasSubscribers() {
-    return broker.hasReservations() || broker.count(Topic.CHANNEL) > 0 || broker.count(Topic.PATTERN) > 0;
+    return broker.hasReservations()
+        || broker.count(Topic.CHANNEL) > 0
+        || broker.count(Topic.PATTERN) > 0;
   }
 
   @Override

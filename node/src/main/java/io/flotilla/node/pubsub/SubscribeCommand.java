@@ -1,15 +1,15 @@
 package io.flotilla.node.pubsub;
 
-import io.flotilla.node.session.EntryCommand;
-import org.jspecify.annotations.Nullable;
 import io.flotilla.node.session.ClientRequest;
 import io.flotilla.node.session.CommandRunner;
+import io.flotilla.node.session.EntryCommand;
 import io.flotilla.node.session.NodeCommand.ReplyCallback;
 import io.flotilla.node.session.Session;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.ArrayList;
 import java.util.Iterator;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /** SUBSCRIBE, PSUBSCRIBE and SSUBSCRIBE, which send one confirmation per name. */
 final class SubscribeCommand implements CommandRunner, EntryCommand {
@@ -48,7 +48,9 @@ final class SubscribeCommand implements CommandRunner, EntryCommand {
 
   @Override
   public byte @Nullable [][] argv(Session session, byte[][] argv) {
-    return !session.isClosed() && broker.hasCapacityFor(argv) ? Subscriber.of(session, broker, plain).reserve(topic, argv) : null;
+    return !session.isClosed() && broker.hasCapacityFor(argv)
+        ? Subscriber.of(session, broker, plain).reserve(topic, argv)
+        : null;
   }
 
   @Override
@@ -65,7 +67,7 @@ final class SubscribeCommand implements CommandRunner, EntryCommand {
   private List<Reply> subscribe(Session session, ClientRequest request) {
     byte[][] argv = request.arguments();
     Subscriber subscriber = Subscriber.of(session, broker, plain);
-Reply rejection = subscriber.hasReserved(argv) || broker.hasCapacityFor(argv) ? null : TOO_MANY;
+    Reply rejection = subscriber.hasReserved(argv) || broker.hasCapacityFor(argv) ? null : TOO_MANY;
     if (rejection == null && topic == Topic.SHARD_CHANNEL) {
       rejection = PublishCommand.rejection(session, request);
     }

@@ -1,6 +1,5 @@
 package io.flotilla.node.pubsub;
 
-import org.jspecify.annotations.Nullable;
 import io.flotilla.node.session.ClientDescription;
 import io.flotilla.node.session.ClientMemory;
 import io.flotilla.node.session.ClientRequest;
@@ -16,6 +15,7 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The subscriptions of one connection. While it has any, the client is in the {@code pubsub} class:
@@ -156,19 +156,19 @@ final class Subscriber implements SessionFeature {
     boolean first = !unflushed;
     unflushed = true;
     if (reservations == null || !reservations.hold(subject, message, push)) {
-session.queuePush(push);
-}
+      session.queuePush(push);
+    }
     return first;
   }
 
   void flush() {
     unflushed = false;
     if (reservations != null && reservations.exceedsLimit()) {
-session.context().counters().outputLimitDisconnections.increment();
-session.connection().abort();
-} else {
-session.flushPushes();
-}
+      session.context().counters().outputLimitDisconnections.increment();
+      session.connection().abort();
+    } else {
+      session.flushPushes();
+    }
   }
 
   /** As in Redis, closes a subscriber that has lost permission for one of its subscriptions. */
@@ -208,7 +208,7 @@ session.flushPushes();
 
   @Override
   public void closed() {
-transactionEnded();
+    transactionEnded();
     removeAll();
   }
 

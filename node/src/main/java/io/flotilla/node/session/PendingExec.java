@@ -150,8 +150,8 @@ final class PendingExec {
       int i = nextCommand++;
       ClientRequest each = commands.get(i);
       if (plan.hasPreparation(i)) {
-nextShardReply++;
-}
+        nextShardReply++;
+      }
       Reply rejection = access.rejection(i);
       if (rejection != null) {
         each.entry().recordRejection();
@@ -274,9 +274,9 @@ nextShardReply++;
 
   private void finish(Reply reply) {
     if (changesSession) {
-exec.replyStarted();
-session.transactionEnded();
-}
+      exec.replyStarted();
+      session.transactionEnded();
+    }
     exec.complete(reply);
     if (changesSession) {
       session

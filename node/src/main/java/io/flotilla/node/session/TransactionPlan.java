@@ -69,7 +69,9 @@ final class TransactionPlan {
     return entryCommands.get(position);
   }
 
-  /** Like {@link #hasEntryCommand}, for one that {@linkplain EntryCommand#onlyPrepares prepares}. */
+  /**
+   * Like {@link #hasEntryCommand}, for one that {@linkplain EntryCommand#onlyPrepares prepares}.
+   */
   boolean hasPreparation(int position) {
     return preparations.get(position);
   }

@@ -1,7 +1,7 @@
 package io.flotilla.node.pubsub;
 
-import static org.awaitility.Awaitility.await;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import io.flotilla.node.session.RespClient;
 import io.flotilla.node.session.TestNode;

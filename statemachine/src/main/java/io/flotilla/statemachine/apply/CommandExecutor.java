@@ -408,7 +408,8 @@ final class CommandExecutor {
 
   /** These need no slot: the channel of SPUBLISH is not a key. */
   private boolean isNodeCall(Command command) {
-    return command.body() instanceof Body.Node && state.featureLevel >= FeatureLevel.NODE_COMMANDS_IN_ENTRY;
+    return command.body() instanceof Body.Node
+        && state.featureLevel >= FeatureLevel.NODE_COMMANDS_IN_ENTRY;
   }
 
   private long storedArgumentBytes(BatchItem.Transaction transaction) {
