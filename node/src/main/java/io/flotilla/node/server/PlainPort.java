@@ -114,7 +114,8 @@ final class PlainPort implements AutoCloseable {
   /** Opens the port once a leader responds, and keeps checking that one does. */
   void open(NodeShutdown shutdown) throws InterruptedException {
     long deadline = System.nanoTime() + FIRST_CONTACT_TIMEOUT.toNanos();
-    while (!shouldListen() && System.nanoTime() - deadline < 0) {
+    // The wait for the shared values has its own limit.
+    while (!shouldListen() && (canServe() || System.nanoTime() - deadline < 0)) {
       if (shutdown.awaitStopRequest(5)) {
         return;
       }
@@ -124,13 +125,16 @@ final class PlainPort implements AutoCloseable {
     var unused = checks.scheduleWithFixedDelay(this::check, millis, millis, TimeUnit.MILLISECONDS);
   }
 
-  /** Below its feature level the port is open, so that clients get an error that says why. */
   private boolean shouldListen() {
+    return canServe() && clients.hasSharedValues();
+  }
+
+  /** Below its feature level the port is open, so that clients get an error that says why. */
+  private boolean canServe() {
     Forwarder forwarder = clients.sessionContext().forwarder();
     ClusterView view = views.get();
     return forwarder != null
         && view.version() > 0
-        && clients.hasSharedValues()
         && (forwarder.reachesLeader() || view.featureLevel() < FeatureLevel.PLAIN_CLIENTS);
   }
 
