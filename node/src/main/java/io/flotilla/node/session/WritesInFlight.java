@@ -46,7 +46,7 @@ public final class WritesInFlight {
       List<ClientRequest> writes,
       long deadlineNanos,
       CompletableFuture<Boolean> done) {
-    writes.removeIf(ClientRequest::hasStartedReply);
+    writes.removeIf(write -> write.reply() != null);
     if (writes.isEmpty()
         || session.isClosed()
         || session.context().nanoTime() - deadlineNanos >= 0) {

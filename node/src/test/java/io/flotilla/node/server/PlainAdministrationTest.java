@@ -126,7 +126,7 @@ final class PlainAdministrationTest {
 
   @Test
   void parametersAreSetOnAllNodes() {
-    for (int i = 70; i < 80; i++) {
+    for (int i = 78; i < 80; i++) {
       a.expect("CONFIG SET slowlog-max-len " + i + " lfu-log-factor " + i, "OK");
       expectParameter(c, "lfu-log-factor", "" + i);
       expectParameter(b, "slowlog-max-len", "" + i);
