@@ -98,6 +98,7 @@ final class ShardEventPublisher implements StateMachineObserver {
 
   private boolean eventsLost;
   private boolean cleared;
+  private int usesBeforeClear;
   private boolean reading;
   private boolean followsNewKey;
   private byte @Nullable [] lastMissed;
@@ -277,6 +278,7 @@ final class ShardEventPublisher implements StateMachineObserver {
   @Override
   public void cleared() {
     cleared = anyCache;
+    usesBeforeClear = uses.size();
     flushedMillis = machine.replicatedTimeMillis();
   }
 
@@ -355,6 +357,7 @@ final class ShardEventPublisher implements StateMachineObserver {
     read.ifPresent(uses::add);
     useBytes = 0;
     cleared = true;
+    usesBeforeClear = Integer.MAX_VALUE;
   }
 
   /** An error that ends its script is counted with the client's reply, not here. */
@@ -492,17 +495,27 @@ final class ShardEventPublisher implements StateMachineObserver {
     if (eventsLost) {
       subscribers.missedEvents();
     }
-    if (origin == null || !origin.isCached()) {
-      uses.removeIf(each -> each.use() == Use.READ);
-    }
-    if (!uses.isEmpty()) {
-      caches.keysAccessed(
-          shard, own, origin == null ? ClientTrackingListener.NO_CLIENT : origin.clientId(), uses);
-    }
     if (cleared) {
+      List<KeyUse> earlier = uses.subList(0, Math.min(usesBeforeClear, uses.size()));
+      report(origin, earlier);
+      earlier.clear();
       invalidateCaches(own);
     }
+    report(origin, uses);
     reset();
+  }
+
+  private void report(@Nullable Request origin, List<KeyUse> accesses) {
+    if (origin == null || !origin.isCached()) {
+      accesses.removeIf(each -> each.use() == Use.READ);
+    }
+    if (!accesses.isEmpty()) {
+      caches.keysAccessed(
+          shard,
+          own,
+          origin == null ? ClientTrackingListener.NO_CLIENT : origin.clientId(),
+          accesses);
+    }
   }
 
   private void reset() {

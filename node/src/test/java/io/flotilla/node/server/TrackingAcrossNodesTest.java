@@ -133,6 +133,19 @@ final class TrackingAcrossNodesTest {
   }
 
   @Test
+  void readAfterAFlushInTheSameScriptStaysTracked() {
+    RespClient cache = connect(0, 3).expect("SELECT 1", "OK").expect("CLIENT TRACKING ON", "OK");
+    cache
+        .expect("EXISTS k", "0")
+        .expect("EVAL redis.call('flushdb');redis.call('get','k') 0", "nil")
+        .expectNext("push[\"invalidate\", nil]");
+
+    connect(1, 2).expect("SELECT 1", "OK").expect("SET k 1", "OK");
+
+    cache.expect("PING", INVALIDATION).expectNext("PONG");
+  }
+
+  @Test
   void redirectReachesASubscriberOfAnotherNodeBeforeItsNextReply() {
     for (int node = 0; node < NAMES.size(); node++) {
       RespClient target = connect(node, 2);
