@@ -17,8 +17,13 @@ import java.util.function.BiPredicate;
  * the previous item of its run has run, and the group serves its slot. If the previous item is
  * missing, a later copy may still run; every other outcome is final. An item without commands
  * cancels the blocking command of a client that has disconnected, and only uses up its number.
+ *
+ * <p>From feature level 4, each item that starts advances the key version, even if its slot is not
+ * served.
  */
 final class ForwardedItems {
+  private static final int ITEM_VERSIONS_LEVEL = 4;
+
   /** One process of a node. */
   private static final class Sender {
     final OpenSender process;
@@ -45,14 +50,21 @@ final class ForwardedItems {
   static List<Entry> deduplicate(List<Entry> log, BiPredicate<Entry, Item> isServed) {
     ForwardedItems state = new ForwardedItems();
     List<Entry> result = new ArrayList<>();
+    boolean versioned = false;
+    long versionOffset = 0;
     for (Entry entry : log) {
       state.register(entry);
+      versioned |= entry.featureLevel() >= ITEM_VERSIONS_LEVEL;
       List<Item> items = new ArrayList<>();
       for (Item item : entry.items()) {
         Forwarded header = item.forwarded();
-        boolean canRun = header != null && !item.commands().isEmpty() && isServed.test(entry, item);
-        if (header == null || state.runs(header, canRun)) {
-          items.add(item);
+        boolean canRun =
+            header == null || (!item.commands().isEmpty() && isServed.test(entry, item));
+        if (header == null || state.starts(header, canRun)) {
+          versionOffset += versioned ? 1 : 0;
+          if (canRun) {
+            items.add(item.withVersionOffset(versionOffset));
+          }
         }
       }
       result.add(
@@ -70,7 +82,7 @@ final class ForwardedItems {
     }
   }
 
-  private boolean runs(Forwarded header, boolean canRun) {
+  private boolean starts(Forwarded header, boolean canRun) {
     Sender sender = senders.get(header.sender());
     if (sender == null) {
       return false;
@@ -82,8 +94,8 @@ final class ForwardedItems {
         || (header.continuesRun() && !sender.ran.containsKey(number - 1))) {
       return false;
     }
-    boolean runs = canRun && (!header.continuesRun() || sender.ran.getOrDefault(number - 1, false));
-    sender.ran.put(number, runs);
-    return runs;
+    boolean starts = !header.continuesRun() || sender.ran.getOrDefault(number - 1, false);
+    sender.ran.put(number, starts && canRun);
+    return starts;
   }
 }

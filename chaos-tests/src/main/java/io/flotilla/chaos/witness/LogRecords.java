@@ -23,6 +23,7 @@ import org.jspecify.annotations.Nullable;
  *   record  := length:varint body crc:u32        body: Ratis' LogEntryProto, term = 1, index = 2, ours in 3.1
  *   ours    := 0x01 batch | 0x02 ControlEntry | 0x03 budget:varint[4] batch
  *            | 0x04 subscribers:block budget:varint[4] batch
+ *            | 0x05 micros:varint ours | 0x06 replies:block ours
  *   batch   := node[20] incarnation:u64 number:varint stamp:varint count:varint item*
  *   item    := argc&lt;&lt;1:varint argument*
  *            | commands&lt;&lt;1|1:varint watched:varint (block version:zigzag)* (argc argument*)*
@@ -39,6 +40,8 @@ public final class LogRecords {
   private static final int CONTROL = 2;
   private static final int BATCH_WITH_BUDGET = 3;
   private static final int BATCH_WITH_SUBSCRIBERS = 4;
+  private static final int MICROS = 5;
+  private static final int RECORDED_REPLIES = 6;
   private static final int BUDGET_FIELDS = 4;
   private static final int NODE_AND_INCARNATION_BYTES = 20 + 8;
 
@@ -58,6 +61,7 @@ public final class LogRecords {
    * @param items the client requests, in order
    * @param move a slot migration step; usually empty
    * @param opened the sender that the entry registers; usually empty
+   * @param featureLevel the level that the entry activates; usually 0
    */
   public record Entry(
       long term,
@@ -65,9 +69,10 @@ public final class LogRecords {
       long timestampMillis,
       List<Item> items,
       MoveStep move,
-      OpenSender opened) {
+      OpenSender opened,
+      int featureLevel) {
     Entry(long term, long index, long timestampMillis, List<Item> items, MoveStep move) {
-      this(term, index, timestampMillis, items, move, OpenSender.getDefaultInstance());
+      this(term, index, timestampMillis, items, move, OpenSender.getDefaultInstance(), 0);
     }
 
     Entry(long term, long index, long timestampMillis, List<Item> items) {
@@ -80,14 +85,28 @@ public final class LogRecords {
    *
    * @param watched the watched keys and their expected versions
    * @param forwarded null unless a plain client sent it
+   * @param versionOffset added to the log index to give the version of the keys that it changes
    */
   public record Item(
       List<List<String>> commands,
       boolean isTransaction,
       Map<String, Long> watched,
-      @Nullable Forwarded forwarded) {
+      @Nullable Forwarded forwarded,
+      long versionOffset) {
+    Item(
+        List<List<String>> commands,
+        boolean isTransaction,
+        Map<String, Long> watched,
+        @Nullable Forwarded forwarded) {
+      this(commands, isTransaction, watched, forwarded, 0);
+    }
+
     Item(List<List<String>> commands, boolean isTransaction, Map<String, Long> watched) {
       this(commands, isTransaction, watched, null);
+    }
+
+    Item withVersionOffset(long offset) {
+      return new Item(commands, isTransaction, watched, forwarded, offset);
     }
 
     /** Returns the key that determines its slot. */
@@ -124,9 +143,15 @@ public final class LogRecords {
    */
   public record Location(Entry entry, int from, int to) {}
 
-  private record Data(long timestampMillis, List<Item> items, MoveStep move, OpenSender opened) {
+  private record Data(
+      long timestampMillis, List<Item> items, MoveStep move, OpenSender opened, int featureLevel) {
     Data(long timestampMillis, List<Item> items) {
-      this(timestampMillis, items, MoveStep.getDefaultInstance(), OpenSender.getDefaultInstance());
+      this(
+          timestampMillis,
+          items,
+          MoveStep.getDefaultInstance(),
+          OpenSender.getDefaultInstance(),
+          0);
     }
   }
 
@@ -169,12 +194,13 @@ public final class LogRecords {
         case INDEX -> index = in.readUInt64();
         case STATE_MACHINE_ENTRY -> {
           byte[] bytes = logData(in.readByteArray());
-          data = bytes == null || bytes.length == 0 ? data : data(bytes);
+          data = bytes == null || bytes.length == 0 ? data : data(ByteBuffer.wrap(bytes));
         }
         default -> in.skipField(tag);
       }
     }
-    return new Entry(term, index, data.timestampMillis, data.items, data.move, data.opened);
+    return new Entry(
+        term, index, data.timestampMillis, data.items, data.move, data.opened, data.featureLevel);
   }
 
   private static byte @Nullable [] logData(byte[] stateMachineEntry) throws IOException {
@@ -189,14 +215,21 @@ public final class LogRecords {
   }
 
   /** Entries of the metadata group start with a different byte and are ignored. */
-  private static Data data(byte[] bytes) throws IOException {
-    return switch (bytes[0]) {
-      case BATCH -> batch(ByteBuffer.wrap(bytes, 1, bytes.length - 1));
+  private static Data data(ByteBuffer in) throws IOException {
+    int kind = in.get();
+    return switch (kind) {
+      case MICROS -> {
+        varint(in);
+        yield data(in);
+      }
+      case RECORDED_REPLIES -> {
+        block(in);
+        yield data(in);
+      }
+      case BATCH -> batch(in);
       case BATCH_WITH_BUDGET, BATCH_WITH_SUBSCRIBERS -> {
-        ByteBuffer in = ByteBuffer.wrap(bytes, 1, bytes.length - 1);
-        if (bytes[0] == BATCH_WITH_SUBSCRIBERS) {
-          int length = (int) varint(in);
-          in.position(in.position() + length);
+        if (kind == BATCH_WITH_SUBSCRIBERS) {
+          block(in);
         }
         for (int i = 0; i < BUDGET_FIELDS; i++) {
           varint(in);
@@ -204,12 +237,13 @@ public final class LogRecords {
         yield batch(in);
       }
       case CONTROL -> {
-        ControlEntry control = ControlEntry.parseFrom(ByteBuffer.wrap(bytes, 1, bytes.length - 1));
+        ControlEntry control = ControlEntry.parseFrom(in);
         yield new Data(
             control.getStampMillis(),
             List.of(),
             control.getMove().toBuilder().clearCopy().build(),
-            control.getOpenSender());
+            control.getOpenSender(),
+            control.getRaise().getFeatureLevel());
       }
       default -> new Data(0, List.of());
     };

@@ -52,9 +52,11 @@ final class Replay {
     private final boolean isSet;
     private int taken;
     private long expiresAtMillis = Long.MAX_VALUE;
-    private long modifiedIndex;
+    private long keyVersion;
 
-    /** The key was migrated from another group at or after that index and has not changed since. */
+    /**
+     * The key was migrated from another group at or after that version and has not changed since.
+     */
     private boolean migrated;
 
     private Value(@Nullable String string, boolean isSet) {
@@ -119,7 +121,7 @@ final class Replay {
   private void apply(LogRecords.Entry entry) {
     if (entry.move().hasOpen()) {
       for (Value value : keys.values()) {
-        value.modifiedIndex = entry.index();
+        value.keyVersion = entry.index();
         value.migrated = true;
       }
     }
@@ -132,7 +134,7 @@ final class Replay {
       String name = RecordedRequest.name(item.commands(), item.isTransaction());
       executions
           .computeIfAbsent(name, n -> new ArrayList<>(1))
-          .add(new Execution(position, reply(entry.index(), item, name)));
+          .add(new Execution(position, reply(entry.index() + item.versionOffset(), item, name)));
     }
   }
 
@@ -148,16 +150,16 @@ final class Replay {
     }
   }
 
-  private @Nullable String reply(long index, LogRecords.Item item, String name) {
+  private @Nullable String reply(long keyVersion, LogRecords.Item item, String name) {
     if (!item.isTransaction()) {
-      return run(index, item.commands().getFirst());
+      return run(keyVersion, item.commands().getFirst());
     }
     for (Map.Entry<String, Long> watched : item.watched().entrySet()) {
       Value value = keys.get(watched.getKey());
       if (value != null
           && (value.migrated
-              ? value.modifiedIndex > watched.getValue()
-              : value.modifiedIndex != watched.getValue())) {
+              ? value.keyVersion > watched.getValue()
+              : value.keyVersion != watched.getValue())) {
         return "nil";
       }
       if (value == null) {
@@ -174,14 +176,14 @@ final class Replay {
     StringBuilder all = new StringBuilder("[");
     boolean known = true;
     for (List<String> command : item.commands()) {
-      String one = run(index, command);
+      String one = run(keyVersion, command);
       known &= one != null;
       all.append(all.length() == 1 ? "" : " ").append(one);
     }
     return known ? all.append(']').toString() : null;
   }
 
-  private @Nullable String run(long index, List<String> command) {
+  private @Nullable String run(long keyVersion, List<String> command) {
     String key = CasScript.keyOf(command);
     return switch (command.getFirst()) {
       case "SET" -> {
@@ -190,7 +192,7 @@ final class Replay {
           value.expiresAtMillis = clockMillis + Long.parseLong(command.get(4));
           expirations.add(new Expiration(key, value.expiresAtMillis));
         }
-        put(index, key, value);
+        put(keyVersion, key, value);
         yield "OK";
       }
       case "INCRBY", "DECRBY" -> {
@@ -199,14 +201,14 @@ final class Replay {
         long sum =
             (before == null || before.string == null ? 0 : Long.parseLong(before.string))
                 + (command.getFirst().equals("INCRBY") ? change : -change);
-        put(index, key, new Value(Long.toString(sum), false));
+        put(keyVersion, key, new Value(Long.toString(sum), false));
         yield ":" + sum;
       }
       case "EVAL", "FCALL" -> {
         Value before = keys.get(key);
         Optional<String> after =
             CasScript.run(command, Optional.ofNullable(before == null ? null : before.string));
-        after.ifPresent(text -> put(index, key, new Value(text, false)));
+        after.ifPresent(text -> put(keyVersion, key, new Value(text, false)));
         yield after.isPresent() ? ":1" : ":0";
       }
       case "BLPOP" -> {
@@ -220,7 +222,7 @@ final class Replay {
         }
         Value value = keys.getOrDefault(key, new Value(null, false));
         value.list.add(command.getFirst().equals("RPUSH") ? value.list.size() : 0, command.get(2));
-        put(index, key, value);
+        put(keyVersion, key, value);
         yield ":" + value.list.size();
       }
       case "RPOP", "LPOP" -> {
@@ -233,13 +235,13 @@ final class Replay {
         }
         String taken =
             command.getFirst().equals("RPOP") ? value.list.removeLast() : value.list.removeFirst();
-        putUnlessEmpty(index, key, value, value.list.size());
+        putUnlessEmpty(keyVersion, key, value, value.list.size());
         yield "\"" + taken;
       }
       case "SADD" -> {
         Value value = keys.getOrDefault(key, new Value(null, true));
         boolean added = value.set.add(command.get(2));
-        put(index, key, value);
+        put(keyVersion, key, value);
         yield added ? ":1" : ":0";
       }
       case "SPOP" -> {
@@ -248,23 +250,23 @@ final class Replay {
           yield "nil";
         }
         value.taken++;
-        putUnlessEmpty(index, key, value, value.set.size() - value.taken);
+        putUnlessEmpty(keyVersion, key, value, value.set.size() - value.taken);
         yield null;
       }
       default -> read(command, this::textNow);
     };
   }
 
-  private void put(long index, String key, Value value) {
-    value.modifiedIndex = index;
+  private void put(long keyVersion, String key, Value value) {
+    value.keyVersion = keyVersion;
     value.migrated = false;
     keys.put(key, value);
     changed(key);
   }
 
-  private void putUnlessEmpty(long index, String key, Value value, int left) {
+  private void putUnlessEmpty(long keyVersion, String key, Value value, int left) {
     if (left > 0) {
-      put(index, key, value);
+      put(keyVersion, key, value);
     } else {
       keys.remove(key);
       changed(key);

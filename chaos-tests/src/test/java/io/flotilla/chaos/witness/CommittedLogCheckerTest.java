@@ -3,6 +3,8 @@ package io.flotilla.chaos.witness;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.CodedOutputStream;
+import io.flotilla.proto.log.MoveStep;
+import io.flotilla.proto.log.OpenSender;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -177,6 +179,33 @@ final class CommittedLogCheckerTest {
         exec(20, 30, "nil", "SET k c"));
   }
 
+  @Test
+  void eachItemHasItsOwnVersionFromLevel4() {
+    List<LogRecords.Entry> log =
+        List.of(
+            entry(2, "SET other 1"),
+            new LogRecords.Entry(
+                1,
+                3,
+                3,
+                List.of(),
+                MoveStep.getDefaultInstance(),
+                OpenSender.getDefaultInstance(),
+                4),
+            entry(4, "SET k a", "SET k b"),
+            transaction(5, Map.of("k", 5L), "SET k c"),
+            transaction(6, Map.of("k", 6L), "SET k d"));
+    assertThat(
+            check(
+                log,
+                ok(0, 10, "OK", "SET other 1"),
+                ok(0, 10, "OK", "SET k a"),
+                ok(0, 10, "OK", "SET k b"),
+                exec(20, 30, "nil", "SET k c"),
+                exec(20, 30, "[OK]", "SET k d")))
+        .isEmpty();
+  }
+
   private static RecordedRequest exec(long invoked, long completed, String reply, String command) {
     return new RecordedRequest(split(command), true, reply, false, false, invoked, completed);
   }
@@ -197,6 +226,7 @@ final class CommittedLogCheckerTest {
   @Test
   void segmentIsParsedUpToTornTail() throws IOException {
     ByteArrayOutputStream batch = new ByteArrayOutputStream();
+    batch.write(new byte[] {6, 1, 0, 5, 99}); // recorded replies and microseconds
     batch.write(1);
     batch.write(new byte[28]);
     batch.write(new byte[] {7, 9, 3}); // number, timestamp, three items

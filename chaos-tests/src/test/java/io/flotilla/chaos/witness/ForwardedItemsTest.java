@@ -21,7 +21,7 @@ final class ForwardedItemsTest {
   private long open(String node, long incarnation) {
     OpenSender opened = OpenSender.newBuilder().setNode(node).setIncarnation(incarnation).build();
     long index = log.size() + 1L;
-    log.add(new Entry(1, index, 0, List.of(), MoveStep.getDefaultInstance(), opened));
+    log.add(new Entry(1, index, 0, List.of(), MoveStep.getDefaultInstance(), opened, 0));
     return index;
   }
 
