@@ -4,7 +4,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import io.flotilla.statemachine.bytes.Ascii;
-import io.flotilla.statemachine.reply.Reply;
 import java.util.Collections;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.Collectors;
@@ -107,7 +106,6 @@ final class NodeCommandLimitsTest {
   @Test
   void monitorLineIsTruncatedWhenBuilt() {
     byte[][] argv = {Ascii.bytes("ECHO"), new byte[1 << 20]};
-    assertThat(((Reply.Simple) Monitor.line(0, 0, "here", argv)).text().length())
-        .isLessThan(40_000);
+    assertThat(Monitor.line(0, 0, "here", argv).text().length()).isLessThan(40_000);
   }
 }
