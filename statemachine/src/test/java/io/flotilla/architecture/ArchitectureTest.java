@@ -47,6 +47,7 @@ final class ArchitectureTest {
           "acl",
           "scripting",
           "blocking",
+          "modules",
           "commands",
           "log",
           "snapshot",

@@ -160,11 +160,13 @@ final class AclCommands {
   }
 
   private static Reply categories(Session session, byte[][] argv) {
+    int level = session.context().router().table().view().featureLevel();
     if (argv.length != 3) {
       return argv.length > 3
           ? ErrorReplies.tooManyArguments(argv)
           : bulkArray(
               Arrays.stream(AclCategory.values())
+                  .filter(each -> each.isAvailableAt(level))
                   .flatMap(each ->
                       each == AclCategory.STRING
                           ? Stream.of(each.redisName(), "array")
@@ -174,7 +176,7 @@ final class AclCommands {
       return Reply.EMPTY_ARRAY; // Rules may name it, but its commands are not supported.
     }
     AclCategory category = AclCategory.named(Ascii.text(argv[2]));
-    return category == null
+    return category == null || !category.isAvailableAt(level)
         ? Reply.error("ERR Unknown category '" + Ascii.text(argv[2]) + "'")
         : bulkArray(
             session.context().registry().table().all().stream()

@@ -41,6 +41,7 @@ import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.datatypes.DataType;
 import io.flotilla.statemachine.keyspace.Databases;
+import io.flotilla.statemachine.modules.ModuleTypes;
 import io.grpc.stub.StreamObserver;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -91,7 +92,10 @@ final class FollowService extends FollowGrpc.FollowImplBase {
               .setMaxPayloadBytes(SourcePayloads.maxBytes(limits()))
               .addAllUnknownCommands(
                   request.getCommandsList().stream().filter(name -> !isKnown(name, state)).toList())
-              .addAllTypes(DataType.ALL.stream().map(DataType::toString).toList())
+              .addAllTypes(
+                  ModuleTypes.dataTypesAt(state.getFeatureLevel()).stream()
+                      .map(DataType::toString)
+                      .toList())
               .addAllMemoryShortages(memoryShortages(request.getDatabaseBytesList(), state))
               .setTimeMillis(System.currentTimeMillis())
               .build();

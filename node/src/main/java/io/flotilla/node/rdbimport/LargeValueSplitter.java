@@ -6,6 +6,7 @@ import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.datatypes.DataType;
 import io.flotilla.statemachine.datatypes.HashValue;
 import io.flotilla.statemachine.datatypes.ListValue;
+import io.flotilla.statemachine.datatypes.ModuleValue;
 import io.flotilla.statemachine.datatypes.PendingEntry;
 import io.flotilla.statemachine.datatypes.SetValue;
 import io.flotilla.statemachine.datatypes.SortedSetValue;
@@ -18,6 +19,7 @@ import io.flotilla.statemachine.datatypes.StreamProducers;
 import io.flotilla.statemachine.datatypes.StreamValue;
 import io.flotilla.statemachine.datatypes.StringValue;
 import io.flotilla.statemachine.datatypes.Value;
+import io.flotilla.statemachine.rdb.DumpPayload;
 import io.flotilla.statemachine.rdb.UnindexedCollection;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -31,10 +33,11 @@ import java.util.List;
  * megabytes would block the shard while it is decoded. The value is therefore built with ordinary
  * client commands: SETRANGE, RPUSH, SADD, ZADD, HSET with HPEXPIREAT, and XADD with XGROUP and
  * XCLAIM. From feature level 3, RESTORE with APPEND takes a stream's blocks instead of an XADD for
- * each entry.
+ * each entry. A module value is sent as a string that holds its DUMP payload, which RESTORE with
+ * STAGED then decodes.
  *
- * <p>All of them except those for lists and streams are idempotent, which {@link Sink#chunk}
- * reports: such a chunk is simply resent if its outcome is unknown.
+ * <p>All of them except RESTORE and those for lists and streams are idempotent, which {@link
+ * Sink#chunk} reports: such a chunk is simply resent if its outcome is unknown.
  */
 final class LargeValueSplitter {
   /** Approximate chunk size: one or two milliseconds of shard time. */
@@ -99,6 +102,7 @@ final class LargeValueSplitter {
           case HashValue hash -> true;
           case ListValue list -> false;
           case StreamValue stream -> false;
+          case ModuleValue module -> true;
         };
     LargeValueSplitter splitter = new LargeValueSplitter(key, sink, idempotent, packsEntries);
     long skipped = 0;
@@ -121,6 +125,7 @@ final class LargeValueSplitter {
       }
       case HashValue hash -> splitter.hash(hash);
       case StreamValue stream -> skipped = splitter.stream(stream);
+      case ModuleValue module -> splitter.module(module, featureLevel);
     }
     splitter.flush();
     return skipped;
@@ -137,6 +142,7 @@ final class LargeValueSplitter {
               string.length() > FeatureLevel.maxStringLength(featureLevel)
                   ? string.length()
                   : Math.min(string.length(), CHUNK_BYTES);
+      case ModuleValue module -> longest[0] = CHUNK_BYTES;
       case StreamValue stream ->
           stream.range(
               StreamId.MIN,
@@ -245,6 +251,15 @@ final class LargeValueSplitter {
       int offset = Math.max(0, end - CHUNK_BYTES);
       add(ImportBatch.arg("SETRANGE"), key, ImportBatch.arg(offset), string.range(offset, end));
     }
+  }
+
+  private void module(ModuleValue value, int featureLevel) {
+    string(StringValue.of(DumpPayload.of(value)), featureLevel);
+    flush();
+    byte[][] restore = {
+      ImportBatch.arg("RESTORE"), key, ImportBatch.arg(0), new byte[0], ImportBatch.arg("STAGED")
+    };
+    sink.chunk(List.<byte[][]>of(restore), /* idempotent= */ false);
   }
 
   private void hash(HashValue hash) {

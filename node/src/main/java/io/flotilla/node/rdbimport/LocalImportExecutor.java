@@ -22,6 +22,7 @@ import io.flotilla.statemachine.datatypes.EncodingLimits;
 import io.flotilla.statemachine.datatypes.Value;
 import io.flotilla.statemachine.keyspace.Databases;
 import io.flotilla.statemachine.log.BatchItem;
+import io.flotilla.statemachine.modules.ModuleTypes;
 import io.flotilla.statemachine.rdb.DumpPayload;
 import io.flotilla.statemachine.rdb.PayloadFormats;
 import io.flotilla.statemachine.rdb.RestoreMeter;
@@ -309,6 +310,7 @@ public final class LocalImportExecutor {
       return DumpPayload.restore(
               payload,
               PayloadFormats.WITH_LONGER_STRINGS,
+              ModuleTypes.ALL,
               ANY_HASH,
               EncodingLimits.DEFAULT,
               RestoreMeter.UNLIMITED)

@@ -20,6 +20,7 @@ import io.flotilla.statemachine.datatypes.StreamValue;
 import io.flotilla.statemachine.datatypes.Value;
 import io.flotilla.statemachine.expiry.Expirable;
 import io.flotilla.statemachine.keyspace.Databases;
+import io.flotilla.statemachine.modules.ModuleTypes;
 import io.flotilla.statemachine.rdb.RdbFile;
 import io.flotilla.statemachine.rdb.UnindexedCollection;
 import java.io.IOException;
@@ -195,6 +196,7 @@ public final class RdbImport {
             : RdbFile.Position.START;
     RdbFile reader =
         new RdbFile(file, from, ANY_HASH, EncodingLimits.DEFAULT)
+            .withModules(ModuleTypes.at(featureLevel))
             .withStringsUpTo(limits.maxStringBytes())
             .beforeLongStrings(strings::add);
     reported = from;

@@ -4,10 +4,14 @@ import io.flotilla.statemachine.bytes.ByteSource.CorruptException;
 import io.flotilla.statemachine.bytes.SipHash;
 import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.datatypes.EncodingLimits;
+import io.flotilla.statemachine.datatypes.ModuleType;
 import io.flotilla.statemachine.datatypes.StreamValue;
+import io.flotilla.statemachine.datatypes.UnsupportedValueException;
 import io.flotilla.statemachine.datatypes.Value;
+import io.flotilla.statemachine.modules.ModuleTypes;
 import io.flotilla.statemachine.rdb.DumpPayload;
 import io.flotilla.statemachine.rdb.RestoreMeter;
+import java.util.List;
 
 /** Decodes the DUMP payloads of another server, within a limit on memory. */
 public final class SourcePayloads {
@@ -33,18 +37,22 @@ public final class SourcePayloads {
     if (!DumpPayload.hasValidFooter(payload)) {
       throw new CorruptException("a DUMP payload with an unknown version or a wrong checksum");
     }
-    String unsupported = DumpPayload.unsupportedType(payload);
-    if (unsupported != null) {
-      throw new CorruptException(unsupported + ", which Flotilla does not support");
+    List<ModuleType> modules = ModuleTypes.at(featureLevel);
+    Value value;
+    try {
+      DumpPayload.checkSupported(payload, modules);
+      value =
+          DumpPayload.restore(
+                  payload,
+                  FeatureLevel.payloadFormats(Math.max(featureLevel, FeatureLevel.REDIS_8)),
+                  modules,
+                  ANY_HASH,
+                  EncodingLimits.DEFAULT,
+                  new SizeLimit(maxBytes(limits)))
+              .value();
+    } catch (UnsupportedValueException unsupported) {
+      throw new CorruptException(unsupported.getMessage() + ", which Flotilla does not support");
     }
-    Value value =
-        DumpPayload.restore(
-                payload,
-                FeatureLevel.payloadFormats(Math.max(featureLevel, FeatureLevel.REDIS_8)),
-                ANY_HASH,
-                EncodingLimits.DEFAULT,
-                new SizeLimit(maxBytes(limits)))
-            .value();
     if (limits.isTooLong(value, featureLevel)) {
       throw new CorruptException("an element that exceeds write.max-command-mebibytes");
     }

@@ -2,6 +2,8 @@ package io.flotilla.node.rdbimport;
 
 import io.flotilla.statemachine.datatypes.HashValue;
 import io.flotilla.statemachine.datatypes.ListValue;
+import io.flotilla.statemachine.datatypes.ModuleValue;
+import io.flotilla.statemachine.datatypes.ModuleWriter;
 import io.flotilla.statemachine.datatypes.PendingEntry;
 import io.flotilla.statemachine.datatypes.SetValue;
 import io.flotilla.statemachine.datatypes.SortedSetValue;
@@ -83,11 +85,34 @@ final class ValueFingerprint {
             }
           });
       case StreamValue stream -> stream(stream);
+      case ModuleValue module -> module.writeFingerprint(new ModuleFields());
     }
     add(digest, count);
     add(digest, sum);
     add(digest, otherSum);
     return digest.digest();
+  }
+
+  private final class ModuleFields implements ModuleWriter {
+    @Override
+    public void writeInteger(long value) {
+      add(digest, value);
+    }
+
+    @Override
+    public void writeDouble(double value) {
+      add(digest, Double.doubleToLongBits(value));
+    }
+
+    @Override
+    public void beginString(long length) {
+      add(digest, length);
+    }
+
+    @Override
+    public void writeStringPart(byte[] array, int from, int length) {
+      digest.update(array, from, length);
+    }
   }
 
   private void addUnordered() {

@@ -20,9 +20,11 @@ import io.flotilla.statemachine.command.CommandTable;
 import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.commands.CommandGroups;
 import io.flotilla.statemachine.datatypes.DataType;
+import io.flotilla.statemachine.datatypes.ModuleValue;
 import io.flotilla.statemachine.datatypes.Value;
 import io.flotilla.statemachine.log.EntryCodec;
 import io.flotilla.statemachine.log.LogEntry;
+import io.flotilla.statemachine.modules.ModuleTypes;
 import io.flotilla.statemachine.rdb.RdbFileWriter;
 import io.flotilla.statemachine.rdb.RdbKeyWriter;
 import io.flotilla.statemachine.rdb.RdbVersion;
@@ -113,9 +115,15 @@ final class DataTypeContractTest {
         FORMS.stream().map(form -> Shard.with(new Sample(form, false)).value()).toList();
 
     assertThat(values)
+        .filteredOn(value -> !(value instanceof ModuleValue))
         .<Class<?>>map(Value::getClass)
-        .containsOnly(Value.class.getPermittedSubclasses());
-    assertThat(values).<DataType<?>>map(Value::type).hasSameElementsAs(DataType.ALL);
+        .hasSameElementsAs(
+            Stream.of(Value.class.getPermittedSubclasses())
+                .filter(each -> each != ModuleValue.class)
+                .toList());
+    assertThat(values)
+        .<DataType<?>>map(Value::type)
+        .hasSameElementsAs(ModuleTypes.dataTypesAt(FeatureLevel.NEWEST));
     assertThat(values).map(RdbVersion::of).containsOnly(RdbVersion.values());
   }
 

@@ -28,7 +28,28 @@ public enum AclCategory {
   DANGEROUS,
   CONNECTION,
   TRANSACTION,
-  SCRIPTING;
+  SCRIPTING,
+  JSON(FeatureLevel.JSON),
+  BLOOM(FeatureLevel.PROBABILISTIC_TYPES),
+  CUCKOO(FeatureLevel.PROBABILISTIC_TYPES),
+  CMS(FeatureLevel.PROBABILISTIC_TYPES),
+  TOPK(FeatureLevel.PROBABILISTIC_TYPES),
+  TDIGEST(FeatureLevel.PROBABILISTIC_TYPES);
+
+  private final int level;
+
+  AclCategory() {
+    this(FeatureLevel.FIRST);
+  }
+
+  AclCategory(int level) {
+    this.level = level;
+  }
+
+  /** Whether {@code ACL CAT} shows it at this feature level. Rules may name it at any level. */
+  public boolean isAvailableAt(int featureLevel) {
+    return level <= featureLevel || level == FeatureLevel.FIRST;
+  }
 
   /** The name that {@code ACL CAT} and {@code COMMAND INFO} show after the {@code @}. */
   public String redisName() {

@@ -163,6 +163,17 @@ public final class FeatureLevel {
   /** SAVE, SYNC, REPLICAOF and related commands exist, and nodes record their replica ports. */
   public static final int OPERATOR_TOOLS = 4;
 
+  /** From this level on, there are JSON documents. */
+  public static final int JSON = 4;
+
+  /**
+   * From this level on, there are Bloom and cuckoo filters, and the CMS, TOPK and TDIGEST types.
+   */
+  public static final int PROBABILISTIC_TYPES = 4;
+
+  /** From this level on, RESTORE has the option STAGED, with which imports load module values. */
+  public static final int RESTORE_STAGED = 4;
+
   /** The newest level that this version supports. */
   public static final int NEWEST = 4;
 

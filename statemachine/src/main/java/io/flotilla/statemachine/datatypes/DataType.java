@@ -27,8 +27,8 @@ public final class DataType<T extends Value> {
   /** Field-value entries ordered by ID, and their consumer groups. */
   public static final DataType<StreamValue> STREAM = new DataType<>("stream", StreamValue.class);
 
-  /** Every type. */
-  public static final List<DataType<?>> ALL = List.of(STRING, HASH, LIST, SET, SORTED_SET, STREAM);
+  /** Every type that is not a {@link ModuleType}. */
+  public static final List<DataType<?>> CORE = List.of(STRING, HASH, LIST, SET, SORTED_SET, STREAM);
 
   private final String name;
   private final Class<T> structure;
@@ -36,6 +36,14 @@ public final class DataType<T extends Value> {
   private DataType(String name, Class<T> structure) {
     this.name = name;
     this.structure = structure;
+  }
+
+  /** Creates the type of a module's values. Its name is the nine characters of its RDB ID. */
+  public static <T extends ModuleValue> DataType<T> ofModule(String name, Class<T> structure) {
+    if (!name.matches("[\\w-]{9}")) {
+      throw new IllegalArgumentException("invalid module type name " + name);
+    }
+    return new DataType<>(name, structure);
   }
 
   /** The name that {@code TYPE} returns. */

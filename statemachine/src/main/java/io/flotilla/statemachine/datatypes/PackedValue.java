@@ -73,6 +73,7 @@ public final class PackedValue {
       case SetValue set -> set.packed();
       case SortedSetValue set -> set.packed();
       case StreamValue stream -> null;
+      case ModuleValue module -> null;
     };
   }
 

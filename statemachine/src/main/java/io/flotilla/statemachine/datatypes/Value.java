@@ -9,7 +9,7 @@ package io.flotilla.statemachine.datatypes;
  * the log.
  */
 public sealed interface Value
-    permits StringValue, HashValue, ListValue, SetValue, SortedSetValue, StreamValue {
+    permits StringValue, HashValue, ListValue, SetValue, SortedSetValue, StreamValue, ModuleValue {
   /** The type, as {@code TYPE} names it. */
   DataType<?> type();
 

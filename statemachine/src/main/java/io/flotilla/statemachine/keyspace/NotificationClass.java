@@ -16,6 +16,8 @@ public enum NotificationClass {
   SORTED_SET('z'),
   /** Stream commands. */
   STREAM('t'),
+  /** Commands of module types. */
+  MODULE('d'),
   /** A key that was removed because it expired. */
   EXPIRED('x'),
   /** A key that was evicted to free memory. */

@@ -13,7 +13,7 @@ public record NotificationConfig(String letters) {
   /** Nothing is published. */
   public static final NotificationConfig NONE = new NotificationConfig("");
 
-  /** The expansion of {@code A}. The class {@code d} is for modules, which are not supported. */
+  /** The expansion of {@code A}. */
   private static final String USUAL = "g$lshzxetd";
 
   /** The classes that Redis 8 added. The class {@code a} is for arrays, which are not supported. */

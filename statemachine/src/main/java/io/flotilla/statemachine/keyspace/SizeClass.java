@@ -24,7 +24,7 @@ final class SizeClass {
   static final int HASH = 4 * MAGNITUDES;
   static final int HASH_WITH_TTLS = 5 * MAGNITUDES;
 
-  /** As in Redis, streams are not counted by length. */
+  /** As in Redis, streams and module values are not counted by length. */
   static final int STREAM = 6 * MAGNITUDES;
 
   static final int COUNT = STREAM + 1;

@@ -4,6 +4,8 @@ import io.flotilla.statemachine.bytes.ByteSink;
 import io.flotilla.statemachine.bytes.ByteSource.CorruptException;
 import io.flotilla.statemachine.bytes.SipHash;
 import io.flotilla.statemachine.datatypes.EncodingLimits;
+import io.flotilla.statemachine.datatypes.ModuleType;
+import io.flotilla.statemachine.datatypes.UnsupportedValueException;
 import io.flotilla.statemachine.datatypes.Value;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
@@ -150,18 +152,24 @@ public final class DumpPayload {
   }
 
   /**
-   * Describes the value in a payload that passed {@link #hasValidFooter}, if Redis has its type and
-   * Flotilla does not. Otherwise returns null.
+   * Checks that the value in a payload that passed {@link #hasValidFooter} is not of a type that
+   * Redis has and Flotilla lacks, given these module types.
    *
+   * @throws UnsupportedValueException if it is
    * @throws CorruptException if the payload ends before its type is known
    */
-  public static @Nullable String unsupportedType(byte[] payload) {
+  public static void checkSupported(byte[] payload, List<ModuleType> modules) {
     RdbSource source = new RdbSource(payload, 0, payload.length - FOOTER_BYTES);
-    return switch (RdbType.of(source.u8(), version(payload))) {
-      case RdbType.ARRAY -> "an array";
-      case RdbType.MODULE_2 -> "a value of the module " + RdbFile.moduleName(source.length());
-      default -> null;
-    };
+    switch (RdbType.of(source.u8(), version(payload))) {
+      case RdbType.ARRAY -> throw new UnsupportedValueException("an array");
+      case RdbType.MODULE_2 -> ModuleFormat.type(source.length(), modules);
+      default -> {}
+    }
+  }
+
+  /** Whether a payload that passed {@link #hasValidFooter} holds a module value. */
+  public static boolean isModuleValue(byte[] payload) {
+    return payload[0] == RdbType.MODULE_2;
   }
 
   /**
@@ -178,13 +186,19 @@ public final class DumpPayload {
    * @throws CorruptException if it does not hold a valid value
    */
   public static Restored restore(byte[] payload, SipHash hash, EncodingLimits limits) {
-    return restore(payload, PayloadFormats.UP_TO_REDIS_8_8, hash, limits, RestoreMeter.UNLIMITED);
+    return restore(
+        payload, PayloadFormats.UP_TO_REDIS_8_8, List.of(), hash, limits, RestoreMeter.UNLIMITED);
   }
 
-  /** Deserializes a payload of these formats within the limits of a meter. */
+  /**
+   * Deserializes a payload of these formats and module types within the limits of a meter.
+   *
+   * @throws UnsupportedValueException if it holds a module value that they cannot represent
+   */
   public static Restored restore(
       byte[] payload,
       PayloadFormats formats,
+      List<ModuleType> modules,
       SipHash hash,
       EncodingLimits limits,
       RestoreMeter meter) {
@@ -196,7 +210,10 @@ public final class DumpPayload {
     if (!formats.hasType(type)) {
       throw RdbReader.unknown(type);
     }
-    Value value = new RdbReader(source, hash, limits, RdbValidationErrors.throwing()).read(type);
+    Value value =
+        type == RdbType.MODULE_2 && !modules.isEmpty()
+            ? new ModuleFieldReader(source).read(modules, hash)
+            : new RdbReader(source, hash, limits, RdbValidationErrors.throwing()).read(type);
     return new Restored(value, source.expanded());
   }
 }

@@ -7,11 +7,14 @@ import io.flotilla.statemachine.bytes.ByteSource.CorruptException;
 import io.flotilla.statemachine.bytes.Printable;
 import io.flotilla.statemachine.bytes.SipHash;
 import io.flotilla.statemachine.datatypes.EncodingLimits;
+import io.flotilla.statemachine.datatypes.ModuleType;
+import io.flotilla.statemachine.datatypes.UnsupportedValueException;
 import io.flotilla.statemachine.datatypes.Value;
 import io.flotilla.statemachine.expiry.Expirable;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.UncheckedIOException;
+import java.util.List;
 import java.util.Locale;
 import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
@@ -43,10 +46,10 @@ import org.jspecify.annotations.Nullable;
  * unsupported.
  *
  * <p>A file may be the user's only copy, so a key that cannot be loaded is skipped and reported: a
- * module value, an overlong string, or an invalid value whose end is known. If the end of a value
- * cannot be determined or the checksum is wrong, the reader throws a {@link CorruptException} with
- * the byte offset. The checksum is at the end, so the listener has already received the earlier
- * records by then. A caller that cannot accept this must read the file twice.
+ * value of an unknown module, an overlong string, or an invalid value whose end is known. If the
+ * end of a value cannot be determined or the checksum is wrong, the reader throws a {@link
+ * CorruptException} with the byte offset. The checksum is at the end, so the listener has already
+ * received the earlier records by then. A caller that cannot accept this must read the file twice.
  *
  * <p>Bytes after the end are not read: redis-cli leaves a marker there, and in an append-only file
  * commands follow.
@@ -86,17 +89,6 @@ public final class RdbFile {
   private static final int ARRAY_NUMBER = 1;
   private static final int ARRAY_FLOAT = 2;
 
-  private static final int MODULE_END = 0;
-  private static final int MODULE_SIGNED = 1;
-  private static final int MODULE_UNSIGNED = 2;
-  private static final int MODULE_FLOAT = 3;
-  private static final int MODULE_DOUBLE = 4;
-  private static final int MODULE_STRING = 5;
-
-  /** A module ID is nine 6-bit characters followed by a 10-bit version. */
-  private static final String MODULE_LETTERS =
-      "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
-
   /**
    * Reader position between two keys.
    *
@@ -113,8 +105,10 @@ public final class RdbFile {
   private final RdbSource source;
   private final RdbValidationErrors errors = RdbValidationErrors.collecting();
   private final RdbReader reader;
+  private final SipHash hash;
   private Position position;
   private int valueType;
+  private List<ModuleType> modules = List.of();
 
   /**
    * Creates a reader for a stream that starts at the given position. The limits determine the
@@ -122,6 +116,7 @@ public final class RdbFile {
    */
   public RdbFile(InputStream in, Position from, SipHash hash, EncodingLimits limits) {
     position = from;
+    this.hash = hash;
     source = new RdbSource(in, from.offset(), from.crc());
     reader = new RdbReader(source, hash, limits, errors);
   }
@@ -243,7 +238,7 @@ public final class RdbFile {
           source.length();
           source.length();
           skipModule();
-          listener.skippedOfModule(moduleName(id));
+          listener.skippedOfModule(ModuleFormat.name(id));
         }
         case END -> {
           end(version);
@@ -336,12 +331,7 @@ public final class RdbFile {
       throw new CorruptException("key is longer than " + source.maxStringBytes + " bytes");
     }
     switch (type) {
-      case RdbType.MODULE_2 -> {
-        String module = moduleName(source.length());
-        skipModule();
-        updatePosition(version, database);
-        listener.skipped(database, key, "a value of the module " + module);
-      }
+      case RdbType.MODULE_2 -> moduleValue(key, version, database, expiresAtMillis, listener);
       case RdbType.ARRAY -> {
         skipArray();
         updatePosition(version, database);
@@ -395,6 +385,31 @@ public final class RdbFile {
     }
   }
 
+  private void moduleValue(
+      byte[] key, int version, long database, long expiresAtMillis, Listener listener) {
+    valueType = RdbType.MODULE_2;
+    ModuleFieldReader fields = new ModuleFieldReader(source);
+    Value value = null;
+    try {
+      value = fields.read(modules, hash);
+    } catch (UnsupportedValueException unsupported) {
+      fields.skipRest();
+      source.takeTooLong();
+      updatePosition(version, database);
+      listener.skipped(database, key, String.valueOf(unsupported.getMessage()));
+      return;
+    } catch (CorruptException corrupt) {
+      if (!fields.isBetweenFields()) {
+        throw corrupt;
+      }
+      fields.skipRest();
+      errors.raise(String.valueOf(corrupt.getMessage()));
+    }
+    if (endValue(key, version, database, listener) && value != null) {
+      listener.key(database, key, value, expiresAtMillis);
+    }
+  }
+
   /** Moves the position past a value. Returns false, and reports the key, if it is damaged. */
   private boolean endValue(byte[] key, int version, long database, Listener listener) {
     updatePosition(version, database);
@@ -423,30 +438,14 @@ public final class RdbFile {
     }
   }
 
-  static String moduleName(long id) {
-    StringBuilder name = new StringBuilder();
-    for (int shift = 58; shift >= 10; shift -= 6) {
-      name.append(MODULE_LETTERS.charAt((int) (id >>> shift) & 0x3f));
-    }
-    return name.toString();
+  private void skipModule() {
+    new ModuleFieldReader(source).skipRest();
   }
 
-  private void skipModule() {
-    while (true) {
-      long opcode = source.length();
-      if (opcode < MODULE_END || opcode > MODULE_STRING) {
-        throw new CorruptException("unknown module opcode " + opcode);
-      }
-      switch ((int) opcode) {
-        case MODULE_END -> {
-          return;
-        }
-        case MODULE_SIGNED, MODULE_UNSIGNED -> source.length();
-        case MODULE_FLOAT -> source.raw(Float.BYTES);
-        case MODULE_DOUBLE -> source.raw(Double.BYTES);
-        default -> source.string();
-      }
-    }
+  /** Also reads the values of these module types, instead of skipping them. */
+  public RdbFile withModules(List<ModuleType> types) {
+    modules = types;
+    return this;
   }
 
   /** Also accepts strings up to this length. */

@@ -2,6 +2,7 @@ package io.flotilla.statemachine.rdb;
 
 import io.flotilla.statemachine.datatypes.HashValue;
 import io.flotilla.statemachine.datatypes.ListValue;
+import io.flotilla.statemachine.datatypes.ModuleValue;
 import io.flotilla.statemachine.datatypes.SetValue;
 import io.flotilla.statemachine.datatypes.SortedSetValue;
 import io.flotilla.statemachine.datatypes.StreamValue;
@@ -32,6 +33,7 @@ public enum RdbVersion {
       case ListValue list -> REDIS_7_0;
       case SetValue set -> REDIS_7_0;
       case SortedSetValue set -> REDIS_7_0;
+      case ModuleValue module -> REDIS_7_0;
       case HashValue hash -> hash.expiringFields() > 0 ? REDIS_7_4 : REDIS_7_0;
       case StreamValue stream -> stream.hasRedis8State() ? REDIS_8_8 : REDIS_7_0;
     };

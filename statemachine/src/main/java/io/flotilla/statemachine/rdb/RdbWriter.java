@@ -6,6 +6,7 @@ import io.flotilla.statemachine.bytes.Doubles;
 import io.flotilla.statemachine.bytes.Integers;
 import io.flotilla.statemachine.datatypes.HashValue;
 import io.flotilla.statemachine.datatypes.ListValue;
+import io.flotilla.statemachine.datatypes.ModuleValue;
 import io.flotilla.statemachine.datatypes.PackedElement;
 import io.flotilla.statemachine.datatypes.PendingEntry;
 import io.flotilla.statemachine.datatypes.SetValue;
@@ -92,6 +93,7 @@ final class RdbWriter {
       case SetValue set -> set.form() == SetValue.Form.INTEGERS ? RdbType.SET_INTSET : RdbType.SET;
       case SortedSetValue set -> set.isLarge() ? RdbType.SORTED_SET_2 : RdbType.SORTED_SET_LISTPACK;
       case StreamValue stream -> stream.hasRedis8State() ? RdbType.STREAM_5 : RdbType.STREAM_2;
+      case ModuleValue module -> RdbType.MODULE_2;
       case HashValue hash when hash.expiringFields() > 0 -> RdbType.HASH_TTLS;
       case HashValue hash -> hash.isLarge() ? RdbType.HASH : RdbType.HASH_LISTPACK;
     };
@@ -134,6 +136,7 @@ final class RdbWriter {
         }
       }
       case StreamValue stream -> stream(stream);
+      case ModuleValue module -> ModuleFieldWriter.write(module, this);
       case HashValue hash when hash.expiringFields() > 0 -> {
         long first = hash.firstExpiresAtMillis();
         littleEndian(first, Long.BYTES);
@@ -213,11 +216,16 @@ final class RdbWriter {
       return;
     }
     length(length);
+    stringPart(bytes, 0, length);
+  }
+
+  /** Writes bytes without their length. Long runs bypass the buffer. */
+  void stringPart(byte[] bytes, int from, int length) {
     if (output != null && length >= SPILL_BYTES) {
       flush();
-      output.write(bytes, 0, length);
+      output.write(bytes, from, length);
     } else {
-      sink.raw(bytes, 0, length);
+      sink.raw(bytes, from, length);
     }
   }
 

@@ -6,6 +6,7 @@ import io.flotilla.statemachine.datatypes.ElementVisitor;
 import io.flotilla.statemachine.datatypes.Value;
 import io.flotilla.statemachine.keyspace.KeyspaceWalk;
 import java.util.ArrayDeque;
+import java.util.Arrays;
 import java.util.function.IntSupplier;
 
 /**
@@ -129,7 +130,11 @@ final class ChunkedKeyEncoder {
 
     @Override
     public void stringChunk(byte[] array, int from, int length) {
-      sink.raw(array, from, length);
+      if (pending.isEmpty()) {
+        sink.raw(array, from, length);
+      } else {
+        pending.add(new Slice(Arrays.copyOfRange(array, from, from + length), 0, length));
+      }
     }
   }
 }

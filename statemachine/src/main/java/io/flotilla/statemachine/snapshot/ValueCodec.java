@@ -8,12 +8,15 @@ import io.flotilla.statemachine.bytes.SipHash;
 import io.flotilla.statemachine.datatypes.ElementVisitor;
 import io.flotilla.statemachine.datatypes.HashValue;
 import io.flotilla.statemachine.datatypes.ListValue;
+import io.flotilla.statemachine.datatypes.ModuleType;
+import io.flotilla.statemachine.datatypes.ModuleValue;
 import io.flotilla.statemachine.datatypes.PackedElements;
 import io.flotilla.statemachine.datatypes.SetValue;
 import io.flotilla.statemachine.datatypes.SortedSetValue;
 import io.flotilla.statemachine.datatypes.StreamValue;
 import io.flotilla.statemachine.datatypes.StringValue;
 import io.flotilla.statemachine.datatypes.Value;
+import io.flotilla.statemachine.modules.ModuleTypes;
 import java.util.List;
 
 /**
@@ -38,6 +41,7 @@ final class ValueCodec {
     /** The field count is followed by the TTL count, and the fields by their expiration times. */
     HASH_SMALL_WITH_TTLS(12),
     HASH_LARGE_WITH_TTLS(13),
+    /** Higher tags belong to {@link ModuleTypes}. */
     STREAM(14);
 
     private static final Tag[] ALL = values();
@@ -93,6 +97,7 @@ final class ValueCodec {
           sink.u8(set.isLarge() ? Tag.SORTED_SET_LARGE.code : Tag.SORTED_SET_SMALL.code)
               .varint(set.size());
       case StreamValue stream -> sink.u8(Tag.STREAM.code).varint(stream.blockCount());
+      case ModuleValue module -> sink.u8(module.moduleType().snapshotTag());
     }
   }
 
@@ -135,6 +140,10 @@ final class ValueCodec {
   }
 
   static Value decode(int code, ByteSource source, SipHash hash) {
+    ModuleType module = code > Tag.STREAM.code ? ModuleTypes.withSnapshotTag(code) : null;
+    if (module != null) {
+      return module.decode(source, hash);
+    }
     Tag tag = Tag.of(code);
     return switch (tag) {
       case STRING, STRING_CHANGED_IN_PLACE -> string(code, source.block());
@@ -232,6 +241,7 @@ final class ValueCodec {
       case SortedSetValue set -> set.isLarge();
       case StringValue string -> false;
       case StreamValue stream -> false;
+      case ModuleValue module -> false;
     };
   }
 

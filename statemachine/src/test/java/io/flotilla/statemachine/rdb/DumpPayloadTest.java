@@ -11,6 +11,7 @@ import io.flotilla.statemachine.datatypes.DataType;
 import io.flotilla.statemachine.datatypes.EncodingLimits;
 import io.flotilla.statemachine.datatypes.HashValue;
 import io.flotilla.statemachine.datatypes.ListValue;
+import io.flotilla.statemachine.datatypes.ModuleValue;
 import io.flotilla.statemachine.datatypes.PendingEntry;
 import io.flotilla.statemachine.datatypes.SetValue;
 import io.flotilla.statemachine.datatypes.SortedSetValue;
@@ -113,6 +114,7 @@ class DumpPayloadTest {
   static List<String> content(Value value) {
     List<String> content = new ArrayList<>();
     switch (value) {
+      case ModuleValue module -> throw new AssertionError("not a core type");
       case StringValue string -> content.add(Ascii.text(string.bytes()));
       case ListValue list -> list.forEach(element -> content.add(Ascii.text(element)));
       case SetValue set -> set.forEach(member -> content.add(Ascii.text(member)));

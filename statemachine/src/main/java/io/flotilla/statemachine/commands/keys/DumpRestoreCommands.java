@@ -19,11 +19,15 @@ import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.command.ReadContext;
 import io.flotilla.statemachine.command.WriteContext;
 import io.flotilla.statemachine.datatypes.DataType;
+import io.flotilla.statemachine.datatypes.ModuleType;
 import io.flotilla.statemachine.datatypes.StreamProducers;
 import io.flotilla.statemachine.datatypes.StreamValue;
+import io.flotilla.statemachine.datatypes.StringValue;
+import io.flotilla.statemachine.datatypes.UnsupportedValueException;
 import io.flotilla.statemachine.datatypes.Value;
 import io.flotilla.statemachine.expiry.Expirable;
 import io.flotilla.statemachine.keyspace.NotificationClass;
+import io.flotilla.statemachine.modules.ModuleTypes;
 import io.flotilla.statemachine.rdb.DumpPayload;
 import io.flotilla.statemachine.rdb.PayloadFormats;
 import io.flotilla.statemachine.reply.Reply;
@@ -109,6 +113,25 @@ final class DumpRestoreCommands {
     return Reply.OK;
   }
 
+  /**
+   * {@code RESTORE key 0 "" STAGED}, which Redis does not have: replaces a string that holds a DUMP
+   * payload with the payload's value. An import sends a large module value in parts this way,
+   * because no client command can build one.
+   */
+  private static Reply restoreStaged(WriteContext context, Arguments arguments) {
+    byte[] key = arguments.at(1);
+    StringValue staged = context.read(key, DataType.STRING);
+    if (staged == null || arguments.integer(2) != 0 || arguments.at(3).length != 0) {
+      throw new CommandException(
+          "ERR STAGED needs an existing string, a ttl of 0 and an empty payload");
+    }
+    boolean isExact = staged.array().length == staged.length();
+    context.meter().store(isExact ? 0 : staged.length());
+    Value value = value(context, key, isExact ? staged.array() : staged.bytes());
+    context.put(key, value, context.expiresAtMillis(key), NotificationClass.GENERIC, "restore");
+    return Reply.OK;
+  }
+
   private static Reply dump(ReadContext context, Arguments arguments) {
     Value value = context.readAny(arguments.at(1));
     if (value == null) {
@@ -140,6 +163,11 @@ final class DumpRestoreCommands {
         && arguments.is(4, "IDMP")
         && context.featureLevel() >= FeatureLevel.REDIS_8) {
       return addProducers(context, arguments);
+    }
+    if (arguments.count() == 5
+        && arguments.is(4, "STAGED")
+        && context.featureLevel() >= FeatureLevel.RESTORE_STAGED) {
+      return restoreStaged(context, arguments);
     }
     boolean replace = false;
     boolean absolute = false;
@@ -202,20 +230,24 @@ final class DumpRestoreCommands {
         new RestoreReservation(
             context.meter(),
             context.featureLevel() >= FeatureLevel.LONGER_STRINGS && DumpPayload.isString(payload));
+    List<ModuleType> modules =
+        DumpPayload.isModuleValue(payload) ? ModuleTypes.at(context.featureLevel()) : List.of();
     DumpPayload.Restored restored;
     try {
-      String unsupported = isRedis8 ? DumpPayload.unsupportedType(payload) : null;
-      if (unsupported != null) {
-        throw new CommandException(
-            "ERR Bad data format: the payload for key "
-                + Printable.quoted(key)
-                + " holds "
-                + unsupported
-                + ", which Flotilla does not support. Leave this key out, or convert it on the"
-                + " source server");
+      if (isRedis8) {
+        DumpPayload.checkSupported(payload, modules);
       }
       restored =
-          DumpPayload.restore(payload, formats, context.hash(), context.limits(), reservation);
+          DumpPayload.restore(
+              payload, formats, modules, context.hash(), context.limits(), reservation);
+    } catch (UnsupportedValueException unsupported) {
+      throw new CommandException(
+          "ERR Bad data format: the payload for key "
+              + Printable.quoted(key)
+              + " holds "
+              + unsupported.getMessage()
+              + ", which Flotilla does not support. Leave this key out, or convert it on the"
+              + " source server");
     } catch (CorruptException corrupt) {
       throw new CommandException(BAD_FORMAT);
     }

@@ -23,7 +23,6 @@ import io.flotilla.statemachine.keyspace.Keyspace;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.reply.ReplySize;
 import java.util.List;
-import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -88,7 +87,7 @@ public final class ScanCommand {
   /** The parsed options of one call. */
   private record Query(long count, @Nullable Glob pattern, @Nullable String type) {
     boolean matches(byte[] key, DataType<?> keyType, Meter meter) {
-      return (type == null || type.equals(keyType.toString()))
+      return (type == null || type.equalsIgnoreCase(keyType.toString()))
           && (pattern == null || pattern.matches(key, meter::work));
     }
   }
@@ -129,7 +128,7 @@ public final class ScanCommand {
         Glob given = new Glob(arguments.at(i + 1));
         pattern = given.isEverything() ? null : given;
       } else if (arguments.is(i, "TYPE")) {
-        type = Ascii.text(arguments.at(i + 1)).toLowerCase(Locale.ROOT);
+        type = Ascii.text(arguments.at(i + 1));
       } else {
         throw arguments.syntaxError();
       }

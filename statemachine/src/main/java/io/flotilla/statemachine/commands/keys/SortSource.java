@@ -4,6 +4,7 @@ import io.flotilla.statemachine.command.CommandException;
 import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.datatypes.HashValue;
 import io.flotilla.statemachine.datatypes.ListValue;
+import io.flotilla.statemachine.datatypes.ModuleValue;
 import io.flotilla.statemachine.datatypes.SetValue;
 import io.flotilla.statemachine.datatypes.SortedSetValue;
 import io.flotilla.statemachine.datatypes.StreamValue;
@@ -52,6 +53,7 @@ record SortSource(long size, boolean hasOrder, Range elements) {
       case StringValue string -> throw new CommandException(WRONG_TYPE);
       case HashValue hash -> throw new CommandException(WRONG_TYPE);
       case StreamValue stream -> throw new CommandException(WRONG_TYPE);
+      case ModuleValue module -> throw new CommandException(WRONG_TYPE);
     };
   }
 

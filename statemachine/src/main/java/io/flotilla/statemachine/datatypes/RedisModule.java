@@ -1,0 +1,18 @@
+package io.flotilla.statemachine.datatypes;
+
+/** The Redis modules whose data types Flotilla has built in. */
+public enum RedisModule {
+  BLOOM("bf"),
+  JSON("ReJSON");
+
+  private final String redisName;
+
+  RedisModule(String redisName) {
+    this.redisName = redisName;
+  }
+
+  /** The name that {@code MODULE LIST} shows. */
+  public String redisName() {
+    return redisName;
+  }
+}

@@ -1,0 +1,43 @@
+package io.flotilla.statemachine.modules;
+
+import io.flotilla.statemachine.datatypes.DataType;
+import io.flotilla.statemachine.datatypes.ModuleType;
+import io.flotilla.statemachine.datatypes.RedisModule;
+import java.util.List;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/** The registry of module types. */
+public final class ModuleTypes {
+  /** All types, one per line. */
+  public static final List<ModuleType> ALL = List.of();
+
+  private ModuleTypes() {}
+
+  /** The types that exist at this feature level. */
+  public static List<ModuleType> at(int featureLevel) {
+    return ALL.stream().filter(type -> type.featureLevel() <= featureLevel).toList();
+  }
+
+  /** The core types and the module types that exist at this feature level. */
+  public static List<DataType<?>> dataTypesAt(int featureLevel) {
+    return Stream.<DataType<?>>concat(
+            DataType.CORE.stream(), at(featureLevel).stream().map(ModuleType::dataType))
+        .toList();
+  }
+
+  /** The modules whose types exist at this feature level. */
+  public static List<RedisModule> modulesAt(int featureLevel) {
+    return at(featureLevel).stream().map(ModuleType::module).distinct().sorted().toList();
+  }
+
+  /** Returns the type with this snapshot tag, or null if there is none. */
+  public static @Nullable ModuleType withSnapshotTag(int tag) {
+    for (ModuleType type : ALL) {
+      if (type.snapshotTag() == tag) {
+        return type;
+      }
+    }
+    return null;
+  }
+}
