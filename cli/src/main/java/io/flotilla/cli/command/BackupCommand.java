@@ -314,6 +314,14 @@ public final class BackupCommand extends ClusterCommand {
             CellFormat.bytes(report.getBytes()),
             report.getTookMillis() / 1000.0,
             report.getFile().equals("-") ? "standard output" : report.getFile()));
+    if (report.getModulesCount() > 0) {
+      return text.append("Compatible with Redis ")
+          .append(report.getOldestRedis())
+          .append(" or later, if it has these modules: ")
+          .append(String.join(", ", report.getModulesList()))
+          .append(". The official builds of Redis 8 include them.\n")
+          .toString();
+    }
     text.append("Compatible with Redis ")
         .append(report.getOldestRedis())
         .append(" or later")

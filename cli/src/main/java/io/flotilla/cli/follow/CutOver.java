@@ -240,6 +240,7 @@ final class CutOver {
     int slowCopies = 0;
     for (int i = 0; i < MAX_REHEARSALS && slowCopies < MAX_SLOW_COPIES; i++) {
       Stopwatch round = new Stopwatch();
+      follower.recheckCuckooFilters();
       boolean drained = tryDrain();
       took = round.elapsed();
       if (!drained) {
@@ -277,6 +278,9 @@ final class CutOver {
     long maxKeys = options.databases().sum(source, ServerInfo::keys);
     WriteWatch watch =
         follower.isStreaming() ? follower.watchWrites(othersWrite) : scanAll(pause, othersWrite);
+    if (follower.isStreaming()) {
+      follower.recheckCuckooFilters();
+    }
     drain(pause);
     watch.caughtUp();
     if (needsQuietPeriod(source, options)) {

@@ -188,6 +188,11 @@ final class Follower implements AutoCloseable {
     Pause.of(ROUND_INTERVAL.minus(step.elapsed()));
   }
 
+  /** Makes the next {@link #drain} copy the keys whose changes a stream may lack. */
+  void recheckCuckooFilters() {
+    postponed.addAll(copier.cuckooFilters());
+  }
+
   /** Runs a round that postpones no key. Returns whether it left Flotilla {@link #isCaughtUp}. */
   boolean drain() throws IOException {
     round(false);

@@ -54,6 +54,7 @@ final class KeyCopier {
   private final Problems problems;
   private final int maxPayloadBytes;
   private final Map<KeyName, Long> coolUntilNanos = new HashMap<>();
+  private final CuckooFilters cuckooFilters = new CuckooFilters();
   private long written;
   private long differences;
   private @Nullable LargeCopy slowest;
@@ -92,6 +93,11 @@ final class KeyCopier {
   /** The slowest copy of a large key since the last reset. */
   Optional<LargeCopy> slowest() {
     return Optional.ofNullable(slowest);
+  }
+
+  /** See {@link CuckooFilters}. */
+  Set<KeyName> cuckooFilters() {
+    return cuckooFilters.keys();
   }
 
   void resetSlowest() {
@@ -199,6 +205,9 @@ final class KeyCopier {
       }
     }
     SyncKeysRequest sent = request.build();
+    if (options.cutOver()) {
+      sent.getValuesList().forEach(cuckooFilters::update);
+    }
     pipeline.send(
         sent,
         Math.max(bytes, sent.getSerializedSize()),

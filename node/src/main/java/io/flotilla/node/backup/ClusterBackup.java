@@ -22,6 +22,7 @@ import java.time.Duration;
 import java.util.Collections;
 import java.util.List;
 import java.util.Set;
+import java.util.TreeSet;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
@@ -238,7 +239,9 @@ public final class ClusterBackup {
     long keys = 0;
     long keysWithTtl = 0;
     RdbVersion rdb = RdbVersion.REDIS_7_0;
+    TreeSet<String> modules = new TreeSet<>();
     for (ClusterSnapshot.Part part : snapshot.parts()) {
+      modules.addAll(part.count.getModulesList());
       keys += part.count.getKeys();
       keysWithTtl += part.count.getKeysWithDeadline();
       rdb = Collections.max(List.of(rdb, LocalBackupSnapshots.requiredVersion(part.count)));
@@ -249,6 +252,7 @@ public final class ClusterBackup {
             .setCutMillis(snapshot.snapshotMillis())
             .setRdbVersion(rdb.number)
             .setOldestRedis(rdb.oldestRedis)
+            .addAllModules(modules)
             .setKeys(keys)
             .setSettings(metadata.getSettingsCount())
             .setUsers(metadata.getUsersCount())

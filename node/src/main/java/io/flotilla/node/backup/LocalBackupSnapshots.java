@@ -7,6 +7,7 @@ import io.flotilla.node.raft.storage.PinnedSnapshot;
 import io.flotilla.proto.admin.SlotRange;
 import io.flotilla.proto.nodes.CutCount;
 import io.flotilla.proto.nodes.CutPiece;
+import io.flotilla.statemachine.datatypes.ModuleValue;
 import io.flotilla.statemachine.expiry.Expirable;
 import io.flotilla.statemachine.keyspace.Databases;
 import io.flotilla.statemachine.rdb.RdbKeyWriter;
@@ -117,6 +118,9 @@ public final class LocalBackupSnapshots implements AutoCloseable {
             (database, key, value, expiresAtMillis) -> {
               countKey(count, expiresAtMillis);
               requireVersion(count, RdbVersion.of(value));
+              if (value instanceof ModuleValue module) {
+                requireModule(count, module.moduleType().module().redisName());
+              }
             },
             (database, key, length, expiresAtMillis) -> {
               countKey(count, expiresAtMillis);
@@ -157,6 +161,12 @@ public final class LocalBackupSnapshots implements AutoCloseable {
       case REDIS_7_4 -> count.setFieldDeadlines(true);
       case REDIS_8_8 -> count.setRedis8Streams(true);
     };
+  }
+
+  private static void requireModule(CutCount.Builder count, String name) {
+    if (!count.getModulesList().contains(name)) {
+      count.addModules(name);
+    }
   }
 
   /** The lowest version that can hold the counted keys. */

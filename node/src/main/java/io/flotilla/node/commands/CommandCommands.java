@@ -87,19 +87,24 @@ final class CommandCommands {
     for (String subcommand :
         List.of("", "|count", "|docs", "|getkeys", "|getkeysandflags", "|info", "|list")) {
       String fullName = "command" + subcommand;
-      bindings.immediate(fullName, (ServerQuery) (context, argv) -> reply(fullName, argv));
+      bindings.immediate(
+          fullName,
+          (ServerQuery)
+              (context, argv) ->
+                  reply(context.router().table().view().featureLevel(), fullName, argv));
     }
   }
 
   /** Replies to COMMAND or to any subcommand except HELP. */
-  Reply reply(String fullName, byte[][] argv) {
+  Reply reply(int featureLevel, String fullName, byte[][] argv) {
     return switch (fullName) {
       case "command|count" -> Reply.integer(table.commands().size());
       case "command|docs" -> lookup(argv, () -> docs(argv));
       case "command|getkeys" -> keys(argv, false);
       case "command|getkeysandflags" -> keys(argv, true);
       case "command|info" -> lookup(argv, () -> info(argv));
-      case "command|list" -> lookup(argv, () -> GlobMatchBudget.run(budget -> list(argv, budget)));
+      case "command|list" ->
+          lookup(argv, () -> GlobMatchBudget.run(budget -> list(featureLevel, argv, budget)));
       default -> info(table.commands());
     };
   }
@@ -262,12 +267,13 @@ final class CommandCommands {
     return KeyUses.reply(table.find(commandArgv), commandArgv, withFlags);
   }
 
-  private Reply list(byte[][] argv, GlobMatchBudget budget) {
+  private Reply list(int featureLevel, byte[][] argv, GlobMatchBudget budget) {
     Predicate<Command> filter = command -> true;
     if (argv.length == 5 && CommandUtils.upper(argv[2]).equals("FILTERBY")) {
       String value = Ascii.text(argv[4]);
       switch (CommandUtils.upper(argv[3])) {
-        case "MODULE" -> filter = command -> false;
+        case "MODULE" ->
+            filter = command -> BuiltInModules.hasCommand(featureLevel, value, command);
         case "ACLCAT" -> {
           AclCategory category = AclCategory.named(value);
           filter = command -> category != null && command.categories().contains(category);

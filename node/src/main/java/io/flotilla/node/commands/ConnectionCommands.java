@@ -218,6 +218,6 @@ final class ConnectionCommands {
                     isMaster && ClientPort.of(session) != ClientPort.REPLICA
                         ? "master"
                         : "replica"),
-            Reply.bulk("modules"), Reply.EMPTY_ARRAY));
+            Reply.bulk("modules"), BuiltInModules.list(session.context())));
   }
 }

@@ -121,7 +121,11 @@ final class InfoCommand {
     sections.put("stats", this::stats);
     sections.put("replication", this::replication);
     sections.put("cpu", (report, out) -> ProcessInfo.cpu(nodeInfo.processUsage(), out));
-    sections.put("modules", (report, out) -> {});
+    sections.put(
+        "modules",
+        (report, out) ->
+            BuiltInModules.infoValues(report.context())
+                .forEach(each -> field(out, "module", each)));
     sections.put(
         "commandstats", (report, out) -> CommandStatistics.commandStats(report.context(), out));
     sections.put(

@@ -94,7 +94,7 @@ final class RedisParameters {
     new Group("Payloads and files are always validated in full")
         .ignored("sanitize-dump-payload", choice("no", "yes", "clients"), "yes")
         .readOnly("rdbchecksum", "yes");
-    new Group("There are no arrays, vector sets or modules")
+    new Group("There are no arrays, vector sets or loadable modules")
         .ignored("array-slice-size", integer(256, 65536), "4096")
         .ignored("array-sparse-kmax", integer(0, 256), "10")
         .ignored("array-sparse-kmin", integer(0, 256), "5")

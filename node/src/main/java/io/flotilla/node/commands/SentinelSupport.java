@@ -4,6 +4,7 @@ import io.flotilla.node.sentinel.SentinelHost;
 import io.flotilla.node.sentinel.SentinelTable;
 import io.flotilla.node.session.SessionContext;
 import io.flotilla.statemachine.command.Command;
+import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.Objects;
@@ -34,7 +35,7 @@ public final class SentinelSupport implements SentinelHost {
   public Reply describe(Command command, byte[][] argv) {
     return command.fullName().endsWith("|help")
         ? ContainerHelp.lines(Objects.requireNonNull(SentinelTable.TABLE.find(argv[0])))
-        : commands.reply(command.fullName(), argv);
+        : commands.reply(FeatureLevel.FIRST, command.fullName(), argv);
   }
 
   @Override

@@ -54,7 +54,7 @@ final class ServerCommands {
               .complexity("Depends on subcommand."),
           CommandSpec.node("MODULE LIST")
               .since("4.0.0")
-              .summary("Returns the loaded modules: none.")
+              .summary("Returns the built-in modules.")
               .complexity("O(1)")
               .flags(ADMIN, NOSCRIPT)
               .tips("nondeterministic_output_order"),
@@ -104,7 +104,9 @@ final class ServerCommands {
         .inOrder("role", CommandUtils.prompt(this::role))
         .immediate("lolwut", (ServerQuery) this::lolwut)
         .run("shutdown", new ShutdownCommand(nodeInfo))
-        .immediate("module|list", CommandUtils.prompt((session, argv) -> Reply.EMPTY_ARRAY));
+        .immediate(
+            "module|list",
+            CommandUtils.prompt((session, argv) -> BuiltInModules.list(session.context())));
   }
 
   private static Reply time(Session session, byte[][] argv) {

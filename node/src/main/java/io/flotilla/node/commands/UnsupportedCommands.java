@@ -60,7 +60,7 @@ public final class UnsupportedCommands implements SessionContext.Unsupported {
     register(
         "Raft detects failures, not gossip; see 'flotilla status'",
         "cluster|count-failure-reports");
-    register("there are no modules", "module|load", "module|loadex", "module|unload");
+    register("there are no loadable modules", "module|load", "module|loadex", "module|unload");
     // Only while the command table hides them.
     register(
         "it needs feature level 4; run 'flotilla upgrade finalize', or 'flotilla backup FILE' for an RDB file",

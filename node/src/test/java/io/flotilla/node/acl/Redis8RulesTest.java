@@ -62,10 +62,10 @@ final class Redis8RulesTest {
 
   @Test
   void importReportsAnyUnknownNameButNoFirstArgument() {
-    String file = "user u +@all -flushal -config|new +select|0 (+@JSON +my.module|get)";
+    String file = "user u +@all -flushal -config|new +select|0 (+@SEARCH +my.module|get)";
 
     assertThat(unmatched(load(file)))
-        .containsExactly("u -flushal -config|new +@json +my.module|get");
+        .containsExactly("u -flushal -config|new +@search +my.module|get");
   }
 
   @Test

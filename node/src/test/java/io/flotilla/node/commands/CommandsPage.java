@@ -11,6 +11,7 @@ import java.util.Map;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.function.UnaryOperator;
+import java.util.stream.Stream;
 
 /**
  * Generates the reference page that describes Flotilla's support for every core command of Redis
@@ -122,7 +123,8 @@ final class CommandsPage {
   /** Containers other than COMMAND do nothing themselves; only their subcommands get rows. */
   private boolean isContainer(String name) {
     return !name.equals("command")
-        && facts.keySet().stream().anyMatch(other -> other.startsWith(name + "|"));
+        && Stream.concat(facts.keySet().stream(), ours.keySet().stream())
+            .anyMatch(other -> other.startsWith(name + "|"));
   }
 
   String markdown() {
@@ -131,9 +133,10 @@ final class CommandsPage {
     page.append("# Commands\n\n");
     page.append(
         """
-        Every command of Redis 8.8's core, and the commands that Valkey 9.1 adds to it. Arrays, vector sets, JSON, search, time series and the
-        probabilistic types (Bloom and cuckoo filters, count-min sketch, top-k, t-digest) are not supported: their commands are unknown and have no
-        row. Commands and options newer than Redis 7.2, except hash field expiration, need [feature level 3](../upgrading.md#level-3).
+        Every command of Redis 8.8's core, its [JSON and probabilistic types](../json-and-probabilistic-types.md), and the commands that Valkey 9.1
+        adds. Arrays, vector sets, search and time series are not supported: their commands are unknown and have no row. Commands and options
+        newer than Redis 7.2, except hash field expiration, need [feature level 3](../upgrading.md#level-3); JSON and the probabilistic types need
+        level 4.
 
         Generated from the command table and from [notes](commands-notes.txt) by a test (`CommandsPageTest`), which fails when this page is stale or
         a command has no row; the quoted errors are actual replies from a node.

@@ -51,6 +51,15 @@ public final class CommandFacts {
           "hpexpire", List.of("denyoom"),
           "hpexpireat", List.of("denyoom"));
 
+  private static final List<AclCategory> MODULE_CATEGORIES =
+      List.of(
+          AclCategory.JSON,
+          AclCategory.BLOOM,
+          AclCategory.CUCKOO,
+          AclCategory.CMS,
+          AclCategory.TOPK,
+          AclCategory.TDIGEST);
+
   private CommandFacts() {}
 
   /** Returns the reference lines of both servers, keyed by full command name. */
@@ -87,6 +96,9 @@ public final class CommandFacts {
       String expected = facts.get(command.fullName());
       String ours = line(command);
       List<String> ignored = DELIBERATE.getOrDefault(command.fullName(), List.of());
+      if (command.categories().stream().anyMatch(MODULE_CATEGORIES::contains)) {
+        continue; // The reference servers had no modules.
+      }
       if (expected == null) {
         differences.add("neither Redis nor Valkey has the command " + command.fullName());
       } else if (!fields(expected, ignored).equals(fields(ours, ignored))) {
