@@ -52,7 +52,9 @@ final class ArchitectureTest {
           "log",
           "snapshot",
           "metadata",
-          "apply");
+          "transactions",
+          "apply",
+          "coordinator");
 
   /**
    * Dependencies that are forbidden although the target is listed earlier. The rest of the table's

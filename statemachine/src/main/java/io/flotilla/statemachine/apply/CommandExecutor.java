@@ -93,6 +93,12 @@ final class CommandExecutor {
 
     long copiedBytes;
     long steps;
+
+    void clear() {
+      replyBytes = 0;
+      copiedBytes = 0;
+      steps = 0;
+    }
   }
 
   /** Runs the commands of this table on this state. */
@@ -372,7 +378,7 @@ final class CommandExecutor {
       return RedisErrors.execAbort(Meter.OUT_OF_MEMORY);
     }
     List<Reply> replies = new ArrayList<>(commands.size());
-    TransactionCalls nodeCommands = new TransactionCalls(this, state, context);
+    TransactionCalls nodeCommands = nodeCommands();
     for (byte[][] argv : commands) {
       Command command = find(argv);
       Reply reply = isSelect(argv) ? select(argv) : nodeCommands.call(command, argv);
@@ -454,12 +460,18 @@ final class CommandExecutor {
     return bytes;
   }
 
-  private static long argumentBytes(byte[][] argv) {
+  static long argumentBytes(byte[][] argv) {
     long bytes = 0;
     for (byte[] argument : argv) {
       bytes += ARGUMENT_BYTES + argument.length;
     }
     return bytes;
+  }
+
+  static void chargeArguments(Meter meter, Command command, byte[][] argv, long bytes) {
+    meter.beginCommand(
+        command.has(CommandFlag.DENYOOM) ? bytes : 0,
+        COMMAND_STEPS + (long) Meter.ELEMENT_STEPS * argv.length + bytes / Meter.BYTES_PER_STEP);
   }
 
   /** Charges a command's arguments; throws if it may not run. */
@@ -468,9 +480,7 @@ final class CommandExecutor {
     if (!withinScript) {
       meter.received(bytes);
     }
-    meter.beginCommand(
-        command.has(CommandFlag.DENYOOM) ? bytes : 0,
-        COMMAND_STEPS + (long) Meter.ELEMENT_STEPS * argv.length + bytes / Meter.BYTES_PER_STEP);
+    chargeArguments(meter, command, argv, bytes);
     boolean checksPatterns =
         !caller.allowsAll()
             && (scope.allowsAnyKeys() || state.featureLevel >= FeatureLevel.SORT_IN_SLOT);
@@ -561,6 +571,41 @@ final class CommandExecutor {
       }
       databases.endCommand();
     }
+  }
+
+  // ---------------------------------------------------------------- transactions across shards
+
+  CommandTable table() {
+    return table;
+  }
+
+  ScriptService scripts() {
+    return scripts;
+  }
+
+  MigrationFence fence() {
+    return fence;
+  }
+
+  /** The meter of the current item. */
+  Meter meter() {
+    return context.meter();
+  }
+
+  /** Starts running the node commands of the current item. */
+  TransactionCalls nodeCommands() {
+    return new TransactionCalls(this, state, context);
+  }
+
+  /** Charges the entry for work that had a meter of its own. */
+  void charge(Meter meter) {
+    entryUsage.charge(meter);
+  }
+
+  /** Reports a write that has run in a context of its own. */
+  void replayed(Scope callScope, long timeMillis, long randomSeed, byte[][] argv, Reply reply) {
+    scope(callScope);
+    writeCallListener.called(timeMillis, randomSeed, argv, reply);
   }
 
   // ---------------------------------------------------------------- within a script
@@ -670,9 +715,7 @@ final class CommandExecutor {
       long randomSeed,
       long limitBytes) {
     reset(reader, readScope, /* withReply= */ true, randomSeed);
-    lastRead.replyBytes = 0;
-    lastRead.copiedBytes = 0;
-    lastRead.steps = 0;
+    lastRead.clear();
     if (!(command.body() instanceof Body.Read read)) {
       return new Reply.Error("ERR '" + command.fullName() + "' is not a read");
     }

@@ -289,7 +289,7 @@ final class DryRun {
     return exists;
   }
 
-  private static long bytesOfCopy(Value value) {
+  static long bytesOfCopy(Value value) {
     long bytes = value.footprint();
     if (value instanceof StringValue string && string.isChangedInPlace()) {
       return bytes;

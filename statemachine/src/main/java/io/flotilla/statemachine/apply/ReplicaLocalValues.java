@@ -51,6 +51,7 @@ final class ReplicaLocalValues {
   private int seededItems;
   private boolean isFirstItem;
   private @Nullable DryRun dryRun;
+  private Workspace.@Nullable ScriptHost coordinator;
 
   ReplicaLocalValues(CommandExecutor executor) {
     this.executor = executor;
@@ -73,6 +74,11 @@ final class ReplicaLocalValues {
   /** Passes all calls to a dry run, whose scratch state this executor has. */
   void dryRun(DryRun run) {
     dryRun = run;
+  }
+
+  /** Passes the calls of scripts to the coordinator of a transaction across shards. */
+  void coordinate(Workspace.@Nullable ScriptHost host) {
+    coordinator = host;
   }
 
   void beginBatch(RecordedReplies recorded) {
@@ -138,6 +144,9 @@ final class ReplicaLocalValues {
     if (dryRun != null) {
       return dryRun.call(context, command, argv);
     }
+    if (coordinator != null) {
+      return coordinator.call(context.scope().database(), command, argv);
+    }
     if (dryRunSeed != 0 && command.fullName().equals("randomkey")) {
       return randomKey(context, command, argv);
     }
@@ -156,7 +165,7 @@ final class ReplicaLocalValues {
     if (dryRun != null) {
       return dryRun.recorder.node;
     }
-    return context.isLogged() ? null : executor.observer();
+    return context.isLogged() && coordinator == null ? null : executor.observer();
   }
 
   /** The subscribers of a channel; null if the entry has no recorded count. */
@@ -191,7 +200,7 @@ final class ReplicaLocalValues {
     if (dryRun != null) {
       return dryRun.nodeReply(command, plain, argv);
     }
-    if (!context.isLogged()) {
+    if (!context.isLogged() || coordinator != null) {
       return Objects.requireNonNullElse(
           executor.observer().nodeReply(command, plain, argv), ScriptCalls.NOT_ALLOWED);
     }

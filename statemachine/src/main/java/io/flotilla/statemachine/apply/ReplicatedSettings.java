@@ -67,6 +67,12 @@ final class ReplicatedSettings implements SnapshotHeaderSection {
     parsed = null;
   }
 
+  /** The encoding limits of these values, which are usually the current ones. */
+  @SuppressWarnings("ReferenceEquality") // only a shortcut
+  EncodingLimits limitsOf(Map<String, String> other, int level) {
+    return other == values ? at(level).limits() : ClusterSettings.encodingLimits(other, level);
+  }
+
   Parsed at(int level) {
     if (parsed == null || parsed.featureLevel() != level) {
       parsed =

@@ -33,6 +33,9 @@ final class Senders implements SnapshotHeaderSection {
     final SenderWindow window;
     long lastUsedIndex;
 
+    /** Its transactions with a counter up to this one can no longer commit at this shard. */
+    long fence;
+
     private Sender(long id, NodeId node, long incarnation, SenderWindow window) {
       this.id = id;
       this.node = node;

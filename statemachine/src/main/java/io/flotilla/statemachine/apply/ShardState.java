@@ -40,6 +40,7 @@ final class ShardState {
   final ChunkedCommands chunkedCommands = new ChunkedCommands();
   final Senders senders = new Senders();
   final CompletedBatches completedBatches = new CompletedBatches();
+  final OpenTransactions transactions = new OpenTransactions();
   final MicrosecondClock clock = new MicrosecondClock();
 
   /** Register new header sections here. */

@@ -24,6 +24,9 @@ import io.flotilla.statemachine.log.EntryCodec;
 import io.flotilla.statemachine.log.LogEntry;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.snapshot.ChunkReader;
+import io.flotilla.statemachine.transactions.StepCodec;
+import io.flotilla.statemachine.transactions.StepResult;
+import io.flotilla.statemachine.transactions.TransactionStep;
 import java.io.IOException;
 import java.io.InputStream;
 import java.util.ArrayList;
@@ -81,6 +84,7 @@ public final class ShardStateMachine {
   private final PointInTimeScans scans;
   private final SlotMoves moves;
   private final CallForecast forecast;
+  private final TransactionParticipant participant;
   private final BlockedClientEffects effects = new BlockedClientEffects();
   private final PrefetchHints prefetchHints = new PrefetchHints();
   private final BatchReads reads = new BatchReads();
@@ -108,6 +112,7 @@ public final class ShardStateMachine {
     this.blocking = new BlockingService(executor, effects, deduplicator, groupSeed, state);
     this.scans = new PointInTimeScans(checks);
     this.moves = new SlotMoves(executor, blocking, state);
+    this.participant = new TransactionParticipant(executor, blocking, moves, state);
     this.forecast = new CallForecast(table);
     executor.settingsListener(() -> moves.rebind(state));
   }
@@ -266,6 +271,7 @@ public final class ShardStateMachine {
     deduplicator.rebind(state);
     blocking.rebind(state);
     moves.rebind(state);
+    participant.rebind(state);
   }
 
   private EntryResult runBatch(List<BatchItem> items, BatchItemListener listener) {
@@ -359,6 +365,10 @@ public final class ShardStateMachine {
   }
 
   private Reply runForwarded(BatchItem.Forwarded item, @Nullable Command command, int position) {
+    TransactionStep.Kind step = command == null ? StepCodec.kindOf(item) : null;
+    if (step != null) {
+      return runStep(item, step, position);
+    }
     Reply known = deduplicator.replyWithoutRunning(item, blocking::withdraw);
     if (known != null) {
       return known;
@@ -377,6 +387,27 @@ public final class ShardStateMachine {
         executor.lastReplyBytes(),
         executor.isExhausted(),
         new Waiter.Name(state.index, position));
+  }
+
+  private Reply runStep(BatchItem.Forwarded item, TransactionStep.Kind kind, int position) {
+    if (state.featureLevel < FeatureLevel.CROSS_SHARD_TRANSACTIONS) {
+      return StepResult.Refusal.NOT_SERVED.toReply(); // The shard is about to be raised.
+    }
+    Reply known =
+        kind.isIdempotent() ? null : deduplicator.replyWithoutRunning(item, blocking::withdraw);
+    if (known != null) {
+      return known;
+    }
+    state.versionedItems++;
+    databases.version(state.version());
+    Waiter.Name name = new Waiter.Name(state.index, position);
+    executor.begin(
+        Permissions.ALL, item.scope(), /* keepsReply= */ true, 0, /* transaction= */ true, 0);
+    Reply reply = participant.apply((BatchItem.Single) item.item(), name);
+    executor.end();
+    return kind.isIdempotent() || reply instanceof Reply.Deferred
+        ? reply
+        : deduplicator.record(item, reply, 0, false, name);
   }
 
   private Reply readInBatch(List<BatchItem> items, int position, BatchItem.LocalRead read) {
@@ -399,6 +430,9 @@ public final class ShardStateMachine {
   private Reply readAtReplicatedTime(
       Command command, byte[][] argv, Permissions caller, long randomSeed, long limitBytes) {
     long nowMillis = state.replicatedTimeMillis;
+    if (command.equals(StepCodec.UNLOGGED)) {
+      return participant.read(argv, nowMillis, limitBytes);
+    }
     return requireNonNull(
         executor.read(command, argv, caller, Scope.CLUSTER, nowMillis, randomSeed, limitBytes),
         "a read at the replicated clock's time needed a clock advance");
@@ -482,6 +516,11 @@ public final class ShardStateMachine {
     return moves;
   }
 
+  /** The shard's side of transactions across shards. */
+  public TransactionParticipant transactions() {
+    return participant;
+  }
+
   /** The effects of applied entries on blocked clients. */
   public BlockedClientEffects effects() {
     return effects;
@@ -558,6 +597,9 @@ public final class ShardStateMachine {
       Scope scope,
       long nowMillis,
       long randomSeed) {
+    if (command.equals(StepCodec.UNLOGGED)) {
+      return participant.read(argv, nowMillis, reads.limitBytes());
+    }
     return executor.read(command, argv, caller, scope, nowMillis, randomSeed, reads.limitBytes());
   }
 
@@ -836,7 +878,9 @@ public final class ShardStateMachine {
     new ChunkReader(in, fresh.chunkedCommands::restoreChunk)
         .read(header -> fresh.restore(header)::at);
     Databases restored = fresh.databases();
-    fresh.blocked.recoverReadyKeys(restored);
+    if (fresh.featureLevel < FeatureLevel.CROSS_SHARD_TRANSACTIONS) {
+      fresh.blocked.recoverReadyKeys(restored); // An AWAIT step also blocks on missing streams.
+    }
     restored.hide(fresh.moving.slots());
     state = fresh;
     rebind();

@@ -174,6 +174,9 @@ public final class FeatureLevel {
   /** From this level on, RESTORE has the option STAGED, with which imports load module values. */
   public static final int RESTORE_STAGED = 4;
 
+  /** From this level on, a request may use keys on several shards. */
+  public static final int CROSS_SHARD_TRANSACTIONS = 4;
+
   /** The newest level that this version supports. */
   public static final int NEWEST = 4;
 

@@ -69,6 +69,7 @@ public final class Meter {
   private long steps;
   private long scriptHeapBytes;
   private long discardedBytes;
+  private boolean rejected;
 
   // Per command.
   private long reservedBytes;
@@ -150,6 +151,7 @@ public final class Meter {
   public void work(long count) {
     long more = Math.clamp(count, 0, MAX_AMOUNT);
     if (more > limits.steps - steps) {
+      rejected = true;
       throw new CommandException(tooMuchWork());
     }
     worked(more);
@@ -202,6 +204,7 @@ public final class Meter {
     steps = 0;
     scriptDepth = 0;
     discardedBytes = 0;
+    rejected = false;
     scriptHeapBytes = 0;
     resetCommand();
   }
@@ -232,9 +235,11 @@ public final class Meter {
   public void beginCommand(long storedArgumentBytes, long baseSteps) {
     resetCommand();
     if (steps > limits.steps) {
+      rejected = true;
       throw new CommandException(tooMuchWork());
     }
     if (copiedBytes > limits.replyBytes) {
+      rejected = true;
       throw new CommandException(replyTooLarge());
     }
     worked(baseSteps);
@@ -271,6 +276,12 @@ public final class Meter {
   /** Records memory that a command or script had reserved when it exceeded a limit. */
   public void discarded(long bytes) {
     discardedBytes = Math.max(discardedBytes, bytes);
+    rejected = true;
+  }
+
+  /** Whether a command or script of the item has failed because of a limit. */
+  public boolean hasRejected() {
+    return rejected;
   }
 
   /**

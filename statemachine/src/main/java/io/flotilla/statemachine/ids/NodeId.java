@@ -15,7 +15,7 @@ public record NodeId(String hex) implements Comparable<NodeId> {
   }
 
   /** Avoids a regular expression, because followers parse an ID for each log entry. */
-  private static boolean isValid(String hex) {
+  static boolean isValid(String hex) {
     for (int i = 0; i < hex.length(); i++) {
       char digit = hex.charAt(i);
       if ((digit < '0' || digit > '9') && (digit < 'a' || digit > 'f')) {

@@ -6,7 +6,7 @@ package io.flotilla.statemachine.ids;
  */
 public record ShardId(String hex) implements Comparable<ShardId> {
   public ShardId {
-    if (!hex.matches("[0-9a-f]{40}")) {
+    if (!NodeId.isValid(hex)) {
       throw new IllegalArgumentException(
           "a shard id must be 40 lowercase hexadecimal digits, not \"" + hex + "\"");
     }

@@ -265,6 +265,35 @@ public final class Keyspace {
     return Math.max(lastReplacement, entry.version());
   }
 
+  /** The type of a key, or null if it does not exist. Counts as neither an access nor a lookup. */
+  public @Nullable DataType<?> typeOf(byte[] key) {
+    KeyEntry entry = live(key);
+    return entry == null ? null : entry.type();
+  }
+
+  /** Whether the key, or one of its fields, has expired and is still stored. */
+  public boolean isRemovalDue(byte[] key) {
+    KeyEntry entry = find(key);
+    return entry != null && isDue(entry);
+  }
+
+  /** During a write, removes the key if it has expired, or otherwise all of its expired fields. */
+  public void removeIfDue(byte[] key) {
+    var unused = live(key);
+  }
+
+  /**
+   * A number that grows when the key changes without a new version, and when some other keys do.
+   * Differs between replicas.
+   */
+  public long lastUnversionedChange(byte[] key) {
+    return shared.unversionedChanges[unversionedBucket(key)];
+  }
+
+  private int unversionedBucket(byte[] key) {
+    return Math.floorMod(hashOf(key), shared.unversionedChanges.length);
+  }
+
   /** The number of keys, including expired keys that have not been removed yet (as in Redis). */
   public long size() {
     return keys;
@@ -430,6 +459,7 @@ public final class Keyspace {
   public void changed(byte[] key, Value value) {
     KeyEntry entry = live(key);
     if (entry != null && shared.exactWatch) {
+      shared.unversionedChanges[unversionedBucket(key)] = shared.version;
       overwrite(key, entry, value, entry.keyExpiresAtMillis(), entry.version());
     } else {
       store(key, entry, value);

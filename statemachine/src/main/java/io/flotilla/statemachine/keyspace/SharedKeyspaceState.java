@@ -25,6 +25,9 @@ final class SharedKeyspaceState {
    */
   Keyspace[] allocated = {};
 
+  /** The version of the last change that kept a key's own version, by a hash of the key. */
+  final long[] unversionedChanges = new long[1024];
+
   final List<DatabasesWalk> walks = new ArrayList<>();
 
   KeyspaceEventListener events = KeyspaceEventListener.NO_OP;

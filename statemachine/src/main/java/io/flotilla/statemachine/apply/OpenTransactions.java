@@ -1,0 +1,187 @@
+package io.flotilla.statemachine.apply;
+
+import io.flotilla.statemachine.command.DatabaseKey;
+import io.flotilla.statemachine.command.Meter;
+import io.flotilla.statemachine.ids.ShardId;
+import io.flotilla.statemachine.transactions.Effects;
+import io.flotilla.statemachine.transactions.OpenTransaction;
+import io.flotilla.statemachine.transactions.TransactionId;
+import io.flotilla.statemachine.transactions.TransactionStep;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.Collections;
+import java.util.Iterator;
+import java.util.List;
+import java.util.Map;
+import java.util.NavigableMap;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The locks and commit records of a shard's transactions across shards. Replicated state.
+ *
+ * <p>Invariants: a key has at most one holder; a holder of the whole shard is the only holder; the
+ * shard serves the slot of every locked key, and nothing but its holder's effects changes that key.
+ */
+final class OpenTransactions {
+  /** The memory of a holder, a record or a locked key, apart from names and effects. */
+  private static final int OVERHEAD_BYTES = 160;
+
+  /** The locks of one attempt. */
+  static final class Holder {
+    final TransactionId id;
+
+    /** The replicated time and the settings at its first LOCK, with which its calls run. */
+    final long timeMillis;
+
+    final Map<String, String> settings;
+
+    final List<DatabaseKey> keys = new ArrayList<>();
+    boolean wholeShard;
+    long bytes = OVERHEAD_BYTES;
+
+    /** The limits of the entry with its last LOCK; null after a restore. Not replicated. */
+    Meter.@Nullable Limits limits;
+
+    /** See {@link OpenTransaction#activity}. Not replicated. */
+    long activity;
+
+    private Holder(TransactionId id, long timeMillis, Map<String, String> settings) {
+      this.id = id;
+      this.timeMillis = timeMillis;
+      this.settings = settings;
+    }
+  }
+
+  /** The effects of a committed transaction that other shards may not have applied yet. */
+  static final class CommitRecord {
+    final long timeMillis;
+    final SortedMap<ShardId, Effects> effects;
+
+    /** See {@link OpenTransaction#activity}. Not replicated. */
+    long activity;
+
+    CommitRecord(long timeMillis, SortedMap<ShardId, Effects> effects) {
+      this.timeMillis = timeMillis;
+      this.effects = effects;
+    }
+
+    private long bytes() {
+      return effects.values().stream()
+          .mapToLong(each -> OVERHEAD_BYTES + each.bytes().length)
+          .sum();
+    }
+  }
+
+  private final NavigableMap<TransactionId, Holder> holders = new TreeMap<>();
+  private final NavigableMap<TransactionId, CommitRecord> records = new TreeMap<>();
+  private final NavigableMap<DatabaseKey, Holder> byKey = new TreeMap<>();
+  private @Nullable Holder ofWholeShard;
+  private long bytes;
+
+  /** Whether nothing is locked. */
+  boolean isEmpty() {
+    return holders.isEmpty();
+  }
+
+  /** The transaction that has locked this key or the whole shard; null if there is none. */
+  @Nullable Holder holderOf(DatabaseKey key) {
+    return ofWholeShard != null ? ofWholeShard : byKey.get(key);
+  }
+
+  /** A transaction whose locks prevent this one from being granted; null if there is none. */
+  @Nullable Holder conflict(TransactionStep.Lock lock) {
+    Stream<@Nullable Holder> others =
+        lock.wholeShard() ? holders.values().stream() : lock.keys().stream().map(this::holderOf);
+    for (Iterator<@Nullable Holder> each = others.iterator(); each.hasNext(); ) {
+      Holder holder = each.next();
+      if (holder != null && !holder.id.equals(lock.id())) {
+        return holder;
+      }
+    }
+    return ofWholeShard == null || ofWholeShard.id.equals(lock.id()) ? null : ofWholeShard;
+  }
+
+  @Nullable Holder holder(TransactionId id) {
+    return holders.get(id);
+  }
+
+  Collection<Holder> holders() {
+    return Collections.unmodifiableCollection(holders.values());
+  }
+
+  /**
+   * Grants locks that have no {@link #conflict}. The time and settings count only for an attempt's
+   * first.
+   */
+  Holder lock(
+      TransactionId id,
+      long timeMillis,
+      Map<String, String> settings,
+      List<DatabaseKey> keys,
+      boolean wholeShard) {
+    Holder holder = holders.get(id);
+    if (holder == null) {
+      holder = new Holder(id, timeMillis, settings);
+      holders.put(id, holder);
+      bytes += OVERHEAD_BYTES;
+    }
+    for (DatabaseKey key : keys) {
+      if (byKey.put(key, holder) == null) {
+        holder.keys.add(key);
+        holder.bytes += OVERHEAD_BYTES + key.key().length;
+        bytes += OVERHEAD_BYTES + key.key().length;
+      }
+    }
+    if (wholeShard) {
+      holder.wholeShard = true;
+      ofWholeShard = holder;
+    }
+    return holder;
+  }
+
+  void unlock(Holder holder) {
+    holders.remove(holder.id);
+    holder.keys.forEach(byKey::remove);
+    bytes -= holder.bytes;
+    if (holder.wholeShard) {
+      ofWholeShard = null;
+    }
+  }
+
+  @Nullable CommitRecord record(TransactionId id) {
+    return records.get(id);
+  }
+
+  SortedMap<TransactionId, CommitRecord> records() {
+    return Collections.unmodifiableSortedMap(records);
+  }
+
+  void addRecord(TransactionId id, CommitRecord record) {
+    records.put(id, record);
+    bytes += record.bytes();
+  }
+
+  void forget(TransactionId id) {
+    CommitRecord record = records.remove(id);
+    bytes -= record == null ? 0 : record.bytes();
+  }
+
+  /** The approximate memory of all locks and records. */
+  long bytes() {
+    return bytes;
+  }
+
+  List<OpenTransaction> describe() {
+    List<OpenTransaction> all = new ArrayList<>();
+    holders.forEach((id, each) ->
+        all.add(
+            new OpenTransaction(
+                id, each.timeMillis, each.keys.size(), each.wholeShard, null, each.activity)));
+    records.forEach((id, each) ->
+        all.add(new OpenTransaction(id, each.timeMillis, 0, false, each.effects, each.activity)));
+    return all;
+  }
+}

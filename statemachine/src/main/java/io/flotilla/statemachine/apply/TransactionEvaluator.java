@@ -1,0 +1,432 @@
+package io.flotilla.statemachine.apply;
+
+import static java.util.Objects.requireNonNull;
+
+import io.flotilla.statemachine.apply.OpenTransactions.Holder;
+import io.flotilla.statemachine.command.Command;
+import io.flotilla.statemachine.command.CommandKeys;
+import io.flotilla.statemachine.command.DatabaseKey;
+import io.flotilla.statemachine.command.DeterministicRandom;
+import io.flotilla.statemachine.command.Meter;
+import io.flotilla.statemachine.command.ReadContext;
+import io.flotilla.statemachine.command.WriteContext;
+import io.flotilla.statemachine.datatypes.DataType;
+import io.flotilla.statemachine.datatypes.EncodingLimits;
+import io.flotilla.statemachine.datatypes.StreamGroup;
+import io.flotilla.statemachine.datatypes.StreamValue;
+import io.flotilla.statemachine.datatypes.StringValue;
+import io.flotilla.statemachine.datatypes.Value;
+import io.flotilla.statemachine.keyspace.Databases;
+import io.flotilla.statemachine.keyspace.Keyspace;
+import io.flotilla.statemachine.reply.Reply;
+import io.flotilla.statemachine.settings.MigrationFence;
+import io.flotilla.statemachine.transactions.Operation;
+import io.flotilla.statemachine.transactions.StepResult;
+import io.flotilla.statemachine.transactions.StepResult.Refusal;
+import io.flotilla.statemachine.transactions.TransactionId;
+import io.flotilla.statemachine.transactions.TransactionStep;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Runs a transaction's calls at the leader without changing replicated state. A key is copied to a
+ * scratch keyspace before the first write to it; large collections share their leaves with the
+ * copy. All transactions share that keyspace, because each has locked its keys.
+ *
+ * <p>Not replicated. Confined to the shard loop.
+ */
+final class TransactionEvaluator {
+  private static final long DEFAULT_MAX_BYTES = 64 << 20;
+
+  /** The memory of a copied key, beyond its name and value. */
+  private static final int KEY_BYTES = 200;
+
+  /** One attempt's progress on this leader. */
+  private static final class Progress {
+    final Set<DatabaseKey> copied = new TreeSet<>();
+    int sequence;
+    Reply lastReply = Reply.NIL;
+    long steps;
+    long grownBytes;
+    long growthBytes;
+
+    /** The memory of its copies and of its last reply. */
+    long bytes;
+
+    long replyBytes;
+  }
+
+  private final CommandExecutor executor;
+  private final Map<TransactionId, Progress> attempts = new TreeMap<>();
+  private ShardState state;
+  private @Nullable Databases scratch;
+  private long maxBytes = DEFAULT_MAX_BYTES;
+  private long totalBytes;
+  private long totalGrownBytes;
+
+  /** Distinguishes the versions of this state from those of one that a snapshot has replaced. */
+  private long firstIndex;
+
+  TransactionEvaluator(CommandExecutor executor, ShardState state) {
+    this.executor = executor;
+    this.state = state;
+  }
+
+  void rebind(ShardState newState) {
+    if (!newState.equals(state)) {
+      state = newState;
+      firstIndex = state.index;
+      attempts.clear();
+      scratch = null;
+      totalBytes = 0;
+      totalGrownBytes = 0;
+    }
+  }
+
+  void limitMemory(long bytes) {
+    maxBytes = bytes;
+  }
+
+  /** Releases an attempt's copies. */
+  void discard(TransactionId id) {
+    Progress progress = attempts.isEmpty() ? null : attempts.remove(id);
+    if (progress != null) {
+      dropCopies(progress);
+    }
+  }
+
+  private void dropCopies(Progress progress) {
+    if (!progress.copied.isEmpty()) {
+      Databases copies = scratch();
+      copies.beginWrite(0, 0); // before all expiration times
+      progress.copied.forEach(key -> copies.at(key.database()).take(key.key()));
+      progress.copied.clear();
+    }
+    addBytes(progress, -progress.bytes);
+    totalGrownBytes -= progress.grownBytes;
+    progress.grownBytes = 0;
+    progress.growthBytes = 0;
+    progress.replyBytes = 0;
+  }
+
+  private void addBytes(Progress progress, long bytes) {
+    progress.bytes += bytes;
+    totalBytes += bytes;
+  }
+
+  private Databases scratch() {
+    if (scratch == null) {
+      scratch = new Databases(state.databases().at(Databases.FIRST).hash());
+      scratch.countPackedSizes(true);
+    }
+    return scratch;
+  }
+
+  Reply evaluate(TransactionStep.Evaluate step, long nowMillis, long limitBytes) {
+    long maxReplyBytes = Math.min(step.maxReplyBytes(), limitBytes);
+    TransactionId id = step.id();
+    if (id == null) {
+      return evaluateUnlocked(step, Math.max(nowMillis, state.replicatedTimeMillis), maxReplyBytes);
+    }
+    Holder holder = state.transactions.holder(id);
+    Progress progress = attempts.get(id);
+    int last = progress == null ? 0 : progress.sequence;
+    if (progress != null && step.sequence() == last) {
+      step.operations()
+          .forEach(this::reportRead); // The events of the first run may have been dropped.
+      executor.lastRead().replyBytes = progress.replyBytes;
+      return progress.lastReply;
+    }
+    if (holder == null
+        || holder.limits == null
+        || step.sequence() < last
+        || (!step.restarts() && step.sequence() != last + 1)) {
+      return Refusal.LOCKS_LOST.toReply();
+    }
+    for (DatabaseKey key : keysOf(step)) {
+      if (!holder.equals(state.transactions.holderOf(key))) {
+        return Refusal.LOCKS_LOST.toReply();
+      }
+    }
+    holder.activity++;
+    if (progress == null) {
+      progress = new Progress();
+      attempts.put(id, progress);
+    } else if (step.restarts()) {
+      dropCopies(progress);
+    }
+    progress.sequence = step.sequence();
+    long othersBytes = totalBytes - progress.bytes + state.transactions.bytes() - holder.bytes;
+    progress.lastReply =
+        othersBytes > maxBytes
+            ? Refusal.OVERLOADED.toReply()
+            : new Pass(progress, holder, holder.timeMillis, maxReplyBytes).run(step.operations());
+    return progress.lastReply;
+  }
+
+  private Reply evaluateUnlocked(
+      TransactionStep.Evaluate step, long nowMillis, long maxReplyBytes) {
+    List<DatabaseKey> keys = keysOf(step);
+    if (!state.isInitialized()
+        || !keys.stream().allMatch(key -> state.ownership.owns(key.owningSlot()))) {
+      return Refusal.NOT_SERVED.toReply();
+    }
+    for (DatabaseKey key : keys) {
+      if (state.transactions.holderOf(key) != null) {
+        return Reply.DEFERRED;
+      }
+    }
+    Progress progress = new Progress();
+    Reply reply = new Pass(progress, null, nowMillis, maxReplyBytes).run(step.operations());
+    dropCopies(progress);
+    return reply;
+  }
+
+  private List<DatabaseKey> keysOf(TransactionStep.Evaluate step) {
+    List<DatabaseKey> keys = new ArrayList<>();
+    for (Operation operation : step.operations()) {
+      switch (operation) {
+        case Operation.Call call ->
+            keys.addAll(CommandKeys.of(call.database(), commandOf(call), call.argv()));
+        case Operation.Version version -> keys.add(version.key());
+        case Operation.StreamPosition position -> keys.add(position.key());
+        case Operation.Source source -> {}
+        case Operation.Environment environment -> {}
+      }
+    }
+    return keys;
+  }
+
+  /**
+   * A shard reaches a feature level shortly after the cluster does, so the level is not checked.
+   */
+  private Command commandOf(Operation.Call call) {
+    return requireNonNull(executor.table().find(call.argv()));
+  }
+
+  private void reportRead(Operation operation) {
+    if (operation instanceof Operation.Call call
+        && commandOf(call).body() instanceof Command.Body.Read) {
+      executor.observer().readStarted(commandOf(call), call.argv());
+      executor.observer().readEnded();
+    }
+  }
+
+  /**
+   * A number that changes with everything that can satisfy or fail a blocked reader of a stream.
+   * The same on all replicas.
+   */
+  static long streamPosition(Keyspace keyspace, byte[] key, Meter meter) {
+    if (!DataType.STREAM.equals(keyspace.typeOf(key))) {
+      return 0;
+    }
+    StreamValue stream = DataType.STREAM.cast(requireNonNull(keyspace.inspect(key)));
+    long position =
+        DeterministicRandom.seed(
+            keyspace.versionOf(key), stream.lastId().ms(), stream.lastId().seq());
+    for (StreamGroup group : stream.groups()) {
+      meter.worked(Meter.ELEMENT_STEPS + (long) group.name().length);
+      position +=
+          DeterministicRandom.seed(
+              keyspace.hash().hash(group.name()), group.lastId().ms(), group.lastId().seq());
+    }
+    return position;
+  }
+
+  /** The execution of one step's operations. */
+  private final class Pass {
+    private final Progress progress;
+    private final Meter.@Nullable Limits limits;
+    private final long timeMillis;
+    private final long maxReplyBytes;
+    private final long maxSteps = state.settings.at(state.featureLevel).maxSteps();
+    private final EncodingLimits encodingLimits;
+    private final ReadContext onReal;
+    private final MigrationFence fence = executor.fence();
+    private @Nullable WriteContext onCopies;
+    private long replyBytes;
+    private Reply.@Nullable Error exceeded;
+
+    Pass(Progress progress, @Nullable Holder holder, long timeMillis, long maxReplyBytes) {
+      this.progress = progress;
+      this.limits = holder == null ? null : holder.limits;
+      this.timeMillis = timeMillis;
+      this.maxReplyBytes = maxReplyBytes;
+      this.encodingLimits =
+          state.settings.limitsOf(
+              holder == null ? state.settings.values() : holder.settings, state.featureLevel);
+      this.onReal =
+          new ReadContext(
+              state.databases(),
+              encodingLimits,
+              new DeterministicRandom(0),
+              state.featureLevel,
+              executor.scripts());
+    }
+
+    Reply run(List<Operation> operations) {
+      state.databases().beginRead(timeMillis, timeMillis);
+      long stepsBefore = progress.steps;
+      List<Reply> replies = new ArrayList<>(operations.size());
+      for (int i = 0; i < operations.size() && exceeded == null; i++) {
+        replies.add(run(operations.get(i)));
+        if (replyBytes > maxReplyBytes) {
+          exceeded = Meter.replyTooLarge(maxReplyBytes);
+        }
+      }
+      long keptBytes = exceeded == null ? replyBytes : 0;
+      addBytes(progress, keptBytes - progress.replyBytes);
+      progress.replyBytes = keptBytes;
+      CommandExecutor.ReadCost cost = executor.lastRead();
+      cost.replyBytes = keptBytes;
+      cost.copiedBytes = keptBytes;
+      cost.steps = progress.steps - stepsBefore;
+      return exceeded != null
+          ? exceeded
+          : new StepResult.Evaluated(timeMillis, cost.steps, replies).toReply();
+    }
+
+    private Reply run(Operation operation) {
+      Reply reply =
+          switch (operation) {
+            case Operation.Call call -> call(call);
+            case Operation.Version version -> version(version.key());
+            case Operation.StreamPosition position ->
+                Reply.integer(
+                    streamPosition(
+                        state.databases().at(position.key().database()),
+                        position.key().key(),
+                        onReal.meter()));
+            case Operation.Source source -> source(source);
+            case Operation.Environment known -> Workspace.environment(state, known);
+          };
+      if (!(operation instanceof Operation.Call)) {
+        progress.steps += Meter.ELEMENT_STEPS;
+      }
+      return reply;
+    }
+
+    /** Before the sweep, an expired key can have the version that it had when it was absent. */
+    private Reply version(DatabaseKey key) {
+      Keyspace keyspace = state.databases().at(key.database());
+      return keyspace.isRemovalDue(key.key())
+          ? Operation.UNSTABLE
+          : Reply.integer(
+              DeterministicRandom.seed(
+                  firstIndex,
+                  keyspace.versionOf(key.key()),
+                  2 * keyspace.lastUnversionedChange(key.key())
+                      + (keyspace.typeOf(key.key()) == null ? 0 : 1)));
+    }
+
+    private Reply source(Operation.Source source) {
+      Script script = state.scripts.find(source.sha1());
+      script = script == null ? state.scripts.local.find(source.sha1()) : script;
+      return script == null
+          ? Reply.NIL
+          : source.wantsText() ? Reply.bulk(script.text()) : Reply.ONE;
+    }
+
+    private Reply call(Operation.Call call) {
+      Command command = commandOf(call);
+      if (fence.covers(command, call.argv(), call.database())) {
+        return MigrationFence.READ_ONLY;
+      }
+      List<DatabaseKey> keys = CommandKeys.of(call.database(), command, call.argv());
+      boolean reads = !command.writes();
+      ReadContext context =
+          reads && keys.stream().noneMatch(progress.copied::contains)
+              ? onReal
+              : withCopies(command, keys);
+      if (exceeded != null) {
+        return exceeded;
+      }
+      Meter meter = context.meter();
+      meter.beginItem(
+          new Meter.Limits(
+              limits == null ? 0 : limits.freeBytes() - totalGrownBytes,
+              limits == null ? 0 : limits.growthBytes() - progress.growthBytes,
+              maxReplyBytes - replyBytes,
+              maxSteps - progress.steps),
+          true);
+      if (reads) {
+        executor.observer().readStarted(command, call.argv());
+      }
+      state.databases().stats().inReadCommand(reads);
+      Reply reply = DirectCalls.run(context, command, call);
+      state.databases().stats().inReadCommand(false);
+      if (reads) {
+        executor.observer().readEnded();
+      }
+      charge(meter, reply);
+      return reply;
+    }
+
+    private void charge(Meter meter, Reply reply) {
+      long grownBytes = Math.max(0, meter.grownBytes());
+      progress.steps += meter.usedSteps();
+      progress.grownBytes += grownBytes;
+      progress.growthBytes += meter.usedGrowthBytes();
+      totalGrownBytes += grownBytes;
+      addBytes(progress, grownBytes);
+      replyBytes += meter.usedReplyBytes();
+      if (meter.hasRejected()) {
+        // The meter has only what earlier calls left of each limit.
+        boolean work = reply.equals(meter.tooMuchWork());
+        exceeded =
+            work
+                ? Meter.tooMuchWork(maxSteps)
+                : reply instanceof Reply.Error error && !error.equals(meter.replyTooLarge())
+                    ? error
+                    : Meter.replyTooLarge(maxReplyBytes);
+      }
+    }
+
+    private WriteContext withCopies(Command command, List<DatabaseKey> keys) {
+      Databases copies = scratch();
+      boolean deletes = command.fullName().equals("del") || command.fullName().equals("unlink");
+      for (DatabaseKey key : keys) {
+        if (exceeded == null && progress.copied.add(key)) {
+          copy(key, copies, deletes);
+        }
+      }
+      copies.beginWrite(timeMillis, state.version());
+      if (onCopies == null) {
+        onCopies =
+            DirectCalls.writeContext(
+                copies, encodingLimits, state.featureLevel, executor.scripts());
+      }
+      return onCopies;
+    }
+
+    /** A key that is about to be deleted needs no value. */
+    private void copy(DatabaseKey key, Databases copies, boolean deletes) {
+      Keyspace real = state.databases().at(key.database());
+      Value value = real.inspect(key.key());
+      long bytes =
+          KEY_BYTES + key.key().length + (value == null || deletes ? 0 : DryRun.bytesOfCopy(value));
+      progress.steps += bytes / Meter.BYTES_PER_STEP;
+      long maxCopiedBytes = limits == null ? 0 : limits.replyBytes();
+      if (progress.bytes - progress.grownBytes + bytes > maxCopiedBytes) {
+        exceeded = Meter.replyTooLarge(maxCopiedBytes);
+        return;
+      }
+      addBytes(progress, bytes);
+      if (value != null) {
+        copies.beginWrite(timeMillis, state.version());
+        copies
+            .at(key.database())
+            .restore(
+                key.key(),
+                deletes ? StringValue.of(new byte[0]) : value.copy(),
+                real.expiresAtMillis(key.key()),
+                state.version());
+      }
+    }
+  }
+}

@@ -1,0 +1,250 @@
+package io.flotilla.statemachine.apply;
+
+import io.flotilla.statemachine.apply.OpenTransactions.CommitRecord;
+import io.flotilla.statemachine.apply.OpenTransactions.Holder;
+import io.flotilla.statemachine.blocking.Waiter;
+import io.flotilla.statemachine.bytes.Ascii;
+import io.flotilla.statemachine.command.BlockingCondition;
+import io.flotilla.statemachine.command.DatabaseKey;
+import io.flotilla.statemachine.command.Meter;
+import io.flotilla.statemachine.command.RedisErrors;
+import io.flotilla.statemachine.command.Scope;
+import io.flotilla.statemachine.datatypes.DataType;
+import io.flotilla.statemachine.keyspace.Databases;
+import io.flotilla.statemachine.keyspace.Keyspace;
+import io.flotilla.statemachine.log.BatchItem;
+import io.flotilla.statemachine.reply.Reply;
+import io.flotilla.statemachine.transactions.Effects;
+import io.flotilla.statemachine.transactions.OpenTransaction;
+import io.flotilla.statemachine.transactions.StepCodec;
+import io.flotilla.statemachine.transactions.StepResult;
+import io.flotilla.statemachine.transactions.StepResult.Refusal;
+import io.flotilla.statemachine.transactions.TransactionId;
+import io.flotilla.statemachine.transactions.TransactionStep;
+import java.util.List;
+
+/**
+ * A shard's side of transactions across shards: applies their logged steps, and passes the others
+ * to a {@link TransactionEvaluator}.
+ *
+ * <p>Confined to the shard loop.
+ */
+public final class TransactionParticipant {
+  /** The work of checking, locking and later unlocking one key. */
+  private static final int KEY_STEPS = 64;
+
+  private static final byte[] EXISTS = Ascii.bytes("EXISTS");
+
+  private final CommandExecutor executor;
+  private final BlockingService blocking;
+  private final SlotMoves moves;
+  private final TransactionEvaluator evaluator;
+  private ShardState state;
+
+  TransactionParticipant(
+      CommandExecutor executor, BlockingService blocking, SlotMoves moves, ShardState state) {
+    this.executor = executor;
+    this.blocking = blocking;
+    this.moves = moves;
+    this.evaluator = new TransactionEvaluator(executor, state);
+    this.state = state;
+  }
+
+  /** Switches to this state. */
+  void rebind(ShardState newState) {
+    state = newState;
+    evaluator.rebind(state);
+  }
+
+  /** The transactions that hold locks or have a commit record on this shard. */
+  public List<OpenTransaction> open() {
+    return state.transactions.describe();
+  }
+
+  /** Whether {@link #open} is not empty. */
+  public boolean hasOpen() {
+    return !state.transactions.isEmpty() || !state.transactions.records().isEmpty();
+  }
+
+  /** Sets the memory of locks, records and copies above which evaluations are refused. */
+  public void limitMemory(long bytes) {
+    evaluator.limitMemory(bytes);
+  }
+
+  /** Runs a step that is not logged. Returns {@link Reply#DEFERRED} if it must wait for a lock. */
+  Reply read(byte[][] argv, long nowMillis, long limitBytes) {
+    executor.lastRead().clear();
+    return switch (StepCodec.decode(argv)) {
+      case TransactionStep.Evaluate evaluate -> evaluator.evaluate(evaluate, nowMillis, limitBytes);
+      case TransactionStep.KeepAlive alive -> {
+        alive.ids().forEach(this::keepAlive);
+        yield Reply.OK;
+      }
+      default -> RedisErrors.SYNTAX;
+    };
+  }
+
+  private void keepAlive(TransactionId id) {
+    Holder holder = state.transactions.holder(id);
+    CommitRecord record = state.transactions.record(id);
+    if (holder != null) {
+      holder.activity++;
+    } else if (record != null) {
+      record.activity++;
+    }
+  }
+
+  /**
+   * Applies a logged step as the executor's current item.
+   *
+   * @param name its name if it blocks
+   * @return {@link Reply#DEFERRED} for a LOCK that must wait, which has then changed nothing
+   */
+  Reply apply(BatchItem.Single item, Waiter.Name name) {
+    executor.meter().worked(KEY_STEPS + (long) item.argv()[1].length / Meter.BYTES_PER_STEP);
+    return switch (StepCodec.decode(item.argv())) {
+      case TransactionStep.Lock lock -> lock(lock, item.overLimit());
+      case TransactionStep.Decide decide -> decide(decide);
+      case TransactionStep.Commit commit -> finish(commit.id(), commit.effects());
+      case TransactionStep.Abort abort -> finish(abort.id(), Effects.NONE);
+      case TransactionStep.Resolve resolve -> resolve(resolve);
+      case TransactionStep.Forget forget -> {
+        forget.ids().forEach(state.transactions::forget);
+        yield Reply.OK;
+      }
+      case TransactionStep.Await await -> await(await, name);
+      case TransactionStep.Evaluate evaluate -> RedisErrors.SYNTAX;
+      case TransactionStep.KeepAlive alive -> RedisErrors.SYNTAX;
+    };
+  }
+
+  private Reply lock(TransactionStep.Lock lock, boolean overLimit) {
+    executor.meter().worked((long) KEY_STEPS * lock.keys().size());
+    if (!serves(lock.keys()) || (lock.wholeShard() && !hasStableSlots())) {
+      return Refusal.NOT_SERVED.toReply();
+    }
+    if (state.transactions.conflict(lock) != null) {
+      return lock.waits() ? Reply.DEFERRED : Refusal.CONFLICT.toReply();
+    }
+    if (lock.avoidsBlockedClients()
+        && lock.keys().stream().anyMatch(state.blocked.waiters::isAwaited)) {
+      return Refusal.CONFLICT.toReply();
+    }
+    Databases databases = state.databases();
+    for (DatabaseKey key : lock.keys()) {
+      if (state.transactions.holderOf(key) == null) {
+        databases.at(key.database()).removeIfDue(key.key());
+      }
+    }
+    for (BatchItem.Watched watched : lock.watched()) {
+      if (!databases
+          .watchTokens()
+          .isUnchanged(watched.database(), watched.key(), watched.version())) {
+        return Refusal.WATCH_FAILED.toReply();
+      }
+    }
+    Holder holder =
+        state.transactions.lock(
+            lock.id(),
+            state.replicatedTimeMillis,
+            state.settings.values(),
+            lock.keys(),
+            lock.wholeShard());
+    holder.activity++;
+    holder.limits = executor.meter().limits();
+    return new StepResult.Locked(
+            holder.timeMillis, overLimit, lock.wholeShard() ? state.ownership.servedCount() : 0)
+        .toReply();
+  }
+
+  private boolean serves(List<DatabaseKey> keys) {
+    return state.isInitialized()
+        && keys.stream().allMatch(key -> state.ownership.owns(key.owningSlot()));
+  }
+
+  /**
+   * Keys in a cutover belong to neither shard, and a shard without slots may be removed at any
+   * time.
+   */
+  private boolean hasStableSlots() {
+    return state.moving.inCutOver().isEmpty() && state.ownership.servedCount() > 0;
+  }
+
+  private Reply decide(TransactionStep.Decide decide) {
+    TransactionId id = decide.id();
+    Senders.Sender sender = state.senders.find(id.sender());
+    if (state.transactions.holder(id) == null || sender == null || id.counter() <= sender.fence) {
+      finish(id, Effects.NONE);
+      return Refusal.LOCKS_LOST.toReply();
+    }
+    if (!decide.others().isEmpty()) {
+      state.transactions.addRecord(
+          id, new CommitRecord(state.replicatedTimeMillis, decide.others()));
+    }
+    return finish(id, decide.own());
+  }
+
+  private Reply finish(TransactionId id, Effects effects) {
+    Holder holder = state.transactions.holder(id);
+    if (holder == null) {
+      return Reply.OK;
+    }
+    if (!effects.isEmpty()) {
+      if (moves.isExporting() && !holder.settings.equals(state.settings.values())) {
+        moves.rebind(state); // The destination would replay the effects with other encoding limits.
+      }
+      new EffectReplay(executor, state, holder).run(effects);
+    }
+    evaluator.discard(id);
+    state.transactions.unlock(holder);
+    return Reply.OK;
+  }
+
+  /** The fence also rejects a DECIDE whose LOCK has not arrived yet. */
+  private Reply resolve(TransactionStep.Resolve resolve) {
+    TransactionId id = resolve.id();
+    CommitRecord record = state.transactions.record(id);
+    if (record != null) {
+      return Reply.bulk(record.effects.getOrDefault(resolve.participant(), Effects.NONE).bytes());
+    }
+    Senders.Sender sender = state.senders.find(id.sender());
+    if (sender != null) {
+      sender.fence = Math.max(sender.fence, id.counter());
+    }
+    finish(id, Effects.NONE);
+    return Reply.NIL;
+  }
+
+  private Reply await(TransactionStep.Await await, Waiter.Name name) {
+    List<DatabaseKey> keys = await.keys();
+    executor.meter().worked((long) KEY_STEPS * keys.size());
+    if (!serves(keys)) {
+      return Refusal.NOT_SERVED.toReply();
+    }
+    boolean streams = await.type().equals(DataType.STREAM);
+    Databases databases = state.databases();
+    // A read does not remove an expired key, which may be locked.
+    databases.beginRead(state.replicatedTimeMillis, state.replicatedTimeMillis);
+    boolean ready = false;
+    for (int i = 0; i < keys.size() && !ready; i++) {
+      Keyspace keyspace = databases.at(keys.get(i).database());
+      byte[] key = keys.get(i).key();
+      ready =
+          streams
+              ? TransactionEvaluator.streamPosition(keyspace, key, executor.meter())
+                  != await.positions().get(i)
+              : await.type().equals(keyspace.typeOf(key));
+    }
+    databases.beginWrite(state.replicatedTimeMillis, state.version());
+    if (ready) {
+      return Reply.OK;
+    }
+    List<byte[]> names = keys.stream().map(DatabaseKey::key).toList();
+    byte[][] onWakeUp = {EXISTS, names.getFirst()}; // Any reply ends the wait.
+    blocking.add(
+        name,
+        new BlockingCondition(await.type(), streams, names, onWakeUp, Reply.NIL_ARRAY),
+        Scope.plain(keys.getFirst().database(), false));
+    return new Reply.Waits();
+  }
+}

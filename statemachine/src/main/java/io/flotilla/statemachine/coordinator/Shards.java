@@ -1,0 +1,129 @@
+package io.flotilla.statemachine.coordinator;
+
+import io.flotilla.statemachine.apply.Workspace;
+import io.flotilla.statemachine.ids.ShardId;
+import io.flotilla.statemachine.reply.Reply;
+import io.flotilla.statemachine.transactions.TransactionId;
+import io.flotilla.statemachine.transactions.TransactionStep;
+import java.util.List;
+import java.util.SortedMap;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The cluster as the coordinator of one request, or a resolver, sees it. Its methods are called by
+ * one thread, and may block. The request has a deadline, which only {@link #await} restarts.
+ */
+public interface Shards {
+  /**
+   * Steps for one shard: a logged one, an evaluation, or a LOCK and the evaluation that follows it.
+   */
+  record Request(
+      ShardId shard,
+      @Nullable TransactionStep logged,
+      TransactionStep.@Nullable Evaluate evaluation) {}
+
+  /** The reason why a step has no reply. */
+  enum Failure {
+    /** It did not run, because its shard had no leader. */
+    UNAVAILABLE,
+    /**
+     * It did not run, because a queue was full, it would have overtaken a waiter, or it waited too
+     * long.
+     */
+    OVERLOADED,
+    /** It did not run, and is too large ever to run. */
+    TOO_LARGE,
+    /** It may have run or may still run. A lost reply counts as this. */
+    UNKNOWN
+  }
+
+  /**
+   * The outcome of a request.
+   *
+   * @param replies those of its first steps, in order; never a {@link Reply.Forwarding}
+   * @param failure null if every step has a reply
+   */
+  record Response(List<Reply> replies, @Nullable Failure failure) {}
+
+  /** The current placement. */
+  Placement placement();
+
+  /**
+   * Starts an attempt, for which keep-alives go to every shard that it locks until {@link #end}.
+   *
+   * @return null if this node could not register as a sender at the home
+   */
+  @Nullable TransactionId begin(ShardId home);
+
+  /**
+   * Ends an attempt.
+   *
+   * @param forget whether its commit record must be dropped, which may happen later or not at all
+   */
+  void end(TransactionId id, boolean forget);
+
+  /**
+   * Sends the requests in parallel, again after a failover, and waits for all responses, which are
+   * in the same order. LOCK and EVALUATE give up at the deadline; the other steps have one of their
+   * own.
+   */
+  List<Response> exchange(List<Request> requests);
+
+  /**
+   * Pauses before a retry, for longer with each call. Returns false once the deadline has passed.
+   */
+  boolean pause();
+
+  /** Whether the deadline has passed. */
+  boolean isOverdue();
+
+  /**
+   * Waits until a step has any outcome, and then withdraws the others. It first releases the
+   * request's memory, and returns with the memory for a small request again.
+   *
+   * @param consumes whether only the oldest client that waits for the same keys should wake
+   * @param maxMillis the time after which it returns anyway; {@link Long#MAX_VALUE} for none
+   * @return false if the client no longer waits
+   */
+  boolean await(SortedMap<ShardId, TransactionStep.Await> steps, boolean consumes, long maxMillis);
+
+  /** The memory that the request may use for replies, gathered values and a script's heap. */
+  long memoryBytes();
+
+  /**
+   * Waits until the request may use all the memory that the node has for one. Called without locks.
+   *
+   * @return false if the deadline passed first
+   */
+  boolean growMemory();
+
+  /** Whether {@link #growMemory} has succeeded. */
+  boolean hasFullMemory();
+
+  /** The limit on the size of the gathered values, and on that of the effects. */
+  long maxCommandBytes();
+
+  /** Returns an idle workspace, or a new one. */
+  Workspace takeWorkspace();
+
+  /** Offers a workspace for reuse. */
+  void release(Workspace workspace);
+
+  /** Returns a seed for commands with random results. */
+  long randomSeed();
+
+  /** Returns Unix microseconds for TIME that increase with each call on this node. */
+  long timeMicros();
+
+  /** Counts an event for the node's metrics. */
+  void count(Event event);
+
+  /** The events that a node counts. */
+  enum Event {
+    COMMIT,
+    VALIDATED_READ,
+    RETRY,
+    FAILURE,
+    RESOLUTION
+  }
+}

@@ -1,0 +1,85 @@
+package io.flotilla.statemachine.transactions;
+
+import io.flotilla.statemachine.bytes.Ascii;
+import io.flotilla.statemachine.bytes.ByteSink;
+import io.flotilla.statemachine.bytes.ByteSource;
+import io.flotilla.statemachine.keyspace.NotificationClass;
+import java.util.List;
+import java.util.function.Consumer;
+
+/**
+ * The writes that a transaction makes on one shard, in encoded form. Only that shard decodes them.
+ *
+ * <pre>
+ *   effects := call*
+ *   call    := flags:u8 database:u8 seed:u64 argc:varint argument:block* [count:varint (class:block name:block)*]
+ *              flags: 1 called by a script, 2 has events
+ * </pre>
+ */
+@SuppressWarnings("ArrayRecordComponent") // never compared
+public record Effects(byte[] bytes) {
+  /** No writes. */
+  public static final Effects NONE = new Effects(new byte[0]);
+
+  private static final int IN_SCRIPT = 1;
+  private static final int HAS_EVENTS = 2;
+
+  /** Encodes these calls. */
+  public static Effects of(List<Operation.Call> calls) {
+    ByteSink sink =
+        new ByteSink(Math.toIntExact(calls.stream().mapToLong(Effects::sizeOf).sum()) + 1);
+    calls.forEach(call -> write(call, sink));
+    return new Effects(sink.toByteArray());
+  }
+
+  /** The approximate size of a call, encoded or on the heap. */
+  public static long sizeOf(Operation.Call call) {
+    long size = 32;
+    for (byte[] argument : call.argv()) {
+      size += 16 + argument.length;
+    }
+    return size;
+  }
+
+  public boolean isEmpty() {
+    return bytes.length == 0;
+  }
+
+  /** Decodes the calls one at a time. */
+  public void forEach(Consumer<Operation.Call> action) {
+    for (ByteSource source = new ByteSource(bytes); source.remaining() > 0; ) {
+      action.accept(read(source));
+    }
+  }
+
+  static void write(Operation.Call call, ByteSink sink) {
+    List<Operation.Event> events = call.events();
+    sink.u8((call.inScript() ? IN_SCRIPT : 0) | (events == null ? 0 : HAS_EVENTS));
+    sink.u8(call.database()).u64(call.randomSeed()).varint(call.argv().length);
+    for (byte[] argument : call.argv()) {
+      sink.block(argument);
+    }
+    if (events != null) {
+      sink.varint(events.size());
+      events.forEach(each ->
+          sink.block(Ascii.bytes(each.eventClass().name())).block(Ascii.bytes(each.name())));
+    }
+  }
+
+  static Operation.Call read(ByteSource source) {
+    int flags = source.u8();
+    int database = StepCodec.database(source);
+    long randomSeed = source.u64();
+    byte[][] argv = StepCodec.list(source, source::block).toArray(byte[][]::new);
+    List<Operation.Event> events =
+        (flags & HAS_EVENTS) == 0
+            ? null
+            : StepCodec.list(
+                source,
+                () ->
+                    new Operation.Event(
+                        NotificationClass.valueOf(Ascii.text(source.block())),
+                        Ascii.text(source.block())));
+    return new Operation.Call(database, randomSeed, (flags & IN_SCRIPT) != 0, argv, events);
+  }
+}
