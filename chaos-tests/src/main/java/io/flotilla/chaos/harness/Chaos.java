@@ -72,7 +72,7 @@ public final class Chaos implements Callable<Integer> {
       names = "--plain",
       description =
           "Run the workloads at the plain ports, in several databases. The cluster has one"
-              + " shard unless --set cluster.shards=N is given.")
+              + " shard unless --set cluster.shards=N is given; then transactions span the shards.")
   private boolean plain;
 
   @Option(
@@ -147,7 +147,7 @@ public final class Chaos implements Callable<Integer> {
       description =
           "Inject each seeded bug, or the named ones, into a copy of the product and"
               + " verify that it is detected. Takes a few minutes per bug. With --plain, only the"
-              + " bugs in forwarding.")
+              + " bugs in forwarding and in transactions across shards.")
   private List<String> selfTest = List.of();
 
   @Option(

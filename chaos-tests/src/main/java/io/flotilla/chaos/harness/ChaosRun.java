@@ -11,7 +11,9 @@ import io.flotilla.chaos.witness.LogArchive;
 import io.flotilla.chaos.witness.Transcript;
 import io.flotilla.chaos.workload.BackupWorkload;
 import io.flotilla.chaos.workload.ClientWorker;
+import io.flotilla.chaos.workload.CrossShardWorkload;
 import io.flotilla.chaos.workload.ExpiryWorkload;
+import io.flotilla.chaos.workload.LockCheck;
 import io.flotilla.chaos.workload.PinnedWorkload;
 import io.flotilla.chaos.workload.ProbeWorkload;
 import io.flotilla.chaos.workload.RawClient;
@@ -120,6 +122,7 @@ final class ChaosRun {
   private final List<Result.Event> timeline = new CopyOnWriteArrayList<>();
   private final List<Result.Leader> leaders = new CopyOnWriteArrayList<>();
   private final Map<Workload, WorkloadStats> workloadStats = new LinkedHashMap<>();
+  private final List<CrossShardWorkload> crossShardWorkloads = new ArrayList<>();
   private final List<RawClient> clients = new CopyOnWriteArrayList<>();
   private final Transcript transcript = new Transcript();
   private final List<Thread> threads = new ArrayList<>();
@@ -222,6 +225,7 @@ final class ChaosRun {
     }
     context.checkQuarantines();
     stop();
+    checkLocks(cluster);
     runFinalReads(cluster);
     String verify = verify(cluster);
     checkHistories();
@@ -240,16 +244,22 @@ final class ChaosRun {
           && Faults.extras(plan.faults()).contains(NodeProcesses.Extra.CLOCKS)) {
         expiry.allowClockJumps();
       }
-      if (plan.allowsAnyKeys(databaseOf(workload))) {
+      if (plan.spansShards() && workload instanceof CrossShardWorkload crossShard) {
+        crossShard.spanShards();
+        crossShardWorkloads.add(crossShard);
+      } else if (plan.plain()) {
         workload.allowAnyKeys();
       }
       if (workload instanceof SlotsWorkload slots) {
         slots.setCluster(cluster);
       }
-      if (workload instanceof BackupWorkload backup) {
-        backup.setSource(cluster, directory.resolve("backups"));
-      }
       workloadStats.put(workload, new WorkloadStats(startNanos));
+    }
+    List<Workload> all = List.copyOf(workloadStats.keySet());
+    for (Workload workload : all) {
+      if (workload instanceof BackupWorkload backup) {
+        backup.setSource(cluster, directory.resolve("backups"), all, plan.spansShards());
+      }
     }
     for (ShardStatus shard : cluster.awaitHealthy().getShardsList()) {
       workloadStats.put(
@@ -262,6 +272,10 @@ final class ChaosRun {
   private @Nullable LogArchive archive(Cluster cluster) {
     if (Faults.extras(plan.faults()).contains(NodeProcesses.Extra.SMALL_DISKS)) {
       log("skipping the log check: log files on small disks cannot be hard-linked");
+      return null;
+    }
+    if (!crossShardWorkloads.isEmpty()) {
+      log("skipping the log check: its model has no transactions across shards");
       return null;
     }
     try {
@@ -303,10 +317,10 @@ final class ChaosRun {
     return false;
   }
 
-  /** Probes use database 0, because only its keys reach every shard. */
+  /** Probes and requests across shards use database 0, whose keys reach every shard. */
   private int databaseOf(Workload workload) {
     int position = plan.workloads().indexOf(workload.name());
-    return position < 0
+    return position < 0 || crossShardWorkloads.contains(workload)
         ? 0
         : DATABASES.get(Math.floorMod(plan.seed() + position, DATABASES.size()));
   }
@@ -526,6 +540,20 @@ final class ChaosRun {
       }
     }
     clients.forEach(RawClient::close);
+  }
+
+  private void checkLocks(Cluster cluster) {
+    for (CrossShardWorkload workload : crossShardWorkloads) {
+      try (RawClient client =
+          new RawClient(
+              cluster.plainClients(),
+              OptionalInt.of(0),
+              CLIENT_TIMEOUT,
+              new Random(plan.seed()),
+              new Transcript())) {
+        LockCheck.run(client, workload.keys(), plan.livenessLimit()).ifPresent(this::violation);
+      }
+    }
   }
 
   private void runFinalReads(Cluster cluster) {

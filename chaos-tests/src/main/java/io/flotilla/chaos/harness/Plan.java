@@ -35,6 +35,8 @@ record Plan(
   /** The setting for the number of shards; by default there is one per node. */
   static final String SHARDS = "cluster.shards";
 
+  private static final List<String> ONLY_ACROSS_SHARDS = List.of("multi-key", "persist");
+
   Plan {
     if (!livenessLimit.isPositive()) {
       throw new IllegalArgumentException("--liveness-limit needs a positive number");
@@ -43,6 +45,14 @@ record Plan(
       settings = new TreeMap<>(settings);
       settings.putIfAbsent(SHARDS, "1");
       checkPlain(containers, faults, workloads, hasOneShard(settings));
+    }
+    if (!plain || hasOneShard(settings)) {
+      for (String workload : ONLY_ACROSS_SHARDS) {
+        if (workloads.contains(workload)) {
+          throw new IllegalArgumentException(
+              workload + " needs --plain and several shards: --set " + SHARDS + "=3");
+        }
+      }
     }
     for (String fault : faults) {
       if (!Faults.all().containsKey(fault)) {
@@ -86,17 +96,17 @@ record Plan(
 
   static Plan withDefaults(Duration time, int nodes, long seed) {
     return new Plan(
-        nodes, time, Faults.defaults(), List.copyOf(Workloads.all().keySet()), seed, Map.of());
+        nodes, time, Faults.defaults(), defaultWorkloads(false, Map.of()), seed, Map.of());
   }
 
   /** Returns all workloads that apply to a run. */
   static List<String> defaultWorkloads(boolean plain, Map<String, String> settings) {
     List<String> all = new ArrayList<>(Workloads.all().keySet());
-    if (plain) {
-      all.remove("backup");
-      if (hasOneShard(settings)) {
-        all.remove("slots");
-      }
+    if (!plain || hasOneShard(settings)) {
+      all.removeAll(ONLY_ACROSS_SHARDS);
+    }
+    if (plain && hasOneShard(settings)) {
+      all.remove("slots");
     }
     return all;
   }
@@ -105,9 +115,6 @@ record Plan(
       boolean containers, List<String> faults, List<String> workloads, boolean oneShard) {
     if (containers) {
       throw new IllegalArgumentException("--plain is only available without --containers");
-    }
-    if (workloads.contains("backup")) {
-      throw new IllegalArgumentException("backup is only available without --plain");
     }
     if (oneShard && (workloads.contains("slots") || faults.contains("reshape"))) {
       throw new IllegalArgumentException(
@@ -119,9 +126,9 @@ record Plan(
     return plainSettings.getOrDefault(SHARDS, "1").equals("1");
   }
 
-  /** Whether a transaction in this database may use keys of different slots. */
-  boolean allowsAnyKeys(int database) {
-    return plain && (database != 0 || hasOneShard(settings));
+  /** Whether requests may use keys of different shards. */
+  boolean spansShards() {
+    return plain && !hasOneShard(settings);
   }
 
   /** Returns the prefix of this run's keys. */

@@ -55,6 +55,7 @@ public final class Faults {
   private static final String STILL_DISK_NAME = "still-disk";
 
   private static final String FAIL_POINT_NAME = "fail-point";
+  private static final String MEMORY_LIMIT_NAME = "memory-limit";
   private static final String PAUSE_NAME = "pause";
 
   private static final String PAUSE_LONG_NAME = "pause-long";
@@ -174,6 +175,7 @@ public final class Faults {
             new Named("loss", ClusterType.CONTAINERS, Faults::loss),
             new Named("disconnect", ClusterType.CONTAINERS, Faults::disconnect),
             new Named("client-side", ClusterType.CONTAINERS, Faults::clientSide),
+            new Named(MEMORY_LIMIT_NAME, MemoryLimit::inject),
             new Named("clients", Faults::clients),
             new Named(CORRUPT_NAME, FileCorruption::inject),
             new Named(FORGET_NAME, FileCorruption::forget),
@@ -198,6 +200,7 @@ public final class Faults {
           Map.entry(
               FAIL_POINT_NAME,
               "runs an instrumented build whose slot moves can be stopped at each step"),
+          Map.entry(MEMORY_LIMIT_NAME, "makes every write fail, which not all workloads expect"),
           Map.entry(MOVE_NAME, SLOW_TOPOLOGY_CHANGE),
           Map.entry(ABANDON_NAME, SLOW_TOPOLOGY_CHANGE),
           Map.entry(REMOVE_NAME, SLOW_TOPOLOGY_CHANGE),
@@ -257,6 +260,7 @@ public final class Faults {
   public static boolean runsAlone(String name) {
     return FSYNC_FAULTS.contains(name)
         || List.of(
+                MEMORY_LIMIT_NAME,
                 BIT_FLIP_NAME,
                 CORRUPT_NAME,
                 FORGET_NAME,

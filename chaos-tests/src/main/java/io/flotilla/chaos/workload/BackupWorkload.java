@@ -6,7 +6,6 @@ import static io.flotilla.chaos.resp.RespValue.number;
 import com.google.protobuf.ByteString;
 import io.flotilla.chaos.check.PointInTimeChecker;
 import io.flotilla.chaos.cluster.Cluster;
-import io.flotilla.chaos.cluster.RedisServer;
 import io.flotilla.chaos.history.Completion;
 import io.flotilla.chaos.history.History;
 import io.flotilla.chaos.history.Operation;
@@ -14,6 +13,7 @@ import io.flotilla.chaos.resp.RespConnection;
 import io.flotilla.chaos.resp.RespValue;
 import io.flotilla.proto.admin.AdminGrpc.AdminBlockingStub;
 import io.flotilla.proto.admin.BackupRequest;
+import io.flotilla.testing.redis.RedisProcess;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -28,7 +28,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Takes backups during faults while other clients add numbers to sets on all shards. A real Redis
- * loads each file, and {@link PointInTimeChecker} checks its content.
+ * loads each file, and {@link PointInTimeChecker} checks its content. So do the other workloads.
  *
  * <p>A backup may fail during a fault, but the final one must succeed.
  */
@@ -38,6 +38,9 @@ public final class BackupWorkload implements Workload {
 
   private static final int USES_PER_KEY = 100;
   private static final Duration INTERVAL = Duration.ofSeconds(10);
+
+  /** Few backups fall between the steps of a transaction. */
+  private static final Duration INTERVAL_ACROSS_SHARDS = Duration.ofSeconds(2);
 
   /**
    * Per-node timeout. Covers several elections, yet five of them are shorter than a run's wait for
@@ -51,20 +54,29 @@ public final class BackupWorkload implements Workload {
 
   // Accessed by the first worker, and then by the thread that has joined it.
   private final List<PointInTimeChecker.Backup> backups = new ArrayList<>();
+  private final List<String> foundByOthers = new ArrayList<>();
   private int failed;
   private long lastNanos = System.nanoTime();
   private @Nullable Source source;
 
-  private record Source(Cluster cluster, Path directory) {}
+  private record Source(
+      Cluster cluster, Path directory, List<Workload> workloads, Duration interval) {}
 
   public BackupWorkload(String run, AtomicInteger processes) {
     this.keys = new RotatingKeys(run + ":backup", ACTIVE_KEYS, USES_PER_KEY);
     this.history = new History<>(processes);
   }
 
-  /** Sets the cluster to back up and the output directory. Call before the run. */
-  public void setSource(Cluster cluster, Path directory) {
-    source = RedisServer.isInstalled() ? new Source(cluster, directory) : null;
+  /**
+   * Sets the cluster to back up and the output directory. Call before the run.
+   *
+   * @param workloads the workloads that check each backup
+   */
+  public void setSource(
+      Cluster cluster, Path directory, List<Workload> workloads, boolean spansShards) {
+    Duration interval = spansShards ? INTERVAL_ACROSS_SHARDS : INTERVAL;
+    source =
+        RedisProcess.isInstalled() ? new Source(cluster, directory, workloads, interval) : null;
   }
 
   @Override
@@ -82,8 +94,8 @@ public final class BackupWorkload implements Workload {
           number,
           () -> worker.client().send("SADD", key, Integer.toString(number)),
           RespValue::number);
-    } else if (source != null && System.nanoTime() - lastNanos > INTERVAL.toNanos()) {
-      backUp(source);
+    } else if (source != null && System.nanoTime() - lastNanos > source.interval().toNanos()) {
+      backUp(source, worker);
       lastNanos = System.nanoTime();
     }
   }
@@ -91,10 +103,10 @@ public final class BackupWorkload implements Workload {
   @Override
   public boolean finish(ClientWorker worker) {
     Source from = source;
-    return from == null || Retries.untilOk(() -> backUp(from));
+    return from == null || Retries.untilOk(() -> backUp(from, worker));
   }
 
-  private Completion<PointInTimeChecker.Backup> backUp(Source from) {
+  private Completion<PointInTimeChecker.Backup> backUp(Source from, ClientWorker worker) {
     long requestedNanos = System.nanoTime();
     Optional<ByteString> file = from.cluster().tryCall(TIMEOUT, BackupWorkload::file);
     if (file.isEmpty()) {
@@ -105,8 +117,16 @@ public final class BackupWorkload implements Workload {
     try {
       Path directory = Files.createDirectories(from.directory().resolve("" + backups.size()));
       Files.write(directory.resolve("dump.rdb"), file.get().toByteArray());
-      backups.add(
-          new PointInTimeChecker.Backup(requestedNanos, completedNanos, numbersIn(directory)));
+      try (RedisProcess redis = RedisProcess.start(directory);
+          RespConnection restored = RespConnection.open("127.0.0.1", redis.port(), TIMEOUT)) {
+        for (Workload workload : from.workloads()) {
+          for (String violation : workload.checkBackup(restored, requestedNanos)) {
+            foundByOthers.add("backup " + backups.size() + " " + violation);
+          }
+        }
+        BitSet members = numbersIn(restored, worker.client().plainDatabase().orElse(0));
+        backups.add(new PointInTimeChecker.Backup(requestedNanos, completedNanos, members));
+      }
     } catch (IOException e) {
       throw new UncheckedIOException("backup " + backups.size() + " cannot be read", e);
     }
@@ -121,15 +141,12 @@ public final class BackupWorkload implements Workload {
     return ByteString.copyFrom(chunks);
   }
 
-  private BitSet numbersIn(Path directory) throws IOException {
+  private BitSet numbersIn(RespConnection restored, int database) throws IOException {
     BitSet found = new BitSet();
-    try (RedisServer redis = RedisServer.onDump(directory);
-        RespConnection reference =
-            RespConnection.open("127.0.0.1", redis.address().getPort(), TIMEOUT)) {
-      for (RespValue key : elements(reference.call("KEYS", keys.prefix() + ":*"))) {
-        for (RespValue member : elements(reference.call("SMEMBERS", RespValue.text(key)))) {
-          found.set(Integer.parseInt(RespValue.text(member)));
-        }
+    restored.call("SELECT", Integer.toString(database));
+    for (RespValue key : elements(restored.call("KEYS", keys.prefix() + ":*"))) {
+      for (RespValue member : elements(restored.call("SMEMBERS", RespValue.text(key)))) {
+        found.set(Integer.parseInt(RespValue.text(member)));
       }
     }
     return found;
@@ -138,7 +155,7 @@ public final class BackupWorkload implements Workload {
   @Override
   public List<String> check() {
     List<Operation<Integer, Long>> writes = operations();
-    List<String> violations = new ArrayList<>();
+    List<String> violations = new ArrayList<>(foundByOthers);
     for (int i = 0; i < backups.size(); i++) {
       for (String violation : PointInTimeChecker.check(writes, backups.get(i))) {
         violations.add("backup " + i + " " + violation);

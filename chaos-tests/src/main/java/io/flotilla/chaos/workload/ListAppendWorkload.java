@@ -11,6 +11,7 @@ import io.flotilla.chaos.history.History;
 import io.flotilla.chaos.history.Operation;
 import io.flotilla.chaos.resp.RespValue;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
@@ -18,6 +19,7 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.stream.Stream;
 
 /**
  * List-append workload: transactions of RPUSH and LRANGE on a group of lists, checked for strict
@@ -25,9 +27,24 @@ import java.util.concurrent.atomic.AtomicLong;
  *
  * <p>As in Jepsen's Redis-Raft test, a transaction has one to four steps and uses MULTI and EXEC if
  * it has more than one, and a list is retired after about a hundred appends. The lists of a group
- * share a hash tag unless any keys are allowed; the groups are spread over several shards.
+ * share a hash tag unless any keys are allowed; the groups are spread over several shards. Across
+ * shards, a transaction may also be a script, or read under WATCH before it appends.
  */
-public final class ListAppendWorkload implements Workload {
+public final class ListAppendWorkload implements CrossShardWorkload {
+  /** Runs one step per key: a read if its argument is empty, and otherwise an append. */
+  private static final String SCRIPT =
+      """
+      local replies = {}
+      for i, key in ipairs(KEYS) do
+        if ARGV[i] == '' then
+          replies[i] = redis.call('LRANGE', key, 0, -1)
+        else
+          replies[i] = redis.call('RPUSH', key, ARGV[i])
+        end
+      end
+      return replies
+      """;
+
   private static final int GROUPS = 4;
   private static final int LISTS_PER_GROUP = 3;
   private static final int APPENDS_PER_LIST = 100;
@@ -40,6 +57,7 @@ public final class ListAppendWorkload implements Workload {
   private final Map<String, AtomicInteger> generations = new ConcurrentHashMap<>();
   private final Set<String> used = ConcurrentHashMap.newKeySet();
   private boolean anyKeys;
+  private boolean spansShards;
 
   public ListAppendWorkload(String run, AtomicInteger processes) {
     this.run = run;
@@ -59,6 +77,17 @@ public final class ListAppendWorkload implements Workload {
   @Override
   public void allowAnyKeys() {
     anyKeys = true;
+  }
+
+  @Override
+  public void spanShards() {
+    anyKeys = true;
+    spansShards = true;
+  }
+
+  @Override
+  public Collection<String> keys() {
+    return used;
   }
 
   private String group(Random random) {
@@ -96,7 +125,48 @@ public final class ListAppendWorkload implements Workload {
         steps.add(new Transaction.Read(current(baseKey)));
       }
     }
-    perform(worker, new Transaction(List.copyOf(steps), false));
+    switch (spansShards ? random.nextInt(4) : 0) {
+      case 1 -> performAsScript(worker, new Transaction(List.copyOf(steps), false));
+      case 2 -> performWithWatch(worker, steps);
+      default -> perform(worker, new Transaction(List.copyOf(steps), false));
+    }
+  }
+
+  private void performAsScript(ClientWorker worker, Transaction transaction) {
+    List<Transaction.Step> steps = transaction.steps();
+    List<String> command = new ArrayList<>(List.of("EVAL", SCRIPT, "" + steps.size()));
+    steps.forEach(step -> command.add(step.key()));
+    steps.forEach(
+        step -> command.add(step instanceof Transaction.Append append ? "" + append.value() : ""));
+    worker.perform(
+        history,
+        transaction,
+        () -> worker.client().sendForKey(steps.getFirst().key(), command.toArray(String[]::new)),
+        reply -> toResult(transaction, elements(reply)));
+  }
+
+  /** If EXEC succeeds, the reads before MULTI are as much a part of the transaction as the rest. */
+  private void performWithWatch(ClientWorker worker, List<Transaction.Step> steps) {
+    List<Transaction.Step> reads =
+        steps.stream().filter(Transaction.Read.class::isInstance).toList();
+    List<Transaction.Step> writes =
+        steps.stream().filter(Transaction.Append.class::isInstance).toList();
+    Transaction transaction =
+        new Transaction(Stream.concat(reads.stream(), writes.stream()).toList(), false);
+    if (reads.isEmpty()) {
+      perform(worker, transaction);
+      return;
+    }
+    worker.perform(
+        history,
+        transaction,
+        () ->
+            WatchedTransaction.run(
+                worker.client(),
+                reads.stream().map(Transaction.Step::key).toList(),
+                reads.stream().map(ListAppendWorkload::command).toList(),
+                replies -> writes.stream().map(ListAppendWorkload::command).toList()),
+        reply -> toResult(transaction, elements(reply)));
   }
 
   private Completion<Result> perform(ClientWorker worker, Transaction transaction) {

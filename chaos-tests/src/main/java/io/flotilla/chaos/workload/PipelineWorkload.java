@@ -1,17 +1,21 @@
 package io.flotilla.chaos.workload;
 
 import io.flotilla.chaos.check.Counter;
+import io.flotilla.chaos.check.WriteOrder;
 import io.flotilla.chaos.history.Completion;
 import io.flotilla.chaos.history.History;
 import io.flotilla.chaos.history.Operation;
 import io.flotilla.chaos.resp.RespValue;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.List;
 import java.util.Map;
 import java.util.Queue;
+import java.util.Random;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.stream.Stream;
 
 /**
  * Pipeline workload: each client pipelines GET and INCRBY on a counter that only it uses, so every
@@ -20,25 +24,36 @@ import java.util.concurrent.atomic.AtomicInteger;
  * <p>Linearizability allows the commands of a pipeline to take effect in any order, because they
  * overlap in time. This workload requires the order of the connection: a read sees the writes
  * before it and none after it, even if a node has to forward the pipeline twice.
+ *
+ * <p>Across shards, a client has several counters, and other clients check the order of its writes.
  */
-public final class PipelineWorkload implements Workload {
+public final class PipelineWorkload implements CrossShardWorkload {
   /** Starts the description of a reply that contradicts the order of its connection. */
   public static final String WRONG_REPLY = "pipeline: wrong reply";
 
+  /** Starts the description of a read that shows a write without an earlier one. */
+  public static final String WRONG_ORDER = "pipeline: writes are out of order";
+
   private static final int MAX_COMMANDS = 6;
+
+  /** Enough changes of shard for a node to run the pipeline as a transaction. */
+  private static final int MAX_COMMANDS_ACROSS_SHARDS = 20;
+
+  private static final int COUNTERS_ACROSS_SHARDS = 6;
   private static final int PIPELINES_PER_KEY = 50;
 
   /** Spreads a pipeline over several entries and runs, which overlap if the nodes are distant. */
   private static final long GAP_NANOS = 3_000_000;
 
-  /** A client's current counter. Confined to the client's thread. */
-  private static final class OwnCounter {
-    final String key;
-    long value;
+  /** A client's current counters. Other clients only read them. */
+  private static final class OwnCounters {
+    final List<String> keys;
+    final WriteOrder order;
     int pipelines;
 
-    OwnCounter(String key) {
-      this.key = key;
+    OwnCounters(List<String> keys) {
+      this.keys = keys;
+      this.order = new WriteOrder(keys.size());
     }
   }
 
@@ -48,9 +63,11 @@ public final class PipelineWorkload implements Workload {
   /** Each increment has its own amount, which identifies it in the log. */
   private final AtomicInteger amounts = new AtomicInteger();
 
-  private final Map<Integer, OwnCounter> counters = new ConcurrentHashMap<>();
+  private final Map<Integer, OwnCounters> counters = new ConcurrentHashMap<>();
+  private final Queue<OwnCounters> all = new ConcurrentLinkedQueue<>();
   private final Queue<String> violations = new ConcurrentLinkedQueue<>();
   private final History<List<Counter.Action>, Long> history;
+  private boolean spansShards;
 
   public PipelineWorkload(String run, AtomicInteger processes) {
     this.run = run;
@@ -68,28 +85,78 @@ public final class PipelineWorkload implements Workload {
   }
 
   @Override
+  public void spanShards() {
+    spansShards = true;
+  }
+
+  @Override
+  public Collection<String> keys() {
+    return all.stream().flatMap(own -> own.keys.stream()).toList();
+  }
+
+  @Override
   public void step(ClientWorker worker) {
-    OwnCounter counter =
-        counters.computeIfAbsent(
-            worker.number(), n -> new OwnCounter(run + ":pipeline:" + keys.incrementAndGet()));
+    Random random = worker.random();
+    if (spansShards && worker.number() % 3 == 2) {
+      observe(worker);
+      return;
+    }
+    OwnCounters own = counters.computeIfAbsent(worker.number(), n -> newCounters());
     List<Counter.Action> actions = new ArrayList<>();
-    for (int i = worker.random().nextInt(2, MAX_COMMANDS + 1); i > 0; i--) {
-      int amount = worker.random().nextBoolean() ? 0 : amounts.incrementAndGet();
-      actions.add(new Counter.Action(counter.key, amount));
+    int limit = spansShards ? MAX_COMMANDS_ACROSS_SHARDS : MAX_COMMANDS;
+    for (int i = random.nextInt(2, limit + 1); i > 0; i--) {
+      int amount = random.nextBoolean() ? 0 : amounts.incrementAndGet();
+      actions.add(new Counter.Action(own.keys.get(random.nextInt(own.keys.size())), amount));
     }
     List<String[]> commands = actions.stream().map(PipelineWorkload::command).toList();
-    long gapNanos = worker.random().nextBoolean() ? 0 : GAP_NANOS;
+    long gapNanos = random.nextBoolean() ? 0 : GAP_NANOS;
+    long invokedNanos = System.nanoTime();
     Completion<Long> completion =
         worker.perform(
             history,
             actions,
             () ->
                 compare(
-                    counter, actions, worker.client().pipeline(counter.key, commands, gapNanos)),
+                    own,
+                    actions,
+                    worker.client().pipeline(own.keys.getFirst(), commands, gapNanos)),
             PipelineWorkload::valueOf);
-    if (completion instanceof Completion.Info<Long> || ++counter.pipelines == PIPELINES_PER_KEY) {
+    if (completion instanceof Completion.Info<Long>) {
+      own.order.unknownFrom(invokedNanos);
+    }
+    if (completion instanceof Completion.Info<Long> || ++own.pipelines == PIPELINES_PER_KEY) {
       counters.remove(worker.number());
     }
+  }
+
+  private OwnCounters newCounters() {
+    OwnCounters own =
+        new OwnCounters(
+            Stream.generate(() -> run + ":pipeline:" + keys.incrementAndGet())
+                .limit(spansShards ? COUNTERS_ACROSS_SHARDS : 1)
+                .toList());
+    all.add(own);
+    return own;
+  }
+
+  /** Reads all counters of another client at once. */
+  private void observe(ClientWorker worker) {
+    List<OwnCounters> current = new ArrayList<>(counters.values());
+    if (current.isEmpty()) {
+      return;
+    }
+    OwnCounters other = current.get(worker.random().nextInt(current.size()));
+    String[] mget = Stream.concat(Stream.of("MGET"), other.keys.stream()).toArray(String[]::new);
+    worker.perform(
+        history,
+        other.keys.stream().map(key -> new Counter.Action(key, 0)).toList(),
+        () -> worker.client().send(mget),
+        reply -> {
+          List<Long> values =
+              RespValue.elements(reply).stream().map(PipelineWorkload::valueOf).toList();
+          other.order.observed(values, System.nanoTime());
+          return values.getLast();
+        });
   }
 
   private static String[] command(Counter.Action action) {
@@ -103,22 +170,18 @@ public final class PipelineWorkload implements Workload {
    * indeterminate one if the counter's value is no longer known.
    */
   private Completion<RespValue> compare(
-      OwnCounter counter, List<Counter.Action> actions, List<Completion<RespValue>> completions) {
+      OwnCounters own, List<Counter.Action> actions, List<Completion<RespValue>> completions) {
     for (int i = 0; i < actions.size(); i++) {
       if (completions.get(i) instanceof Completion.Info<RespValue> info) {
         return info;
       }
       if (completions.get(i) instanceof Completion.Ok<RespValue> ok) {
-        counter.value += actions.get(i).add();
-        if (ok.result() instanceof RespValue.Failure || valueOf(ok.result()) != counter.value) {
+        long expected = own.order.add(own.keys.indexOf(actions.get(i).key()), actions.get(i).add());
+        if (ok.result() instanceof RespValue.Failure || valueOf(ok.result()) != expected) {
           violations.add(
               "%s to %s: expected %d from command %d, got %s"
                       .formatted(
-                          WRONG_REPLY,
-                          command(actions.get(i))[0],
-                          counter.value,
-                          i + 1,
-                          completions)
+                          WRONG_REPLY, command(actions.get(i))[0], expected, i + 1, completions)
                   + " for "
                   + actions);
           return new Completion.Info<>(WRONG_REPLY);
@@ -138,7 +201,13 @@ public final class PipelineWorkload implements Workload {
 
   @Override
   public List<String> check() {
-    return List.copyOf(violations);
+    List<String> found = new ArrayList<>(violations);
+    for (OwnCounters own : all) {
+      own.order
+          .violations()
+          .forEach(read -> found.add(WRONG_ORDER + ": " + own.keys + " were " + read));
+    }
+    return found;
   }
 
   @Override

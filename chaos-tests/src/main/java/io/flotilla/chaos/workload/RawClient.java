@@ -33,6 +33,9 @@ import org.jspecify.annotations.Nullable;
  * throws an {@link AssertionError}, because a plain port must never send one.
  */
 public final class RawClient implements Closeable {
+  /** Precedes the error if EXEC itself is rejected. */
+  private static final String EXEC_REJECTED = "EXECABORT Transaction discarded because of: ";
+
   private final List<InetSocketAddress> nodes;
   private final OptionalInt plainDatabase;
   private final Duration timeout;
@@ -120,8 +123,8 @@ public final class RawClient implements Closeable {
   }
 
   /**
-   * Sends commands for one key and returns the completion of each. They go in a single write unless
-   * there is a gap between them.
+   * Sends commands to the node for one key and returns the completion of each. They go in a single
+   * write unless there is a gap between them.
    */
   List<Completion<RespValue>> pipeline(String key, List<String[]> commands, long gapNanos) {
     int slot = SlotClient.slotOf(key);
@@ -169,6 +172,14 @@ public final class RawClient implements Closeable {
     long invoked = System.nanoTime();
     Completion<RespValue> completion = execute(node, exchange);
     recordRequest(commands, isTransaction, completion, invoked);
+    updateOwner(slot, completion);
+    return completion;
+  }
+
+  /** Runs an exchange that the log checker does not model. */
+  Completion<RespValue> unrecordedExchange(String key, Exchange exchange) {
+    int slot = SlotClient.slotOf(key);
+    Completion<RespValue> completion = execute(presumedOwner(slot), exchange);
     updateOwner(slot, completion);
     return completion;
   }
@@ -251,6 +262,9 @@ public final class RawClient implements Closeable {
       rejection = rejection == null && queued instanceof RespValue.Failure ? queued : rejection;
     }
     RespValue exec = connection.read();
+    if (exec instanceof RespValue.Failure failure && failure.text().startsWith(EXEC_REJECTED)) {
+      return new RespValue.Failure(failure.text().substring(EXEC_REJECTED.length()));
+    }
     boolean aborted =
         exec instanceof RespValue.Failure failure && failure.text().startsWith("EXECABORT");
     return aborted && rejection != null ? rejection : exec;

@@ -1,6 +1,8 @@
 package io.flotilla.chaos.workload;
 
 import io.flotilla.chaos.history.Operation;
+import io.flotilla.chaos.resp.RespConnection;
+import java.io.IOException;
 import java.util.List;
 
 /**
@@ -36,6 +38,16 @@ public interface Workload {
    */
   default boolean finish(ClientWorker worker) {
     return true;
+  }
+
+  /**
+   * Checks a backup that was requested at this time, and returns all violations.
+   *
+   * @param restored a connection to a server that has loaded the backup
+   */
+  default List<String> checkBackup(RespConnection restored, long requestedNanos)
+      throws IOException {
+    return List.of();
   }
 
   /** Checks the history and returns all violations. */

@@ -23,6 +23,8 @@ public final class Workloads {
     all.put("stream", ExpiringStreamWorkload::new);
     all.put("pop", PopWorkload::new);
     all.put("bank", BankWorkload::new);
+    all.put("multi-key", MultiKeyWorkload::new);
+    all.put("persist", PersistWorkload::new);
     all.put("ttl", ExpiryWorkload::new);
     all.put("script", RegisterWorkload::scripts);
     all.put("function", RegisterWorkload::functions);

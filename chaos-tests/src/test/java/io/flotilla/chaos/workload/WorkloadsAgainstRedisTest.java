@@ -5,12 +5,14 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.flotilla.chaos.check.Fifo;
 import io.flotilla.chaos.check.Register;
-import io.flotilla.chaos.cluster.RedisServer;
 import io.flotilla.chaos.history.Completion;
 import io.flotilla.chaos.history.Operation;
+import io.flotilla.chaos.resp.RespConnection;
 import io.flotilla.chaos.witness.Transcript;
 import io.flotilla.testing.TestSeed;
 import io.flotilla.testing.TestTimeouts;
+import io.flotilla.testing.redis.RedisProcess;
+import java.net.InetSocketAddress;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -37,21 +39,21 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /**
- * Runs the blocking, Pub/Sub and Lua workloads against a real Redis. One server without faults is
- * always correct, so any violation is a bug in the workload. Each workload must also cover all its
- * cases, or it would find nothing in a chaos run.
+ * Runs the blocking, Pub/Sub, Lua and cross-shard workloads against a real Redis. One server
+ * without faults is always correct, so any violation is a bug in the workload. Each workload must
+ * also cover all its cases, or it would find nothing in a chaos run.
  */
 @Tag("cluster")
 final class WorkloadsAgainstRedisTest {
   private static final int STEPS = 150;
 
   @TempDir private Path directory = Path.of("");
-  private @Nullable RedisServer redis;
+  private @Nullable RedisProcess redis;
 
   @BeforeEach
   void start() throws Exception {
-    assumeTrue(RedisServer.isInstalled(), "redis-server is not installed");
-    redis = RedisServer.start(directory, "--save", "", "--appendonly", "no");
+    assumeTrue(RedisProcess.isInstalled(), "redis-server is not installed");
+    redis = RedisProcess.start(directory);
   }
 
   @AfterEach
@@ -83,16 +85,14 @@ final class WorkloadsAgainstRedisTest {
     AtomicInteger processes = new AtomicInteger();
     Workload workload = Objects.requireNonNull(Workloads.all().get(name)).apply("run", processes);
     assertThat(workload.name()).isEqualTo(name);
+    if (workload instanceof CrossShardWorkload crossShard) {
+      crossShard.spanShards();
+    }
     RecordingListener listener = new RecordingListener();
     Map<Integer, ClientWorker> workers = new LinkedHashMap<>();
     for (int i = 0; i < workload.clients(3); i++) {
       Random random = new Random(seed + i);
-      RawClient client =
-          new RawClient(
-              List.of(Objects.requireNonNull(redis).address()),
-              TestTimeouts.WAIT,
-              random,
-              new Transcript());
+      RawClient client = client(TestTimeouts.WAIT, random);
       workers.put(i, new ClientWorker(i, client, random, listener));
     }
     ClientWorker first = Objects.requireNonNull(workers.get(0));
@@ -112,8 +112,24 @@ final class WorkloadsAgainstRedisTest {
     assertThat(workload.check()).as("seed %d", seed).isEmpty();
     assertThat(workload.operations())
         .as("seed %d", seed)
-        .allMatch(each -> each.completion() instanceof Completion.Ok<?>);
+        .allMatch(each -> each.completion() instanceof Completion.Ok<?> || isWatchConflict(each));
     return workload;
+  }
+
+  private static boolean isWatchConflict(Operation<?, ?> operation) {
+    return operation.completion().equals(new Completion.Fail<>(WatchedTransaction.MODIFIED));
+  }
+
+  private int port() {
+    return Objects.requireNonNull(redis).port();
+  }
+
+  private RawClient client(Duration timeout, Random random) {
+    return new RawClient(
+        List.of(InetSocketAddress.createUnresolved("127.0.0.1", port())),
+        timeout,
+        random,
+        new Transcript());
   }
 
   private static void runRound(Workload workload, Collection<ClientWorker> workers)
@@ -172,6 +188,51 @@ final class WorkloadsAgainstRedisTest {
           .anyMatch(each ->
               each.action() instanceof Register.CompareAndSet
                   && each.completion().equals(new Completion.Ok<>(result)));
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"multi-key", "pipeline", "persist"})
+  void modelsAgreeWithRedis(String name) throws Exception {
+    assertThat(run(name, unused -> {}).operations()).hasSizeGreaterThan(STEPS);
+  }
+
+  @Test
+  void appendsUnderWatchConflict() throws Exception {
+    run(
+        "append",
+        workload ->
+            assertThat(workload.operations()).anyMatch(WorkloadsAgainstRedisTest::isWatchConflict));
+  }
+
+  @Test
+  void bankReportsABackupWithHalfOfATransfer() throws Exception {
+    Workload bank = run("bank", unused -> {});
+    try (RespConnection restored = RespConnection.open("127.0.0.1", port(), TestTimeouts.WAIT)) {
+      assertThat(bank.checkBackup(restored, System.nanoTime())).isEmpty();
+
+      restored.call("DECRBY", "run:bank:2:0", "1");
+
+      assertThat(bank.checkBackup(restored, System.nanoTime()))
+          .singleElement()
+          .asString()
+          .contains(BankWorkload.WRONG_TOTAL_IN_BACKUP, "run:bank:2");
+    }
+  }
+
+  @Test
+  void lockCheckReportsKeysThatCanBeReadButNotWritten() {
+    List<String> keys = List.of("a", "b");
+    try (RawClient patient = client(TestTimeouts.WAIT, new Random(1));
+        RawClient impatient = client(Duration.ofMillis(100), new Random(1))) {
+      assertThat(LockCheck.run(patient, keys, TestTimeouts.WAIT)).isEmpty();
+
+      patient.send("CLIENT", "PAUSE", "600000", "WRITE");
+
+      assertThat(LockCheck.run(impatient, keys, Duration.ZERO))
+          .get()
+          .asString()
+          .contains(LockCheck.STILL_LOCKED, "[a, b]");
     }
   }
 
