@@ -141,8 +141,8 @@ final class AgainstBenchmark implements Callable<Integer> {
   private void comparePorts(
       Path launcher, List<Load> loads, Report report, List<List<String>> table) throws IOException {
     try (Workspace workspace = new Workspace();
-        FlotillaTarget theirs = FlotillaTarget.startPlain(workspace, "other", launcher);
-        FlotillaTarget ours = FlotillaTarget.startPlain(workspace)) {
+        FlotillaTarget theirs = FlotillaTarget.startPlain(workspace, 1, "other", launcher);
+        FlotillaTarget ours = FlotillaTarget.startPlain(workspace, 1)) {
       LoadRunner runner = LoadRunner.overAllSlots();
       List<Target> our = filledPorts(ours);
       List<Target> their = filledPorts(theirs);

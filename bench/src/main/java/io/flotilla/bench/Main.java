@@ -43,6 +43,7 @@ import picocli.CommandLine.Mixin;
       LargeValuesBenchmark.class,
       TlsBenchmark.class,
       PlainBenchmark.class,
+      TransactionsBenchmark.class,
       CacheBenchmark.class,
       JmhBenchmark.class
     })

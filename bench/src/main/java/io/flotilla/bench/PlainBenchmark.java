@@ -38,7 +38,7 @@ final class PlainBenchmark implements Callable<Integer> {
     report.flag("seconds per measurement", round.toMillis() / 1e3);
     report.flag("seconds of warm-up of each port", warmUp.toSeconds());
     try (Workspace workspace = new Workspace();
-        FlotillaTarget cluster = FlotillaTarget.startPlain(workspace)) {
+        FlotillaTarget cluster = FlotillaTarget.startPlain(workspace, 1)) {
       cluster.awaitHealthy();
       List<Target> ports = PlainPort.withClusterPort(cluster);
       LoadRunner runner = new LoadRunner();

@@ -113,16 +113,17 @@ public final class FlotillaTarget implements Target {
     return target;
   }
 
-  /** Starts a three-node cluster with one shard and plain ports. */
-  public static FlotillaTarget startPlain(Workspace workspace) {
-    FlotillaTarget target = prepare(workspace, 1);
+  /** Starts a three-node cluster with plain ports. */
+  public static FlotillaTarget startPlain(Workspace workspace, int shards) {
+    FlotillaTarget target = prepare(workspace, shards);
     target.upPlain();
     return target;
   }
 
   /** Starts such a cluster with another build's {@code bin/flotilla}. */
-  public static FlotillaTarget startPlain(Workspace workspace, String name, Path launcher) {
-    FlotillaTarget target = prepare(workspace, name, launcher, 3, 1, OTHER_BUILD);
+  public static FlotillaTarget startPlain(
+      Workspace workspace, int shards, String name, Path launcher) {
+    FlotillaTarget target = prepare(workspace, name, launcher, 3, shards, OTHER_BUILD);
     target.upPlain();
     return target;
   }
@@ -183,10 +184,16 @@ public final class FlotillaTarget implements Target {
     }
   }
 
-  /** Starts a new cluster with one shard and plain ports. */
+  /** Starts a new cluster with plain ports. */
   void upPlain() {
     String timeout = TIMEOUT.toSeconds() + "s";
-    flotilla("up", "--plain", "--nodes=" + nodes, "--port=" + firstPort, "--timeout=" + timeout);
+    flotilla(
+        "up",
+        "--plain",
+        "--nodes=" + nodes,
+        "--shards=" + shards,
+        "--port=" + firstPort,
+        "--timeout=" + timeout);
   }
 
   /** Moves a stopped node's data directory away. Deleting it would load the other nodes' disk. */
