@@ -106,6 +106,9 @@ final class ReplyEncoder {
       case Reply.Push push -> {
         return aggregate(resp3 ? '>' : '*', push.elements());
       }
+      case Reply.ByProtocol forms -> {
+        return begin(resp3 ? forms.resp3() : forms.resp2(), protocol);
+      }
       case Reply.Elsewhere elsewhere ->
           throw new IllegalStateException(
               "slot "

@@ -11,7 +11,10 @@ final class ReplyParts {
 
   private ReplyParts() {}
 
-  /** The elements of an aggregate; empty for any other reply. */
+  /**
+   * The elements of an aggregate, or the two forms of a reply that has them; empty for any other
+   * reply.
+   */
   static List<? extends Reply> elements(Reply reply) {
     return switch (reply) {
       case Reply.Bulk bulk -> List.of();
@@ -23,6 +26,7 @@ final class ReplyParts {
       case Reply.Pairs pairs -> pairs.firstsAndSeconds();
       case Reply.MapOfPairs map -> map.keysAndValues();
       case Reply.Push push -> push.elements();
+      case Reply.ByProtocol forms -> List.of(forms.resp2(), forms.resp3());
       default -> List.of();
     };
   }

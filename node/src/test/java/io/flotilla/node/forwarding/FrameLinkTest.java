@@ -272,6 +272,7 @@ final class FrameLinkTest {
             new Reply.Set(two),
             new Reply.Pairs(two),
             new Reply.MapOfPairs(two),
+            new Reply.ByProtocol(Reply.OK, new Reply.Set(two)),
             new Reply.Push(two),
             new Reply.Double(-0.0),
             new Reply.Double(1.5, "1.50"),

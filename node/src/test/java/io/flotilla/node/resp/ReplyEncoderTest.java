@@ -62,6 +62,7 @@ class ReplyEncoderTest {
         new Reply.MapOfPairs(List.of(A, Reply.integer(1), B, Reply.integer(2))),
         "*2/*2/$1/a/:1/*2/$1/b/:2/",
         "%2/$1/a/:1/$1/b/:2/");
+    expect(Reply.array(new Reply.ByProtocol(A, Reply.array(B))), "*1/$1/a/", "*1/*1/$1/b/");
     expect(new Reply.Push(List.of(A)), "*1/$1/a/", ">1/$1/a/");
     expect(Reply.array(Reply.array(Reply.NIL), Reply.NIL_ARRAY), "*2/*1/$-1/*-1/", "*2/*1/_/_/");
   }

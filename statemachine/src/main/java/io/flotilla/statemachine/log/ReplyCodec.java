@@ -43,6 +43,7 @@ public final class ReplyCodec {
   private static final int LOST = 18;
   private static final int UNBLOCKED = 19;
   private static final int MISSING_SCRIPT = 20;
+  private static final int BY_PROTOCOL = 30;
 
   private ReplyCodec() {}
 
@@ -69,6 +70,8 @@ public final class ReplyCodec {
       case Reply.Pairs pairs -> encodeAll(PAIRS, pairs.firstsAndSeconds(), sink, blocks);
       case Reply.MapOfPairs map -> encodeAll(MAP_OF_PAIRS, map.keysAndValues(), sink, blocks);
       case Reply.Push push -> encodeAll(PUSH, push.elements(), sink, blocks);
+      case Reply.ByProtocol forms ->
+          encodeAll(BY_PROTOCOL, List.of(forms.resp2(), forms.resp3()), sink, blocks);
       case Reply.Double number ->
           sink.u8(DOUBLE)
               .u64(Double.doubleToRawLongBits(number.value()))
@@ -141,6 +144,13 @@ public final class ReplyCodec {
       case PAIRS -> new Reply.Pairs(decodeAll(source, depth));
       case MAP_OF_PAIRS -> new Reply.MapOfPairs(decodeAll(source, depth));
       case PUSH -> new Reply.Push(decodeAll(source, depth));
+      case BY_PROTOCOL -> {
+        List<Reply> forms = decodeAll(source, depth);
+        if (forms.size() != 2) {
+          throw new CorruptException("reply has " + forms.size() + " forms instead of 2");
+        }
+        yield new Reply.ByProtocol(forms.getFirst(), forms.getLast());
+      }
       case DOUBLE -> {
         double value = Double.longBitsToDouble(source.u64());
         String digits = text(source);

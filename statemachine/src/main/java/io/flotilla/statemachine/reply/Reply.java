@@ -140,6 +140,12 @@ public sealed interface Reply {
   @SuppressWarnings("ArrayRecordComponent")
   record Verbatim(String format, byte[] bytes) implements Reply {}
 
+  /**
+   * A reply whose two forms differ in more than their encoding, as for {@code JSON.NUMINCRBY}. It
+   * holds both, because the log does not record the client's protocol.
+   */
+  record ByProtocol(Reply resp2, Reply resp3) implements Reply {}
+
   /** Out-of-band data: {@code >} in RESP3, an array in RESP2. */
   record Push(List<? extends Reply> elements) implements Reply {}
 

@@ -25,6 +25,7 @@ public final class ReplySize {
           case Reply.Pairs pairs -> of(pairs.firstsAndSeconds());
           case Reply.MapOfPairs map -> of(map.keysAndValues());
           case Reply.Push push -> of(push.elements());
+          case Reply.ByProtocol forms -> of(forms.resp2()) + of(forms.resp3());
           case Reply.Verbatim verbatim -> verbatim.bytes().length;
           case Reply.BigNumber number -> number.digits().length();
           default -> 0;
@@ -42,6 +43,7 @@ public final class ReplySize {
               elements(pairs.firstsAndSeconds()) + pairs.firstsAndSeconds().size() / 2;
           case Reply.MapOfPairs map ->
               elements(map.keysAndValues()) + map.keysAndValues().size() / 2;
+          case Reply.ByProtocol forms -> elements(forms.resp2()) + elements(forms.resp3());
           default -> 0;
         };
   }

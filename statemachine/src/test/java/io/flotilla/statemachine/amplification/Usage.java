@@ -45,6 +45,7 @@ record Usage(
           case Reply.Map map -> map.keysAndValues();
           case Reply.MapOfPairs map -> map.keysAndValues();
           case Reply.Pairs pairs -> pairs.firstsAndSeconds();
+          case Reply.ByProtocol forms -> List.of(forms.resp2(), forms.resp3());
           default -> List.of();
         };
     sizes.add(elements.isEmpty() ? ReplySize.of(reply) : (long) Integer.BYTES * elements.size());

@@ -30,6 +30,7 @@ final class ReplyEquivalence {
       case Reply.Bool bool -> flat ? Reply.yesNo(bool.value()).equals(theirs) : bool.equals(theirs);
       case Reply.BigNumber number -> number.equals(theirs);
       case Reply.Verbatim verbatim -> verbatim.equals(theirs);
+      case Reply.ByProtocol forms -> same(flat ? forms.resp2() : forms.resp3(), theirs, protocol);
       case Reply.Double number -> sameNumber(number, theirs);
       case Reply.Array array -> sameElements(array.elements(), elements(theirs), protocol);
       case Reply.Set set ->

@@ -27,6 +27,7 @@ final class Shown {
       case Reply.Pairs pairs -> "%" + elements(pairs.firstsAndSeconds());
       case Reply.MapOfPairs map -> "{%" + elements(map.keysAndValues()) + "}";
       case Reply.Push push -> ">" + elements(push.elements());
+      case Reply.ByProtocol forms -> reply(forms.resp2()) + " or " + reply(forms.resp3());
       case Reply.Unblocked unblocked -> "unblocked";
       default -> reply.toString();
     };

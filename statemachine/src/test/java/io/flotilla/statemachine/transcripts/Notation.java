@@ -115,6 +115,7 @@ public final class Notation {
       case Reply.BigNumber number -> "#" + quoted(Ascii.bytes(number.digits()));
       case Reply.Verbatim verbatim ->
           "=" + quoted(Ascii.bytes(verbatim.format() + ":" + Ascii.text(verbatim.bytes())));
+      case Reply.ByProtocol forms -> inline(forms.resp3());
       case Reply.Elsewhere elsewhere -> "elsewhere " + elsewhere.slot();
       case Reply.Waits waits -> "waits";
       case Reply.Deferred deferred -> "deferred";
@@ -198,6 +199,7 @@ public final class Notation {
       case Reply.Bulk bulk -> bulk;
       case Reply.Nil nil -> nil;
       case Reply.NilArray nilArray -> nilArray;
+      case Reply.ByProtocol forms -> resp2(forms.resp2());
       case Reply.Elsewhere elsewhere -> elsewhere;
       case Reply.Waits waits -> waits;
       case Reply.Deferred deferred -> deferred;
@@ -242,6 +244,7 @@ public final class Notation {
       case Reply.Bool truth -> truth;
       case Reply.BigNumber number -> number;
       case Reply.Verbatim verbatim -> verbatim;
+      case Reply.ByProtocol forms -> resp3(forms.resp3());
       case Reply.Elsewhere elsewhere -> elsewhere;
       case Reply.Waits waits -> waits;
       case Reply.Deferred deferred -> deferred;

@@ -102,9 +102,11 @@ public final class RedisLibrary {
 
   private static void run(Call call, boolean raises) {
     Reply reply = callHost(call, call.host()::call);
-    Object value =
-        ReplyConverter.toLua(
-            reply, call.budget(), call.state(Protocol.class, Protocol::new).version);
+    int protocol = call.state(Protocol.class, Protocol::new).version;
+    if (reply instanceof Reply.ByProtocol forms) { // one form may be an error
+      reply = protocol == 3 ? forms.resp3() : forms.resp2();
+    }
+    Object value = ReplyConverter.toLua(reply, call.budget(), protocol);
     if (raises && reply instanceof Reply.Error) {
       throw new LuaError(value);
     }

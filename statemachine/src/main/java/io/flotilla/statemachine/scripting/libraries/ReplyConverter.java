@@ -94,6 +94,7 @@ final class ReplyConverter {
         parts.put(STRING, text);
         yield single(budget, VERBATIM, parts);
       }
+      case Reply.ByProtocol forms -> toLua(resp3 ? forms.resp3() : forms.resp2(), budget, protocol);
       case Reply.Elsewhere elsewhere -> throw new IllegalStateException("no reply for a script");
       case Reply.Deferred deferred -> throw new IllegalStateException("a script was deferred");
       case Reply.Forwarding forwarding ->
