@@ -10,13 +10,11 @@ import io.flotilla.statemachine.transactions.TransactionStep;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Collections;
-import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
 import java.util.SortedMap;
 import java.util.TreeMap;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -93,10 +91,14 @@ final class OpenTransactions {
 
   /** A transaction whose locks prevent this one from being granted; null if there is none. */
   @Nullable Holder conflict(TransactionStep.Lock lock) {
-    Stream<@Nullable Holder> others =
-        lock.wholeShard() ? holders.values().stream() : lock.keys().stream().map(this::holderOf);
-    for (Iterator<@Nullable Holder> each = others.iterator(); each.hasNext(); ) {
-      Holder holder = each.next();
+    if (lock.wholeShard()) {
+      return holders.values().stream()
+          .filter(each -> !each.id.equals(lock.id()))
+          .findFirst()
+          .orElse(null);
+    }
+    for (DatabaseKey key : lock.keys()) {
+      Holder holder = byKey.get(key);
       if (holder != null && !holder.id.equals(lock.id())) {
         return holder;
       }

@@ -13,6 +13,7 @@ import io.flotilla.statemachine.command.WriteContext;
 import io.flotilla.statemachine.datatypes.DataType;
 import io.flotilla.statemachine.datatypes.EncodingLimits;
 import io.flotilla.statemachine.datatypes.StreamGroup;
+import io.flotilla.statemachine.datatypes.StreamId;
 import io.flotilla.statemachine.datatypes.StreamValue;
 import io.flotilla.statemachine.datatypes.StringValue;
 import io.flotilla.statemachine.datatypes.Value;
@@ -296,12 +297,7 @@ final class TransactionEvaluator {
           switch (operation) {
             case Operation.Call call -> call(call);
             case Operation.Version version -> version(version.key());
-            case Operation.StreamPosition position ->
-                Reply.integer(
-                    streamPosition(
-                        state.databases().at(position.key().database()),
-                        position.key().key(),
-                        onReal.meter()));
+            case Operation.StreamPosition position -> position(position.key());
             case Operation.Source source -> source(source);
             case Operation.Environment known -> Workspace.environment(state, known);
           };
@@ -324,6 +320,17 @@ final class TransactionEvaluator {
                       + (keyspace.typeOf(key.key()) == null ? 0 : 1)));
     }
 
+    private Reply position(DatabaseKey key) {
+      Keyspace keyspace = state.databases().at(key.database());
+      StreamId last =
+          keyspace.inspect(key.key()) instanceof StreamValue stream
+              ? stream.lastId()
+              : StreamId.MIN;
+      return Reply.array(
+          Reply.integer(streamPosition(keyspace, key.key(), onReal.meter())),
+          Reply.bulk(last.toString()));
+    }
+
     private Reply source(Operation.Source source) {
       Script script = state.scripts.find(source.sha1());
       script = script == null ? state.scripts.local.find(source.sha1()) : script;
@@ -336,6 +343,9 @@ final class TransactionEvaluator {
       Command command = commandOf(call);
       if (fence.covers(command, call.argv(), call.database())) {
         return MigrationFence.READ_ONLY;
+      }
+      if (command.coverage().hasUnnamedKeys()) {
+        return Reply.OK; // a flush, which the coordinator has validated
       }
       List<DatabaseKey> keys = CommandKeys.of(call.database(), command, call.argv());
       boolean reads = !command.writes();

@@ -120,7 +120,7 @@ public final class TransactionParticipant {
 
   private Reply lock(TransactionStep.Lock lock, boolean overLimit) {
     executor.meter().worked((long) KEY_STEPS * lock.keys().size());
-    if (!serves(lock.keys()) || (lock.wholeShard() && !hasStableSlots())) {
+    if (!serves(lock.keys()) || (lock.wholeShard() && !state.moving.inCutOver().isEmpty())) {
       return Refusal.NOT_SERVED.toReply();
     }
     if (state.transactions.conflict(lock) != null) {
@@ -157,17 +157,11 @@ public final class TransactionParticipant {
         .toReply();
   }
 
+  /** A shard without slots may be removed at any time, so it must not become a home. */
   private boolean serves(List<DatabaseKey> keys) {
     return state.isInitialized()
+        && (!keys.isEmpty() || state.ownership.servedCount() > 0)
         && keys.stream().allMatch(key -> state.ownership.owns(key.owningSlot()));
-  }
-
-  /**
-   * Keys in a cutover belong to neither shard, and a shard without slots may be removed at any
-   * time.
-   */
-  private boolean hasStableSlots() {
-    return state.moving.inCutOver().isEmpty() && state.ownership.servedCount() > 0;
   }
 
   private Reply decide(TransactionStep.Decide decide) {

@@ -21,6 +21,9 @@ public record Effects(byte[] bytes) {
   /** No writes. */
   public static final Effects NONE = new Effects(new byte[0]);
 
+  /** The approximate memory of a call or a key, apart from its arguments. */
+  public static final int OVERHEAD_BYTES = 32;
+
   private static final int IN_SCRIPT = 1;
   private static final int HAS_EVENTS = 2;
 
@@ -34,7 +37,7 @@ public record Effects(byte[] bytes) {
 
   /** The approximate size of a call, encoded or on the heap. */
   public static long sizeOf(Operation.Call call) {
-    long size = 32;
+    long size = OVERHEAD_BYTES;
     for (byte[] argument : call.argv()) {
       size += 16 + argument.length;
     }

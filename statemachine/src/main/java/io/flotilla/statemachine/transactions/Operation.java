@@ -30,7 +30,9 @@ public sealed interface Operation {
    */
   record Version(DatabaseKey key) implements Operation {}
 
-  /** Returns the integer that {@link TransactionStep.Await} compares for a stream. */
+  /**
+   * Returns the integer that {@link TransactionStep.Await} compares for a stream, and its last ID.
+   */
   record StreamPosition(DatabaseKey key) implements Operation {}
 
   /**

@@ -1,0 +1,542 @@
+package io.flotilla.statemachine.coordinator;
+
+import static java.util.Objects.requireNonNull;
+
+import io.flotilla.statemachine.command.DatabaseKey;
+import io.flotilla.statemachine.command.Meter;
+import io.flotilla.statemachine.coordinator.AttemptFailed.Cause;
+import io.flotilla.statemachine.coordinator.Participant.Queued;
+import io.flotilla.statemachine.ids.ShardId;
+import io.flotilla.statemachine.keyspace.Databases;
+import io.flotilla.statemachine.log.BatchItem;
+import io.flotilla.statemachine.reply.Reply;
+import io.flotilla.statemachine.reply.ReplySize;
+import io.flotilla.statemachine.settings.MigrationFence;
+import io.flotilla.statemachine.transactions.Effects;
+import io.flotilla.statemachine.transactions.Operation;
+import io.flotilla.statemachine.transactions.StepResult;
+import io.flotilla.statemachine.transactions.TransactionId;
+import io.flotilla.statemachine.transactions.TransactionStep;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.function.Function;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * One attempt of a request: its rounds of locks and evaluations, and its commit or abort.
+ *
+ * <p>Operations are queued until a reply is needed. A round then sends all that are queued,
+ * together with the locks that are still missing, so a request whose calls are independent takes
+ * one round.
+ */
+final class Attempt implements AutoCloseable {
+  /** How the attempt isolates itself. */
+  enum Mode {
+    /** Reads without locks, and validates the keys' versions afterward. */
+    READ,
+    /** Locks all shards at once, and does not wait. */
+    PARALLEL,
+    /** Locks one shard after another in the order of their IDs, and waits. */
+    ORDERED
+  }
+
+  static final String TOO_LARGE =
+      "the values that a request across shards transfers or writes exceed write.max-command-mebibytes; give its keys a common hash tag";
+
+  private final Shards shards;
+  private final CoordinatedRequest request;
+  private final Footprint footprint;
+  private final Mode mode;
+  private final Placement placement;
+  private final SortedMap<ShardId, Participant> participants = new TreeMap<>();
+  private final Participant home;
+
+  /** Effects on the home that use no key, and so need no evaluation. */
+  private final List<Operation.Call> homeEffects = new ArrayList<>();
+
+  private @Nullable TransactionId id;
+  private boolean locksShards;
+  private boolean overLimit;
+  private boolean forgets;
+  private int rounds;
+  private int evaluations;
+  private int lockedSlots;
+  private long steps;
+  private long replyBytes;
+  private long writtenBytes;
+
+  Attempt(Shards shards, CoordinatedRequest request, Footprint footprint, Mode mode) {
+    this.shards = shards;
+    this.request = request;
+    this.footprint = footprint;
+    this.mode = mode;
+    this.placement = shards.placement();
+    CoordinatedRequest.Item first = request.items().getFirst();
+    this.home =
+        ownerOf(
+            footprint.keys.isEmpty()
+                ? Databases.anchorSlot(first.scope().database())
+                : footprint.keys.getFirst().owningSlot());
+    if (mode != Mode.READ) {
+      home.needsLock = true;
+      footprint.keys.forEach(this::use);
+    }
+    List<BatchItem.Watched> watched = Footprint.watchedBy(first.item());
+    for (int i = 0; i < watched.size(); i++) {
+      Participant owner =
+          ownerOf(Databases.owningSlot(watched.get(i).database(), watched.get(i).key()));
+      if (!owner.shard.equals(request.watchShards().get(i))) {
+        throw new AttemptFailed(
+            new Cause.WatchFailed()); // Versions are not comparable between shards.
+      }
+      owner.watched.add(watched.get(i));
+    }
+  }
+
+  Placement placement() {
+    return placement;
+  }
+
+  /** The work of the evaluations so far. */
+  long steps() {
+    return steps;
+  }
+
+  /** Whether the leader of a locked shard is over its memory limit. */
+  boolean isOverLimit() {
+    return overLimit;
+  }
+
+  /** The time on the home. Needs an earlier round. */
+  long timeMillis() {
+    return home.timeMillis;
+  }
+
+  /** The time on a key's shard. Needs an earlier round. */
+  long timeMillis(DatabaseKey key) {
+    return ownerOf(key.owningSlot()).timeMillis;
+  }
+
+  private Participant ownerOf(int slot) {
+    ShardId owner = placement.owner(slot);
+    if (owner == null) {
+      throw AttemptFailed.notServed();
+    }
+    return participants.computeIfAbsent(owner, Participant::new);
+  }
+
+  // ---------------------------------------------------------------- queuing
+
+  /** Ensures that the key is locked, or its version is read, before the next operation on it. */
+  private Participant use(DatabaseKey key) {
+    Participant owner = ownerOf(key.owningSlot());
+    if (!owner.keys.add(key)) {
+      return owner;
+    }
+    if (mode == Mode.READ) {
+      owner.versions.add(new Queued(new Operation.Version(key), false));
+      owner.queue.add(owner.versions.getLast());
+    } else {
+      owner.unlocked.add(key);
+      owner.needsLock = true;
+      if (rounds > 0) {
+        footprint.keys.add(key); // The next attempt locks it from the start, and can wait for it.
+      }
+    }
+    addWrittenBytes(rounds > 0 ? Effects.OVERHEAD_BYTES + key.key().length : 0);
+    return owner;
+  }
+
+  /** Queues a read of these keys, which one shard owns; of the home if there are none. */
+  Supplier<Reply> read(List<DatabaseKey> keys, Operation operation) {
+    return queue(useAll(keys), operation, false);
+  }
+
+  /** Queues a write to these keys, which one shard owns. */
+  Supplier<Reply> write(List<DatabaseKey> keys, Operation.Call call, boolean mustSucceed) {
+    addWrite(call);
+    Participant owner = useAll(keys);
+    owner.writes.add(call);
+    return queue(owner, call, mustSucceed);
+  }
+
+  /** Adds an effect that uses no key. */
+  void writeToHome(Operation.Call call) {
+    addWrite(call);
+    homeEffects.add(call);
+  }
+
+  /** Locks every shard whole, and runs a flush on each. Must be the first operation. */
+  void flushShards(Operation.Call flush) {
+    locksShards = true;
+    for (ShardId shard : placement.shards()) {
+      Participant each = participants.computeIfAbsent(shard, Participant::new);
+      each.needsLock = true;
+      each.writes.add(flush);
+      each.queue.add(new Queued(flush, true));
+    }
+    runRound();
+    if (lockedSlots != placement.assignedSlots()) {
+      throw AttemptFailed.notServed();
+    }
+  }
+
+  private Participant useAll(List<DatabaseKey> keys) {
+    Participant owner = home;
+    for (DatabaseKey key : keys) {
+      owner = use(key);
+    }
+    return owner;
+  }
+
+  private void addWrite(Operation.Call call) {
+    if (mode == Mode.READ) {
+      throw new AttemptFailed(new Cause.NeedsLocks());
+    }
+    addWrittenBytes(Effects.sizeOf(call));
+  }
+
+  private void addWrittenBytes(long bytes) {
+    writtenBytes += bytes;
+    if (writtenBytes > shards.maxCommandBytes()) {
+      throw AttemptFailed.step(Shards.Failure.TOO_LARGE, TOO_LARGE);
+    }
+    if (writtenBytes > shards.memoryBytes() && !shards.hasFullMemory()) {
+      throw new AttemptFailed(new Cause.NeedsMemory());
+    }
+  }
+
+  private Supplier<Reply> queue(Participant owner, Operation operation, boolean mustSucceed) {
+    Queued queued = new Queued(operation, mustSucceed);
+    owner.queue.add(queued);
+    return () -> {
+      if (queued.reply == null) {
+        runRound();
+      }
+      return requireNonNull(queued.reply);
+    };
+  }
+
+  /** Runs the writes that the task queues, and discards them all if it returns an error. */
+  Reply allOrNothing(Supplier<Reply> task) {
+    Map<ShardId, Integer> before = new TreeMap<>();
+    participants.forEach((shard, each) -> before.put(shard, each.writes.size()));
+    Reply reply = task.get();
+    if (reply instanceof Reply.Error) {
+      runRound();
+      participants.forEach((shard, each) -> each.rewind(before.getOrDefault(shard, 0)));
+    }
+    return reply;
+  }
+
+  /**
+   * Runs a task whose operations' replies use the request's memory only meanwhile.
+   *
+   * @param inScript whether its own reply is temporary too
+   */
+  Reply withTemporaryReplies(boolean inScript, Supplier<Reply> task) {
+    if (participants.values().stream()
+        .flatMap(each -> each.queue.stream())
+        .anyMatch(each -> !each.mustSucceed)) {
+      runRound(); // These replies are retained.
+    }
+    long before = replyBytes;
+    Reply reply = task.get();
+    replyBytes = before + (inScript ? 0 : ReplySize.of(reply));
+    if (replyBytes > shards.memoryBytes()) {
+      throw overLimit(Meter.replyTooLarge(shards.memoryBytes()));
+    }
+    return reply;
+  }
+
+  /** Runs an operation without keys on any shard, outside the transaction. */
+  Reply ask(ShardId shard, Operation operation) {
+    TransactionStep.Evaluate step =
+        new TransactionStep.Evaluate(null, 0, true, shards.memoryBytes(), List.of(operation));
+    return evaluated(shards.exchange(List.of(new Shards.Request(shard, null, step))).getFirst(), 0)
+        .replies()
+        .getFirst();
+  }
+
+  // ---------------------------------------------------------------- rounds
+
+  /** Takes the missing locks and evaluates the queued operations. */
+  void runRound() {
+    List<Participant> all = participants.values().stream().filter(Participant::hasWork).toList();
+    if (all.isEmpty()) {
+      return;
+    }
+    if (rounds > 0 && shards.isOverdue()) {
+      throw AttemptFailed.step(
+          Shards.Failure.OVERLOADED, "the request did not finish within write.deadline-millis");
+    }
+    if (id == null && mode != Mode.READ) {
+      id = shards.begin(home.shard);
+      if (id == null) {
+        throw AttemptFailed.step(Shards.Failure.UNAVAILABLE, "a shard has no leader");
+      }
+    }
+    boolean waits = mode == Mode.ORDERED && rounds == 0;
+    rounds++;
+    // A large request may need nearly all of its memory for one shard's replies.
+    if (waits || shards.hasFullMemory()) {
+      all.forEach(each -> exchange(List.of(each), waits));
+    } else {
+      exchange(all, false);
+    }
+    if (overLimit && footprint.deniesOom) {
+      throw AttemptFailed.rejected(Meter.OUT_OF_MEMORY);
+    }
+  }
+
+  private void exchange(List<Participant> round, boolean waits) {
+    long maxReplyBytes = Math.max(0, shards.memoryBytes() - replyBytes) / round.size();
+    List<Shards.Response> responses =
+        shards.exchange(
+            round.stream().map(each -> nextRequest(each, waits, maxReplyBytes)).toList());
+    AttemptFailed first = null;
+    for (int i = 0; i < round.size(); i++) {
+      try {
+        receive(round.get(i), responses.get(i), waits);
+      } catch (AttemptFailed failed) {
+        first = first == null ? failed : first; // The other responses may have granted locks.
+      }
+    }
+    if (first != null) {
+      throw first;
+    }
+  }
+
+  private Shards.Request nextRequest(Participant to, boolean waits, long maxReplyBytes) {
+    TransactionStep lock =
+        !to.needsLock
+            ? null
+            : new TransactionStep.Lock(
+                requireNonNull(id),
+                List.copyOf(to.unlocked),
+                List.copyOf(to.watched),
+                locksShards,
+                waits,
+                request.kind() == CoordinatedRequest.Kind.PIPELINE,
+                footprint.deniesOom || footprint.hasWritingScript);
+    TransactionStep.Evaluate evaluation =
+        to.queue.isEmpty()
+            ? null
+            : new TransactionStep.Evaluate(
+                id,
+                ++to.sequence,
+                to.restarts,
+                maxReplyBytes,
+                to.queue.stream().map(each -> each.operation).toList());
+    return new Shards.Request(to.shard, lock, evaluation);
+  }
+
+  private void receive(Participant from, Shards.Response response, boolean waits) {
+    int position = 0;
+    if (from.needsLock) {
+      if (response.replies().isEmpty()
+          && response.failure() == Shards.Failure.OVERLOADED
+          && !waits) {
+        throw new AttemptFailed(new Cause.Conflict());
+      }
+      StepResult.Locked locked = (StepResult.Locked) resultOf(response, position++);
+      from.holdsLocks = true;
+      from.needsLock = false;
+      from.timeMillis = locked.timeMillis();
+      from.unlocked.clear();
+      from.watched.clear();
+      overLimit |= locked.overLimit();
+      lockedSlots += locked.servedSlots();
+    }
+    if (!from.queue.isEmpty()) {
+      from.holdsLocks &= response.failure() != Shards.Failure.UNAVAILABLE;
+      receive(from, evaluated(response, position));
+    }
+  }
+
+  private void receive(Participant from, StepResult.Evaluated evaluated) {
+    evaluations++;
+    steps += evaluated.steps();
+    from.timeMillis = evaluated.timeMillis();
+    from.restarts = false;
+    for (int i = 0; i < from.queue.size(); i++) {
+      Queued queued = from.queue.get(i);
+      Reply reply = evaluated.replies().get(i);
+      if (reply instanceof Reply.Error error
+          && (queued.mustSucceed || error.equals(MigrationFence.READ_ONLY))) {
+        throw AttemptFailed.rejected(error);
+      }
+      if (queued.operation instanceof Operation.Version && reply.equals(Operation.UNSTABLE)) {
+        throw new AttemptFailed(new Cause.NeedsLocks());
+      }
+      queued.reply = reply;
+      replyBytes += queued.operation instanceof Operation.Call ? ReplySize.of(reply) : 0;
+    }
+    from.queue.clear();
+  }
+
+  private StepResult.Evaluated evaluated(Shards.Response response, int position) {
+    return (StepResult.Evaluated) resultOf(response, position);
+  }
+
+  /** Returns the result of a step that succeeded, and throws otherwise. */
+  private StepResult resultOf(Shards.Response response, int position) {
+    if (position >= response.replies().size()) {
+      throw failed(requireNonNull(response.failure()));
+    }
+    StepResult result = StepResult.of(response.replies().get(position));
+    if (result instanceof StepResult.OverLimit limit) {
+      throw overLimit(limit.error());
+    }
+    if (result instanceof StepResult.Refusal refusal) {
+      throw switch (refusal) {
+        case CONFLICT -> new AttemptFailed(new Cause.Conflict());
+        case WATCH_FAILED -> new AttemptFailed(new Cause.WatchFailed());
+        case NOT_SERVED -> AttemptFailed.notServed();
+        case LOCKS_LOST ->
+            AttemptFailed.step(Shards.Failure.UNAVAILABLE, "a shard's leader has changed");
+        case OVERLOADED ->
+            AttemptFailed.step(
+                Shards.Failure.OVERLOADED, "transactions across shards hold too much memory");
+      };
+    }
+    return result;
+  }
+
+  private static AttemptFailed failed(Shards.Failure failure) {
+    return AttemptFailed.step(
+        failure,
+        switch (failure) {
+          case UNAVAILABLE, UNKNOWN -> "a shard has no leader";
+          case OVERLOADED -> "a shard is busy, or another transaction holds a key";
+          case TOO_LARGE -> TOO_LARGE;
+        });
+  }
+
+  /** The failure for an exceeded limit, which may only be that of a small request. */
+  AttemptFailed overLimit(Reply.Error error) {
+    return error.code().equals("OOM")
+            && !error.equals(Meter.OUT_OF_MEMORY)
+            && !shards.hasFullMemory()
+        ? new AttemptFailed(new Cause.NeedsMemory())
+        : AttemptFailed.rejected(error);
+  }
+
+  // ---------------------------------------------------------------- ending
+
+  /**
+   * Makes the attempt take effect, or throws if it does not.
+   *
+   * @return false if its outcome is unknown
+   */
+  boolean commit() {
+    runRound();
+    if (mode == Mode.READ) {
+      validate();
+      shards.count(Shards.Event.VALIDATED_READ);
+      return true;
+    }
+    SortedMap<ShardId, Effects> others = new TreeMap<>();
+    for (Participant each : participants.values()) {
+      if (!each.equals(home) && !each.writes.isEmpty()) {
+        others.put(each.shard, Effects.of(each.writes));
+      }
+    }
+    home.writes.addAll(homeEffects);
+    if (!decide(new TransactionStep.Decide(requireNonNull(id), Effects.of(home.writes), others))) {
+      return false;
+    }
+    shards.count(Shards.Event.COMMIT);
+    // A shard that misses its COMMIT keeps the keys locked, so the client can have its reply
+    // anyway.
+    forgets =
+        release(shard ->
+            new TransactionStep.Commit(
+                requireNonNull(id), others.getOrDefault(shard, Effects.NONE)))
+            && !others.isEmpty();
+    return true;
+  }
+
+  private boolean decide(TransactionStep.Decide decide) {
+    // Until the home refuses, only its log may end the transaction.
+    List<Participant> holders =
+        participants.values().stream().filter(each -> each.holdsLocks).toList();
+    holders.forEach(each -> each.holdsLocks = false);
+    Shards.Response response =
+        shards.exchange(List.of(new Shards.Request(home.shard, decide, null))).getFirst();
+    Reply reply = response.replies().isEmpty() ? null : response.replies().getFirst();
+    if (response.failure() == Shards.Failure.UNKNOWN || reply instanceof Reply.Error) {
+      return false;
+    }
+    holders.forEach(each -> each.holdsLocks = true);
+    home.holdsLocks = reply == null && response.failure() != Shards.Failure.UNAVAILABLE;
+    if (!Reply.OK.equals(reply)) {
+      throw reply == null
+          ? failed(requireNonNull(response.failure()))
+          : AttemptFailed.step(
+              Shards.Failure.OVERLOADED, "the transaction was aborted because its node was slow");
+    }
+    return true;
+  }
+
+  /**
+   * Every key was unchanged and unlocked between its read and this round, so all were at its start.
+   */
+  private void validate() {
+    if (evaluations < 2) {
+      return;
+    }
+    List<Participant> read =
+        participants.values().stream().filter(each -> !each.versions.isEmpty()).toList();
+    List<Shards.Response> responses =
+        shards.exchange(
+            read.stream()
+                .map(each ->
+                    new Shards.Request(
+                        each.shard,
+                        null,
+                        new TransactionStep.Evaluate(
+                            null,
+                            0,
+                            true,
+                            0,
+                            each.versions.stream().map(version -> version.operation).toList())))
+                .toList());
+    for (int i = 0; i < read.size(); i++) {
+      if (!evaluated(responses.get(i), 0)
+          .replies()
+          .equals(read.get(i).versions.stream().map(each -> each.reply).toList())) {
+        throw new AttemptFailed(new Cause.Changed());
+      }
+    }
+  }
+
+  /** Sends the step that unlocks to every shard with locks. Returns whether all have applied it. */
+  private boolean release(Function<ShardId, TransactionStep> step) {
+    List<Shards.Request> requests = new ArrayList<>();
+    for (Participant each : participants.values()) {
+      if (each.holdsLocks) {
+        each.holdsLocks = false;
+        requests.add(new Shards.Request(each.shard, step.apply(each.shard), null));
+      }
+    }
+    return requests.isEmpty() || Resolver.allApplied(shards.exchange(requests));
+  }
+
+  /** Aborts the attempt unless it has committed or may have. */
+  @Override
+  public void close() {
+    TransactionId started = id;
+    if (started != null) {
+      try {
+        release(shard -> new TransactionStep.Abort(started));
+      } finally {
+        shards.end(started, forgets);
+      }
+    }
+  }
+}

@@ -1,0 +1,50 @@
+package io.flotilla.statemachine.coordinator;
+
+import io.flotilla.statemachine.reply.Reply;
+
+/** Ends an attempt that has had no effect. It passes through scripts, even within {@code pcall}. */
+final class AttemptFailed extends RuntimeException {
+  private static final long serialVersionUID = 1;
+
+  /** The reason, which determines what the coordinator does next. */
+  sealed interface Cause {
+    /** A read without locks has met a write, or a key that it cannot validate. */
+    record NeedsLocks() implements Cause {}
+
+    /** A key that it read without a lock has changed. */
+    record Changed() implements Cause {}
+
+    /** Another transaction has or awaits one of its keys. */
+    record Conflict() implements Cause {}
+
+    /** It needs more than the memory of a small request. */
+    record NeedsMemory() implements Cause {}
+
+    record WatchFailed() implements Cause {}
+
+    /** The whole request gets this error. */
+    record Rejected(Reply.Error error) implements Cause {}
+
+    /** A step failed. Unless it is too large, another attempt may succeed. */
+    record StepFailed(Shards.Failure failure, String reason) implements Cause {}
+  }
+
+  final transient Cause reason;
+
+  AttemptFailed(Cause reason) {
+    super(null, null, false, false);
+    this.reason = reason;
+  }
+
+  static AttemptFailed rejected(Reply.Error error) {
+    return new AttemptFailed(new Cause.Rejected(error));
+  }
+
+  static AttemptFailed step(Shards.Failure failure, String reason) {
+    return new AttemptFailed(new Cause.StepFailed(failure, reason));
+  }
+
+  static AttemptFailed notServed() {
+    return step(Shards.Failure.UNAVAILABLE, "a slot is being moved, or has no owner");
+  }
+}

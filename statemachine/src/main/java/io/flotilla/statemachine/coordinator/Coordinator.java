@@ -1,0 +1,174 @@
+package io.flotilla.statemachine.coordinator;
+
+import io.flotilla.statemachine.command.CommandTable;
+import io.flotilla.statemachine.command.RedisErrors;
+import io.flotilla.statemachine.coordinator.AttemptFailed.Cause;
+import io.flotilla.statemachine.log.BatchItem;
+import io.flotilla.statemachine.reply.Reply;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Runs one request in attempts, until one takes effect or the deadline passes.
+ *
+ * <pre>
+ *   READ ── writes, or fails validation twice ─▶ PARALLEL ── conflict ─▶ ORDERED
+ * </pre>
+ *
+ * <p>Only an ORDERED attempt waits for locks, and only while it holds none of a later shard, so
+ * attempts cannot deadlock.
+ */
+public final class Coordinator {
+  private static final int MAX_UNLOCKED_ATTEMPTS = 2;
+
+  /** The outcome of a request. */
+  public sealed interface Outcome {
+    /**
+     * The replies, one for each item.
+     *
+     * @param steps the work of the last attempt, in steps of about 10 ns
+     */
+    record Replied(List<Reply> replies, long steps) implements Outcome {}
+
+    /** It has no reply. Only {@link Shards.Failure#UNKNOWN} means that it may have run. */
+    record Failed(Shards.Failure failure, String reason) implements Outcome {}
+
+    /** The commands of a pipeline did not run, and must run one by one. */
+    record Declined() implements Outcome {}
+  }
+
+  private final CommandTable table;
+  private final Shards shards;
+  private final CoordinatedRequest request;
+
+  /** Grows by the keys that scripts use without declaring them. */
+  private final Footprint footprint = new Footprint();
+
+  private Attempt.Mode mode;
+  private int unlockedAttempts;
+
+  /** What the last attempt of a blocking command waits for if it found nothing. */
+  private @Nullable Wait wait;
+
+  private Coordinator(CommandTable table, Shards shards, CoordinatedRequest request) {
+    this.table = table;
+    this.shards = shards;
+    this.request = request;
+    request.items().forEach(each -> footprint.add(table, each.scope().database(), each.item()));
+    // A blocking command often finds nothing, which needs no locks.
+    boolean readsFirst =
+        request.kind() == CoordinatedRequest.Kind.BLOCKING
+            || (!footprint.writes && request.watchShards().isEmpty());
+    this.mode = readsFirst ? Attempt.Mode.READ : Attempt.Mode.PARALLEL;
+  }
+
+  /** Runs the request on the calling thread, which it blocks. */
+  public static Outcome run(CommandTable table, Shards shards, CoordinatedRequest request) {
+    CoordinatedRequest current = request;
+    while (true) {
+      Coordinator coordinator = new Coordinator(table, shards, current);
+      Outcome outcome = coordinator.runAttempts();
+      Wait wait = coordinator.wait;
+      if (outcome instanceof Outcome.Failed) {
+        shards.count(Shards.Event.FAILURE);
+      }
+      if (wait == null || !(outcome instanceof Outcome.Replied)) {
+        return outcome;
+      }
+      if (!shards.await(wait.steps(shards.placement()), wait.consumes(), wait.maxMillis())) {
+        return new Outcome.Replied(List.of(Reply.NIL_ARRAY), 0);
+      }
+      CoordinatedRequest.Item item = current.items().getFirst();
+      BatchItem retry = new BatchItem.Single(wait.retryArgv(), false, item.item().caller());
+      current =
+          new CoordinatedRequest(
+              current.kind(),
+              List.of(new CoordinatedRequest.Item(item.scope(), retry)),
+              List.of(),
+              current.observer());
+    }
+  }
+
+  private Outcome runAttempts() {
+    while (true) {
+      try {
+        return runAttempt();
+      } catch (AttemptFailed failed) {
+        wait = null;
+        Outcome outcome = prepareRetry(failed.reason);
+        if (outcome != null) {
+          return outcome;
+        }
+      }
+    }
+  }
+
+  private Outcome runAttempt() {
+    request.observer().attemptStarted();
+    try (Attempt attempt = new Attempt(shards, request, footprint, mode);
+        Execution execution = new Execution(table, shards, request, attempt)) {
+      List<Reply> replies = execution.run();
+      wait = execution.waitAfter(replies);
+      return attempt.commit()
+          ? new Outcome.Replied(replies, attempt.steps() + execution.steps())
+          : new Outcome.Failed(
+              Shards.Failure.UNKNOWN, "the transaction's home shard did not reply in time");
+    }
+  }
+
+  /** Returns null if another attempt follows. */
+  private @Nullable Outcome prepareRetry(Cause cause) {
+    boolean unlocked = mode == Attempt.Mode.READ;
+    if (request.kind() == CoordinatedRequest.Kind.PIPELINE) {
+      return new Outcome.Declined();
+    }
+    switch (cause) {
+      case Cause.WatchFailed watch -> {
+        return replied(Reply.NIL_ARRAY);
+      }
+      case Cause.Rejected rejected -> {
+        // Without locks, a script may have failed because it read an inconsistent state.
+        if (!unlocked || !footprint.hasScriptInDatabase0) {
+          boolean isExec = request.items().getFirst().item() instanceof BatchItem.Transaction;
+          return replied(isExec ? RedisErrors.execAbort(rejected.error()) : rejected.error());
+        }
+        mode = Attempt.Mode.PARALLEL;
+      }
+      case Cause.NeedsLocks locks -> {
+        mode = Attempt.Mode.PARALLEL;
+        return null;
+      }
+      case Cause.NeedsMemory memory -> {
+        if (!shards.growMemory()) {
+          return new Outcome.Failed(
+              Shards.Failure.OVERLOADED,
+              "other large requests across shards hold the memory that it needs");
+        }
+      }
+      case Cause.Changed changed ->
+          mode = ++unlockedAttempts < MAX_UNLOCKED_ATTEMPTS ? mode : Attempt.Mode.ORDERED;
+      case Cause.Conflict conflict -> {
+        if (shards.isOverdue()) {
+          return new Outcome.Failed(Shards.Failure.OVERLOADED, "other transactions hold its keys");
+        }
+        mode = Attempt.Mode.ORDERED;
+      }
+      case Cause.StepFailed failed -> {
+        if (failed.failure() == Shards.Failure.TOO_LARGE || !shards.pause()) {
+          // An attempt without a DECIDE never takes effect, whatever became of its other steps.
+          return new Outcome.Failed(
+              failed.failure() == Shards.Failure.UNKNOWN
+                  ? Shards.Failure.UNAVAILABLE
+                  : failed.failure(),
+              failed.reason());
+        }
+      }
+    }
+    shards.count(Shards.Event.RETRY);
+    return null;
+  }
+
+  private static Outcome replied(Reply reply) {
+    return new Outcome.Replied(List.of(reply), 0);
+  }
+}

@@ -1,0 +1,382 @@
+package io.flotilla.statemachine.coordinator;
+
+import static java.util.Objects.requireNonNull;
+
+import io.flotilla.statemachine.apply.Workspace;
+import io.flotilla.statemachine.bytes.Ascii;
+import io.flotilla.statemachine.command.Arguments;
+import io.flotilla.statemachine.command.Command;
+import io.flotilla.statemachine.command.CommandException;
+import io.flotilla.statemachine.command.CommandFlag;
+import io.flotilla.statemachine.command.CommandKeys;
+import io.flotilla.statemachine.command.CommandTable;
+import io.flotilla.statemachine.command.Coverage;
+import io.flotilla.statemachine.command.DatabaseArguments;
+import io.flotilla.statemachine.command.DatabaseKey;
+import io.flotilla.statemachine.command.DeterministicRandom;
+import io.flotilla.statemachine.command.Meter;
+import io.flotilla.statemachine.command.RedisErrors;
+import io.flotilla.statemachine.command.Scope;
+import io.flotilla.statemachine.command.ScriptRunner;
+import io.flotilla.statemachine.command.SortPatterns;
+import io.flotilla.statemachine.keyspace.Databases;
+import io.flotilla.statemachine.log.BatchItem;
+import io.flotilla.statemachine.reply.Reply;
+import io.flotilla.statemachine.transactions.Operation;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Runs the commands of one attempt. A call whose keys fit one shard is evaluated there. Any other
+ * is {@linkplain Rewrites rewritten} or, in general, runs here on its gathered values, and each key
+ * that it changes returns to its owner. Scripts run here, and their calls follow the same rules.
+ */
+final class Execution implements AutoCloseable {
+  private static final byte[] DUMP = Ascii.bytes("DUMP");
+  private static final byte[] PEXPIRETIME = Ascii.bytes("PEXPIRETIME");
+
+  final Attempt attempt;
+
+  private final CommandTable table;
+  private final Shards shards;
+  private final CoordinatedRequest request;
+  private final DeterministicRandom seeds;
+  private final Rewrites rewrites = new Rewrites(this);
+  private final ScriptSources sources;
+  private @Nullable Workspace workspace;
+  private @Nullable Supplier<Reply> environment;
+  private boolean hasEnvironment;
+  private boolean itemBegun;
+  private boolean inScript;
+  private Scope scope;
+
+  Execution(CommandTable table, Shards shards, CoordinatedRequest request, Attempt attempt) {
+    this.table = table;
+    this.shards = shards;
+    this.request = request;
+    this.attempt = attempt;
+    this.seeds = new DeterministicRandom(shards.randomSeed());
+    this.sources = new ScriptSources(attempt, this::workspace);
+    this.scope = request.items().getFirst().scope();
+  }
+
+  /** Returns the reply to each item. They are valid only if the attempt commits. */
+  List<Reply> run() {
+    List<Supplier<Reply>> replies = new ArrayList<>();
+    for (CoordinatedRequest.Item each : request.items()) {
+      scope = each.scope();
+      List<Supplier<Reply>> ofItem = new ArrayList<>();
+      Footprint.commandsOf(each.item()).forEach(argv -> ofItem.add(runCommand(each.item(), argv)));
+      replies.add(
+          each.item() instanceof BatchItem.Transaction
+              ? () -> Reply.array(await(ofItem))
+              : ofItem.getFirst());
+    }
+    return await(replies);
+  }
+
+  static List<Reply> await(List<Supplier<Reply>> replies) {
+    return replies.stream().map(Supplier::get).toList();
+  }
+
+  /** What the request must wait for if these are its replies; null if they are final. */
+  @Nullable Wait waitAfter(List<Reply> replies) {
+    boolean foundNothing =
+        replies.getFirst() instanceof Reply.Nil || replies.getFirst() instanceof Reply.NilArray;
+    return isBlocking() && foundNothing ? rewrites.lastWait() : null;
+  }
+
+  boolean isBlocking() {
+    return request.kind() == CoordinatedRequest.Kind.BLOCKING;
+  }
+
+  long steps() {
+    return workspace == null ? 0 : workspace.steps();
+  }
+
+  private Supplier<Reply> runCommand(BatchItem item, byte[][] argv) {
+    if (DatabaseArguments.isSelect(argv) && scope.isPlain()) {
+      return known(select(argv));
+    }
+    Command command = table.find(argv);
+    if (command == null || command.body() instanceof Command.Body.Node) {
+      Reply reply = begin(item).callNodeCommand(argv);
+      return known(
+          checked(
+              reply != null
+                  ? reply
+                  : RedisErrors.notForShard(
+                      command == null ? Ascii.text(argv[0]) : command.fullName())));
+    }
+    if (command.runsScript()) {
+      return known(runScript(item, argv));
+    }
+    if (command.coverage() == Coverage.ANY_SHARD || command.coverage() == Coverage.ALL_SHARDS) {
+      return runKeyless(item, command, argv);
+    }
+    if (item instanceof BatchItem.Single && Routing.flushesShards(command, scope.database())) {
+      Reply reply = runWithoutKeys(scope.database(), argv);
+      if (!(reply instanceof Reply.Error)) {
+        attempt.flushShards(newCall(scope.database(), argv));
+      }
+      return known(reply);
+    }
+    Reply.Error rejection = rejection(command, argv);
+    if (rejection != null) {
+      throw AttemptFailed.rejected(rejection);
+    }
+    return call(scope.database(), command, argv);
+  }
+
+  private Reply select(byte[][] argv) {
+    try {
+      scope = scope.withDatabase(DatabaseArguments.require(new Arguments(argv), 1));
+      return Reply.OK;
+    } catch (CommandException rejected) {
+      return rejected.reply();
+    }
+  }
+
+  /** Keys that a command does not name cannot be locked. */
+  private static Reply.@Nullable Error rejection(Command command, byte[][] argv) {
+    String option = SortPatterns.firstOption(command, argv);
+    if (option == null
+        && !command.coverage().hasUnnamedKeys()
+        && command.coverage() != Coverage.NAMED_DATABASES) {
+      return null;
+    }
+    return new Reply.Error(
+        "CROSSSLOT "
+            + (option == null
+                ? "'" + command.fullName() + "'"
+                : "The " + option + " option of SORT")
+            + " uses keys that it does not name, so it cannot be part of a request across slots. Send it separately, or use a hash tag");
+  }
+
+  // ---------------------------------------------------------------- scripts
+
+  private Supplier<Reply> runKeyless(BatchItem item, Command command, byte[][] argv) {
+    if (command.fullName().equals("script|exists")) {
+      return known(sources.exist(argv));
+    }
+    if (!command.writes()) {
+      return attempt.read(List.of(), newCall(scope.database(), argv));
+    }
+    Reply reply = checked(begin(item).call(scope, new BatchItem.Single(argv)));
+    if (!(reply instanceof Reply.Error)) {
+      sources.changed(command, reply);
+      attempt.writeToHome(newCall(scope.database(), argv));
+    }
+    return known(reply);
+  }
+
+  private Reply runScript(BatchItem item, byte[][] argv) {
+    requestEnvironment();
+    byte[][] runnable = sources.resolve(argv);
+    if (runnable == null) {
+      return ScriptRunner.NO_SCRIPT;
+    }
+    Reply reply =
+        checked(
+            begin(item)
+                .call(scope, new BatchItem.Single(runnable, attempt.isOverLimit(), item.caller())));
+    sources.cacheAtHome();
+    return reply;
+  }
+
+  private Reply callFromScript(int database, Command command, byte[][] argv) {
+    Reply.Error rejection = rejection(command, argv);
+    if (rejection != null) {
+      return rejection;
+    }
+    if (attempt.steps() + steps() > workspace().maxSteps()) {
+      throw AttemptFailed.rejected(Meter.tooMuchWork(workspace().maxSteps()));
+    }
+    inScript = true;
+    try {
+      return attempt.withTemporaryReplies(true, () -> call(database, command, argv).get());
+    } finally {
+      inScript = false;
+    }
+  }
+
+  /** A limit fails the whole request, which has changed nothing so far. */
+  private Reply checked(Reply reply) {
+    if (workspace().exceedsLimit()) {
+      throw attempt.overLimit(
+          reply instanceof Reply.Error error ? error : Meter.replyTooLarge(shards.memoryBytes()));
+    }
+    return reply;
+  }
+
+  private Workspace workspace() {
+    if (workspace == null) {
+      workspace = shards.takeWorkspace();
+    }
+    return workspace;
+  }
+
+  private void requestEnvironment() {
+    if (environment == null) {
+      environment = attempt.read(List.of(), workspace().environmentQuery());
+    }
+  }
+
+  private Workspace workspaceWithEnvironment() {
+    requestEnvironment();
+    if (!hasEnvironment) {
+      workspace().setEnvironment(requireNonNull(environment).get());
+      hasEnvironment = true;
+    }
+    return workspace();
+  }
+
+  private Workspace begin(BatchItem item) {
+    Workspace ready = workspaceWithEnvironment();
+    if (!itemBegun) {
+      itemBegun = true;
+      ready.begin(
+          item,
+          attempt.timeMillis() * 1000 + shards.timeMicros() % 1000,
+          seeds.next(),
+          shards.memoryBytes(),
+          new ScriptObserver(
+              request.observer(), argv -> attempt.writeToHome(newCall(Databases.FIRST, argv))),
+          this::callFromScript);
+    }
+    return ready;
+  }
+
+  // ---------------------------------------------------------------- calls
+
+  /** Runs a command that uses only the keys that it names. */
+  private Supplier<Reply> call(int database, Command command, byte[][] argv) {
+    List<DatabaseKey> keys = CommandKeys.of(database, command, argv);
+    if (keys.isEmpty()) {
+      return known(runWithoutKeys(database, argv));
+    }
+    boolean fits = Routing.fitOneShard(attempt.placement(), keys, separatesSlots(command));
+    // A blocking command may have to wait even if a slot move has brought its keys together.
+    Supplier<Reply> rewritten =
+        fits && !command.has(CommandFlag.BLOCKING)
+            ? null
+            : rewrites.rewrite(database, command, argv, keys);
+    if (rewritten != null) {
+      return rewritten;
+    }
+    return fits
+        ? send(command, keys, newCall(database, argv), false)
+        : known(attempt.withTemporaryReplies(inScript, () -> gather(database, argv, keys)));
+  }
+
+  /** A slot export cannot replay a write that also uses other slots. */
+  boolean separatesSlots(Command command) {
+    return command.writes() && attempt.placement().separatesSlots();
+  }
+
+  /** Queues a command whose keys fit one shard. */
+  Supplier<Reply> send(int database, byte[]... argv) {
+    return send(newCall(database, argv), false);
+  }
+
+  /** The same, for a call that may have to succeed for the request to commit. */
+  Supplier<Reply> send(Operation.Call call, boolean mustSucceed) {
+    Command command = requireNonNull(table.find(call.argv()));
+    return send(command, CommandKeys.of(call.database(), command, call.argv()), call, mustSucceed);
+  }
+
+  private Supplier<Reply> send(
+      Command command, List<DatabaseKey> keys, Operation.Call call, boolean mustSucceed) {
+    return command.writes() ? attempt.write(keys, call, mustSucceed) : attempt.read(keys, call);
+  }
+
+  Operation.Call newCall(int database, byte[][] argv) {
+    return new Operation.Call(database, seeds.next(), inScript, argv, null);
+  }
+
+  /** The reply that a command has if none of its keys exists, such as a syntax error. */
+  Reply runWithoutKeys(int database, byte[][] argv) {
+    Workspace.Result result =
+        workspace()
+            .run(
+                new Operation.Call(database, 0, true, argv, null),
+                List.of(),
+                1,
+                shards.memoryBytes());
+    return replyOf(result);
+  }
+
+  private Reply replyOf(Workspace.Result result) {
+    if (result.exceedsLimit()) {
+      throw attempt.overLimit(
+          result.reply() instanceof Reply.Error error
+              ? error
+              : Meter.replyTooLarge(shards.memoryBytes()));
+    }
+    return result.reply();
+  }
+
+  private Reply gather(int database, byte[][] argv, List<DatabaseKey> keys) {
+    requestEnvironment();
+    SortedMap<DatabaseKey, List<Supplier<Reply>>> fetches = new TreeMap<>();
+    for (DatabaseKey key : keys) {
+      fetches.computeIfAbsent(
+          key,
+          each ->
+              List.of(
+                  send(each.database(), DUMP, each.key()),
+                  send(each.database(), PEXPIRETIME, each.key())));
+    }
+    List<Workspace.Stored> values = new ArrayList<>();
+    fetches.forEach((key, replies) -> values.add(stored(key, await(replies))));
+    if (values.stream().mapToLong(each -> each.payload() == null ? 0 : each.payload().length).sum()
+        > shards.maxCommandBytes()) {
+      throw AttemptFailed.step(Shards.Failure.TOO_LARGE, Attempt.TOO_LARGE);
+    }
+    // No value has expired by the slowest of the clocks.
+    long timeMillis = fetches.keySet().stream().mapToLong(attempt::timeMillis).min().orElseThrow();
+    Workspace.Result result =
+        workspaceWithEnvironment()
+            .run(newCall(database, argv), values, timeMillis, shards.memoryBytes());
+    Reply reply = replyOf(result);
+    for (Workspace.Change change : result.changes()) {
+      var unused =
+          send(
+              new Operation.Call(
+                  change.stored().key().database(),
+                  0,
+                  false,
+                  change.stored().toCommand(),
+                  change.events()),
+              true);
+    }
+    return reply;
+  }
+
+  private static Workspace.Stored stored(DatabaseKey key, List<Reply> replies) {
+    if (replies.getFirst() instanceof Reply.Error) {
+      throw AttemptFailed.step(Shards.Failure.TOO_LARGE, Attempt.TOO_LARGE);
+    }
+    long expiresAtMillis = ((Reply.Int) replies.getLast()).value();
+    return new Workspace.Stored(
+        key,
+        replies.getFirst() instanceof Reply.Bulk payload ? payload.bytes() : null,
+        expiresAtMillis < 0 ? Workspace.NO_EXPIRATION : expiresAtMillis);
+  }
+
+  static Supplier<Reply> known(Reply reply) {
+    return () -> reply;
+  }
+
+  @Override
+  public void close() {
+    if (workspace != null) {
+      workspace.end();
+      shards.release(workspace);
+    }
+  }
+}

@@ -1,0 +1,67 @@
+package io.flotilla.statemachine.coordinator;
+
+import io.flotilla.statemachine.command.Command;
+import io.flotilla.statemachine.command.CommandFlag;
+import io.flotilla.statemachine.command.CommandKeys;
+import io.flotilla.statemachine.command.CommandTable;
+import io.flotilla.statemachine.command.DatabaseArguments;
+import io.flotilla.statemachine.command.DatabaseKey;
+import io.flotilla.statemachine.keyspace.Databases;
+import io.flotilla.statemachine.log.BatchItem;
+import java.util.ArrayList;
+import java.util.List;
+
+/** The keys that a request names, and the kinds of its commands. */
+final class Footprint {
+  /** In the order of the commands, followed by the watched keys. May contain duplicates. */
+  final List<DatabaseKey> keys = new ArrayList<>();
+
+  boolean writes;
+
+  /** Whether a command is rejected above the memory limit. */
+  boolean deniesOom;
+
+  boolean hasWritingScript;
+  boolean hasScriptInDatabase0;
+  boolean hasScriptAcrossSlots;
+
+  /** Adds a command or a transaction that starts in this database. */
+  void add(CommandTable table, int database, BatchItem item) {
+    int selected = database;
+    for (byte[][] argv : commandsOf(item)) {
+      Command command = table.find(argv);
+      if (DatabaseArguments.isSelect(argv)) {
+        int named = DatabaseArguments.parse(argv[1]);
+        selected = named == DatabaseArguments.INVALID ? selected : named;
+      } else if (command != null
+          && command.acceptsCount(argv.length)
+          && !(command.body() instanceof Command.Body.Node)) {
+        add(selected, command, argv);
+      }
+    }
+    watchedBy(item).forEach(each -> keys.add(new DatabaseKey(each.database(), each.key())));
+  }
+
+  private void add(int database, Command command, byte[][] argv) {
+    List<DatabaseKey> named = CommandKeys.of(database, command, argv);
+    keys.addAll(named);
+    writes |= command.writes();
+    deniesOom |= command.has(CommandFlag.DENYOOM);
+    if (command.runsScript()) {
+      hasWritingScript |= command.writes();
+      hasScriptInDatabase0 |= database == Databases.FIRST;
+      hasScriptAcrossSlots |=
+          named.stream().mapToInt(DatabaseKey::owningSlot).distinct().count() > 1;
+    }
+  }
+
+  static List<byte[][]> commandsOf(BatchItem item) {
+    return item instanceof BatchItem.Transaction transaction
+        ? transaction.commands()
+        : List.<byte[][]>of(((BatchItem.Single) item).argv());
+  }
+
+  static List<BatchItem.Watched> watchedBy(BatchItem item) {
+    return item instanceof BatchItem.Transaction transaction ? transaction.watched() : List.of();
+  }
+}

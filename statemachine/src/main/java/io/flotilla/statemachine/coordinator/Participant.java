@@ -1,0 +1,77 @@
+package io.flotilla.statemachine.coordinator;
+
+import io.flotilla.statemachine.command.DatabaseKey;
+import io.flotilla.statemachine.ids.ShardId;
+import io.flotilla.statemachine.log.BatchItem;
+import io.flotilla.statemachine.reply.Reply;
+import io.flotilla.statemachine.transactions.Operation;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Set;
+import java.util.TreeSet;
+import org.jspecify.annotations.Nullable;
+
+/** The state of one attempt on one shard, as its coordinator knows it. */
+final class Participant {
+  /** An operation that waits for the next round, and then has its reply. */
+  static final class Queued {
+    final Operation operation;
+
+    /** Whether an error reply fails the whole request. */
+    final boolean mustSucceed;
+
+    @Nullable Reply reply;
+
+    Queued(Operation operation, boolean mustSucceed) {
+      this.operation = operation;
+      this.mustSucceed = mustSucceed;
+    }
+  }
+
+  final ShardId shard;
+
+  /**
+   * The keys that the attempt has locked or will lock in the next round; without locks, those that
+   * it has read.
+   */
+  final Set<DatabaseKey> keys = new TreeSet<>();
+
+  final List<DatabaseKey> unlocked = new ArrayList<>();
+  final List<BatchItem.Watched> watched = new ArrayList<>();
+  final List<Queued> queue = new ArrayList<>();
+
+  /** The writes that were evaluated, or are queued for it. */
+  final List<Operation.Call> writes = new ArrayList<>();
+
+  /** Without locks, the version of each key at its first read. */
+  final List<Queued> versions = new ArrayList<>();
+
+  boolean needsLock;
+
+  /**
+   * Whether it needs a COMMIT or an ABORT. The locks of a shard that has failed are left to its
+   * resolver.
+   */
+  boolean holdsLocks;
+
+  int sequence;
+  boolean restarts = true;
+  long timeMillis;
+
+  Participant(ShardId shard) {
+    this.shard = shard;
+  }
+
+  boolean hasWork() {
+    return needsLock || !queue.isEmpty();
+  }
+
+  /** Discards the writes after the first ones. The leader then evaluates those again. */
+  void rewind(int keptWrites) {
+    if (writes.size() > keptWrites) {
+      writes.subList(keptWrites, writes.size()).clear();
+      writes.forEach(each -> queue.add(new Queued(each, false)));
+      restarts = true;
+    }
+  }
+}
