@@ -69,7 +69,7 @@ final class PointInTimeScans {
     DatabasesWalk walk = state.databases().beginWalk(SlotSet.ALL, writer);
     writer.header(state.header());
     ShardSnapshot started =
-        new ShardSnapshot(state.term, state.index, writer, walk, state.chunkedCommands.chunks());
+        new ShardSnapshot(state.term, state.index, writer, walk, state.chunks());
     snapshot = started;
     return started;
   }

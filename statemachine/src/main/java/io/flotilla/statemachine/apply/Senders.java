@@ -128,7 +128,8 @@ final class Senders implements SnapshotHeaderSection {
           .setIncarnation(sender.incarnation)
           .setFloor(sender.window.floor())
           .setOutcomes(sender.window.outcomes())
-          .setLastUsedIndex(sender.lastUsedIndex);
+          .setLastUsedIndex(sender.lastUsedIndex)
+          .setFence(sender.fence);
     }
     commandsByWaiter.forEach((name, blocked) ->
         header.addForwardedWaiters(
@@ -148,6 +149,7 @@ final class Senders implements SnapshotHeaderSection {
       Sender sender =
           new Sender(saved.getId(), nodeId(saved.getNode()), saved.getIncarnation(), window);
       sender.lastUsedIndex = saved.getLastUsedIndex();
+      sender.fence = saved.getFence();
       byId.put(sender.id, sender);
     }
     for (ForwardedWaiter saved : header.getForwardedWaitersList()) {

@@ -13,6 +13,7 @@ import io.flotilla.statemachine.bytes.SipHash;
 import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.keyspace.Databases;
 import io.flotilla.statemachine.keyspace.Keyspace;
+import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -43,6 +44,8 @@ final class ShardState {
   final OpenTransactions transactions = new OpenTransactions();
   final MicrosecondClock clock = new MicrosecondClock();
 
+  final TransactionsSection transactionsSection = new TransactionsSection(transactions);
+
   /** Register new header sections here. */
   private final List<SnapshotHeaderSection> sections =
       List.of(
@@ -55,7 +58,8 @@ final class ShardState {
           chunkedCommands,
           senders,
           completedBatches,
-          clock);
+          clock,
+          transactionsSection);
 
   private @Nullable SipHash hash;
   private Databases databases = new Databases(new SipHash(0, 0));
@@ -103,6 +107,22 @@ final class ShardState {
     }
     sections.forEach(section -> section.save(header));
     return header.build().toByteArray();
+  }
+
+  /** Returns the chunks that follow the header in a snapshot. */
+  List<ByteString> chunks() {
+    List<ByteString> chunks = new ArrayList<>(transactionsSection.chunks());
+    chunks.addAll(chunkedCommands.chunks());
+    return chunks;
+  }
+
+  /** Restores the next of those chunks. */
+  void restoreChunk(byte[] chunk) {
+    if (transactionsSection.expectsChunk()) {
+      transactionsSection.restoreChunk(chunk);
+    } else {
+      chunkedCommands.restoreChunk(chunk);
+    }
   }
 
   /** Writes what WATCH needs beyond the versions of existing keys. */

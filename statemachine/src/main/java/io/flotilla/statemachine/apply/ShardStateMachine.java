@@ -875,8 +875,8 @@ public final class ShardStateMachine {
   public void restore(InputStream in) throws IOException {
     dropState();
     ShardState fresh = new ShardState();
-    new ChunkReader(in, fresh.chunkedCommands::restoreChunk)
-        .read(header -> fresh.restore(header)::at);
+    new ChunkReader(in, fresh::restoreChunk).read(header -> fresh.restore(header)::at);
+    fresh.transactionsSection.endRestore();
     Databases restored = fresh.databases();
     if (fresh.featureLevel < FeatureLevel.CROSS_SHARD_TRANSACTIONS) {
       fresh.blocked.recoverReadyKeys(restored); // An AWAIT step also blocks on missing streams.

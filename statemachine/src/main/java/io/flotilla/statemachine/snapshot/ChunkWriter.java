@@ -18,7 +18,7 @@ import java.util.zip.CRC32C;
  *   part     := 0x02 slot:varint count:varint key*
  *             | 0x04 slot:varint flags:u8 length:varint byte*       flags: 1 first + 2 last fragment of its key
  *             | 0x05 database:varint                                database of the keys that start after it; at first 0
- *             | 0x06 length:varint byte*                            next chunk of the chunked commands in the header
+ *             | 0x06 length:varint byte*                            next chunk of the header's commit records and chunked commands
  * </pre>
  *
  * <p>A key too large for one step is split at arbitrary offsets into fragments, which are parts of
@@ -129,7 +129,7 @@ public final class ChunkWriter implements KeyspaceWalk.Visitor {
     });
   }
 
-  /** Writes the next chunk of the chunked commands listed in the header. */
+  /** Writes the next chunk of the commit records and chunked commands listed in the header. */
   public void commandChunk(ByteString content) {
     payload.u8(COMMAND_CHUNK).block(content.toByteArray());
     maybeFlush();
