@@ -69,6 +69,7 @@
     <errorprone.version>2.52.0</errorprone.version>
     <google-java-format.version>2.0.0</google-java-format.version>
     <nullaway.version>0.14.3</nullaway.version>
+    <re2j.version>1.8</re2j.version>
     <record-builder.version>52</record-builder.version>
 
     <!-- The static-analysis profile enables these. -->
@@ -212,6 +213,11 @@
         <groupId>com.dynatrace.hash4j</groupId>
         <artifactId>hash4j</artifactId>
         <version>${hash4j.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>com.google.re2j</groupId>
+        <artifactId>re2j</artifactId>
+        <version>${re2j.version}</version>
       </dependency>
       <dependency>
         <groupId>info.picocli</groupId>

@@ -75,6 +75,7 @@ final class ArchitectureTest {
     "io.flotilla.statemachine..",
     "io.flotilla.proto..",
     "com.google.protobuf..",
+    "com.google.re2j..",
     "com.dynatrace.hash4j.hashing..",
     "org.jspecify.."
   };

@@ -78,6 +78,11 @@ final class DataTypeContractTest {
               "HSET k f# $ last #; HEXPIRE k # FIELDS 1 f#",
               "HGETALL k; HPEXPIRETIME k FIELDS 3 last f1 f2"),
           new Form(
+              "JSON",
+              "JSON.SET k . {\"a\":[\"$\"],\"n\":0.5}",
+              "JSON.ARRAPPEND k .a \"$\"; JSON.SET k .m# [#]; JSON.NUMINCRBY k .n 1",
+              "JSON.GET k"),
+          new Form(
               "stream",
               "XGROUP CREATE k g 0 MKSTREAM",
               "XADD k #-1 f $; XREADGROUP GROUP g c STREAMS k >",

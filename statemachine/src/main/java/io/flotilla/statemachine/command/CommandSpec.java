@@ -307,8 +307,12 @@ public final class CommandSpec {
     return !token.isEmpty()
         && token
             .chars()
-            .allMatch(
-                c -> (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '-' || c == '_');
+            .allMatch(c ->
+                (c >= 'A' && c <= 'Z')
+                    || (c >= '0' && c <= '9')
+                    || c == '-'
+                    || c == '_'
+                    || c == '.');
   }
 
   /**

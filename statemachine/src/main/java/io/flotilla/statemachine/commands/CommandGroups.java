@@ -13,6 +13,7 @@ import io.flotilla.statemachine.commands.sortedsets.SortedSetCommands;
 import io.flotilla.statemachine.commands.streams.StreamCommands;
 import io.flotilla.statemachine.commands.strings.StringCommands;
 import io.flotilla.statemachine.commands.transactions.TransactionCommands;
+import io.flotilla.statemachine.modules.json.JsonCommands;
 import java.util.List;
 
 /**
@@ -27,6 +28,7 @@ public final class CommandGroups {
           GeoCommands.GROUP,
           HashCommands.GROUP,
           HyperLogLogCommands.GROUP,
+          JsonCommands.GROUP,
           KeyCommands.GROUP,
           KeyCommands.SERVER,
           KeyCommands.MEMORY,

@@ -21,4 +21,7 @@ public interface ModuleReader {
    * it before allocating by a size that came from the input.
    */
   void reserve(long bytes);
+
+  /** Reserves further steps of work. */
+  void work(long steps);
 }

@@ -3,6 +3,7 @@ package io.flotilla.statemachine.modules;
 import io.flotilla.statemachine.datatypes.DataType;
 import io.flotilla.statemachine.datatypes.ModuleType;
 import io.flotilla.statemachine.datatypes.RedisModule;
+import io.flotilla.statemachine.modules.json.JsonType;
 import java.util.List;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -10,7 +11,7 @@ import org.jspecify.annotations.Nullable;
 /** The registry of module types. */
 public final class ModuleTypes {
   /** All types, one per line. */
-  public static final List<ModuleType> ALL = List.of();
+  public static final List<ModuleType> ALL = List.of(JsonType.INSTANCE);
 
   private ModuleTypes() {}
 

@@ -79,6 +79,11 @@ final class ModuleFieldReader implements ModuleReader {
     source.meter.stored(bytes);
   }
 
+  @Override
+  public void work(long steps) {
+    source.meter.work(steps);
+  }
+
   private void expect(int expected) {
     int opcode = ended ? ModuleFormat.END : opcode();
     if (opcode != expected) {

@@ -26,4 +26,7 @@ public interface RestoreMeter {
 
   /** A stream entry reused its node's field names, which have this total length. */
   void repeated(long bytes, boolean storedAgain);
+
+  /** Decoding is about to take steps that the calls above do not account for. */
+  default void work(long steps) {}
 }

@@ -51,7 +51,7 @@ final class CommandTableBudgetTest {
   private static final List<Mode> REPEATED =
       List.of(Mode.PIPELINE, Mode.MULTI, Mode.SCRIPT, Mode.BLOCKED);
 
-  private static final Pattern OPTION = Pattern.compile("\\b[A-Z][A-Z_-]*\\b");
+  private static final Pattern OPTION = Pattern.compile("\\b[A-Z](?:[A-Z_-]|\\.[A-Z])*\\b");
   private static final Pattern OVER_BUDGET = Pattern.compile("^OOM|command-max-steps");
   private static final Pattern ONLY = Pattern.compile(System.getProperty("amplification.only", ""));
   private static final List<Case> CASES = CaseGenerator.shardCases(SCALE);

@@ -96,7 +96,8 @@ public final class CommandFacts {
       String expected = facts.get(command.fullName());
       String ours = line(command);
       List<String> ignored = DELIBERATE.getOrDefault(command.fullName(), List.of());
-      if (command.categories().stream().anyMatch(MODULE_CATEGORIES::contains)) {
+      if (command.categories().stream().anyMatch(MODULE_CATEGORIES::contains)
+          || command.fullName().equals("json.debug")) {
         continue; // The reference servers had no modules.
       }
       if (expected == null) {

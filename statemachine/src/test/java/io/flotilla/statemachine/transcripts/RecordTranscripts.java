@@ -36,7 +36,7 @@ public final class RecordTranscripts implements Callable<Integer> {
 
   @Override
   public Integer call() throws IOException {
-    List<Path> files = TranscriptFiles.containing(filter);
+    List<Path> files = TranscriptFiles.forRealRedis(filter);
     if (files.isEmpty()) {
       System.err.println("record-transcripts: no transcript's path contains " + filter);
       return USAGE;

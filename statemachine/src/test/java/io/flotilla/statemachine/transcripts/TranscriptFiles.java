@@ -14,6 +14,12 @@ public final class TranscriptFiles {
 
   private TranscriptFiles() {}
 
+  /** Like {@link #containing}, without those that need a module, which packaged servers lack. */
+  static List<Path> forRealRedis(String text) {
+    Path modules = DIRECTORY.resolve("modules");
+    return containing(text).stream().filter(file -> !file.startsWith(modules)).toList();
+  }
+
   /** Returns, sorted, the files whose path below the directory contains the text. */
   public static List<Path> containing(String text) {
     try (Stream<Path> walk = Files.walk(DIRECTORY)) {

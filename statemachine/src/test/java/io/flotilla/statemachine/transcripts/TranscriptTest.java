@@ -49,7 +49,7 @@ class TranscriptTest {
         ServerSubject resp2 = redis.session(2);
         ServerSubject resp3 = redis.session(3)) {
       Transcript.CheckFilter checkFilter = Transcript.CheckFilter.realRedis(redis.version());
-      files()
+      TranscriptFiles.forRealRedis(PATH_FILTER).stream()
           .map(Transcript::read)
           .forEach(transcript -> {
             differences.addAll(RealTimeRun.differences(transcript, resp3, checkFilter));

@@ -54,6 +54,11 @@ public final class CaseGenerator {
     values.put("$compressed", Payloads.compressedString(huge));
     values.put("$empties", Payloads.emptyElements(huge));
     values.put("$payload", Payloads.emptyElements(scale.tinyCount()));
+    values.put("$jsonstring", '"' + scale.huge(0) + '"');
+    values.put("$jsonobject", Dataset.jsonObject(scale.tinyCount(), "1e15"));
+    values.put("$jsonfloats", "[" + "0.1,".repeat(scale.tinyCount()) + "1]");
+    values.put("$jsonnested", "[".repeat(100) + "]".repeat(100));
+    values.put("$jsonunion", "$[" + "'a',".repeat(scale.arguments()) + "'a']");
     values.put("$copies", Dataset.SCRIPT_TEXT);
     values.put("$sha", sha1(Dataset.SCRIPT_TEXT));
     values.put("$spin", "while true do end");
@@ -158,10 +163,15 @@ public final class CaseGenerator {
         datasets.add(dataset);
         arguments.add(dataset.key());
       } else {
-        arguments.add(token.startsWith("$") && token.length() > 1 ? value(token) : token);
+        arguments.add(isValueName(token) ? value(token) : token);
       }
     }
     return arguments;
+  }
+
+  /** A JSONPath also starts with a dollar sign. */
+  private static boolean isValueName(String token) {
+    return token.startsWith("$") && token.length() > 1 && ".[".indexOf(token.charAt(1)) < 0;
   }
 
   private void repeat(List<String> group) {

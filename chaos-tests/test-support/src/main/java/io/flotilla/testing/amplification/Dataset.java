@@ -36,6 +36,10 @@ public enum Dataset {
   HUGE_GROUPS,
   /** A stream with many groups, and many consumers in group g. */
   TINY_GROUPS,
+  /** A document with huge strings in the array a and the member s, and one huge name. */
+  HUGE_JSON,
+  /** A document with many small objects in the array a, and many numbers in the object o. */
+  TINY_JSON,
   /** Keys with huge names. */
   HUGE_KEYS,
   TINY_KEYS,
@@ -108,6 +112,13 @@ public enum Dataset {
         }
         yield all;
       }
+      case HUGE_JSON ->
+          json("{\"a\":[@,@],\"s\":@,\"o\":{@:1}}".replace("@", '"' + scale.huge(0) + '"'));
+      case TINY_JSON -> {
+        String element = "{\"a\":[1],\"b\":true,\"s\":\"x\"}";
+        String array = "[" + (element + ",").repeat(entries) + element + "]";
+        yield json("{\"a\":" + array + ",\"s\":\"x\",\"o\":" + jsonObject(tiny, "1") + "}");
+      }
       case HUGE_KEYS ->
           List.of(
               command(List.of("MSET"), HUGE_COUNT, i -> List.of(Case.TAG + scale.huge(i), "1")));
@@ -115,6 +126,17 @@ public enum Dataset {
       case SCRIPT -> List.of(List.of("SCRIPT", "LOAD", SCRIPT_TEXT));
       case LIBRARY -> List.of(List.of("FUNCTION", "LOAD", "REPLACE", LIBRARY_TEXT));
     };
+  }
+
+  /** An object whose members m0, m1 and so on all have this value. */
+  static String jsonObject(int count, String value) {
+    List<String> members =
+        IntStream.range(0, count).mapToObj(i -> "\"m" + i + "\":" + value).toList();
+    return "{" + String.join(",", members) + "}";
+  }
+
+  private List<List<String>> json(String document) {
+    return List.of(List.of("JSON.SET", key(), "$", document));
   }
 
   /** The huge members, and then m0, by which short requests can name a member. */

@@ -59,6 +59,31 @@ final class Forms {
       PFADD $other 1 ; PFDEBUG TODENSE $other
       PFSELFTEST
 
+      JSON.SET $new $ $jsonstring|$jsonobject|$jsonnested|$digits NX
+      JSON.SET $new $ $jsonfloats FPHA FP16|BF16|FP32|FP64
+      JSON.SET @@json $.s|$..s|$.o.*|$.o.* 1|$jsonstring|$jsonobject|$jsonnested XX
+      JSON.MSET [ @@json $.o.m# 1 ]
+      JSON.MSET [ {a}json# $ 1 ]
+      JSON.MERGE @@json $.o|$..*|$.o {"m0":null}|{"n":1}|$jsonobject
+      JSON.GET @@json |$..*|$..*..*..*|$jsonunion|[,$.a[#:],]
+      JSON.GET @@json INDENT x|$huge NEWLINE n SPACE s NOESCAPE $
+      JSON.GET @@json $..[?$..[?@==$.a]]|$..[?@<$.s]|$..[?@=~"(.*a){99}b"]|$.a[?@==$.a[0]]
+      JSON.MGET [ @@json ] $|.s|$..n
+      JSON.TYPE|JSON.RESP|JSON.STRLEN|JSON.ARRLEN|JSON.OBJLEN|JSON.OBJKEYS @@json $|$..*|$jsonunion
+      JSON.DEBUG MEMORY @@json $..*
+      JSON.DEBUG HELP
+      JSON.DEL|JSON.FORGET|JSON.CLEAR @@json $|$.o.m0|$.o.*|$.a[::2]|$..s
+      JSON.TOGGLE @@json $..b
+      JSON.NUMINCRBY|JSON.NUMMULTBY|JSON.NUMPOWBY @@json $.o.m0|$..*|$.o.* 3|1.1|$digits
+      JSON.STRAPPEND @@json $.s|$..s "y"|$jsonstring
+      JSON.ARRAPPEND @@json $.a|$..a|$jsonunion|$..a 1|$jsonstring|$jsonstring|[,#,]
+      JSON.ARRINSERT @@json $.a|$..a|$jsonunion 0 1|$jsonobject|[,#,]
+      JSON.ARRPOP @@json $.a|$..a|$jsonunion 0
+      JSON.ARRTRIM @@json $.a|$..a|$jsonunion 1 -2
+      JSON.ARRINDEX @@json $.a|$..a|$jsonunion 2|$jsonobject|$jsonstring
+      COPY @@json $new
+      DUMP @@json
+
       DEL|UNLINK|EXISTS|TOUCH|WATCH [ @@set ]
       DEL|EXISTS|WATCH +@tiny_keys [ {a}# ]
       TYPE|TTL|PTTL|EXPIRETIME|PEXPIRETIME|PERSIST @tiny_hash

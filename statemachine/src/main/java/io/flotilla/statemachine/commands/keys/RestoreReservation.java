@@ -47,6 +47,11 @@ final class RestoreReservation implements RestoreMeter {
     meter.work(bytes / Meter.BYTES_PER_STEP);
   }
 
+  @Override
+  public void work(long steps) {
+    meter.work(steps);
+  }
+
   /** Reserves what the finished value takes beyond the estimate. */
   void complete(long footprint) {
     meter.store(footprint - reservedBytes);
