@@ -309,6 +309,7 @@ public final class LocalImportExecutor {
     try {
       return DumpPayload.restore(
               payload,
+              payload.length,
               PayloadFormats.WITH_LONGER_STRINGS,
               ModuleTypes.ALL,
               ANY_HASH,

@@ -40,10 +40,11 @@ public final class SourcePayloads {
     List<ModuleType> modules = ModuleTypes.at(featureLevel);
     Value value;
     try {
-      DumpPayload.checkSupported(payload, modules);
+      DumpPayload.checkSupported(payload, payload.length, modules);
       value =
           DumpPayload.restore(
                   payload,
+                  payload.length,
                   FeatureLevel.payloadFormats(Math.max(featureLevel, FeatureLevel.REDIS_8)),
                   modules,
                   ANY_HASH,

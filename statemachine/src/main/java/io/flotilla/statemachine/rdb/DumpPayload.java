@@ -134,7 +134,11 @@ public final class DumpPayload {
 
   /** Whether a payload has a version of these formats and a valid checksum. */
   public static boolean hasValidFooter(byte[] payload, PayloadFormats formats) {
-    int length = payload.length;
+    return hasValidFooter(payload, payload.length, formats);
+  }
+
+  /** The same for a payload in the first bytes of an array. */
+  public static boolean hasValidFooter(byte[] payload, int length, PayloadFormats formats) {
     if (length < FOOTER_BYTES) {
       return false;
     }
@@ -142,12 +146,12 @@ public final class DumpPayload {
     for (int i = 1; i <= Long.BYTES; i++) {
       crc = (crc << Byte.SIZE) | (payload[length - i] & 0xff);
     }
-    return formats.hasVersion(version(payload))
+    return formats.hasVersion(version(payload, length))
         && crc == Crc64.update(0, payload, 0, length - Long.BYTES);
   }
 
-  private static int version(byte[] payload) {
-    int at = payload.length - FOOTER_BYTES;
+  private static int version(byte[] payload, int length) {
+    int at = length - FOOTER_BYTES;
     return (payload[at] & 0xff) | (payload[at + 1] & 0xff) << Byte.SIZE;
   }
 
@@ -158,9 +162,9 @@ public final class DumpPayload {
    * @throws UnsupportedValueException if it is
    * @throws CorruptException if the payload ends before its type is known
    */
-  public static void checkSupported(byte[] payload, List<ModuleType> modules) {
-    RdbSource source = new RdbSource(payload, 0, payload.length - FOOTER_BYTES);
-    switch (RdbType.of(source.u8(), version(payload))) {
+  public static void checkSupported(byte[] payload, int length, List<ModuleType> modules) {
+    RdbSource source = new RdbSource(payload, 0, length - FOOTER_BYTES);
+    switch (RdbType.of(source.u8(), version(payload, length))) {
       case RdbType.ARRAY -> throw new UnsupportedValueException("an array");
       case RdbType.MODULE_2 -> ModuleFormat.type(source.length(), modules);
       default -> {}
@@ -187,26 +191,34 @@ public final class DumpPayload {
    */
   public static Restored restore(byte[] payload, SipHash hash, EncodingLimits limits) {
     return restore(
-        payload, PayloadFormats.UP_TO_REDIS_8_8, List.of(), hash, limits, RestoreMeter.UNLIMITED);
+        payload,
+        payload.length,
+        PayloadFormats.UP_TO_REDIS_8_8,
+        List.of(),
+        hash,
+        limits,
+        RestoreMeter.UNLIMITED);
   }
 
   /**
-   * Deserializes a payload of these formats and module types within the limits of a meter.
+   * Deserializes a payload of these formats and module types, in the first bytes of an array,
+   * within the limits of a meter.
    *
    * @throws UnsupportedValueException if it holds a module value that they cannot represent
    */
   public static Restored restore(
       byte[] payload,
+      int length,
       PayloadFormats formats,
       List<ModuleType> modules,
       SipHash hash,
       EncodingLimits limits,
       RestoreMeter meter) {
-    RdbSource source = new RdbSource(payload, 0, payload.length - FOOTER_BYTES);
+    RdbSource source = new RdbSource(payload, 0, length - FOOTER_BYTES);
     source.meter = meter;
     source.maxStringBytes = formats.maxStringBytes();
     source.producerOrder = formats.producerOrder();
-    int type = RdbType.of(source.u8(), version(payload));
+    int type = RdbType.of(source.u8(), version(payload, length));
     if (!formats.hasType(type)) {
       throw RdbReader.unknown(type);
     }

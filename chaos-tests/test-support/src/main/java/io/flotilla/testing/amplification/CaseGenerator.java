@@ -59,6 +59,7 @@ public final class CaseGenerator {
     values.put("$jsonfloats", "[" + "0.1,".repeat(scale.tinyCount()) + "1]");
     values.put("$jsonnested", "[".repeat(100) + "]".repeat(100));
     values.put("$jsonunion", "$[" + "'a',".repeat(scale.arguments()) + "'a']");
+    values.put("$nothing", "");
     values.put("$copies", Dataset.SCRIPT_TEXT);
     values.put("$sha", sha1(Dataset.SCRIPT_TEXT));
     values.put("$spin", "while true do end");

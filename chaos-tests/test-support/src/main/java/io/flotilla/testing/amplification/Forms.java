@@ -95,6 +95,7 @@ final class Forms {
       SWAPDB 0 1
       DUMP @@list|@@set|@@hash|@expiring_hash|@@zset|@@stream|@@groups
       RESTORE|RESTORE-ASKING $new 0 $compressed|$empties|$payload REPLACE,IDLETIME,1|ABSTTL,FREQ,1
+      SET $new $compressed|$empties|$payload ; RESTORE $new 0 $nothing STAGED
       OBJECT,ENCODING|OBJECT,FREQ|OBJECT,IDLETIME|OBJECT,REFCOUNT @string|@tiny_zset
       MEMORY USAGE @tiny_list|@tiny_set|@tiny_hash|@tiny_zset|@tiny_stream|@tiny_groups SAMPLES 0
       KEYS +@@keys *|$glob|$class

@@ -125,9 +125,12 @@ final class DumpRestoreCommands {
       throw new CommandException(
           "ERR STAGED needs an existing string, a ttl of 0 and an empty payload");
     }
-    boolean isExact = staged.array().length == staged.length();
-    context.meter().store(isExact ? 0 : staged.length());
-    Value value = value(context, key, isExact ? staged.array() : staged.bytes());
+    Meter meter = context.meter();
+    if (staged.length() / CHECKED_BYTES_PER_STEP > meter.stepsLeft()) {
+      throw new CommandException(meter.tooMuchWork());
+    }
+    meter.store(staged.length()); // for the fields that are copied out while it is decoded
+    Value value = value(context, key, staged.array(), staged.length());
     context.put(key, value, context.expiresAtMillis(key), NotificationClass.GENERIC, "restore");
     return Reply.OK;
   }
@@ -220,10 +223,14 @@ final class DumpRestoreCommands {
   }
 
   private static Value value(WriteContext context, byte[] key, byte[] payload) {
+    return value(context, key, payload, payload.length);
+  }
+
+  private static Value value(WriteContext context, byte[] key, byte[] payload, int length) {
     boolean isRedis8 = context.featureLevel() >= FeatureLevel.REDIS_8;
     PayloadFormats formats = FeatureLevel.payloadFormats(context.featureLevel());
-    context.meter().worked(payload.length / CHECKED_BYTES_PER_STEP);
-    if (!DumpPayload.hasValidFooter(payload, formats)) {
+    context.meter().worked(length / CHECKED_BYTES_PER_STEP);
+    if (!DumpPayload.hasValidFooter(payload, length, formats)) {
       throw new CommandException(BAD_VERSION_OR_CHECKSUM);
     }
     RestoreReservation reservation =
@@ -235,11 +242,11 @@ final class DumpRestoreCommands {
     DumpPayload.Restored restored;
     try {
       if (isRedis8) {
-        DumpPayload.checkSupported(payload, modules);
+        DumpPayload.checkSupported(payload, length, modules);
       }
       restored =
           DumpPayload.restore(
-              payload, formats, modules, context.hash(), context.limits(), reservation);
+              payload, length, formats, modules, context.hash(), context.limits(), reservation);
     } catch (UnsupportedValueException unsupported) {
       throw new CommandException(
           "ERR Bad data format: the payload for key "
