@@ -29,9 +29,11 @@ import io.flotilla.statemachine.log.SubscriberCounts;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.settings.MigrationFence;
 import io.flotilla.statemachine.snapshot.MoveRecords;
+import io.flotilla.statemachine.transactions.ValueTransfer;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -551,7 +553,7 @@ final class CommandExecutor {
   /** Replays a source shard's write on keys being migrated from it, exactly as it ran there. */
   void replayMigratedWrite(MoveRecords.Call call, EncodingLimits limits) {
     databases.beginWrite(call.timeMillis(), state.version());
-    Command command = table.find(call.argv());
+    Command command = ValueTransfer.find(table, call.argv());
     if (command != null && command.body() instanceof Body.Write write) {
       WriteContext replay =
           new WriteContext(
@@ -575,8 +577,9 @@ final class CommandExecutor {
 
   // ---------------------------------------------------------------- transactions across shards
 
-  CommandTable table() {
-    return table;
+  /** The command of a call that a coordinator has validated, or that has already run. */
+  Command findInternal(byte[][] argv) {
+    return Objects.requireNonNull(ValueTransfer.find(table, argv));
   }
 
   ScriptService scripts() {

@@ -1,7 +1,5 @@
 package io.flotilla.statemachine.apply;
 
-import static java.util.Objects.requireNonNull;
-
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.command.Meter;
@@ -52,7 +50,7 @@ final class EffectReplay {
       executor.observer().published(argv[1], argv[2], Ascii.equalsIgnoreCase(argv[0], "SPUBLISH"));
       return;
     }
-    Command command = requireNonNull(executor.find(argv));
+    Command command = executor.findInternal(argv);
     if (command.runsScript()) {
       // The script has run at the coordinator, and is only cached here.
       context.meter().worked((long) Compiler.STEPS_PER_SOURCE_BYTE * argv[1].length);

@@ -22,7 +22,6 @@ import io.flotilla.statemachine.snapshot.ChunkQueue;
 import io.flotilla.statemachine.snapshot.MoveRecords;
 import io.flotilla.statemachine.snapshot.MoveRecords.Call;
 import java.util.List;
-import java.util.Objects;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -221,7 +220,7 @@ public final class SlotMoves {
   }
 
   private void called(Scope scope, long timeMillis, long randomSeed, byte[][] argv, Reply reply) {
-    Command command = Objects.requireNonNull(executor.find(argv));
+    Command command = executor.findInternal(argv);
     if (scope.database() != Databases.FIRST && command.coverage() == Coverage.DATABASE) {
       if (export != null && export.hasKeysOf(scope.database())) {
         export.fail("a migrating database was flushed");

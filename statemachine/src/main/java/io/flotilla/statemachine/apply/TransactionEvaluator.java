@@ -26,6 +26,7 @@ import io.flotilla.statemachine.transactions.StepResult;
 import io.flotilla.statemachine.transactions.StepResult.Refusal;
 import io.flotilla.statemachine.transactions.TransactionId;
 import io.flotilla.statemachine.transactions.TransactionStep;
+import io.flotilla.statemachine.transactions.ValueTransfer;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -203,11 +204,8 @@ final class TransactionEvaluator {
     return keys;
   }
 
-  /**
-   * A shard reaches a feature level shortly after the cluster does, so the level is not checked.
-   */
   private Command commandOf(Operation.Call call) {
-    return requireNonNull(executor.table().find(call.argv()));
+    return executor.findInternal(call.argv());
   }
 
   private void reportRead(Operation operation) {
@@ -399,10 +397,10 @@ final class TransactionEvaluator {
 
     private WriteContext withCopies(Command command, List<DatabaseKey> keys) {
       Databases copies = scratch();
-      boolean deletes = command.fullName().equals("del") || command.fullName().equals("unlink");
+      boolean ignoresValues = ValueTransfer.ignoresValues(command);
       for (DatabaseKey key : keys) {
         if (exceeded == null && progress.copied.add(key)) {
-          copy(key, copies, deletes);
+          copy(key, copies, ignoresValues);
         }
       }
       copies.beginWrite(timeMillis, state.version());
@@ -414,12 +412,14 @@ final class TransactionEvaluator {
       return onCopies;
     }
 
-    /** A key that is about to be deleted needs no value. */
-    private void copy(DatabaseKey key, Databases copies, boolean deletes) {
+    /** A key that is about to be replaced or deleted needs no value. */
+    private void copy(DatabaseKey key, Databases copies, boolean ignoresValues) {
       Keyspace real = state.databases().at(key.database());
       Value value = real.inspect(key.key());
       long bytes =
-          KEY_BYTES + key.key().length + (value == null || deletes ? 0 : DryRun.bytesOfCopy(value));
+          KEY_BYTES
+              + key.key().length
+              + (value == null || ignoresValues ? 0 : DryRun.bytesOfCopy(value));
       progress.steps += bytes / Meter.BYTES_PER_STEP;
       long maxCopiedBytes = limits == null ? 0 : limits.replyBytes();
       if (progress.bytes - progress.grownBytes + bytes > maxCopiedBytes) {
@@ -433,7 +433,7 @@ final class TransactionEvaluator {
             .at(key.database())
             .restore(
                 key.key(),
-                deletes ? StringValue.of(new byte[0]) : value.copy(),
+                ignoresValues ? StringValue.of(new byte[0]) : value.copy(),
                 real.expiresAtMillis(key.key()),
                 state.version());
       }

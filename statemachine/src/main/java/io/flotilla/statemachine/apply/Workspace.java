@@ -14,7 +14,6 @@ import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.command.Scope;
 import io.flotilla.statemachine.command.WriteContext;
-import io.flotilla.statemachine.expiry.Expirable;
 import io.flotilla.statemachine.keyspace.Databases;
 import io.flotilla.statemachine.keyspace.Keyspace;
 import io.flotilla.statemachine.keyspace.KeyspaceEventListener;
@@ -23,6 +22,7 @@ import io.flotilla.statemachine.log.EntryBudget;
 import io.flotilla.statemachine.log.LogEntry;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.transactions.Operation;
+import io.flotilla.statemachine.transactions.ValueTransfer;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
@@ -37,10 +37,6 @@ import org.jspecify.annotations.Nullable;
  * <p>Used by one request at a time.
  */
 public final class Workspace {
-  /** The expiration time of a key without one. */
-  public static final long NO_EXPIRATION = Expirable.NEVER;
-
-  private static final byte[] DUMP = Ascii.bytes("DUMP");
   private static final long UNLIMITED = EntryBudget.UNLIMITED.freeBytes();
 
   /** Runs the commands that scripts call. */
@@ -52,21 +48,19 @@ public final class Workspace {
     Reply call(int database, Command command, byte[][] argv);
   }
 
-  /** A key's value as a DUMP payload, which is null if the key is absent. */
+  /**
+   * A key's value as {@link ValueTransfer} carries it. The payload is null if the key is absent.
+   */
   @SuppressWarnings("ArrayRecordComponent") // never compared
-  public record Stored(DatabaseKey key, byte @Nullable [] payload, long expiresAtMillis) {
-    /** The command that gives a key this state. */
+  public record Stored(DatabaseKey key, byte @Nullable [] payload) {
+    /** Wraps the reply to {@link ValueTransfer#fetch}. */
+    public static Stored of(DatabaseKey key, Reply fetched) {
+      return new Stored(key, fetched instanceof Reply.Bulk bulk ? bulk.bytes() : null);
+    }
+
+    /** The command that gives the key this state. */
     public byte[][] toCommand() {
-      return payload == null
-          ? new byte[][] {Ascii.bytes("DEL"), key.key()}
-          : new byte[][] {
-            Ascii.bytes("RESTORE"),
-            key.key(),
-            Ascii.bytes(Long.toString(expiresAtMillis == NO_EXPIRATION ? 0 : expiresAtMillis)),
-            payload,
-            Ascii.bytes("REPLACE"),
-            Ascii.bytes("ABSTTL")
-          };
+      return ValueTransfer.store(key.key(), payload);
     }
   }
 
@@ -258,7 +252,7 @@ public final class Workspace {
     Meter meter = context.meter();
     meter.beginItem(
         new Meter.Limits(UNLIMITED, memoryBytes, memoryBytes, maxSteps() - gatheredSteps), true);
-    Command command = requireNonNull(executor.table().find(call.argv()));
+    Command command = executor.findInternal(call.argv());
     try {
       databases.beginWrite(timeMillis, 1);
       for (Stored each : values) {
@@ -299,14 +293,11 @@ public final class Workspace {
       Keyspace keyspace = state.databases().at(key.database());
       boolean exists = keyspace.exists(key.key());
       if (exists ? keyspace.versionOf(key.key()) == 2 : before.payload() != null) {
-        Reply dumped = run(context, key, new byte[][] {DUMP, key.key()});
-        if (dumped instanceof Reply.Error) {
-          return new Result(dumped, List.of(), true);
+        Reply fetched = run(context, key, ValueTransfer.fetch(key.key()));
+        if (fetched instanceof Reply.Error) {
+          return new Result(fetched, List.of(), true);
         }
-        changes.add(
-            new Change(
-                new Stored(key, exists ? bytes(dumped) : null, keyspace.expiresAtMillis(key.key())),
-                events.getOrDefault(key, List.of())));
+        changes.add(new Change(Stored.of(key, fetched), events.getOrDefault(key, List.of())));
       }
     }
     return new Result(reply, changes, false);
@@ -315,7 +306,7 @@ public final class Workspace {
   private Reply run(WriteContext context, DatabaseKey key, byte[][] argv) {
     return DirectCalls.run(
         context,
-        requireNonNull(executor.find(argv)),
+        executor.findInternal(argv),
         new Operation.Call(key.database(), 0, false, argv, null));
   }
 }

@@ -47,6 +47,12 @@ final class Attempt implements AutoCloseable {
   static final String TOO_LARGE =
       "the values that a request across shards transfers or writes exceed write.max-command-mebibytes; give its keys a common hash tag";
 
+  /** The memory of a key here and of its lock, apart from its name. */
+  private static final int KEY_BYTES = 256;
+
+  /** The memory of an operation, apart from its arguments and its reply. */
+  private static final int OPERATION_BYTES = 128;
+
   private final Shards shards;
   private final CoordinatedRequest request;
   private final Footprint footprint;
@@ -68,6 +74,7 @@ final class Attempt implements AutoCloseable {
   private long steps;
   private long replyBytes;
   private long writtenBytes;
+  private long retainedBytes;
 
   Attempt(Shards shards, CoordinatedRequest request, Footprint footprint, Mode mode) {
     this.shards = shards;
@@ -147,7 +154,7 @@ final class Attempt implements AutoCloseable {
         footprint.keys.add(key); // The next attempt locks it from the start, and can wait for it.
       }
     }
-    addWrittenBytes(rounds > 0 ? Effects.OVERHEAD_BYTES + key.key().length : 0);
+    retain(KEY_BYTES + 2L * key.key().length);
     return owner;
   }
 
@@ -197,11 +204,7 @@ final class Attempt implements AutoCloseable {
     if (mode == Mode.READ) {
       throw new AttemptFailed(new Cause.NeedsLocks());
     }
-    addWrittenBytes(Effects.sizeOf(call));
-  }
-
-  private void addWrittenBytes(long bytes) {
-    writtenBytes += bytes;
+    writtenBytes += Effects.sizeOf(call);
     if (writtenBytes > shards.maxCommandBytes()) {
       throw AttemptFailed.step(Shards.Failure.TOO_LARGE, TOO_LARGE);
     }
@@ -210,7 +213,15 @@ final class Attempt implements AutoCloseable {
     }
   }
 
+  private void retain(long bytes) {
+    retainedBytes += bytes;
+    if (retainedBytes > shards.memoryBytes()) {
+      throw overLimit(Meter.replyTooLarge(shards.memoryBytes()));
+    }
+  }
+
   private Supplier<Reply> queue(Participant owner, Operation operation, boolean mustSucceed) {
+    retain(OPERATION_BYTES);
     Queued queued = new Queued(operation, mustSucceed);
     owner.queue.add(queued);
     return () -> {
@@ -374,6 +385,7 @@ final class Attempt implements AutoCloseable {
         throw new AttemptFailed(new Cause.NeedsLocks());
       }
       queued.reply = reply;
+      retainedBytes -= queued.operation instanceof Operation.Version ? 0 : OPERATION_BYTES;
       replyBytes += queued.operation instanceof Operation.Call ? ReplySize.of(reply) : 0;
     }
     from.queue.clear();
@@ -487,11 +499,11 @@ final class Attempt implements AutoCloseable {
    * Every key was unchanged and unlocked between its read and this round, so all were at its start.
    */
   private void validate() {
-    if (evaluations < 2) {
-      return;
-    }
     List<Participant> read =
         participants.values().stream().filter(each -> !each.versions.isEmpty()).toList();
+    if (evaluations < 2 || read.isEmpty()) {
+      return;
+    }
     List<Shards.Response> responses =
         shards.exchange(
             read.stream()

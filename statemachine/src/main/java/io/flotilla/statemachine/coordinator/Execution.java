@@ -23,6 +23,7 @@ import io.flotilla.statemachine.keyspace.Databases;
 import io.flotilla.statemachine.log.BatchItem;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.transactions.Operation;
+import io.flotilla.statemachine.transactions.ValueTransfer;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.SortedMap;
@@ -36,9 +37,6 @@ import org.jspecify.annotations.Nullable;
  * that it changes returns to its owner. Scripts run here, and their calls follow the same rules.
  */
 final class Execution implements AutoCloseable {
-  private static final byte[] DUMP = Ascii.bytes("DUMP");
-  private static final byte[] PEXPIRETIME = Ascii.bytes("PEXPIRETIME");
-
   final Attempt attempt;
 
   private final CommandTable table;
@@ -285,7 +283,7 @@ final class Execution implements AutoCloseable {
 
   /** The same, for a call that may have to succeed for the request to commit. */
   Supplier<Reply> send(Operation.Call call, boolean mustSucceed) {
-    Command command = requireNonNull(table.find(call.argv()));
+    Command command = requireNonNull(ValueTransfer.find(table, call.argv()));
     return send(command, CommandKeys.of(call.database(), command, call.argv()), call, mustSucceed);
   }
 
@@ -322,17 +320,12 @@ final class Execution implements AutoCloseable {
 
   private Reply gather(int database, byte[][] argv, List<DatabaseKey> keys) {
     requestEnvironment();
-    SortedMap<DatabaseKey, List<Supplier<Reply>>> fetches = new TreeMap<>();
+    SortedMap<DatabaseKey, Supplier<Reply>> fetches = new TreeMap<>();
     for (DatabaseKey key : keys) {
-      fetches.computeIfAbsent(
-          key,
-          each ->
-              List.of(
-                  send(each.database(), DUMP, each.key()),
-                  send(each.database(), PEXPIRETIME, each.key())));
+      fetches.computeIfAbsent(key, each -> send(each.database(), ValueTransfer.fetch(each.key())));
     }
     List<Workspace.Stored> values = new ArrayList<>();
-    fetches.forEach((key, replies) -> values.add(stored(key, await(replies))));
+    fetches.forEach((key, reply) -> values.add(Workspace.Stored.of(key, reply.get())));
     if (values.stream().mapToLong(each -> each.payload() == null ? 0 : each.payload().length).sum()
         > shards.maxCommandBytes()) {
       throw AttemptFailed.step(Shards.Failure.TOO_LARGE, Attempt.TOO_LARGE);
@@ -355,17 +348,6 @@ final class Execution implements AutoCloseable {
               true);
     }
     return reply;
-  }
-
-  private static Workspace.Stored stored(DatabaseKey key, List<Reply> replies) {
-    if (replies.getFirst() instanceof Reply.Error) {
-      throw AttemptFailed.step(Shards.Failure.TOO_LARGE, Attempt.TOO_LARGE);
-    }
-    long expiresAtMillis = ((Reply.Int) replies.getLast()).value();
-    return new Workspace.Stored(
-        key,
-        replies.getFirst() instanceof Reply.Bulk payload ? payload.bytes() : null,
-        expiresAtMillis < 0 ? Workspace.NO_EXPIRATION : expiresAtMillis);
   }
 
   static Supplier<Reply> known(Reply reply) {

@@ -21,8 +21,8 @@ public record Effects(byte[] bytes) {
   /** No writes. */
   public static final Effects NONE = new Effects(new byte[0]);
 
-  /** The approximate memory of a call or a key, apart from its arguments. */
-  public static final int OVERHEAD_BYTES = 32;
+  /** The approximate memory of a call, apart from its arguments. */
+  private static final int OVERHEAD_BYTES = 32;
 
   private static final int IN_SCRIPT = 1;
   private static final int HAS_EVENTS = 2;
