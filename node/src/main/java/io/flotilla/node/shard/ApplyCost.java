@@ -16,7 +16,7 @@ final class ApplyCost {
   static int of(WriteBatch batch) {
     long cost = 0;
     for (BatchSlice slice : batch.slices) {
-      if (slice.mayBeSlow) {
+      if (slice.mayBeSlow || slice.hasSteps) {
         return UNBOUNDED_COST;
       }
       for (int i = 0; i < slice.count; i++) {

@@ -27,6 +27,9 @@ final class BatchSlice implements Runnable {
   /** Whether one of the requests may occupy the state machine for a long time. */
   boolean mayBeSlow;
 
+  /** Whether one of the requests is a step of a transaction across shards. */
+  boolean hasSteps;
+
   /** Log index of the batch that contained this slice; 0 for reads. */
   long index;
 
@@ -61,6 +64,21 @@ final class BatchSlice implements Runnable {
     requests[count++] = request;
     bytes += request.bytes;
     mayBeSlow |= request.mayBeSlow();
+    hasSteps |= request.step != null;
+  }
+
+  /**
+   * Moves the requests to a new slice, except those for which {@link Request#hasPriority} holds.
+   */
+  BatchSlice removeAllWithoutPriority() {
+    BatchSlice removed = new BatchSlice(batcher);
+    Request[] all = Arrays.copyOf(requests, count);
+    count = 0;
+    bytes = 0;
+    for (Request request : all) {
+      (request.hasPriority() ? this : removed).add(request);
+    }
+    return removed;
   }
 
   /** Appends the requests of another slice from the same batcher. */
@@ -73,6 +91,7 @@ final class BatchSlice implements Runnable {
     count = total;
     bytes += other.bytes;
     mayBeSlow |= other.mayBeSlow;
+    hasSteps |= other.hasSteps;
   }
 
   /**

@@ -188,6 +188,7 @@ final class BlockedRequests {
     if (request != null) {
       request.timeoutReply = waiter.condition().timeoutReply();
       request.chunkedId = 0;
+      request.resetLockWait();
       request.setRetryArgs(waiter.condition().retryArgv());
       deferred.add(request);
     }

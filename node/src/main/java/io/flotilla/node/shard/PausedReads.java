@@ -4,8 +4,8 @@ import java.util.ArrayDeque;
 import java.util.Queue;
 
 /**
- * One connection's reads that are ready to run but are waiting for a read pass or for reply
- * capacity. The connection's later reads of the shard queue behind them. Confined to the shard
+ * One connection's reads that are ready to run but are waiting for a read pass, for reply capacity
+ * or for locks. The connection's later reads of the shard queue behind them. Confined to the shard
  * loop.
  */
 final class PausedReads {

@@ -52,7 +52,7 @@ final class ReadBatch {
 
   boolean mayBeSlow() {
     for (BatchSlice slice : slices) {
-      if (slice.mayBeSlow) {
+      if (slice.mayBeSlow || slice.hasSteps) {
         return true;
       }
     }

@@ -83,8 +83,8 @@ final class ReadPass {
   /**
    * Runs a read if it is allowed to run now.
    *
-   * @return its reply; {@link Reply#DEFERRED} if the pass's budget is exhausted or there is no
-   *     capacity for the reply; null if it must wait for the replicated clock
+   * @return its reply; {@link Reply#DEFERRED} if the pass's budget is exhausted, there is no
+   *     capacity for the reply or a key is locked; null if it must wait for the replicated clock
    */
   @Nullable Reply read(Request request, long nowMillis) {
     ReplyCapacity capacity = request.replyCapacity();
@@ -113,6 +113,7 @@ final class ReadPass {
     if (request.mayBeSlow() && request.command().runsScript()) {
       machine.leaderTime(shard.clock.nowMicros());
     }
+    machine.ignoreLocksInNextRead(request.kind == Request.Kind.STALE_READ);
     Reply reply =
         machine.read(
             request.command(),
@@ -121,6 +122,10 @@ final class ReadPass {
             request.scope(),
             nowMillis,
             random.nextLong());
+    if (reply instanceof Reply.Deferred) {
+      shard.onReadFinished(request, null);
+      return reply;
+    }
     long replyBytes = machine.lastReadBytes();
     Budget budget = budgetOf(request);
     budget.bytes += replyBytes;

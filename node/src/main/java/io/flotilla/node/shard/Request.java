@@ -15,6 +15,8 @@ import io.flotilla.statemachine.command.CommandTrait;
 import io.flotilla.statemachine.command.Scope;
 import io.flotilla.statemachine.log.BatchItem;
 import io.flotilla.statemachine.reply.Reply;
+import io.flotilla.statemachine.transactions.StepCodec;
+import io.flotilla.statemachine.transactions.TransactionStep;
 import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -65,6 +67,10 @@ public abstract class Request {
 
   final Kind kind;
   final Permissions caller;
+
+  /** The step of a transaction across shards that it carries; null for a client's request. */
+  final TransactionStep.@Nullable Kind step;
+
   private final @Nullable Command command;
   private final byte[][] argv;
   private @Nullable BatchItem logged;
@@ -83,6 +89,17 @@ public abstract class Request {
 
   /** When it last joined a batch in the {@link WriteQueue}. */
   long queuedNanos;
+
+  /**
+   * Its position among the {@link LockWaits}, which it keeps if it waits again; 0 if it has none.
+   */
+  long lockTicket;
+
+  /** When its wait for locks ends; 0 if it has not waited. */
+  long lockDeadlineNanos;
+
+  /** Whether it is a read in a batch that may be applied while keys are locked. */
+  boolean mayMeetLock;
 
   /** The next request in the strand's queue. */
   @Nullable Request next;
@@ -144,7 +161,8 @@ public abstract class Request {
     this.command = command;
     this.argv = argv;
     this.logged = kind == Kind.WRITE ? new BatchItem.Single(argv, false, caller) : null;
-    this.mayBeSlow = command.mayBeSlow(argv.length);
+    this.step = command.equals(StepCodec.UNLOGGED) ? StepCodec.kindOf(argv) : null;
+    this.mayBeSlow = step == null && command.mayBeSlow(argv.length);
     this.logBytes = ITEM_BYTES + sizeOf(argv) + sizeOf(caller);
     this.bytes = Math.min(OVERHEAD_BYTES + logBytes, MAX_QUEUED_BYTES);
   }
@@ -157,6 +175,7 @@ public abstract class Request {
     this.kind = Kind.WRITE;
     this.command = null;
     this.argv = new byte[0][];
+    this.step = null;
     this.mayBeSlow = true;
     this.logged = transaction;
     this.caller = transaction.caller();
@@ -184,7 +203,8 @@ public abstract class Request {
       this.logBytes = FORWARDED_BYTES + ITEM_BYTES + sizeOf(argv) + sizeOf(caller);
       this.bytes = queuedBytes(0, logBytes);
     }
-    this.mayBeSlow = command == null || command.mayBeSlow(argv.length);
+    this.step = command == null ? StepCodec.kindOf(argv) : null;
+    this.mayBeSlow = step == null && (command == null || command.mayBeSlow(argv.length));
   }
 
   private static int queuedBytes(int transactionCommands, int logBytes) {
@@ -240,12 +260,12 @@ public abstract class Request {
   }
 
   /**
-   * Whether it is a read that can be expensive and returns the same reply when logged. A read
-   * followed by a write from the same connection can only be deferred together with that write, and
-   * thus by all replicas.
+   * Whether it is a read that can be expensive or meet a lock, and has the same reply when logged.
+   * A read followed by a write from the same connection can only be deferred together with that
+   * write, and thus by all replicas.
    */
   final boolean mayLogRead() {
-    return mayBeSlow && isSameWhenLogged();
+    return (mayBeSlow || mayMeetLock) && isSameWhenLogged();
   }
 
   /** Whether it is a cheap read that a {@link BatchChain} may write to the log. */
@@ -306,7 +326,25 @@ public abstract class Request {
 
   /** Whether it is a transaction or runs a script. */
   final boolean hasNestedCommands() {
-    return command == null || command.runsScript();
+    return step == null && (command == null || command.runsScript());
+  }
+
+  /**
+   * Whether it is a step that other requests may be waiting for, so that it must not wait for them.
+   */
+  final boolean hasPriority() {
+    return step != null && !step.mayWait() && (needsLog() || !inWriteBatch);
+  }
+
+  /** Makes its next wait for locks count as its first. */
+  final void resetLockWait() {
+    lockTicket = 0;
+    lockDeadlineNanos = 0;
+  }
+
+  /** Its item if it was forwarded and is logged; otherwise null. */
+  final BatchItem.@Nullable Forwarded forwarded() {
+    return logged instanceof BatchItem.Forwarded item ? item : null;
   }
 
   final boolean mayBeSlow() {

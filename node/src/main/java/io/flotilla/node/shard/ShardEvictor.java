@@ -148,12 +148,13 @@ final class ShardEvictor implements ShardSize {
     tooLarge = servedBytes > ceilingBytes;
     if (!isEvicting() && servedBytes > quota - margin) {
       long startNanos = node.clocks.nanoTime().getAsLong();
-      Eviction eviction =
-          new Eviction(
-              fitting(
-                  machine.evictionCandidates(
-                      servedBytes - quota + 2 * margin, shard.clock.nowMillis())));
+      List<BatchItem.Watched> keys =
+          machine.evictionCandidates(servedBytes - quota + 2 * margin, shard.clock.nowMillis());
       node.counters.evictions().record(node.clocks.nanoTime().getAsLong() - startNanos);
+      if (keys.isEmpty() && !machine.locks().isEmpty()) {
+        return; // The entry that unlocks them checks again.
+      }
+      Eviction eviction = new Eviction(fitting(keys));
       inFlight = eviction;
       proposer.propose(eviction);
     }

@@ -5,10 +5,12 @@ import io.flotilla.node.consensus.Proposal;
 import io.flotilla.node.consensus.ShardLog;
 import io.flotilla.node.shard.hooks.Clocks;
 import io.flotilla.statemachine.apply.EntryResult;
+import io.flotilla.statemachine.apply.LockFootprint;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.Iterator;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -38,6 +40,9 @@ import org.jspecify.annotations.Nullable;
  * WriteQueue}. Below feature level 3 entries have no budget, and batches go through an admission
  * check instead.
  *
+ * <p><b>Locks.</b> Requests that meet the locks of a transaction across shards stay in the {@link
+ * LockWaits} until those are released.
+ *
  * <p><b>Outcomes.</b> A request that may have run is never resubmitted. A proposed batch stays in
  * {@link #pending} until it is applied (under this leader or a later one), rejected, or overwritten
  * in the log. At the deadline its clients receive an unknown outcome.
@@ -61,6 +66,7 @@ final class ShardProposer {
   private final LingerPolicy linger;
   private final WriteWindow window;
   private final WriteQueue queue;
+  private final LockWaits lockWaits;
   private final ArrayDeque<ControlProposal> controls = new ArrayDeque<>();
   private final Map<Long, WriteBatch> pending = new HashMap<>();
   private final BatchChain chain;
@@ -109,7 +115,8 @@ final class ShardProposer {
     this.window = new WriteWindow(settings.entriesInFlight());
     this.backpressure = backpressure;
     this.chain = new BatchChain(pending, settings.entryBytes());
-    this.queue = new WriteQueue(this, settings, backpressure, linger);
+    this.lockWaits = new LockWaits(backpressure, settings.outcomeDeadlineNanos());
+    this.queue = new WriteQueue(this, settings, backpressure, linger, lockWaits, shard::hasLocks);
     this.gate = gate.newMember(this::propose);
   }
 
@@ -135,6 +142,9 @@ final class ShardProposer {
     synchronized (lock) {
       rejected = closed;
       long now = nanoTime.getAsLong();
+      if (slice.hasSteps) {
+        queue.expectLocks(now);
+      }
       for (int i = 0; i < slice.count && !rejected; i++) {
         Request request = slice.requests[i];
         if (request.entryBytes() > maxEntryBytes) {
@@ -164,6 +174,7 @@ final class ShardProposer {
                   + (shard.supportsChunking() ? ")" : ", or run 'flotilla upgrade finalize')")));
       tooLarge.deliver();
     }
+    maybePostLockReview();
     propose();
   }
 
@@ -238,6 +249,53 @@ final class ShardProposer {
       pauseId = 0;
     }
     return pauseId != 0;
+  }
+
+  // ------------------------------------------------------------------------------ locks
+
+  /** See {@link LockWaits#claim}. */
+  long claimKeys(LockFootprint keys, boolean first) {
+    synchronized (lock) {
+      return lockWaits.claim(keys, first);
+    }
+  }
+
+  void releaseClaim(long ticket) {
+    synchronized (lock) {
+      lockWaits.remove(ticket);
+    }
+    maybePostLockReview();
+  }
+
+  /** Requeues the requests whose wait for locks is over. Called on the shard loop. */
+  void reviewLockWaits() {
+    if (lockWaits.isEmpty()) {
+      return;
+    }
+    synchronized (lock) {
+      List<Request> returning = lockWaits.review(shard.locks());
+      if (returning.isEmpty()) {
+        return;
+      }
+      queue.putBack(returning, Set.of(), nanoTime.getAsLong());
+    }
+    maybePostLockReview();
+    propose();
+  }
+
+  private void maybePostLockReview() {
+    if (lockWaits.needsReview()) {
+      shard.executeIfOpen(this::reviewLockWaits);
+    }
+  }
+
+  /** Called before a batch's requests are failed. */
+  void onFailed(WriteBatch batch) {
+    if (!lockWaits.isEmpty()) {
+      synchronized (lock) {
+        lockWaits.completed(batch);
+      }
+    }
   }
 
   // ------------------------------------------------------------------------------ proposing
@@ -440,7 +498,9 @@ final class ShardProposer {
       if (wasInFlight) {
         window.applied(batch.completedNanos - batch.proposedNanos);
       }
-      if (deliverReplies && (!result.isComplete() || result.readsExhausted())) {
+      lockWaits.completed(batch);
+      if (deliverReplies
+          && (!result.isComplete() || result.readsExhausted() || result.metLocks())) {
         outOfOrder = new ArrayList<>();
         suspended = requeueDeferred(batch, result, outOfOrder);
         uncountedStrands += suspended.size();
@@ -486,13 +546,20 @@ final class ShardProposer {
     List<WriteBatch> canceled = result.isComplete() ? List.of() : chain.cancelDependents(batch);
     Set<ShardStrand> ahead = chain.strandsAfter(batch);
     Set<ShardStrand> costly = new LinkedHashSet<>();
+    Set<ShardStrand> behind = new HashSet<>();
     List<Request> deferred = new ArrayList<>();
     int position = 0;
     for (Request request : batch.requests()) {
       if (position == result.exhaustedAt() || (result.readsExhausted() && !request.isLogged())) {
         costly.add(request.strand());
       }
+      if (!request.needsLog() && behind.contains(request.strand())) {
+        replies[position] = Reply.DEFERRED; // It ran before an earlier request of its connection.
+      }
       if (replies[position++] instanceof Reply.Deferred) {
+        if (result.metLocks()) {
+          behind.add(request.strand());
+        }
         backpressure.reserve(request.bytes); // the batch releases its bytes when it completes
         (closed || ahead.contains(request.strand()) ? outOfOrder : deferred).add(request);
       }
@@ -506,7 +573,13 @@ final class ShardProposer {
     Stream.concat(deferred.stream(), queue.batchedRequests())
         .filter(Request::hasSharedBacklog)
         .forEach(request -> costly.add(request.strand()));
-    return queue.putBack(deferred, costly, nanoTime.getAsLong());
+    long now = nanoTime.getAsLong();
+    return queue.putBack(
+        shard.hasLocks() && shard.leadsOnLoop()
+            ? lockWaits.takeBlocked(deferred, shard.locks(), now)
+            : deferred,
+        costly,
+        now);
   }
 
   /**
@@ -641,6 +714,7 @@ final class ShardProposer {
   void tick(long nowNanos) {
     List<WriteBatch> unknown = new ArrayList<>();
     List<WriteBatch> waitedTooLong;
+    List<Request> lockedTooLong;
     synchronized (lock) {
       for (Iterator<WriteBatch> it = pending.values().iterator(); it.hasNext(); ) {
         WriteBatch batch = it.next();
@@ -652,7 +726,14 @@ final class ShardProposer {
         }
       }
       waitedTooLong = queue.removeCreatedBy(nowNanos - settings.waitDeadlineNanos(), nowNanos);
+      lockedTooLong = lockWaits.removeExpired(nowNanos);
+      if (!checkingAdmission && pending.values().stream().noneMatch(WriteBatch::hasSteps)) {
+        queue.stopExpectingLocks();
+      }
     }
+    counters.overloaded(lockedTooLong.size());
+    fail(lockedTooLong, LockWaits.TIMED_OUT);
+    maybePostLockReview();
     for (WriteBatch batch : unknown) {
       counters.unknown(batch.count);
       batch.fail(new Failure.Unknown("not applied on this node in time"));

@@ -12,6 +12,7 @@ import io.flotilla.statemachine.log.LogEntry;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Queue;
@@ -39,6 +40,9 @@ import org.jspecify.annotations.Nullable;
  * current as the confirmed one. They have no deadline, since they wait for their client, and they
  * do not count toward the shard's {@link Backpressure}.
  *
+ * <p>A read that meets the locks of a transaction across shards is paused too, until they are
+ * released or its deadline passes. A read that may be stale ignores them.
+ *
  * <p>Confined to the shard loop unless a method states otherwise.
  */
 final class ShardReader {
@@ -49,6 +53,7 @@ final class ShardReader {
   private final ProposalCounters counters;
   private final long readDeadlineNanos;
   private final ReadPass pass;
+  private final LockedReads locked;
 
   private final Set<PausedReads> paused = new LinkedHashSet<>();
 
@@ -84,6 +89,8 @@ final class ShardReader {
     this.counters = node.counters;
     this.readDeadlineNanos = node.settings.readDeadlineNanos();
     this.pass = new ReadPass(shard, machine, node);
+    this.locked =
+        new LockedReads(shard, machine.locks(), nanoTime, node.settings.outcomeDeadlineNanos());
   }
 
   /**
@@ -167,7 +174,10 @@ final class ShardReader {
         }
         Request request = slice.requests[i];
         ShardStrand strand = requireNonNull(request.strand);
-        Reply reply = strand.paused != null ? Reply.DEFERRED : attempt(request, strand, nowMillis);
+        Reply reply =
+            strand.paused != null || startsLockedTransaction(slice, i)
+                ? Reply.DEFERRED
+                : attempt(request, strand, nowMillis);
         timer.itemCompleted();
         if (reply == null) {
           clockSlice = addAwaitingClock(clockSlice, request, strand);
@@ -187,6 +197,23 @@ final class ShardReader {
     } else {
       postPass();
     }
+  }
+
+  /**
+   * Whether the read is the first of several that must see the same state, and one meets a lock.
+   */
+  private boolean startsLockedTransaction(BatchSlice slice, int position) {
+    return !machine.locks().isEmpty()
+        && position + 1 < slice.count
+        && slice.requests[position + 1].continuesTransaction()
+        && startsLockedReads(
+            Arrays.asList(slice.requests).subList(position, slice.count), slice.requests[position]);
+  }
+
+  private boolean startsLockedReads(Iterable<Request> reads, Request first) {
+    return !first.continuesTransaction()
+        && first.strand().waitingForTime == 0
+        && locked.blockedKeys(reads) != null;
   }
 
   /**
@@ -212,13 +239,18 @@ final class ShardReader {
       reads = new PausedReads(strand);
       strand.paused = reads;
       paused.add(reads);
+      reads.reads.add(read);
       continueLater(reads, read);
+    } else {
+      reads.reads.add(read);
     }
-    reads.reads.add(read);
     reads.byLeaderTime |= byLeaderTime;
   }
 
   private void continueLater(PausedReads reads, Request next) {
+    if (locked.addIfBlocked(reads)) {
+      return;
+    }
     if (next.fits(next.replyCapacity())) {
       makeReady(reads);
     } else {
@@ -265,7 +297,8 @@ final class ShardReader {
     BatchSlice clockSlice = null;
     for (Request read = reads.reads.peek(); read != null; read = reads.reads.peek()) {
       long startNanos = read.mayBeSlow() ? nanoTime.getAsLong() : 0;
-      Reply reply = attempt(read, strand, nowMillis);
+      Reply reply =
+          startsLockedReads(reads.reads, read) ? Reply.DEFERRED : attempt(read, strand, nowMillis);
       if (reply instanceof Reply.Deferred) {
         break;
       }
@@ -295,14 +328,18 @@ final class ShardReader {
   }
 
   private void failPaused() {
-    List<PausedReads> all = List.copyOf(paused);
-    paused.clear();
+    locked.clear();
+    fail(List.copyOf(paused), ProposalFailures.failure(Proposal.Rejection.CLOSED, null));
+  }
+
+  private void fail(List<PausedReads> all, Failure cause) {
     for (PausedReads reads : all) {
+      paused.remove(reads);
       reads.strand.paused = null;
       BatchSlice slice = new BatchSlice(reads.strand.batcher());
       reads.reads.forEach(slice::add);
       slice.bytes = 0; // already counted in their original slice
-      slice.setOutcome(ProposalFailures.failure(Proposal.Rejection.CLOSED, null));
+      slice.setOutcome(cause);
       slice.deliver();
     }
   }
@@ -358,9 +395,23 @@ final class ShardReader {
     }
   }
 
+  /**
+   * Runs the reads whose keys are no longer locked, before the next entry can lock them again.
+   *
+   * @param restored whether a snapshot has replaced the locks
+   */
+  void resumeUnlocked(boolean restored) {
+    List<PausedReads> unblocked = locked.isEmpty() ? List.of() : locked.removeUnblocked(restored);
+    if (!unblocked.isEmpty()) {
+      pass.begin(false);
+      unblocked.forEach(this::resume);
+      postPass();
+    }
+  }
+
   /** Whether applying the next entry may run reads. */
   boolean awaitsEntry() {
-    return !awaitingApply.isEmpty() || awaitingClock != null;
+    return !awaitingApply.isEmpty() || awaitingClock != null || !locked.isEmpty();
   }
 
   private void takeAwaitingClock(ReadBatch waiting) {
@@ -378,6 +429,9 @@ final class ShardReader {
 
   /** Fails the batches that are past their deadline. Called periodically on the home loop. */
   void tick(long nowNanos) {
+    if (!locked.isEmpty()) {
+      onLoop(() -> fail(locked.removeExpired(nowNanos), LockWaits.TIMED_OUT));
+    }
     if (hasAwaitingClock) {
       onLoop(() -> {
         ReadBatch waiting = awaitingClock;

@@ -23,6 +23,8 @@ import io.flotilla.proto.nodes.MoveStanding;
 import io.flotilla.statemachine.apply.BatchItemListener;
 import io.flotilla.statemachine.apply.ConsistencyCheckResult;
 import io.flotilla.statemachine.apply.EntryResult;
+import io.flotilla.statemachine.apply.LockChecks;
+import io.flotilla.statemachine.apply.LockFootprint;
 import io.flotilla.statemachine.apply.ServedSlots;
 import io.flotilla.statemachine.apply.ShardStateMachine;
 import io.flotilla.statemachine.command.CommandTable;
@@ -87,6 +89,7 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
   private final ProposalCounters counters;
   private final ShardProposer proposer;
   private final ShardSweeper sweeper;
+  private final SlotFreezer freezer;
   private final ShardReader reader;
   private final ReadIndexCoordinator rounds;
   private final ReadIndexCoordinator.Queue queue;
@@ -108,6 +111,7 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
   private long sweptNanos;
   private long agedNanos; // home loop only
   private volatile boolean keepsReplies;
+  private volatile boolean hasLocks;
   private volatile ServedSlots slots = ServedSlots.NONE;
   private volatile boolean supportsOriginTerms;
   private volatile boolean supportsChunking;
@@ -174,6 +178,7 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
     this.chunkSender = new ChunkedCommandSender(this, node);
     this.evictor = new ShardEvictor(this, machine, proposer, node);
     this.sweeper = new ShardSweeper(this, machine, node);
+    this.freezer = new SlotFreezer(this, loop, machine, node.clocks.nanoTime());
     this.blocked = new BlockedRequests(proposer::propose);
     machine.effects().setListener(blocked::onEffect);
     this.events =
@@ -276,7 +281,9 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
    * {@link #propose}.
    */
   public CompletableFuture<MoveStanding> commitMoveStep(MoveStep step) {
-    return propose(timestamp -> new LogEntry.Move(timestamp, step))
+    return (step.hasFreeze()
+            ? freezer.freeze(step)
+            : propose(timestamp -> new LogEntry.Move(timestamp, step)))
         .thenCompose(applied ->
             onLoop(now ->
                 step.hasOpen()
@@ -432,18 +439,22 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
     }
   }
 
+  /** Rejects and removes the requests that do not fit. Returns whether any remain. */
   private boolean tryReserve(BatchSlice slice) {
     if (backpressure.tryReserve(slice.bytes)) {
       requests.add(slice.count);
       return true;
     }
-    counters.overloaded(slice.count);
-    slice.bytes = 0;
-    slice.setOutcome(
+    BatchSlice rejected = slice.removeAllWithoutPriority();
+    backpressure.reserve(slice.bytes);
+    requests.add(slice.count);
+    counters.overloaded(rejected.count);
+    rejected.bytes = 0;
+    rejected.setOutcome(
         new Failure.Overloaded(
             "more than " + settings.queuedBytesMax() + " bytes are queued for this shard"));
-    slice.deliver();
-    return false;
+    rejected.deliver();
+    return slice.count > 0;
   }
 
   /** Called on the connections' loop after the replies to a slice have been written. */
@@ -476,6 +487,33 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
 
   boolean hasBackpressure() {
     return backpressure.isActive();
+  }
+
+  // ------------------------------------------------------------------------------ locks
+
+  /** Whether a transaction across shards held locks after the last entry. Thread-safe. */
+  boolean hasLocks() {
+    return hasLocks;
+  }
+
+  /** Called on the loop. */
+  LockChecks locks() {
+    return machine.locks();
+  }
+
+  /** See {@link LockWaits#claim}. Thread-safe. */
+  long claimKeys(LockFootprint keys, boolean first) {
+    return proposer.claimKeys(keys, first);
+  }
+
+  void releaseClaim(long ticket) {
+    proposer.releaseClaim(ticket);
+  }
+
+  private void publishLocks() {
+    if (hasLocks == machine.locks().isEmpty()) {
+      hasLocks = !machine.locks().isEmpty();
+    }
   }
 
   // ------------------------------------------------------------------------------ proposals
@@ -634,6 +672,9 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
     if (!woken.isEmpty()) {
       proposer.requeueWoken(woken);
     }
+    reader.resumeUnlocked(false);
+    freezer.retry();
+    proposer.reviewLockWaits();
     if (appliedOwnBatch || !woken.isEmpty()) {
       appliedOwnBatch = false;
       proposer.propose();
@@ -669,6 +710,7 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
     EntryResult result = machine.apply(term, index, batch.batch(), timer);
     machine.countLoggedReads(false);
     batch.index = index;
+    publishLocks();
     chunkSender.onApplied(machine.chunkBytes());
     evictor.checkMemory(); // before the replies and the next batch are sent
     boolean repliesDelivered = proposer.applied(batch, result);
@@ -687,6 +729,7 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
       }
       default -> machine.apply(term, index, entry);
     }
+    publishLocks();
     chunkSender.onApplied(machine.chunkBytes());
     evictor.checkMemory();
     if (entry instanceof LogEntry.Move
@@ -814,6 +857,8 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
     publish();
     blocked.restored(machine);
     events.invalidateCaches(false);
+    publishLocks();
+    reader.resumeUnlocked(true);
     reader.applied();
   }
 
@@ -914,6 +959,7 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
 
   private void closeOnLoop() {
     reader.close();
+    freezer.close();
     blocked.close();
     events.invalidateCaches(leading);
   }

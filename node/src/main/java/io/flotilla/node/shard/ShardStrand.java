@@ -110,6 +110,7 @@ final class ShardStrand implements Strand {
     request.strand = this;
     request.next = null;
     request.chunkedId = 0;
+    request.resetLockWait();
     request.inWriteBatch = false; // it may be a retry of a request that failed in a batch
     route(request);
     return batcher.canKeepReading(this);

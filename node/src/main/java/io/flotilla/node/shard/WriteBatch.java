@@ -14,6 +14,7 @@ import io.flotilla.statemachine.log.LogEntry;
 import io.flotilla.statemachine.log.RecordedReplies;
 import io.flotilla.statemachine.log.SubscriberCounts;
 import io.flotilla.statemachine.reply.Reply;
+import io.flotilla.statemachine.transactions.TransactionStep;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -80,6 +81,7 @@ final class WriteBatch implements Proposal {
   @Nullable EntryBudget budget;
 
   private @Nullable BatchFootprint footprint;
+  private @Nullable Set<ShardStrand> unloggableReaders;
   private @Nullable BatchId id;
   private LogEntry.@Nullable Batch entry;
   private @Nullable ByteBuffer encoded;
@@ -107,10 +109,11 @@ final class WriteBatch implements Proposal {
     this.createdNanos = nowNanos;
   }
 
-  /** Adds a request to its batcher's slice. */
+  /** Adds a request to its batcher's slice. A LOCK step stays behind all earlier requests. */
   void add(LoopBatcher batcher, Request request) {
     BatchSlice slice = null;
-    for (int i = slices.size() - 1; i >= 0 && slice == null; i--) {
+    int first = request.step == TransactionStep.Kind.LOCK ? Math.max(0, slices.size() - 1) : 0;
+    for (int i = slices.size() - 1; i >= first && slice == null; i--) {
       if (slices.get(i).batcher == batcher) {
         slice = slices.get(i);
       }
@@ -127,6 +130,15 @@ final class WriteBatch implements Proposal {
     if (footprint != null) {
       footprint.add(request);
     }
+    if (request.mayMeetLock && !request.mayLogRead()) {
+      unloggableReaders = unloggableReaders == null ? new HashSet<>() : unloggableReaders;
+      unloggableReaders.add(request.strand());
+    }
+  }
+
+  /** Whether the connection has a read in it that may meet a lock and cannot be logged. */
+  boolean hasUnloggableRead(ShardStrand strand) {
+    return unloggableReaders != null && unloggableReaders.contains(strand);
   }
 
   /** Whether it is small and has only fast commands, so that other shards may wait for it. */
@@ -139,6 +151,10 @@ final class WriteBatch implements Proposal {
       bytes += slice.bytes;
     }
     return count <= SMALL_COMMANDS && bytes <= SMALL_BYTES;
+  }
+
+  boolean hasSteps() {
+    return slices.stream().anyMatch(slice -> slice.hasSteps);
   }
 
   /** The request of the item at this position. */
@@ -269,6 +285,7 @@ final class WriteBatch implements Proposal {
 
   /** Fails each slice and delivers it to its event loop. */
   void fail(Failure reason) {
+    proposer.onFailed(this);
     for (BatchSlice slice : slices) {
       slice.setOutcome(reason);
     }

@@ -3,11 +3,13 @@ package io.flotilla.node.shard;
 import static java.util.Objects.requireNonNull;
 
 import io.flotilla.statemachine.reply.Reply;
+import io.flotilla.statemachine.transactions.TransactionStep;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.BooleanSupplier;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -20,8 +22,9 @@ import org.jspecify.annotations.Nullable;
  * queue. A pipeline of expensive commands therefore cannot starve other clients or pile up replies.
  *
  * <p>Invariant: a connection's queued requests are in order, and either all in batches or all
- * suspended. Suspended requests do not count toward the shard's {@link Backpressure}, so a client
- * that never reads delays no other client.
+ * suspended or in the {@link LockWaits}, where those that are earlier than the suspended ones are.
+ * Suspended requests do not count toward the shard's {@link Backpressure}, so a client that never
+ * reads delays no other client.
  *
  * <p>Not thread-safe: guarded by the proposer's lock.
  */
@@ -30,19 +33,28 @@ final class WriteQueue {
   private final ProposalSettings settings;
   private final Backpressure backpressure;
   private final LingerPolicy linger;
+  private final LockWaits lockWaits;
+  private final BooleanSupplier hasLocks;
   private final List<WriteBatch> full = new ArrayList<>();
   private final Map<ShardStrand, List<Request>> suspended = new LinkedHashMap<>();
   private @Nullable WriteBatch openBatch;
+
+  /** Whether a LOCK step may be queued or in flight. */
+  private boolean expectsLocks;
 
   WriteQueue(
       ShardProposer proposer,
       ProposalSettings settings,
       Backpressure backpressure,
-      LingerPolicy linger) {
+      LingerPolicy linger,
+      LockWaits lockWaits,
+      BooleanSupplier hasLocks) {
     this.proposer = proposer;
     this.settings = settings;
     this.backpressure = backpressure;
     this.linger = linger;
+    this.lockWaits = lockWaits;
+    this.hasLocks = hasLocks;
   }
 
   /**
@@ -57,14 +69,20 @@ final class WriteQueue {
     }
     ShardStrand strand = request.strand();
     List<Request> held = suspended.isEmpty() ? null : suspended.get(strand);
-    if (held != null) {
+    if (held != null && !(request.hasPriority() && held.isEmpty())) {
       held.add(request);
       backpressure.release(request.bytes);
       return;
     }
+    if (lockWaits.intercept(request, nowNanos)) {
+      return;
+    }
+    expectsLocks |= request.step == TransactionStep.Kind.LOCK;
+    request.mayMeetLock = !request.needsLog() && (expectsLocks || hasLocks.getAsBoolean());
     WriteBatch batch = openBatch;
     if (batch != null
         && (batch.count >= settings.entryCommands()
+            || (request.needsLog() && batch.hasUnloggableRead(strand))
             || batch.entryBytes + request.entryBytes() > settings.entryBytes())) {
       closeOpenBatch();
       batch = null;
@@ -76,6 +94,25 @@ final class WriteQueue {
     request.queuedNanos = nowNanos;
     batch.add(strand.batcher(), request);
     linger.join(strand.inWrites);
+  }
+
+  /**
+   * Prepares for a LOCK step. A read that meets a lock must be deferred with the later writes of
+   * its connection, and thus by all replicas: it is logged, or those writes go into a later batch.
+   * This also applies to the reads that are already queued, because the step may overtake them.
+   */
+  void expectLocks(long nowNanos) {
+    if (!expectsLocks) {
+      expectsLocks = true;
+      if (batches().stream().anyMatch(batch -> batch.hasReads)) {
+        putBack(List.of(), Set.of(), nowNanos);
+      }
+    }
+  }
+
+  /** Ends {@link #expectLocks} unless a step is queued. None may be in flight. */
+  void stopExpectingLocks() {
+    expectsLocks = expectsLocks && batches().stream().anyMatch(WriteBatch::hasSteps);
   }
 
   /** Closes the open batch, so that it is sent without lingering. */
@@ -230,8 +267,11 @@ final class WriteQueue {
     return old;
   }
 
-  /** Removes everything, including the suspended requests. */
+  /** Removes everything, including the suspended requests and those that wait for locks. */
   List<WriteBatch> removeAll(long nowNanos) {
+    if (!lockWaits.isEmpty()) {
+      putBack(lockWaits.removeAll(), Set.of(), nowNanos);
+    }
     List.copyOf(suspended.keySet()).forEach(strand -> resume(strand, nowNanos));
     return removeBatches(nowNanos);
   }

@@ -85,6 +85,8 @@ final class ShardHistoryChecker {
     STEP_DOWN_DURING_OVERLAP,
     VOTERS_CHANGED_DURING_OVERLAP,
     LOGGED_READ,
+    MET_LOCK,
+    WAITED_FOR_LOCK,
     OUT_OF_MEMORY,
     OVERLOADED,
     OVERLAPPING_ROUND,
@@ -267,6 +269,7 @@ final class ShardHistoryChecker {
       if (entry instanceof LogEntry.Batch batch && batch.order().dependencies() > 0) {
         coverage.count(result.outOfOrder() ? CodePath.CHAIN_DEFERRED : CodePath.CHAINED, 1);
       }
+      coverage.count(CodePath.MET_LOCK, result.metLocks() ? 1 : 0);
       for (Reply reply : result.replies()) {
         coverage.count(CodePath.DEFERRED, reply instanceof Reply.Deferred ? 1 : 0);
       }
@@ -314,6 +317,7 @@ final class ShardHistoryChecker {
       if (s.hasTtl) {
         continue;
       }
+      coverage.count(CodePath.WAITED_FOR_LOCK, s.lockDeadlineNanos != 0 && s.reply != null ? 1 : 0);
       Integer end = endOf.get(s.token);
       if (s.isWrite()) {
         if (s.failure instanceof Failure.Unknown) {

@@ -46,6 +46,8 @@ final class ShardSimulationTest {
     assertThat(coverage.of(CodePath.FIXED_OVERLAP)).isPositive();
     assertThat(coverage.of(CodePath.DEFERRED)).isPositive();
     assertThat(coverage.of(CodePath.SUSPENDED)).isPositive();
+    assertThat(coverage.of(CodePath.MET_LOCK)).isPositive();
+    assertThat(coverage.of(CodePath.WAITED_FOR_LOCK)).isPositive();
   }
 
   @Test

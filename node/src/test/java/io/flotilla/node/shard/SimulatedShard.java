@@ -106,6 +106,10 @@ final class SimulatedShard {
   final boolean distant;
 
   final EntryBudgets budgets;
+
+  /** Whether a {@link SimulatedLocker} on each node locks keys. */
+  final boolean locks;
+
   long nanos = 1_000_000_000;
   int tokens;
   int clocksSet;
@@ -130,6 +134,10 @@ final class SimulatedShard {
     this.metadata = new RaftModel(METADATA, size, 3, random, model);
     int level = Math.max(minLevel, 1 + random.nextInt(FeatureLevel.NEWEST));
     this.plan = plan(model, automaticWindow ? FeatureLevel.NEWEST : level);
+    this.locks =
+        minLevel == FeatureLevel.FIRST
+            && plan.getCluster().getFeatureLevel() >= FeatureLevel.CROSS_SHARD_TRANSACTIONS
+            && random.nextInt(3) == 2;
     this.budgets =
         random.nextInt(4) == 0 ? EntryBudgets.UNLIMITED : tinyBudgets(random, distant ? 64 : 1);
     ProposalSettings settings =
@@ -233,6 +241,9 @@ final class SimulatedShard {
         if (c.open > 0) {
           return false;
         }
+      }
+      if (!node.locker.isQuiet()) {
+        return false;
       }
       MetadataState state = node.metadata.state();
       if (state.getClusterId().isEmpty()
@@ -365,6 +376,7 @@ final class SimulatedShard {
     final ManualShardLoop metadataLoop;
     final MetadataLeaderTasks driver;
     final ShardMetadataSync metadataSync;
+    final SimulatedLocker locker = new SimulatedLocker(this);
     long skewMillis;
     private boolean serves;
     private long syncedTerm;
@@ -422,6 +434,9 @@ final class SimulatedShard {
         if (world.random.nextInt(3) == 0) {
           c.loop.now(c::sendSome);
         }
+      }
+      if (world.locks) {
+        locker.sendSome();
       }
       member.busy = true;
       home.pass();

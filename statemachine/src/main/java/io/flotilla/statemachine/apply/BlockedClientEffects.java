@@ -38,8 +38,8 @@ public final class BlockedClientEffects {
     record Redirected(Waiter waiter, int slot) implements Effect {}
 
     /**
-     * A client was unblocked because its key became ready after the entry's budget was exhausted.
-     * Its command had no effect and must be proposed again.
+     * A client was unblocked because its key became ready after the entry's budget was exhausted,
+     * or while one of its keys was locked. Its command had no effect and must be proposed again.
      */
     record Deferred(Waiter waiter) implements Effect {}
   }

@@ -35,6 +35,9 @@ import java.util.OptionalInt;
  * that finds nothing keeps its position. From feature level 3 the same happens at the end of every
  * entry.
  *
+ * <p><b>Locks.</b> A waiter that needs a locked key is deferred when it is woken. The effects of a
+ * transaction across shards wake waiters like any write, after its keys are unlocked.
+ *
  * <p><b>Terms.</b> Only the node that proposed a waiter is connected to its client, and it can
  * withdraw the waiter only as the leader of that term. A new term therefore starts without waiters:
  * the clients are redirected to the new leader and retry. By then it is known whether an earlier
@@ -113,9 +116,12 @@ final class BlockingService {
     }
   }
 
-  /** The waiters of a frozen slot stay blocked until its move has ended. */
+  /**
+   * The waiters of a frozen slot stay blocked until its move has ended, and those of a locked key
+   * until it is unlocked.
+   */
   private boolean isServed(DatabaseKey key) {
-    return state.ownership.owns(key.owningSlot());
+    return state.ownership.owns(key.owningSlot()) && !executor.locks().isLocked(key);
   }
 
   /** Serves the clients that wait for ready keys, until no key is ready. */
@@ -142,7 +148,11 @@ final class BlockingService {
   private void serve(DatabaseKey key, SharedStreamReplies sharedReplies) {
     Name last = null;
     while (true) {
-      Value value = state.databases().at(key.database()).inspect(key.key());
+      // A locked key is ready only if the LOCK step has removed it because it had expired.
+      Value value =
+          executor.locks().isLocked(key)
+              ? null
+              : state.databases().at(key.database()).inspect(key.key());
       Waiter waiter = waiters().next(key, last, value);
       if (waiter == null) {
         return;
@@ -156,7 +166,7 @@ final class BlockingService {
     Name name = waiter.name();
     boolean overBudget = executor.areWaitersExhausted();
     Reply reply = SharedStreamReplies.DEFER;
-    if (!overBudget || mayShare(waiter.condition())) {
+    if ((!overBudget || mayShare(waiter.condition())) && !executor.locks().mustWait(waiter)) {
       sharedReplies.beginReader(waiter.scope().database(), overBudget);
       // A forwarded waiter may share the reply that an earlier waiter has built.
       boolean keepsReply = state.senders.hasWaiters();

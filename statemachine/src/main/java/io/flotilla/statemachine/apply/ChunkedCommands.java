@@ -62,8 +62,19 @@ final class ChunkedCommands implements SnapshotHeaderSection {
 
   /** Removes and returns the data with this ID; empty if there is none. */
   ByteString take(long chunkedId) {
-    Buffer buffer = buffers.remove(chunkedId);
+    ByteString data = peek(chunkedId);
+    remove(chunkedId);
+    return data;
+  }
+
+  /** Returns the data with this ID; empty if there is none. */
+  ByteString peek(long chunkedId) {
+    Buffer buffer = buffers.get(chunkedId);
     return buffer == null ? ByteString.EMPTY : ByteString.copyFrom(buffer.chunks);
+  }
+
+  void remove(long chunkedId) {
+    buffers.remove(chunkedId);
   }
 
   void endTerm() {

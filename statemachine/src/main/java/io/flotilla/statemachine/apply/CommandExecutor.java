@@ -62,6 +62,7 @@ final class CommandExecutor {
   private final ReadCost lastRead = new ReadCost();
   private final DeterministicRandom random = new DeterministicRandom(0);
   private final ScriptService scripts;
+  private final LockChecks locks;
   private final ReplicaLocalValues localValues = new ReplicaLocalValues(this);
   private Runnable settingsListener = () -> {};
   private ShardState state;
@@ -109,6 +110,7 @@ final class CommandExecutor {
     this.state = state;
     this.databases = state.databases();
     this.requiredSlots = new RequiredSlots(state);
+    this.locks = new LockChecks(table, state);
     this.fence = MigrationFence.in(state.settings.values());
     this.scripts = new ScriptService(this, state);
     this.context = contextOf(state);
@@ -126,6 +128,7 @@ final class CommandExecutor {
     fence = MigrationFence.in(state.settings.values());
     scope = Scope.CLUSTER; // as in the new contexts
     scripts.rebind(state);
+    locks.rebind(state);
     context = contextOf(state);
     readContext = readContextOf(state);
   }
@@ -146,6 +149,10 @@ final class CommandExecutor {
         random,
         shardState.featureLevel,
         scripts);
+  }
+
+  LockChecks locks() {
+    return locks;
   }
 
   /** Sets the listener for write calls. */
@@ -691,6 +698,10 @@ final class CommandExecutor {
 
   /** Returns null if this shard serves all that the command needs, and otherwise its reply. */
   private @Nullable Reply ownershipRejection(Command command, byte[][] argv) {
+    if (withinScript && locks.mustWait(scope, command, argv)) {
+      // A script cannot pause, so it sees a locked key like one in a cutover. The slot is not used.
+      return new Reply.Elsewhere(Databases.anchorSlot(scope.database()));
+    }
     int keyIndex = command.singleKeyIndex();
     if (keyIndex > 0
         && !scope.isPlain()

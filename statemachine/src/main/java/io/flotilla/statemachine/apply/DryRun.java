@@ -17,6 +17,7 @@ import io.flotilla.statemachine.keyspace.Databases;
 import io.flotilla.statemachine.keyspace.Keyspace;
 import io.flotilla.statemachine.log.BatchItem;
 import io.flotilla.statemachine.reply.Reply;
+import io.flotilla.statemachine.transactions.StepCodec;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -109,6 +110,11 @@ final class DryRun {
 
   void run(BatchItem item, Scope scope, boolean usesKeys) {
     BatchItem inner = item instanceof BatchItem.Forwarded forwarded ? forwarded.item() : item;
+    if (StepCodec.kindOf(inner) != null) {
+      mayDiverge = true; // It may change or lock keys.
+      return;
+    }
+    mayDiverge |= new LockChecks(recorder.forecast.table, recorder.state).mustWait(item);
     if (executor.localValues().isSimpleRead(inner)) {
       return;
     }

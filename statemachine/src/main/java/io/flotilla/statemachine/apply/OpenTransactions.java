@@ -3,6 +3,7 @@ package io.flotilla.statemachine.apply;
 import io.flotilla.statemachine.command.DatabaseKey;
 import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.ids.ShardId;
+import io.flotilla.statemachine.keyspace.Databases;
 import io.flotilla.statemachine.transactions.Effects;
 import io.flotilla.statemachine.transactions.OpenTransaction;
 import io.flotilla.statemachine.transactions.TransactionId;
@@ -79,6 +80,12 @@ final class OpenTransactions {
   private @Nullable Holder ofWholeShard;
   private long bytes;
 
+  /** The number of locked keys in each slot of database 0 that has any. */
+  private final Map<Integer, Integer> keysInSlot = new TreeMap<>();
+
+  /** See {@link LockChecks#releases}. Not replicated. */
+  private long releases;
+
   /** Whether nothing is locked. */
   boolean isEmpty() {
     return holders.isEmpty();
@@ -87,6 +94,36 @@ final class OpenTransactions {
   /** The transaction that has locked this key or the whole shard; null if there is none. */
   @Nullable Holder holderOf(DatabaseKey key) {
     return ofWholeShard != null ? ofWholeShard : byKey.get(key);
+  }
+
+  /** Whether a key of database 0 in this slot is locked. */
+  boolean hasLocksInSlot(int slot) {
+    return isWholeShardLocked() || keysInSlot.containsKey(slot);
+  }
+
+  boolean hasLocksInDatabase(int database) {
+    DatabaseKey first = byKey.ceilingKey(new DatabaseKey(database, new byte[0]));
+    return isWholeShardLocked() || (first != null && first.database() == database);
+  }
+
+  boolean isWholeShardLocked() {
+    return ofWholeShard != null;
+  }
+
+  /** The number of keys that are locked by name. */
+  int lockedKeys() {
+    return byKey.size();
+  }
+
+  long releases() {
+    return releases;
+  }
+
+  private void countInSlot(DatabaseKey key, int change) {
+    if (key.database() == Databases.FIRST) {
+      keysInSlot.merge(
+          key.owningSlot(), change, (old, added) -> old + added == 0 ? null : old + added);
+    }
   }
 
   /** A transaction whose locks prevent this one from being granted; null if there is none. */
@@ -133,6 +170,7 @@ final class OpenTransactions {
     for (DatabaseKey key : keys) {
       if (byKey.put(key, holder) == null) {
         holder.keys.add(key);
+        countInSlot(key, 1);
         holder.bytes += OVERHEAD_BYTES + key.key().length;
         bytes += OVERHEAD_BYTES + key.key().length;
       }
@@ -146,7 +184,11 @@ final class OpenTransactions {
 
   void unlock(Holder holder) {
     holders.remove(holder.id);
-    holder.keys.forEach(byKey::remove);
+    releases++;
+    for (DatabaseKey key : holder.keys) {
+      byKey.remove(key);
+      countInSlot(key, -1);
+    }
     bytes -= holder.bytes;
     if (holder.wholeShard) {
       ofWholeShard = null;

@@ -52,6 +52,10 @@ import org.jspecify.annotations.Nullable;
  * result is {@link Reply.Elsewhere} if this shard does not own the slot. The state machine serves
  * nothing before its Genesis and an Own entry.
  *
+ * <p><b>Locks.</b> An item or read that needs a key locked by a transaction across shards changes
+ * nothing and gets {@link Reply#DEFERRED}: see {@link LockChecks}. Sweeps and evictions skip such
+ * keys.
+ *
  * <p><b>Errors.</b> A client error becomes a reply. Any other exception is a bug that would occur
  * on every replica, and is propagated: the caller stops the process rather than let replicas
  * diverge (docs/decisions).
@@ -76,8 +80,15 @@ public final class ShardStateMachine {
       Reply.error(
           "TRYAGAIN the shard changed its leader while this large command was on its way; it was not run");
 
+  /**
+   * Reply to an unlogged read that met a lock although its leader expected none, and cannot wait.
+   */
+  private static final Reply READ_MET_LOCK =
+      Reply.error("TRYAGAIN a transaction has locked a key of this command; it was not run");
+
   private final long seed;
   private final CommandExecutor executor;
+  private final LockChecks locks;
   private final WatchedVersions watchedVersions;
   private final Deduplicator deduplicator;
   private final BlockingService blocking;
@@ -89,6 +100,7 @@ public final class ShardStateMachine {
   private final PrefetchHints prefetchHints = new PrefetchHints();
   private final BatchReads reads = new BatchReads();
   private long changesAtSnapshot; // keyspace change count when the last snapshot started
+  private boolean nextReadIgnoresLocks;
 
   /** The commands of the items in the current prefetch window, by offset in the window. */
   private final @Nullable Command[] upcoming = new Command[PREFETCH_WINDOW];
@@ -107,6 +119,7 @@ public final class ShardStateMachine {
       CommandTable table, long groupSeed, Consumer<ConsistencyCheckResult> checks) {
     this.seed = groupSeed;
     this.executor = new CommandExecutor(table, state);
+    this.locks = executor.locks();
     this.watchedVersions = new WatchedVersions(executor);
     this.deduplicator = new Deduplicator(state);
     this.blocking = new BlockingService(executor, effects, deduplicator, groupSeed, state);
@@ -180,7 +193,11 @@ public final class ShardStateMachine {
       }
       case LogEntry.Advance advance -> {}
       case LogEntry.Sweep sweep -> {
-        sweep.keys().forEach(each -> databases.at(each.database()).expire(each.key()));
+        for (DatabaseKey each : sweep.keys()) {
+          if (!locks.isLocked(each)) {
+            databases.at(each.database()).expire(each.key());
+          }
+        }
         sweep.keys().forEach(blocking::swept);
       }
       case LogEntry.Evict evict -> evict(evict.keys());
@@ -235,6 +252,9 @@ public final class ShardStateMachine {
 
   private void evict(List<BatchItem.Watched> keys) {
     for (BatchItem.Watched each : keys) {
+      if (locks.isLocked(new DatabaseKey(each.database(), each.key()))) {
+        continue;
+      }
       long before = databases.stats().evicted();
       databases.at(each.database()).evict(each.key(), each.version());
       if (databases.stats().evicted() != before) {
@@ -278,6 +298,7 @@ public final class ShardStateMachine {
     Reply[] replies = new Reply[items.size()];
     int newWaiters = 0;
     int lastLoggedPosition = 0;
+    LockDeferrals deferrals = null;
     reads.beginBatch();
     int logged = 0; // unlogged reads must not shift the PRNG seeds of logged items
     for (int i = 0; i < replies.length; i++) {
@@ -298,10 +319,22 @@ public final class ShardStateMachine {
       }
       BatchItem item = items.get(i);
       if (item instanceof BatchItem.Chunked chunked) {
-        ByteString packed = state.chunkedCommands.take(chunked.chunkedId());
+        ByteString packed = state.chunkedCommands.peek(chunked.chunkedId());
         item = packed.isEmpty() ? chunked : EntryCodec.unpack(packed);
         upcoming[offset] = addPrefetchHint(item);
         prefetch();
+      }
+      if (deferrals != null || !locks.isEmpty()) {
+        deferrals = deferrals == null ? new LockDeferrals(locks) : deferrals;
+        if (deferrals.defers(item, executor.observer().mayDeferRead(i))) {
+          replies[i] = Reply.DEFERRED;
+          logged += item instanceof BatchItem.LocalRead ? 0 : 1;
+          listener.itemCompleted();
+          continue;
+        }
+      }
+      if (items.get(i) instanceof BatchItem.Chunked chunked) {
+        state.chunkedCommands.remove(chunked.chunkedId());
       }
       executor.observer().itemStarted(i);
       trackAccess(executor.observer().usesKeys(i));
@@ -320,7 +353,14 @@ public final class ShardStateMachine {
       listener.itemCompleted();
     }
     int exhaustedAt = executor.isExhausted() ? lastLoggedPosition : -1;
-    return new EntryResult(replies, exhaustedAt, reads.isExhausted(), newWaiters, false);
+    return new EntryResult(
+        replies,
+        exhaustedAt,
+        reads.isExhausted(),
+        newWaiters,
+        false,
+        deferrals != null && deferrals.any(),
+        deferrals != null && deferrals.anyLogged());
   }
 
   /**
@@ -413,6 +453,9 @@ public final class ShardStateMachine {
   private Reply readInBatch(List<BatchItem> items, int position, BatchItem.LocalRead read) {
     if (reads.isExhausted() && executor.observer().mayDeferRead(position)) {
       return Reply.DEFERRED;
+    }
+    if (locks.mustWait(read)) {
+      return READ_MET_LOCK;
     }
     long randomSeed = DeterministicRandom.seed(seed, state.index, ~position);
     Reply reply =
@@ -521,6 +564,11 @@ public final class ShardStateMachine {
     return participant;
   }
 
+  /** The checks against the locks of transactions across shards. */
+  public LockChecks locks() {
+    return locks;
+  }
+
   /** The effects of applied entries on blocked clients. */
   public BlockedClientEffects effects() {
     return effects;
@@ -575,9 +623,10 @@ public final class ShardStateMachine {
    * @param nowMillis the time of the read, in Unix milliseconds; the replicated clock is used if it
    *     is later
    * @param randomSeed PRNG seed for commands with random replies
-   * @return the reply, or null if the read encountered an expiration time between the replicated
-   *     clock and now; an {@link LogEntry.Advance} to at least {@code nowMillis} must then be
-   *     applied before retrying with the same time
+   * @return the reply; {@link Reply#DEFERRED} if it must wait for a lock; or null if the read
+   *     encountered an expiration time between the replicated clock and now; an {@link
+   *     LogEntry.Advance} to at least {@code nowMillis} must then be applied before retrying with
+   *     the same time
    */
   public @Nullable Reply read(Command command, byte[][] argv, long nowMillis, long randomSeed) {
     return read(command, argv, Permissions.ALL, nowMillis, randomSeed);
@@ -597,10 +646,33 @@ public final class ShardStateMachine {
       Scope scope,
       long nowMillis,
       long randomSeed) {
+    locks.ignore(nextReadIgnoresLocks);
+    nextReadIgnoresLocks = false;
+    try {
+      return locks.mustWait(scope, command, argv)
+          ? Reply.DEFERRED
+          : readUnlocked(command, argv, caller, scope, nowMillis, randomSeed);
+    } finally {
+      locks.ignore(false);
+    }
+  }
+
+  private @Nullable Reply readUnlocked(
+      Command command,
+      byte[][] argv,
+      Permissions caller,
+      Scope scope,
+      long nowMillis,
+      long randomSeed) {
     if (command.equals(StepCodec.UNLOGGED)) {
       return participant.read(argv, nowMillis, reads.limitBytes());
     }
     return executor.read(command, argv, caller, scope, nowMillis, randomSeed, reads.limitBytes());
+  }
+
+  /** Sets whether the next read may be stale, and thus see part of a transaction across shards. */
+  public void ignoreLocksInNextRead(boolean on) {
+    nextReadIgnoresLocks = on;
   }
 
   /** Sets the leader's time in Unix microseconds, which refines the TIME of subsequent reads. */
@@ -757,10 +829,23 @@ public final class ShardStateMachine {
   }
 
   /**
-   * Returns up to {@code limit} keys that expire at or before this time, for the leader's {@link
-   * LogEntry.Sweep}.
+   * Returns up to {@code limit} unlocked keys that expire at or before this time, for the leader's
+   * {@link LogEntry.Sweep}.
    */
   public List<DatabaseKey> due(long nowMillis, int limit) {
+    if (locks.isEmpty()) {
+      return dueKeys(nowMillis, limit);
+    }
+    if (state.transactions.isWholeShardLocked()) {
+      return List.of();
+    }
+    return dueKeys(nowMillis, limit + state.transactions.lockedKeys()).stream()
+        .filter(key -> !locks.isLocked(key))
+        .limit(limit)
+        .toList();
+  }
+
+  private List<DatabaseKey> dueKeys(long nowMillis, int limit) {
     List<Keyspace> longestOverdueFirst = new ArrayList<>(databases.all());
     longestOverdueFirst.sort(Comparator.comparingLong(Keyspace::firstExpiresAtMillis));
     List<DatabaseKey> keys = new ArrayList<>();
@@ -814,10 +899,15 @@ public final class ShardStateMachine {
     List<BatchItem.Watched> keys = new ArrayList<>();
     DeterministicRandom random =
         new DeterministicRandom(DeterministicRandom.seed(seed, state.index, nowMillis));
-    new EvictionSampler(databases, nowMillis, random::next)
-        .choose(
-            bytes,
-            (database, key, version) -> keys.add(new BatchItem.Watched(key, version, database)));
+    if (state.transactions.isWholeShardLocked()) {
+      return keys;
+    }
+    EvictionSampler sampler = new EvictionSampler(databases, nowMillis, random::next);
+    if (!locks.isEmpty()) {
+      sampler.exempt((database, key) -> locks.isLocked(new DatabaseKey(database, key)));
+    }
+    sampler.choose(
+        bytes, (database, key, version) -> keys.add(new BatchItem.Watched(key, version, database)));
     return keys;
   }
 

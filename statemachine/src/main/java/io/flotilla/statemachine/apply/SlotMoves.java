@@ -39,7 +39,8 @@ import org.jspecify.annotations.Nullable;
  * <p>Arriving and frozen keys are hidden in the shard's own keyspace, so snapshots and digests
  * include them and the cost of a cutover depends only on the number of slots. Migrations are
  * numbered, and a shard takes part in one at a time; steps of an earlier migration are ignored.
- * Only FINISH ends a freeze. A database other than 0 moves whole, with its anchor slot.
+ * FREEZE does nothing while a transaction holds locks in its slots. Only FINISH ends a freeze. A
+ * database other than 0 moves whole, with its anchor slot.
  *
  * <p><b>Time.</b> Arriving keys follow the source's clock until they are sealed, at which point all
  * keys that have expired by that clock are deleted. The destination's clock is never changed, so a
@@ -161,7 +162,9 @@ public final class SlotMoves {
 
   private void freeze(long number, MoveStep.Freeze freeze) {
     SlotSet slots = EntryCodec.slots(freeze.getSlotsList());
-    if (mayBegin(number) && slots.stream().allMatch(state.ownership::owns)) {
+    if (mayBegin(number)
+        && slots.stream().allMatch(state.ownership::owns)
+        && !executor.locks().blocks(LockFootprint.of(slots))) {
       end(number);
       databases().expireAll(slots);
       blocking.serve();

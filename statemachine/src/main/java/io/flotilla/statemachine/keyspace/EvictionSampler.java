@@ -5,7 +5,9 @@ import io.flotilla.statemachine.expiry.Expirable;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
+import java.util.function.BiPredicate;
 import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Selects keys to evict, on the leader. It modifies nothing: the selection goes through the log.
@@ -44,6 +46,7 @@ public final class EvictionSampler {
   private final MemorySettings settings;
   private final long nowMillis;
   private final LongSupplier random;
+  private @Nullable BiPredicate<Integer, byte[]> isExempt;
 
   /** The number of keys to sample from. */
   private final long population;
@@ -58,6 +61,11 @@ public final class EvictionSampler {
     this.nowMillis = nowMillis;
     this.random = random;
     this.population = databases.all().stream().mapToLong(this::populationOf).sum();
+  }
+
+  /** Never selects the keys that this accepts, given their database and name. */
+  public void exempt(BiPredicate<Integer, byte[]> keys) {
+    isExempt = keys;
   }
 
   private long populationOf(Keyspace keyspace) {
@@ -170,7 +178,8 @@ public final class EvictionSampler {
     }
 
     private void drawn(Keyspace keyspace, KeyEntry entry) {
-      if (settings.policy().evictsAnyKey() || entry.keyExpiresAtMillis() != Expirable.NEVER) {
+      if ((settings.policy().evictsAnyKey() || entry.keyExpiresAtMillis() != Expirable.NEVER)
+          && (isExempt == null || !isExempt.test(keyspace.database(), entry.key()))) {
         sample.add(
             new Candidate(keyspace.database(), entry, keyspace.bytesOf(entry), score(entry)));
       }

@@ -21,7 +21,7 @@ import java.util.stream.Stream;
  * scripts use tabs for spaces.
  */
 final class BlockingWorkload {
-  private static final int KEYS = 4;
+  static final int KEYS = 4;
 
   private static final List<String> LOGGED =
       List.of(

@@ -41,7 +41,7 @@ import org.junit.jupiter.params.provider.CsvSource;
  * reach the same index by different routes.
  *
  * <p>A slot moves between two shards, each a {@link ReplicaTrio}, under blocked clients, expiry,
- * eviction and scripts. {@code -Dagreement.seeds=1000} runs more seeds.
+ * eviction, scripts and locks. {@code -Dagreement.seeds=1000} runs more seeds.
  */
 final class ReplicaAgreementSimulationTest {
   private static final CommandTable TABLE = new CommandTable(CommandGroups.ALL);
@@ -66,16 +66,21 @@ final class ReplicaAgreementSimulationTest {
     RESTART_RIGHT_AFTER_EXPIRY,
     SCRIPT_RAN,
     MOVE_COMMITTED,
-    MOVE_ABORTED
+    MOVE_ABORTED,
+    COMMAND_MET_LOCK,
+    FREEZE_MET_LOCK
   }
 
   @ParameterizedTest(name = "level {0}, then {1}")
-  @CsvSource({"2, 2", "2, 3", "3, 3"})
+  @CsvSource({"2, 2", "2, 3", "3, 3", "4, 4"})
   void replicasAgreeAfterEveryEntry(int firstLevel, int lastLevel) {
     Set<Event> seen = EnumSet.noneOf(Event.class);
     Set<Event> expected = EnumSet.allOf(Event.class);
     if (firstLevel < FeatureLevel.ENTRY_BUDGET) {
       expected.removeAll(Set.of(Event.CLIENT_DEFERRED, Event.COMMAND_DEFERRED));
+    }
+    if (firstLevel < FeatureLevel.CROSS_SHARD_TRANSACTIONS) {
+      expected.removeAll(Set.of(Event.COMMAND_MET_LOCK, Event.FREEZE_MET_LOCK));
     }
     int runs = Integer.getInteger("agreement.seeds", TestScale.of(15));
     for (int run = 0; run < runs || (run < MAX_RUNS && !seen.containsAll(expected)); run++) {
@@ -95,6 +100,7 @@ final class ReplicaAgreementSimulationTest {
     private final Set<Event> seen;
     private final RandomHistory history;
     private final BlockingWorkload workload;
+    private final LockWorkload locks;
     private final List<Waiter.Name> blocked = new ArrayList<>();
     private ReplicaTrio owner = new ReplicaTrio(TABLE);
     private ReplicaTrio other = new ReplicaTrio(TABLE);
@@ -107,6 +113,7 @@ final class ReplicaAgreementSimulationTest {
       this.seen = seen;
       this.history = new RandomHistory(TABLE, random);
       this.workload = new BlockingWorkload(TABLE, history, random);
+      this.locks = new LockWorkload(random);
     }
 
     void run(int firstLevel, int lastLevel) throws IOException {
@@ -115,6 +122,9 @@ final class ReplicaAgreementSimulationTest {
         commit(shard, new LogEntry.Genesis(0, new SipHash(3, 4)));
         commit(shard, new LogEntry.Raise(0, firstLevel));
         commit(shard, new LogEntry.Settle(0, Integer.MAX_VALUE, cache));
+        if (firstLevel >= FeatureLevel.CROSS_SHARD_TRANSACTIONS) {
+          commit(shard, LockWorkload.attach(shard.leader()));
+        }
       }
       commit(owner, new LogEntry.Own(0, List.of(new LogEntry.SlotRange(0, HashSlot.COUNT - 1, 1))));
       for (int move = 1; move <= MOVES; move++) {
@@ -163,6 +173,12 @@ final class ReplicaAgreementSimulationTest {
           Event.READ_RIGHT_AFTER_EXPIRY,
           justExpired && items.getFirst() instanceof BatchItem.LocalRead);
       justExpired = false;
+      if (owner.leader().featureLevel() >= FeatureLevel.CROSS_SHARD_TRANSACTIONS
+          && random.nextInt(3) == 0) {
+        items = new ArrayList<>(items);
+        items.add(random.nextInt(items.size() + 1), locks.next(owner.leader()));
+      }
+      note(Event.COMMAND_MET_LOCK, owner.leader().locks().mustWait(items.getFirst()));
       long index = owner.leader().appliedIndex() + 1;
       List<Reply> replies =
           commit(owner, new LogEntry.Batch(BATCH, nowMillis, items, budget())).replies();
@@ -252,6 +268,14 @@ final class ReplicaAgreementSimulationTest {
                   .setNumber(number)
                   .setFreeze(MoveStep.Freeze.newBuilder().addAllSlots(EntryCodec.ranges(SLOTS)));
           commit(owner, new LogEntry.Move(nowMillis, freeze.build()));
+          if (!owner.leader().moves().status(number).getTakesPart()) {
+            seen.add(Event.FREEZE_MET_LOCK);
+            commit(
+                owner,
+                new LogEntry.Batch(
+                    BATCH, nowMillis, locks.aborts(owner.leader()), EntryBudget.UNLIMITED));
+            commit(owner, new LogEntry.Move(nowMillis, freeze.build()));
+          }
         }
         steps(random.nextInt(4));
         commit(other, new LogEntry.Move(nowMillis, export.next(1 + random.nextInt(2000))));

@@ -1,0 +1,334 @@
+package io.flotilla.node.shard;
+
+import io.flotilla.node.consensus.Failure;
+import io.flotilla.statemachine.apply.LockChecks;
+import io.flotilla.statemachine.apply.LockFootprint;
+import io.flotilla.statemachine.log.BatchItem;
+import io.flotilla.statemachine.transactions.StepCodec;
+import io.flotilla.statemachine.transactions.StepResult.Refusal;
+import io.flotilla.statemachine.transactions.TransactionStep;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.NavigableMap;
+import java.util.Set;
+import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The leader's queue of requests that wait for the locks of transactions across shards, in arrival
+ * order. It only provides fairness and saves log entries: the state machine enforces the locks.
+ *
+ * <p>A request enters after an entry has deferred it, and returns to the {@link WriteQueue} once
+ * its keys are unlocked. A LOCK step also waits for the earlier waiters that need one of its keys,
+ * so it cannot starve them, and it enters without being logged. One that may not wait is refused
+ * instead. A LOCK that has returned keeps its position until its entry is applied, so each release
+ * of a hot key logs only the next LOCK.
+ *
+ * <p>This cannot deadlock: every waiter ultimately waits for a transaction that holds locks here,
+ * which waits only at later shards and passes this queue.
+ *
+ * <p>Invariants: the later requests of a waiter's connection wait behind it, and no earlier one is
+ * in a batch. Waiting requests do not count toward the shard's {@link Backpressure}.
+ *
+ * <p>Guarded by the proposer's lock. Methods that take the {@link LockChecks} run on the shard
+ * loop.
+ */
+final class LockWaits {
+  static final Failure TIMED_OUT =
+      new Failure.Overloaded("timed out waiting for a key that a transaction has locked");
+
+  private final Backpressure backpressure;
+  private final long maxWaitNanos;
+  private final NavigableMap<Long, Wait> byTicket = new TreeMap<>();
+  private final Map<ShardStrand, Wait> byStrand = new HashMap<>();
+
+  /** A connection's next run has another strand, and names the command that it follows. */
+  private final Map<CommandId, Wait> byCommand = new HashMap<>();
+
+  /** Includes the keys of all waits. */
+  private LockFootprint awaited = new LockFootprint();
+
+  private long lastTicket;
+  private long reviewedReleases;
+  private volatile boolean empty = true;
+  private volatile boolean changed;
+
+  private record CommandId(long sender, long number) {}
+
+  /** A request with those that must follow it, or a claim, which has none. */
+  private static final class Wait {
+    final long ticket;
+    final LockFootprint footprint;
+    final List<Request> requests = new ArrayList<>(2);
+    TransactionStep.@Nullable Lock lock;
+
+    /** Whether it is a LOCK that has returned to the write queue. */
+    boolean returned;
+
+    Wait(long ticket, LockFootprint footprint) {
+      this.ticket = ticket;
+      this.footprint = footprint;
+    }
+  }
+
+  LockWaits(Backpressure backpressure, long maxWaitNanos) {
+    this.backpressure = backpressure;
+    this.maxWaitNanos = maxWaitNanos;
+  }
+
+  /** Thread-safe. */
+  boolean isEmpty() {
+    return empty;
+  }
+
+  /** Whether a {@link #review} may end a wait even if no lock was released. Thread-safe. */
+  boolean needsReview() {
+    return changed;
+  }
+
+  // ------------------------------------------------------------------------------ entering
+
+  /**
+   * Takes a request that is about to join a batch, if it follows a waiter of its connection or is a
+   * LOCK that may overtake a waiter. Its bytes must count toward the shard's backpressure.
+   */
+  boolean intercept(Request request, long nowNanos) {
+    if (empty) {
+      return false;
+    }
+    if (follow(request)) {
+      return true;
+    }
+    BatchItem.Forwarded item = request.forwarded();
+    if (request.step != TransactionStep.Kind.LOCK
+        || request.lockTicket != 0
+        || item == null
+        || item.continuesRun()) {
+      return false;
+    }
+    LockFootprint footprint = LockFootprint.of(lockOf(request));
+    if (!awaited.overlaps(footprint)) {
+      return false;
+    }
+    enter(request, footprint, nowNanos);
+    changed = true;
+    return true;
+  }
+
+  /**
+   * Takes the deferred requests that would meet a lock again, and returns the others. Their bytes
+   * must count toward the shard's backpressure.
+   */
+  List<Request> takeBlocked(List<Request> deferred, LockChecks locks, long nowNanos) {
+    List<Request> others = new ArrayList<>();
+    Set<ShardStrand> seen = new HashSet<>();
+    for (Request request : deferred) {
+      if (follow(request)) {
+        continue;
+      }
+      if (seen.add(request.strand()) && locks.mustWait(request.unpackedItem())) {
+        enter(request, locks.footprint(request.unpackedItem()), nowNanos);
+      } else {
+        others.add(request);
+      }
+    }
+    return others;
+  }
+
+  private boolean follow(Request request) {
+    Wait wait = byStrand.get(request.strand());
+    BatchItem.Forwarded item = request.forwarded();
+    if (wait == null && item != null && item.predecessor() != 0) {
+      wait = byCommand.get(new CommandId(item.sender(), item.predecessor()));
+    }
+    if (wait != null) {
+      append(wait, request);
+    }
+    return wait != null;
+  }
+
+  private void enter(Request request, LockFootprint footprint, long nowNanos) {
+    if (request.lockTicket == 0) {
+      request.lockTicket = ++lastTicket;
+      request.lockDeadlineNanos = nowNanos + maxWaitNanos;
+    }
+    Wait wait = add(request.lockTicket, footprint);
+    wait.lock = request.step == TransactionStep.Kind.LOCK ? lockOf(request) : null;
+    append(wait, request);
+  }
+
+  private Wait add(long ticket, LockFootprint footprint) {
+    Wait wait = new Wait(ticket, footprint);
+    byTicket.put(ticket, wait);
+    awaited.addAll(footprint);
+    empty = false;
+    return wait;
+  }
+
+  private void append(Wait wait, Request request) {
+    wait.requests.add(request);
+    byStrand.put(request.strand(), wait);
+    BatchItem.Forwarded item = request.forwarded();
+    if (item != null) {
+      byCommand.put(new CommandId(item.sender(), item.number()), wait);
+    }
+    backpressure.release(request.bytes);
+  }
+
+  private static TransactionStep.Lock lockOf(Request request) {
+    return (TransactionStep.Lock) StepCodec.decode(request.argv());
+  }
+
+  /**
+   * Holds back the LOCKs on these keys for something that waits elsewhere, until {@link #remove}.
+   *
+   * @param first whether it also precedes the LOCKs that are already waiting
+   * @return its ticket
+   */
+  long claim(LockFootprint footprint, boolean first) {
+    lastTicket++;
+    return add(first ? -lastTicket : lastTicket, footprint).ticket;
+  }
+
+  // ------------------------------------------------------------------------------ leaving
+
+  /** Removes a claim, or a LOCK that had returned. Does nothing if it is no longer there. */
+  void remove(long ticket) {
+    if (byTicket.remove(ticket) != null) {
+      empty = byTicket.isEmpty();
+      changed = !empty;
+      awaited = empty ? new LockFootprint() : awaited;
+    }
+  }
+
+  /** Removes the LOCKs that had returned and whose batch has now been applied or has failed. */
+  void completed(WriteBatch batch) {
+    if (empty || !batch.hasSteps()) {
+      return;
+    }
+    for (Request request : batch.requests()) {
+      Wait wait = request.lockTicket == 0 ? null : byTicket.get(request.lockTicket);
+      if (wait != null && wait.returned) {
+        remove(wait.ticket);
+      }
+    }
+  }
+
+  /**
+   * Ends the waits that may end now, and refuses the LOCKs that may neither wait nor overtake.
+   *
+   * @return the requests that return to the write queue, which count toward backpressure again
+   */
+  List<Request> review(LockChecks locks) {
+    if (!changed && reviewedReleases == locks.releases()) {
+      return List.of();
+    }
+    reviewedReleases = locks.releases();
+    List<Request> returning = new ArrayList<>();
+    LockFootprint earlier = new LockFootprint();
+    LockFootprint aboutToBeLocked = new LockFootprint();
+    for (Wait wait : List.copyOf(byTicket.values())) {
+      boolean stays =
+          wait.requests.isEmpty()
+              || wait.returned
+              || reviewWaiter(wait, locks, earlier, aboutToBeLocked, returning);
+      if (!stays) {
+        remove(wait.ticket);
+        continue;
+      }
+      earlier.addAll(wait.footprint);
+      if (wait.returned) {
+        aboutToBeLocked.addAll(wait.footprint);
+      }
+    }
+    awaited = earlier;
+    changed = false;
+    return returning;
+  }
+
+  /** Returns whether it keeps its position. */
+  private boolean reviewWaiter(
+      Wait wait,
+      LockChecks locks,
+      LockFootprint earlier,
+      LockFootprint aboutToBeLocked,
+      List<Request> returning) {
+    TransactionStep.Lock lock = wait.lock;
+    if (lock == null) {
+      if (wait.requests.getFirst().replyIfAbandoned() == null
+          && (locks.blocks(wait.footprint) || aboutToBeLocked.overlaps(wait.footprint))) {
+        return true;
+      }
+    } else if (!lock.waits()) {
+      if (earlier.overlaps(wait.footprint) && !locks.isHolder(lock.id())) {
+        refuse(take(wait), returning);
+        return false;
+      }
+    } else if (locks.isHolder(lock.id())
+        ? locks.mustWait(wait.requests.getFirst().unpackedItem())
+        : earlier.overlaps(wait.footprint) || locks.blocks(wait.footprint)) {
+      return true;
+    }
+    returning.addAll(take(wait));
+    wait.returned = lock != null;
+    return wait.returned;
+  }
+
+  private static void refuse(List<Request> requests, List<Request> returning) {
+    Request lock = requests.getFirst();
+    BatchSlice.sendReply(lock, Refusal.CONFLICT.toReply());
+    for (Request request : requests.subList(1, requests.size())) {
+      if (request.step == TransactionStep.Kind.EVALUATE && request.strand().equals(lock.strand())) {
+        BatchSlice.sendReply(request, Refusal.LOCKS_LOST.toReply());
+      } else {
+        returning.add(request);
+      }
+    }
+  }
+
+  private List<Request> take(Wait wait) {
+    for (Request request : wait.requests) {
+      backpressure.reserve(request.bytes);
+      byStrand.remove(request.strand());
+      BatchItem.Forwarded item = request.forwarded();
+      if (item != null) {
+        byCommand.remove(new CommandId(item.sender(), item.number()), wait);
+      }
+    }
+    return wait.requests;
+  }
+
+  /** Removes the requests that have waited too long. They count toward backpressure again. */
+  List<Request> removeExpired(long nowNanos) {
+    if (empty) {
+      return List.of();
+    }
+    List<Request> expired = new ArrayList<>();
+    for (Wait wait : List.copyOf(byTicket.values())) {
+      if (wait.requests.isEmpty() || wait.returned) {
+        continue;
+      }
+      Request first = wait.requests.getFirst();
+      if (nowNanos - first.lockDeadlineNanos >= 0) {
+        expired.addAll(take(wait));
+        remove(wait.ticket);
+      } else if (first.withdrawn) {
+        changed = true;
+      }
+    }
+    return expired;
+  }
+
+  /** Removes everything, and returns the waiting requests. They count toward backpressure again. */
+  List<Request> removeAll() {
+    List<Request> all = new ArrayList<>();
+    for (Wait wait : List.copyOf(byTicket.values())) {
+      all.addAll(wait.returned ? List.of() : take(wait));
+      remove(wait.ticket);
+    }
+    return all;
+  }
+}

@@ -1,0 +1,122 @@
+package io.flotilla.node.shard;
+
+import io.flotilla.statemachine.apply.LockChecks;
+import io.flotilla.statemachine.apply.LockFootprint;
+import java.util.ArrayList;
+import java.util.Iterator;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.function.LongSupplier;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The connections whose next read waits for the locks of a transaction across shards, in arrival
+ * order. On the leader each has a claim in the {@link LockWaits}, so that new locks cannot starve
+ * it.
+ *
+ * <p>Confined to the shard loop, except for {@link #isEmpty}.
+ */
+final class LockedReads {
+  private static final long NO_CLAIM = 0;
+
+  private final ShardReplica shard;
+  private final LockChecks locks;
+  private final LongSupplier nanoTime;
+  private final long maxWaitNanos;
+  private final Map<PausedReads, Wait> waits = new LinkedHashMap<>();
+  private long reviewedReleases;
+  private volatile boolean empty = true;
+
+  private record Wait(LockFootprint footprint, long deadlineNanos, long claim) {}
+
+  LockedReads(ShardReplica shard, LockChecks locks, LongSupplier nanoTime, long maxWaitNanos) {
+    this.shard = shard;
+    this.locks = locks;
+    this.nanoTime = nanoTime;
+    this.maxWaitNanos = maxWaitNanos;
+  }
+
+  boolean isEmpty() {
+    return empty;
+  }
+
+  /**
+   * The keys of the first read, and of those that must see the same state, if one of them is
+   * locked. Otherwise null.
+   */
+  @Nullable LockFootprint blockedKeys(Iterable<Request> reads) {
+    if (locks.isEmpty()) {
+      return null;
+    }
+    Iterator<Request> each = reads.iterator();
+    Request first = each.next();
+    if (first.kind == Request.Kind.STALE_READ) {
+      return null;
+    }
+    LockFootprint footprint = footprint(first);
+    while (each.hasNext()) {
+      Request next = each.next();
+      if (!next.continuesTransaction()) {
+        break;
+      }
+      footprint.addAll(footprint(next));
+    }
+    return locks.blocks(footprint) ? footprint : null;
+  }
+
+  private LockFootprint footprint(Request read) {
+    return locks.footprint(read.scope(), read.command(), read.argv());
+  }
+
+  /** Adds the reads if the first of them must wait, and returns whether it must. */
+  boolean addIfBlocked(PausedReads reads) {
+    LockFootprint footprint = blockedKeys(reads.reads);
+    if (footprint == null) {
+      return false;
+    }
+    Request first = reads.reads.element();
+    if (first.lockDeadlineNanos == 0) {
+      first.lockDeadlineNanos = nanoTime.getAsLong() + maxWaitNanos;
+    }
+    long claim = shard.leadsOnLoop() ? shard.claimKeys(footprint, false) : NO_CLAIM;
+    waits.put(reads, new Wait(footprint, first.lockDeadlineNanos, claim));
+    empty = false;
+    return true;
+  }
+
+  /**
+   * Removes the reads whose keys are no longer locked.
+   *
+   * @param restored whether a snapshot has replaced the locks
+   */
+  List<PausedReads> removeUnblocked(boolean restored) {
+    if (!restored && reviewedReleases == locks.releases()) {
+      return List.of();
+    }
+    reviewedReleases = locks.releases();
+    return remove(wait -> !locks.blocks(wait.footprint));
+  }
+
+  List<PausedReads> removeExpired(long nowNanos) {
+    return remove(wait -> nowNanos - wait.deadlineNanos >= 0);
+  }
+
+  void clear() {
+    remove(wait -> true);
+  }
+
+  private List<PausedReads> remove(Predicate<Wait> condition) {
+    List<PausedReads> removed = new ArrayList<>();
+    waits.forEach((reads, wait) -> {
+      if (condition.test(wait)) {
+        removed.add(reads);
+        shard.releaseClaim(wait.claim);
+      }
+    });
+    removed.forEach(waits::remove);
+    empty = waits.isEmpty();
+    return removed;
+  }
+}

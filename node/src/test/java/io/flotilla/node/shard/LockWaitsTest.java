@@ -1,0 +1,424 @@
+package io.flotilla.node.shard;
+
+import static java.util.Objects.requireNonNull;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.flotilla.node.consensus.Failure;
+import io.flotilla.node.shard.hooks.ConnectionListener;
+import io.flotilla.proto.log.MoveStep;
+import io.flotilla.proto.nodes.MoveStanding;
+import io.flotilla.statemachine.bytes.Ascii;
+import io.flotilla.statemachine.bytes.HashSlot;
+import io.flotilla.statemachine.bytes.SlotSet;
+import io.flotilla.statemachine.command.Command;
+import io.flotilla.statemachine.command.DatabaseKey;
+import io.flotilla.statemachine.command.FeatureLevel;
+import io.flotilla.statemachine.command.Scope;
+import io.flotilla.statemachine.ids.ShardId;
+import io.flotilla.statemachine.log.BatchItem;
+import io.flotilla.statemachine.log.EntryCodec;
+import io.flotilla.statemachine.log.LogEntry;
+import io.flotilla.statemachine.reply.Reply;
+import io.flotilla.statemachine.transactions.Effects;
+import io.flotilla.statemachine.transactions.Operation;
+import io.flotilla.statemachine.transactions.StepCodec;
+import io.flotilla.statemachine.transactions.TransactionId;
+import io.flotilla.statemachine.transactions.TransactionStep;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+
+/** How a leader makes requests wait for the locks of transactions across shards. */
+final class LockWaitsTest {
+  private static final ShardId HOME = new ShardId("5".repeat(40));
+  private static final long MILLI = 1_000_000;
+
+  private final ProposalSettings settings = ProposalSettings.defaults();
+  private final ScriptedNode node = new ScriptedNode(settings);
+  private final ScriptedNode.Shard shard = node.lead();
+
+  /** The outcomes of all clients, in order. */
+  private final List<String> outcomes = new ArrayList<>();
+
+  private long sender;
+  private long number;
+  private int loggedItems;
+
+  @BeforeEach
+  void raiseAndRegister() {
+    var unused = shard.replica.propose(time -> new LogEntry.Raise(time, FeatureLevel.NEWEST));
+    settle();
+    CompletableFuture<Long> opened = shard.replica.openSender(ScriptedNode.SELF, 1);
+    settle();
+    sender = opened.join();
+  }
+
+  @Test
+  void connectionWaitsInOrderWithoutLoggingAgainAndDelaysNoOther() {
+    TransactionId id = lock("a");
+    new Client().write("INCR a").write("INCR b").read("GET b");
+    new Client().write("INCR c");
+    assertThat(settle()).containsExactly("INCR c: 1");
+    int logged = loggedItems;
+    assertThat(tick(100 * MILLI)).isEmpty();
+    assertThat(loggedItems).isEqualTo(logged);
+    assertThat(shard.replica.queuedBytes()).isZero();
+
+    commit(id, "SET a 10");
+    assertThat(settle()).containsExactly("COMMIT: OK", "INCR a: 11", "INCR b: 1", "GET b: 1");
+    assertThat(shard.replica.queuedBytes()).isZero();
+  }
+
+  @Test
+  void readBeforeWriteOfItsConnectionWaitsWithIt() {
+    TransactionId id = lock("a");
+    new Client().read("GET a").write("INCR b");
+    new Client().read("WATCH a").write("INCR c");
+    new Client().write("INCR d").read("GET a").read("GET d");
+    assertThat(settle()).containsExactly("INCR d: 1");
+    commit(id, "SET a 10");
+    assertThat(settle())
+        .containsSubsequence("GET a: 10", "INCR b: 1")
+        .containsSubsequence("WATCH a: array", "INCR c: 1")
+        .containsSubsequence("GET a: 10", "GET d: 1");
+  }
+
+  @Test
+  void nextRunOfConnectionWaitsBehindItsPredecessor() {
+    TransactionId id = lock("a");
+    new Client().forward("INCR a", SimulatedShard.argv("INCR", "a"), 0);
+    settle();
+    new Client().forward("INCR b", SimulatedShard.argv("INCR", "b"), number);
+    assertThat(settle()).isEmpty();
+    commit(id);
+    assertThat(settle()).containsExactly("COMMIT: OK", "INCR a: 1", "INCR b: 1");
+  }
+
+  @Test
+  void lockNeverOvertakesWaitingWrite() {
+    TransactionId id = lock("a");
+    new Client().write("INCR a");
+    settle();
+    commit(id);
+    new Client().lock(false, "a").evaluate();
+    new Client().lock(true, "a");
+    new Client().lock(false, "b");
+    assertThat(settle())
+        .contains("LOCK a: CONFLICT", "EVALUATE: LOCKS_LOST", "LOCK b: array")
+        .endsWith("INCR a: 1", "LOCK a: array");
+  }
+
+  @Test
+  void lockNeverOvertakesWaitingRead() {
+    TransactionId id = lock("a");
+    new Client().read("MGET a b");
+    assertThat(settle()).isEmpty();
+    new Client().lock(true, "b");
+    assertThat(settle()).isEmpty();
+    commit(id);
+    assertThat(settle()).containsSubsequence("MGET a b: array", "LOCK b: array");
+  }
+
+  @Test
+  void holderMayLockFurtherKeysAheadOfWaiters() {
+    TransactionId id = lock("a");
+    new Client().write("MSET a 1 b 1");
+    settle();
+    new Client().step("LOCK b", lockStep(id, false, "b"));
+    assertThat(settle()).containsExactly("LOCK b: array");
+  }
+
+  @Test
+  void waitingLocksOfHotKeyAreGrantedInOrderWithLinearLogTraffic() {
+    List<TransactionId> ids = new ArrayList<>(List.of(lock("hot")));
+    int waiters = 50;
+    int before = loggedItems;
+    for (int i = 0; i < waiters; i++) {
+      ids.add(nextId());
+      new Client().step("LOCK " + i, lockStep(ids.getLast(), true, "hot"));
+    }
+    assertThat(settle()).isEmpty();
+    for (int i = 0; i < waiters; i++) {
+      commit(ids.get(i));
+      assertThat(settle()).containsExactly("COMMIT: OK", "LOCK " + i + ": array");
+    }
+    assertThat(loggedItems - before).isLessThanOrEqualTo(3 * waiters);
+  }
+
+  @Test
+  void lockOnWholeShardIsNotStarved() {
+    TransactionId id = lock("a");
+    new Client()
+        .step(
+            "LOCK all",
+            new TransactionStep.Lock(nextId(), List.of(), List.of(), true, true, false, false));
+    settle();
+    new Client().lock(true, "b");
+    new Client().lock(false, "c");
+    commit(id);
+    assertThat(settle())
+        .containsExactlyInAnyOrder("LOCK c: CONFLICT", "COMMIT: OK", "LOCK all: array");
+  }
+
+  @Test
+  void waitEndsAtTheWriteDeadline() {
+    TransactionId id = lock("a");
+    new Client().write("INCR a").write("INCR b");
+    new Client().read("GET a");
+    settle();
+    assertThat(tick(settings.outcomeDeadlineNanos() / 2)).isEmpty();
+    assertThat(tick(settings.outcomeDeadlineNanos() / 2))
+        .containsExactlyInAnyOrder("INCR a: Overloaded", "INCR b: Overloaded", "GET a: Overloaded");
+    commit(id);
+    new Client().write("INCR a");
+    assertThat(settle()).containsExactly("COMMIT: OK", "INCR a: 1");
+    assertThat(shard.replica.queuedBytes()).isZero();
+  }
+
+  @Test
+  void waitEndsWithTheLeadership() {
+    lock("a");
+    new Client().write("INCR a");
+    settle();
+    new Client().lock(true, "a");
+    settle();
+    shard.log.loseLeadership();
+    shard.loop.runNow(() -> shard.replica.leaderChanged(null, false));
+    assertThat(settle()).containsExactly("INCR a: NotLeader", "LOCK a: NotLeader");
+    assertThat(shard.replica.queuedBytes()).isZero();
+  }
+
+  @Test
+  void staleReadDoesNotWait() {
+    lock("a");
+    new Client().send(Request.Kind.STALE_READ, "GET a", false);
+    assertThat(settle()).containsExactly("GET a: nil");
+  }
+
+  @Test
+  void readOnlyTransactionWaitsAsWhole() {
+    TransactionId id = lock("b");
+    new Client()
+        .send(Request.Kind.REPLICA_READ, "GET a", false)
+        .send(Request.Kind.REPLICA_READ, "GET b", true);
+    assertThat(settle()).isEmpty();
+    new Client().write("INCR a");
+    settle();
+    commit(id, "SET b 2");
+    assertThat(settle()).containsSubsequence("GET a: 1", "GET b: 2");
+  }
+
+  @Test
+  void unlockingStepBypassesBackpressure() {
+    TransactionId id = lock("a");
+    String large = "v".repeat(200_000);
+    for (long bytes = 0; bytes <= settings.queuedBytesMax(); bytes += large.length()) {
+      new Client().write("SET b " + large);
+    }
+    commit(id);
+    assertThat(settle()).contains("COMMIT: OK").anyMatch(each -> each.endsWith("Overloaded"));
+    assertThat(shard.replica.queuedBytes()).isZero();
+  }
+
+  @Test
+  void freezeHoldsBackNewLocksUntilItsSlotsAreUnlocked() {
+    TransactionId id = lock("{a}1");
+    CompletableFuture<MoveStanding> frozen = freezeSlotOf("a");
+    settle();
+    new Client().lock(true, "{a}2");
+    assertThat(settle()).isEmpty();
+    assertThat(frozen).isNotDone();
+    commit(id);
+    assertThat(settle()).containsExactly("COMMIT: OK", "LOCK {a}2: NOT_SERVED");
+    assertThat(frozen.join().getTakesPart()).isTrue();
+  }
+
+  @Test
+  void freezeGivesUpOnLockThatIsNotReleased() {
+    lock("{a}1");
+    CompletableFuture<MoveStanding> frozen = freezeSlotOf("a");
+    settle();
+    new Client().lock(true, "{a}2");
+    settle();
+    assertThat(tick(900 * MILLI)).containsExactly("LOCK {a}2: array");
+    assertThat(frozen.join().getTakesPart()).isFalse();
+  }
+
+  @Test
+  void lockedKeysCauseNoSweepsOrEvictions() {
+    new Client().write("SET a v PX 50");
+    settle();
+    lock("a");
+    var unused =
+        shard.replica.propose(time ->
+            new LogEntry.Settle(
+                time, 1, Map.of("maxmemory", "1", "maxmemory-policy", "allkeys-lru")));
+    shard.apply();
+    node.nanos += 1000 * MILLI;
+    node.home.now(() -> shard.replica.tick(node.nanos));
+    shard.loop.pass();
+    assertThat(shard.hasProposed()).isFalse();
+  }
+
+  private CompletableFuture<MoveStanding> freezeSlotOf(String key) {
+    SlotSet slots = SlotSet.of(IntStream.of(HashSlot.of(Ascii.bytes(key))));
+    return shard.replica.commitMoveStep(
+        MoveStep.newBuilder()
+            .setNumber(1)
+            .setFreeze(MoveStep.Freeze.newBuilder().addAllSlots(EntryCodec.ranges(slots)))
+            .build());
+  }
+
+  /** Runs the loops and the log until nothing happens, and returns the new outcomes. */
+  private List<String> settle() {
+    for (int idle = 0; idle < 5; idle++) {
+      node.advance(MILLI);
+      shard.loop.pass();
+      while (shard.hasProposed()) {
+        LogEntry entry = EntryCodec.decode(shard.log.proposed.getFirst().entry().duplicate());
+        loggedItems += entry instanceof LogEntry.Batch batch ? batch.items().size() : 0;
+        assertThat(shard.log.committed).as("the log does not spin").isLessThan(1000);
+        shard.apply();
+        idle = 0;
+      }
+    }
+    List<String> taken = List.copyOf(outcomes);
+    outcomes.clear();
+    return taken;
+  }
+
+  private List<String> tick(long afterNanos) {
+    node.nanos += afterNanos;
+    node.home.now(() -> shard.replica.tick(node.nanos));
+    return settle();
+  }
+
+  private TransactionId lock(String key) {
+    TransactionId id = nextId();
+    new Client().step("LOCK", lockStep(id, false, key));
+    assertThat(settle()).containsExactly("LOCK: array");
+    return id;
+  }
+
+  private void commit(TransactionId id, String... lines) {
+    List<Operation.Call> calls =
+        Arrays.stream(lines)
+            .map(line -> new Operation.Call(0, 0, false, argv(line), null))
+            .toList();
+    new Client().step("COMMIT", new TransactionStep.Commit(id, Effects.of(calls)));
+  }
+
+  private TransactionId nextId() {
+    return new TransactionId(HOME, sender, ++number);
+  }
+
+  private static TransactionStep lockStep(TransactionId id, boolean waits, String key) {
+    return new TransactionStep.Lock(
+        id, List.of(new DatabaseKey(Ascii.bytes(key))), List.of(), false, waits, false, true);
+  }
+
+  private static byte[][] argv(String line) {
+    return SimulatedShard.argv(line.split(" ", -1));
+  }
+
+  /** A connection at the cluster port, or a forwarded run. */
+  private final class Client implements ConnectionListener {
+    private final Strand strand = shard.replica.strand(node.home, this);
+
+    Client write(String line) {
+      return send(Request.Kind.WRITE, line, false);
+    }
+
+    Client read(String line) {
+      return send(Request.Kind.READ, line, false);
+    }
+
+    Client send(Request.Kind kind, String line, boolean continuesTransaction) {
+      Command command = requireNonNull(SimulatedShard.TABLE.find(argv(line)));
+      String label = line.substring(0, Math.min(line.length(), 20));
+      return submit(new Labeled(label, kind, command, argv(line), continuesTransaction));
+    }
+
+    Client lock(boolean waits, String key) {
+      return step("LOCK " + key, lockStep(nextId(), waits, key));
+    }
+
+    /** Piggybacks on the LOCK that was submitted last. */
+    Client evaluate() {
+      TransactionId id = new TransactionId(HOME, sender, number - 1);
+      byte[][] argv = StepCodec.encode(new TransactionStep.Evaluate(id, 1, false, 1000, List.of()));
+      return submit(new Labeled("EVALUATE", Request.Kind.READ, StepCodec.UNLOGGED, argv, false));
+    }
+
+    Client step(String label, TransactionStep step) {
+      return forward(label, StepCodec.encode(step), 0);
+    }
+
+    Client forward(String label, byte[][] argv, long predecessor) {
+      BatchItem item = new BatchItem.Single(argv);
+      return submit(
+          new Labeled(
+              label,
+              new BatchItem.Forwarded(
+                  sender, ++number, 1, false, 0, Scope.plain(0, true), item, 0, predecessor),
+              argv));
+    }
+
+    private Client submit(Request request) {
+      node.home.now(() -> strand.submit(request));
+      return this;
+    }
+
+    @Override
+    public void onRequestsCompleted() {}
+
+    @Override
+    public void onBackpressureReleased() {}
+  }
+
+  private final class Labeled extends Request {
+    private final String label;
+    private boolean continuesTransaction;
+
+    Labeled(String label, Kind kind, Command command, byte[][] argv, boolean continuesTransaction) {
+      super(kind, command, argv);
+      this.label = label;
+      this.continuesTransaction = continuesTransaction;
+    }
+
+    Labeled(String label, BatchItem.Forwarded item, byte[][] argv) {
+      super(item, SimulatedShard.TABLE.find(argv));
+      this.label = label;
+    }
+
+    @Override
+    protected boolean continuesTransaction() {
+      return continuesTransaction;
+    }
+
+    @Override
+    protected void onReply(Reply reply) {
+      outcomes.add(
+          label
+              + ": "
+              + switch (reply) {
+                case Reply.Simple simple -> simple.text();
+                case Reply.Bulk bulk -> Ascii.text(bulk.bytes());
+                case Reply.Int integer -> String.valueOf(integer.value());
+                case Reply.Nil nil -> "nil";
+                case Reply.Array array -> "array";
+                default -> reply.toString();
+              });
+    }
+
+    @Override
+    protected void failed(Failure failure) {
+      outcomes.add(label + ": " + failure.getClass().getSimpleName());
+    }
+  }
+}

@@ -1,0 +1,272 @@
+package io.flotilla.statemachine.apply;
+
+import io.flotilla.statemachine.apply.SenderWindow.Outcome;
+import io.flotilla.statemachine.apply.Senders.Sender;
+import io.flotilla.statemachine.blocking.Waiter;
+import io.flotilla.statemachine.bytes.HashSlot;
+import io.flotilla.statemachine.command.Command;
+import io.flotilla.statemachine.command.CommandTable;
+import io.flotilla.statemachine.command.Coverage;
+import io.flotilla.statemachine.command.DatabaseArguments;
+import io.flotilla.statemachine.command.DatabaseKey;
+import io.flotilla.statemachine.command.Scope;
+import io.flotilla.statemachine.command.SortPatterns;
+import io.flotilla.statemachine.keyspace.Databases;
+import io.flotilla.statemachine.log.BatchItem;
+import io.flotilla.statemachine.transactions.Operation;
+import io.flotilla.statemachine.transactions.StepCodec;
+import io.flotilla.statemachine.transactions.TransactionId;
+import io.flotilla.statemachine.transactions.TransactionStep;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Decides which requests must wait for the locks of transactions across shards. No check changes
+ * any state.
+ *
+ * <pre>
+ *   a command, WATCH, EVALUATE without an ID           waits for the keys that it names
+ *   MULTI                                              for those of its commands, and the watched keys
+ *   a script or a SORT pattern, which cannot pause     for its slots, or its whole database
+ *   FLUSHDB, FLUSHALL, SWAPDB                          for their databases
+ *   LOCK with waits                                    for the locks of other transactions
+ *   KEYS, SCAN, DBSIZE, RANDOMKEY, all other steps     never
+ * </pre>
+ *
+ * <p>Confined to the shard loop.
+ */
+public final class LockChecks {
+  private final CommandTable table;
+  private ShardState state;
+  private boolean ignored;
+
+  LockChecks(CommandTable table, ShardState state) {
+    this.table = table;
+    this.state = state;
+  }
+
+  /** Switches to this state. */
+  void rebind(ShardState newState) {
+    state = newState;
+  }
+
+  /** Makes all keys count as unlocked, for the duration of a read that may be stale. */
+  void ignore(boolean on) {
+    ignored = on;
+  }
+
+  /** Whether nothing is locked. */
+  public boolean isEmpty() {
+    return state.transactions.isEmpty() || ignored;
+  }
+
+  /** A number that changes whenever an entry releases locks. */
+  public long releases() {
+    return state.transactions.releases();
+  }
+
+  /** Whether this attempt holds locks on the shard. */
+  public boolean isHolder(TransactionId id) {
+    return state.transactions.holder(id) != null;
+  }
+
+  boolean isLocked(DatabaseKey key) {
+    return !isEmpty() && state.transactions.holderOf(key) != null;
+  }
+
+  /** Whether one of these keys is locked. */
+  public boolean blocks(LockFootprint footprint) {
+    return !isEmpty() && footprint.meets(state.transactions);
+  }
+
+  /** Whether an item, which is not a reference to chunks, would be deferred now. */
+  public boolean mustWait(BatchItem item) {
+    if (isEmpty()) {
+      return false;
+    }
+    return item instanceof BatchItem.Forwarded forwarded
+        ? mayRun(forwarded) && mustWait(forwarded.scope(), forwarded.item())
+        : mustWait(Scope.CLUSTER, item);
+  }
+
+  private boolean mustWait(Scope scope, BatchItem item) {
+    return switch (item) {
+      case BatchItem.Single single -> mustWait(scope, find(single.argv()), single.argv());
+      case BatchItem.LocalRead read -> mustWait(scope, read.command(), read.argv());
+      default -> blocks(footprint(scope, item));
+    };
+  }
+
+  /** Whether a command or step would be deferred now. */
+  boolean mustWait(Scope scope, @Nullable Command command, byte[][] argv) {
+    if (isEmpty()) {
+      return false;
+    }
+    if (StepCodec.kindOf(argv) == TransactionStep.Kind.LOCK) {
+      TransactionStep.Lock lock = (TransactionStep.Lock) StepCodec.decode(argv);
+      return lock.waits() && state.transactions.conflict(lock) != null;
+    }
+    if (command != null && usesOneKey(command) && command.acceptsCount(argv.length)) {
+      return isLocked(new DatabaseKey(scope.database(), argv[command.singleKeyIndex()]));
+    }
+    return blocks(footprint(scope, command, argv));
+  }
+
+  /** Whether a blocked client cannot be served now. */
+  boolean mustWait(Waiter waiter) {
+    byte[][] argv = waiter.condition().retryArgv();
+    return !isEmpty() && mustWait(waiter.scope(), find(argv), argv);
+  }
+
+  /** Whether the {@link Deduplicator} may still let the item run. */
+  private boolean mayRun(BatchItem.Forwarded item) {
+    Sender sender = state.senders.find(item.sender());
+    if (sender == null
+        || item.number() < sender.window.floor()
+        || sender.window.get(item.number()) != Outcome.NOT_APPLIED) {
+      return false;
+    }
+    Outcome previous = item.hasPrevious() ? sender.window.get(item.previousNumber()) : Outcome.RAN;
+    return previous == Outcome.RAN || previous == Outcome.NOT_APPLIED;
+  }
+
+  private @Nullable Command find(byte[][] argv) {
+    return table.find(argv, state.featureLevel);
+  }
+
+  private static boolean usesOneKey(Command command) {
+    return command.singleKeyIndex() > 0
+        && !(command.body() instanceof Command.Body.Node)
+        && !hasDestination(command)
+        && !SortPatterns.isSort(command);
+  }
+
+  private static boolean hasDestination(Command command) {
+    return command.fullName().equals("move") || command.fullName().equals("copy");
+  }
+
+  // ---------------------------------------------------------------- footprints
+
+  /** The keys that an item may use. */
+  public LockFootprint footprint(BatchItem item) {
+    return item instanceof BatchItem.Forwarded forwarded
+        ? footprint(forwarded.scope(), forwarded.item())
+        : footprint(Scope.CLUSTER, item);
+  }
+
+  /** The keys that a command or step may use. */
+  public LockFootprint footprint(Scope scope, @Nullable Command command, byte[][] argv) {
+    LockFootprint footprint = new LockFootprint();
+    TransactionStep.Kind step = StepCodec.kindOf(argv);
+    if (step == null) {
+      addCommand(footprint, scope, command, argv);
+    } else if (step == TransactionStep.Kind.LOCK || step == TransactionStep.Kind.EVALUATE) {
+      addStep(footprint, StepCodec.decode(argv));
+    }
+    return footprint;
+  }
+
+  private LockFootprint footprint(Scope scope, BatchItem item) {
+    return switch (item) {
+      case BatchItem.Single single -> footprint(scope, find(single.argv()), single.argv());
+      case BatchItem.LocalRead read -> footprint(scope, read.command(), read.argv());
+      case BatchItem.Transaction transaction -> footprintOfTransaction(scope, transaction);
+      case BatchItem.Forwarded forwarded -> footprint(forwarded);
+      case BatchItem.Chunked lost -> new LockFootprint();
+    };
+  }
+
+  private LockFootprint footprintOfTransaction(Scope scope, BatchItem.Transaction transaction) {
+    LockFootprint footprint = new LockFootprint();
+    for (BatchItem.Watched watched : transaction.watched()) {
+      footprint.addKey(new DatabaseKey(watched.database(), watched.key()));
+    }
+    Scope selected = scope;
+    for (byte[][] argv : transaction.commands()) {
+      if (!DatabaseArguments.isSelect(argv)) {
+        addCommand(footprint, selected, find(argv), argv);
+        continue;
+      }
+      // At the cluster port, an import selects its database with the first command.
+      int database = DatabaseArguments.parse(argv[1]);
+      if (database != DatabaseArguments.INVALID) {
+        selected = Scope.plain(database, scope.mode() != Scope.Mode.PLAIN);
+      }
+    }
+    return footprint;
+  }
+
+  private void addStep(LockFootprint footprint, TransactionStep step) {
+    switch (step) {
+      case TransactionStep.Lock lock -> footprint.addAll(LockFootprint.of(lock));
+      case TransactionStep.Evaluate read when read.id() == null ->
+          read.operations().forEach(operation -> addOperation(footprint, operation));
+      default -> {}
+    }
+  }
+
+  private void addOperation(LockFootprint footprint, Operation operation) {
+    switch (operation) {
+      case Operation.Call call ->
+          addCommand(footprint, Scope.plain(call.database(), true), find(call.argv()), call.argv());
+      case Operation.Version version -> footprint.addKey(version.key());
+      case Operation.StreamPosition position -> footprint.addKey(position.key());
+      case Operation.Source source -> {}
+      case Operation.Environment environment -> {}
+    }
+  }
+
+  private static void addCommand(
+      LockFootprint footprint, Scope scope, @Nullable Command command, byte[][] argv) {
+    if (command == null
+        || !command.acceptsCount(argv.length)
+        || command.body() instanceof Command.Body.Node) {
+      return;
+    }
+    int database = scope.database();
+    if (command.coverage() == Coverage.NAMED_DATABASES) {
+      addDatabase(footprint, argv[1]);
+      addDatabase(footprint, argv[2]);
+    } else if (command.coverage() == Coverage.ALL_DATABASES && command.writes()) {
+      footprint.addAllDatabases();
+    } else if (command.coverage().hasUnnamedKeys() && command.writes()) {
+      footprint.addDatabase(database);
+    } else if (hasDestination(command)) {
+      footprint.addKey(new DatabaseKey(database, argv[1]));
+      footprint.addKey(
+          new DatabaseKey(
+              DatabaseArguments.destination(command, argv, database),
+              argv[command.fullName().equals("move") ? 1 : 2]));
+    } else if (SortPatterns.firstOption(scope, command, argv) != null
+        || (command.runsScript() && database != Databases.FIRST)) {
+      footprint.addDatabase(database);
+    } else {
+      addNamedKeys(footprint, database, command, argv);
+    }
+  }
+
+  private static void addDatabase(LockFootprint footprint, byte[] argument) {
+    int database = DatabaseArguments.parse(argument);
+    if (database != DatabaseArguments.INVALID) {
+      footprint.addDatabase(database);
+    }
+  }
+
+  private static void addNamedKeys(
+      LockFootprint footprint, int database, Command command, byte[][] argv) {
+    int[] keyIndexes = command.keyIndexes(argv);
+    if (keyIndexes == null) {
+      return; // The command rejects its arguments.
+    }
+    if (keyIndexes.length == 0 && command.runsScript()) {
+      footprint.addSlot(Databases.anchorSlot(Databases.FIRST)); // where scripts without keys run
+    }
+    boolean usesSlots = command.runsScript() || SortPatterns.firstOption(command, argv) != null;
+    for (int keyIndex : keyIndexes) {
+      if (usesSlots) {
+        footprint.addSlot(HashSlot.of(argv[keyIndex]));
+      } else {
+        footprint.addKey(new DatabaseKey(database, argv[keyIndex]));
+      }
+    }
+  }
+}
