@@ -12,6 +12,8 @@ import io.flotilla.proto.admin.Identity;
 import io.flotilla.proto.console.HistoryRequest;
 import io.flotilla.proto.console.NodeHistory;
 import io.flotilla.proto.metadata.MetadataVerdict;
+import io.flotilla.proto.nodes.AddCutEffectsRequest;
+import io.flotilla.proto.nodes.AddCutEffectsResponse;
 import io.flotilla.proto.nodes.AdoptRequest;
 import io.flotilla.proto.nodes.AdoptResponse;
 import io.flotilla.proto.nodes.AppointCutResponse;
@@ -22,6 +24,7 @@ import io.flotilla.proto.nodes.CheckResponse;
 import io.flotilla.proto.nodes.CloseReplicaRequest;
 import io.flotilla.proto.nodes.CloseReplicaResponse;
 import io.flotilla.proto.nodes.CutCount;
+import io.flotilla.proto.nodes.CutEffects;
 import io.flotilla.proto.nodes.CutPiece;
 import io.flotilla.proto.nodes.CutRequest;
 import io.flotilla.proto.nodes.DoubtRequest;
@@ -301,6 +304,32 @@ final class NodeRpcService extends NodeLinkGrpc.NodeLinkImplBase {
                       request.getCutId(),
                       RpcHandlers.timeout(MAX_TIMEOUT));
           return MakeCutResponse.newBuilder().setTerm(at.term()).setIndex(at.index()).build();
+        });
+  }
+
+  @Override
+  public void readCutEffects(CutRequest request, StreamObserver<CutEffects> out) {
+    StreamingResponse.run(
+        self(),
+        out,
+        executor,
+        messages ->
+            node.backup()
+                .backupSnapshots()
+                .readEffects(group(request.getGroupId()), request.getCutId(), messages));
+  }
+
+  @Override
+  public void addCutEffects(
+      AddCutEffectsRequest request, StreamObserver<AddCutEffectsResponse> out) {
+    respond(
+        out,
+        () -> {
+          CutRequest cut = request.getCut();
+          node.backup()
+              .backupSnapshots()
+              .addEffects(group(cut.getGroupId()), cut.getCutId(), request.getEffects());
+          return AddCutEffectsResponse.getDefaultInstance();
         });
   }
 

@@ -2,6 +2,7 @@ package io.flotilla.node.backup;
 
 import io.flotilla.proto.metadata.Node;
 import io.flotilla.proto.nodes.CutCount;
+import io.flotilla.proto.nodes.CutEffects;
 import io.flotilla.proto.nodes.CutPiece;
 import io.flotilla.proto.nodes.CutRequest;
 import io.flotilla.proto.nodes.MakeCutResponse;
@@ -29,6 +30,12 @@ public interface BackupRpc {
 
   /** Makes the leader append the CHECK entry, which ends its hold. */
   MakeCutResponse take(Node node, CutRequest request) throws IOException;
+
+  /** Waits for the snapshot and fetches the effects in its commit records. */
+  void readEffects(Node node, CutRequest request, Consumer<CutEffects> output) throws IOException;
+
+  /** Sends effects for the snapshot's shard, before its keys are counted. */
+  void addEffects(Node node, CutRequest request, CutEffects effects) throws IOException;
 
   /** Waits for the snapshot and counts its keys; the last result is the total. */
   void count(Node node, CutRequest request, Consumer<CutCount> output) throws IOException;

@@ -7,10 +7,12 @@ import io.flotilla.proto.metadata.Node;
 import io.flotilla.proto.metadata.OwnedSlots;
 import io.flotilla.proto.metadata.Shard;
 import io.flotilla.proto.nodes.CutCount;
+import io.flotilla.proto.nodes.CutEffects;
 import io.flotilla.proto.nodes.CutRequest;
 import io.flotilla.proto.nodes.MakeCutResponse;
 import io.flotilla.statemachine.bytes.HashSlot;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.BitSet;
@@ -40,6 +42,11 @@ import org.jspecify.annotations.Nullable;
  * proposed before that time, so every write acknowledged before its client sent it is also in the
  * snapshot, on any shard. A CHECK in a different term than the hold proves nothing, because another
  * node may have been leader in between; the snapshot is then abandoned.
+ *
+ * <p><b>Transactions across shards.</b> The hold covers their steps too, so the snapshots have a
+ * step only with all steps that preceded it. If a transaction's DECIDE is included, each of its
+ * other shards has either applied the effects or still holds the locks, and in the second case the
+ * home still has the commit record. The replicas replay those effects on the locked keys.
  *
  * <p>A follower is preferred as the replica, to keep the read load off the leader.
  */
@@ -233,6 +240,7 @@ final class ClusterSnapshot {
    * @throws IOException if a count fails, or if a slot is in no shard's snapshot or in two
    */
   void count() throws IOException {
+    forEachPart(this::relayEffects);
     forEachPart(part -> nodes.count(part.exporter, part.request, count -> part.count = count));
     BitSet seen = new BitSet(HashSlot.COUNT);
     for (Part part : parts) {
@@ -253,6 +261,32 @@ final class ClusterSnapshot {
       if (missing <= owned.getRange().getLast()) {
         throw new IOException("slot " + missing + " was migrating between shards");
       }
+    }
+  }
+
+  /** Passes the effects in a home's commit records to the replicas that export their shards. */
+  private void relayEffects(Part home) throws IOException {
+    try {
+      nodes.readEffects(
+          home.exporter, home.request, effects -> parts.forEach(part -> addEffects(part, effects)));
+    } catch (UncheckedIOException e) {
+      throw e.getCause();
+    }
+  }
+
+  private void addEffects(Part part, CutEffects all) {
+    List<CutEffects.Chunk> own =
+        all.getChunksList().stream()
+            .filter(chunk -> chunk.getShardId().equals(part.shard.getId()))
+            .toList();
+    if (own.isEmpty()) {
+      return;
+    }
+    try {
+      nodes.addEffects(
+          part.exporter, part.request, CutEffects.newBuilder().addAllChunks(own).build());
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
     }
   }
 

@@ -6,6 +6,7 @@ import io.flotilla.node.raft.ScheduledSnapshot;
 import io.flotilla.node.raft.storage.PinnedSnapshot;
 import io.flotilla.proto.admin.SlotRange;
 import io.flotilla.proto.nodes.CutCount;
+import io.flotilla.proto.nodes.CutEffects;
 import io.flotilla.proto.nodes.CutPiece;
 import io.flotilla.statemachine.datatypes.ModuleValue;
 import io.flotilla.statemachine.expiry.Expirable;
@@ -62,6 +63,7 @@ public final class LocalBackupSnapshots implements AutoCloseable {
   /** A snapshot and the time of its last use. */
   private static final class TrackedSnapshot {
     final ScheduledSnapshot scheduled;
+    final CommittedEffects effects = new CommittedEffects();
     volatile long lastUsedNanos = System.nanoTime();
     volatile int readers;
 
@@ -95,26 +97,57 @@ public final class LocalBackupSnapshots implements AutoCloseable {
     TrackedSnapshot tracked = tracked(group, snapshotId);
     addReaders(tracked, 1);
     try {
-      await(tracked.scheduled.started(), START_TIMEOUT);
-      PinnedSnapshot snapshot = null;
-      while (snapshot == null) {
-        snapshot = pollPinned(tracked.scheduled);
-        output.accept(CutCount.getDefaultInstance());
-      }
-      output.accept(countKeys(snapshot, slots, output));
+      PinnedSnapshot snapshot =
+          awaitPinned(tracked, () -> output.accept(CutCount.getDefaultInstance()));
+      CutCount.Builder count =
+          CutCount.newBuilder().setOfBytes(snapshot.bytes()).setIndex(snapshot.position().index());
+      output.accept(countKeys(snapshot::open, slots, tracked.effects, count, output));
     } finally {
       addReaders(tracked, -1);
     }
   }
 
-  private static CutCount countKeys(
-      PinnedSnapshot snapshot, List<SlotRange> slots, Consumer<CutCount> output)
+  private static PinnedSnapshot awaitPinned(TrackedSnapshot tracked, Runnable onProgress)
       throws IOException {
-    CutCount.Builder count =
-        CutCount.newBuilder().setOfBytes(snapshot.bytes()).setIndex(snapshot.position().index());
+    await(tracked.scheduled.started(), START_TIMEOUT);
+    PinnedSnapshot snapshot = null;
+    while (snapshot == null) {
+      snapshot = pollPinned(tracked.scheduled);
+      onProgress.run();
+    }
+    return snapshot;
+  }
+
+  /** Waits until the snapshot is pinned, then streams the effects in its commit records. */
+  public void readEffects(GroupId group, long snapshotId, Consumer<CutEffects> output)
+      throws IOException {
+    TrackedSnapshot tracked = tracked(group, snapshotId);
+    addReaders(tracked, 1);
+    try {
+      PinnedSnapshot snapshot =
+          awaitPinned(tracked, () -> output.accept(CutEffects.getDefaultInstance()));
+      SnapshotEffectsReader.read(snapshot::open, output);
+    } finally {
+      addReaders(tracked, -1);
+    }
+  }
+
+  /** Keeps effects, to replay them on the snapshot's locked keys whenever it is read. */
+  public void addEffects(GroupId group, long snapshotId, CutEffects effects) throws IOException {
+    tracked(group, snapshotId).effects.add(effects);
+  }
+
+  static CutCount countKeys(
+      Source snapshot,
+      List<SlotRange> slots,
+      CommittedEffects effects,
+      CutCount.Builder count,
+      Consumer<CutCount> output)
+      throws IOException {
     SnapshotKeyReader keys =
         SnapshotKeyReader.of(
             slots,
+            effects,
             (database, key, value, expiresAtMillis) -> {
               countKey(count, expiresAtMillis);
               requireVersion(count, RdbVersion.of(value));
@@ -131,7 +164,7 @@ public final class LocalBackupSnapshots implements AutoCloseable {
         throttled(() -> output.accept(count.setReadBytes(keys.readBytes()).build())));
     ranges(keys.owned()).forEach(count::addOwned);
     return count
-        .setReadBytes(snapshot.bytes())
+        .setReadBytes(count.getOfBytes())
         .setPartsLeftOut(keys.skippedParts())
         .setDone(true)
         .build();
@@ -190,7 +223,7 @@ public final class LocalBackupSnapshots implements AutoCloseable {
       if (snapshot == null) {
         throw new IOException("the keys in the backup snapshot have not been counted yet");
       }
-      exportKeys(snapshot::open, slots, output);
+      exportKeys(snapshot::open, slots, tracked.effects, output);
     } finally {
       addReaders(tracked, -1);
     }
@@ -201,7 +234,8 @@ public final class LocalBackupSnapshots implements AutoCloseable {
     InputStream open() throws IOException;
   }
 
-  static void exportKeys(Source snapshot, List<SlotRange> slots, Consumer<CutPiece> output)
+  static void exportKeys(
+      Source snapshot, List<SlotRange> slots, CommittedEffects effects, Consumer<CutPiece> output)
       throws IOException {
     SnapshotKeyReader[] readerRef = new SnapshotKeyReader[1];
     Consumer<ByteString> send =
@@ -217,6 +251,7 @@ public final class LocalBackupSnapshots implements AutoCloseable {
     readerRef[0] =
         SnapshotKeyReader.of(
             slots,
+            effects,
             (database, key, value, expiresAtMillis) -> {
               writer.select(database);
               writer.key(key, value, expiresAtMillis);
@@ -231,6 +266,7 @@ public final class LocalBackupSnapshots implements AutoCloseable {
       // They need their own pass, because an RDB file cannot have other keys between their parts.
       SnapshotKeyReader.of(
               slots,
+              effects,
               (database, key, value, expiresAtMillis) -> {},
               (database, key, length, expiresAtMillis) -> {
                 writer.select(database);

@@ -4,10 +4,13 @@ import com.google.protobuf.InvalidProtocolBufferException;
 import io.flotilla.node.rdbimport.RdbImport;
 import io.flotilla.proto.admin.SlotRange;
 import io.flotilla.proto.snapshot.ShardHead;
+import io.flotilla.statemachine.apply.CommitReplay;
 import io.flotilla.statemachine.bytes.ByteSource;
 import io.flotilla.statemachine.bytes.ByteSource.CorruptException;
 import io.flotilla.statemachine.bytes.HashSlot;
 import io.flotilla.statemachine.bytes.SipHash;
+import io.flotilla.statemachine.command.CommandTable;
+import io.flotilla.statemachine.commands.CommandGroups;
 import io.flotilla.statemachine.datatypes.HashValue;
 import io.flotilla.statemachine.datatypes.Value;
 import io.flotilla.statemachine.expiry.Expirable;
@@ -19,6 +22,7 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.util.BitSet;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Reads the keys to back up from a shard's snapshot, one at a time.
@@ -26,15 +30,18 @@ import java.util.List;
  * <p>Skips data that clients cannot see: keys and fields already expired at the snapshot time (a
  * restore that drops TTLs would revive them), keys in slots that the shard does not own, and
  * partial values of an unfinished import. A database other than 0 belongs to its anchor slot.
+ *
+ * <p>Keys that a committed transaction still locks are held in memory, and delivered last with its
+ * effects applied.
  */
 final class SnapshotKeyReader implements ChunkReader.KeyConsumer {
   /** Values are only passed through, so any hash key works. */
-  private static final SipHash ANY_HASH = new SipHash(0, 0);
+  static final SipHash ANY_HASH = new SipHash(0, 0);
 
   /** A few milliseconds of work. */
   private static final int PROGRESS_BYTES = 1 << 20;
 
-  /** A longer string is never held in memory. */
+  /** A longer string is not held in memory, unless effects must be replayed on it. */
   static final int MAX_WHOLE_STRING_BYTES = 4 << 20;
 
   private static final int PART_BYTES = 64 * 1024;
@@ -53,24 +60,33 @@ final class SnapshotKeyReader implements ChunkReader.KeyConsumer {
   }
 
   private final BitSet requestedSlots;
+  private final CommittedEffects effects;
   private final KeyConsumer consumer;
   private final LongStringConsumer longStrings;
   private final BitSet owned = new BitSet(HashSlot.COUNT);
+  private @Nullable CommitReplay replay;
   private long snapshotMillis;
   private long skippedParts;
   private long readBytes;
 
   private SnapshotKeyReader(
-      List<SlotRange> slots, KeyConsumer consumer, LongStringConsumer longStrings) {
+      List<SlotRange> slots,
+      CommittedEffects effects,
+      KeyConsumer consumer,
+      LongStringConsumer longStrings) {
     this.requestedSlots = slots(slots);
+    this.effects = effects;
     this.consumer = consumer;
     this.longStrings = longStrings;
   }
 
   /** Creates a reader for the given slots. */
   static SnapshotKeyReader of(
-      List<SlotRange> slots, KeyConsumer consumer, LongStringConsumer longStrings) {
-    return new SnapshotKeyReader(slots, consumer, longStrings);
+      List<SlotRange> slots,
+      CommittedEffects effects,
+      KeyConsumer consumer,
+      LongStringConsumer longStrings) {
+    return new SnapshotKeyReader(slots, effects, consumer, longStrings);
   }
 
   private static BitSet slots(List<SlotRange> ranges) {
@@ -91,6 +107,9 @@ final class SnapshotKeyReader implements ChunkReader.KeyConsumer {
   void read(InputStream snapshot, Runnable onProgress) throws IOException {
     try (InputStream in = new CountingStream(snapshot, onProgress)) {
       new ChunkReader(in).readKeys(this::readHeader);
+      if (replay != null) {
+        replay.finish(this::deliver);
+      }
     } catch (CorruptException e) {
       throw new IOException("backup snapshot is corrupt: " + e.getMessage(), e);
     }
@@ -105,16 +124,29 @@ final class SnapshotKeyReader implements ChunkReader.KeyConsumer {
     }
     snapshotMillis = header.getMachineTimeMillis();
     header.getOwnedList().forEach(range -> owned.set(range.getFirst(), range.getLast() + 1));
+    replay = CommitReplay.of(header, effects::of, () -> new CommandTable(CommandGroups.ALL));
     return this;
   }
 
   @Override
   public SipHash hash() {
-    return ANY_HASH;
+    return replay == null ? ANY_HASH : replay.hash();
   }
 
   @Override
   public void key(int database, byte[] key, Value value, long expiresAtMillis, long version) {
+    if (replay != null && replay.holds(database, key)) {
+      replay.add(database, key, value, expiresAtMillis, version);
+    } else if (!isFlushed(database)) {
+      deliver(database, key, value, expiresAtMillis);
+    }
+  }
+
+  private boolean isFlushed(int database) {
+    return replay != null && replay.flushes(database);
+  }
+
+  private void deliver(int database, byte[] key, Value value, long expiresAtMillis) {
     if (!admit(database, key, expiresAtMillis)) {
       return;
     }
@@ -129,18 +161,23 @@ final class SnapshotKeyReader implements ChunkReader.KeyConsumer {
   @Override
   public boolean readString(
       int database, byte[] key, long expiresAtMillis, int length, ByteSource content) {
-    if (length <= MAX_WHOLE_STRING_BYTES) {
+    if (length <= MAX_WHOLE_STRING_BYTES || (replay != null && replay.holds(database, key))) {
       return false;
     }
     RdbSink output =
-        admit(database, key, expiresAtMillis)
+        !isFlushed(database) && admit(database, key, expiresAtMillis)
             ? longStrings.begin(database, key, length, expiresAtMillis)
             : DISCARD;
+    copy(content, length, output);
+    return true;
+  }
+
+  /** Copies a string in parts. */
+  static void copy(ByteSource content, int length, RdbSink output) {
     for (int left = length; left > 0; left -= PART_BYTES) {
       byte[] part = content.raw(Math.min(left, PART_BYTES));
       output.write(part, 0, part.length);
     }
-    return true;
   }
 
   /** Returns whether the key belongs in the backup, and counts it if it is a partial value. */

@@ -2,13 +2,16 @@ package io.flotilla.node.rpc;
 
 import io.flotilla.node.backup.BackupRpc;
 import io.flotilla.proto.metadata.Node;
+import io.flotilla.proto.nodes.AddCutEffectsRequest;
 import io.flotilla.proto.nodes.CutCount;
+import io.flotilla.proto.nodes.CutEffects;
 import io.flotilla.proto.nodes.CutPiece;
 import io.flotilla.proto.nodes.CutRequest;
 import io.flotilla.proto.nodes.HoldWritesRequest;
 import io.flotilla.proto.nodes.MakeCutResponse;
 import io.flotilla.proto.nodes.NodeLinkGrpc.NodeLinkBlockingStub;
 import io.grpc.Context;
+import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import java.io.IOException;
 import java.time.Duration;
@@ -120,6 +123,26 @@ public final class BackupRpcClient implements BackupRpc {
   @Override
   public MakeCutResponse take(Node node, CutRequest snapshot) throws IOException {
     return invoke(node, CALL_TIMEOUT, n -> n.makeCut(snapshot));
+  }
+
+  @Override
+  public void readEffects(Node node, CutRequest snapshot, Consumer<CutEffects> output)
+      throws IOException {
+    try {
+      stream(node, n -> n.readCutEffects(snapshot), output);
+    } catch (IOException e) {
+      // A version without this call has no commit records.
+      if (Status.fromThrowable(e).getCode() != Status.Code.UNIMPLEMENTED) {
+        throw e;
+      }
+    }
+  }
+
+  @Override
+  public void addEffects(Node node, CutRequest snapshot, CutEffects effects) throws IOException {
+    AddCutEffectsRequest request =
+        AddCutEffectsRequest.newBuilder().setCut(snapshot).setEffects(effects).build();
+    Object unused = invoke(node, CALL_TIMEOUT, n -> n.addCutEffects(request));
   }
 
   @Override

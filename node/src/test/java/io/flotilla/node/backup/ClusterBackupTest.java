@@ -10,6 +10,7 @@ import io.flotilla.proto.metadata.MetadataState;
 import io.flotilla.proto.metadata.Node;
 import io.flotilla.proto.metadata.Shard;
 import io.flotilla.proto.nodes.CutCount;
+import io.flotilla.proto.nodes.CutEffects;
 import io.flotilla.proto.nodes.CutPiece;
 import io.flotilla.proto.nodes.CutRequest;
 import io.flotilla.proto.nodes.MakeCutResponse;
@@ -122,6 +123,7 @@ final class ClusterBackupTest {
 
     SnapshotKeyReader.of(
             List.of(SlotRange.getDefaultInstance()),
+            new CommittedEffects(),
             (database, key, value, expiresAtMillis) -> keys.incrementAndGet(),
             (database, key, length, expiresAtMillis) -> SnapshotKeyReader.DISCARD)
         .read(new ByteArrayInputStream(snapshot.toByteArray()), reports::incrementAndGet);
@@ -156,6 +158,7 @@ final class ClusterBackupTest {
     LocalBackupSnapshots.exportKeys(
         () -> new ByteArrayInputStream(snapshot.toByteArray()),
         List.of(),
+        new CommittedEffects(),
         piece -> exported.writeBytes(piece.getKeys().toByteArray()));
 
     ByteArrayOutputStream expected = new ByteArrayOutputStream();
@@ -193,6 +196,12 @@ final class ClusterBackupTest {
     public MakeCutResponse take(Node node, CutRequest request) {
       return MakeCutResponse.newBuilder().setTerm(1).build();
     }
+
+    @Override
+    public void readEffects(Node node, CutRequest request, Consumer<CutEffects> output) {}
+
+    @Override
+    public void addEffects(Node node, CutRequest request, CutEffects effects) {}
 
     @Override
     public void count(Node node, CutRequest request, Consumer<CutCount> output) {
