@@ -79,7 +79,8 @@ final class ArchitectureTest {
           "shard.readindex",
           "tls",
           "tracking",
-          "training");
+          "training",
+          "transactions");
 
   /** The packages that assemble a node from the others. */
   private static final List<String> WIRING = List.of("server", "training", "recovery");
@@ -155,6 +156,7 @@ final class ArchitectureTest {
         ForbiddenDependencies.of(
             "console", root + ".session..", root + ".raft..", root + ".admin.."),
         ForbiddenDependencies.of("rpc", root + ".admin.."),
+        ForbiddenDependencies.of("transactions", root + ".session..", root + ".raft.."),
         ForbiddenDependencies.of("forwarding", root + ".session..", root + ".raft.."),
         ForbiddenDependencies.of(
             "sentinel", root + ".commands..", root + ".pubsub..", root + ".raft.."),

@@ -129,15 +129,16 @@ final class CutOverTest extends FollowFixture {
     Source source = source();
     FollowProcess cutOver = cutOver(source.url(), WAIT_FOR_FILE);
     cutOver.awaitOutput("Ready to cut over");
+    select(source, 3).call("SET other v");
     source.call("MSET a 1 b 2");
     awaitInFlotilla("GET b", "2");
     confirm();
 
     assertThat(cutOver.awaitExit(11))
-        .contains("cross-slot: ", "MSET (1)")
-        .doesNotContain("Stopping writes");
+        .contains("other-databases: ")
+        .doesNotContain("cross-slot: ", "Stopping writes");
     assertThat(follow(source.url(), "--check", "--output=json").awaitExit(1))
-        .contains("\"state\" : \"blocked\"", "\"name\" : \"cross-slot\"");
+        .contains("\"state\" : \"blocked\"", "\"name\" : \"other-databases\"", "MSET (1)");
     assertThat(source.call("SET a 2")).isEqualTo("OK");
   }
 

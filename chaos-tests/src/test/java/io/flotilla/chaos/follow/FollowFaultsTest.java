@@ -74,14 +74,14 @@ final class FollowFaultsTest extends FollowFixture {
     corruptCopy("extra", source.call("DUMP expiring"), 0);
     corruptCopy("expiring", source.call("DUMP expiring"), 4_100_000_000_000L);
 
-    assertThat(cutOver(source.url(), "--accept=cross-slot").awaitExit(0))
+    assertThat(cutOver(source.url()).awaitExit(0))
         .doesNotContain("does not support")
         .contains(
             "0 differ",
             "Use the plain port",
             "SUNIONSTORE (",
             "ZUNIONSTORE (",
-            "CROSSSLOT",
+            "They are atomic",
             "'allkeys-lru' at the source and 'noeviction' here",
             "CONFIG SET min-replicas-to-write 0",
             "CONFIG SET min-replicas-max-lag 0");
@@ -156,7 +156,7 @@ final class FollowFaultsTest extends FollowFixture {
     replica.call("SET b new");
 
     awaitSameContent(replica);
-    assertThat(cutOver(replica.url(), "--accept=cross-slot").awaitExit(0)).contains("3 keys");
+    assertThat(cutOver(replica.url()).awaitExit(0)).contains("3 keys");
   }
 
   @Test

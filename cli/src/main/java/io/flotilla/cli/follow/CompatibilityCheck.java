@@ -42,6 +42,9 @@ final class CompatibilityCheck {
 
   private static final int SAVE_LEVEL = 4;
 
+  /** From this feature level on, a request may use keys of several shards. */
+  private static final int CROSS_SHARD_LEVEL = 4;
+
   /** Commands of maintenance and monitoring tools, and optional parts of a client's handshake. */
   private static final Pattern NOT_ESSENTIAL =
       Pattern.compile(
@@ -112,13 +115,14 @@ final class CompatibilityCheck {
     return report.build();
   }
 
-  private void replication(ClusterStatus status, FollowCheckpoint state) {
+  private void replication(ClusterStatus status, FollowCheckpoint state) throws IOException {
     if (state.getScanOnly()) {
       report.addFindings(
           ScanDowntime.describe(source, mapping, Duration.ofMillis(state.getComparisonMillis())));
-      if (!source.isCluster() && status.getShardsCount() > 1) {
+      if (!source.isCluster() && hasOneSlotRule(status)) {
         report.addFindings(
-            "Without PSYNC, writes that will fail with CROSSSLOT cannot be detected. Check the application, or use one shard.");
+            "Without PSYNC, writes that will fail with CROSSSLOT cannot be detected. Check the application. "
+                + crossSlotAdvice(status));
       }
     }
     source
@@ -172,10 +176,7 @@ final class CompatibilityCheck {
     if (source.isCluster()) {
       return;
     }
-    boolean split =
-        report.getPort().equals("cluster")
-            || status.getShardsCount() > 1
-            || target.setting("flotilla-plain-split").equals("yes");
+    boolean split = hasOneSlotRule(status);
     if (!multiSlotWrites.isEmpty()) {
       String writes =
           "Writes to several slots of database 0: "
@@ -186,8 +187,10 @@ final class CompatibilityCheck {
       if (split) {
         block(
             Blocker.CROSS_SLOT,
-            writes
-                + ". They will fail with CROSSSLOT. Use hash tags, or the plain port with one shard or another database.");
+            writes + ". They will fail with CROSSSLOT. " + crossSlotAdvice(status));
+      } else if (status.getFeatureLevel() >= CROSS_SHARD_LEVEL) {
+        report.addFindings(
+            writes + ". They are atomic, but slower when their keys are on several shards.");
       } else {
         report.addFindings(
             writes + ". They work at the plain port while the cluster has one shard.");
@@ -200,6 +203,23 @@ final class CompatibilityCheck {
               + names(reads)
               + ".");
     }
+  }
+
+  /** Whether the application's port rejects keys of several slots in database 0. */
+  private boolean hasOneSlotRule(ClusterStatus status) throws IOException {
+    boolean clusterPort = report.getPort().equals("cluster");
+    if (status.getFeatureLevel() >= CROSS_SHARD_LEVEL) {
+      return clusterPort && !target.setting("flotilla-cross-slot").equals("yes");
+    }
+    return clusterPort
+        || status.getShardsCount() > 1
+        || target.setting("flotilla-plain-split").equals("yes");
+  }
+
+  private static String crossSlotAdvice(ClusterStatus status) {
+    return status.getFeatureLevel() >= CROSS_SHARD_LEVEL
+        ? "Use the plain port, or run `flotilla config set flotilla-cross-slot yes`."
+        : "Run `flotilla upgrade finalize`, or use hash tags, or the plain port with one shard or another database.";
   }
 
   private void databases(FollowCheckpoint state) throws IOException {

@@ -85,7 +85,7 @@ final class FlotillaContainerTest {
           Jedis plain = jedis(flotilla.getRedisUrl())) {
         KEYS.forEach(key -> jedis.set(key, "1"));
         assertThat(KEYS).map(lettuce.connect().sync()::incr).containsExactly(2L, 2L, 2L);
-        assertThatThrownBy(() -> plain.mset("a", "1", "b", "2")).hasMessageContaining("CROSSSLOT");
+        assertThat(plain.mset("a", "1", "b", "2")).isEqualTo("OK");
       }
     }
   }

@@ -5,6 +5,7 @@ import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.shard.CommandTime;
 import io.flotilla.node.shard.hooks.ReplyCapacity;
 import io.flotilla.statemachine.acl.Denial;
+import io.flotilla.statemachine.ids.ShardId;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -33,6 +34,21 @@ public interface ForwardedRequest {
 
   /** The shard that it belongs to now; null if its slot has no owner. */
   @Nullable GroupId route();
+
+  /** Whether it must go to the {@link RequestCoordinator} now, instead of to {@link #route}. */
+  default boolean needsCoordinator() {
+    return false;
+  }
+
+  /** For each key that it watches, the shard that issued the version. */
+  default List<ShardId> watchedShards() {
+    return List.of();
+  }
+
+  /** Whether it may run in one transaction with its neighbors in a pipeline across shards. */
+  default boolean mayJoinGroup() {
+    return false;
+  }
 
   /** Its reply if it can no longer run, as when a watched key has moved; otherwise null. */
   @Nullable Reply replyWithoutRunning();

@@ -1,5 +1,7 @@
 package io.flotilla.node.forwarding;
 
+import static java.util.Objects.requireNonNull;
+
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.consensus.ShardLog;
 import io.flotilla.node.metadata.LeaderHints;
@@ -63,13 +65,14 @@ public final class Forwarder implements AutoCloseable {
   private final Map<NodeId, Link> links = new HashMap<>();
 
   /** Never removed, because a new sender would use its numbers again. */
-  private final Map<GroupId, Sender> senders = new HashMap<>();
+  private final Map<GroupId, Sender> senders = new ConcurrentHashMap<>();
 
   private final Map<Position, ReplicaCounts> counts = new ConcurrentHashMap<>();
   private ToLongFunction<GroupId> localTerms = group -> OriginTerm.NONE;
   private boolean tracking;
   private volatile long contactNanos;
   private volatile boolean closed;
+  private volatile @Nullable RequestCoordinator coordinator;
   private volatile ToLongFunction<GroupId> networkDelays = group -> 0;
 
   /** The delays as of the last probe. */
@@ -130,6 +133,24 @@ public final class Forwarder implements AutoCloseable {
     networkDelays = delays;
   }
 
+  /** Sets what runs the requests that span shards. Call before a client connects. */
+  public void coordinateWith(RequestCoordinator value) {
+    coordinator = value;
+  }
+
+  /**
+   * Returns this process's ID as a sender to the shard. While that is 0, each call asks the leader
+   * for one.
+   */
+  public long senderId(GroupId group) {
+    Sender sender = senders.get(group);
+    long id = sender == null ? 0 : sender.id();
+    if (id == 0) {
+      home.execute(() -> senderOf(group).register(nanoTime()));
+    }
+    return id;
+  }
+
   /** Creates the strand of a plain connection. */
   public ForwardingStrand strand(ConnectionLoop loop, ConnectionListener listener, long client) {
     return new ForwardingStrand(this, loop, listener, client);
@@ -178,6 +199,14 @@ public final class Forwarder implements AutoCloseable {
     return deadlineNanos;
   }
 
+  RequestCoordinator coordinator() {
+    return requireNonNull(coordinator, "the node has no coordinator");
+  }
+
+  void countCalls(int count) {
+    calls.add(count);
+  }
+
   long networkDelayNanos(GroupId group) {
     return sampledDelays.getOrDefault(group, 0L);
   }
@@ -202,7 +231,7 @@ public final class Forwarder implements AutoCloseable {
   }
 
   void submit(Run run) {
-    calls.add(run.calls.size());
+    countCalls(run.stepClass == StepClass.NONE ? run.calls.size() : 0);
     if (home.isOnLoop()) {
       senderOf(run.group).submit(run);
     } else {

@@ -6,10 +6,12 @@ import io.flotilla.node.consensus.Failure;
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.forwarding.ForwardedRequest.Kind;
 import io.flotilla.node.forwarding.Message.Outcome;
+import io.flotilla.node.forwarding.RequestCoordinator.Job;
 import io.flotilla.node.resp.RequestMemoryLimit;
 import io.flotilla.node.shard.hooks.ConnectionListener;
 import io.flotilla.node.shard.hooks.ConnectionLoop;
 import io.flotilla.node.shard.hooks.ReplyCapacity;
+import io.flotilla.statemachine.coordinator.CoordinatedRequest;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -30,14 +32,17 @@ import org.jspecify.annotations.Nullable;
  * connection has made no progress for the write deadline. While a run may have run, it stays with
  * its {@link Sender}.
  *
+ * <p>A request that needs a coordinator, or a {@link PipelineGroup}, also waits for all runs in
+ * flight, and later requests wait for it.
+ *
  * <p>Confined to the connection's loop.
  */
-public final class ForwardingStrand {
+public final class ForwardingStrand extends RunOwner {
   /** Bounds the replies that a run can produce before its client's capacity is checked again. */
   static final int MAX_RUN_CALLS = 256;
 
   /** A run takes further commands up to this size. */
-  private static final long MAX_RUN_BYTES = 256 << 10;
+  static final long MAX_RUN_BYTES = 256 << 10;
 
   /** With more requests queued, the connection is not read. */
   private static final int MAX_QUEUED = 4 * MAX_RUN_CALLS;
@@ -83,8 +88,6 @@ public final class ForwardingStrand {
     }
   }
 
-  final ConnectionLoop loop;
-  final long client;
   private final Forwarder forwarder;
   private final ConnectionListener listener;
   private final Runnable sendTask = this::continueSending;
@@ -99,6 +102,12 @@ public final class ForwardingStrand {
 
   /** Whether a {@link ScriptFollowUp} is in progress, during which nothing is sent. */
   private boolean followingUp;
+
+  /** Withdraws the first requests while a coordinator has them; otherwise null. */
+  private @Nullable Runnable coordinated;
+
+  /** Created when the first pipeline across shards arrives. */
+  private PipelineGroup.@Nullable Backoff groupBackoff;
 
   /** Whether a timer will send the next overlapping run. */
   private boolean pacing;
@@ -118,10 +127,9 @@ public final class ForwardingStrand {
 
   ForwardingStrand(
       Forwarder forwarder, ConnectionLoop loop, ConnectionListener listener, long client) {
+    super(loop, client);
     this.forwarder = forwarder;
-    this.loop = loop;
     this.listener = listener;
-    this.client = client;
   }
 
   /**
@@ -154,6 +162,8 @@ public final class ForwardingStrand {
       Run inFlight = window.last();
       if (inFlight != null && inFlight.blocking) {
         forwarder.withdraw(inFlight, last.request.hasClientLeft());
+      } else if (coordinated != null && queue.size() == 1) {
+        coordinated.run();
       }
     }
   }
@@ -163,6 +173,11 @@ public final class ForwardingStrand {
     long bytes = queue.stream().mapToLong(each -> each.call.bytes()).sum();
     memory.add(bytes);
     onDrained = () -> memory.add(-bytes);
+  }
+
+  /** Whether any of its requests has gone through a log. */
+  public boolean hasWritten() {
+    return !lastIndexes.isEmpty();
   }
 
   /**
@@ -189,7 +204,7 @@ public final class ForwardingStrand {
 
   private void sendNext() {
     Pending first = queue.peek();
-    if (first == null || followingUp || scheduled) {
+    if (first == null || followingUp || scheduled || coordinated != null) {
       return;
     }
     Run last = window.last();
@@ -204,7 +219,7 @@ public final class ForwardingStrand {
       continueAfter(0);
     } else if (group == null) {
       continueAfter(retryOrFail(1, new Failure.NotOwned(-1)));
-    } else {
+    } else if (!startsCoordinator(first)) {
       send(first, group, null);
     }
   }
@@ -237,6 +252,7 @@ public final class ForwardingStrand {
         && (last.logged || !ScriptFollowUp.isEvalRo(next.call))
         && !Run.isLarge(next.call.bytes())
         && last.group.equals(next.request.route())
+        && !next.request.needsCoordinator()
         && next.replyWithoutRunning() == null
         && next.request.replyCapacity() == ReplyCapacity.ANY) {
       send(next, last.group, last);
@@ -272,6 +288,7 @@ public final class ForwardingStrand {
               || (kind == Kind.WRITE && unlogged)
               || (!logged && predecessor != null && ScriptFollowUp.isEvalRo(next.call))
               || !group.equals(next.request.route())
+              || next.request.needsCoordinator()
               || next.replyWithoutRunning() != null)) {
         break;
       }
@@ -319,14 +336,88 @@ public final class ForwardingStrand {
     return progressNanos + forwarder.deadlineNanos();
   }
 
+  // ------------------------------------------------------------------------------ coordination
+
+  /** Returns whether the first requests have gone to the coordinator, or wait for capacity. */
+  private boolean startsCoordinator(Pending first) {
+    ForwardedRequest request = first.request;
+    List<ForwardedRequest> group = nextGroup(request);
+    if (!group.isEmpty()) {
+      group.forEach(ForwardedRequest::orderPushesAfterReply);
+      List<Call> calls = queue.stream().limit(group.size()).map(each -> each.call).toList();
+      coordinate(new Job(CoordinatedRequest.Kind.PIPELINE, calls, List.of(), client));
+    } else if (!request.needsCoordinator()) {
+      return false;
+    } else if (request.kind() == Kind.READ && request.replyCapacity() == ReplyCapacity.NONE) {
+      awaitCapacity(first);
+    } else {
+      boolean blocking = request.kind() == Kind.BLOCKING;
+      if (!blocking) {
+        request.orderPushesAfterReply();
+      }
+      first.attempted = true;
+      CoordinatedRequest.Kind kind =
+          blocking ? CoordinatedRequest.Kind.BLOCKING : CoordinatedRequest.Kind.ORDINARY;
+      Runnable withdrawal =
+          coordinate(new Job(kind, List.of(first.call), request.watchedShards(), client));
+      if (first.withdrawn) {
+        withdrawal.run();
+      }
+    }
+    return true;
+  }
+
+  private List<ForwardedRequest> nextGroup(ForwardedRequest first) {
+    if (queue.size() < 2
+        || !first.mayJoinGroup()
+        || (groupBackoff != null && groupBackoff.isActive(forwarder.nanoTime()))
+        || first.replyCapacity() != ReplyCapacity.ANY) {
+      return List.of();
+    }
+    return PipelineGroup.select(queue.stream().map(each -> each.request).iterator());
+  }
+
+  private Runnable coordinate(Job job) {
+    int count = job.calls().size();
+    forwarder.countCalls(count);
+    coordinated =
+        forwarder
+            .coordinator()
+            .start(job, result -> loop.execute(() -> onCoordinated(count, result)));
+    return coordinated;
+  }
+
+  private void onCoordinated(int count, RequestCoordinator.Result result) {
+    coordinated = null;
+    switch (result) {
+      case RequestCoordinator.Replied replied -> {
+        progressNanos = forwarder.nanoTime();
+        groupBackoff = count > 1 ? null : groupBackoff;
+        replied.indexes().forEach((group, index) -> lastIndexes.merge(group, index, Math::max));
+        long nanos = replied.executionNanos() / count;
+        for (Reply reply : replied.replies()) {
+          queue.remove().request.onReply(reply, nanos, replied.denials(), replied.scriptCalls());
+        }
+      }
+      case RequestCoordinator.Failed failed -> fail(count, failed.failure());
+      case RequestCoordinator.Declined declined -> {
+        groupBackoff = groupBackoff == null ? new PipelineGroup.Backoff() : groupBackoff;
+        groupBackoff.declined(forwarder.nanoTime());
+      }
+    }
+    continueAfter(0);
+  }
+
   // ------------------------------------------------------------------------------ outcomes
 
   /** The blocking command in flight no longer waits, so pushes can wait for its reply. */
+  @Override
   void served() {
     queue.element().request.orderPushesAfterReply();
   }
 
   /** Completes the requests of a run that its sender has returned. */
+  @Override
   void finished(Run run) {
     window.removeFirst();
     if (run.overlaps && run.outcomes.isEmpty() && !run.isUnknown()) {

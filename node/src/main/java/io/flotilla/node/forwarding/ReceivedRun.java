@@ -24,7 +24,9 @@ import io.flotilla.statemachine.commands.keys.ScanCommand;
 import io.flotilla.statemachine.log.BatchItem;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.reply.ReplySize;
+import io.flotilla.statemachine.transactions.StepCodec;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
@@ -55,6 +57,7 @@ final class ReceivedRun implements ConnectionListener {
   private final Receiver.Origin origin;
   private final ShardReplica shard;
   private final Message.Execute execute;
+  private final StepClass stepClass;
   private final Strand strand;
   private final List<Part> parts;
   private final ScriptCallRecorder.LineBudget lineBudget = new ScriptCallRecorder.LineBudget();
@@ -91,6 +94,7 @@ final class ReceivedRun implements ConnectionListener {
     this.origin = origin;
     this.shard = shard;
     this.execute = execute;
+    this.stepClass = StepClass.of(execute.calls().getFirst());
     this.reservedBytes = reservedBytes;
     OriginTerm originTerm =
         execute.originTerm() == OriginTerm.NONE || origin.link.isLocal()
@@ -106,7 +110,7 @@ final class ReceivedRun implements ConnectionListener {
       releaseMemory();
       return;
     }
-    if (execute.numbers() != null && origin.link.hasBacklog()) {
+    if (execute.numbers() != null && !stepClass.isUrgent() && origin.link.hasBacklog()) {
       receiver.home.schedule(this::startWhenPossible, CONGESTION_POLL_NANOS);
     } else {
       start();
@@ -117,7 +121,19 @@ final class ReceivedRun implements ConnectionListener {
   private void start() {
     term = shard.term();
     logsReplyLimit = shard.limitsForwardedReplies();
-    Message.Numbers numbers = execute.numbers();
+    if (stepClass == StepClass.NONE) {
+      addCommands(execute.numbers());
+    } else {
+      addSteps(execute.numbers());
+    }
+    missing = parts.size();
+    for (Part part : parts) {
+      var unused = strand.submit(part); // The origin's window applies the backpressure.
+    }
+    onRequestsCompleted();
+  }
+
+  private void addCommands(Message.@Nullable Numbers numbers) {
     for (Call call : execute.calls()) {
       Command command =
           call.item() instanceof BatchItem.Single single
@@ -131,16 +147,30 @@ final class ReceivedRun implements ConnectionListener {
       } else if (!rejections.isEmpty()) {
         break;
       } else if (numbers == null) {
-        parts.add(new Part(call, readCommand(call, requireNonNull(command))));
+        parts.add(new Part(call, Request.Kind.READ, readCommand(call, requireNonNull(command))));
       } else {
         parts.add(new Part(call, logged(call, numbers, overLimit), command));
       }
     }
-    missing = parts.size();
-    for (Part part : parts) {
-      var unused = strand.submit(part); // The origin's window applies the backpressure.
+  }
+
+  /** The error for a rejected LOCK is also the reply to its evaluation. */
+  private void addSteps(Message.@Nullable Numbers numbers) {
+    for (Call call : execute.calls()) {
+      byte[][] argv = ((BatchItem.Single) call.item()).argv();
+      if (numbers == null || !parts.isEmpty()) {
+        parts.add(
+            new Part(call, StepAdmission.readKind(argv, numbers != null), StepCodec.UNLOGGED));
+        continue;
+      }
+      Reply rejection = StepAdmission.rejection(receiver, shard, argv);
+      boolean overLimit = StepAdmission.isOutOfMemory(rejection);
+      if (rejection != null && !overLimit && !numbers.resent()) {
+        rejections = Collections.nCopies(execute.calls().size(), Outcome.of(rejection));
+        return;
+      }
+      parts.add(new Part(call, logged(call, numbers, overLimit), null));
     }
-    onRequestsCompleted();
   }
 
   private static Command readCommand(Call call, Command command) {
@@ -200,9 +230,7 @@ final class ReceivedRun implements ConnectionListener {
 
   /** Only the state machine can determine whether a script adds data. */
   private static boolean isScriptOverLimit(Command command, @Nullable Reply rejection) {
-    return rejection instanceof Reply.Error error
-        && error.code().equals("OOM")
-        && command.runsScriptThatWrites();
+    return StepAdmission.isOutOfMemory(rejection) && command.runsScriptThatWrites();
   }
 
   // ------------------------------------------------------------------------------ outcomes
@@ -338,8 +366,8 @@ final class ReceivedRun implements ConnectionListener {
     private long replyBytes;
 
     /** Creates a read. */
-    Part(Call call, Command command) {
-      super(Kind.READ, command, ((BatchItem.Single) call.item()).argv(), call.item().caller());
+    Part(Call call, Kind kind, Command command) {
+      super(kind, command, ((BatchItem.Single) call.item()).argv(), call.item().caller());
       this.readsOnly = true;
       this.call = call;
     }
@@ -419,6 +447,9 @@ final class ReceivedRun implements ConnectionListener {
       if (!origin.link.isOpen() || readBytes > MAX_READ_REPLY_BYTES || lacksScript) {
         return ReplyCapacity.CLOSED;
       }
+      if (stepClass != StepClass.NONE) {
+        return ReplyCapacity.ANY; // Its coordinator has reserved memory, and may hold locks.
+      }
       if (readBytes > MAX_BACKLOG_READ_BYTES && origin.link.hasBacklog()) {
         return ReplyCapacity.NONE;
       }
@@ -427,7 +458,7 @@ final class ReceivedRun implements ConnectionListener {
 
     @Override
     protected boolean hasSharedBacklog() {
-      return origin.link.isOpen() && origin.link.hasBacklog();
+      return stepClass == StepClass.NONE && origin.link.isOpen() && origin.link.hasBacklog();
     }
 
     @Override

@@ -118,6 +118,9 @@ public final class Receiver {
 
     /** Reserves a run's memory, or rejects it. A remote run took its turn with its first piece. */
     private boolean reserve(Message.Execute run, long bytes) {
+      if (StepClass.of(run.calls().getFirst()).isUrgent() && memory.reserveIfSmall(bytes)) {
+        return true;
+      }
       MemoryRejection rejection =
           link.isLocal() ? memory.reserveInTurn(bytes, run::client) : memory.reserve(bytes);
       if (rejection == null) {

@@ -8,18 +8,20 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A connection's consecutive commands for one shard, at their origin.
+ * A connection's consecutive commands for one shard, or a transaction's steps, at their origin.
  *
- * <p>Its strand creates it, the shard's {@link Sender} owns it on the home loop, and it returns to
- * the strand's loop as a task.
+ * <p>Its owner creates it, the shard's {@link Sender} owns it on the home loop, and it returns to
+ * the owner's loop as a task.
  */
 final class Run implements Runnable {
-  final ForwardingStrand strand;
+  final RunOwner owner;
   final GroupId group;
   final List<Call> calls;
   final long bytes;
   final boolean logged;
   final boolean blocking;
+
+  final StepClass stepClass;
 
   /** Whether its connection had another run in flight when it was created. */
   final boolean overlaps;
@@ -54,6 +56,9 @@ final class Run implements Runnable {
 
   boolean blocked;
 
+  /** Whether the state machine has skipped its remaining commands. */
+  boolean skipped;
+
   /** Whether a leader has set memory aside for it, which extends its deadline once. */
   boolean granted;
 
@@ -73,7 +78,7 @@ final class Run implements Runnable {
   @Nullable Failure failure;
 
   Run(
-      ForwardingStrand strand,
+      RunOwner owner,
       GroupId group,
       List<Call> calls,
       long bytes,
@@ -81,12 +86,13 @@ final class Run implements Runnable {
       boolean blocking,
       long deadlineNanos,
       @Nullable Run predecessor) {
-    this.strand = strand;
+    this.owner = owner;
     this.group = group;
     this.calls = calls;
     this.bytes = bytes;
     this.logged = logged;
     this.blocking = blocking;
+    this.stepClass = StepClass.of(calls.getFirst());
     this.deadlineNanos = deadlineNanos;
     this.predecessor = predecessor;
     this.overlaps = predecessor != null;
@@ -121,6 +127,11 @@ final class Run implements Runnable {
     return MessageCodec.FIXED_BYTES + bytes > FrameLink.MAX_SMALL_BYTES;
   }
 
+  /** Whether its commands need numbers, so that they run at most once. */
+  boolean isNumbered() {
+    return logged && stepClass != StepClass.IDEMPOTENT;
+  }
+
   boolean isComplete() {
     return outcomes.size() == calls.size();
   }
@@ -132,6 +143,6 @@ final class Run implements Runnable {
 
   @Override
   public void run() {
-    strand.finished(this);
+    owner.finished(this);
   }
 }

@@ -88,6 +88,15 @@ public final class RunMemory {
       return rejection;
     }
 
+    /** Counts a small run even beyond the limit; returns false for a large one. */
+    boolean reserveIfSmall(long bytes) {
+      if (isLarge(bytes)) {
+        return false;
+      }
+      add(bytes, 1);
+      return true;
+    }
+
     /** Like {@link #reserve}, but a large run does not overtake those that wait. */
     @Nullable MemoryRejection reserveInTurn(long bytes, LongSupplier client) {
       return isLarge(bytes) && bytes <= large.maxBytes() && !large.takeTurn(this, client)

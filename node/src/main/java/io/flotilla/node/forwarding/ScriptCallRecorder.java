@@ -18,7 +18,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Written on the shard loop, and read after the request's reply has been delivered.
  */
-final class ScriptCallRecorder implements ScriptCallListener {
+public final class ScriptCallRecorder implements ScriptCallListener {
   /** Limit on the lines of one run, which stay in memory until its result has been sent. */
   static final long MAX_LINE_BYTES = 4 << 20;
 
@@ -42,6 +42,11 @@ final class ScriptCallRecorder implements ScriptCallListener {
   /** Creates a recorder, which only counts if the budget is null. */
   ScriptCallRecorder(@Nullable LineBudget budget) {
     this.budget = budget;
+  }
+
+  /** Creates the recorder of a request that is not part of a run. */
+  public static ScriptCallRecorder ofRequest(boolean monitored) {
+    return new ScriptCallRecorder(monitored ? new LineBudget() : null);
   }
 
   @Override
@@ -73,7 +78,8 @@ final class ScriptCallRecorder implements ScriptCallListener {
     return commands.computeIfAbsent(command.fullName(), name -> new Counts());
   }
 
-  ScriptCallReport report() {
+  /** The calls so far. */
+  public ScriptCallReport report() {
     List<CommandCount> byCommand = new ArrayList<>(commands.size());
     commands.forEach((name, counts) ->
         byCommand.add(new CommandCount(name, counts.calls, counts.failed, counts.rejected)));

@@ -15,7 +15,7 @@ public record ScriptCallReport(
     List<ErrorCount> caughtErrors,
     List<Line> lines,
     boolean linesLost) {
-  static final ScriptCallReport EMPTY =
+  public static final ScriptCallReport EMPTY =
       new ScriptCallReport(List.of(), List.of(), List.of(), false);
 
   /** One command's counts, as in INFO commandstats. */

@@ -39,6 +39,9 @@ import org.jspecify.annotations.Nullable;
  * <p>The runs of a {@link RunChain} return in order. Each holds the floor until its successor
  * returns, because the state machine needs its outcome.
  *
+ * <p>The steps that end a transaction overtake the other runs and are outside the windows, because
+ * those runs may be waiting for its locks.
+ *
  * <p>A sent run has no deadline here: a link either delivers or closes, and a leader responds
  * within its own deadlines.
  *
@@ -60,9 +63,18 @@ final class Sender {
   /** Beyond this, the replies of earlier blocking commands are left to expire. */
   private static final int MAX_UNRELEASED = 1 << 16;
 
+  /** The end of the window of numbers, which only a transaction's DECIDE may use. */
+  private static final int RESERVED_NUMBERS = ShardStateMachine.SENDER_WINDOW / 64;
+
+  /** The numbers of an idempotent step, which the state machine ignores. */
+  private static final Message.Numbers UNNUMBERED = new Message.Numbers(0, 1, 0, 0, true);
+
   private final Forwarder forwarder;
   private final GroupId group;
   private final ArrayDeque<Run> waiting = new ArrayDeque<>();
+
+  /** The waiting runs that are {@linkplain StepClass#isUrgent urgent}. */
+  private final ArrayDeque<Run> urgent = new ArrayDeque<>();
 
   /** The runs that were sent over {@link #link}, by attempt, in order. */
   private final Map<Long, Run> sent = new LinkedHashMap<>();
@@ -74,7 +86,10 @@ final class Sender {
   private final ArrayDeque<Long> unreleased = new ArrayDeque<>();
 
   private @Nullable Link link;
-  private long senderId;
+
+  /** Also read by coordinators. */
+  private volatile long senderId;
+
   private boolean opening;
   private long openingSinceNanos;
   private long nextNumber = 1;
@@ -100,8 +115,31 @@ final class Sender {
     long now = forwarder.nanoTime();
     run.waitingSinceNanos = now;
     run.notBeforeNanos = now;
-    waiting.add(run);
+    queueOf(run).add(run);
     sendWaiting(now);
+  }
+
+  private ArrayDeque<Run> queueOf(Run run) {
+    return run.stepClass.isUrgent() ? urgent : waiting;
+  }
+
+  private boolean hasWaiting() {
+    return !waiting.isEmpty() || !urgent.isEmpty();
+  }
+
+  /** Its ID in the shard; 0 until it is registered. Thread-safe. */
+  long id() {
+    return senderId;
+  }
+
+  /** Asks for an ID. Registration is idempotent, so a request without a response is repeated. */
+  void register(long nowNanos) {
+    if (link != null
+        && (!opening || nowNanos - openingSinceNanos >= forwarder.deadlineNanos() / 2)) {
+      opening = true;
+      openingSinceNanos = nowNanos;
+      send(new Message.OpenSender(group, forwarder.incarnation));
+    }
   }
 
   /** Ends the wait of a blocking run, now or as soon as it has blocked. */
@@ -159,12 +197,12 @@ final class Sender {
     }
     run.waitingSinceNanos = nowNanos;
     run.notBeforeNanos = notBeforeNanos;
-    waiting.addFirst(run);
+    queueOf(run).addFirst(run);
   }
 
   private void sendWaiting(long nowNanos) {
-    for (Run run = nextWaiting(); run != null && maySend(run, nowNanos); run = nextWaiting()) {
-      waiting.remove(run);
+    for (Run run = nextToSend(nowNanos); run != null; run = nextToSend(nowNanos)) {
+      queueOf(run).remove(run);
       if (RunChain.followsUnsentRun(run)) {
         finish(run, RunChain.NOT_RUN);
         continue;
@@ -176,39 +214,45 @@ final class Sender {
           new Message.Execute(
               group,
               run.attempt,
-              run.strand.client,
+              run.owner.client,
               run.logged ? numbersOf(run) : null,
               run.logged ? OriginTerm.NONE : forwarder.sampleTerm(group),
               run.blocking,
               forwarder.maxReplyBytes(run),
               run.callsToSend()));
     }
-    if (!waiting.isEmpty() && !ticking) {
+    if (hasWaiting() && !ticking) {
       ticking = true;
       forwarder.home.schedule(this::tick, RETRY_NANOS);
     }
   }
 
+  private @Nullable Run nextToSend(long nowNanos) {
+    Run run = urgent.peek();
+    if (run != null && maySend(run, nowNanos)) {
+      return run;
+    }
+    run = nextWaiting();
+    return run != null && maySend(run, nowNanos) ? run : null;
+  }
+
   /** Whether the run can be sent now. Registers this sender if the run needs that. */
   private boolean maySend(Run run, long nowNanos) {
+    boolean isUrgent = run.stepClass.isUrgent();
     if (link == null
         || nowNanos - run.notBeforeNanos < 0
-        || (!run.isLarge() && sentBytes + run.bytes > WINDOW_BYTES)) {
+        || (!isUrgent && !run.isLarge() && sentBytes + run.bytes > WINDOW_BYTES)) {
       return false;
     }
-    if (!run.logged || run.firstNumber != 0) {
+    if (!run.isNumbered() || run.firstNumber != 0) {
       return true;
     }
     if (senderId == 0) {
-      // Registration is idempotent, so a request without a response is repeated.
-      if (!opening || nowNanos - openingSinceNanos >= forwarder.deadlineNanos() / 2) {
-        opening = true;
-        openingSinceNanos = nowNanos;
-        send(new Message.OpenSender(group, forwarder.incarnation));
-      }
+      register(nowNanos);
       return false;
     }
-    return nextNumber + run.calls.size() - floor() <= ShardStateMachine.SENDER_WINDOW;
+    return nextNumber + run.calls.size() - floor()
+        <= ShardStateMachine.SENDER_WINDOW - (isUrgent ? 0 : RESERVED_NUMBERS);
   }
 
   /** The first waiting run, skipping large ones while their window is full. */
@@ -219,6 +263,9 @@ final class Sender {
   }
 
   private void addToWindow(Run run, int sign) {
+    if (run.stepClass.isUrgent()) {
+      return;
+    }
     if (run.isLarge()) {
       sentLargeRuns += sign;
     } else {
@@ -227,6 +274,9 @@ final class Sender {
   }
 
   private Message.Numbers numbersOf(Run run) {
+    if (!run.isNumbered()) {
+      return UNNUMBERED;
+    }
     if (run.firstNumber == 0) {
       run.sender = senderId;
       run.firstNumber = nextNumber;
@@ -275,7 +325,7 @@ final class Sender {
   void onServed(long attempt) {
     Run run = sent.get(attempt);
     if (run != null) {
-      onStrandLoop(run, run.strand::served);
+      onStrandLoop(run, run.owner::served);
     }
   }
 
@@ -291,6 +341,7 @@ final class Sender {
     sent.remove(run.attempt);
     addToWindow(run, run.blocked ? 0 : -1);
     run.addOutcomes(result.outcomes(), result.index());
+    run.skipped = result.end() == End.SKIPPED;
     run.mayHaveRun |= run.blocked || result.end() == End.UNKNOWN;
     if (result.end() == End.UNKNOWN_SENDER && run.sender == senderId) {
       senderId = 0;
@@ -310,11 +361,11 @@ final class Sender {
       long now = forwarder.nanoTime();
       putBack(run, now, now + RETRY_NANOS);
       if (now - run.deadlineNanos >= 0) {
-        waiting.remove();
+        queueOf(run).remove();
         finish(run, new Failure.Unknown(result.reason()));
       }
     }
-    if (!waiting.isEmpty()) {
+    if (hasWaiting()) {
       sendWaiting(forwarder.nanoTime());
     }
   }
@@ -350,6 +401,7 @@ final class Sender {
     ticking = false;
     long now = forwarder.nanoTime();
     List<Run> overdue = new ArrayList<>();
+    urgent.removeIf(run -> isOverdue(run, now) && overdue.add(run));
     waiting.removeIf(run -> isOverdue(run, now) && overdue.add(run));
     for (Run run : overdue) {
       finish(run, failureOfOverdue(run));
@@ -368,7 +420,7 @@ final class Sender {
     if (run.mayHaveRun) {
       return new Failure.Unknown("the shard had no leader in time");
     }
-    return link == null || (run.logged && senderId == 0)
+    return link == null || (run.isNumbered() && senderId == 0)
         ? new Failure.NotLeader(null)
         : new Failure.Overloaded("the shard's leader is behind");
   }
@@ -422,10 +474,10 @@ final class Sender {
   }
 
   private static void onStrandLoop(Run run, Runnable task) {
-    if (run.strand.loop.isOnLoop()) {
+    if (run.owner.loop.isOnLoop()) {
       task.run();
     } else {
-      run.strand.loop.execute(task);
+      run.owner.loop.execute(task);
     }
   }
 }

@@ -11,6 +11,7 @@ import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
@@ -51,6 +52,10 @@ public final class ClusterView {
   private final Settings settings;
   private final List<Shard> shardsWithSlots;
   private final boolean split;
+  private final boolean crossSlot;
+  private final boolean undeclaredKeys;
+  private final boolean movingSlots;
+  private final Set<ShardId> removedShards;
   private final boolean plainPorts;
   private final @Nullable NodeId namedMaster;
   private final long namedMasterEpoch;
@@ -70,6 +75,12 @@ public final class ClusterView {
     this.split =
         shardsWithSlots.size() > 1
             || ClusterSettings.PLAIN_SPLIT.in(settings.values(), featureLevel);
+    boolean transactions = featureLevel >= FeatureLevel.CROSS_SHARD_TRANSACTIONS;
+    this.crossSlot = transactions && ClusterSettings.CROSS_SLOT.in(settings.values(), featureLevel);
+    this.undeclaredKeys =
+        transactions && ClusterSettings.UNDECLARED_KEYS.in(settings.values(), featureLevel);
+    this.movingSlots = b.movingSlots;
+    this.removedShards = Set.copyOf(b.removedShards);
     this.plainPorts =
         featureLevel >= FeatureLevel.PLAIN_CLIENTS
             && nodes.values().stream().anyMatch(node -> node.plain() != null);
@@ -135,9 +146,34 @@ public final class ClusterView {
     return shardsWithSlots;
   }
 
-  /** Whether plain clients' commands in database 0 are limited to one slot. */
+  /** Whether database 0 is on several shards, or plain clients are served as if it were. */
   public boolean isSplit() {
     return split;
+  }
+
+  /** Whether plain clients' requests may need a coordinator. */
+  public boolean coordinatesRequests() {
+    return split && featureLevel >= FeatureLevel.CROSS_SHARD_TRANSACTIONS;
+  }
+
+  /** Whether requests at the cluster port may span slots. */
+  public boolean allowsCrossSlot() {
+    return crossSlot;
+  }
+
+  /** Whether every plain client's script in database 0 may use keys on any shard. */
+  public boolean allowsUndeclaredKeys() {
+    return undeclaredKeys;
+  }
+
+  /** Whether slots are being moved between shards. */
+  public boolean hasMovingSlots() {
+    return movingSlots;
+  }
+
+  /** Whether the shard has been removed. One that is merely unknown may be newer than this view. */
+  public boolean wasRemoved(ShardId id) {
+    return removedShards.contains(id);
   }
 
   /** Whether any node has a plain port. Always false below the feature level of plain clients. */
@@ -284,6 +320,8 @@ public final class ClusterView {
     private int featureLevel;
     private final Map<NodeId, Node> nodes = new TreeMap<>();
     private final List<Shard> shards = new ArrayList<>();
+    private final List<ShardId> removedShards = new ArrayList<>();
+    private boolean movingSlots;
     private long slotsEpoch;
     private Settings settings = Settings.NONE;
     private @Nullable NodeId namedMaster;
@@ -316,6 +354,16 @@ public final class ClusterView {
 
     public Builder shard(Shard shard) {
       shards.add(shard);
+      return this;
+    }
+
+    public Builder removedShard(ShardId id) {
+      removedShards.add(id);
+      return this;
+    }
+
+    public Builder movingSlots(boolean value) {
+      movingSlots = value;
       return this;
     }
 

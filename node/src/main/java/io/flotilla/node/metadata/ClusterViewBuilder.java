@@ -64,6 +64,8 @@ public final class ClusterViewBuilder {
               shard.getEpoch(),
               List.copyOf(slots.getOrDefault(shard.getNumber(), List.of()))));
     }
+    state.getRemovedShardsList().forEach(shard -> b.removedShard(new ShardId(shard.getId())));
+    b.movingSlots(state.getMigrationsCount() > 0);
     b.slotsEpoch(state.getSlotsList().stream().mapToLong(OwnedSlots::getEpoch).max().orElse(0));
     return b.build();
   }

@@ -4,6 +4,7 @@ import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.raft.storage.LoadProgress;
 import io.flotilla.node.shard.ShardReplica;
 import io.flotilla.node.shard.hooks.ShardSize;
+import io.flotilla.node.transactions.NodeCoordinator;
 import io.flotilla.proto.admin.NodePhase;
 import java.util.Objects;
 import java.util.concurrent.TimeUnit;
@@ -21,6 +22,7 @@ final class NodeRuntimeState {
   private final long startedNanos = System.nanoTime();
   private final long startedMillis = System.currentTimeMillis();
   private final LoadProgress loadProgress = new LoadProgress();
+  private volatile @Nullable NodeCoordinator coordinator;
   private volatile NodePhase phase = NodePhase.NODE_PHASE_LOADING;
   private volatile @Nullable ClusterMember member;
   private volatile boolean draining;
@@ -83,5 +85,14 @@ final class NodeRuntimeState {
 
   void markStopping() {
     phase = NodePhase.NODE_PHASE_STOPPING;
+  }
+
+  void setCoordinator(NodeCoordinator value) {
+    coordinator = value;
+  }
+
+  /** The coordinator of transactions across shards; null until the node knows its cluster. */
+  @Nullable NodeCoordinator coordinator() {
+    return coordinator;
   }
 }

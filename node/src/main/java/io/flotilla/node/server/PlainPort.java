@@ -3,17 +3,11 @@ package io.flotilla.node.server;
 import io.flotilla.node.config.ConfigKeys;
 import io.flotilla.node.config.HostPort;
 import io.flotilla.node.config.NodeConfig;
-import io.flotilla.node.consensus.GroupId;
-import io.flotilla.node.consensus.ShardLog;
 import io.flotilla.node.forwarding.Forwarder;
-import io.flotilla.node.forwarding.ForwardingLinks;
-import io.flotilla.node.forwarding.Receiver;
 import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.node.metadata.ClusterViews;
 import io.flotilla.node.metadata.DataDirectory;
-import io.flotilla.node.metadata.LeaderHints;
 import io.flotilla.node.metrics.LogThrottle;
-import io.flotilla.node.peer.PeerMesh;
 import io.flotilla.node.resp.RespServer;
 import io.flotilla.node.session.Session;
 import io.flotilla.node.tls.NodeTls;
@@ -31,7 +25,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The port for clients that expect one standalone Redis, and the forwarding behind it.
+ * The port for clients that expect one standalone Redis.
  *
  * <p>It listens only while the node reaches the leader of some shard. A node that is cut off closes
  * the port and its connections, so that a load balancer's TCP check removes the node and clients
@@ -76,62 +70,6 @@ final class PlainPort implements AutoCloseable {
     this.tls = tls;
     this.directory = directory;
     this.views = views;
-  }
-
-  /**
-   * Starts forwarding.
-   *
-   * @param mesh the connections that carry forwarded commands; has no peers yet
-   * @return the forwarder, which the caller must close
-   */
-  Forwarder startForwarding(
-      long incarnation,
-      LeaderHints hints,
-      Receiver receiver,
-      ForwardingLinks links,
-      PeerMesh mesh) {
-    Forwarder forwarder =
-        new Forwarder(
-            clients.loops().home(),
-            incarnation,
-            () -> views.get().shardsWithSlots().stream().map(ClusterView.Shard::group).toList(),
-            hints,
-            clients.plainTracked(),
-            this::replyBytes,
-            Duration.ofMillis(config.of(ConfigKeys.WRITE_DEADLINE_MILLIS)),
-            System::nanoTime);
-    forwarder.setNetworkDelays(group -> networkDelayNanos(group, hints, mesh));
-    links.connect(mesh, forwarder);
-    forwarder.start(directory.nodeId(), receiver, clients.sessionContext()::areRepliesFull);
-    clients.sessionContext().forwardWith(forwarder);
-    return forwarder;
-  }
-
-  /**
-   * The round-trip time to a shard's leader or to a majority of its replicas, whichever is longer.
-   */
-  private long networkDelayNanos(GroupId group, LeaderHints hints, PeerMesh mesh) {
-    ClusterView view = views.get();
-    ClusterView.Shard shard = view.shard(group);
-    ShardLog.LeaderHint leader = hints.leader(group);
-    if (shard == null || leader == null || view.featureLevel() < FeatureLevel.CHAINED_WRITES) {
-      return 0;
-    }
-    long majorityNanos =
-        shard.replicas().stream()
-            .mapToLong(mesh::minRoundTripNanos)
-            .sorted()
-            .skip(shard.replicas().size() / 2)
-            .findFirst()
-            .orElse(0);
-    return Math.max(0, Math.max(majorityNanos, mesh.minRoundTripNanos(leader.node())));
-  }
-
-  /** Below feature level 4 a larger reply is discarded, so this must exceed every entry budget. */
-  private long replyBytes() {
-    return views.get().featureLevel() >= FeatureLevel.REPLY_COPIES
-        ? clients.replyBytes()
-        : Runtime.getRuntime().maxMemory() / 4;
   }
 
   /** Opens the port once a leader responds, and keeps checking that one does. */

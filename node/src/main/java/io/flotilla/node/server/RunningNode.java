@@ -18,7 +18,6 @@ import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.consistency.DivergenceDetector;
 import io.flotilla.node.console.HistoryBuffer;
 import io.flotilla.node.diagnostics.NodeDiagnostics;
-import io.flotilla.node.forwarding.ForwardingLinks;
 import io.flotilla.node.forwarding.Receiver;
 import io.flotilla.node.guards.DiskAdmission;
 import io.flotilla.node.guards.DiskGuard;
@@ -67,6 +66,7 @@ import io.flotilla.node.shard.ProposalSettings;
 import io.flotilla.node.shard.hooks.Clocks;
 import io.flotilla.node.tls.ClusterSecret;
 import io.flotilla.node.tls.NodeTls;
+import io.flotilla.node.transactions.NodeCoordinator;
 import io.flotilla.proto.identity.Membership;
 import io.flotilla.proto.metadata.Node;
 import io.flotilla.statemachine.command.CommandTable;
@@ -623,7 +623,7 @@ public final class RunningNode implements AutoCloseable {
                 Clocks.SYSTEM));
     frames.serve(shards);
     ProgressFrames.serve(peerMesh, shards.progress(), peer -> views.get().runsFirstLevel(peer));
-    startForwarding(peerMesh, clientServer.listenTo(shards));
+    startForwarding(peerMesh, shards);
     // No budget counts kept replies, so they must stay a small part of the heap.
     shards.setMaxKeptReplyBytes(
         Math.min(
@@ -644,17 +644,14 @@ public final class RunningNode implements AutoCloseable {
     return shards;
   }
 
-  /** Serves other nodes' plain clients and, if this node has a plain port, forwards its own. */
-  private void startForwarding(PeerMesh peerMesh, Receiver receiver) {
-    ExecutorService codec = Executors.newVirtualThreadPerTaskExecutor();
-    resources.<AutoCloseable>push(codec::shutdownNow);
-    ForwardingLinks links = new ForwardingLinks(clientServer.loops().home(), codec);
-    links.serve(peerMesh, receiver);
-    if (plainPort != null) {
-      PeerMesh mesh = resources.push(peerMesh.secondary("forwarding link"));
-      resources.push(plainPort.startForwarding(incarnation, hints, receiver, links, mesh));
-      peers.follow(mesh);
-    }
+  private void startForwarding(PeerMesh peerMesh, LocalShards shards) {
+    Receiver receiver = clientServer.listenTo(shards);
+    PeerMesh mesh = resources.push(peerMesh.secondary("forwarding link"));
+    NodeForwarding forwarding =
+        resources.push(new NodeForwarding(config, clientServer, views, hints, shards, incarnation));
+    forwarding.start(directory.nodeId(), receiver, peerMesh, mesh);
+    state.setCoordinator(forwarding.coordinator());
+    peers.follow(mesh);
   }
 
   private RaftHost openRaft(
@@ -760,6 +757,10 @@ public final class RunningNode implements AutoCloseable {
   /** Returns the node's persisted cluster membership, or null if it has none yet. */
   @Nullable Membership membership() {
     return directory.membership();
+  }
+
+  @Nullable NodeCoordinator coordinator() {
+    return state.coordinator();
   }
 
   @Nullable ClusterMember member() {

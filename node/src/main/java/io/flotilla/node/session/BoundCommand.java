@@ -21,6 +21,7 @@ public final class BoundCommand {
   private final Target target;
   private final Ordering ordering;
   private final int onlyKeyIndex;
+  private final boolean staysInOneSlot;
   private final boolean noAuth;
   private final boolean noMulti;
   private final boolean denyOom;
@@ -45,6 +46,7 @@ public final class BoundCommand {
     this.target = runner == null ? Target.NODE : runner.target();
     this.ordering = runner == null ? Ordering.IMMEDIATE : runner.ordering();
     this.onlyKeyIndex = command.singleKeyIndex();
+    this.staysInOneSlot = onlyKeyIndex > 0 && !command.fullName().equals("move");
     this.noAuth = command.has(CommandFlag.NO_AUTH);
     this.noMulti = command.has(CommandFlag.NO_MULTI);
     this.denyOom = command.has(CommandFlag.DENYOOM) || command.runsScriptThatWrites();
@@ -159,6 +161,11 @@ public final class BoundCommand {
 
   int onlyKeyIndex() {
     return onlyKeyIndex;
+  }
+
+  /** Whether it has one key and uses no other database, so that it never needs a coordinator. */
+  boolean staysInOneSlot() {
+    return staysInOneSlot;
   }
 
   boolean noAuth() {

@@ -54,6 +54,9 @@ public final class ClientRequest implements ReplyCallback {
   /** Whether it is a script that goes to its shard although memory is over the limit. */
   private boolean overLimit;
 
+  /** Whether it spans slots at the cluster port; see {@link CrossSlotAccess}. */
+  private boolean forwarded;
+
   private int slot = KeySlot.NO_KEYS;
   private Route.@Nullable Local route;
   private @Nullable Reply reply;
@@ -92,6 +95,14 @@ public final class ClientRequest implements ReplyCallback {
 
   boolean isOverLimit() {
     return overLimit;
+  }
+
+  void setForwarded(boolean value) {
+    forwarded = value;
+  }
+
+  boolean isForwarded() {
+    return forwarded;
   }
 
   /** Its command. */

@@ -10,6 +10,7 @@ import io.flotilla.node.metadata.ClusterView.Shard;
 import io.flotilla.node.routing.Route;
 import io.flotilla.node.routing.RouteTable;
 import io.flotilla.node.session.SessionPauseReasons.Reason;
+import io.flotilla.node.shard.hooks.ClientTrackingListener;
 import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.List;
@@ -106,6 +107,11 @@ final class ForwardingShardAccess extends ShardAccess {
     ClusterView view = context.router().table().view();
     int slot =
         PlainRouting.slotOfKeyless(view, request.database(), request.entry(), request.arguments());
+    if (slot == ShardRequest.NO_SLOT
+        && view.coordinatesRequests()
+        && PlainRouting.isFlush(request.entry())) {
+      slot = 0; // The coordinator runs it on all shards.
+    }
     Shard shard = slot == ShardRequest.NO_SLOT ? null : view.shardOf(slot);
     if (shard != null) {
       Route.Local route = new Route.Local(shard, true);
@@ -161,6 +167,10 @@ final class ForwardingShardAccess extends ShardAccess {
     return strand().minReplicas(ReplicaCounts::applied);
   }
 
+  boolean hasWritten() {
+    return strand != null && strand.hasWritten();
+  }
+
   @Override
   @Nullable ParkedRequests parked() {
     return null;
@@ -175,9 +185,11 @@ final class ForwardingShardAccess extends ShardAccess {
 
   private ForwardingStrand strand() {
     if (strand == null) {
+      // The ID of a cluster client may be that of another client at the leader's node.
+      long client = session.isPlain() ? session.id() : ClientTrackingListener.NO_CLIENT;
       strand =
           requireNonNull(context.forwarder(), "the node does not forward commands")
-              .strand(session.connection().loop(), session, session.id());
+              .strand(session.connection().loop(), session, client);
     }
     return strand;
   }

@@ -1,5 +1,7 @@
 package io.flotilla.node.session;
 
+import static java.util.Objects.requireNonNull;
+
 import io.flotilla.statemachine.bytes.HashSlot;
 import io.flotilla.statemachine.bytes.Integers;
 
@@ -35,6 +37,11 @@ final class KeySlot {
       slot = each;
     }
     return slot;
+  }
+
+  /** The slot of the first key of a request that has keys. */
+  static int ofFirstKey(BoundCommand entry, byte[][] argv) {
+    return HashSlot.of(argv[requireNonNull(entry.command().keyIndexes(argv))[0]]);
   }
 
   /** The slot given as a command's second argument. */

@@ -20,6 +20,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.function.ToIntBiFunction;
+import java.util.function.ToIntFunction;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -40,6 +41,7 @@ final class LocalShardAccess extends ShardAccess {
   private record OpenStrand(LocalShard shard, Strand strand) {}
 
   private final ParkedRequests parked;
+  private final CrossSlotAccess crossSlot;
 
   /** The slot ownership epoch under which the queued requests were routed. */
   private long slotsEpoch;
@@ -55,6 +57,7 @@ final class LocalShardAccess extends ShardAccess {
   LocalShardAccess(Session session) {
     super(session);
     this.parked = new ParkedRequests(session, this);
+    this.crossSlot = new CrossSlotAccess(session);
     this.slotsEpoch = context.router().table().view().slotsEpoch();
   }
 
@@ -62,9 +65,21 @@ final class LocalShardAccess extends ShardAccess {
 
   @Override
   boolean route(ClientRequest request, BoundCommand entry) {
+    if (crossSlot.holds(request)) {
+      return false;
+    }
     boolean named = entry.target() == Target.SLOT;
     byte[][] argv = request.arguments();
     int slot = named ? KeySlot.named(argv) : KeySlot.of(entry, argv);
+    if ((slot == KeySlot.CROSS_SLOT || session.transactions().isOpen())
+        && !named
+        && entry.isShardCommand()
+        && crossSlot.isEnabled()) {
+      request.setForwarded(!session.transactions().isOpen()); // EXEC routes the whole transaction.
+      return !request.isForwarded()
+          || crossSlot.route(request, KeySlot.ofFirstKey(entry, argv)) != null;
+    }
+    request.setForwarded(false);
     if (slot == KeySlot.CROSS_SLOT) {
       session.dispatcher().reject(request, ErrorReplies.CROSS_SLOT);
       return false;
@@ -212,6 +227,10 @@ final class LocalShardAccess extends ShardAccess {
   @Override
   void routeTransaction(
       ClientRequest request, List<ClientRequest> commands, TransactionAccess access) {
+    if (crossSlot.holds(request)
+        || (crossSlot.isEnabled() && crossSlot.routesTransaction(request, commands, access))) {
+      return;
+    }
     TransactionState transaction = session.transactions();
     int slot = KeySlot.NO_KEYS;
     boolean oneSlot = true;
@@ -223,7 +242,7 @@ final class LocalShardAccess extends ShardAccess {
       }
       // Denied commands are routed too, or the routing would reveal whether a queued AUTH is valid.
       int keySlot = KeySlot.of(each.entry(), each.arguments());
-      oneSlot &= keySlot < 0 || slot < 0 || keySlot == slot;
+      oneSlot &= keySlot != KeySlot.CROSS_SLOT && (keySlot < 0 || slot < 0 || keySlot == slot);
       slot = keySlot >= 0 ? keySlot : slot;
       needsShard |= access.rejection(i) == null;
     }
@@ -284,6 +303,10 @@ final class LocalShardAccess extends ShardAccess {
 
   @Override
   void submit(ShardRequest request) {
+    if (request.clientRequest().isForwarded()) {
+      crossSlot.submit(request);
+      return;
+    }
     context.slotLoad().count(request.slot);
     LocalShard local = replicaOf(request.shard);
     if (local == null) {
@@ -295,6 +318,10 @@ final class LocalShardAccess extends ShardAccess {
 
   @Override
   void withdraw(ShardRequest request) {
+    if (request.clientRequest().isForwarded()) {
+      crossSlot.forwarding().withdraw(request);
+      return;
+    }
     LocalShard local = context.shards().local(request.shard.group());
     if (local != null) {
       strand(local).withdraw(request);
@@ -341,6 +368,7 @@ final class LocalShardAccess extends ShardAccess {
   @Override
   void close() {
     parked.close();
+    crossSlot.close();
   }
 
   /** Whether every request to this shard has completed. */
@@ -350,20 +378,21 @@ final class LocalShardAccess extends ShardAccess {
 
   @Override
   int replicasPersisted() {
-    return minReplicas(LocalShard::replicasPersisted);
+    return minReplicas(LocalShard::replicasPersisted, ShardAccess::replicasPersisted);
   }
 
   @Override
   int replicasApplied() {
-    return minReplicas(LocalShard::replicasApplied);
+    return minReplicas(LocalShard::replicasApplied, ShardAccess::replicasApplied);
   }
 
   /**
    * The minimum of a replica count over the shards, each at the index of this connection's last
    * write.
    */
-  private int minReplicas(ToIntBiFunction<LocalShard, Long> count) {
-    int min = Integer.MAX_VALUE;
+  private int minReplicas(
+      ToIntBiFunction<LocalShard, Long> count, ToIntFunction<ShardAccess> forwardedCount) {
+    int min = crossSlot.replicas(forwardedCount);
     for (OpenStrand open : strands.values()) {
       long index = open.strand().lastIndex();
       if (index > 0) {
@@ -389,6 +418,10 @@ final class LocalShardAccess extends ShardAccess {
   /** Replies with an error, or waits until the shard has a ready leader. */
   @Override
   void failed(ShardRequest request, Failure failure) {
+    if (request.clientRequest().isForwarded()) {
+      crossSlot.forwarding().failed(request, failure);
+      return;
+    }
     lastReplica = null;
     switch (failure) {
       case Failure.NotLeader notLeader -> {

@@ -9,13 +9,19 @@ import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.node.routing.Route;
 import io.flotilla.node.shard.CommandTime;
 import io.flotilla.node.shard.hooks.ReplyCapacity;
+import io.flotilla.node.transactions.ViewPlacement;
 import io.flotilla.statemachine.acl.Denial;
 import io.flotilla.statemachine.command.CommandTrait;
+import io.flotilla.statemachine.command.Scope;
+import io.flotilla.statemachine.coordinator.Routing;
+import io.flotilla.statemachine.ids.ShardId;
+import io.flotilla.statemachine.keyspace.Databases;
+import io.flotilla.statemachine.log.BatchItem;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** A plain client's {@link ShardRequest}, as it is forwarded. It follows its slot to any shard. */
+/** A {@link ShardRequest}, as it is forwarded. It follows its slot to any shard. */
 final class PlainRequest implements ForwardedRequest {
   private final ShardRequest request;
 
@@ -40,7 +46,9 @@ final class PlainRequest implements ForwardedRequest {
   public Call call() {
     return new Call(
         request.itemToForward(),
-        PlainRouting.scope(view(), request.clientRequest().database()),
+        isCoordinatedAtClusterPort()
+            ? Scope.CLUSTER
+            : PlainRouting.scope(view(), request.clientRequest().database()),
         request.usesKeys(),
         request.isCached(),
         request.session.context().clients().isMonitored(),
@@ -49,7 +57,7 @@ final class PlainRequest implements ForwardedRequest {
 
   @Override
   public @Nullable GroupId route() {
-    if (request.slot == ShardRequest.NO_SLOT || request.watches()) {
+    if (request.slot == ShardRequest.NO_SLOT) {
       return request.shard.group();
     }
     ClusterView.Shard owner = request.session.context().router().table().shardOf(request.slot);
@@ -58,6 +66,57 @@ final class PlainRequest implements ForwardedRequest {
       request.clientRequest().setRoute(request.slot, new Route.Local(owner, true));
     }
     return owner == null ? null : owner.group();
+  }
+
+  @Override
+  public boolean needsCoordinator() {
+    BoundCommand entry = request.clientRequest().entry();
+    if (entry.staysInOneSlot() || entry.isWatch() || request.slot == ShardRequest.NO_SLOT) {
+      return false;
+    }
+    if (isCoordinatedAtClusterPort()) {
+      return true;
+    }
+    ClusterView view = view();
+    return view.coordinatesRequests()
+        && Routing.needsCoordinator(
+            request.session.context().registry().table(),
+            new ViewPlacement(view),
+            request.clientRequest().database(),
+            request.itemToForward());
+  }
+
+  /** No shard runs a request across slots by the cluster port's rules, even if it has all keys. */
+  private boolean isCoordinatedAtClusterPort() {
+    return !request.session.isPlain() && !request.clientRequest().entry().isWatch();
+  }
+
+  @Override
+  public List<ShardId> watchedShards() {
+    return request.watchedShards;
+  }
+
+  /** In another database, all commands have the same shard. */
+  @Override
+  public boolean mayJoinGroup() {
+    ClusterView view = view();
+    if (view.shardsWithSlots().size() < 2 || !view.coordinatesRequests()) {
+      return false;
+    }
+    ClientRequest client = request.clientRequest();
+    BoundCommand entry = client.entry();
+    Kind kind = kind();
+    return (kind == Kind.READ || kind == Kind.WRITE)
+        && client.database() == 0
+        && entry.target() == CommandRunner.Target.KEYS
+        && !entry.isWatch()
+        && !request.session.shards().needsPermissions(entry.command())
+        && (entry.onlyKeyIndex() > 0 || hasKeys(entry, client.arguments()));
+  }
+
+  private static boolean hasKeys(BoundCommand entry, byte[][] argv) {
+    int[] indexes = entry.command().keyIndexes(argv);
+    return indexes != null && indexes.length > 0;
   }
 
   @Override
@@ -74,8 +133,19 @@ final class PlainRequest implements ForwardedRequest {
             == KeySlot.CROSS_SLOT) {
       return PlainRouting.CROSS_SLOT;
     }
-    ClusterView.Shard owner = request.watches() ? view().shardOf(request.slot) : null;
-    return owner == null || owner.id().equals(request.shard.id()) ? null : Reply.NIL_ARRAY;
+    return request.watches() && hasWatchedMoved() ? Reply.NIL_ARRAY : null;
+  }
+
+  private boolean hasWatchedMoved() {
+    List<BatchItem.Watched> keys = ((BatchItem.Transaction) request.itemToForward()).watched();
+    for (int i = 0; i < keys.size(); i++) {
+      BatchItem.Watched each = keys.get(i);
+      ClusterView.Shard owner = view().shardOf(Databases.owningSlot(each.database(), each.key()));
+      if (owner != null && !owner.id().equals(request.watchedShards.get(i))) {
+        return true;
+      }
+    }
+    return false;
   }
 
   private ClusterView view() {

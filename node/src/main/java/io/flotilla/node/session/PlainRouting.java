@@ -1,9 +1,6 @@
 package io.flotilla.node.session;
 
-import static java.util.Objects.requireNonNull;
-
 import io.flotilla.node.metadata.ClusterView;
-import io.flotilla.statemachine.bytes.HashSlot;
 import io.flotilla.statemachine.command.DatabaseArguments;
 import io.flotilla.statemachine.command.Scope;
 import io.flotilla.statemachine.keyspace.Databases;
@@ -13,7 +10,8 @@ import io.flotilla.statemachine.reply.Reply;
  * Finds the slot whose owner runs a plain client's command.
  *
  * <p>A database other than 0 is stored whole by the owner of its anchor slot, so its commands may
- * use any keys. So may those of database 0 while it is not split. Once it is, they are limited to
+ * use any keys. So may those of database 0 while it is not split. Once it is, a request across
+ * shards goes to a coordinator. Below feature level 4 there is none, and requests are limited to
  * one slot even if their keys share a shard, because success must not depend on placement.
  */
 final class PlainRouting {
@@ -32,14 +30,24 @@ final class PlainRouting {
     return Scope.plain(database, view.isSplit());
   }
 
+  static boolean hasOneSlotRule(ClusterView view) {
+    return view.isSplit() && !view.coordinatesRequests();
+  }
+
+  /** Whether it is FLUSHALL or FLUSHDB. */
+  static boolean isFlush(BoundCommand entry) {
+    String name = entry.command().fullName();
+    return name.equals("flushall") || name.equals("flushdb");
+  }
+
   /** The slot for a command's keys; {@link KeySlot#CROSS_SLOT}, or another negative if none. */
   static int slotOfKeys(ClusterView view, int database, BoundCommand entry, byte[][] argv) {
     if (database != 0) {
       return Databases.anchorSlot(database);
     }
     int slot = KeySlot.of(entry, argv);
-    if (slot == KeySlot.CROSS_SLOT && !view.isSplit()) {
-      return HashSlot.of(argv[requireNonNull(entry.command().keyIndexes(argv))[0]]);
+    if (slot == KeySlot.CROSS_SLOT && !hasOneSlotRule(view)) {
+      return KeySlot.ofFirstKey(entry, argv);
     }
     return slot;
   }

@@ -11,7 +11,8 @@ import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Finds the one shard on which a plain client's transaction can run, following its SELECT commands.
+ * Finds the shard of a plain client's transaction, following its SELECT commands. If the
+ * transaction may span shards, this is the first of them.
  */
 final class PlainTransactionRoute {
   private final ClusterView view;
@@ -19,6 +20,11 @@ final class PlainTransactionRoute {
   private int slot = KeySlot.NO_KEYS;
   private int slotInDatabase0 = KeySlot.NO_KEYS;
   private boolean needsShard;
+  private boolean spansShards;
+
+  /** Whether a command covers a whole database, which a coordinator cannot lock. */
+  private boolean coversDatabase;
+
   private Reply.@Nullable Error rejection;
 
   /** Starts a transaction in this database. */
@@ -60,6 +66,7 @@ final class PlainTransactionRoute {
                         + entry.command().fullName()
                         + "' spans several shards, but a transaction is limited to one"));
       } else {
+        coversDatabase = true;
         addSlot(keyless);
       }
     } else {
@@ -70,7 +77,7 @@ final class PlainTransactionRoute {
   private void addKeys(int keySlot, int keyDatabase) {
     boolean secondSlot =
         keyDatabase == 0 && keySlot >= 0 && slotInDatabase0 >= 0 && keySlot != slotInDatabase0;
-    if (keySlot == KeySlot.CROSS_SLOT || (secondSlot && view.isSplit())) {
+    if (keySlot == KeySlot.CROSS_SLOT || (secondSlot && PlainRouting.hasOneSlotRule(view))) {
       rejection = PlainRouting.CROSS_SLOT;
     } else if (keySlot >= 0) {
       slotInDatabase0 = keyDatabase == 0 ? keySlot : slotInDatabase0;
@@ -81,14 +88,16 @@ final class PlainTransactionRoute {
   private void addSlot(int added) {
     if (slot < 0) {
       slot = added;
-    } else if (rejection == null && !Objects.equals(view.shardOf(slot), view.shardOf(added))) {
-      rejection = PlainRouting.CROSS_SHARD;
+    } else if (!spansShards) {
+      spansShards = !Objects.equals(view.shardOf(slot), view.shardOf(added));
     }
   }
 
   /** The error for EXEC; null if the transaction can run. */
   Reply.@Nullable Error rejection() {
-    return rejection;
+    return rejection == null && spansShards && (coversDatabase || !view.coordinatesRequests())
+        ? PlainRouting.CROSS_SHARD
+        : rejection;
   }
 
   /** The slot whose owner runs it; negative if it needs no shard. */

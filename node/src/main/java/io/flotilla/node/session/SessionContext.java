@@ -128,12 +128,12 @@ public final class SessionContext implements RespServer.Sessions {
     return session;
   }
 
-  /** Sets the forwarder of plain clients' commands. Call before the plain port opens. */
+  /** Sets the forwarder of commands for other nodes. Call before the plain port opens. */
   public void forwardWith(Forwarder value) {
     forwarder = value;
   }
 
-  /** The forwarder; null unless the node has a plain port and has joined its cluster. */
+  /** The forwarder; null until the node has joined its cluster. */
   public @Nullable Forwarder forwarder() {
     return forwarder;
   }

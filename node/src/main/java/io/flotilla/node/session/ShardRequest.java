@@ -8,6 +8,7 @@ import io.flotilla.node.shard.hooks.ReplyCapacity;
 import io.flotilla.statemachine.acl.Denial;
 import io.flotilla.statemachine.acl.Permissions;
 import io.flotilla.statemachine.command.Command;
+import io.flotilla.statemachine.ids.ShardId;
 import io.flotilla.statemachine.log.BatchItem;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.reply.ReplySize;
@@ -35,6 +36,9 @@ abstract class ShardRequest extends Request {
 
   /** The slots to which a SCAN is restricted; null for other requests. */
   ClusterView.@Nullable SlotRange scanSlots;
+
+  /** For each key that it watches, the shard that issued the version. */
+  List<ShardId> watchedShards = List.of();
 
   private final boolean usesKeys;
 
@@ -65,8 +69,8 @@ abstract class ShardRequest extends Request {
   }
 
   /** Whether it carries WATCH versions, which only the shard that issued them can compare. */
-  boolean watches() {
-    return false;
+  final boolean watches() {
+    return !watchedShards.isEmpty();
   }
 
   /** Receives the reply, once. */

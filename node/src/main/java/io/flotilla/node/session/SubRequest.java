@@ -19,7 +19,6 @@ final class SubRequest extends ShardRequest {
   private final Consumer<Reply> callback;
   private final boolean alone;
   private boolean completed;
-  private boolean watches;
   private boolean continuesTransaction;
 
   /**
@@ -57,7 +56,6 @@ final class SubRequest extends ShardRequest {
     this.clientRequest = clientRequest;
     this.callback = reply -> callback.accept(reply, commandTimes());
     this.alone = false;
-    this.watches = !transaction.watched().isEmpty();
   }
 
   /** Makes it run in the same read pass as the previous part. */
@@ -68,11 +66,6 @@ final class SubRequest extends ShardRequest {
   @Override
   protected boolean continuesTransaction() {
     return continuesTransaction;
-  }
-
-  @Override
-  boolean watches() {
-    return watches;
   }
 
   @Override

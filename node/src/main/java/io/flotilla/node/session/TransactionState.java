@@ -42,7 +42,18 @@ final class TransactionState {
   /**
    * A watched key and the shard that issued its version. Versions are indexes in one shard's log.
    */
-  record Watch(BatchItem.Watched condition, ShardId shard) {}
+  record Watch(BatchItem.Watched condition, ShardId shard) {
+    /** The watches in a shard's reply to this WATCH; none if the reply is an error. */
+    static List<Watch> of(byte[][] argv, int database, ShardId shard, Reply reply) {
+      List<Watch> watches = new ArrayList<>();
+      for (int i = 1; i < argv.length && reply instanceof Reply.Array versions; i++) {
+        if (versions.elements().get(i - 1) instanceof Reply.Int version) {
+          watches.add(new Watch(new BatchItem.Watched(argv[i], version.value(), database), shard));
+        }
+      }
+      return watches;
+    }
+  }
 
   /** Identifies a watched key. */
   private record WatchedKey(int database, ByteBuffer name) {}
@@ -267,33 +278,46 @@ final class TransactionState {
     }
     pendingWatches++;
     session.connection().retain(more);
+    if (isSplit(request)) {
+      new SplitWatch(
+              session,
+              request,
+              (reply, watches) -> {
+                onVersions(more, watches);
+                request.complete(reply);
+              })
+          .begin(session.shards());
+      return;
+    }
     session.submitToShard(
         request,
         reply -> {
-          pendingWatches--;
-          session.connection().retain(-more);
-          if (!(reply instanceof Reply.Array versions)) {
-            return reply;
-          }
-          byte[][] argv = request.arguments();
-          long before = watchedBytes;
-          for (int i = 1; i < argv.length; i++) {
-            if (versions.elements().get(i - 1) instanceof Reply.Int version) {
-              remember(
-                  new BatchItem.Watched(argv[i], version.value(), request.database()),
-                  Objects.requireNonNull(request.route()).shard().id());
-            }
-          }
-          session.connection().retain(watchedBytes - before);
-          session.client().watchedKeys(watched.size());
-          return Reply.OK;
+          ShardId shard = Objects.requireNonNull(request.route()).shard().id();
+          onVersions(more, Watch.of(request.arguments(), request.database(), shard, reply));
+          return reply instanceof Reply.Array ? Reply.OK : reply;
         });
   }
 
+  private boolean isSplit(ClientRequest watch) {
+    return watch.database() == 0
+        && context.router().table().view().coordinatesRequests()
+        && KeySlot.of(watch.entry(), watch.arguments()) == KeySlot.CROSS_SLOT;
+  }
+
+  /** Ends a pending WATCH, for which this many bytes were retained. */
+  private void onVersions(long retainedBytes, List<Watch> watches) {
+    pendingWatches--;
+    long before = watchedBytes;
+    watches.forEach(this::remember);
+    session.connection().retain(watchedBytes - before - retainedBytes);
+    session.client().watchedKeys(watched.size());
+  }
+
   /** An already watched key keeps its first version, so that changes since then are detected. */
-  private void remember(BatchItem.Watched condition, ShardId shard) {
+  private void remember(Watch watch) {
+    BatchItem.Watched condition = watch.condition();
     WatchedKey key = new WatchedKey(condition.database(), ByteBuffer.wrap(condition.key()));
-    if (!session.isClosed() && watched.putIfAbsent(key, new Watch(condition, shard)) == null) {
+    if (!session.isClosed() && watched.putIfAbsent(key, watch) == null) {
       session.context().counters().watches.add(key, watched.size() == 1);
       watchedBytes += condition.key().length + ClientMemory.NAME_OVERHEAD_BYTES;
     }
@@ -349,6 +373,7 @@ final class TransactionState {
       return;
     }
     List<BatchItem.Watched> conditions = watched.values().stream().map(Watch::condition).toList();
+    List<ShardId> watchedShards = watched.values().stream().map(Watch::shard).toList();
     TransactionPlan plan =
         new TransactionPlan(session, request, commands, access, shard != null && !ofReplica);
     List<byte[][]> onShard = plan.onShard();
@@ -364,19 +389,19 @@ final class TransactionState {
       new ReplicaTransaction(request, conditions, onShard)
           .begin(session, shard, request.slot(), pendingExec::onShardReply);
     } else {
-      session
-          .shards()
-          .submit(
-              new SubRequest(
-                  session,
-                  shard,
-                  request.slot() >= 0 ? request.slot() : ShardRequest.NO_SLOT,
-                  new BatchItem.Transaction(
-                      conditions,
-                      onShard,
-                      plan.needsPermissions() ? access.scriptPermissions() : Permissions.ALL),
-                  request,
-                  pendingExec::onEntryApplied));
+      SubRequest transaction =
+          new SubRequest(
+              session,
+              shard,
+              request.slot() >= 0 ? request.slot() : ShardRequest.NO_SLOT,
+              new BatchItem.Transaction(
+                  conditions,
+                  onShard,
+                  plan.needsPermissions() ? access.scriptPermissions() : Permissions.ALL),
+              request,
+              pendingExec::onEntryApplied);
+      transaction.watchedShards = watchedShards;
+      session.shards().submit(transaction);
     }
   }
 

@@ -30,6 +30,7 @@ import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Collections;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentMap;
@@ -203,6 +204,16 @@ public final class LocalShards implements AutoCloseable {
   /** The total memory that one read on each shard may use. */
   public long readBytes() {
     return Meter.product(budgets.readBytes(), Math.max(1, shards.size()));
+  }
+
+  /** The subscribers that the shards publish to. */
+  public PubSubListener subscribers() {
+    return subscribers;
+  }
+
+  /** The listener from {@link #setScriptCallListener}, which must have been called. */
+  public ScriptCallListener scriptCallListener() {
+    return Objects.requireNonNull(scriptCallListener);
   }
 
   /** Sets the memory for the kept replies of each shard that is opened from now on. */

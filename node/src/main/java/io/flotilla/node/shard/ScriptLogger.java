@@ -11,8 +11,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.slf4j.event.Level;
 
-/** Writes one shard's {@code redis.log} messages to the node's log. Confined to the shard loop. */
-final class ScriptLogger {
+/** Writes the {@code redis.log} messages of a shard or a coordinator to the log. Thread-safe. */
+public final class ScriptLogger {
   private static final Logger logger = LoggerFactory.getLogger(ScriptLogger.class);
 
   /** Logging is not metered, and a script can call it millions of times. */
@@ -26,12 +26,13 @@ final class ScriptLogger {
   private long secondStartNanos;
   private int lines;
 
-  ScriptLogger(LongSupplier nanoTime) {
+  public ScriptLogger(LongSupplier nanoTime) {
     this.nanoTime = nanoTime;
     this.secondStartNanos = nanoTime.getAsLong();
   }
 
-  void log(int redisLevel, Supplier<byte[]> message) {
+  /** Logs a message with a level from 0 (debug) to 3 (warning). */
+  public synchronized void log(int redisLevel, Supplier<byte[]> message) {
     Level level = LEVELS.get(redisLevel);
     if (!logger.isEnabledForLevel(level)) {
       return;

@@ -70,6 +70,9 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
    */
   private static final long AFTER_FLUSH_MILLIS = 1000;
 
+  /** The memory for locks, copies and commit records at which no further lock is granted. */
+  private static final long MAX_TRANSACTION_BYTES = Runtime.getRuntime().maxMemory() / 8;
+
   /** How often the replies kept for forwarded commands are aged. */
   private static final Duration AGING_INTERVAL = Duration.ofSeconds(1);
 
@@ -112,6 +115,7 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
   private long agedNanos; // home loop only
   private volatile boolean keepsReplies;
   private volatile boolean hasLocks;
+  private volatile boolean hasOpenTransactions;
   private volatile ServedSlots slots = ServedSlots.NONE;
   private volatile boolean supportsOriginTerms;
   private volatile boolean supportsChunking;
@@ -187,6 +191,7 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
     events.onLocalScript = new ScriptReplicator(this, machine)::propose;
     machine.observer(events);
     machine.keptReplies().limit(node.keptReplyBytesMax);
+    machine.transactions().limitMemory(MAX_TRANSACTION_BYTES);
     this.agedNanos = node.clocks.nanoTime().getAsLong();
     this.reader = new ShardReader(this, loop, machine, node);
     this.queue = new ReadIndexCoordinator.Queue(log, reader, settings);
@@ -332,6 +337,11 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
   /** The requests that this replica has accepted from clients, directly or forwarded. */
   public long requests() {
     return requests.sum();
+  }
+
+  /** Whether it has locks or commit records of transactions across shards. Thread-safe. */
+  public boolean hasOpenTransactions() {
+    return hasOpenTransactions;
   }
 
   /** Whether an eviction entry is in flight. */
@@ -667,6 +677,9 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
     if (!keepsReplies && machine.keptReplies().bytes() > 0) {
       keepsReplies = true;
     }
+    if (hasOpenTransactions != machine.transactions().hasOpen()) {
+      hasOpenTransactions = machine.transactions().hasOpen();
+    }
     machine.effects().release();
     List<Request> woken = blocked.takeDeferred();
     if (!woken.isEmpty()) {
@@ -853,6 +866,7 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
           "the snapshot for " + position + " contains applied index " + machine.appliedIndex());
     }
     checking = false;
+    hasOpenTransactions = machine.transactions().hasOpen();
     evictor.endRestore();
     publish();
     blocked.restored(machine);

@@ -131,7 +131,7 @@ final class PlainPortTest {
   }
 
   @Test
-  void splitDatabaseHasTheOneSlotRule() throws InterruptedException {
+  void splitDatabaseLooksLikeOne() throws InterruptedException {
     start(3);
     RespClient client = connect("n1");
     List<String> keys = IntStream.range(0, 30).mapToObj(i -> "key" + i).toList();
@@ -140,7 +140,7 @@ final class PlainPortTest {
     keys.forEach(key -> client.expectNext("OK"));
 
     client.expect("DBSIZE", "30");
-    assertThat(client.call("MGET key1 key2")).startsWith("(error) CROSSSLOT").contains("database");
+    client.expect("MGET key1 key2", "[\"v\", \"v\"]");
     List<String> scanned = new ArrayList<>();
     String cursor = "0";
     do {

@@ -257,6 +257,13 @@ final class Execution implements AutoCloseable {
     if (keys.isEmpty()) {
       return known(runWithoutKeys(database, argv));
     }
+    if (!scope.isPlain() && keys.stream().anyMatch(key -> key.database() != Databases.FIRST)) {
+      return known(
+          Reply.error(
+              command.fullName().equals("move")
+                  ? "ERR MOVE is not allowed in cluster mode"
+                  : DatabaseArguments.OUT_OF_RANGE.text()));
+    }
     boolean fits = Routing.fitOneShard(attempt.placement(), keys, separatesSlots(command));
     // A blocking command may have to wait even if a slot move has brought its keys together.
     Supplier<Reply> rewritten =

@@ -123,7 +123,16 @@ public final class ClusterSettings {
       flag("flotilla-plain-split")
           .level(value -> FeatureLevel.PLAIN_CLIENTS)
           .describedAs(
-              "Whether plain clients have the one-slot rule in database 0, even on one shard.");
+              "Whether plain clients' requests in database 0 run as on several shards, even on one.");
+  public static final ClusterSetting<Boolean> CROSS_SLOT =
+      flag("flotilla-cross-slot")
+          .level(on -> on ? FeatureLevel.CROSS_SHARD_TRANSACTIONS : FeatureLevel.FIRST)
+          .describedAs("Whether a request at the cluster port may use keys of several slots.");
+  public static final ClusterSetting<Boolean> UNDECLARED_KEYS =
+      flag("flotilla-undeclared-keys")
+          .level(on -> on ? FeatureLevel.CROSS_SHARD_TRANSACTIONS : FeatureLevel.FIRST)
+          .describedAs(
+              "Whether every plain client's script in database 0 may use keys on any shard; slower.");
 
   public static final ClusterSetting<Long> REBUILD_AFTER =
       number("flotilla-rebuild-after", new Numeric(Unit.SECONDS, 0, Integer.MAX_VALUE), 0)

@@ -85,6 +85,11 @@ public final class StepCodec {
     return inner instanceof BatchItem.Single single ? kindOf(single.argv()) : null;
   }
 
+  /** Whether the step is an evaluation without a transaction ID. */
+  public static boolean isReadWithoutLocks(byte[][] argv) {
+    return kindOf(argv) == Kind.EVALUATE && argv[1][1] == 0;
+  }
+
   /** Encodes a step. Effects are not copied. */
   public static byte[][] encode(TransactionStep step) {
     ByteSink sink = new ByteSink(128).u8(KINDS.indexOf(step.kind()));

@@ -1,0 +1,54 @@
+package io.flotilla.node.forwarding;
+
+import io.flotilla.node.consensus.Failure;
+import io.flotilla.node.consensus.GroupId;
+import io.flotilla.statemachine.acl.Denial;
+import io.flotilla.statemachine.coordinator.CoordinatedRequest.Kind;
+import io.flotilla.statemachine.ids.ShardId;
+import io.flotilla.statemachine.reply.Reply;
+import java.util.List;
+import java.util.Map;
+import java.util.function.Consumer;
+
+/** Runs the requests that one shard cannot run alone. Thread-safe; never blocks. */
+public interface RequestCoordinator {
+  /**
+   * A client's work for the coordinator.
+   *
+   * @param calls one command or transaction, or the commands of a pipeline
+   * @param watchedShards for each watched key of a transaction, the shard that issued its version
+   */
+  record Job(Kind kind, List<Call> calls, List<ShardId> watchedShards, long client) {}
+
+  /** The result of a job. */
+  sealed interface Result {}
+
+  /**
+   * The job has run.
+   *
+   * @param replies one for each call
+   * @param indexes for each shard that has logged a step, the index of the last one
+   */
+  record Replied(
+      List<Reply> replies,
+      long executionNanos,
+      List<Denial> denials,
+      ScriptCallReport scriptCalls,
+      Map<GroupId, Long> indexes)
+      implements Result {}
+
+  /** None of its calls has a reply. */
+  record Failed(Failure failure) implements Result {}
+
+  /** A pipeline has not run, and its commands must run one by one. */
+  record Declined() implements Result {}
+
+  /**
+   * Starts a job.
+   *
+   * @param callback called once, on any thread
+   * @return a task that ends the wait of a blocking job, which then gets its timeout reply unless
+   *     it was served first
+   */
+  Runnable start(Job job, Consumer<Result> callback);
+}

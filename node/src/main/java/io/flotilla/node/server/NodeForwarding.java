@@ -1,0 +1,119 @@
+package io.flotilla.node.server;
+
+import io.flotilla.node.config.ConfigKeys;
+import io.flotilla.node.config.NodeConfig;
+import io.flotilla.node.consensus.GroupId;
+import io.flotilla.node.consensus.ShardLog;
+import io.flotilla.node.forwarding.Forwarder;
+import io.flotilla.node.forwarding.ForwardingLinks;
+import io.flotilla.node.forwarding.Receiver;
+import io.flotilla.node.metadata.ClusterView;
+import io.flotilla.node.metadata.ClusterViews;
+import io.flotilla.node.metadata.LeaderHints;
+import io.flotilla.node.peer.PeerMesh;
+import io.flotilla.node.shard.LocalShards;
+import io.flotilla.node.transactions.NodeCoordinator;
+import io.flotilla.statemachine.command.FeatureLevel;
+import io.flotilla.statemachine.ids.NodeId;
+import java.time.Duration;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+
+/**
+ * Forwarding between this node and the shards' leaders, and the coordinator that uses it. A node
+ * without a plain port needs both too, to resolve the transactions of the shards that it leads.
+ */
+final class NodeForwarding implements AutoCloseable {
+  private final ExecutorService codec = Executors.newVirtualThreadPerTaskExecutor();
+  private final ClientServer clients;
+  private final ClusterViews views;
+  private final LeaderHints hints;
+  private final Forwarder forwarder;
+  private final NodeCoordinator coordinator;
+
+  NodeForwarding(
+      NodeConfig config,
+      ClientServer clients,
+      ClusterViews views,
+      LeaderHints hints,
+      LocalShards shards,
+      long incarnation) {
+    this.clients = clients;
+    this.views = views;
+    this.hints = hints;
+    Duration deadline = Duration.ofMillis(config.of(ConfigKeys.WRITE_DEADLINE_MILLIS));
+    forwarder =
+        new Forwarder(
+            clients.loops().home(),
+            incarnation,
+            () -> views.get().shardsWithSlots().stream().map(ClusterView.Shard::group).toList(),
+            hints,
+            clients.plainTracked(),
+            this::replyBytes,
+            deadline,
+            System::nanoTime);
+    coordinator =
+        new NodeCoordinator(
+            clients.sessionContext().registry().table(),
+            forwarder,
+            views,
+            shards,
+            new NodeCoordinator.Limits(
+                deadline, SettingsMapping.valueBytesMax(config), clients::replyBytes));
+    forwarder.coordinateWith(coordinator);
+  }
+
+  /**
+   * Starts serving other nodes and forwarding to them.
+   *
+   * @param inbound the mesh on which other nodes' runs arrive
+   * @param outbound the connections that carry this node's runs; has no peers yet
+   */
+  void start(NodeId self, Receiver receiver, PeerMesh inbound, PeerMesh outbound) {
+    ForwardingLinks links = new ForwardingLinks(clients.loops().home(), codec);
+    links.serve(inbound, receiver);
+    forwarder.setNetworkDelays(group -> networkDelayNanos(group, outbound));
+    links.connect(outbound, forwarder);
+    forwarder.start(self, receiver, clients.sessionContext()::areRepliesFull);
+    clients.sessionContext().forwardWith(forwarder);
+    coordinator.startResolving();
+  }
+
+  NodeCoordinator coordinator() {
+    return coordinator;
+  }
+
+  /**
+   * The round-trip time to a shard's leader or to a majority of its replicas, whichever is longer.
+   */
+  private long networkDelayNanos(GroupId group, PeerMesh mesh) {
+    ClusterView view = views.get();
+    ClusterView.Shard shard = view.shard(group);
+    ShardLog.LeaderHint leader = hints.leader(group);
+    if (shard == null || leader == null || view.featureLevel() < FeatureLevel.CHAINED_WRITES) {
+      return 0;
+    }
+    long majorityNanos =
+        shard.replicas().stream()
+            .mapToLong(mesh::minRoundTripNanos)
+            .sorted()
+            .skip(shard.replicas().size() / 2)
+            .findFirst()
+            .orElse(0);
+    return Math.max(0, Math.max(majorityNanos, mesh.minRoundTripNanos(leader.node())));
+  }
+
+  /** Below feature level 4 a larger reply is discarded, so this must exceed every entry budget. */
+  private long replyBytes() {
+    return views.get().featureLevel() >= FeatureLevel.REPLY_COPIES
+        ? clients.replyBytes()
+        : Runtime.getRuntime().maxMemory() / 4;
+  }
+
+  @Override
+  public void close() {
+    coordinator.close();
+    forwarder.close();
+    codec.shutdownNow();
+  }
+}

@@ -1,0 +1,112 @@
+package io.flotilla.node.transactions;
+
+import io.flotilla.node.forwarding.StepRun;
+import io.flotilla.statemachine.ids.ShardId;
+import io.flotilla.statemachine.reply.Reply;
+import io.flotilla.statemachine.transactions.TransactionStep;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.TimeUnit;
+import java.util.function.BiFunction;
+import java.util.function.BooleanSupplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The waits of one blocking command between its attempts. Confined to the request's thread, except
+ * for {@link #withdraw}.
+ */
+final class BlockingWait {
+  /** A client that a shard has no room for polls at this interval instead. */
+  private static final long POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
+
+  private final WaitQueues queues;
+  private final byte[][] argv;
+
+  /** Released whenever a condition that the thread waits for may have changed. */
+  private final Semaphore changes = new Semaphore(0);
+
+  private WaitQueues.@Nullable Position position;
+  private volatile boolean withdrawn;
+
+  BlockingWait(WaitQueues queues, byte[][] argv) {
+    this.queues = queues;
+    this.argv = argv;
+  }
+
+  /** Ends the current wait and all later ones. Thread-safe. */
+  void withdraw() {
+    withdrawn = true;
+    changes.release();
+  }
+
+  boolean isWithdrawn() {
+    return withdrawn;
+  }
+
+  /**
+   * Returns when another attempt is worthwhile, or the client no longer waits.
+   *
+   * @param sender sends a step; returns null if this node does not know the shard
+   */
+  void await(
+      Map<ShardId, TransactionStep.Await> steps,
+      boolean consumes,
+      long maxNanos,
+      BiFunction<ShardId, TransactionStep, @Nullable StepRun> sender)
+      throws InterruptedException {
+    long startNanos = System.nanoTime();
+    if (consumes && position == null) {
+      position = queues.join(WaitQueues.Key.of(steps.values(), argv), changes::release);
+    }
+    if (!waitUntil(() -> position == null || position.isFirst(), startNanos, maxNanos)) {
+      return;
+    }
+    List<StepRun> runs = new ArrayList<>(steps.size());
+    steps.forEach((shard, step) -> {
+      StepRun run = sender.apply(shard, step);
+      if (run != null) {
+        runs.add(run);
+        var unused = run.result().thenRun(changes::release);
+      }
+    });
+    boolean refused = runs.size() < steps.size();
+    if (!refused) {
+      waitUntil(() -> runs.stream().anyMatch(run -> run.result().isDone()), startNanos, maxNanos);
+      refused = runs.stream().anyMatch(BlockingWait::wasRefused);
+    }
+    runs.forEach(StepRun::withdraw);
+    if (refused) {
+      waitUntil(() -> false, System.nanoTime(), POLL_NANOS);
+    }
+  }
+
+  private static boolean wasRefused(StepRun run) {
+    if (!run.result().isDone()) {
+      return false;
+    }
+    StepRun.Result result = run.result().resultNow();
+    return result.failure() == null
+        ? result.replies().getFirst() instanceof Reply.Error
+        : result.failure().definitelyNotApplied();
+  }
+
+  /** Returns false if the client was withdrawn or the time ran out first. */
+  private boolean waitUntil(BooleanSupplier condition, long startNanos, long maxNanos)
+      throws InterruptedException {
+    while (!withdrawn && !condition.getAsBoolean()) {
+      if (!changes.tryAcquire(maxNanos - (System.nanoTime() - startNanos), TimeUnit.NANOSECONDS)) {
+        return false;
+      }
+    }
+    return !withdrawn;
+  }
+
+  /** Lets the next client of its queue wait. Called once, when the command has its reply. */
+  void close() {
+    if (position != null) {
+      position.leave();
+    }
+  }
+}

@@ -1,0 +1,94 @@
+package io.flotilla.node.transactions;
+
+import io.flotilla.statemachine.apply.Workspace;
+import io.flotilla.statemachine.command.CommandTable;
+import java.util.concurrent.ArrayBlockingQueue;
+import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.TimeUnit;
+import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Bounds the memory of a node's coordinated requests. Many may run with a small limit, and one at a
+ * time with the node's whole budget for a reply. Requests wait for either in arrival order.
+ *
+ * <p>Thread-safe.
+ */
+final class CoordinatorMemory {
+  static final long SMALL_BYTES = 1 << 20;
+
+  /** A small request at its limit, with its workspace. */
+  private static final long PERMIT_BYTES = 2 * SMALL_BYTES;
+
+  private static final int MIN_PERMITS = 8;
+
+  /** Also bounds the platform threads of scripts. */
+  private static final int MAX_PERMITS = 256;
+
+  private static final int MAX_IDLE_WORKSPACES = 8;
+
+  private final CommandTable table;
+  private final LongSupplier fullBytes;
+  private final Semaphore small;
+  private final Semaphore full = new Semaphore(1, true);
+  private final BlockingQueue<Workspace> idle = new ArrayBlockingQueue<>(MAX_IDLE_WORKSPACES);
+
+  /** Creates the limit, under which small requests together use an eighth of the heap. */
+  CoordinatorMemory(CommandTable table, long heapBytes, LongSupplier fullBytes) {
+    this.table = table;
+    this.fullBytes = fullBytes;
+    this.small =
+        new Semaphore(Math.clamp(heapBytes / 8 / PERMIT_BYTES, MIN_PERMITS, MAX_PERMITS), true);
+  }
+
+  Workspace takeWorkspace() {
+    Workspace workspace = idle.poll();
+    return workspace == null ? new Workspace(table) : workspace;
+  }
+
+  void release(Workspace workspace) {
+    var unused = idle.offer(workspace);
+  }
+
+  /** The memory of one request, which starts without any. Used by one thread at a time. */
+  final class Lease {
+    private @Nullable Semaphore held;
+    private long bytes = SMALL_BYTES;
+
+    /** Replaces its memory with that of a small request; returns false after the timeout. */
+    boolean acquireSmall(long timeoutNanos) throws InterruptedException {
+      return acquire(small, timeoutNanos);
+    }
+
+    /** Replaces its memory with the node's whole budget; returns false after the timeout. */
+    boolean acquireFull(long timeoutNanos) throws InterruptedException {
+      if (!isFull() && acquire(full, timeoutNanos)) {
+        bytes = Math.max(SMALL_BYTES, fullBytes.getAsLong());
+      }
+      return isFull();
+    }
+
+    private boolean acquire(Semaphore permits, long timeoutNanos) throws InterruptedException {
+      release();
+      held = permits.tryAcquire(timeoutNanos, TimeUnit.NANOSECONDS) ? permits : null;
+      return held != null;
+    }
+
+    boolean isFull() {
+      return full.equals(held);
+    }
+
+    long bytes() {
+      return bytes;
+    }
+
+    void release() {
+      if (held != null) {
+        held.release();
+        held = null;
+        bytes = SMALL_BYTES;
+      }
+    }
+  }
+}

@@ -1,0 +1,277 @@
+package io.flotilla.node.transactions;
+
+import static java.util.Objects.requireNonNull;
+
+import io.flotilla.node.consensus.Failure.Overloaded;
+import io.flotilla.node.consensus.Failure.TooLarge;
+import io.flotilla.node.consensus.Failure.Unknown;
+import io.flotilla.node.consensus.GroupId;
+import io.flotilla.node.forwarding.StepRun;
+import io.flotilla.node.metadata.ClusterView;
+import io.flotilla.statemachine.apply.Workspace;
+import io.flotilla.statemachine.coordinator.Placement;
+import io.flotilla.statemachine.coordinator.Shards;
+import io.flotilla.statemachine.ids.ShardId;
+import io.flotilla.statemachine.reply.Reply;
+import io.flotilla.statemachine.transactions.TransactionId;
+import io.flotilla.statemachine.transactions.TransactionStep;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.SortedMap;
+import java.util.concurrent.Callable;
+import java.util.concurrent.CancellationException;
+import java.util.concurrent.ThreadLocalRandom;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The shards as one request or resolution reaches them, through the node's forwarder. Used by one
+ * thread at a time. If that is interrupted because the node stops, a blocking method throws {@link
+ * CancellationException}.
+ */
+final class ForwardedShards implements Shards, AutoCloseable {
+  /** About one log round, in which a conflicting transaction makes progress. */
+  private static final long MIN_PAUSE_NANOS = TimeUnit.MICROSECONDS.toNanos(500);
+
+  private static final long MAX_PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
+
+  /**
+   * Without a registration by then, the coordinator plans again, because its keys may have moved.
+   */
+  private static final long REGISTRATION_NANOS = TimeUnit.MILLISECONDS.toNanos(500);
+
+  private static final long REGISTRATION_POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(2);
+
+  private final NodeCoordinator node;
+  private final StepRun.Caller caller;
+  private final @Nullable BlockingWait blockingWait;
+  private final CoordinatorMemory.Lease memory;
+  private final List<TransactionId> attempts = new ArrayList<>(1);
+  private final Map<GroupId, Long> indexes = new HashMap<>(4);
+  private long deadlineNanos;
+  private long pauseNanos = MIN_PAUSE_NANOS;
+
+  /** Starts the deadline. The wait is null unless the request may block. */
+  ForwardedShards(NodeCoordinator node, StepRun.Caller caller, @Nullable BlockingWait wait) {
+    this.node = node;
+    this.caller = caller;
+    this.blockingWait = wait;
+    this.memory = node.memory.new Lease();
+    this.deadlineNanos = node.newDeadlineNanos();
+  }
+
+  /** Waits for the memory of a small request; returns false if the deadline passed first. */
+  boolean admit() {
+    return block(() -> memory.acquireSmall(remainingNanos()));
+  }
+
+  /** For each shard, the log index of the last step. */
+  Map<GroupId, Long> indexes() {
+    return indexes;
+  }
+
+  @Override
+  public Placement placement() {
+    return new ViewPlacement(node.views.get());
+  }
+
+  @Override
+  public @Nullable TransactionId begin(ShardId home) {
+    ClusterView.Shard shard = node.views.get().shard(home);
+    long untilNanos = System.nanoTime() + Math.min(remainingNanos(), REGISTRATION_NANOS);
+    while (shard != null) {
+      long sender = node.forwarder.senderId(shard.group());
+      if (sender != 0) {
+        attempts.add(node.attempts.begin(home, sender));
+        return attempts.getLast();
+      }
+      if (System.nanoTime() - untilNanos >= 0) {
+        break;
+      }
+      sleep(REGISTRATION_POLL_NANOS);
+    }
+    return null;
+  }
+
+  @Override
+  public void end(TransactionId id, boolean forget) {
+    attempts.remove(id);
+    node.attempts.end(id, forget);
+  }
+
+  @Override
+  public List<Response> exchange(List<Request> requests) {
+    ClusterView view = node.views.get();
+    List<@Nullable StepRun> runs = new ArrayList<>(requests.size());
+    for (Request request : requests) {
+      runs.add(send(view, request));
+    }
+    List<Response> responses = new ArrayList<>(requests.size());
+    for (int i = 0; i < requests.size(); i++) {
+      Request request = requests.get(i);
+      StepRun run = runs.get(i);
+      responses.add(run == null ? ofUnknownShard(view, request) : receive(view, request, run));
+    }
+    return responses;
+  }
+
+  private @Nullable StepRun send(ClusterView view, Request request) {
+    ClusterView.Shard shard = view.shard(request.shard());
+    if (shard == null) {
+      return null;
+    }
+    List<TransactionStep> steps = new ArrayList<>(2);
+    TransactionStep logged = request.logged();
+    if (logged != null) {
+      steps.add(logged);
+    }
+    if (request.evaluation() != null) {
+      steps.add(request.evaluation());
+    }
+    if (logged instanceof TransactionStep.Lock lock) {
+      node.attempts.locks(lock.id(), request.shard());
+    }
+    boolean prepares = logged == null || logged instanceof TransactionStep.Lock;
+    long untilNanos = prepares ? deadlineNanos : node.newDeadlineNanos();
+    return StepRun.send(node.forwarder, shard.group(), steps, caller, untilNanos);
+  }
+
+  /** A removed shard has no locks. One that is merely missing may be newer than the view. */
+  private static Response ofUnknownShard(ClusterView view, Request request) {
+    boolean unlocks =
+        request.logged() instanceof TransactionStep.Commit
+            || request.logged() instanceof TransactionStep.Abort;
+    return unlocks && view.wasRemoved(request.shard())
+        ? new Response(List.of(Reply.OK), null)
+        : new Response(List.of(), Failure.UNAVAILABLE);
+  }
+
+  private Response receive(ClusterView view, Request request, StepRun run) {
+    StepRun.Result result = block(run.result()::get);
+    if (result.index() > 0) {
+      indexes.merge(requireNonNull(view.shard(request.shard())).group(), result.index(), Math::max);
+    }
+    return new Response(
+        result.replies(),
+        switch (result.failure()) {
+          case null -> null;
+          case Unknown unknown -> Failure.UNKNOWN;
+          case Overloaded overloaded -> Failure.OVERLOADED;
+          case TooLarge tooLarge -> Failure.TOO_LARGE;
+          default -> Failure.UNAVAILABLE;
+        });
+  }
+
+  /** The pauses are random, so that requests that have conflicted do not meet again. */
+  @Override
+  public boolean pause() {
+    long nanos = ThreadLocalRandom.current().nextLong(pauseNanos / 2, pauseNanos);
+    pauseNanos = Math.min(2 * pauseNanos, MAX_PAUSE_NANOS);
+    sleep(Math.min(nanos, remainingNanos()));
+    return !isOverdue();
+  }
+
+  @Override
+  public boolean isOverdue() {
+    return remainingNanos() <= 0;
+  }
+
+  private long remainingNanos() {
+    return deadlineNanos - System.nanoTime();
+  }
+
+  @Override
+  public boolean await(
+      SortedMap<ShardId, TransactionStep.Await> steps, boolean consumes, long maxMillis) {
+    BlockingWait wait = requireNonNull(blockingWait, "the request cannot block");
+    memory.release();
+    return block(() -> {
+      wait.await(steps, consumes, TimeUnit.MILLISECONDS.toNanos(maxMillis), node::send);
+      // Every holder of memory ends by its deadline, so this wait needs none.
+      if (wait.isWithdrawn() || !memory.acquireSmall(Long.MAX_VALUE)) {
+        return false;
+      }
+      deadlineNanos = node.newDeadlineNanos();
+      pauseNanos = MIN_PAUSE_NANOS;
+      return !wait.isWithdrawn();
+    });
+  }
+
+  @Override
+  public long memoryBytes() {
+    return memory.bytes();
+  }
+
+  @Override
+  public boolean growMemory() {
+    return block(() -> memory.acquireFull(remainingNanos()));
+  }
+
+  @Override
+  public boolean hasFullMemory() {
+    return memory.isFull();
+  }
+
+  @Override
+  public long maxCommandBytes() {
+    return node.limits.maxCommandBytes();
+  }
+
+  @Override
+  public Workspace takeWorkspace() {
+    return node.memory.takeWorkspace();
+  }
+
+  @Override
+  public void release(Workspace workspace) {
+    node.memory.release(workspace);
+  }
+
+  @Override
+  public long randomSeed() {
+    return ThreadLocalRandom.current().nextLong();
+  }
+
+  @Override
+  public long timeMicros() {
+    return node.nextTimeMicros();
+  }
+
+  @Override
+  public void count(Event event) {
+    node.increment(event);
+  }
+
+  /** Releases what the request holds. The leaders resolve any attempt that it has not ended. */
+  @Override
+  public void close() {
+    attempts.forEach(id -> node.attempts.end(id, false));
+    memory.release();
+    if (blockingWait != null) {
+      blockingWait.close();
+    }
+  }
+
+  private static void sleep(long nanos) {
+    block(() -> {
+      TimeUnit.NANOSECONDS.sleep(nanos);
+      return true;
+    });
+  }
+
+  /** Runs a blocking operation for a method that cannot throw checked exceptions. */
+  static <T> T block(Callable<T> operation) {
+    try {
+      return operation.call();
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+      throw new CancellationException("the node is stopping");
+    } catch (RuntimeException e) {
+      throw e;
+    } catch (Exception e) {
+      throw new IllegalStateException(e);
+    }
+  }
+}
