@@ -1,0 +1,375 @@
+package io.flotilla.statemachine.coordinator;
+
+import static io.flotilla.statemachine.transactions.TransactionStep.Kind.ABORT;
+import static io.flotilla.statemachine.transactions.TransactionStep.Kind.COMMIT;
+import static io.flotilla.statemachine.transactions.TransactionStep.Kind.DECIDE;
+import static io.flotilla.statemachine.transactions.TransactionStep.Kind.EVALUATE;
+import static io.flotilla.statemachine.transactions.TransactionStep.Kind.FORGET;
+import static io.flotilla.statemachine.transactions.TransactionStep.Kind.LOCK;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.google.protobuf.ByteString;
+import io.flotilla.statemachine.acl.Permissions;
+import io.flotilla.statemachine.bytes.Ascii;
+import io.flotilla.statemachine.command.DeterministicRandom;
+import io.flotilla.statemachine.coordinator.CoordinatedRequest.Kind;
+import io.flotilla.statemachine.log.BatchItem;
+import io.flotilla.statemachine.log.EntryBudget;
+import io.flotilla.statemachine.log.LogEntry;
+import io.flotilla.statemachine.reply.Reply;
+import io.flotilla.statemachine.settings.MigrationFence;
+import io.flotilla.statemachine.transactions.OpenTransaction;
+import io.flotilla.statemachine.transactions.TransactionId;
+import io.flotilla.statemachine.transcripts.Notation;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.function.Predicate;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+
+/** Scenarios with the keys b, c and a, which are on the first, second and third shard. */
+final class CoordinatorTest {
+  private final SimulatedCluster cluster = new SimulatedCluster();
+
+  @AfterEach
+  void stopClients() {
+    cluster.close();
+  }
+
+  private String run(String line) {
+    return shown(cluster.run(new BatchItem.Single(Notation.arguments(line))));
+  }
+
+  private String exec(String... lines) {
+    return shown(cluster.run(transaction(lines)));
+  }
+
+  private static BatchItem transaction(String... lines) {
+    return new BatchItem.Transaction(List.of(), Stream.of(lines).map(Notation::arguments).toList());
+  }
+
+  private SimulatedClient block(String line) {
+    SimulatedClient client =
+        cluster.start(Kind.BLOCKING, List.of(), new BatchItem.Single(Notation.arguments(line)));
+    cluster.deliverAll();
+    assertThat(client.blocked).isTrue();
+    return client;
+  }
+
+  /** The reply's leaves, separated by spaces. */
+  private static String shown(Reply reply) {
+    return switch (Notation.resp2(reply)) {
+      case Reply.Array array ->
+          array.elements().stream().map(CoordinatorTest::shown).collect(Collectors.joining(" "));
+      case Reply.Bulk bulk -> Ascii.text(bulk.bytes());
+      case Reply.Int number -> Long.toString(number.value());
+      case Reply.Simple simple -> simple.text();
+      case Reply.Error error -> "-" + error.text();
+      default -> "nil";
+    };
+  }
+
+  private boolean needsCoordinator(String... lines) {
+    BatchItem item =
+        lines.length == 1 ? new BatchItem.Single(Notation.arguments(lines[0])) : transaction(lines);
+    return Routing.needsCoordinator(SimulatedShard.TABLE, cluster, 0, item);
+  }
+
+  @Test
+  void onlyRequestsThatMayNeedSeveralShardsAreCoordinated() {
+    assertThat(needsCoordinator("MGET a b")).isTrue();
+    assertThat(needsCoordinator("MGET a d")).as("two slots of one shard").isFalse();
+    assertThat(needsCoordinator("EVAL x 2 a d")).as("a script, wherever its slots are").isTrue();
+    assertThat(needsCoordinator("EVAL x 2 a {a}d")).isFalse();
+    assertThat(needsCoordinator("MOVE a 1")).isTrue();
+    assertThat(needsCoordinator("SELECT 2", "GET a", "GET b")).isFalse();
+    assertThat(needsCoordinator("FLUSHALL")).isTrue();
+    assertThat(needsCoordinator("DBSIZE")).isFalse();
+    cluster.separatesSlots = true;
+    cluster.allowsUndeclaredKeys = true;
+    assertThat(needsCoordinator("MGET a d")).isTrue();
+    assertThat(needsCoordinator("EVAL x 0")).isTrue();
+  }
+
+  @Test
+  void independentWritesTakeThreeLogRounds() {
+    assertThat(exec("INCR a", "INCR b", "MSET a 5 b 6 c 7", "MGET c b a"))
+        .isEqualTo("1 1 OK 7 6 5");
+    assertThat(cluster.sent).containsExactly(LOCK, LOCK, LOCK, DECIDE, COMMIT, COMMIT, FORGET);
+    assertThat(cluster.hasOpenTransactions()).isFalse();
+  }
+
+  @Test
+  void readsUseNoLog() {
+    assertThat(run("MGET a b c")).isEqualTo("nil nil nil");
+    assertThat(cluster.sent).hasSize(6).containsOnly(EVALUATE);
+  }
+
+  @Test
+  void readIsRetriedAfterChangeThatKeepsTheVersion() {
+    run("XGROUP CREATE b g $ MKSTREAM");
+    run("XADD b 1 f v");
+    SimulatedClient reader =
+        cluster.start(Kind.ORDINARY, List.of(), transaction("XPENDING b g - + 9", "GET a"));
+    cluster.deliver(cluster.inFlight.getFirst(), SimulatedCluster.Fate.DELIVERED);
+    cluster.ownerOf("b").run("XREADGROUP GROUP g worker STREAMS b >");
+    cluster.ownerOf("a").run("SET a delivered");
+    cluster.deliverAll();
+    assertThat(shown(reader.reply())).isEqualTo("1-0 worker 0 1 delivered");
+  }
+
+  @Test
+  void keyThatExpiresWhileLockedIsWrittenAtTheTimeOfItsLock() {
+    run("SET b 10 PX 100");
+    SimulatedClient client =
+        cluster.start(Kind.ORDINARY, List.of(), transaction("INCR a", "INCR b", "PERSIST b"));
+    cluster.deliverUnless(message -> message.kind() == COMMIT);
+    cluster.ownerOf("b").nowMillis += 1000;
+    cluster.ownerOf("b").sweep("b");
+    cluster.deliverAll();
+    assertThat(shown(client.reply())).isEqualTo("1 11 1");
+    assertThat(run("GET b")).isEqualTo("11");
+  }
+
+  @Test
+  void renamedKeyKeepsItsExpirationTimeAcrossSkewedClocks() {
+    cluster.ownerOf("a").nowMillis += 60_000;
+    run("SET a v PX 1000");
+    assertThat(exec("RENAME a b", "PEXPIRETIME b", "PTTL b")).isEqualTo("OK 1700000061000 61000");
+  }
+
+  @Test
+  void resolverCompletesTransactionOfKilledCoordinator() {
+    SimulatedClient client = cluster.start("MSET a 1 b 2");
+    cluster.deliverUnless(message -> message.kind() == COMMIT);
+    client.kill();
+    cluster.inFlight.clear();
+    assertThat(cluster.ownerOf("b").read("GET b")).isEqualTo(Reply.DEFERRED);
+    cluster.members.forEach(cluster::resolve);
+    cluster.deliverAll();
+    assertThat(run("MGET a b")).isEqualTo("1 2");
+    assertThat(cluster.hasOpenTransactions()).isFalse();
+  }
+
+  @Test
+  void fenceRejectsDecideWhoseLockArrivesAfterResolution() {
+    SimulatedClient client = cluster.start("MSET a 1 b 2");
+    Predicate<SimulatedCluster.Message> toHome =
+        message ->
+            message.from.equals(client) && message.request.shard().equals(cluster.ownerOf("a").id);
+    cluster.deliverUnless(toHome);
+    cluster.resolve(cluster.ownerOf("b"));
+    cluster.deliverUnless(toHome);
+    cluster.deliverAll();
+    assertThat(client.retries).isEqualTo(1);
+    assertThat(run("MGET a b")).isEqualTo("1 2");
+  }
+
+  @Test
+  void lostReplyToDecideIsUnknownAndAbortsNothing() {
+    SimulatedClient client = cluster.start("MSET a 1 b 2");
+    cluster.deliverUnless(message -> message.kind() == DECIDE);
+    cluster.deliver(cluster.inFlight.getFirst(), SimulatedCluster.Fate.REPLY_LOST);
+    assertThat(client.outcome)
+        .isInstanceOfSatisfying(
+            Coordinator.Outcome.Failed.class,
+            failed -> assertThat(failed.failure()).isEqualTo(Shards.Failure.UNKNOWN));
+    assertThat(cluster.sent).doesNotContain(ABORT);
+  }
+
+  @Test
+  void resolverWaitsForOneSecondOfSilence() {
+    TransactionId id = new TransactionId(cluster.members.getFirst().id, 1, 1);
+    Resolver resolver = new Resolver();
+    List<OpenTransaction> first = List.of(new OpenTransaction(id, 0, 1, false, null, 1));
+    List<OpenTransaction> keptAlive = List.of(new OpenTransaction(id, 0, 1, false, null, 2));
+    assertThat(resolver.overdue(first, 0)).isEmpty();
+    assertThat(resolver.overdue(keptAlive, 900)).isEmpty();
+    assertThat(resolver.overdue(keptAlive, 1899)).isEmpty();
+    assertThat(resolver.overdue(keptAlive, 1900)).isEqualTo(keptAlive);
+    assertThat(resolver.overdue(keptAlive, 2000)).isEmpty();
+    assertThat(resolver.overdue(keptAlive, 2900)).isEqualTo(keptAlive);
+  }
+
+  @Test
+  void scriptErrorCommitsEarlierWritesAndMessages() {
+    assertThat(
+            run(
+                "EVAL \"redis.call('SET',KEYS[1],1) redis.call('PUBLISH','ch','hi') redis.call('LPUSH',KEYS[1],1)\" 2 a b"))
+        .startsWith("-WRONGTYPE");
+    assertThat(run("GET a")).isEqualTo("1");
+    assertThat(cluster.ownerOf("a").events).containsOnlyOnce("message hi");
+  }
+
+  @Test
+  void scriptIsFoundOnAnyShardAndCachedAtItsHome() {
+    String sha1 =
+        shown(
+            cluster
+                .ownerOf("c")
+                .run("SCRIPT LOAD \"return redis.call('MSET',KEYS[1],1,KEYS[2],2)\""));
+    assertThat(run("EVALSHA " + sha1 + " 2 a b")).isEqualTo("OK");
+    assertThat(shown(cluster.ownerOf("a").read("SCRIPT EXISTS " + sha1))).isEqualTo("1");
+    cluster.members.forEach(each -> each.run("SCRIPT FLUSH"));
+    assertThat(run("EVALSHA " + sha1 + " 2 a b")).startsWith("-NOSCRIPT");
+  }
+
+  @Test
+  void functionsComeFromTheHome() {
+    String library =
+        "#!lua name=lib\nredis.register_function('both', function(keys) return redis.call('MSETNX', keys[1], 1, keys[2], 2) end)";
+    cluster.members.forEach(each ->
+        each.apply(new LogEntry.Libraries(0, 1, List.of(ByteString.copyFromUtf8(library)))));
+    assertThat(exec("FCALL both 2 a b", "FCALL both 2 c b", "MGET a b c")).isEqualTo("1 0 1 2 nil");
+  }
+
+  @Test
+  void scriptCallsAreAuthorized() {
+    byte[][] argv = Notation.arguments("EVAL \"return redis.call('GET','c')\" 2 a b");
+    assertThat(
+            shown(
+                cluster.run(
+                    new BatchItem.Single(argv, false, Permissions.parse("app\n~a ~b +@all")))))
+        .startsWith("-ERR ACL failure in script");
+  }
+
+  @Test
+  void limitFailsTheWholeRequestWithoutEffect() {
+    cluster.members.forEach(
+        each -> each.budget = new EntryBudget(1 << 30, 1 << 20, 1 << 26, 1 << 30));
+    assertThat(exec("SET a 1", "SETRANGE b 9000000 x")).startsWith("-EXECABORT").contains("OOM");
+    assertThat(
+            run(
+                "EVAL \"redis.call('SET',KEYS[1],1) pcall(redis.call,'SETRANGE',KEYS[2],9000000,'x')\" 2 a b"))
+        .startsWith("-OOM");
+    assertThat(
+            run("EVAL \"redis.call('SET',KEYS[1],1) local s='x' while true do s=s..s end\" 2 a b"))
+        .startsWith("-OOM");
+    assertThat(run("EXISTS a b")).isEqualTo("0");
+    assertThat(cluster.hasOpenTransactions()).isFalse();
+  }
+
+  @Test
+  void largeRequestRunsAgainWithFullMemory() {
+    cluster.smallMemoryBytes = 10_000;
+    cluster.ownerOf("a").run("SETRANGE a 100000 x");
+    SimulatedClient client = cluster.start("MGET a b");
+    cluster.deliverAll();
+    assertThat(client.hasFullMemory()).isTrue();
+    assertThat(shown(client.reply())).hasSize(100_005);
+    assertThat(run("MGET a a a a a a a b")).startsWith("-OOM");
+  }
+
+  @Test
+  void numberOfKeysIsBoundedByMemory() {
+    cluster.smallMemoryBytes = 1000;
+    String keys = IntStream.range(0, 1000).mapToObj(i -> " k" + i).collect(Collectors.joining());
+    assertThat(run("DEL" + keys)).startsWith("-OOM");
+    assertThat(cluster.sent).isEmpty();
+    assertThat(run("EVAL \"for i=1,1000 do redis.call('GET',i) end\" 2 a b")).startsWith("-OOM");
+    assertThat(run("EVAL \"for i=1,1000 do redis.call('GET',KEYS[2]) end\" 2 a b"))
+        .isEqualTo("nil");
+  }
+
+  @Test
+  void oversizedTransferIsRejectedButRewritesTransferNothing() {
+    cluster.maxCommandBytes = 2000;
+    IntStream.range(0, 2000)
+        .forEach(i -> cluster.ownerOf("a").run("RPUSH a " + DeterministicRandom.seed(i, 0, 0)));
+    SimulatedClient client = cluster.start("RENAME a b");
+    cluster.deliverAll();
+    assertThat(client.outcome)
+        .isEqualTo(new Coordinator.Outcome.Failed(Shards.Failure.TOO_LARGE, Attempt.TOO_LARGE));
+    assertThat(exec("LMOVE a b LEFT LEFT", "LLEN a", "LLEN b")).endsWith(" 1999 1");
+  }
+
+  @Test
+  void failedGroupReadLeavesOtherStreamsUnread() {
+    run("XGROUP CREATE a g $ MKSTREAM");
+    run("XADD a 1 f v");
+    assertThat(
+            exec(
+                "XADD a 2 f w",
+                "XREADGROUP GROUP g w STREAMS a b > >",
+                "XPENDING a g - + 9",
+                "XLEN a"))
+        .matches("2-0 -NOGROUP .*  2");
+  }
+
+  @Test
+  void commandsWithUnnamedKeysAreRejected() {
+    assertThat(exec("SET a 1", "SET b 1", "DBSIZE")).startsWith("-EXECABORT").contains("CROSSSLOT");
+    assertThat(run("SORT a BY w_* STORE b")).startsWith("-CROSSSLOT");
+    assertThat(run("EXISTS a b")).isEqualTo("0");
+  }
+
+  @Test
+  void keysMoveBetweenDatabasesOnDifferentShards() {
+    assertThat(exec("SET a v", "MOVE a 1", "EXISTS a", "SELECT 1", "COPY a b DB 0", "GET a"))
+        .isEqualTo("OK 1 0 OK 1 v");
+    assertThat(run("GET b")).isEqualTo("v");
+  }
+
+  @Test
+  void blockedPopIsServedByPushOnAnyShard() {
+    SimulatedClient client = block("BLPOP a b 0");
+    assertThat(cluster.sent).doesNotContain(LOCK);
+    cluster.ownerOf("b").run("RPUSH b job");
+    cluster.wake();
+    cluster.deliverAll();
+    assertThat(shown(client.reply())).isEqualTo("b job");
+  }
+
+  @Test
+  void blockedStreamReadSeesOnlyLaterEntries() {
+    run("XADD a 1 f old");
+    SimulatedClient client = block("XREAD BLOCK 0 STREAMS a b $ $");
+    cluster.members.forEach(SimulatedShard::rebuildFollower);
+    cluster.ownerOf("b").run("XADD b 5 f new");
+    cluster.wake();
+    cluster.deliverAll();
+    assertThat(shown(client.reply())).isEqualTo("b 5-0 f new");
+    cluster.members.forEach(SimulatedShard::assertReplicasAgree);
+  }
+
+  @Test
+  void blockedGroupReadersDoNotWakeEachOther() {
+    run("XGROUP CREATE a g $ MKSTREAM");
+    run("XGROUP CREATE b g $ MKSTREAM");
+    SimulatedClient first = block("XREADGROUP GROUP g one BLOCK 0 STREAMS a b > >");
+    SimulatedClient second = block("XREADGROUP GROUP g two BLOCK 0 STREAMS a b > >");
+    cluster.ownerOf("b").run("XGROUP DESTROY b g");
+    cluster.wake();
+    cluster.deliverAll();
+    assertThat(List.of(shown(first.reply()), shown(second.reply())))
+        .allMatch(each -> each.startsWith("-NOGROUP"));
+  }
+
+  @Test
+  void pipelineIsDeclinedIfClientIsBlockedOnItsKey() {
+    cluster.ownerOf("b").run("BLPOP b 0");
+    SimulatedClient client =
+        cluster.start(
+            Kind.PIPELINE,
+            List.of(),
+            new BatchItem.Single(Notation.arguments("SET a 1")),
+            new BatchItem.Single(Notation.arguments("RPUSH b 1")));
+    cluster.deliverAll();
+    assertThat(client.outcome).isEqualTo(new Coordinator.Outcome.Declined());
+    assertThat(run("EXISTS a b")).isEqualTo("0");
+  }
+
+  @Test
+  void flushRespectsMigrationFenceOfAnyShard() {
+    run("MSET a 1 b 2");
+    Map<String, String> settings = new TreeMap<>();
+    new MigrationFence(1, 1).addTo(settings);
+    cluster.ownerOf("c").apply(new LogEntry.Settle(0, 1, settings));
+    assertThat(run("FLUSHALL")).startsWith("-READONLY");
+    assertThat(run("MGET a b")).isEqualTo("1 2");
+  }
+}
