@@ -25,6 +25,8 @@ import io.flotilla.statemachine.datatypes.Value;
 import io.flotilla.statemachine.log.EntryCodec;
 import io.flotilla.statemachine.log.LogEntry;
 import io.flotilla.statemachine.modules.ModuleTypes;
+import io.flotilla.statemachine.modules.cms.CountMinSketch;
+import io.flotilla.statemachine.modules.tdigest.TDigest;
 import io.flotilla.statemachine.rdb.RdbFileWriter;
 import io.flotilla.statemachine.rdb.RdbKeyWriter;
 import io.flotilla.statemachine.rdb.RdbVersion;
@@ -82,6 +84,31 @@ final class DataTypeContractTest {
               "JSON.SET k . {\"a\":[\"$\"],\"n\":0.5}",
               "JSON.ARRAPPEND k .a \"$\"; JSON.SET k .m# [#]; JSON.NUMINCRBY k .n 1",
               "JSON.GET k"),
+          new Form(
+              "Bloom filter",
+              "BF.RESERVE k 1e-280 1",
+              "BF.MADD k $ a# b# c#",
+              "BF.INFO k; BF.MEXISTS k a1 b3 c900 d1; BF.SCANDUMP k 1"),
+          new Form(
+              "cuckoo filter",
+              "CF.RESERVE k 2048 EXPANSION 512",
+              "CF.INSERT k ITEMS $ a# a# b# last; CF.DEL k last",
+              "CF.INFO k; CF.COUNT k a1; CF.MEXISTS k b3 b900 last; CF.SCANDUMP k 1"),
+          new Form(
+              "count-min sketch",
+              "CMS.INITBYDIM k 50000 3",
+              "CMS.INCRBY k $ # last 1",
+              "CMS.INFO k; CMS.QUERY k 1vv last"),
+          new Form(
+              "Top-K sketch",
+              "TOPK.RESERVE k 800 20000 3 1e-300",
+              "TOPK.INCRBY k $ # last 1",
+              "TOPK.INFO k; TOPK.LIST k WITHCOUNT; TOPK.COUNT k last"),
+          new Form(
+              "t-digest",
+              "TDIGEST.CREATE k COMPRESSION 500",
+              "TDIGEST.ADD k # -# #.5 #e3 1 #e-3",
+              "TDIGEST.QUANTILE k 0 0.01 0.3 0.5 0.99 1; TDIGEST.RANK k 2 1e9"),
           new Form(
               "stream",
               "XGROUP CREATE k g 0 MKSTREAM",
@@ -226,7 +253,13 @@ final class DataTypeContractTest {
           .run(new ByteArrayInputStream(source.backup()));
     }
 
-    assertThat(target.loads > 1).as("imported in chunks").isEqualTo(sample.large());
+    boolean chunked =
+        switch (source.value()) {
+          case CountMinSketch largeFromTheStart -> true;
+          case TDigest alwaysSmall -> false;
+          default -> sample.large();
+        };
+    assertThat(target.loads > 1).as("imported in chunks").isEqualTo(chunked);
     assertEqual(target, source);
   }
 

@@ -13,7 +13,12 @@ import io.flotilla.statemachine.commands.sortedsets.SortedSetCommands;
 import io.flotilla.statemachine.commands.streams.StreamCommands;
 import io.flotilla.statemachine.commands.strings.StringCommands;
 import io.flotilla.statemachine.commands.transactions.TransactionCommands;
+import io.flotilla.statemachine.modules.bloom.BloomCommands;
+import io.flotilla.statemachine.modules.cms.CountMinCommands;
+import io.flotilla.statemachine.modules.cuckoo.CuckooCommands;
 import io.flotilla.statemachine.modules.json.JsonCommands;
+import io.flotilla.statemachine.modules.tdigest.TDigestCommands;
+import io.flotilla.statemachine.modules.topk.TopKCommands;
 import java.util.List;
 
 /**
@@ -25,6 +30,9 @@ public final class CommandGroups {
   public static final List<CommandGroup> ALL =
       List.of(
           BitmapCommands.GROUP,
+          BloomCommands.GROUP,
+          CountMinCommands.GROUP,
+          CuckooCommands.GROUP,
           GeoCommands.GROUP,
           HashCommands.GROUP,
           HyperLogLogCommands.GROUP,
@@ -40,6 +48,8 @@ public final class CommandGroups {
           SortedSetCommands.GROUP,
           StreamCommands.GROUP,
           StringCommands.GROUP,
+          TDigestCommands.GROUP,
+          TopKCommands.GROUP,
           TransactionCommands.GROUP);
 
   private CommandGroups() {}

@@ -1,5 +1,8 @@
 package io.flotilla.statemachine.datatypes;
 
+import static io.flotilla.statemachine.bytes.MurmurHash2.littleEndian;
+
+import io.flotilla.statemachine.bytes.MurmurHash2;
 import java.util.Arrays;
 
 /**
@@ -68,8 +71,6 @@ public final class HyperLogLog {
   private static final int MERGE_STEPS = 5;
 
   private static final long SEED = 0xadc83b19L;
-  private static final long MURMUR = 0xc6a4a7935bd1e995L;
-  private static final int MURMUR_SHIFT = 47;
 
   /** 1 / (2 ln 2). */
   private static final double ALPHA = 0.7213475204444817;
@@ -153,7 +154,7 @@ public final class HyperLogLog {
    * @param sparseMaxBytes the maximum size of the sparse encoding
    */
   public boolean add(byte[] element, int sparseMaxBytes) {
-    long hash = hash(element);
+    long hash = MurmurHash2.hash64(element, SEED);
     int run = Long.numberOfTrailingZeros((hash >>> 14) | (1L << 50)) + 1;
     return raise((int) hash & (REGISTERS - 1), run, sparseMaxBytes);
   }
@@ -172,30 +173,6 @@ public final class HyperLogLog {
   /** Marks the count in the header as stale. */
   public void invalidateCount() {
     bytes[STALE_AT] |= STALE;
-  }
-
-  /** 64-bit MurmurHash2. */
-  private static long hash(byte[] element) {
-    int whole = element.length & ~7;
-    long h = SEED ^ (element.length * MURMUR);
-    for (int at = 0; at < whole; at += 8) {
-      long k = littleEndian(element, at, 8) * MURMUR;
-      k ^= k >>> MURMUR_SHIFT;
-      h = (h ^ (k * MURMUR)) * MURMUR;
-    }
-    if (whole < element.length) {
-      h = (h ^ littleEndian(element, whole, element.length - whole)) * MURMUR;
-    }
-    h = (h ^ (h >>> MURMUR_SHIFT)) * MURMUR;
-    return h ^ (h >>> MURMUR_SHIFT);
-  }
-
-  private static long littleEndian(byte[] array, int at, int count) {
-    long value = 0;
-    for (int i = count - 1; i >= 0; i--) {
-      value = (value << 8) | (array[at + i] & 0xff);
-    }
-    return value;
   }
 
   // ---------------------------------------------------------------- dense

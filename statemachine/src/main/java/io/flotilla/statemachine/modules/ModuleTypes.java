@@ -3,7 +3,12 @@ package io.flotilla.statemachine.modules;
 import io.flotilla.statemachine.datatypes.DataType;
 import io.flotilla.statemachine.datatypes.ModuleType;
 import io.flotilla.statemachine.datatypes.RedisModule;
+import io.flotilla.statemachine.modules.bloom.BloomType;
+import io.flotilla.statemachine.modules.cms.CountMinType;
+import io.flotilla.statemachine.modules.cuckoo.CuckooType;
 import io.flotilla.statemachine.modules.json.JsonType;
+import io.flotilla.statemachine.modules.tdigest.TDigestType;
+import io.flotilla.statemachine.modules.topk.TopKType;
 import java.util.List;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -11,7 +16,14 @@ import org.jspecify.annotations.Nullable;
 /** The registry of module types. */
 public final class ModuleTypes {
   /** All types, one per line. */
-  public static final List<ModuleType> ALL = List.of(JsonType.INSTANCE);
+  public static final List<ModuleType> ALL =
+      List.of(
+          BloomType.INSTANCE,
+          CountMinType.INSTANCE,
+          CuckooType.INSTANCE,
+          JsonType.INSTANCE,
+          TDigestType.INSTANCE,
+          TopKType.INSTANCE);
 
   private ModuleTypes() {}
 

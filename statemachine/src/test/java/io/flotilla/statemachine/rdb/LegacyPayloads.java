@@ -6,11 +6,11 @@ import java.util.ArrayList;
 import java.util.List;
 
 /** Handcrafted payloads in encodings that current Redis versions no longer write. */
-final class LegacyPayloads {
+public final class LegacyPayloads {
   private LegacyPayloads() {}
 
   /** Wraps the bytes in a payload with Redis 2.6's RDB version and a checksum. */
-  static byte[] payload(byte[] value) {
+  public static byte[] payload(byte[] value) {
     ByteSink sink = new ByteSink(value.length + 10);
     sink.raw(value, 0, value.length);
     RdbWriter writer = new RdbWriter(sink);

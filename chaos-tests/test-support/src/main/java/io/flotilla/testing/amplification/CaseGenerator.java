@@ -60,6 +60,8 @@ public final class CaseGenerator {
     values.put("$jsonnested", "[".repeat(100) + "]".repeat(100));
     values.put("$jsonunion", "$[" + "'a',".repeat(scale.arguments()) + "'a']");
     values.put("$nothing", "");
+    values.put("$bloomheader", Payloads.bloomHeader(MAX_STRING_BYTES));
+    values.put("$cuckooheader", Payloads.cuckooHeader(MAX_STRING_BYTES));
     values.put("$copies", Dataset.SCRIPT_TEXT);
     values.put("$sha", sha1(Dataset.SCRIPT_TEXT));
     values.put("$spin", "while true do end");

@@ -40,6 +40,14 @@ public enum Dataset {
   HUGE_JSON,
   /** A document with many small objects in the array a, and many numbers in the object o. */
   TINY_JSON,
+  /** A full filter, whose next layer is 100 times as large. */
+  BLOOM,
+  /** Two layers; a fifth copy of an item takes the longest chain of evictions. */
+  CUCKOO,
+  CMS,
+  TDIGEST,
+  HUGE_TOPK,
+  TINY_TOPK,
   /** Keys with huge names. */
   HUGE_KEYS,
   TINY_KEYS,
@@ -73,6 +81,7 @@ public enum Dataset {
   public List<List<String>> commands(Scale scale) {
     int tiny = scale.tinyCount();
     int entries = tiny / 4;
+    int tableBytes = scale.hugeBytes() * HUGE_COUNT;
     return switch (this) {
       case STRING -> List.of(List.of("SET", key(), scale.huge(0).repeat(HUGE_COUNT)));
       case TEXT -> List.of(List.of("SET", key(), "ab".repeat(TEXT_BYTES / 2)));
@@ -119,6 +128,28 @@ public enum Dataset {
         String array = "[" + (element + ",").repeat(entries) + element + "]";
         yield json("{\"a\":" + array + ",\"s\":\"x\",\"o\":" + jsonObject(tiny, "1") + "}");
       }
+      case BLOOM ->
+          List.of(
+              List.of("BF.RESERVE", key(), "1e-30", "" + entries, "EXPANSION", "100"),
+              add("BF.MADD", entries, i -> List.of("m" + i)));
+      case CUCKOO ->
+          List.of(
+              List.of("CF.RESERVE", key(), "" + tableBytes / 2, "MAXITERATIONS", "65535"),
+              command(List.of("CF.INSERT", key(), "ITEMS"), entries, i -> List.of("m" + i)),
+              command(List.of("CF.INSERT", key(), "ITEMS"), 5, i -> List.of("copy")));
+      case CMS -> List.of(List.of("CMS.INITBYDIM", key(), "" + tableBytes / 32, "8"));
+      case TDIGEST ->
+          List.of(
+              List.of("TDIGEST.CREATE", key(), "COMPRESSION", "" + tiny / 6),
+              add("TDIGEST.ADD", tiny, i -> List.of("" + i * 7919L % tiny)));
+      case HUGE_TOPK ->
+          List.of(
+              List.of("TOPK.RESERVE", key(), "" + HUGE_COUNT, "1000", "2", "0.9"),
+              add("TOPK.ADD", HUGE_COUNT, i -> List.of(scale.huge(i))));
+      case TINY_TOPK ->
+          List.of(
+              List.of("TOPK.RESERVE", key(), "1000", "1000", "2", "1"),
+              add("TOPK.ADD", 1000, i -> List.of("m" + i)));
       case HUGE_KEYS ->
           List.of(
               command(List.of("MSET"), HUGE_COUNT, i -> List.of(Case.TAG + scale.huge(i), "1")));

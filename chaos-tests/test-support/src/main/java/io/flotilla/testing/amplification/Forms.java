@@ -83,6 +83,47 @@ final class Forms {
       JSON.ARRINDEX @@json $.a|$..a|$jsonunion 2|$jsonobject|$jsonstring
       COPY @@json $new
       DUMP @@json
+      BF.RESERVE $new 0.01|1e-100|0.1 100|$million|1073741824 EXPANSION,32768|NONSCALING|
+      BF.ADD|BF.EXISTS $new|@bloom|@bloom $huge|m0|x
+      BF.MADD|BF.MEXISTS $new|@bloom|@bloom [ m#|m#|x# ]
+      BF.INSERT $new|$new|@bloom CAPACITY 1|$million|1 ERROR 1e-300
+        EXPANSION,1|NONSCALING|NOCREATE ITEMS [ m# ]
+      BF.CARD @bloom
+      BF.INFO @bloom |CAPACITY|SIZE|FILTERS|ITEMS|EXPANSION
+      BF.SCANDUMP @bloom 0|1
+      BF.LOADCHUNK @bloom|$new 9|1 abcdefgh|$bloomheader
+      CF.RESERVE $new 1000|$million|1073741824 BUCKETSIZE 255 MAXITERATIONS 65535 EXPANSION 32768
+      CF.ADD|CF.ADDNX|CF.EXISTS|CF.COUNT $new|@cuckoo|@cuckoo $huge|m0|copy
+      CF.INSERT|CF.INSERTNX $new|$new|@cuckoo CAPACITY,4|CAPACITY,$million|NOCREATE ITEMS [ m# ]
+      CF.INSERT @cuckoo ITEMS [ copy ]
+      CF.RESERVE $other 4 EXPANSION 32768 ; CF.INSERT $other ITEMS [ copy ]
+      CF.MEXISTS @cuckoo [ m# ]
+      CF.DEL @cuckoo copy|$huge
+      CF.COMPACT|CF.INFO @cuckoo
+      CF.SCANDUMP @cuckoo 0|1
+      CF.LOADCHUNK @cuckoo|$new 9|1 abcdefgh|$cuckooheader
+      CMS.INITBYDIM $new 100|$million|$max 5|10|$max
+      CMS.INITBYPROB $new 0.01|1e-5|1e-300 0.01|1e-9|1e-300
+      CMS.INCRBY @cms $huge,$max|[,m#,1,]
+      CMS.QUERY @cms $huge|[,m#,]
+      CMS.INITBYDIM $other 1 50000 ; CMS.QUERY $other $huge
+      CMS.MERGE @cms 1|$n @cms|[,@cms,] WEIGHTS 2|[,1,]
+      CMS.INFO @cms
+      TOPK.RESERVE $new 10|$million|1 |8,7,0.9|$million,10,1
+      TOPK.ADD|TOPK.QUERY|TOPK.COUNT @@topk $huge|[,x#,]
+      TOPK.INCRBY @@topk x,100000|[,x#,2,]|[,x#,100000,]
+      TOPK.LIST @@topk WITHCOUNT
+      TOPK.INFO @tiny_topk
+      TDIGEST.CREATE $new COMPRESSION 100|100000
+      TDIGEST.ADD @tdigest $digits|[,#,]
+      TDIGEST.RESET|TDIGEST.MIN|TDIGEST.MAX|TDIGEST.INFO @tdigest
+      TDIGEST.MERGE $new|@tdigest|$new 1|$n|1 @tdigest|[,@tdigest,]|@tdigest
+        OVERRIDE||COMPRESSION,100000
+      TDIGEST.QUANTILE|TDIGEST.CDF|TDIGEST.RANK|TDIGEST.REVRANK @tdigest [ 0.# ]
+      TDIGEST.BYRANK|TDIGEST.BYREVRANK @tdigest [ # ]
+      TDIGEST.TRIMMED_MEAN @tdigest 0.1 0.9
+      DUMP @bloom|@cuckoo|@cms|@@topk|@tdigest
+      COPY @bloom|@cuckoo|@cms|@@topk|@tdigest $new
 
       DEL|UNLINK|EXISTS|TOUCH|WATCH [ @@set ]
       DEL|EXISTS|WATCH +@tiny_keys [ {a}# ]

@@ -1,6 +1,10 @@
 package io.flotilla.testing.amplification;
 
-/** Payloads for RESTORE that are much smaller than their values. */
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+import java.nio.charset.StandardCharsets;
+
+/** Payloads for RESTORE and LOADCHUNK that are much smaller than their values. */
 final class Payloads {
   private static final char STRING = 0;
   private static final char LIST = 1;
@@ -35,6 +39,23 @@ final class Payloads {
   /** A payload of about this size for a library whose text is 88 times as long. */
   static String compressedLibrary(int bytes) {
     return sealed(FUNCTION + compressed("#!lua name=padded\n ", bytes));
+  }
+
+  /** The first chunk of a Bloom filter with one layer of this size. */
+  static String bloomHeader(long bytes) {
+    ByteBuffer header = ByteBuffer.allocate(73).order(ByteOrder.LITTLE_ENDIAN);
+    header.putLong(0).putInt(1).putInt(5).putInt(2);
+    header.putLong(bytes).putLong(bytes * Byte.SIZE).putLong(0);
+    header.putDouble(0.02).putDouble(8).putInt(6).putLong(bytes);
+    return new String(header.array(), StandardCharsets.ISO_8859_1);
+  }
+
+  /** The first chunk of a cuckoo filter with one layer of this size, a power of two. */
+  static String cuckooHeader(long bytes) {
+    ByteBuffer header = ByteBuffer.allocate(38).order(ByteOrder.LITTLE_ENDIAN);
+    header.putLong(0).putLong(bytes).putLong(0).putLong(1);
+    header.putShort((short) 1).putShort((short) 20).putShort((short) 1);
+    return new String(header.array(), StandardCharsets.ISO_8859_1);
   }
 
   /** A literal of at most 32 bytes, followed by repetitions of its last byte. */
