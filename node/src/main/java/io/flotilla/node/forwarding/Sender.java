@@ -4,6 +4,7 @@ import io.flotilla.node.consensus.Failure;
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.forwarding.Message.End;
 import io.flotilla.node.peer.MalformedFrameException;
+import io.flotilla.node.shard.ShardReplica;
 import io.flotilla.node.shard.readindex.OriginTerm;
 import io.flotilla.statemachine.apply.ShardStateMachine;
 import io.flotilla.statemachine.command.Meter;
@@ -392,7 +393,9 @@ final class Sender {
     if (result.end() == End.TOO_LARGE) {
       return new Failure.TooLarge(result.reason());
     }
-    return MemoryRejection.OVERLOADED.matches(result) || MemoryRejection.SEND_AGAIN.matches(result)
+    return MemoryRejection.OVERLOADED.matches(result)
+            || MemoryRejection.SEND_AGAIN.matches(result)
+            || result.reason().equals(ShardReplica.LOCK_WAIT_TIMED_OUT)
         ? new Failure.Overloaded(result.reason())
         : new Failure.NotReady(result.reason());
   }

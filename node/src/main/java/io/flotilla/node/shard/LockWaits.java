@@ -1,6 +1,7 @@
 package io.flotilla.node.shard;
 
 import io.flotilla.node.consensus.Failure;
+import io.flotilla.node.shard.hooks.ReplyCapacity;
 import io.flotilla.statemachine.apply.LockChecks;
 import io.flotilla.statemachine.apply.LockFootprint;
 import io.flotilla.statemachine.log.BatchItem;
@@ -37,8 +38,7 @@ import org.jspecify.annotations.Nullable;
  * loop.
  */
 final class LockWaits {
-  static final Failure TIMED_OUT =
-      new Failure.Overloaded("timed out waiting for a key that a transaction has locked");
+  static final Failure TIMED_OUT = new Failure.Overloaded(ShardReplica.LOCK_WAIT_TIMED_OUT);
 
   private final Backpressure backpressure;
   private final long maxWaitNanos;
@@ -262,6 +262,9 @@ final class LockWaits {
           && (locks.blocks(wait.footprint) || aboutToBeLocked.overlaps(wait.footprint))) {
         return true;
       }
+    } else if (wait.requests.getFirst().replyCapacity() == ReplyCapacity.CLOSED) {
+      refuse(take(wait), returning); // Its keys would stay locked until it is resolved.
+      return false;
     } else if (!lock.waits()) {
       if (earlier.overlaps(wait.footprint) && !locks.isHolder(lock.id())) {
         refuse(take(wait), returning);

@@ -61,6 +61,12 @@ import org.slf4j.LoggerFactory;
 public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
   private static final Logger logger = LoggerFactory.getLogger(ShardReplica.class);
 
+  /**
+   * The reason of the {@link Failure.Overloaded} for a request that has waited for locks in vain.
+   */
+  public static final String LOCK_WAIT_TIMED_OUT =
+      "timed out waiting for a key that a transaction has locked";
+
   /** Bytes that a CHECK digests per task on the loop: about 100 µs. */
   private static final int CHECK_STEP_BYTES = 64 * 1024;
 

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.flotilla.node.consensus.Failure;
 import io.flotilla.node.shard.hooks.ConnectionListener;
+import io.flotilla.node.shard.hooks.ReplyCapacity;
 import io.flotilla.proto.log.MoveStep;
 import io.flotilla.proto.nodes.MoveStanding;
 import io.flotilla.statemachine.bytes.Ascii;
@@ -48,6 +49,7 @@ final class LockWaitsTest {
   private long sender;
   private long number;
   private int loggedItems;
+  private ReplyCapacity capacity = ReplyCapacity.ANY;
 
   @BeforeEach
   void raiseAndRegister() {
@@ -148,6 +150,17 @@ final class LockWaitsTest {
       assertThat(settle()).containsExactly("COMMIT: OK", "LOCK " + i + ": array");
     }
     assertThat(loggedItems - before).isLessThanOrEqualTo(3 * waiters);
+  }
+
+  @Test
+  void waitingLockOfDisconnectedCoordinatorIsNotGranted() {
+    TransactionId id = lock("a");
+    new Client().lock(true, "a");
+    settle();
+    capacity = ReplyCapacity.CLOSED;
+    commit(id);
+    assertThat(settle()).containsExactly("COMMIT: OK", "LOCK a: CONFLICT");
+    assertThat(shard.replica.hasLocks()).isFalse();
   }
 
   @Test
@@ -394,6 +407,11 @@ final class LockWaitsTest {
     Labeled(String label, BatchItem.Forwarded item, byte[][] argv) {
       super(item, SimulatedShard.TABLE.find(argv));
       this.label = label;
+    }
+
+    @Override
+    protected ReplyCapacity replyCapacity() {
+      return capacity;
     }
 
     @Override

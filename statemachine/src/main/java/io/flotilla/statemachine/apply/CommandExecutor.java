@@ -448,7 +448,7 @@ final class CommandExecutor {
         readOnly |= isReadOnly(selected, command, argv);
       }
     }
-    Reply notServed = requiredSlots.rejection(scope);
+    Reply notServed = requiredSlots.rejection(scope, !fromMigration);
     return notServed == null && readOnly
         ? RedisErrors.execAbort(MigrationFence.READ_ONLY)
         : notServed;
@@ -710,7 +710,7 @@ final class CommandExecutor {
     }
     requiredSlots.clear();
     requiredSlots.addCommand(scope, command, argv, withinScript);
-    return requiredSlots.rejection(scope);
+    return requiredSlots.rejection(scope, !fromMigration && !withinScript);
   }
 
   // ---------------------------------------------------------------- local reads

@@ -21,6 +21,9 @@ import org.jspecify.annotations.Nullable;
  *   otherwise                                          Elsewhere: routing it again can succeed
  * </pre>
  *
+ * <p>From feature level 4 on, a client's named keys on different shards get Elsewhere too: its node
+ * had a stale view, and coordinates a transaction across shards when it routes the request again.
+ *
  * <p>A key of database 0 needs its own slot, and any other key the anchor slot of its database.
  *
  * <p>A shard that serves all slots although database 0 counts as split is in a <i>rehearsal</i>.
@@ -50,6 +53,7 @@ final class RequiredSlots {
   private final ShardState state;
   private boolean anyServed;
   private boolean anyOnOtherShard;
+  private boolean anyWholeDatabase;
   private int firstUnserved = NONE;
   private Reply.@Nullable Error splitError;
 
@@ -75,15 +79,24 @@ final class RequiredSlots {
     splitError = null;
     anyServed = false;
     anyOnOtherShard = false;
+    anyWholeDatabase = false;
     firstUnserved = NONE;
   }
 
-  /** Returns null if the shard serves all collected slots, and otherwise the reply. */
-  @Nullable Reply rejection(Scope scope) {
+  /**
+   * Returns null if the shard serves all collected slots, and otherwise the reply.
+   *
+   * @param fromClient false for the call of a script and for an imported write
+   */
+  @Nullable Reply rejection(Scope scope, boolean fromClient) {
     if (firstUnserved == NONE) {
       return splitError;
     }
-    return scope.isPlain() && anyServed && anyOnOtherShard
+    boolean canBeCoordinated =
+        fromClient
+            && !anyWholeDatabase
+            && state.featureLevel >= FeatureLevel.CROSS_SHARD_TRANSACTIONS;
+    return scope.isPlain() && anyServed && anyOnOtherShard && !canBeCoordinated
         ? ON_DIFFERENT_SHARDS
         : new Reply.Elsewhere(firstUnserved);
   }
@@ -181,6 +194,7 @@ final class RequiredSlots {
   }
 
   private void addDatabase(int database) {
+    anyWholeDatabase = true;
     if (database != Databases.FIRST) {
       addSlot(Databases.anchorSlot(database));
       return;

@@ -59,6 +59,17 @@ final class DatabaseOwnershipTest {
   }
 
   @Test
+  void requestThatCanBeCoordinatedIsRoutedAgainFromLevelFour() {
+    source.raised().run(2, "MSET a 1 b 2");
+    assertThat(source.run(2, "MOVE b 1")).isEqualTo("SKIPPED");
+    assertThat(source.exec(2, "DEL a", "SELECT 1", "DEL a")).isEqualTo("SKIPPED");
+    assertThat(source.read(0, "MGET a b")).isInstanceOf(Reply.Elsewhere.class);
+    assertThat(source.run(2, "SWAPDB 2 1")).isEqualTo(CROSS_SHARD);
+    assertThat(source.run(0, "SORT b BY *")).isEqualTo(CROSS_SHARD);
+    assertThat(source.run(2, "DBSIZE")).isEqualTo("2");
+  }
+
+  @Test
   void commandAcrossDatabasesOfOneShardRuns() {
     source.run(2, "MSET a 1 b 2");
     assertThat(source.exec(2, "MOVE b 0", "COPY a b DB 0 REPLACE", "SWAPDB 2 4"))

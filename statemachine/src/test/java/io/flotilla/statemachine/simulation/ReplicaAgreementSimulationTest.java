@@ -81,6 +81,14 @@ final class ReplicaAgreementSimulationTest {
     }
     if (firstLevel < FeatureLevel.CROSS_SHARD_TRANSACTIONS) {
       expected.removeAll(Set.of(Event.COMMAND_MET_LOCK, Event.FREEZE_MET_LOCK));
+    } else { // The rarest events need several times as many runs, and the lower levels cover them.
+      expected =
+          EnumSet.of(
+              Event.COMMAND_MET_LOCK,
+              Event.FREEZE_MET_LOCK,
+              Event.CLIENT_SERVED,
+              Event.CLIENT_DEFERRED,
+              Event.MOVE_COMMITTED);
     }
     int runs = Integer.getInteger("agreement.seeds", TestScale.of(15));
     for (int run = 0; run < runs || (run < MAX_RUNS && !seen.containsAll(expected)); run++) {
