@@ -26,7 +26,7 @@ final class DocumentUpdate {
   /** A target, and its entries in its parent's map and in an editor. */
   private static final int TARGET_BYTES = 200;
 
-  private static final int TARGET_STEPS = 30;
+  private static final int TARGET_STEPS = 60;
 
   /** The leaf and the branches that one change copies. */
   private static final int COPIED_BYTES = 2048;

@@ -8,9 +8,10 @@ import io.flotilla.statemachine.command.Arguments;
 import io.flotilla.statemachine.command.CommandSpec;
 import io.flotilla.statemachine.command.WriteContext;
 import io.flotilla.statemachine.keyspace.NotificationClass;
+import io.flotilla.statemachine.modules.json.document.JsonBudget;
+import io.flotilla.statemachine.modules.json.document.JsonComparison;
 import io.flotilla.statemachine.modules.json.document.JsonKind;
 import io.flotilla.statemachine.modules.json.document.JsonNode;
-import io.flotilla.statemachine.modules.json.document.JsonNumbers;
 import io.flotilla.statemachine.modules.json.document.PackedNode;
 import io.flotilla.statemachine.modules.json.path.JsonPath;
 import io.flotilla.statemachine.reply.Reply;
@@ -62,16 +63,19 @@ final class JsonDeleteCommands {
     JsonArguments.atMost(3, arguments, "json.clear");
     DocumentUpdate update = new DocumentUpdate(context, arguments.at(1));
     JsonPath path = JsonArguments.path(arguments, 2, update.budget());
-    int cleared = replace(update, path, JsonDeleteCommands::cleared);
+    int cleared = replace(update, path, value -> cleared(value, update.budget()));
     update.commit("json.clear");
     return Reply.integer(cleared);
   }
 
-  private static JsonNode cleared(JsonNode value) {
+  private static JsonNode cleared(JsonNode value, JsonBudget budget) {
     if (value.count() > 0) {
       return value.kind() == JsonKind.ARRAY ? PackedNode.EMPTY_ARRAY : PackedNode.EMPTY_OBJECT;
     }
-    return value.kind().isNumber() && JsonNumbers.doubleValue(value) != 0 ? PackedNode.ZERO : value;
+    if (!value.kind().isNumber()) {
+      return value;
+    }
+    return JsonComparison.order(value, PackedNode.ZERO, budget) == 0 ? value : PackedNode.ZERO;
   }
 
   /** Returns the number of values that were replaced or removed. */

@@ -32,7 +32,7 @@ import org.jspecify.annotations.Nullable;
 /** JSON.GET and JSON.MGET: read values as text. */
 final class JsonGetCommands {
   /** Text is assembled from tokens of a few bytes. */
-  private static final int TEXT_BYTES_PER_STEP = 4;
+  private static final int TEXT_BYTES_PER_STEP = 2;
 
   /** The values that one path selected. */
   private record Selection(List<JsonNode> values, boolean asArray) {

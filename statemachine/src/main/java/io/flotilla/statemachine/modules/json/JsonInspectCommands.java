@@ -209,7 +209,7 @@ final class JsonInspectCommands {
 
   /** A number as an integer, a big number or a double. */
   static Reply number(JsonNode number, Meter meter) {
-    meter.work(Meter.ELEMENT_STEPS + number.size());
+    meter.work(JsonNumbers.conversionSteps(number));
     if (number.kind() != JsonKind.INTEGER) {
       return new Reply.Double(JsonNumbers.doubleValue(number));
     }

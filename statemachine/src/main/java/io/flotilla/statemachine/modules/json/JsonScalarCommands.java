@@ -90,7 +90,8 @@ final class JsonScalarCommands {
           if (!value.kind().isNumber()) {
             return value;
           }
-          meter.work(2L * JsonNumbers.CONVERSION_STEPS);
+          meter.work(
+              2 * (JsonNumbers.conversionSteps(value) + JsonNumbers.conversionSteps(operand)));
           JsonNode result = calculate(value, operation, operand);
           numbers.set(index, result);
           results.set(index, JsonInspectCommands.number(result, meter));

@@ -153,7 +153,7 @@ public final class CborReader {
   }
 
   private void add(PackedNode scalar) {
-    budget.work(scalar.kind().isNumber() ? JsonNumbers.CONVERSION_STEPS : 1);
+    budget.work(scalar.kind().isNumber() ? JsonNumbers.conversionSteps(scalar) : 1);
     budget.memory(scalar.size());
     builder.scalar(scalar);
   }

@@ -49,7 +49,7 @@ public final class JsonComparison {
     if (!a.kind().isNumber() || !b.kind().isNumber()) {
       return UNORDERED;
     }
-    budget.work(Meter.ELEMENT_STEPS + a.size() + b.size());
+    budget.work(JsonNumbers.conversionSteps(a) + JsonNumbers.conversionSteps(b));
     double x = JsonNumbers.doubleValue(a);
     double y = JsonNumbers.doubleValue(b);
     boolean hasInteger = a.kind() == JsonKind.INTEGER || b.kind() == JsonKind.INTEGER;

@@ -1,6 +1,7 @@
 package io.flotilla.statemachine.modules.json.document;
 
 import io.flotilla.statemachine.bytes.ShortestDecimal;
+import io.flotilla.statemachine.command.Meter;
 import java.math.BigDecimal;
 import java.math.BigInteger;
 import java.math.MathContext;
@@ -8,13 +9,23 @@ import java.math.RoundingMode;
 
 /** Conversions between numbers and their nodes. */
 public final class JsonNumbers {
-  /** The steps for parsing and formatting one number. */
-  public static final int CONVERSION_STEPS = 40;
+  /** The JDK converts numbers with an exponent of three digits in arbitrary precision. */
+  private static final int EXTREME_EXPONENT_STEPS = 500;
 
   /** The steps for finding the shortest digits of a lower precision. */
   private static final int NARROWING_STEPS = 250;
 
   private JsonNumbers() {}
+
+  /** The steps for converting a number to or from its text. */
+  public static long conversionSteps(JsonNode number) {
+    PackedNode node = (PackedNode) number;
+    int length = node.payloadLength();
+    byte beforeLastThree = length > 4 ? node.bytes[node.end() - 4] : 0;
+    boolean extreme =
+        (beforeLastThree == 'e' || beforeLastThree == '-') && node.bytes[node.end() - 3] != '-';
+    return Meter.ELEMENT_STEPS + (long) length + (extreme ? EXTREME_EXPONENT_STEPS : 0);
+  }
 
   /** Whether an integer is stored exactly: from −2⁶³ to 2⁶⁴−1. */
   public static boolean isInRange(BigInteger value) {
@@ -52,7 +63,7 @@ public final class JsonNumbers {
     if (!node.kind().isNarrow()) {
       return node;
     }
-    budget.work(CONVERSION_STEPS);
+    budget.work(2 * conversionSteps(node));
     return of(doubleValue(node));
   }
 
@@ -83,7 +94,7 @@ public final class JsonNumbers {
         out.name(name.bytes, name.payloadStart(), name.payloadLength());
       }
       if (rounds) {
-        budget.work(NARROWING_STEPS);
+        budget.work(NARROWING_STEPS + conversionSteps(cursor.value()));
         out.scalar(narrowed(doubleValue(cursor.value()), precision));
       } else {
         copy(cursor.value(), precision, out, budget);

@@ -21,6 +21,7 @@ public final class JsonParser {
   private static final int MAX_LEADING_ZEROS = 5;
 
   private static final int CALL_STEPS = 8;
+  private static final int VALUE_STEPS = 3;
 
   private final byte[] text;
   private final JsonBudget budget;
@@ -49,6 +50,7 @@ public final class JsonParser {
   }
 
   private void value(int depth) {
+    budget.work(VALUE_STEPS);
     int first = skipSpace();
     switch (first) {
       case '[' -> container(JsonKind.ARRAY, ']', depth);
@@ -261,13 +263,14 @@ public final class JsonParser {
   }
 
   private void convertDouble(int start) {
-    budget.work(JsonNumbers.CONVERSION_STEPS + 2L * (at - start));
+    budget.work(2L * (at - start));
     double value = Double.parseDouble(since(start));
     if (Double.isInfinite(value)) {
       at--;
       throw error("number out of range");
     }
     PackedNode number = JsonNumbers.of(value);
+    budget.work(JsonNumbers.conversionSteps(number));
     budget.memory(Math.max(0, number.payloadLength() - (at - start)));
     builder.scalar(number);
   }

@@ -106,7 +106,7 @@ final class BoundedRegex {
   }
 
   /** Returns an upper bound on the size of the program, or throws if it exceeds the limit. */
-  private static long instructionBound(String text) {
+  static long instructionBound(String text) {
     long[] groupStarts = new long[MAX_GROUP_DEPTH];
     int depth = 0;
     long total = 3;
@@ -124,7 +124,7 @@ final class BoundedRegex {
         last = total - groupStarts[--depth];
       } else if (next == '{' && end > at + 1) {
         long repeated = (last + 1) * (largestNumber(text, at, end) + 1);
-        total += repeated - last;
+        total += repeated - last + (end - at); // a malformed count is literal text
         last = repeated;
       } else if (next == '*' || next == '+' || next == '?' || next == '|') {
         total += 2;
