@@ -113,13 +113,17 @@ public final class Forwarder implements AutoCloseable {
    *
    * @param local executes the runs for the shards that this node leads
    * @param repliesAreFull whether this node's clients have too many unread replies; thread-safe
+   * @param hasPlainPort whether to probe the leaders, which only plain clients need
    */
-  public void start(NodeId self, Receiver local, BooleanSupplier repliesAreFull) {
+  public void start(
+      NodeId self, Receiver local, BooleanSupplier repliesAreFull, boolean hasPlainPort) {
     hints.subscribe((group, hint) -> home.execute(this::refreshSenders));
     home.execute(() -> {
       localTerms = local::originTerm;
       linkUp(self, new LocalLink(self, this, local, repliesAreFull));
-      probe();
+      if (hasPlainPort) {
+        probe();
+      }
     });
   }
 

@@ -6,12 +6,10 @@ import io.flotilla.node.consensus.Failure;
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.forwarding.ForwardedRequest.Kind;
 import io.flotilla.node.forwarding.Message.Outcome;
-import io.flotilla.node.forwarding.RequestCoordinator.Job;
 import io.flotilla.node.resp.RequestMemoryLimit;
 import io.flotilla.node.shard.hooks.ConnectionListener;
 import io.flotilla.node.shard.hooks.ConnectionLoop;
 import io.flotilla.node.shard.hooks.ReplyCapacity;
-import io.flotilla.statemachine.coordinator.CoordinatedRequest;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -99,15 +97,10 @@ public final class ForwardingStrand extends RunOwner {
   private final Map<GroupId, Long> lastIndexes = new HashMap<>(2);
 
   private final RunWindow window = new RunWindow();
+  private final StrandCoordination coordination;
 
   /** Whether a {@link ScriptFollowUp} is in progress, during which nothing is sent. */
   private boolean followingUp;
-
-  /** Withdraws the first requests while a coordinator has them; otherwise null. */
-  private @Nullable Runnable coordinated;
-
-  /** Created when the first pipeline across shards arrives. */
-  private PipelineGroup.@Nullable Backoff groupBackoff;
 
   /** Whether a timer will send the next overlapping run. */
   private boolean pacing;
@@ -130,6 +123,7 @@ public final class ForwardingStrand extends RunOwner {
     super(loop, client);
     this.forwarder = forwarder;
     this.listener = listener;
+    this.coordination = new StrandCoordination(forwarder, this);
   }
 
   /**
@@ -162,8 +156,8 @@ public final class ForwardingStrand extends RunOwner {
       Run inFlight = window.last();
       if (inFlight != null && inFlight.blocking) {
         forwarder.withdraw(inFlight, last.request.hasClientLeft());
-      } else if (coordinated != null && queue.size() == 1) {
-        coordinated.run();
+      } else if (queue.size() == 1) {
+        coordination.withdraw();
       }
     }
   }
@@ -204,7 +198,7 @@ public final class ForwardingStrand extends RunOwner {
 
   private void sendNext() {
     Pending first = queue.peek();
-    if (first == null || followingUp || scheduled || coordinated != null) {
+    if (first == null || followingUp || scheduled || coordination.isRunning()) {
       return;
     }
     Run last = window.last();
@@ -340,70 +334,37 @@ public final class ForwardingStrand extends RunOwner {
 
   /** Returns whether the first requests have gone to the coordinator, or wait for capacity. */
   private boolean startsCoordinator(Pending first) {
-    ForwardedRequest request = first.request;
-    List<ForwardedRequest> group = nextGroup(request);
-    if (!group.isEmpty()) {
-      group.forEach(ForwardedRequest::orderPushesAfterReply);
-      List<Call> calls = queue.stream().limit(group.size()).map(each -> each.call).toList();
-      coordinate(new Job(CoordinatedRequest.Kind.PIPELINE, calls, List.of(), client));
-    } else if (!request.needsCoordinator()) {
+    if (queue.size() > 1
+        && coordination.mayGroup(first.request)
+        && coordination.startGroup(
+            queue.stream().map(each -> each.request).iterator(), this::onCoordinated)) {
+      return true;
+    }
+    if (!first.request.needsCoordinator()) {
       return false;
-    } else if (request.kind() == Kind.READ && request.replyCapacity() == ReplyCapacity.NONE) {
+    }
+    if (coordination.lacksCapacity(first.request)) {
       awaitCapacity(first);
-    } else {
-      boolean blocking = request.kind() == Kind.BLOCKING;
-      if (!blocking) {
-        request.orderPushesAfterReply();
-      }
-      first.attempted = true;
-      CoordinatedRequest.Kind kind =
-          blocking ? CoordinatedRequest.Kind.BLOCKING : CoordinatedRequest.Kind.ORDINARY;
-      Runnable withdrawal =
-          coordinate(new Job(kind, List.of(first.call), request.watchedShards(), client));
-      if (first.withdrawn) {
-        withdrawal.run();
-      }
+      return true;
+    }
+    first.attempted = true;
+    coordination.start(first.request, first.call, this::onCoordinated);
+    if (first.withdrawn) {
+      coordination.withdraw();
     }
     return true;
   }
 
-  private List<ForwardedRequest> nextGroup(ForwardedRequest first) {
-    if (queue.size() < 2
-        || !first.mayJoinGroup()
-        || (groupBackoff != null && groupBackoff.isActive(forwarder.nanoTime()))
-        || first.replyCapacity() != ReplyCapacity.ANY) {
-      return List.of();
-    }
-    return PipelineGroup.select(queue.stream().map(each -> each.request).iterator());
-  }
-
-  private Runnable coordinate(Job job) {
-    int count = job.calls().size();
-    forwarder.countCalls(count);
-    coordinated =
-        forwarder
-            .coordinator()
-            .start(job, result -> loop.execute(() -> onCoordinated(count, result)));
-    return coordinated;
-  }
-
   private void onCoordinated(int count, RequestCoordinator.Result result) {
-    coordinated = null;
-    switch (result) {
-      case RequestCoordinator.Replied replied -> {
-        progressNanos = forwarder.nanoTime();
-        groupBackoff = count > 1 ? null : groupBackoff;
-        replied.indexes().forEach((group, index) -> lastIndexes.merge(group, index, Math::max));
-        long nanos = replied.executionNanos() / count;
-        for (Reply reply : replied.replies()) {
-          queue.remove().request.onReply(reply, nanos, replied.denials(), replied.scriptCalls());
-        }
+    if (result instanceof RequestCoordinator.Replied replied) {
+      progressNanos = forwarder.nanoTime();
+      replied.indexes().forEach((group, index) -> lastIndexes.merge(group, index, Math::max));
+      long nanos = replied.executionNanos() / count;
+      for (Reply reply : replied.replies()) {
+        queue.remove().request.onReply(reply, nanos, replied.denials(), replied.scriptCalls());
       }
-      case RequestCoordinator.Failed failed -> fail(count, failed.failure());
-      case RequestCoordinator.Declined declined -> {
-        groupBackoff = groupBackoff == null ? new PipelineGroup.Backoff() : groupBackoff;
-        groupBackoff.declined(forwarder.nanoTime());
-      }
+    } else if (result instanceof RequestCoordinator.Failed failed) {
+      fail(count, failed.failure());
     }
     continueAfter(0);
   }

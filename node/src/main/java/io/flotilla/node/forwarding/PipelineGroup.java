@@ -4,7 +4,6 @@ import io.flotilla.node.consensus.GroupId;
 import java.util.ArrayList;
 import java.util.Iterator;
 import java.util.List;
-import java.util.concurrent.TimeUnit;
 
 /**
  * Selects the pipelined commands that run as one transaction. Runs for different shards cannot
@@ -51,26 +50,5 @@ final class PipelineGroup {
     return one.scope().equals(other.scope())
         && one.usesKeys() == other.usesKeys()
         && one.cached() == other.cached();
-  }
-
-  /**
-   * The time for which a connection forms no groups after the coordinator has declined one. It
-   * doubles until a group succeeds, so that a contended key costs few wasted attempts.
-   */
-  static final class Backoff {
-    private static final long MIN_NANOS = TimeUnit.MILLISECONDS.toNanos(20);
-    private static final long MAX_NANOS = TimeUnit.SECONDS.toNanos(2);
-
-    private long pauseNanos;
-    private long untilNanos;
-
-    void declined(long nowNanos) {
-      pauseNanos = Math.clamp(2 * pauseNanos, MIN_NANOS, MAX_NANOS);
-      untilNanos = nowNanos + pauseNanos;
-    }
-
-    boolean isActive(long nowNanos) {
-      return nowNanos - untilNanos < 0;
-    }
   }
 }

@@ -28,6 +28,7 @@ final class NodeForwarding implements AutoCloseable {
   private final ClientServer clients;
   private final ClusterViews views;
   private final LeaderHints hints;
+  private final boolean hasPlainPort;
   private final Forwarder forwarder;
   private final NodeCoordinator coordinator;
 
@@ -41,6 +42,7 @@ final class NodeForwarding implements AutoCloseable {
     this.clients = clients;
     this.views = views;
     this.hints = hints;
+    this.hasPlainPort = !config.of(ConfigKeys.LISTEN_PLAIN).isEmpty();
     Duration deadline = Duration.ofMillis(config.of(ConfigKeys.WRITE_DEADLINE_MILLIS));
     forwarder =
         new Forwarder(
@@ -74,7 +76,7 @@ final class NodeForwarding implements AutoCloseable {
     links.serve(inbound, receiver);
     forwarder.setNetworkDelays(group -> networkDelayNanos(group, outbound));
     links.connect(outbound, forwarder);
-    forwarder.start(self, receiver, clients.sessionContext()::areRepliesFull);
+    forwarder.start(self, receiver, clients.sessionContext()::areRepliesFull, hasPlainPort);
     clients.sessionContext().forwardWith(forwarder);
     coordinator.startResolving();
   }

@@ -126,21 +126,21 @@ final class ScriptEvents implements CoordinatedRequest.Observer {
 
   @Override
   public int subscribers(boolean plain, SubscriberCounts.Kind kind, String name) {
-    return subscriptions().subscribers(kind, name);
+    return visibleAt(plain).subscribers(kind, name);
   }
 
   @Override
   public int receivers(boolean plain, byte[] channel) {
-    return subscriptions().receivers(channel);
+    return visibleAt(plain).receivers(channel);
   }
 
   @Override
   public Collection<String> subscribedNames(boolean plain, SubscriberCounts.Kind kind) {
-    return subscriptions().subscribedNames(kind);
+    return visibleAt(plain).subscribedNames(kind);
   }
 
-  private Subscriptions subscriptions() {
-    Subscriptions all = subscribers.ofAllNodes();
+  private Subscriptions visibleAt(boolean plain) {
+    Subscriptions all = plain ? subscribers.ofAllNodes() : null;
     return all == null ? subscribers : all;
   }
 

@@ -6,9 +6,13 @@ import io.flotilla.node.consensus.GroupId;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.command.Scope;
+import io.flotilla.statemachine.ids.ShardId;
 import io.flotilla.statemachine.log.BatchItem;
 import io.flotilla.statemachine.log.EntryBudget;
 import io.flotilla.statemachine.reply.Reply;
+import io.flotilla.statemachine.transactions.StepCodec;
+import io.flotilla.statemachine.transactions.TransactionId;
+import io.flotilla.statemachine.transactions.TransactionStep;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collections;
@@ -125,6 +129,21 @@ final class ReceiverTest {
     assertThat(origins.requests.heldBytes()).isZero();
   }
 
+  @Test
+  void stepThatUnlocksDoesNotWaitForTheLink() {
+    link.capacity = 0;
+    TransactionId id = new TransactionId(new ShardId("1".repeat(40)), link.sender, 1);
+
+    execute(numbers(2), 1, "INCR n");
+    execute(
+        new Message.Numbers(0, 1, 0, 0, true), 1, StepCodec.encode(new TransactionStep.Abort(id)));
+    origins.step(20_000);
+
+    assertThat(link.results)
+        .map(result -> result.outcomes().getFirst().reply())
+        .containsExactly(Reply.OK);
+  }
+
   private Optional<SimulatedOrigins.Node> findLeader() {
     return origins.nodes.stream().filter(node -> node.host().shard().isLeading()).findFirst();
   }
@@ -134,7 +153,13 @@ final class ReceiverTest {
   }
 
   private void execute(Message.@Nullable Numbers numbers, int count, String line) {
-    byte[][] argv = Arrays.stream(line.split(" ", -1)).map(Ascii::bytes).toArray(byte[][]::new);
+    execute(
+        numbers,
+        count,
+        Arrays.stream(line.split(" ", -1)).map(Ascii::bytes).toArray(byte[][]::new));
+  }
+
+  private void execute(Message.@Nullable Numbers numbers, int count, byte[][] argv) {
     Call call =
         new Call(
             new BatchItem.Single(argv), new Scope(0, Scope.Mode.PLAIN), true, false, false, null);

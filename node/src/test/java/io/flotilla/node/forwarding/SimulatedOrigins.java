@@ -97,7 +97,7 @@ final class SimulatedOrigins {
               deadline,
               replicas::nanos);
       forwarder.setNetworkDelays(group -> seed % 4 == 0 ? 0 : 1_000_000);
-      forwarder.start(host.id(), receiver, () -> false);
+      forwarder.start(host.id(), receiver, () -> false, true);
       nodes.add(new Node(host, hints, forwarder, receiver));
     }
     for (Node from : nodes) {

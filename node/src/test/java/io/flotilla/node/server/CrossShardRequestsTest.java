@@ -51,6 +51,7 @@ final class CrossShardRequestsTest {
   void disconnect() {
     clients.forEach(RespClient::close);
     clients.clear();
+    await("no client waits").until(() -> !hasWaitAtShards());
     assertThat(nodes.halted()).isNull();
   }
 
@@ -187,6 +188,22 @@ final class CrossShardRequestsTest {
     await("the wait ends").until(() -> !hasWaitAtShards());
 
     other.expect("RPUSH a job", "1").expect("EXISTS a b", "1").expect("LLEN a", "1");
+  }
+
+  @Test
+  void blockedConsumerIsNotHeldUpByAnotherGroup() {
+    for (String key : List.of("a", "b")) {
+      client.expect("XGROUP CREATE " + key + " late $ MKSTREAM", "OK");
+      client.expect("XGROUP CREATE " + key + " ahead 9-9", "OK");
+    }
+    connect("n1").pipeline("XREADGROUP GROUP ahead x BLOCK 0 STREAMS a b > >");
+    awaitWaitAtShards();
+    client.pipeline("XREADGROUP GROUP late y BLOCK 0 STREAMS a b > >");
+    await("both block").until(() -> other.call("CLIENT LIST").split("flags=b", -1).length == 3);
+
+    other.expect("XADD b 2-1 f v", "\"2-1\"");
+
+    assertThat(client.reply()).contains("2-1");
   }
 
   @Test
