@@ -48,6 +48,11 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "The leader of shard {{ $labels.shard }} has pending entries but is not committing them."
+      - alert: FlotillaKeysStayLocked
+        expr: flotilla_shard_oldest_lock_seconds > 10
+        labels: {severity: critical}
+        annotations:
+          summary: "Keys of shard {{ $labels.shard }} have been locked for {{ $value }} s. Run flotilla transactions."
       - alert: FlotillaReplicaLags
         expr: flotilla_shard_follower_lag_entries > 10000
         for: 2m

@@ -20,6 +20,7 @@ import io.flotilla.cli.command.RestartCommand;
 import io.flotilla.cli.command.RestoreCommand;
 import io.flotilla.cli.command.TopologyCommand;
 import io.flotilla.cli.command.TrainCommand;
+import io.flotilla.cli.command.TransactionCommands;
 import io.flotilla.cli.command.UnsafeRecoverCommand;
 import io.flotilla.cli.command.UpCommand;
 import io.flotilla.cli.command.UpgradeCommand;
@@ -83,6 +84,9 @@ final class Flotilla implements Runnable {
             .addSubcommand(
                 new CommandLine(new OperationCommands.Show(context))
                     .addSubcommand(new OperationCommands.Cancel(context)))
+            .addSubcommand(
+                new CommandLine(new TransactionCommands.Show(context))
+                    .addSubcommand(new TransactionCommands.Discard(context)))
             .addSubcommand(new ChangeCommands.VerifyCommand(context))
             .addSubcommand(new ChangeCommands.TransferLeaderCommand(context))
             .addSubcommand(new ChangeCommands.SnapshotCommand(context))

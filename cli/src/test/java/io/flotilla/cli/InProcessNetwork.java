@@ -32,6 +32,13 @@ final class InProcessNetwork implements AutoCloseable {
             .start());
   }
 
+  /** Serves several services at one endpoint. */
+  void serve(String endpoint, List<BindableService> services) throws IOException {
+    InProcessServerBuilder server = InProcessServerBuilder.forName(prefix + endpoint);
+    services.forEach(server::addService);
+    servers.add(server.build().start());
+  }
+
   /** Runs a command line in the directory and returns its exit code. */
   int execute(
       Writer out, Writer err, Map<String, String> environment, Path directory, String... args) {

@@ -28,6 +28,8 @@ record UpReport(
   /** The feature level from which plain clients are served. */
   private static final int PLAIN_CLIENTS_LEVEL = 3;
 
+  private static final int CROSS_SHARD_LEVEL = 4;
+
   /**
    * One node of the cluster.
    *
@@ -128,13 +130,13 @@ record UpReport(
     }
     if (status.getFeatureLevel() < PLAIN_CLIENTS_LEVEL) {
       out.println("These ports serve no commands until you run `flotilla upgrade finalize`.");
-    } else if (status.getShardsList().stream().filter(shard -> shard.getSlotCount() > 0).count()
-        > 1) {
+    } else if (status.getFeatureLevel() < CROSS_SHARD_LEVEL
+        && status.getShardsList().stream().filter(shard -> shard.getSlotCount() > 0).count() > 1) {
       out.println(
           "With "
               + shards()
               + " shards, keys used together in database 0 must share a hash slot."
-              + " Databases 1 to 15 have no such rule.");
+              + " `flotilla upgrade finalize` removes this rule.");
     }
   }
 }

@@ -20,6 +20,7 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /**
  * Finds what the application does that would behave differently on Flotilla. The replication stream
@@ -106,7 +107,7 @@ final class CompatibilityCheck {
     slots(status, used, multiSlotWrites);
     databases(state);
     commandsAndClocks(status, master, used);
-    scripts(used);
+    scripts(status, used);
     settings(master);
     replication(status, state);
     state
@@ -288,10 +289,17 @@ final class CompatibilityCheck {
     }
   }
 
-  private void scripts(Set<String> used) {
+  private void scripts(ClusterStatus status, Set<String> used) {
     if (used.contains("evalsha") || used.contains("evalsha_ro")) {
       report.addFindings(
           "The script cache is not copied. Clients must load a script again when EVALSHA returns NOSCRIPT.");
+    }
+    if (!source.isCluster()
+        && status.getShardsCount() > 1
+        && status.getFeatureLevel() >= CROSS_SHARD_LEVEL
+        && Stream.of("eval", "evalsha", "fcall").anyMatch(used::contains)) {
+      report.addFindings(
+          "On several shards, scripts in database 0 must declare their keys, unless flotilla-undeclared-keys is yes. Check the scripts, or use another database.");
     }
     if (!source.isRedis7()
         && !options.writesStopped()

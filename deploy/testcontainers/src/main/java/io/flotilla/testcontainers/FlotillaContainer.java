@@ -85,8 +85,8 @@ public final class FlotillaContainer extends GenericContainer<FlotillaContainer>
   }
 
   /**
-   * Sets the number of shards, which is one by default. With more, plain clients must also keep the
-   * keys of a command in one slot of database 0.
+   * Sets the number of shards, which is one by default. With more, a plain client's scripts must
+   * declare their keys in database 0.
    *
    * @throws IllegalArgumentException if the number is not positive
    */

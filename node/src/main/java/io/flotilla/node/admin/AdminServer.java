@@ -50,6 +50,8 @@ public final class AdminServer implements AutoCloseable {
             .maxInboundMessageSize(GrpcNodeClient.MAX_MESSAGE_BYTES + ELEMENT_BYTES)
             .addService(admin)
             .addService(new FollowService(admin::cluster, clients, node.imports(), executor))
+            .addService(
+                new TransactionService(admin::cluster, clients.transactions(), node.transactions()))
             .addService(new NodeRpcService(node, executor));
     if (secret.exists()) {
       b.intercept(new TokenCheck(secret));

@@ -161,7 +161,7 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
 
   /** Returns the source of the console's data. */
   public ConsoleSource consoleSource() {
-    return new ConsoleQueries(this::cluster, nodeRpc, operations);
+    return new ConsoleQueries(this::cluster, nodeRpc, clients.transactions(), operations);
   }
 
   /** Returns the cluster, or rejects the request if this node has not joined one yet. */

@@ -7,6 +7,11 @@ import java.util.UUID;
  * Never reused.
  */
 public record GroupId(UUID uuid) {
+  /** The group's contribution to the PRNG seeds of its entries. It must never change. */
+  public long randomSeed() {
+    return uuid.getMostSignificantBits() * 31 + uuid.getLeastSignificantBits();
+  }
+
   @Override
   public String toString() {
     return uuid.toString();

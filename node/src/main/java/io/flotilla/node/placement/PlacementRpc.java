@@ -19,4 +19,7 @@ public interface PlacementRpc {
 
   /** Whether that replica has applied this entry and knows that it is a voter. */
   boolean votes(String node, GroupId group, long index);
+
+  /** Whether a shard without slots may still hold locks, or commit records that others need. */
+  boolean isNeededByTransactions(int shardNumber);
 }

@@ -12,6 +12,7 @@ import io.flotilla.proto.metadata.Operation;
 import io.flotilla.proto.metadata.Shard;
 import io.flotilla.proto.metadata.Step;
 import io.flotilla.proto.metadata.Step.ReplicaMove;
+import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.metadata.TopologySteps;
 import java.util.Collections;
 import java.util.Comparator;
@@ -102,8 +103,23 @@ public final class PlanExecutor {
           (stopping && leaderView.voters().contains(step.getRetire()))
               || swapVoter(leaderView, step.getRetire(), "");
       case MOVE_REPLICA -> move(step.getMoveReplica(), leaderView, stopping);
+      case REMOVE_SHARD -> {
+        requireNoTransactions(step.getRemoveShard());
+        yield true;
+      }
       default -> true;
     };
+  }
+
+  /** Other shards take the removal of a transaction's home as its abort. */
+  private void requireNoTransactions(String shard) {
+    MetadataState state = metadata.known();
+    if (state.getFeatureLevel() >= FeatureLevel.CROSS_SHARD_TRANSACTIONS
+        && rpc.isNeededByTransactions(SlotOperations.shard(state, shard).getNumber())) {
+      throw new MoveException(
+          "open-transactions",
+          "the shard's transactions are not known to be complete; see 'flotilla transactions'");
+    }
   }
 
   private boolean addListener(LeaderView leaderView, String node) {

@@ -2,6 +2,7 @@ package io.flotilla.node.recovery;
 
 import io.flotilla.node.config.ConfigException;
 import io.flotilla.node.config.ConfigKeys;
+import io.flotilla.node.config.LogEntryId;
 import io.flotilla.node.config.NodeConfig;
 import io.flotilla.node.config.RaftTransport;
 import io.flotilla.node.consensus.GroupId;
@@ -34,6 +35,7 @@ import io.flotilla.proto.snapshot.ShardHead;
 import io.flotilla.statemachine.apply.ShardStateMachine;
 import io.flotilla.statemachine.bytes.SlotSet;
 import io.flotilla.statemachine.command.CommandTable;
+import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.commands.CommandGroups;
 import io.flotilla.statemachine.log.EntryCodec;
 import io.flotilla.statemachine.log.LogEntry;
@@ -199,7 +201,7 @@ public final class DirectoryRecovery {
     for (Shard shard : state.getShardsList()) {
       SurvivingReplica replica = Objects.requireNonNull(held.get(ClusterViewBuilder.group(shard)));
       printDamage(storage, replica, "shard " + shard.getNumber());
-      ShardStateMachine machine = slotsOf(replica);
+      ShardStateMachine machine = slotsOf(replica, state.getFeatureLevel());
       versions = versions.including(machine);
       rejectIfLogsDisagree(state, shard, replica, machine);
     }
@@ -314,11 +316,16 @@ public final class DirectoryRecovery {
 
   /**
    * Returns a state machine with the replica's slots and versions as of its last entry. Client
-   * writes after the snapshot are skipped.
+   * writes after the snapshot are skipped, unless a FREEZE follows: its outcome depends on the
+   * locks of transactions across shards.
    */
-  private static ShardStateMachine slotsOf(SurvivingReplica replica) throws IOException {
+  private ShardStateMachine slotsOf(SurvivingReplica replica, int featureLevel) throws IOException {
+    long lastFreeze =
+        featureLevel >= FeatureLevel.CROSS_SHARD_TRANSACTIONS ? lastFreeze(replica) : -1;
     ShardStateMachine machine =
-        new ShardStateMachine(new CommandTable(CommandGroups.ALL), 0, check -> {});
+        new ShardStateMachine(
+            new CommandTable(CommandGroups.ALL), replica.group().randomSeed(), check -> {});
+    machine.repliesNeeded(false);
     if (replica.snapshot().index() >= 0) {
       try (InputStream in = replica.openSnapshot()) {
         machine.restore(in);
@@ -329,11 +336,33 @@ public final class DirectoryRecovery {
           bytes == null || position.index() <= machine.appliedIndex()
               ? null
               : EntryCodec.decode(bytes);
-      if (entry != null && !(entry instanceof LogEntry.Batch)) {
+      if (entry != null
+          && (position.index() < lastFreeze || !(entry instanceof LogEntry.Batch))
+          && !isSkipped(replica.group(), position)) {
         machine.apply(position.term(), position.index(), entry);
+        machine.effects().release();
       }
     });
     return machine;
+  }
+
+  /** Returns the index of the last FREEZE in the log, or −1. */
+  private static long lastFreeze(SurvivingReplica replica) throws IOException {
+    long[] index = {-1};
+    replica.read((position, bytes) -> {
+      if (bytes != null
+          && EntryCodec.decode(bytes) instanceof LogEntry.Move move
+          && move.step().hasFreeze()) {
+        index[0] = position.index();
+      }
+    });
+    return index[0];
+  }
+
+  private boolean isSkipped(GroupId group, LogPosition position) {
+    return config
+        .of(ConfigKeys.RAFT_SKIP_ENTRIES)
+        .contains(new LogEntryId(group.uuid(), position.term(), position.index()));
   }
 
   private void rejectIfAnyAlive(Membership membership, List<Node> others)

@@ -15,6 +15,7 @@ public final class ClusterClients {
   private final LeaderRpcClient leaders;
   private final MigrationRpc migration;
   private final PlacementRpc placement;
+  private final TransactionRpcClient transactions;
   private volatile @Nullable ClusterContext context;
 
   public ClusterClients(
@@ -27,6 +28,7 @@ public final class ClusterClients {
     this.nodes = new NodeRpcClient(status, grpc, executor);
     this.leaders = new LeaderRpcClient(status, imports, grpc, () -> context);
     this.migration = new MigrationRpcClient(migration, grpc, nodes, leaders);
+    this.transactions = new TransactionRpcClient(grpc, nodes);
     this.placement = new PlacementRpcClient(grpc, nodes, leaders);
   }
 
@@ -54,6 +56,10 @@ public final class ClusterClients {
 
   public MigrationRpc migration() {
     return migration;
+  }
+
+  public TransactionRpcClient transactions() {
+    return transactions;
   }
 
   public PlacementRpc placement() {

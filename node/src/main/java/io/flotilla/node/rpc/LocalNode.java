@@ -17,4 +17,5 @@ public record LocalNode(
     ImportHandler imports,
     BackupHandler backup,
     MigrationHandler migration,
-    SettingsHandler settings) {}
+    SettingsHandler settings,
+    TransactionHandler transactions) {}

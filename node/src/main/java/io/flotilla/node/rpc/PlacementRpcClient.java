@@ -88,6 +88,18 @@ public final class PlacementRpcClient implements PlacementRpc {
         .isPresent();
   }
 
+  @Override
+  public boolean isNeededByTransactions(int shardNumber) {
+    try {
+      return !TransactionRpcClient.isRemovable(
+          new TransactionRpcClient(nodeClient, nodeRpc).collect(leaders.metadata(), true),
+          shardNumber);
+    } catch (InterruptedException stopping) {
+      Thread.currentThread().interrupt();
+      return true;
+    }
+  }
+
   private Optional<ReplicaStatus> replica(String node, GroupId group) {
     return invoke(node, PlacementRpcClient::status).getReplicasList().stream()
         .filter(each -> each.getGroupId().equals(group.toString()))

@@ -10,11 +10,14 @@ import io.flotilla.node.forwarding.Receiver;
 import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.node.metadata.ClusterViews;
 import io.flotilla.node.metadata.LeaderHints;
+import io.flotilla.node.metadata.MetadataUnavailableException;
+import io.flotilla.node.migration.SlotOperations;
 import io.flotilla.node.peer.PeerMesh;
 import io.flotilla.node.shard.LocalShards;
 import io.flotilla.node.transactions.NodeCoordinator;
 import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.ids.NodeId;
+import io.flotilla.statemachine.ids.ShardId;
 import java.time.Duration;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
@@ -24,6 +27,12 @@ import java.util.concurrent.Executors;
  * without a plain port needs both too, to resolve the transactions of the shards that it leads.
  */
 final class NodeForwarding implements AutoCloseable {
+  /**
+   * A skipped entry may be a COMMIT that halts replicas. A resolver would send it again, so it
+   * first leaves the operator this time for {@code flotilla transactions discard}.
+   */
+  private static final Duration TIME_TO_DISCARD = Duration.ofMinutes(2);
+
   private final ExecutorService codec = Executors.newVirtualThreadPerTaskExecutor();
   private final ClientServer clients;
   private final ClusterViews views;
@@ -78,7 +87,22 @@ final class NodeForwarding implements AutoCloseable {
     links.connect(outbound, forwarder);
     forwarder.start(self, receiver, clients.sessionContext()::areRepliesFull, hasPlainPort);
     clients.sessionContext().forwardWith(forwarder);
-    coordinator.startResolving();
+  }
+
+  /** Starts resolving the abandoned transactions of the shards that this node leads. */
+  void startResolving(NodeConfig config, SlotOperations metadata) {
+    boolean skipsEntries = !config.of(ConfigKeys.RAFT_SKIP_ENTRIES).isEmpty();
+    coordinator.startResolving(
+        skipsEntries ? TIME_TO_DISCARD : Duration.ZERO, shard -> isAbsent(shard, metadata));
+  }
+
+  private static boolean isAbsent(ShardId shard, SlotOperations metadata) {
+    try {
+      return metadata.newest().getShardsList().stream()
+          .noneMatch(each -> each.getId().equals(shard.hex()));
+    } catch (MetadataUnavailableException e) {
+      return false;
+    }
   }
 
   NodeCoordinator coordinator() {

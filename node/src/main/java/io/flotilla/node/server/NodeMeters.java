@@ -37,6 +37,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
 import java.util.function.ToLongFunction;
@@ -82,6 +83,7 @@ final class NodeMeters implements AutoCloseable {
   private final Sources node;
   private final NodeInfo nodeInfo;
   private final NodeMetrics metrics = new NodeMetrics();
+  private final TransactionMeters transactions;
   private final Set<Integer> registered = new HashSet<>();
 
   /** Replica statistics as of the current scrape. */
@@ -90,6 +92,7 @@ final class NodeMeters implements AutoCloseable {
   NodeMeters(Sources node, NodeInfo nodeInfo) {
     this.node = node;
     this.nodeInfo = nodeInfo;
+    this.transactions = new TransactionMeters(metrics, node.state(), node.views());
   }
 
   /** Registers the client metrics. Call once. */
@@ -119,6 +122,7 @@ final class NodeMeters implements AutoCloseable {
         clientServer.sessionContext()::clientBytes);
     leaderWaits(clientServer);
     forwarding(clientServer.sessionContext());
+    transactions.registerNode();
     Map<String, ToLongFunction<String>> commandGroups = new TreeMap<>();
     for (BoundCommand entry : clientServer.sessionContext().registry().entries()) {
       commandGroups.put(entry.command().group(), f -> 0);
@@ -329,6 +333,7 @@ final class NodeMeters implements AutoCloseable {
     String number = Integer.toString(shard.number());
     new GroupMeters(metrics, member.raft(), shard.group(), "flotilla.shard", "shard", number)
         .register();
+    transactions.registerShard(shard.number());
     checks(node.detector().counts(shard.group()), number);
     metrics.gauge(
         "flotilla.shard.keys",
@@ -472,8 +477,7 @@ final class NodeMeters implements AutoCloseable {
   }
 
   String scrape() {
-    nodeInfo
-        .refresh()
+    CompletableFuture.allOf(nodeInfo.refresh(), transactions.refresh())
         .completeOnTimeout(null, SCRAPE_TIMEOUT_MILLIS, TimeUnit.MILLISECONDS)
         .exceptionally(closedMeanwhile -> null)
         .join();

@@ -35,6 +35,7 @@ import io.flotilla.node.metadata.UnusableDirectoryException;
 import io.flotilla.node.metrics.GcPauseMonitor;
 import io.flotilla.node.metrics.HttpEndpoint;
 import io.flotilla.node.migration.SlotMovers;
+import io.flotilla.node.migration.SlotOperations;
 import io.flotilla.node.peer.LeaderAnnouncementFrames;
 import io.flotilla.node.peer.MemoryReportFrames;
 import io.flotilla.node.peer.PeerMesh;
@@ -324,7 +325,8 @@ public final class RunningNode implements AutoCloseable {
               imports,
               new LocalBackupHandler(member, backupSnapshots, movers),
               migration,
-              new LocalSettingsHandler(config, clientServer.users()));
+              new LocalSettingsHandler(config, clientServer.users()),
+              new LocalTransactionHandler(member, state, views));
       plainPort =
           plain.isEmpty()
               ? null
@@ -650,6 +652,8 @@ public final class RunningNode implements AutoCloseable {
     NodeForwarding forwarding =
         resources.push(new NodeForwarding(config, clientServer, views, hints, shards, incarnation));
     forwarding.start(directory.nodeId(), receiver, peerMesh, mesh);
+    forwarding.startResolving(
+        config, new SlotOperations(rpc.migration(), System::currentTimeMillis));
     state.setCoordinator(forwarding.coordinator());
     peers.follow(mesh);
   }

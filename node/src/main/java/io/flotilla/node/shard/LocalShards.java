@@ -149,10 +149,15 @@ public final class LocalShards implements AutoCloseable {
     if (shards.containsKey(group)) {
       remove(group); // The replica is being reopened; the old one still has pending requests.
     }
-    long seed = group.uuid().getMostSignificantBits() * 31 + group.uuid().getLeastSignificantBits();
     ShardReplica shard =
         new ShardReplica(
-            this, log, loop, table, seed, check -> checks.accept(group, check), rounds);
+            this,
+            log,
+            loop,
+            table,
+            group.randomSeed(),
+            check -> checks.accept(group, check),
+            rounds);
     shards.put(group, shard);
     queues.put(group, shard.queue());
     logs.put(group, log);

@@ -833,7 +833,7 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
    * advancing after leadership is lost, because those reads must not see keys that had expired when
    * they were issued. Called on the loop.
    */
-  long readersNowMillis() {
+  public long readersNowMillis() {
     return clock.nowMillis();
   }
 

@@ -29,6 +29,7 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicLongArray;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -92,9 +93,13 @@ public final class NodeCoordinator implements RequestCoordinator, AutoCloseable 
         new CoordinatorMemory(table, Runtime.getRuntime().maxMemory(), limits.replyBytes());
   }
 
-  /** Starts watching the shards that this node leads. */
-  public void startResolving() {
-    shards.home().execute(new ResolverTask(this, shards)::poll);
+  /**
+   * Starts watching the shards that this node leads.
+   *
+   * @param isAbsent whether the metadata, as a quorum confirms it, lacks a shard; may block
+   */
+  public void startResolving(Duration delay, Predicate<ShardId> isAbsent) {
+    shards.home().schedule(new ResolverTask(this, shards, isAbsent)::poll, delay.toNanos());
   }
 
   /** How often the event has occurred on this node. */

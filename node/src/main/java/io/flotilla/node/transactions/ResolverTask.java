@@ -16,6 +16,7 @@ import java.util.Set;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Predicate;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -32,6 +33,7 @@ final class ResolverTask {
 
   private final NodeCoordinator node;
   private final LocalShards shards;
+  private final Predicate<ShardId> isAbsent;
 
   /** Those of the led shards that have locks or records. */
   private Map<GroupId, Resolver> resolvers = Map.of();
@@ -39,7 +41,8 @@ final class ResolverTask {
   /** A resolution can wait for a leader, and is not started again meanwhile. */
   private final Set<Resolution> running = ConcurrentHashMap.newKeySet();
 
-  ResolverTask(NodeCoordinator node, LocalShards shards) {
+  ResolverTask(NodeCoordinator node, LocalShards shards, Predicate<ShardId> isAbsent) {
+    this.isAbsent = isAbsent;
     this.node = node;
     this.shards = shards;
   }
@@ -75,9 +78,15 @@ final class ResolverTask {
     }
   }
 
+  /** After {@code unsafe-recover}, a log can name a shard that the metadata has never had. */
+  private boolean isGone(ShardId shard) {
+    ClusterView view = node.views.get();
+    return view.wasRemoved(shard) || (view.shard(shard) == null && isAbsent.test(shard));
+  }
+
   private void resolve(ShardId self, OpenTransaction transaction) {
     try (ForwardedShards cluster = new ForwardedShards(node, StepRun.Caller.NODE, null)) {
-      Resolver.resolve(cluster, self, transaction, node.views.get()::wasRemoved);
+      Resolver.resolve(cluster, self, transaction, this::isGone);
     } catch (CancellationException e) {
       log.debug("a resolution was interrupted: transaction={}", transaction.id());
     } catch (RuntimeException e) {

@@ -24,7 +24,10 @@
  * @typedef {{number: number, state: string, note: string, took_millis: number, left_millis: number | null,
  *   move_slots: SlotMove | null, what: string, steps: Step[], steps_done: number, automatic: boolean}} Operation
  * @typedef {{range: SlotRange, shard_number: number, moving_to_shard_id: string}} MovingSlots
- * @typedef {{version: number, status: Status, operations: Operation[], moving: MovingSlots[]}} State
+ * @typedef {{number: number, unknown: boolean, open: number, commit_records: number, oldest_lock_millis: number}} ShardTransactions
+ * @typedef {{shards: ShardTransactions[], commits: number, retries: number, resolutions: number,
+ *   unreachable_nodes: string[]}} Transactions
+ * @typedef {{version: number, status: Status, operations: Operation[], moving: MovingSlots[], transactions: Transactions | null}} State
  * @typedef {{millis: number, commands_per_second: number, p50_micros: number | null, p99_micros: number | null,
  *   fsync_p99_micros: number | null, memory_bytes: number, memory_limit_bytes: number, disk_free_bytes: number,
  *   disk_total_bytes: number, errors_per_second: number | null, hit_percent: number | null, evictions_per_second: number | null,

@@ -13,6 +13,7 @@ import { renderOverview } from "./overview.js";
 import { initReplicas, renderReplicas } from "./replicas.js";
 import { renderSlots } from "./slots.js";
 import { initTheme } from "./theme.js";
+import { renderTransactions } from "./transactions.js";
 
 /** @import { State, Status } from "./api.js" */
 
@@ -31,6 +32,7 @@ function drawState() {
     renderNodes(state.status);
     renderReplicas(state.status);
     renderSlots(state);
+    renderTransactions(state.transactions);
     renderOperations(state.operations);
   }
 }

@@ -20,6 +20,7 @@ import io.flotilla.node.rpc.MigrationHandler;
 import io.flotilla.node.rpc.ReplicaHandler;
 import io.flotilla.node.rpc.SettingsHandler;
 import io.flotilla.node.rpc.StatusHandler;
+import io.flotilla.node.rpc.TransactionHandler;
 import io.flotilla.node.tls.ClusterSecret;
 import io.flotilla.node.tls.PortTls;
 import io.flotilla.proto.admin.Diagnostics;
@@ -51,12 +52,15 @@ import io.flotilla.proto.nodes.LocalStatusResponse;
 import io.flotilla.proto.nodes.MoveStanding;
 import io.flotilla.proto.nodes.SurveyResponse;
 import io.flotilla.proto.nodes.WeighResponse;
+import io.flotilla.proto.transactions.TransactionReport;
 import io.flotilla.statemachine.bytes.SlotSet;
 import io.flotilla.statemachine.command.CommandTable;
 import io.flotilla.statemachine.ids.NodeId;
+import io.flotilla.statemachine.ids.ShardId;
 import io.flotilla.statemachine.metadata.ApplyResult;
 import io.flotilla.statemachine.metadata.MetadataStateMachine;
 import io.flotilla.statemachine.snapshot.Digest;
+import io.flotilla.statemachine.transactions.TransactionStep;
 import io.flotilla.testing.TestPorts;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -225,7 +229,8 @@ final class ModelCluster implements AutoCloseable {
           ImportHandler,
           BackupHandler,
           MigrationHandler,
-          SettingsHandler {
+          SettingsHandler,
+          TransactionHandler {
     private volatile boolean drained;
     final ConsistencyCheckStats verified = new ConsistencyCheckStats();
     final Node node;
@@ -275,7 +280,7 @@ final class ModelCluster implements AutoCloseable {
               .setHttp(endpoint)
               .setFeatureLevel(1)
               .build();
-      LocalNode local = new LocalNode(this, this, this, this, this, this, this, this, this);
+      LocalNode local = new LocalNode(this, this, this, this, this, this, this, this, this, this);
       this.clients = new ClusterClients(this, this, this, nodeClient, executor);
       AdminService service =
           new AdminService(
@@ -494,6 +499,16 @@ final class ModelCluster implements AutoCloseable {
     @Override
     public LogPosition commitBackupSnapshot(GroupId group, long snapshotId, Duration timeout) {
       throw noSnapshot();
+    }
+
+    @Override
+    public TransactionReport report(boolean linearizable) {
+      return TransactionReport.getDefaultInstance();
+    }
+
+    @Override
+    public void applyStep(ShardId shard, TransactionStep step) {
+      throw new UnsupportedOperationException();
     }
 
     @Override

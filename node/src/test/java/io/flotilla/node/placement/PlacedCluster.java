@@ -65,6 +65,7 @@ final class PlacedCluster implements MigrationRpc, PlacementRpc {
   final Map<String, Member> members = new LinkedHashMap<>();
   final Map<GroupId, LeaderView> groups = new LinkedHashMap<>();
   final Set<String> lagging = new HashSet<>();
+  final Set<Integer> shardsWithTransactions = new HashSet<>();
   IntToLongFunction slotBytes = slot -> 0;
 
   /**
@@ -311,6 +312,11 @@ final class PlacedCluster implements MigrationRpc, PlacementRpc {
   @Override
   public boolean votes(String node, GroupId group, long applied) {
     return hasReplica(node, group);
+  }
+
+  @Override
+  public boolean isNeededByTransactions(int shardNumber) {
+    return shardsWithTransactions.contains(shardNumber);
   }
 
   final class Member implements LocalGroups {

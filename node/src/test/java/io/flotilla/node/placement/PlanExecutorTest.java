@@ -7,10 +7,27 @@ import io.flotilla.proto.metadata.Operation;
 import io.flotilla.proto.metadata.Reshaping;
 import io.flotilla.proto.metadata.Shard;
 import io.flotilla.proto.metadata.Step;
+import java.util.List;
 import org.junit.jupiter.api.Test;
 
 /** An operation that cannot finish blocks all other plans and {@code node replace}. */
 final class PlanExecutorTest {
+  @Test
+  void shardIsRemovedOnlyAfterItsTransactions() {
+    PlacedCluster cluster = new PlacedCluster(1, "aaa", 2, 3);
+    List<Shard> shards = cluster.metadata().getShardsList();
+    cluster.shardsWithTransactions.add(1);
+    cluster.operations.begin(cluster.planner().removeShard(shards.get(1), shards.subList(0, 1)));
+
+    cluster.advance(100);
+    assertThat(cluster.metadata().getShardsList()).hasSize(2);
+    assertThat(cluster.last().getNote()).contains("flotilla transactions");
+
+    cluster.shardsWithTransactions.clear();
+    cluster.advance(10);
+    assertThat(cluster.metadata().getShardsList()).hasSize(1);
+  }
+
   @Test
   void voterIsNotRemovedWhileTheQuorumWouldNeedALaggingOne() {
     PlacedCluster cluster = new PlacedCluster(1, "aaa", 1, 3);

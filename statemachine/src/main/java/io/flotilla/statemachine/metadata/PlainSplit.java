@@ -14,7 +14,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * The rule that keeps all slots on one shard while plain clients may rely on that.
  *
- * <p>On one shard, plain clients can use any keys of database 0 together. A second owner of slots
+ * <p>On one shard, plain clients can use database 0 without restrictions. A second owner of slots
  * ends this, so an operator must first set {@link ClusterSettings#PLAIN_SPLIT}. The setting has the
  * same effect on clients but moves no data, and can be reverted if an application fails.
  */
@@ -27,6 +27,14 @@ public final class PlainSplit {
           + ClusterSettings.PLAIN_SPLIT.name()
           + " yes' first, which"
           + " applies that rule without moving data, and check that your applications still work";
+
+  /** The same from feature level 4 on, where requests may span shards. */
+  public static final String REHEARSAL_REQUIRED =
+      "this would spread database 0 over several shards, where scripts must declare their keys, and"
+          + " SWAPDB, SORT patterns and KEYS in scripts are restricted. Run 'flotilla config set "
+          + ClusterSettings.PLAIN_SPLIT.name()
+          + " yes' first, which applies those rules without moving data, and check that your"
+          + " applications still work";
 
   private PlainSplit() {}
 
@@ -63,6 +71,11 @@ public final class PlainSplit {
         steps.stream()
             .map(Step::getMoveSlots)
             .anyMatch(move -> move.getSlotsCount() > 0 && !move.getToShard().equals(owner));
-    return splits ? REJECTION : null;
+    if (!splits) {
+      return null;
+    }
+    return state.getFeatureLevel() >= FeatureLevel.CROSS_SHARD_TRANSACTIONS
+        ? REHEARSAL_REQUIRED
+        : REJECTION;
   }
 }
