@@ -30,6 +30,7 @@ import picocli.CommandLine.Mixin;
       SnapshotStallBenchmark.class,
       LongestCommandBenchmark.class,
       CommandGroupsBenchmark.class,
+      TypesBenchmark.class,
       BlockingBenchmark.class,
       MemoryBenchmark.class,
       LuaBenchmark.class,

@@ -63,6 +63,15 @@ public record CommandGroupLoad(Kind kind, int pipeline) {
     return run(target, kind.args(), pipeline, requests);
   }
 
+  /** Sends one command, and throws if it fails. */
+  public static void call(Target target, String... args) {
+    try (RespSocket connection = new RespSocket(target.port(), TIMEOUT)) {
+      execute(connection, args);
+    } catch (IOException e) {
+      throw new BenchException(args[0] + " failed on " + target.name() + ": " + e, e);
+    }
+  }
+
   /** Runs any command with the same number of clients as these loads. */
   public static Sample run(Target target, List<String> args, int pipeline, long requests) {
     List<String> line =

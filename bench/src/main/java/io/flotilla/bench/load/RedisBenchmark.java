@@ -50,8 +50,13 @@ public final class RedisBenchmark {
       throw new BenchException("redis-benchmark received error replies: " + firstError(output));
     }
     for (String line : output.lines().toList()) {
-      String[] cells = line.replace("\"", "").split(",", -1);
-      if (cells.length == 8 && cells[0].equals(test)) {
+      // The test's name is the command, whose arguments can contain commas and quotes.
+      String prefix = "\"" + test + "\"";
+      String[] cells =
+          line.startsWith(prefix)
+              ? line.substring(prefix.length()).replace("\"", "").split(",", -1)
+              : new String[0];
+      if (cells.length == 8) {
         return new Sample(
             Double.parseDouble(cells[1]),
             Double.parseDouble(cells[4]),

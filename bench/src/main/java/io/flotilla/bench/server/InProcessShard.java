@@ -54,6 +54,11 @@ public final class InProcessShard {
 
   /** Runs a write as an entry of its own, or a read as the leader does; throws on an error. */
   public void run(byte[][] argv) {
+    Reply unused = call(argv);
+  }
+
+  /** Like {@link #run}, and returns the reply. */
+  public Reply call(byte[][] argv) {
     Command command = Objects.requireNonNull(table.find(argv));
     Reply reply;
     if (command.body() instanceof Body.Read) {
@@ -65,6 +70,7 @@ public final class InProcessShard {
     if (reply == null || reply instanceof Reply.Error) {
       throw new BenchException(command.fullName() + " failed: " + reply);
     }
+    return reply;
   }
 
   private Reply[] apply(LogEntry entry) {
