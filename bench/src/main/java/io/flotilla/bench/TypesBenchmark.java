@@ -111,9 +111,14 @@ final class TypesBenchmark implements Callable<Integer> {
     }
   }
 
+  /** The serial collector leaves dead objects in place, except in every fourth full collection. */
   private static long liveHeapBytes() {
-    ManagementFactory.getMemoryMXBean().gc();
-    return ManagementFactory.getMemoryMXBean().getHeapMemoryUsage().getUsed();
+    long least = Long.MAX_VALUE;
+    for (int i = 0; i < 4; i++) {
+      ManagementFactory.getMemoryMXBean().gc();
+      least = Math.min(least, ManagementFactory.getMemoryMXBean().getHeapMemoryUsage().getUsed());
+    }
+    return least;
   }
 
   /** Each snapshot has just begun, so most updates are the first to change their part. */
@@ -150,15 +155,16 @@ final class TypesBenchmark implements Callable<Integer> {
   private static void bloomFilter(Report report, int items) {
     long tableBytes = (long) (items * -Math.log(ERROR_RATE) / Math.pow(Math.log(2), 2) / Byte.SIZE);
     String reserve = "BF.RESERVE filter " + ERROR_RATE + " " + items;
+    InProcessShard scaling = new InProcessShard();
+    scaling.run(arguments(reserve));
+    fill(report, scaling, items, "scaling");
     long heap =
         heapOf(shard -> {
           shard.run(arguments(reserve + " NONSCALING"));
           fill(report, shard, items, "NONSCALING");
         });
     add(report, "heap of that filter / table", (double) heap / (double) tableBytes, "at most 1.05");
-    InProcessShard shard = new InProcessShard();
-    shard.run(arguments(reserve));
-    fill(report, shard, items, "scaling");
+    scaling.run(arguments("DEL filter")); // Until here, it is part of both heap measurements.
   }
 
   private static void fill(Report report, InProcessShard shard, int items, String kind) {

@@ -2,17 +2,12 @@ package io.flotilla.chaos.clients;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
-import static org.junit.jupiter.api.Assumptions.abort;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.flotilla.chaos.cluster.ProcessCluster;
-import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -27,14 +22,13 @@ import org.junit.jupiter.api.io.TempDir;
 final class BullMqTest {
   private static final String BULLMQ = "bullmq@5.81.6";
   private static final Path APPLICATION = Path.of("src/test/resources/bullmq/jobs.js");
-  private static final Duration TIMEOUT = Duration.ofMinutes(3);
 
   /** The shard that owns the application's hash tag. */
   private static final int SHARD = 0;
 
   @Test
   void allJobTypesSurviveLeaderFailure(@TempDir Path directory) throws Exception {
-    install(directory);
+    NodeJs.install(directory, BULLMQ);
     Files.copy(APPLICATION, directory.resolve("jobs.js"));
     try (ProcessCluster cluster = ProcessCluster.start(3, "--shards", "3")) {
       cluster.run(() -> {
@@ -50,61 +44,19 @@ final class BullMqTest {
   private static void runJobsThroughFailover(ProcessCluster cluster, Path output) throws Exception {
     List<String> command = new ArrayList<>(List.of("node", "jobs.js"));
     cluster.clients().forEach(address -> command.add(Integer.toString(address.getPort())));
-    Process application = start(command, output);
+    Process application = NodeJs.start(command, output);
     try {
       await()
-          .atMost(TIMEOUT)
+          .atMost(NodeJs.TIMEOUT)
           .until(() -> !application.isAlive() || Files.readAllLines(output).contains("working"));
       cluster.kill(cluster.leaderOf(SHARD));
       application.getOutputStream().close();
 
-      assertThat(succeeds(application)).as(Files.readString(output)).isTrue();
+      assertThat(NodeJs.succeeds(application)).as(Files.readString(output)).isTrue();
       assertThat(Files.readString(output)).contains("none lost").doesNotContain("user_script");
     } finally {
       application.destroyForcibly();
       System.out.println(Files.readString(output));
     }
-  }
-
-  private static void install(Path directory) throws Exception {
-    Path output = directory.resolve("npm.out");
-    Process npm;
-    try {
-      npm =
-          start(
-              List.of(
-                  "npm",
-                  "install",
-                  "--prefix=.",
-                  "--cache=npm-cache",
-                  "--ignore-scripts",
-                  "--omit=optional",
-                  "--no-audit",
-                  "--no-fund",
-                  "--prefer-offline",
-                  "--fetch-retries=0",
-                  BULLMQ),
-              output);
-    } catch (IOException missing) {
-      npm = abort("npm is not installed");
-    }
-    try {
-      assumeTrue(succeeds(npm), "npm cannot get BullMQ: " + Files.readString(output));
-    } finally {
-      npm.destroyForcibly();
-    }
-  }
-
-  /** Starts a process in the directory of its output file. */
-  private static Process start(List<String> command, Path output) throws IOException {
-    return new ProcessBuilder(command)
-        .directory(output.toFile().getParentFile())
-        .redirectErrorStream(true)
-        .redirectOutput(output.toFile())
-        .start();
-  }
-
-  private static boolean succeeds(Process process) throws InterruptedException {
-    return process.waitFor(TIMEOUT.toSeconds(), TimeUnit.SECONDS) && process.exitValue() == 0;
   }
 }

@@ -111,7 +111,7 @@ public final class FollowCommand extends ClusterCommand {
 
   @Option(
       names = "--skip-invalid",
-      description = "Continue although some data, such as module values, cannot be copied exactly.")
+      description = "Continue although some data, such as vector sets, cannot be copied exactly.")
   private boolean skipInvalid;
 
   @Option(
