@@ -127,7 +127,7 @@ final class CutOverTest extends FollowFixture {
   @Test
   void findingDuringTheWaitBlocksTheCutOver() throws IOException {
     Source source = source();
-    FollowProcess cutOver = cutOver(source.url(), WAIT_FOR_FILE);
+    FollowProcess cutOver = cutOver(source.url(), "--database=0", WAIT_FOR_FILE);
     cutOver.awaitOutput("Ready to cut over");
     select(source, 3).call("SET other v");
     source.call("MSET a 1 b 2");
@@ -137,7 +137,7 @@ final class CutOverTest extends FollowFixture {
     assertThat(cutOver.awaitExit(11))
         .contains("other-databases: ")
         .doesNotContain("cross-slot: ", "Stopping writes");
-    assertThat(follow(source.url(), "--check", "--output=json").awaitExit(1))
+    assertThat(follow(source.url(), "--database=0", "--check", "--output=json").awaitExit(1))
         .contains("\"state\" : \"blocked\"", "\"name\" : \"other-databases\"", "MSET (1)");
     assertThat(source.call("SET a 2")).isEqualTo("OK");
   }
