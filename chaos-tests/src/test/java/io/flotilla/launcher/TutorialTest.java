@@ -38,7 +38,8 @@ final class TutorialTest {
   private static final String WILDCARD = "...";
 
   /** Makes redis-cli format its replies as it does on a terminal. */
-  private static final String PRELUDE = "redis-cli() { command redis-cli --no-raw \"$@\"; }\n";
+  private static final String PRELUDE =
+      "shopt -s expand_aliases; alias redis-cli='redis-cli --no-raw'\n";
 
   @TempDir Path scratch;
 
@@ -65,7 +66,7 @@ final class TutorialTest {
     assertThat(steps).isNotEmpty();
     assertThat(steps.getFirst().command())
         .as("the cluster must start on the reserved ports, not on the default ones")
-        .isEqualTo("bin/flotilla up --plain --shards 3 --port " + port);
+        .isEqualTo("bin/flotilla up --plain --port " + port);
     for (Step step : steps) {
       Script result = bash(step.command());
       String transcript = PROMPT + step.command() + "\n" + result.out() + result.err();
