@@ -33,6 +33,9 @@ final class NodeForwarding implements AutoCloseable {
    */
   private static final Duration TIME_TO_DISCARD = Duration.ofMinutes(2);
 
+  /** Effects exist several times over: as calls, encoded, in the log and in a commit record. */
+  private static final long MAX_EFFECT_BYTES = Runtime.getRuntime().maxMemory() / 16;
+
   private final ExecutorService codec = Executors.newVirtualThreadPerTaskExecutor();
   private final ClientServer clients;
   private final ClusterViews views;
@@ -70,7 +73,9 @@ final class NodeForwarding implements AutoCloseable {
             views,
             shards,
             new NodeCoordinator.Limits(
-                deadline, SettingsMapping.valueBytesMax(config), clients::replyBytes));
+                deadline,
+                Math.min(SettingsMapping.valueBytesMax(config), MAX_EFFECT_BYTES),
+                clients::replyBytes));
     forwarder.coordinateWith(coordinator);
   }
 

@@ -45,7 +45,7 @@ final class Attempt implements AutoCloseable {
   }
 
   static final String TOO_LARGE =
-      "the values that a request across shards transfers or writes exceed write.max-command-mebibytes; give its keys a common hash tag";
+      "the values that a request across shards transfers or writes exceed write.max-command-mebibytes or a sixteenth of the heap; give its keys a common hash tag";
 
   /** The memory of a key here and of its lock, apart from its name. */
   private static final int KEY_BYTES = 256;
