@@ -106,13 +106,40 @@ final class AmplificationTest {
     }
   }
 
+  @Test
+  void requestsAcrossShardsFromAllNodesCrashNoNode() {
+    try (SmallHeapCluster cluster =
+        SmallHeapCluster.start(directory, HEAP_MEBIBYTES, AcrossShards.SHARDS)) {
+      AcrossShards entrance = AcrossShards.of(cluster);
+      send(cluster, entrance, KnownAmplifiers.acrossShards());
+
+      entrance.load(List.of(AcrossShards.WRITE_TO_ALL)); // FLUSHALL waits for any remaining lock.
+      cluster.assertAgrees();
+    }
+  }
+
+  @Test
+  @Tag("soak")
+  void knownAmplifiersAcrossShardsCrashNoNode() {
+    try (SmallHeapCluster cluster =
+        SmallHeapCluster.start(directory, HEAP_MEBIBYTES, AcrossShards.SHARDS)) {
+      sendKnownAmplifiers(cluster, AcrossShards.of(cluster));
+      cluster.assertAgreesAndRestarts();
+    }
+  }
+
   private static void sendKnownAmplifiers(SmallHeapCluster cluster, Entrance entrance) {
-    for (KnownAmplifiers.Recipe recipe : KnownAmplifiers.all()) {
+    send(cluster, entrance, KnownAmplifiers.all());
+    assertAllReadersAreServed(cluster, entrance, 700);
+  }
+
+  private static void send(
+      SmallHeapCluster cluster, Entrance entrance, List<KnownAmplifiers.Recipe> recipes) {
+    for (KnownAmplifiers.Recipe recipe : recipes) {
       entrance.load(recipe.data());
       Outcome outcome = cluster.step(recipe.name(), () -> entrance.send(recipe.requests()));
       System.out.println(recipe.name() + ": " + outcome);
     }
-    assertAllReadersAreServed(cluster, entrance, 700);
   }
 
   static IntStream parts() {
@@ -123,18 +150,26 @@ final class AmplificationTest {
   @MethodSource("parts")
   @Tag("soak")
   void noCommandCrashesNode(int part) throws IOException {
-    runPart(part, cluster -> cluster);
+    runPart(part, 1, cluster -> cluster);
   }
 
   @ParameterizedTest
   @MethodSource("parts")
   @Tag("soak")
   void noCommandAtAllPlainPortsCrashesNode(int part) throws IOException {
-    runPart(part, cluster -> cluster.plain(NUMBERED_DATABASE));
+    runPart(part, 1, cluster -> cluster.plain(NUMBERED_DATABASE));
   }
 
-  private void runPart(int part, Function<SmallHeapCluster, Entrance> entrance) throws IOException {
-    try (SmallHeapCluster cluster = SmallHeapCluster.start(directory, HEAP_MEBIBYTES)) {
+  @ParameterizedTest
+  @MethodSource("parts")
+  @Tag("soak")
+  void noCommandAcrossShardsCrashesNode(int part) throws IOException {
+    runPart(part, AcrossShards.SHARDS, AcrossShards::of);
+  }
+
+  private void runPart(int part, int shards, Function<SmallHeapCluster, Entrance> entrance)
+      throws IOException {
+    try (SmallHeapCluster cluster = SmallHeapCluster.start(directory, HEAP_MEBIBYTES, shards)) {
       CaseRunner runner = new CaseRunner(cluster, entrance.apply(cluster));
       List<Case> cases =
           runner.cases(TestSeed.get()).stream()

@@ -25,14 +25,14 @@ final class BlockedClients implements Closeable {
   private static final Pattern BLOCKED = Pattern.compile("blocked_clients:(\\d+)");
 
   private final InetSocketAddress node;
-  private final int database;
+  private final Entrance entrance;
   private final ExecutorService readers = Executors.newVirtualThreadPerTaskExecutor();
   private final List<DrainingClient> clients = new ArrayList<>();
   private final List<Future<Outcome>> replies = new ArrayList<>();
 
   BlockedClients(Entrance entrance) {
     this.node = entrance.address();
-    this.database = entrance.database();
+    this.entrance = entrance;
   }
 
   /** Sends the commands and returns when each has blocked or received a reply. */
@@ -44,11 +44,11 @@ final class BlockedClients implements Closeable {
     for (List<String> command : commands) {
       DrainingClient client = new DrainingClient(node);
       clients.add(client);
-      if (database != 0) {
-        client.send(List.of(List.of("SELECT", "" + database)));
+      if (entrance.database() != 0) {
+        client.send(List.of(List.of("SELECT", "" + entrance.database())));
         assertThat(client.awaitReply().error()).isNull();
       }
-      client.send(List.of(command));
+      client.send(List.of(entrance.adapt(command)));
       replies.add(readers.submit(client::awaitReply));
     }
     awaitBlocked(

@@ -131,7 +131,7 @@ final class CaseRunner {
         .forEach(each -> unfinished.add(commandOf(each)));
     commands.removeAll(unfinished);
     // A plain port rejects the cluster's commands, so only malformed cases are gaps there.
-    return coverage.gaps(entrance instanceof PlainPorts ? Set.of() : commands);
+    return coverage.gaps(entrance instanceof SmallHeapCluster ? commands : Set.of());
   }
 
   /** Repeats the transactions and scripts that have stalled another client longest. */

@@ -13,6 +13,11 @@ interface Entrance {
   /** The database that clients select. */
   int database();
 
+  /** Returns a command as these clients send it. */
+  default List<String> adapt(List<String> command) {
+    return command;
+  }
+
   /** Replaces all keys with those that the commands create. */
   void load(List<List<String>> commands);
 

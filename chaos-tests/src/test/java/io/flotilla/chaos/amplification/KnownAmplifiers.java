@@ -1,6 +1,7 @@
 package io.flotilla.chaos.amplification;
 
 import static java.util.Collections.nCopies;
+import static java.util.stream.Collectors.joining;
 
 import java.util.ArrayList;
 import java.util.List;
@@ -51,6 +52,27 @@ final class KnownAmplifiers {
             List.of(eval("local a=0 " + "a=a+1 ".repeat(5_000_000) + "return a"))),
         new Recipe(
             "endless scripts in MULTI", none, multi(nCopies(2000, eval("while true do end")))));
+  }
+
+  /** Requests that make a coordinator gather, or a shard copy and record, more than the heap. */
+  static List<Recipe> acrossShards() {
+    List<List<String>> strings = numbered(8, "SETRANGE {a}s# 4000000 x");
+    String sources = IntStream.range(0, 8).mapToObj(i -> " {a}s" + i).collect(joining());
+    return List.of(
+        new Recipe("MGET of repeated keys", strings, List.of(split("MGET" + sources.repeat(20)))),
+        new Recipe("gathered BITOP", strings, List.of(split("BITOP OR {a}d" + sources))),
+        new Recipe("gathered COPY in MULTI", strings, multi(numbered(80, "COPY {a}s0 {a}#"))),
+        new Recipe("copies in MULTI", List.of(), multi(numbered(80, "SETRANGE {a}# 4000000 x"))),
+        new Recipe(
+            "effects of a script",
+            List.of(),
+            List.of(
+                eval(
+                    "local v=string.rep('v',1e6) for i=1,400 do redis.call('SET',KEYS[1],v) end"))),
+        new Recipe(
+            "locks of a script",
+            List.of(),
+            List.of(eval("local k=string.rep('k',4e6) for i=1,80 do redis.call('GET',i..k) end"))));
   }
 
   /** A transaction with a write, so that it goes through the log. */

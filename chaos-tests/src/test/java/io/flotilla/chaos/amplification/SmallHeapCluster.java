@@ -203,7 +203,7 @@ final class SmallHeapCluster implements Entrance, AutoCloseable {
           return verify();
         });
     findLeader();
-    load(List.of(List.of("SET", "afterwards", "1")));
+    plain(0).load(List.of(List.of("SET", "afterwards", "1")));
   }
 
   private List<VerifyVerdict> verify() {
