@@ -38,9 +38,9 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
- * Plain clients at all nodes pipeline commands through elections, partitions, broken links and late
- * copies. They append unique tokens to one string, read its length, and push and pop unique jobs;
- * the final string and list then show what ran, how often and in which order.
+ * Plain clients at all nodes pipeline commands through elections, partitions, broken links, locks
+ * and late copies. They append unique tokens to one string, read its length, and push and pop
+ * unique jobs; the final string and list then show what ran, how often and in which order.
  *
  * <p>It runs {@code -Dsimulation.seeds} consecutive seeds, starting at {@code -Dtests.seed}.
  */
@@ -282,8 +282,12 @@ final class ForwardingSimulationTest {
     long resent = 0;
     long jobs = 0;
     long withoutRound = 0;
+    long locks = 0;
     for (long seed = first; seed < first + seeds; seed++) {
       History history = new History(seed, message -> message);
+      if (seed % 3 == 0) {
+        history.origins.replicas.lockKeys("log", "jobs");
+      }
       try {
         history.run();
       } catch (AssertionError | RuntimeException e) {
@@ -292,6 +296,7 @@ final class ForwardingSimulationTest {
       acknowledged +=
           history.all.stream().filter(op -> op.is("APPEND") && op.reply != null).count();
       jobs += history.all.stream().filter(op -> op.reply instanceof Reply.Array).count();
+      locks += history.origins.replicas.grantedLocks();
       withoutRound += history.origins.replicas.readsConfirmedByOrigin();
       resent += history.origins.nodes.stream().mapToLong(n -> n.forwarder().resentRuns()).sum();
     }
@@ -299,6 +304,7 @@ final class ForwardingSimulationTest {
       assertThat(acknowledged).as("acknowledged appends").isGreaterThan(10 * seeds);
       assertThat(resent).as("resent runs").isGreaterThan(seeds);
       assertThat(withoutRound).as("reads confirmed by their origin").isGreaterThan(seeds);
+      assertThat(locks).as("locks granted").isPositive();
       assertThat(jobs).as("jobs delivered").isGreaterThan(seeds);
     }
   }

@@ -6,6 +6,7 @@ import io.flotilla.node.shard.hooks.ConnectionListener;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.command.DatabaseKey;
 import io.flotilla.statemachine.command.Scope;
+import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.statemachine.ids.ShardId;
 import io.flotilla.statemachine.log.BatchItem;
 import io.flotilla.statemachine.reply.Reply;
@@ -28,6 +29,9 @@ final class SimulatedLocker implements ConnectionListener {
   private long number;
   private int pendingLocks;
   private int pendingAborts;
+
+  /** The LOCK steps that have succeeded. */
+  long granted;
 
   SimulatedLocker(Node node) {
     this.node = node;
@@ -55,13 +59,14 @@ final class SimulatedLocker implements ConnectionListener {
       return;
     }
     if (sender == null || sender.isCompletedExceptionally()) {
-      sender = node.shard.openSender(node.member.id, 1);
+      // The node's own ID may belong to its forwarder.
+      sender = node.shard.openSender(new NodeId("f" + node.member.id.hex().substring(1)), 1);
     } else if (sender.isDone() && pendingLocks < MAX_PENDING_LOCKS && random.nextInt(6) == 0) {
-      List<String> names =
-          List.of(List.of("k"), List.of("t"), List.of("k", "t"), List.<String>of())
-              .get(random.nextInt(4));
       List<DatabaseKey> keys =
-          names.stream().map(name -> new DatabaseKey(Ascii.bytes(name))).toList();
+          node.world.lockedKeys.stream()
+              .filter(name -> random.nextBoolean())
+              .map(name -> new DatabaseKey(Ascii.bytes(name)))
+              .toList();
       TransactionId id = new TransactionId(HOME, sender.join(), number + 1);
       pendingLocks++;
       send(
@@ -79,6 +84,7 @@ final class SimulatedLocker implements ConnectionListener {
             new BatchItem.Forwarded(senderId, ++number, 1, false, 0, Scope.CLUSTER, item), null) {
           @Override
           protected void onReply(Reply reply) {
+            granted += reply instanceof Reply.Array ? 1 : 0;
             completed.run();
           }
 

@@ -61,6 +61,10 @@ public final class SimulatedReplicas {
     return world.order.stream().mapToLong(n -> n.shards.counters().readsConfirmedByOrigin()).sum();
   }
 
+  public long grantedLocks() {
+    return world.order.stream().mapToLong(node -> node.locker.granted).sum();
+  }
+
   public int elections() {
     return world.model.elections;
   }
@@ -74,6 +78,7 @@ public final class SimulatedReplicas {
             Comparator.comparingLong(node -> node.<Long>query(ShardStateMachine::appliedIndex)));
     return latest.query(machine -> {
       machine.limitReads(Long.MAX_VALUE);
+      machine.ignoreLocksInNextRead(true);
       return requireNonNull(machine.read(requireNonNull(TABLE.find(argv)), argv, 0, 1));
     });
   }
@@ -81,6 +86,11 @@ public final class SimulatedReplicas {
   /** Runs one step of Raft, or of a node's loops. */
   public void step() {
     world.step();
+  }
+
+  /** Makes transactions lock these keys, or the whole shard, whenever faults are injected. */
+  public void lockKeys(String... keys) {
+    world.lockedKeys = List.of(keys);
   }
 
   /** Gives every further entry this budget. */

@@ -107,8 +107,8 @@ final class SimulatedShard {
 
   final EntryBudgets budgets;
 
-  /** Whether a {@link SimulatedLocker} on each node locks keys. */
-  final boolean locks;
+  /** The keys that a {@link SimulatedLocker} on each node locks; empty if it does nothing. */
+  List<String> lockedKeys = List.of();
 
   long nanos = 1_000_000_000;
   int tokens;
@@ -134,10 +134,11 @@ final class SimulatedShard {
     this.metadata = new RaftModel(METADATA, size, 3, random, model);
     int level = Math.max(minLevel, 1 + random.nextInt(FeatureLevel.NEWEST));
     this.plan = plan(model, automaticWindow ? FeatureLevel.NEWEST : level);
-    this.locks =
-        minLevel == FeatureLevel.FIRST
-            && plan.getCluster().getFeatureLevel() >= FeatureLevel.CROSS_SHARD_TRANSACTIONS
-            && random.nextInt(3) == 2;
+    if (minLevel == FeatureLevel.FIRST
+        && plan.getCluster().getFeatureLevel() >= FeatureLevel.CROSS_SHARD_TRANSACTIONS
+        && random.nextInt(3) == 2) {
+      lockedKeys = List.of("k", "t");
+    }
     this.budgets =
         random.nextInt(4) == 0 ? EntryBudgets.UNLIMITED : tinyBudgets(random, distant ? 64 : 1);
     ProposalSettings settings =
@@ -435,7 +436,7 @@ final class SimulatedShard {
           c.loop.now(c::sendSome);
         }
       }
-      if (world.locks) {
+      if (!world.lockedKeys.isEmpty()) {
         locker.sendSome();
       }
       member.busy = true;
