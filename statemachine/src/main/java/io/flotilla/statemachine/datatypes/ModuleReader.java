@@ -22,6 +22,9 @@ public interface ModuleReader {
    */
   void reserve(long bytes);
 
+  /** Reserves temporary memory for a string of this length, while the value gets a copy of it. */
+  void reserveCopy(long bytes);
+
   /** Reserves further steps of work. */
   void work(long steps);
 }

@@ -80,6 +80,11 @@ final class ModuleFieldReader implements ModuleReader {
   }
 
   @Override
+  public void reserveCopy(long bytes) {
+    source.meter.unpacked(bytes);
+  }
+
+  @Override
   public void work(long steps) {
     source.meter.work(steps);
   }

@@ -43,7 +43,10 @@ public final class CuckooCommands {
   /** CF.DEL compacts a filter after deletions of more than this fraction of its items. */
   private static final int COMPACTION_FRACTION = 10;
 
-  /** The limit on that compaction, about 50 ms. */
+  /**
+   * The limit on that compaction, about 50 ms. It may not depend on the steps that are left: a
+   * transaction across shards is evaluated within its limits, and then applied without them.
+   */
   private static final long MAX_AUTOMATIC_COMPACTION_STEPS = 5_000_000;
 
   // The sizes of Redis's structures, which CF.INFO includes.
@@ -291,7 +294,7 @@ public final class CuckooCommands {
       return bool(false);
     }
     if (filter.layers.size() > 1 && filter.deletions > filter.items / COMPACTION_FRACTION) {
-      meter.worked(filter.compact(Math.min(MAX_AUTOMATIC_COMPACTION_STEPS, meter.stepsLeft() / 2)));
+      meter.worked(filter.compact(MAX_AUTOMATIC_COMPACTION_STEPS));
     }
     changed(context, arguments, filter, "cf.del");
     return bool(true);
@@ -300,7 +303,8 @@ public final class CuckooCommands {
   private static Reply compact(WriteContext context, Arguments arguments) {
     CuckooFilter filter =
         existing(context.modify(arguments.at(1), CuckooFilter.TYPE), NOTHING_TO_COMPACT);
-    context.meter().worked(filter.compact(context.meter().stepsLeft()));
+    filter.reserveCompaction(context.meter());
+    filter.compact(Long.MAX_VALUE);
     changed(context, arguments, filter, "cf.compact");
     return Reply.OK;
   }

@@ -1,6 +1,7 @@
 package io.flotilla.statemachine.modules.cuckoo;
 
 import io.flotilla.statemachine.bytes.MurmurHash2;
+import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.datatypes.DataType;
 import io.flotilla.statemachine.datatypes.ModuleType;
 import io.flotilla.statemachine.datatypes.ModuleWriter;
@@ -130,6 +131,20 @@ public final class CuckooFilter extends Sketch {
       }
     }
     return false;
+  }
+
+  /** Reserves the most steps that a complete {@link #compact} takes. */
+  void reserveCompaction(Meter meter) {
+    for (int index = 1; index < layers.size(); index++) {
+      PagedTable layer = layers.get(index);
+      meter.work(layer.length() / SLOTS_PER_STEP); // this pass, and that of the compaction
+      long used = 0;
+      for (int at = 0; at < layer.length(); at++) {
+        used += layer.getByte(at) == FREE ? 0 : 1;
+      }
+      // A fingerprint that moves is visited once more in its new layer.
+      meter.work(2 * used * 2 * index * bucketSteps());
+    }
   }
 
   /**

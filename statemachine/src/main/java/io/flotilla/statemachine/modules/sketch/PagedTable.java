@@ -70,7 +70,7 @@ public final class PagedTable {
   public static PagedTable of(byte[] bytes, ModuleReader in) {
     require(bytes.length > 0, "table length");
     SketchType.requireSupportedSize(bytes.length);
-    in.reserve(footprint(bytes.length));
+    in.reserveCopy(bytes.length);
     PagedTable table = new PagedTable(bytes.length);
     table.setBytes(0, bytes);
     return table;

@@ -6,6 +6,7 @@ import io.flotilla.statemachine.command.CommandException;
 import io.flotilla.statemachine.command.CommandGroup;
 import io.flotilla.statemachine.command.CommandSpec;
 import io.flotilla.statemachine.command.FeatureLevel;
+import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.command.RedisErrors;
 import io.flotilla.statemachine.command.WriteContext;
 import io.flotilla.statemachine.keyspace.NotificationClass;
@@ -94,6 +95,7 @@ public final class SketchCommands {
   public static void reserveTable(WriteContext context, long bytes) {
     check(bytes <= Sketch.MAX_BYTES, TOO_LARGE);
     context.meter().store(Sketch.layerFootprint(bytes));
+    context.meter().worked(bytes / Meter.BYTES_PER_STEP); // also if the first items are rejected
   }
 
   /** Stores a changed or new value. The event is the name of the command. */

@@ -5,8 +5,10 @@ import static io.flotilla.statemachine.apply.BudgetedShard.tokens;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.flotilla.statemachine.apply.BudgetedShard;
+import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.log.EntryBudget;
 import io.flotilla.statemachine.reply.Reply;
+import java.util.Arrays;
 import java.util.List;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
@@ -74,6 +76,60 @@ final class SketchBudgetTest {
         .isEqualTo(Reply.error("Maximum expansions reached"));
     assertThat(shard.elements("CF.INSERT k ITEMS copy").getFirst())
         .isEqualTo(new Reply.ByProtocol(Reply.integer(-1), new Reply.Bool(false)));
+  }
+
+  /** Runs a transaction whose commands have about 75,000 of the default 250 million steps. */
+  private void runWithFewSteps(String... lines) {
+    shard.run("TOPK.RESERVE {k}costly 1 1 2498 0.9");
+    shard.shard.transaction(
+        EntryBudget.UNLIMITED,
+        Stream.concat(Stream.of("TOPK.INCRBY {k}costly a 100000"), Stream.of(lines)).toList());
+  }
+
+  // A transaction across shards is evaluated within the limits, and then applied without them.
+
+  @Test
+  void automaticCompactionDoesNotDependOnTheStepsLeft() {
+    shard.run("CF.RESERVE k 1048576; CF.INSERT k ITEMS x x x x x; COPY k {k}2; CF.DEL {k}2 x");
+
+    runWithFewSteps("CF.DEL k x");
+
+    assertThat(Arrays.mismatch(shard.dump("k"), shard.dump("{k}2"))).isNegative();
+  }
+
+  @Test
+  void compactionIsCompleteOrRejected() {
+    shard.run("CF.RESERVE k 1048576; CF.INSERT k ITEMS x x x x x " + tokens(100, i -> "i" + i));
+    shard.run("CF.DEL k x");
+    byte[] before = shard.dump("k");
+
+    runWithFewSteps("CF.COMPACT k");
+
+    assertThat(Arrays.mismatch(shard.dump("k"), before)).isNegative();
+    shard.run("CF.COMPACT k");
+    assertThat(shard.dump("k").length).isLessThan(before.length * 2 / 3);
+  }
+
+  @Test
+  void filterIsChargedEvenIfItsFirstItemsAreRejected() {
+    runWithFewSteps(
+        "BF.INSERT k CAPACITY 40000 ERROR 1e-300 ITEMS " + tokens(50, i -> "i" + i), "SET {k}2 1");
+
+    assertThat(shard.run("EXISTS k {k}2")).isEqualTo(Reply.ZERO);
+  }
+
+  @Test
+  void largestFilterCanBeRestoredWithinTheDefaultSteps() {
+    int scale = 256;
+    shard.run("CF.RESERVE k " + Sketch.MAX_BYTES / scale);
+    String payload = "{k}payload";
+    shard.shard.run(
+        EntryBudget.UNLIMITED,
+        new byte[][] {Ascii.bytes("SET"), Ascii.bytes(payload), shard.dump("k")});
+
+    assertThat(shard.shard.takesMoreThan(250_000_000 / scale, "RESTORE " + payload + " 0  STAGED"))
+        .isFalse();
+    assertThat(shard.run("TYPE " + payload)).isEqualTo(shard.run("TYPE k"));
   }
 
   @Test
