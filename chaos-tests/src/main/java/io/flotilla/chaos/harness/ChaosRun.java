@@ -74,8 +74,10 @@ final class ChaosRun {
    */
   private static final Duration RECOVERY_TIMEOUT = Duration.ofSeconds(90);
 
-  /** Longer than write.deadline-millis, after which a node reports an unknown outcome. */
-  private static final Duration CLIENT_TIMEOUT = Duration.ofSeconds(3);
+  /** How much longer a client waits than a node, which then reports an unknown outcome. */
+  private static final Duration REPLY_MARGIN = Duration.ofMillis(1500);
+
+  private static final String WRITE_DEADLINE = "write.deadline-millis";
 
   private static final Duration VERIFY_TIMEOUT = Duration.ofSeconds(60);
   private static final Duration VERIFY_RETRY_TIMEOUT = Duration.ofMinutes(2);
@@ -103,12 +105,7 @@ final class ChaosRun {
    */
   private static final Map<String, String> SETTINGS =
       Map.of(
-          "snapshot.every-entries",
-          "300",
-          "snapshot.keep-entries",
-          "100",
-          "write.deadline-millis",
-          "1500");
+          "snapshot.every-entries", "300", "snapshot.keep-entries", "100", WRITE_DEADLINE, "1500");
 
   /** With plain ports, each workload uses one of these. Their anchors are on different shards. */
   private static final List<Integer> DATABASES = List.of(0, 1, 0, 2, 0, 3, 15);
@@ -174,6 +171,10 @@ final class ChaosRun {
     Map<String, String> settings = new TreeMap<>(SETTINGS);
     settings.putAll(plan.settings());
     return settings;
+  }
+
+  private Duration clientTimeout() {
+    return REPLY_MARGIN.plusMillis(Long.parseLong(settings().getOrDefault(WRITE_DEADLINE, "0")));
   }
 
   private Cluster start() {
@@ -327,7 +328,7 @@ final class ChaosRun {
 
   private ClientWorker worker(
       Cluster cluster, Workload workload, int number, WorkloadStats stats, long seed) {
-    return worker(cluster, workload, number, stats, seed, CLIENT_TIMEOUT);
+    return worker(cluster, workload, number, stats, seed, clientTimeout());
   }
 
   private ClientWorker worker(
@@ -356,7 +357,7 @@ final class ChaosRun {
     workloadStats.forEach((workload, stats) -> {
       workload.setUp(worker(cluster, workload, 0, stats, random.nextLong()));
       for (int i = 0; i < workload.clients(plan.nodes()); i++) {
-        Duration timeout = workload instanceof PinnedWorkload ? PINNED_TIMEOUT : CLIENT_TIMEOUT;
+        Duration timeout = workload instanceof PinnedWorkload ? PINNED_TIMEOUT : clientTimeout();
         ClientWorker worker = worker(cluster, workload, i, stats, random.nextLong(), timeout);
         threads.add(
             Thread.ofPlatform()
@@ -548,7 +549,7 @@ final class ChaosRun {
           new RawClient(
               cluster.plainClients(),
               OptionalInt.of(0),
-              CLIENT_TIMEOUT,
+              clientTimeout(),
               new Random(plan.seed()),
               new Transcript())) {
         LockCheck.run(client, workload.keys(), plan.livenessLimit()).ifPresent(this::violation);
@@ -613,7 +614,11 @@ final class ChaosRun {
               + " operations in "
               + TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - checkStartNanos)
               + " ms"
-              + (workload.summary().isEmpty() ? "" : "; " + workload.summary()));
+              + (workload.summary().isEmpty() ? "" : "; " + workload.summary())
+              + stats
+                  .commonestFailure()
+                  .map(reason -> "; commonest failure: " + reason)
+                  .orElse(""));
     });
   }
 

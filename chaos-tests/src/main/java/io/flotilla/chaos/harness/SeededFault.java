@@ -5,6 +5,7 @@ import io.flotilla.chaos.nemesis.Quarantines;
 import io.flotilla.chaos.nemesis.StalledTruncation;
 import io.flotilla.chaos.workload.PipelineWorkload;
 import java.util.List;
+import java.util.stream.Stream;
 
 /**
  * A bug injected into a copy of the product to verify that a chaos run detects it.
@@ -21,7 +22,6 @@ import java.util.List;
  * @param seconds the duration of one attempt
  * @param foundBy a violation proves detection only if it contains one of these strings, because a
  *     busy host can cause other violations
- * @param plain whether the run uses plain ports
  */
 record SeededFault(
     String name,
@@ -31,7 +31,16 @@ record SeededFault(
     List<String> workloads,
     int seconds,
     List<String> foundBy,
-    boolean plain) {
+    Clients clients) {
+  /** The ports that a run's clients use. */
+  enum Clients {
+    CLUSTER,
+    /** The plain ports of a cluster with one shard. */
+    PLAIN,
+    /** The plain ports of a cluster with three shards. */
+    ACROSS_SHARDS
+  }
+
   /** Creates a bug that a run with cluster clients detects. */
   SeededFault(
       String name,
@@ -41,7 +50,7 @@ record SeededFault(
       List<String> workloads,
       int seconds,
       List<String> foundBy) {
-    this(name, description, edits, faults, workloads, seconds, foundBy, false);
+    this(name, description, edits, faults, workloads, seconds, foundBy, Clients.CLUSTER);
   }
 
   /**
@@ -71,9 +80,8 @@ record SeededFault(
 
   private static final String DIGESTS_DIFFER = "VERIFY_VERDICT_DIFFER";
 
-  private static final String NODE = "node/src/main/java/io/flotilla/node/";
-  private static final String STATE_MACHINE =
-      "statemachine/src/main/java/io/flotilla/statemachine/";
+  static final String NODE = "node/src/main/java/io/flotilla/node/";
+  static final String STATE_MACHINE = "statemachine/src/main/java/io/flotilla/statemachine/";
 
   /** Keeps a node that lost committed entries running, so that the checkers must find the loss. */
   private static final Edit NO_ROLLBACK_DETECTION =
@@ -87,6 +95,10 @@ record SeededFault(
 
   /** Returns all seeded faults in the order in which they run. */
   static List<SeededFault> all() {
+    return Stream.concat(withinShards().stream(), TransactionFaults.all().stream()).toList();
+  }
+
+  private static List<SeededFault> withinShards() {
     return List.of(
         new SeededFault(
             "reply-before-commit",
@@ -490,7 +502,7 @@ rpc.step(shard(shardId), again.build(), CUT_OVER_STEP_TIMEOUT);
         List.of("pipeline"),
         15,
         List.of(foundBy),
-        true);
+        Clients.PLAIN);
   }
 
   private static SeededFault slotMoveFault(String name, String description, Edit... edits) {
@@ -502,6 +514,11 @@ rpc.step(shard(shardId), again.build(), CUT_OVER_STEP_TIMEOUT);
         List.of("slots", "register", "set", "queue"),
         20,
         List.of("not linearizable", "but in the log 0 times", "does not contain it"));
+  }
+
+  /** Whether the run uses plain ports. */
+  boolean plain() {
+    return clients != Clients.CLUSTER;
   }
 
   /** Whether this violation is evidence of this particular bug. */

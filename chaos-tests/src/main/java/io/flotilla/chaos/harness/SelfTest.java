@@ -11,6 +11,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.TreeMap;
 
 /**
  * Validates the harness: injects each {@link SeededFault} into a copy of the product and requires
@@ -76,6 +77,10 @@ final class SelfTest {
     edits.addAll(InstrumentedBuilds.edits(Faults.extras(fault.faults())));
     Map<String, String> environment =
         InstrumentedBuilds.build(fault.name(), edits, root, distribution, faultDirectory);
+    Map<String, String> runSettings = new TreeMap<>(settings);
+    if (fault.clients() == SeededFault.Clients.ACROSS_SHARDS) {
+      runSettings.put(Plan.SHARDS, "3");
+    }
     for (int attempt = 1; attempt <= ATTEMPTS; attempt++) {
       Plan plan =
           new Plan(
@@ -86,7 +91,7 @@ final class SelfTest {
               fault.faults(),
               fault.workloads(),
               seed + attempt,
-              settings,
+              runSettings,
               Liveness.LIMIT,
               roundTrip);
       Path nodes = Files.createDirectories(faultDirectory.resolve("nodes-" + attempt));

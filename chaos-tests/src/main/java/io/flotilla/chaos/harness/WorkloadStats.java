@@ -5,6 +5,7 @@ import io.flotilla.chaos.workload.ClientWorker;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
 
@@ -23,6 +24,7 @@ final class WorkloadStats implements ClientWorker.CompletionListener {
   private final long startNanos;
   private final Map<Long, Second> seconds = new TreeMap<>();
   private final List<String> unexpected = new ArrayList<>();
+  private final Map<String, Long> reasons = new TreeMap<>();
   private long ok;
   private long fail;
   private long info;
@@ -52,10 +54,12 @@ final class WorkloadStats implements ClientWorker.CompletionListener {
       case Completion.Fail<?> failed -> {
         fail++;
         second.fail++;
+        count(failed.reason());
       }
       case Completion.Info<?> indeterminate -> {
         info++;
         second.info++;
+        count(indeterminate.reason());
       }
     }
   }
@@ -63,6 +67,17 @@ final class WorkloadStats implements ClientWorker.CompletionListener {
   @Override
   public synchronized void unexpected(String description) {
     unexpected.add(description);
+  }
+
+  private void count(String reason) {
+    reasons.merge(reason.replaceAll("\\d+", "N"), 1L, Long::sum);
+  }
+
+  /** Describes the most frequent reason why an operation did not succeed. */
+  synchronized Optional<String> commonestFailure() {
+    return reasons.entrySet().stream()
+        .max(Map.Entry.comparingByValue())
+        .map(reason -> reason.getKey() + " (" + reason.getValue() + " of " + (fail + info) + ")");
   }
 
   synchronized List<String> unexpected() {

@@ -24,6 +24,9 @@ import java.util.stream.Stream;
  * that identifies it in the log. Across shards, transfers also use WATCH or a script.
  */
 public final class BankWorkload implements CrossShardWorkload {
+  /** Ends the description of a read whose balances do not add up. */
+  public static final String WRONG_TOTAL = " is not the initial total";
+
   /** Part of the description of a backup that has only a part of a transfer. */
   public static final String WRONG_TOTAL_IN_BACKUP = "has the wrong total";
 
@@ -230,7 +233,7 @@ public final class BankWorkload implements CrossShardWorkload {
           && operation.completion() instanceof Completion.Ok<List<Long>> ok
           && !hasInitialTotal(ok.result())) {
         violations.add(
-            "bank " + operation.action().bank + ": the sum of " + ok.result() + " has changed");
+            "bank " + operation.action().bank + ": the sum of " + ok.result() + WRONG_TOTAL);
       }
     }
     return violations;
