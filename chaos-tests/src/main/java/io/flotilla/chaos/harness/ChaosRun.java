@@ -544,6 +544,9 @@ final class ChaosRun {
   }
 
   private void checkLocks(Cluster cluster) {
+    if (plan.spansShards()) {
+      LockCheck.awaitNoneOpen(cluster, plan.livenessLimit()).ifPresent(this::violation);
+    }
     for (CrossShardWorkload workload : crossShardWorkloads) {
       try (RawClient client =
           new RawClient(

@@ -37,7 +37,7 @@ record SeededFault(
     CLUSTER,
     /** The plain ports of a cluster with one shard. */
     PLAIN,
-    /** The plain ports of a cluster with three shards. */
+    /** The plain port of a single node with three shards. */
     ACROSS_SHARDS
   }
 

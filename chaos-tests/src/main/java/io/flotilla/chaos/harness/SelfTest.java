@@ -78,7 +78,8 @@ final class SelfTest {
     Map<String, String> environment =
         InstrumentedBuilds.build(fault.name(), edits, root, distribution, faultDirectory);
     Map<String, String> runSettings = new TreeMap<>(settings);
-    if (fault.clients() == SeededFault.Clients.ACROSS_SHARDS) {
+    boolean acrossShards = fault.clients() == SeededFault.Clients.ACROSS_SHARDS;
+    if (acrossShards) {
       runSettings.put(Plan.SHARDS, "3");
     }
     for (int attempt = 1; attempt <= ATTEMPTS; attempt++) {
@@ -86,7 +87,7 @@ final class SelfTest {
           new Plan(
               false,
               fault.plain(),
-              NODES,
+              acrossShards ? 1 : NODES,
               Duration.ofSeconds(fault.seconds()),
               fault.faults(),
               fault.workloads(),

@@ -29,7 +29,6 @@ final class TransactionFaults {
         fault(
             "missing-fence",
             "a transaction that was resolved as aborted can still lock its home and commit",
-            List.of("clients"),
             List.of("bank"),
             BankWorkload.WRONG_TOTAL,
             new Edit(
@@ -52,24 +51,27 @@ final class TransactionFaults {
         fault(
             "early-forget",
             "a coordinator drops the commit record before it sends the COMMITs",
-            List.of("pause"),
             List.of("bank"),
             BankWorkload.WRONG_TOTAL,
+            IMPATIENT_RESOLVER,
+            // The delay stands for a coordinator that stalls at this point, and is no bug.
             new Edit(
                 ATTEMPT,
                 "shards.count(Shards.Event.COMMIT);",
-                "shards.exchange(List.of(new Shards.Request(home.shard, new TransactionStep.Forget(List.of(id)), null)));")),
+                """
+                var forget = new TransactionStep.Forget(List.of(id));
+                shards.exchange(List.of(new Shards.Request(home.shard, forget, null)));
+                java.util.concurrent.locks.LockSupport.parkNanos(id.counter() % 32 == 0 ? 1_800_000_000L : 0);
+                """)),
         fault(
             "one-read-round",
             "a read across shards does not validate the versions that it saw",
-            List.of("clients"),
             List.of("bank"),
             BankWorkload.WRONG_TOTAL,
             new Edit(ATTEMPT, "      validate();", "")),
         fault(
             "swept-locked-key",
             "a sweep removes a key that expires while a transaction has locked it",
-            List.of("clients"),
             List.of("persist"),
             PersistWorkload.WRONG_KEYS,
             new Edit(
@@ -83,14 +85,12 @@ final class TransactionFaults {
         fault(
             "backup-ignores-records",
             "a backup lacks the writes of transactions that are decided but not yet on every shard",
-            List.of("clients"),
             List.of("bank", "backup"),
             BankWorkload.WRONG_TOTAL_IN_BACKUP,
             new Edit(NODE + "backup/ClusterSnapshot.java", "forEachPart(this::relayEffects);", "")),
         fault(
             "reordered-pipeline",
             "a pipeline's commands for one shard overtake earlier ones for other shards",
-            List.of("clients"),
             List.of("pipeline"),
             PipelineWorkload.WRONG_ORDER,
             new Edit(
@@ -108,17 +108,12 @@ final class TransactionFaults {
   }
 
   private static SeededFault fault(
-      String name,
-      String description,
-      List<String> faults,
-      List<String> workloads,
-      String foundBy,
-      Edit... edits) {
+      String name, String description, List<String> workloads, String foundBy, Edit... edits) {
     return new SeededFault(
         name,
         description,
         List.of(edits),
-        faults,
+        List.of(),
         workloads,
         SECONDS,
         List.of(foundBy),

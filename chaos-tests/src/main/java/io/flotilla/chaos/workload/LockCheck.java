@@ -1,7 +1,11 @@
 package io.flotilla.chaos.workload;
 
+import io.flotilla.chaos.cluster.Cluster;
 import io.flotilla.chaos.history.Completion;
 import io.flotilla.chaos.resp.RespValue;
+import io.flotilla.proto.transactions.ListTransactionsRequest;
+import io.flotilla.proto.transactions.TransactionReport;
+import io.flotilla.proto.transactions.TransactionsGrpc;
 import java.time.Duration;
 import java.util.Collection;
 import java.util.List;
@@ -36,6 +40,35 @@ public final class LockCheck {
       }
     }
     return Optional.empty();
+  }
+
+  /**
+   * Returns a violation unless every shard reports neither locks nor commit records within the
+   * limit, as {@code flotilla transactions} would show.
+   */
+  public static Optional<String> awaitNoneOpen(Cluster cluster, Duration limit) {
+    long deadline = System.nanoTime() + limit.toNanos();
+    while (true) {
+      Optional<TransactionReport> report =
+          cluster.tryCall(
+              Cluster.CALL_TIMEOUT,
+              admin ->
+                  TransactionsGrpc.newBlockingStub(admin.getChannel())
+                      .withDeadline(admin.getCallOptions().getDeadline())
+                      .list(ListTransactionsRequest.getDefaultInstance()));
+      if (report.isPresent()
+          && report.get().getShardsList().stream()
+              .allMatch(shard ->
+                  !shard.getUnknown() && shard.getOpen() == 0 && shard.getCommitRecords() == 0)) {
+        return Optional.empty();
+      }
+      if (System.nanoTime() > deadline) {
+        return Optional.of(
+            "transactions are still open: "
+                + report.map(Object::toString).orElseGet(cluster::lastFailure));
+      }
+      LockSupport.parkNanos(BACKOFF.toNanos());
+    }
   }
 
   private static List<String> unwritten(RawClient client, List<String> keys) {
