@@ -40,11 +40,11 @@ public record RequestLoad(
   private void runClient(int port, long endNanos, LoadStats stats) {
     long sentNanos = System.nanoTime();
     try (RespSocket socket = new RespSocket(port, REPLY_TIMEOUT)) {
-      while (System.nanoTime() < endNanos) {
+      do {
         List<String[]> commands = request.apply(ThreadLocalRandom.current());
         sentNanos = System.nanoTime();
         complete(stats, sentNanos, send(socket, commands));
-      }
+      } while (System.nanoTime() < endNanos);
     } catch (IOException e) {
       complete(stats, sentNanos, e.toString());
     }
