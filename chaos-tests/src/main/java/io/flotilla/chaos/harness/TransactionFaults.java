@@ -95,14 +95,18 @@ final class TransactionFaults {
             PipelineWorkload.WRONG_ORDER,
             new Edit(
                 NODE + "forwarding/ForwardingStrand.java",
-                "List<ForwardedRequest> group = nextGroup(request);",
+                "private boolean startsCoordinator(Pending first) {",
                 """
-                List<ForwardedRequest> group = List.of();
+                private boolean startsCoordinator(Pending first) {
+                ForwardedRequest request = first.request;
                 if (request.route() != null && queue.stream().allMatch(each -> each.request.mayJoinGroup())) {
                   List<Pending> later =
                       queue.stream().filter(each -> !request.route().equals(each.request.route())).toList();
                   queue.removeAll(later);
                   queue.addAll(later);
+                  if (!request.needsCoordinator()) {
+                    return false;
+                  }
                 }
                 """)));
   }
