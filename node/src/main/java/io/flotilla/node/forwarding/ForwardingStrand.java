@@ -157,7 +157,7 @@ public final class ForwardingStrand extends RunOwner {
       if (inFlight != null && inFlight.blocking) {
         forwarder.withdraw(inFlight, last.request.hasClientLeft());
       } else if (queue.size() == 1) {
-        coordination.withdraw();
+        coordination.withdraw(last.request.hasClientLeft());
       }
     }
   }
@@ -350,7 +350,7 @@ public final class ForwardingStrand extends RunOwner {
     first.attempted = true;
     coordination.start(first.request, first.call, this::onCoordinated);
     if (first.withdrawn) {
-      coordination.withdraw();
+      coordination.withdraw(first.request.hasClientLeft());
     }
     return true;
   }

@@ -43,12 +43,16 @@ public interface RequestCoordinator {
   /** A pipeline has not run, and its commands must run one by one. */
   record Declined() implements Result {}
 
+  /** Ends the wait of a blocking job, which then gets its timeout reply unless it was served. */
+  interface Withdrawal {
+    /** Ends the wait. If its client has left, no retry takes an element. */
+    void withdraw(boolean clientLeft);
+  }
+
   /**
    * Starts a job.
    *
    * @param callback called once, on any thread
-   * @return a task that ends the wait of a blocking job, which then gets its timeout reply unless
-   *     it was served first
    */
-  Runnable start(Job job, Consumer<Result> callback);
+  Withdrawal start(Job job, Consumer<Result> callback);
 }

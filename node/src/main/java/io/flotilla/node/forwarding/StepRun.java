@@ -23,6 +23,10 @@ import org.jspecify.annotations.Nullable;
 public final class StepRun extends RunOwner {
   private static final long MIN_RETRY_NANOS = TimeUnit.MILLISECONDS.toNanos(5);
   private static final long MAX_RETRY_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
+
+  /** How long a LOCK looks for a leader. Its transaction holds other shards' locks meanwhile. */
+  private static final long LOCK_WITHOUT_LEADER_NANOS = TimeUnit.MILLISECONDS.toNanos(250);
+
   private static final Scope SCOPE = Scope.plain(0, true);
   private static final Failure REPLY_LOST =
       new Failure.Unknown("the step may have run, but the shard's leader has no reply to it");
@@ -46,6 +50,7 @@ public final class StepRun extends RunOwner {
   private final GroupId group;
   private final TransactionStep.Kind kind;
   private final List<Call> calls = new ArrayList<>(2);
+  private final long startNanos;
   private final long deadlineNanos;
   private final CompletableFuture<Result> result = new CompletableFuture<>();
   private @Nullable Run inFlight;
@@ -62,6 +67,7 @@ public final class StepRun extends RunOwner {
     this.forwarder = forwarder;
     this.group = group;
     this.kind = steps.getFirst().kind();
+    this.startNanos = forwarder.nanoTime();
     this.deadlineNanos = deadlineNanos;
     for (TransactionStep step : steps) {
       BatchItem item = new BatchItem.Single(StepCodec.encode(step));
@@ -140,6 +146,14 @@ public final class StepRun extends RunOwner {
         && !run.isUnknown()
         && !(run.failure instanceof Failure.TooLarge)
         && !(usesKeys && (run.skipped || !forwarder.groups().contains(group)))
+        && !isLockWithoutLeader(run)
         && forwarder.nanoTime() - deadlineNanos < 0;
+  }
+
+  /** Its coordinator then aborts before it retries, which lets other clients use the keys. */
+  private boolean isLockWithoutLeader(Run run) {
+    return kind == TransactionStep.Kind.LOCK
+        && !(run.failure instanceof Failure.Overloaded)
+        && forwarder.nanoTime() - startNanos >= LOCK_WITHOUT_LEADER_NANOS;
   }
 }

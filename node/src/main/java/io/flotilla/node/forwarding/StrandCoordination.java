@@ -31,7 +31,7 @@ final class StrandCoordination {
   private final RunOwner strand;
 
   /** Ends the wait of the running job; null if there is none. */
-  private @Nullable Runnable withdrawal;
+  private RequestCoordinator.@Nullable Withdrawal withdrawal;
 
   private boolean hadLargeReply;
   private long backoffNanos;
@@ -100,9 +100,9 @@ final class StrandCoordination {
   }
 
   /** Ends the wait of the running job, if there is one and it blocks. */
-  void withdraw() {
+  void withdraw(boolean clientLeft) {
     if (withdrawal != null) {
-      withdrawal.run();
+      withdrawal.withdraw(clientLeft);
     }
   }
 

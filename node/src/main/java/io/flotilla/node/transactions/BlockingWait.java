@@ -28,7 +28,9 @@ final class BlockingWait {
   private final Semaphore changes = new Semaphore(0);
 
   private WaitQueues.@Nullable Position position;
+  private boolean retried;
   private volatile boolean withdrawn;
+  private volatile boolean clientLeft;
 
   BlockingWait(WaitQueues queues, byte[][] argv) {
     this.queues = queues;
@@ -36,13 +38,29 @@ final class BlockingWait {
   }
 
   /** Ends the current wait and all later ones. Thread-safe. */
-  void withdraw() {
+  void withdraw(boolean hasClientLeft) {
+    if (hasClientLeft) {
+      clientLeft = true;
+    }
     withdrawn = true;
     changes.release();
   }
 
   boolean isWithdrawn() {
     return withdrawn;
+  }
+
+  /** Records that the command's first attempt is over. */
+  void retries() {
+    retried = true;
+  }
+
+  /**
+   * Whether the command must not take an element any more. Its first attempt still may, because a
+   * client can close its sending side and then read the reply.
+   */
+  boolean isAbandoned() {
+    return retried && clientLeft;
   }
 
   /**
@@ -56,6 +74,7 @@ final class BlockingWait {
       long maxNanos,
       BiFunction<ShardId, TransactionStep, @Nullable StepRun> sender)
       throws InterruptedException {
+    retries();
     long startNanos = System.nanoTime();
     if (consumes && position == null) {
       position = queues.join(WaitQueues.Key.of(steps.values(), argv), changes::release);

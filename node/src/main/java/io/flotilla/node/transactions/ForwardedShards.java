@@ -62,9 +62,17 @@ final class ForwardedShards implements Shards, AutoCloseable {
     this.deadlineNanos = node.newDeadlineNanos();
   }
 
-  /** Waits for the memory of a small request; returns false if the deadline passed first. */
-  boolean admit() {
-    return block(() -> memory.acquireSmall(remainingNanos()));
+  /**
+   * Waits for the memory of a small request; returns false if this time or the deadline passed
+   * first.
+   */
+  boolean admit(long maxWaitNanos) {
+    return block(() -> memory.acquireSmall(Math.min(maxWaitNanos, remainingNanos())));
+  }
+
+  /** Whether it is a blocking command whose client has left. It then counts as overdue. */
+  boolean isAbandoned() {
+    return blockingWait != null && blockingWait.isAbandoned();
   }
 
   /** For each shard, the log index of the last step. */
@@ -103,6 +111,9 @@ final class ForwardedShards implements Shards, AutoCloseable {
 
   @Override
   public List<Response> exchange(List<Request> requests) {
+    if (isAbandoned() && requests.getFirst().logged() instanceof TransactionStep.Decide) {
+      return List.of(new Response(List.of(), Failure.OVERLOADED)); // The attempt aborts.
+    }
     ClusterView view = node.views.get();
     List<@Nullable StepRun> runs = new ArrayList<>(requests.size());
     for (Request request : requests) {
@@ -167,6 +178,9 @@ final class ForwardedShards implements Shards, AutoCloseable {
   /** The pauses are random, so that requests that have conflicted do not meet again. */
   @Override
   public boolean pause() {
+    if (blockingWait != null) {
+      blockingWait.retries();
+    }
     long nanos = ThreadLocalRandom.current().nextLong(pauseNanos / 2, pauseNanos);
     pauseNanos = Math.min(2 * pauseNanos, MAX_PAUSE_NANOS);
     sleep(Math.min(nanos, remainingNanos()));
@@ -175,7 +189,7 @@ final class ForwardedShards implements Shards, AutoCloseable {
 
   @Override
   public boolean isOverdue() {
-    return remainingNanos() <= 0;
+    return remainingNanos() <= 0 || isAbandoned();
   }
 
   private long remainingNanos() {

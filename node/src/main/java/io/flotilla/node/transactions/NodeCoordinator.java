@@ -15,6 +15,7 @@ import io.flotilla.statemachine.coordinator.Coordinator;
 import io.flotilla.statemachine.coordinator.Shards;
 import io.flotilla.statemachine.ids.ShardId;
 import io.flotilla.statemachine.log.BatchItem;
+import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.transactions.TransactionStep;
 import java.time.Duration;
 import java.time.Instant;
@@ -25,6 +26,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicLongArray;
 import java.util.function.Consumer;
@@ -49,6 +51,9 @@ public final class NodeCoordinator implements RequestCoordinator, AutoCloseable 
 
   /** The approximate time of one of the steps that a meter counts. */
   private static final long STEP_NANOS = 10;
+
+  /** A pipeline that gets no memory in this time runs without the coordinator. */
+  private static final long PIPELINE_ADMISSION_NANOS = TimeUnit.MILLISECONDS.toNanos(250);
 
   private static final Failure STOPPING = new Failure.Unknown("the node is stopping");
 
@@ -118,7 +123,7 @@ public final class NodeCoordinator implements RequestCoordinator, AutoCloseable 
   }
 
   @Override
-  public Runnable start(Job job, Consumer<Result> callback) {
+  public Withdrawal start(Job job, Consumer<Result> callback) {
     Call first = job.calls().getFirst();
     BlockingWait wait =
         job.kind() == CoordinatedRequest.Kind.BLOCKING
@@ -128,7 +133,7 @@ public final class NodeCoordinator implements RequestCoordinator, AutoCloseable 
     if (!execute(() -> run(job, new ForwardedShards(this, caller, wait), callback))) {
       callback.accept(new Failed(new Failure.NotLeader(null)));
     }
-    return wait == null ? () -> {} : wait::withdraw;
+    return wait == null ? clientLeft -> {} : wait::withdraw;
   }
 
   private void run(Job job, ForwardedShards cluster, Consumer<Result> callback) {
@@ -169,7 +174,11 @@ public final class NodeCoordinator implements RequestCoordinator, AutoCloseable 
   }
 
   private Coordinator.Outcome coordinate(Job job, ForwardedShards cluster, ScriptEvents observer) {
-    if (!cluster.admit()) {
+    boolean isPipeline = job.kind() == CoordinatedRequest.Kind.PIPELINE;
+    if (!cluster.admit(isPipeline ? PIPELINE_ADMISSION_NANOS : Long.MAX_VALUE)) {
+      if (isPipeline) {
+        return new Coordinator.Outcome.Declined();
+      }
       increment(Shards.Event.FAILURE);
       return new Coordinator.Outcome.Failed(
           Shards.Failure.OVERLOADED, "too many requests across shards are in progress");
@@ -181,7 +190,12 @@ public final class NodeCoordinator implements RequestCoordinator, AutoCloseable 
     CoordinatedRequest request =
         new CoordinatedRequest(job.kind(), items, job.watchedShards(), observer);
     if (!runsScript(items.getFirst().item())) {
-      return Coordinator.run(table, cluster, request);
+      Coordinator.Outcome outcome = Coordinator.run(table, cluster, request);
+      return cluster.isAbandoned()
+              && outcome instanceof Coordinator.Outcome.Failed failed
+              && failed.failure() != Shards.Failure.UNKNOWN
+          ? new Coordinator.Outcome.Replied(List.of(Reply.NIL_ARRAY), 0)
+          : outcome;
     }
     // Not interruptible, because the other thread uses the request's state until it ends.
     return CompletableFuture.supplyAsync(

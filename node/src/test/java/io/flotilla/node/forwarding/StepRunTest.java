@@ -83,12 +83,25 @@ final class StepRunTest {
 
   @Test
   void rejectedStepIsSentAgainUntilItsDeadline() {
+    StepRun run = send(new TransactionStep.Abort(ID));
+
+    respond(End.REJECTED);
+    assertThat(sent).hasSize(2);
+    nanos += DEADLINE.toNanos();
+    respond(End.REJECTED);
+
+    assertThat(sent).hasSize(2);
+    assertThat(run.result().resultNow().failure()).isInstanceOf(Failure.NotReady.class);
+  }
+
+  @Test
+  void lockWithoutALeaderReturnsLongBeforeItsDeadline() {
     register();
     StepRun run = send(lock(0));
 
     respond(End.REJECTED);
     assertThat(sent).hasSize(2);
-    nanos += DEADLINE.toNanos();
+    nanos += DEADLINE.toNanos() / 10;
     respond(End.REJECTED);
 
     assertThat(sent).hasSize(2);

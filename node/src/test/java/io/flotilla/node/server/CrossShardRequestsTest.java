@@ -5,11 +5,16 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import io.flotilla.node.session.RespClient;
+import io.flotilla.node.shard.ShardReplica;
+import io.flotilla.statemachine.bytes.Ascii;
+import io.flotilla.statemachine.bytes.HashSlot;
 import io.flotilla.statemachine.coordinator.Shards.Event;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
@@ -191,6 +196,24 @@ final class CrossShardRequestsTest {
   }
 
   @Test
+  void wokenClientThatLeavesBeforeTheDecisionTakesNothing() {
+    String id = client.call("CLIENT ID");
+    client.pipeline("BLPOP a b 0");
+    await("both shards have the wait")
+        .until(() -> leaderOf("a").blockedBytes() > 0 && leaderOf("b").blockedBytes() > 0);
+    assertThat(leaderOf("a").pauseWrites(1, TimeUnit.MINUTES.toNanos(1))).isPositive();
+    other.expect("RPUSH b job", "1");
+    await("b is locked").until(leaderOf("b")::hasOpenTransactions);
+
+    connect("n1").expect("CLIENT KILL ID " + id, "1");
+    await("the client has left").until(() -> !other.call("CLIENT LIST").contains("flags=b"));
+    leaderOf("a").checkAndResume(1).join();
+
+    await("b is unlocked").until(() -> !leaderOf("b").hasOpenTransactions());
+    other.expect("LLEN b", "1");
+  }
+
+  @Test
   void blockedConsumerIsNotHeldUpByAnotherGroup() {
     for (String key : List.of("a", "b")) {
       client.expect("XGROUP CREATE " + key + " late $ MKSTREAM", "OK");
@@ -342,9 +365,20 @@ final class CrossShardRequestsTest {
   }
 
   private boolean hasWaitAtShards() {
+    return replicas().anyMatch(shard -> shard.blockedBytes() > 0);
+  }
+
+  private ShardReplica leaderOf(String key) {
+    int slot = HashSlot.of(Ascii.bytes(key));
+    return replicas()
+        .filter(shard -> shard.isLeading() && shard.slots().served().has(slot))
+        .findAny()
+        .orElseThrow();
+  }
+
+  private Stream<ShardReplica> replicas() {
     return nodes.names().stream()
-        .flatMap(name -> requireNonNull(nodes.node(name).member()).shards().shards().stream())
-        .anyMatch(shard -> shard.blockedBytes() > 0);
+        .flatMap(name -> requireNonNull(nodes.node(name).member()).shards().shards().stream());
   }
 
   private static RespClient skip(RespClient from, int replies) {
