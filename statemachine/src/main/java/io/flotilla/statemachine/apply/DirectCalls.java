@@ -31,6 +31,10 @@ final class DirectCalls {
     Databases databases = context.databases();
     context.scope(Scope.plain(call.database(), false));
     context.inScript(call.inScript());
+    if (context instanceof WriteContext writer) {
+      // Evaluation and replay group the calls differently, so none may depend on earlier padding.
+      writer.begin(/* transaction= */ true);
+    }
     context.random().reseed(call.randomSeed());
     long bytesBefore = databases.bytes();
     Reply reply;
@@ -56,12 +60,9 @@ final class DirectCalls {
     return reply;
   }
 
-  /** A context in which blocking commands do not block. */
+  /** A context for {@link #run}, in which blocking commands do not block. */
   static WriteContext writeContext(
       Databases databases, EncodingLimits limits, int featureLevel, ScriptRunner scripts) {
-    WriteContext context =
-        new WriteContext(databases, limits, new DeterministicRandom(0), featureLevel, scripts);
-    context.begin(/* transaction= */ true);
-    return context;
+    return new WriteContext(databases, limits, new DeterministicRandom(0), featureLevel, scripts);
   }
 }

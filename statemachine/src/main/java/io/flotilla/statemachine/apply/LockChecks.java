@@ -255,7 +255,11 @@ public final class LockChecks {
       LockFootprint footprint, int database, Command command, byte[][] argv) {
     int[] keyIndexes = command.keyIndexes(argv);
     if (keyIndexes == null) {
-      return; // The command rejects its arguments.
+      // The command rejects its arguments, but may first look up its destination and expire it.
+      if (command.writes() && !command.runsScript()) {
+        footprint.addKey(new DatabaseKey(database, argv[1]));
+      }
+      return;
     }
     if (keyIndexes.length == 0 && command.runsScript()) {
       footprint.addSlot(Databases.anchorSlot(Databases.FIRST)); // where scripts without keys run

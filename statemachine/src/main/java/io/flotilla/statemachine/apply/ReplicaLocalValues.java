@@ -4,6 +4,7 @@ import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.ByteSink;
 import io.flotilla.statemachine.bytes.SipHash;
 import io.flotilla.statemachine.command.Command;
+import io.flotilla.statemachine.command.DatabaseKey;
 import io.flotilla.statemachine.command.DeterministicRandom;
 import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.command.ReadContext;
@@ -134,9 +135,14 @@ final class ReplicaLocalValues {
         : reply;
   }
 
-  /** A slot that has been frozen since the dry run counts as empty. */
-  private static boolean isServed(Keyspace keyspace, byte[] key) {
-    return keyspace.sizeOfSlot(keyspace.slotOf(key)) > 0 && keyspace.exists(key);
+  /**
+   * A slot that has been frozen since the dry run counts as empty. A locked key is not looked up,
+   * because that could expire it.
+   */
+  private boolean isServed(Keyspace keyspace, byte[] key) {
+    return keyspace.sizeOfSlot(keyspace.slotOf(key)) > 0
+        && !executor.locks().isLocked(new DatabaseKey(keyspace.database(), key))
+        && keyspace.exists(key);
   }
 
   /** Runs a shard command of a logged script or transaction. */

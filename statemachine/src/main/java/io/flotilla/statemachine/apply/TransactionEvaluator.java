@@ -372,7 +372,16 @@ final class TransactionEvaluator {
         executor.observer().readEnded();
       }
       charge(meter, reply);
+      if (!reads && exceeded == null && ranOutOfSteps(meter, reply)) {
+        exceeded = Meter.tooMuchWork(maxSteps);
+      }
       return reply;
+    }
+
+    /** Such a write may have stopped early, but its replay has no limit and would not. */
+    private static boolean ranOutOfSteps(Meter meter, Reply reply) {
+      return meter.stepsLeft() <= 0
+          || (reply instanceof Reply.Error && reply.equals(meter.tooMuchWork()));
     }
 
     private void charge(Meter meter, Reply reply) {

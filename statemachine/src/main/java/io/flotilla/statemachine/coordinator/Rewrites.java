@@ -321,7 +321,8 @@ final class Rewrites {
       List<? extends Reply> fields = ((Reply.Array) replies.get(i)).elements();
       positions.add(((Reply.Int) fields.getFirst()).value());
       int idIndex = call.indexes[i] + replies.size();
-      if (Ascii.equalsIgnoreCase(retryArgv[idIndex], "$")) {
+      if (Ascii.equalsIgnoreCase(retryArgv[idIndex], "$")
+          || Ascii.equalsIgnoreCase(retryArgv[idIndex], "+")) {
         retryArgv[idIndex] = ((Reply.Bulk) fields.getLast()).bytes();
       }
     }

@@ -8,6 +8,7 @@ import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.HashSlot;
 import io.flotilla.statemachine.bytes.SlotSet;
 import io.flotilla.statemachine.command.DatabaseKey;
+import io.flotilla.statemachine.command.DeterministicRandom;
 import io.flotilla.statemachine.command.Scope;
 import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.statemachine.ids.ShardId;
@@ -18,6 +19,7 @@ import io.flotilla.statemachine.log.BatchOrder;
 import io.flotilla.statemachine.log.EntryBudget;
 import io.flotilla.statemachine.log.EntryCodec;
 import io.flotilla.statemachine.log.LogEntry;
+import io.flotilla.statemachine.log.RecordedReplies;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.transactions.Effects;
 import io.flotilla.statemachine.transactions.Operation;
@@ -240,6 +242,32 @@ final class LockChecksTest {
 
     shard.batch(commit(id));
     assertThat(shard.machine.due(shard.nowMillis, 10)).hasSize(1);
+  }
+
+  @Test
+  void recordedRandomKeyDoesNotExpireLockedKey() {
+    shard.run(0, "MSET a v b v");
+    shard.run(0, "PEXPIRE a 5");
+    assertThat(List.of(randomKey("a"), randomKey("b"))).containsExactly("a", "b");
+    lock("a");
+    shard.nowMillis += 10;
+    assertThat(randomKey("a")).isEqualTo("b");
+    assertThat(shard.machine.keys()).isEqualTo(2);
+  }
+
+  /** Runs RANDOMKEY in an entry whose dry run has chosen this key. */
+  private String randomKey(String recorded) {
+    long call = DeterministicRandom.seed(1, 3, ReplicaLocalValues.itemSeed(7, 0));
+    List<byte[][]> commands = List.<byte[][]>of(Notation.arguments("RANDOMKEY"));
+    LogEntry.Batch batch =
+        new LogEntry.Batch(
+            new BatchId(new NodeId("cd".repeat(20)), 1, 1),
+            shard.nowMillis,
+            List.of(new BatchItem.Transaction(List.of(), commands)),
+            shard.budget);
+    RecordedReplies.Recorded choice = new RecordedReplies.Recorded(call, Reply.bulk(recorded));
+    Reply reply = shard.apply(batch.with(new RecordedReplies(7, List.of(choice))))[0];
+    return Ascii.text(((Reply.Bulk) ((Reply.Array) reply).elements().getFirst()).bytes());
   }
 
   @Test

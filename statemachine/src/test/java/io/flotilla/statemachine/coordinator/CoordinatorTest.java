@@ -337,6 +337,16 @@ final class CoordinatorTest {
   }
 
   @Test
+  void blockedReadOfLastEntrySeesAllLaterEntries() {
+    SimulatedClient client = block("XREAD BLOCK 0 STREAMS a b + +");
+    cluster.ownerOf("b").run("XADD b 1 f first");
+    cluster.ownerOf("b").run("XADD b 2 f second");
+    cluster.wake();
+    cluster.deliverAll();
+    assertThat(shown(client.reply())).startsWith("b 1-0 f first");
+  }
+
+  @Test
   void blockedGroupReadersDoNotWakeEachOther() {
     run("XGROUP CREATE a g $ MKSTREAM");
     run("XGROUP CREATE b g $ MKSTREAM");
