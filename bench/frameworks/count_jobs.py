@@ -50,6 +50,7 @@ FRAMEWORKS = {
 SERVERS = {
     "flotilla-1": ("Flotilla, database 0 on one shard", lambda directory, port: servers.Flotilla(directory, port, shards=1, database=0)),
     "flotilla-3": ("Flotilla, database 2 on three shards", lambda directory, port: servers.Flotilla(directory, port, shards=3, database=2)),
+    "flotilla-split": ("Flotilla, database 0 on three shards", servers.FlotillaAcrossShards),
     "flotilla-survivor": ("Flotilla, with all clients at a node that survives", servers.FlotillaAtSurvivor),
     "sentinel": ("Redis with Sentinel", servers.RedisWithSentinel),
 }

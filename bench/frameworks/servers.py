@@ -35,8 +35,19 @@ class Flotilla(compare.Flotilla):
         self.flotilla("up", "--plain", "--shards", str(self.shards), "--port", str(self.ports[0]), "--timeout", f"{PATIENCE_SECONDS}s")
 
     def leader(self):
-        """Returns the client port of the node that leads the database's shard."""
+        """Returns the client port of the node that leads the database's shard, or the first of its shards."""
         return wait_until("a node leads", lambda: next((port for port in self.ports if ask(port, "EXISTS", self.anchor_key) == "0"), None))
+
+
+class FlotillaAcrossShards(Flotilla):
+    """Database 0 is split over three shards. BullMQ's scripts use keys that they do not declare, which needs a setting."""
+
+    def __init__(self, directory, port):
+        super().__init__(directory, port, shards=3, database=0)
+
+    def start(self):
+        super().start()
+        wait_until("the setting is stored", lambda: ask(self.backends[0], "CONFIG", "SET", "flotilla-undeclared-keys", "yes") == "OK")
 
 
 class FlotillaAtSurvivor(Flotilla):

@@ -3,6 +3,9 @@ package io.flotilla.conformance;
 import io.flotilla.testing.TestPorts;
 import java.io.File;
 import java.io.IOException;
+import java.io.InputStream;
+import java.net.URI;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -10,6 +13,7 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
 /**
@@ -18,7 +22,8 @@ import java.util.stream.Stream;
  * <p>The suite's client does not follow MOVED, so with one shard it connects to the leader. With
  * several shards it is patched to follow redirects and starts at any leader. Leaders must not
  * change, so the election timeout is longer than a busy host can stall a leader. In plain mode the
- * suite connects to a follower, so that every command is forwarded.
+ * suite connects to a follower, so that every command is forwarded. With several shards, that node
+ * may lead another shard.
  */
 final class ClusterUnderTest implements ServerUnderTest {
 
@@ -33,6 +38,11 @@ final class ClusterUnderTest implements ServerUnderTest {
           "client.debug-command=local",
           "raft.election-min-millis=4000",
           "raft.election-max-millis=5000");
+
+  private static final int HTTP_OFFSET = 400;
+
+  private static final Pattern COORDINATED =
+      Pattern.compile("(?m)^flotilla_transactions_(?:committed|validated_reads)_total\\S* (\\S+)$");
 
   private final Path directory;
   private final Mode mode;
@@ -140,6 +150,25 @@ final class ClusterUnderTest implements ServerUnderTest {
       replies.add(endpoint.port() + ": " + reply);
     }
     throw new ConformanceException("no node accepts writes: " + replies);
+  }
+
+  @Override
+  public long coordinatedRequests() {
+    long sum = 0;
+    for (int node = 0; mode == Mode.PLAIN && node < nodes; node++) {
+      URI uri = URI.create("http://127.0.0.1:" + (firstPort + HTTP_OFFSET + node) + "/metrics");
+      try (InputStream in = uri.toURL().openStream()) {
+        sum +=
+            COORDINATED
+                .matcher(new String(in.readAllBytes(), StandardCharsets.UTF_8))
+                .results()
+                .mapToLong(match -> (long) Double.parseDouble(match.group(1)))
+                .sum();
+      } catch (IOException e) {
+        throw new ConformanceException("cannot read " + uri + ": " + e, e);
+      }
+    }
+    return sum;
   }
 
   @Override

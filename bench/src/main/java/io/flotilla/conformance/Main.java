@@ -80,8 +80,9 @@ public final class Main implements Callable<Integer> {
       names = "--shards",
       paramLabel = "M",
       description =
-          "Number of shards. With more than one, the suite's client is patched to follow"
-              + " MOVED and only the files that test keys are run. Default: 1.",
+          "Number of shards. With more than one, --plain runs in database 0; otherwise the suite's"
+              + " client is patched to follow MOVED and only the files that test keys are run."
+              + " Default: 1.",
       defaultValue = "1")
   private int shards;
 
@@ -91,6 +92,13 @@ public final class Main implements Callable<Integer> {
           "Run the suite without cluster mode at a follower's plain port, and compare with a"
               + " standalone Redis.")
   private boolean plain;
+
+  @Option(
+      names = "--no-hash-tags",
+      description =
+          "With --plain and --shards, run the files that use hash tags without them, so that"
+              + " requests span shards.")
+  private boolean withoutHashTags;
 
   @Option(
       names = "--server",
@@ -169,32 +177,21 @@ public final class Main implements Callable<Integer> {
 
   @Override
   public Integer call() {
-    if (plain && shards != 1) {
-      throw new ConformanceException("--plain runs on one shard; omit --shards");
-    }
-    Path logs = work.resolve("logs" + mode().suffix()).toAbsolutePath();
+    Setup setup = setup();
     Suite suite =
         new Suite(
             suiteDirectory.toAbsolutePath(),
-            logs,
+            work.resolve("logs" + setup.suffix()).toAbsolutePath(),
             Duration.ofSeconds(testTimeoutSeconds),
-            suiteCommand());
+            setup.suiteCommand(lists),
+            setup::edit);
     String version = suite.version();
     if (redis) {
       runAgainstRedis(suite);
       return 0;
     }
-    SkipList always =
-        SkipList.read(lists.resolve("skips.txt"))
-            .and(SkipList.read(lists.resolve(mode().skipsFile())));
-    SkipList skips =
-        shards == 1 ? always : always.and(SkipList.read(lists.resolve("skips-several-shards.txt")));
-    Path passingFile =
-        lists.resolve(
-            "passing-"
-                + version
-                + (shards == 1 ? mode().suffix() : "-" + shards + "-shards")
-                + ".json");
+    SkipList skips = setup.skips(lists);
+    Path passingFile = lists.resolve("passing-" + version + setup.suffix() + ".json");
     NamesByUnit before = NamesByUnit.readOrNone(passingFile);
     SkipList timed = SkipList.read(lists.resolve("timing.txt"));
     SkipList inconclusive = fast ? timed : SkipList.NONE;
@@ -215,7 +212,7 @@ public final class Main implements Callable<Integer> {
     if (update && score != null) {
       writeScore(score, version);
     }
-    System.out.println("Exclusions in " + lists + ": " + always.lines().size() + " lines");
+    System.out.println("Exclusions in " + lists + ": " + skips.lines().size() + " lines");
     if (before.size() == 0) {
       System.out.println("Cannot check for regressions: " + passingFile + " does not exist.");
     } else {
@@ -235,6 +232,10 @@ public final class Main implements Callable<Integer> {
     return plain ? Mode.PLAIN : Mode.CLUSTER;
   }
 
+  private Setup setup() {
+    return new Setup(mode(), shards, withoutHashTags);
+  }
+
   private List<String> chooseUnits(SkipList timed) {
     if (!units.isEmpty()) {
       return units;
@@ -242,7 +243,7 @@ public final class Main implements Callable<Integer> {
     if (timing) {
       return timed.lines().stream().map(SkipList.Line::unit).distinct().toList();
     }
-    return shards > 1 ? Units.KEYS : fast ? Units.FAST : Units.ALL;
+    return setup().units(fast);
   }
 
   private ServerUnderTest startServer() {
@@ -291,16 +292,6 @@ public final class Main implements Callable<Integer> {
     }
   }
 
-  private List<String> suiteCommand() {
-    if (plain) {
-      return List.of("./runtest");
-    }
-    String followMoved = lists.resolve("follow-moved.tcl").toAbsolutePath().toString();
-    return shards == 1
-        ? List.of("./runtest", "--cluster-mode")
-        : List.of("tclsh", followMoved, "--cluster-mode");
-  }
-
   private static int total(
       List<UnitResult> unitResults, java.util.function.ToIntFunction<UnitResult> of) {
     return unitResults.stream().mapToInt(of).sum();
@@ -325,6 +316,9 @@ public final class Main implements Callable<Integer> {
         result.failedCount(),
         result.skippedCount(),
         result.seconds());
+    if (setup().spansShards() && server == null && !redis) {
+      System.out.println("    requests across shards: " + result.coordinatedRequests());
+    }
     if (!quiet) {
       result
           .failures()
@@ -400,7 +394,7 @@ public final class Main implements Callable<Integer> {
 
   /** Saves the score and regenerates the reference page and the README summary. */
   private void writeScore(Score score, String version) {
-    Path file = lists.resolve("score-" + version + mode().suffix() + ".json");
+    Path file = lists.resolve("score-" + version + setup().scoreSuffix() + ".json");
     Scores scores =
         (Files.exists(file) ? Scores.read(file) : new Scores(version, new TreeMap<>()))
             .with(shards, score);
@@ -408,7 +402,7 @@ public final class Main implements Callable<Integer> {
     Path page =
         lists.resolve("../../docs/reference/conformance" + mode().suffix() + ".md").normalize();
     if (plain) {
-      scores.writePlainPage(page);
+      Scores.write(page, PlainPage.of(lists, version));
       System.out.println("Updated " + file + " and " + page);
       return;
     }
@@ -434,6 +428,7 @@ public final class Main implements Callable<Integer> {
       row.put("failed", result.failedCount());
       row.put("skipped", result.skippedCount());
       row.put("seconds", result.seconds());
+      row.put("coordinatedRequests", result.coordinatedRequests());
       ObjectNode failures = row.putObject("failures");
       result.failures().forEach(failures::put);
       ObjectNode broken = row.putObject("outsideOfTests");
@@ -445,7 +440,7 @@ public final class Main implements Callable<Integer> {
     root.put("failed", total(unitResults, UnitResult::failedCount));
     root.put("skipped", total(unitResults, UnitResult::skippedCount));
     try {
-      Path results = work.resolve("results" + mode().suffix() + ".json");
+      Path results = work.resolve("results" + setup().suffix() + ".json");
       Files.writeString(results, root.toPrettyString() + "\n", StandardCharsets.UTF_8);
       System.out.println("\nResults written to " + results);
     } catch (IOException e) {

@@ -5,6 +5,11 @@ interface ServerUnderTest extends AutoCloseable {
   /** Returns the endpoint that accepts writes. */
   Endpoint endpoint();
 
+  /** Counts the transactions and reads across shards so far; 0 if the server has no such count. */
+  default long coordinatedRequests() {
+    return 0;
+  }
+
   /** Stops the server if it was started for this run. */
   @Override
   default void close() {}

@@ -30,7 +30,18 @@ final class Servers implements AutoCloseable {
       sharedEndpoint = shared.endpoint();
     }
     Endpoint endpoint = Objects.requireNonNull(sharedEndpoint);
-    return () -> endpoint;
+    ServerUnderTest server = shared;
+    return new ServerUnderTest() {
+      @Override
+      public Endpoint endpoint() {
+        return endpoint;
+      }
+
+      @Override
+      public long coordinatedRequests() {
+        return server.coordinatedRequests();
+      }
+    };
   }
 
   @Override

@@ -14,6 +14,7 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
+import java.util.function.UnaryOperator;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
@@ -53,6 +54,7 @@ final class Suite {
   private final Path logs;
   private final Duration testTimeout;
   private final List<String> launchCommand;
+  private final UnaryOperator<String> edit;
 
   /**
    * Creates a runner.
@@ -61,8 +63,14 @@ final class Suite {
    * @param logs directory for the suite's output
    * @param testTimeout how long a test may produce no output before it counts as hung
    * @param launchCommand the command that starts the suite, run in {@code directory}
+   * @param edit applied to the text of each test file; a file that it changes runs as a copy
    */
-  Suite(Path directory, Path logs, Duration testTimeout, List<String> launchCommand) {
+  Suite(
+      Path directory,
+      Path logs,
+      Duration testTimeout,
+      List<String> launchCommand,
+      UnaryOperator<String> edit) {
     if (!Files.exists(directory.resolve("runtest"))) {
       throw new ConformanceException("no test suite found in " + directory);
     }
@@ -70,6 +78,7 @@ final class Suite {
     this.logs = logs;
     this.testTimeout = testTimeout;
     this.launchCommand = List.copyOf(launchCommand);
+    this.edit = edit;
   }
 
   /** Returns the suite's Redis version. */
@@ -95,7 +104,9 @@ final class Suite {
       long startNanos = System.nanoTime();
       SuiteOutput output;
       try (ServerUnderTest server = servers.forRunOf(result.unit())) {
+        long before = server.coordinatedRequests();
         output = SuiteOutput.of(runOnce(result.unit(), server.endpoint(), names, runs));
+        result.setCoordinatedRequests(server.coordinatedRequests() - before);
       }
       result.add(output, excluded, (System.nanoTime() - startNanos) / 1e9);
       String culprit = culprit(output);
@@ -133,15 +144,22 @@ final class Suite {
    * Returns the file to run. For {@link Units#UNTAGGED}, this is a copy without the excluding tags.
    */
   private String fileOf(String unit) {
-    if (!Units.UNTAGGED.contains(unit)) {
-      return unit;
-    }
     String copy = unit + "-external";
     try {
-      String text = Files.readString(directory.resolve("tests/" + unit + ".tcl"));
+      // This charset preserves every byte.
+      String text =
+          Files.readString(
+              directory.resolve("tests/" + unit + ".tcl"), StandardCharsets.ISO_8859_1);
+      String edited =
+          edit.apply(
+              Units.UNTAGGED.contains(unit)
+                  ? EXCLUDING_TAG.matcher(text).replaceAll("untagged")
+                  : text);
+      if (edited.equals(text)) {
+        return unit;
+      }
       Files.writeString(
-          directory.resolve("tests/" + copy + ".tcl"),
-          EXCLUDING_TAG.matcher(text).replaceAll("untagged"));
+          directory.resolve("tests/" + copy + ".tcl"), edited, StandardCharsets.ISO_8859_1);
       return copy;
     } catch (IOException e) {
       throw new ConformanceException(unit + " cannot be copied: " + e, e);

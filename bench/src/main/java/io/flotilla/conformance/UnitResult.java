@@ -26,6 +26,7 @@ final class UnitResult {
   private final Map<String, String> broken = new LinkedHashMap<>();
   private int skipped;
   private double seconds;
+  private long coordinatedRequests;
 
   UnitResult(String unit) {
     this.unit = unit;
@@ -48,6 +49,7 @@ final class UnitResult {
     }
     result.skipped = row.get("skipped").intValue();
     result.seconds = row.get("seconds").doubleValue();
+    result.coordinatedRequests = row.path("coordinatedRequests").asLong(0);
     return result;
   }
 
@@ -137,6 +139,15 @@ final class UnitResult {
 
   double seconds() {
     return seconds;
+  }
+
+  /** How many requests of the last run completed as transactions or reads across shards. */
+  long coordinatedRequests() {
+    return coordinatedRequests;
+  }
+
+  void setCoordinatedRequests(long count) {
+    coordinatedRequests = count;
   }
 
   /** Returns the passing names in sorted order, each repeated once per pass. */

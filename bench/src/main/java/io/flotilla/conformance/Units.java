@@ -110,6 +110,28 @@ final class Units {
           "unit/maxmemory",
           "unit/client-eviction");
 
+  /** Files whose tests put a hash tag on their keys. */
+  static final List<String> HASH_TAGS =
+      List.of(
+          "unit/type/zset",
+          "unit/type/list",
+          "unit/type/set",
+          "unit/type/string",
+          "unit/type/stream",
+          "unit/type/stream-cgroups",
+          "unit/geo",
+          "unit/expire",
+          "unit/bitops",
+          "unit/introspection-2",
+          "unit/keyspace",
+          "unit/multi",
+          "unit/sort",
+          "unit/hyperloglog",
+          "unit/pause",
+          "unit/info",
+          "unit/scripting",
+          "unit/tracking");
+
   /** Files that test keys, and so are meaningful on a cluster with several shards. */
   static final List<String> KEYS =
       List.of(

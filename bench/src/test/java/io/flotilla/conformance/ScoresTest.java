@@ -11,7 +11,9 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.EnumSource;
 
 /** The score is published, so it must match the lists it is computed from. */
@@ -71,16 +73,29 @@ final class ScoresTest {
   @Test
   void plainPageMatchesScoreFile() throws IOException {
     assertThat(Files.readString(ROOT.resolve("docs/reference/conformance-plain.md")))
-        .isEqualTo(Scores.read(list("score", Mode.PLAIN)).plainPage());
+        .isEqualTo(PlainPage.of(LISTS, "7.0.15"));
   }
 
   @Test
-  void plainPageNamesTheFilesWithoutAResult() {
-    Score score = new Score(new TreeMap<>(Map.of("unit/quit", row(3, 3, 0))));
+  void plainPageShowsFailuresAndFilesWithoutAResult(@TempDir Path lists) {
+    Score one = new Score(new TreeMap<>(Map.of("unit/quit", row(3, 3, 0))));
+    Score three = new Score(new TreeMap<>(Map.of("unit/quit", row(3, 1, 1))));
+    new Scores("7.0.15", new TreeMap<>(Map.of(1, one, 3, three)))
+        .write(lists.resolve("score-7.0.15-plain.json"));
 
-    assertThat(new Scores("7.0.15", new TreeMap<>(Map.of(1, score))).plainPage())
-        .contains("- unit/sort\n")
-        .doesNotContain("- unit/quit\n");
+    assertThat(PlainPage.of(lists, "7.0.15"))
+        .contains("| excluded: needs x | 0 | 1 |\n")
+        .contains("| unit/quit | 3 of 3 | 1 of 3, 1 failed |\n")
+        .contains("| unit/sort | not run | not run |\n");
+  }
+
+  @Test
+  void editRemovesHashTagsAndDatabase9() {
+    String tests = "r mget a{t} b{t}; r SELECT 9; r swapdb 1 9; r select 90 {singledb:skip}";
+
+    assertThat(new Setup(Mode.PLAIN, 3, true).edit(tests))
+        .isEqualTo("r mget a.t. b.t.; r SELECT 0; r swapdb 1 0; r select 90 {untagged}");
+    assertThat(new Setup(Mode.PLAIN, 3, false).edit(tests)).isEqualTo(tests);
   }
 
   @Test
@@ -107,12 +122,12 @@ final class ScoresTest {
 
   /** A stale exclusion would mislead readers. */
   @ParameterizedTest
-  @EnumSource
-  void passingTestsAreNotExcluded(Mode mode) {
-    SkipList skips =
-        SkipList.read(LISTS.resolve("skips.txt"))
-            .and(SkipList.read(LISTS.resolve(mode.skipsFile())));
-    NamesByUnit passing = NamesByUnit.read(list("passing", mode));
+  @CsvSource({"CLUSTER,1,false", "PLAIN,1,false", "PLAIN,3,false", "PLAIN,3,true"})
+  void passingTestsAreNotExcluded(Mode mode, int shards, boolean withoutHashTags) {
+    Setup setup = new Setup(mode, shards, withoutHashTags);
+    SkipList skips = setup.skips(LISTS);
+    NamesByUnit passing =
+        NamesByUnit.readOrNone(LISTS.resolve("passing-7.0.15" + setup.suffix() + ".json"));
     for (SkipList.Line line : skips.lines()) {
       List<String> names = passing.of(line.unit()).stream().filter(line::covers).toList();
       assertThat(names).as(line.toString()).isEmpty();
