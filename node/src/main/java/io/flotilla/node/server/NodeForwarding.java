@@ -14,6 +14,7 @@ import io.flotilla.node.metadata.MetadataUnavailableException;
 import io.flotilla.node.migration.SlotOperations;
 import io.flotilla.node.peer.PeerMesh;
 import io.flotilla.node.shard.LocalShards;
+import io.flotilla.node.shard.ShardReplica;
 import io.flotilla.node.transactions.NodeCoordinator;
 import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.ids.NodeId;
@@ -32,9 +33,6 @@ final class NodeForwarding implements AutoCloseable {
    * first leaves the operator this time for {@code flotilla transactions discard}.
    */
   private static final Duration TIME_TO_DISCARD = Duration.ofMinutes(2);
-
-  /** Effects exist several times over: as calls, encoded, in the log and in a commit record. */
-  private static final long MAX_EFFECT_BYTES = Runtime.getRuntime().maxMemory() / 16;
 
   private final ExecutorService codec = Executors.newVirtualThreadPerTaskExecutor();
   private final ClientServer clients;
@@ -74,7 +72,7 @@ final class NodeForwarding implements AutoCloseable {
             shards,
             new NodeCoordinator.Limits(
                 deadline,
-                Math.min(SettingsMapping.valueBytesMax(config), MAX_EFFECT_BYTES),
+                Math.min(SettingsMapping.valueBytesMax(config), ShardReplica.MAX_EFFECT_BYTES),
                 clients::replyBytes));
     forwarder.coordinateWith(coordinator);
   }

@@ -82,6 +82,12 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
   /** How often the replies kept for forwarded commands are aged. */
   private static final Duration AGING_INTERVAL = Duration.ofSeconds(1);
 
+  /**
+   * A transaction's effects exist several times over: as calls, encoded, in the log and in a commit
+   * record.
+   */
+  public static final long MAX_EFFECT_BYTES = Runtime.getRuntime().maxMemory() / 16;
+
   final ConnectionLoop home;
   final LeaderClock clock;
   final ShardEventPublisher events;
@@ -198,6 +204,9 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
     machine.observer(events);
     machine.keptReplies().limit(node.keptReplyBytesMax);
     machine.transactions().limitMemory(MAX_TRANSACTION_BYTES);
+    machine
+        .transactions()
+        .limitEffects(() -> Math.min(chunkSender.commandBytesMax(), MAX_EFFECT_BYTES));
     this.agedNanos = node.clocks.nanoTime().getAsLong();
     this.reader = new ShardReader(this, loop, machine, node);
     this.queue = new ReadIndexCoordinator.Queue(log, reader, settings);

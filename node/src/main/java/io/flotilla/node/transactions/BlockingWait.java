@@ -22,7 +22,6 @@ final class BlockingWait {
   private static final long POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
 
   private final WaitQueues queues;
-  private final byte[][] argv;
 
   /** Released whenever a condition that the thread waits for may have changed. */
   private final Semaphore changes = new Semaphore(0);
@@ -32,9 +31,8 @@ final class BlockingWait {
   private volatile boolean withdrawn;
   private volatile boolean clientLeft;
 
-  BlockingWait(WaitQueues queues, byte[][] argv) {
+  BlockingWait(WaitQueues queues) {
     this.queues = queues;
-    this.argv = argv;
   }
 
   /** Ends the current wait and all later ones. Thread-safe. */
@@ -77,7 +75,7 @@ final class BlockingWait {
     retries();
     long startNanos = System.nanoTime();
     if (consumes && position == null) {
-      position = queues.join(WaitQueues.Key.of(steps.values(), argv), changes::release);
+      position = queues.join(WaitQueues.Key.of(steps.values()), changes::release);
     }
     if (!waitUntil(() -> position == null || position.isFirst(), startNanos, maxNanos)) {
       return;

@@ -126,9 +126,7 @@ public final class NodeCoordinator implements RequestCoordinator, AutoCloseable 
   public Withdrawal start(Job job, Consumer<Result> callback) {
     Call first = job.calls().getFirst();
     BlockingWait wait =
-        job.kind() == CoordinatedRequest.Kind.BLOCKING
-            ? new BlockingWait(waitQueues, ((BatchItem.Single) first.item()).argv())
-            : null;
+        job.kind() == CoordinatedRequest.Kind.BLOCKING ? new BlockingWait(waitQueues) : null;
     StepRun.Caller caller = new StepRun.Caller(job.client(), first.usesKeys(), first.cached());
     if (!execute(() -> run(job, new ForwardedShards(this, caller, wait), callback))) {
       callback.accept(new Failed(new Failure.NotLeader(null)));

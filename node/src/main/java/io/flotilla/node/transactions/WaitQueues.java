@@ -1,6 +1,5 @@
 package io.flotilla.node.transactions;
 
-import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.transactions.StepCodec;
 import io.flotilla.statemachine.transactions.TransactionStep;
 import java.nio.ByteBuffer;
@@ -22,27 +21,15 @@ final class WaitQueues {
    * Identifies the clients that the same elements satisfy.
    *
    * @param keys the encoded type and keys
-   * @param group the consumer group of XREADGROUP; empty for other commands
    */
-  record Key(ByteBuffer keys, ByteBuffer group) {
-    static Key of(Collection<TransactionStep.Await> steps, byte[][] argv) {
+  record Key(ByteBuffer keys) {
+    static Key of(Collection<TransactionStep.Await> steps) {
       TransactionStep all =
           new TransactionStep.Await(
               steps.iterator().next().type(),
               steps.stream().flatMap(step -> step.keys().stream()).distinct().sorted().toList(),
               List.of());
-      return new Key(ByteBuffer.wrap(StepCodec.encode(all)[1]), ByteBuffer.wrap(groupOf(argv)));
-    }
-
-    private static byte[] groupOf(byte[][] argv) {
-      if (Ascii.equalsIgnoreCase(argv[0], "XREADGROUP")) {
-        for (int i = 1; i + 1 < argv.length; i++) {
-          if (Ascii.equalsIgnoreCase(argv[i], "GROUP")) {
-            return argv[i + 1];
-          }
-        }
-      }
-      return new byte[0];
+      return new Key(ByteBuffer.wrap(StepCodec.encode(all)[1]));
     }
   }
 

@@ -21,6 +21,7 @@ import io.flotilla.statemachine.keyspace.Databases;
 import io.flotilla.statemachine.keyspace.Keyspace;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.settings.MigrationFence;
+import io.flotilla.statemachine.transactions.Effects;
 import io.flotilla.statemachine.transactions.Operation;
 import io.flotilla.statemachine.transactions.StepResult;
 import io.flotilla.statemachine.transactions.StepResult.Refusal;
@@ -33,6 +34,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -48,6 +50,10 @@ final class TransactionEvaluator {
   /** The memory of a copied key, beyond its name and value. */
   private static final int KEY_BYTES = 200;
 
+  private static final Reply.Error EFFECTS_TOO_LARGE =
+      new Reply.Error(
+          "ERR the writes of a request across shards exceed write.max-command-mebibytes or a sixteenth of the heap on a shard's leader; it was not run");
+
   /** One attempt's progress on this leader. */
   private static final class Progress {
     final Set<DatabaseKey> copied = new TreeSet<>();
@@ -56,6 +62,7 @@ final class TransactionEvaluator {
     long steps;
     long grownBytes;
     long growthBytes;
+    long effectBytes;
 
     /** The memory of its copies and of its last reply. */
     long bytes;
@@ -68,6 +75,7 @@ final class TransactionEvaluator {
   private ShardState state;
   private @Nullable Databases scratch;
   private long maxBytes = DEFAULT_MAX_BYTES;
+  private LongSupplier maxEffectBytes = () -> Long.MAX_VALUE;
   private long totalBytes;
   private long totalGrownBytes;
 
@@ -94,6 +102,10 @@ final class TransactionEvaluator {
     maxBytes = bytes;
   }
 
+  void limitEffects(LongSupplier bytes) {
+    maxEffectBytes = bytes;
+  }
+
   /** Releases an attempt's copies. */
   void discard(TransactionId id) {
     Progress progress = attempts.isEmpty() ? null : attempts.remove(id);
@@ -113,6 +125,7 @@ final class TransactionEvaluator {
     totalGrownBytes -= progress.grownBytes;
     progress.grownBytes = 0;
     progress.growthBytes = 0;
+    progress.effectBytes = 0;
     progress.replyBytes = 0;
   }
 
@@ -347,6 +360,11 @@ final class TransactionEvaluator {
       }
       List<DatabaseKey> keys = CommandKeys.of(call.database(), command, call.argv());
       boolean reads = !command.writes();
+      progress.effectBytes += reads ? 0 : Effects.sizeOf(call);
+      if (progress.effectBytes > maxEffectBytes.getAsLong()) {
+        exceeded = EFFECTS_TOO_LARGE;
+        return exceeded;
+      }
       ReadContext context =
           reads && keys.stream().noneMatch(progress.copied::contains)
               ? onReal

@@ -22,6 +22,7 @@ import io.flotilla.statemachine.transactions.StepResult.Refusal;
 import io.flotilla.statemachine.transactions.TransactionId;
 import io.flotilla.statemachine.transactions.TransactionStep;
 import java.util.List;
+import java.util.function.LongSupplier;
 
 /**
  * A shard's side of transactions across shards: applies their logged steps, and passes the others
@@ -69,6 +70,14 @@ public final class TransactionParticipant {
   /** Sets the memory of locks, records and copies above which evaluations are refused. */
   public void limitMemory(long bytes) {
     evaluator.limitMemory(bytes);
+  }
+
+  /**
+   * Sets the size of one transaction's writes above which its evaluation fails. A COMMIT that this
+   * leader cannot accept would leave the keys locked.
+   */
+  public void limitEffects(LongSupplier bytes) {
+    evaluator.limitEffects(bytes);
   }
 
   /** Runs a step that is not logged. Returns {@link Reply#DEFERRED} if it must wait for a lock. */

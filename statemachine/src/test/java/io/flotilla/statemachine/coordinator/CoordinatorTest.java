@@ -276,6 +276,14 @@ final class CoordinatorTest {
   }
 
   @Test
+  void leaderWithLowerLimitRejectsWritesBeforeTheDecision() {
+    cluster.ownerOf("b").leader.transactions().limitEffects(() -> 1000);
+    assertThat(run("MSET a 1 b " + "x".repeat(1000))).contains("write.max-command-mebibytes");
+    assertThat(cluster.sent).doesNotContain(DECIDE);
+    assertThat(run("MSET b 1 a " + "x".repeat(1000))).isEqualTo("OK");
+  }
+
+  @Test
   void oversizedTransferIsRejectedButRewritesTransferNothing() {
     cluster.maxCommandBytes = 2000;
     IntStream.range(0, 2000)
