@@ -9,6 +9,7 @@ import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.node.shard.LocalShards;
 import io.flotilla.node.shard.ScriptLogger;
 import io.flotilla.statemachine.command.Command;
+import io.flotilla.statemachine.command.CommandFlag;
 import io.flotilla.statemachine.command.CommandTable;
 import io.flotilla.statemachine.coordinator.CoordinatedRequest;
 import io.flotilla.statemachine.coordinator.Coordinator;
@@ -127,7 +128,8 @@ public final class NodeCoordinator implements RequestCoordinator, AutoCloseable 
     Call first = job.calls().getFirst();
     BlockingWait wait =
         job.kind() == CoordinatedRequest.Kind.BLOCKING ? new BlockingWait(waitQueues) : null;
-    StepRun.Caller caller = new StepRun.Caller(job.client(), first.usesKeys(), first.cached());
+    StepRun.Caller caller =
+        new StepRun.Caller(job.client(), first.usesKeys(), first.cached() && !isOnlyWrite(job));
     if (!execute(() -> run(job, new ForwardedShards(this, caller, wait), callback))) {
       callback.accept(new Failed(new Failure.NotLeader(null)));
     }
@@ -199,6 +201,15 @@ public final class NodeCoordinator implements RequestCoordinator, AutoCloseable 
     return CompletableFuture.supplyAsync(
             () -> Coordinator.run(table, cluster, request), scriptThreads)
         .join();
+  }
+
+  /** The reads that the coordinator makes for a write must not be tracked for its client. */
+  private boolean isOnlyWrite(Job job) {
+    Command command =
+        job.calls().size() == 1 && job.calls().getFirst().item() instanceof BatchItem.Single single
+            ? table.find(single.argv())
+            : null;
+    return command != null && command.has(CommandFlag.WRITE);
   }
 
   private boolean runsScript(BatchItem item) {

@@ -287,6 +287,16 @@ final class CrossShardRequestsTest {
   }
 
   @Test
+  void writeDoesNotTrackTheKeysThatItReads() {
+    client.call("HELLO 3");
+    client.expect("CLIENT TRACKING ON", "OK").expect("SMOVE a b x", "0").expect("EXISTS {a}2", "0");
+
+    other.expect("SET a 1", "OK").expect("SET {a}2 1", "OK");
+
+    client.expectNext("push[\"invalidate\", [\"{a}2\"]]");
+  }
+
+  @Test
   void fullMemoryRejectsOnlyRequestsThatAddData() {
     client.expect("MSET a 1 b 2", "OK").expect("SETRANGE c 2000000 x", "2000001");
     client.expect("CONFIG SET maxmemory 1", "OK");
