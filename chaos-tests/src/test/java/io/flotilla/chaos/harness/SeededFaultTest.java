@@ -91,7 +91,7 @@ final class SeededFaultTest {
     }
     assertThat(unmatched).as("edits that no longer match").isEmpty();
     for (SeededFault fault : SeededFault.all()) {
-      assertThat(Faults.all()).containsKeys(fault.faults().toArray(String[]::new));
+      assertThat(fault.faults()).isSubsetOf(Faults.all().keySet());
       assertThat(Workloads.all()).containsKeys(fault.workloads().toArray(String[]::new));
     }
   }
