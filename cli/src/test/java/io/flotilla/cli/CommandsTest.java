@@ -850,7 +850,7 @@ final class CommandsTest {
     assertThat(execute("completion", "bash")).isEqualTo(0);
     Files.writeString(directory.resolve("completion"), out.toString());
 
-    assertThat(completions("flotilla", "trans")).containsExactly("transfer-leader");
+    assertThat(completions("flotilla", "trans")).containsExactly("transactions", "transfer-leader");
     assertThat(completions("flotilla", "node", "dr")).containsExactly("drain");
     assertThat(completions("flotilla", "node", "")).contains("show", "replace", "drain", "stop");
     assertThat(completions("flotilla", "up", "--no")).containsExactly("--nodes");
