@@ -12,6 +12,7 @@ import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.HashSlot;
 import io.flotilla.statemachine.bytes.SipHash;
 import io.flotilla.statemachine.bytes.SlotSet;
+import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.command.CommandTable;
 import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.commands.CommandGroups;
@@ -32,6 +33,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Random;
 import java.util.Set;
+import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -48,6 +50,13 @@ final class ReplicaAgreementSimulationTest {
   private static final BatchId BATCH = new BatchId(new NodeId("aa".repeat(20)), 1, 1);
   private static final SlotSet SLOTS = SlotSet.of(IntStream.of(HashSlot.of(Ascii.bytes("k"))));
   private static final int MOVES = 4;
+
+  /** These never block, and {@link ModuleTypesSimulationTest} covers them. */
+  private static final Set<String> MODULE_COMMANDS =
+      TABLE.all().stream()
+          .map(Command::fullName)
+          .filter(name -> name.contains("."))
+          .collect(Collectors.toSet());
 
   /** Some events are rare, so the runs continue until all have occurred. */
   private static final int MAX_RUNS = 200;
@@ -119,7 +128,7 @@ final class ReplicaAgreementSimulationTest {
       this.random = new Random(seed);
       this.budgets = new Random(~seed);
       this.seen = seen;
-      this.history = new RandomHistory(TABLE, random);
+      this.history = new RandomHistory(TABLE, random, MODULE_COMMANDS);
       this.workload = new BlockingWorkload(TABLE, history, random);
       this.locks = new LockWorkload(random);
     }
