@@ -338,6 +338,12 @@ final class MoveSimulationTest {
           for (int database : PlainWorkload.DATABASES) {
             probes.add(plain.forwarded(database, probe));
           }
+          // A random MOVE or COPY can name any database, and only a freeze sweeps its expired keys.
+          for (DatabaseSize other : reference.stats().databases()) {
+            if (!PlainWorkload.DATABASES.contains(other.database())) {
+              probes.add(plain.forwarded(other.database(), probe));
+            }
+          }
         }
       }
       applyToShardsAndReference(
