@@ -14,6 +14,9 @@ public final class JsonComparison {
 
   private static final int VALUE_STEPS = 3;
 
+  /** The work of opening a cursor on each of two containers. */
+  private static final int CONTAINER_STEPS = 20;
+
   private JsonComparison() {}
 
   /**
@@ -67,6 +70,7 @@ public final class JsonComparison {
 
   private static boolean equalMembers(
       JsonNode a, JsonNode b, boolean integersDiffer, JsonBudget budget) {
+    budget.work(CONTAINER_STEPS);
     MemberCursor theirs = b.members(0);
     for (MemberCursor ours = a.members(0); ours.next() && theirs.next(); ) {
       JsonNode other = theirs.value();
