@@ -1,8 +1,5 @@
 package io.flotilla.node.backup;
 
-import java.util.Set;
-import java.util.TreeSet;
-import io.flotilla.statemachine.datatypes.SetValue;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.flotilla.proto.admin.BackupPart;
@@ -23,6 +20,7 @@ import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.command.Scope;
 import io.flotilla.statemachine.commands.CommandGroups;
 import io.flotilla.statemachine.datatypes.EncodingLimits;
+import io.flotilla.statemachine.datatypes.SetValue;
 import io.flotilla.statemachine.datatypes.Value;
 import io.flotilla.statemachine.expiry.Expirable;
 import io.flotilla.statemachine.ids.NodeId;
@@ -46,7 +44,9 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.TreeMap;
+import java.util.TreeSet;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.function.Consumer;
