@@ -41,6 +41,10 @@ final class ArchitectureTest {
       Set.of(
           "acl",
           "admin",
+          "archive",
+          "archive.format",
+          "archive.recovery",
+          "archive.store",
           "backup",
           "blocking",
           "clusterwide",

@@ -1,0 +1,141 @@
+package io.flotilla.node.archive.format;
+
+import io.flotilla.proto.archive.LogSegment;
+import java.time.Instant;
+import java.time.ZoneOffset;
+import java.time.format.DateTimeFormatter;
+import java.time.format.DateTimeParseException;
+import java.util.Locale;
+import java.util.Optional;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+
+/**
+ * The keys of one cluster's objects. They sort in time order, and a listing alone shows the
+ * recoverable times and which segments have flushes.
+ *
+ * <pre>
+ *   CLUSTER/base/TIME/GROUP.PART
+ *   CLUSTER/base/TIME/manifest
+ *   CLUSTER/log/GROUP/FIRST-LAST-TIME[.flush]
+ *   CLUSTER/metadata/VERSION-TIME
+ *   CLUSTER/probe/NAME
+ * </pre>
+ */
+public record ArchiveKeys(String clusterId) {
+  private static final String MANIFEST = "manifest";
+  private static final String FLUSH_SUFFIX = ".flush";
+  private static final DateTimeFormatter TIME =
+      DateTimeFormatter.ofPattern("uuuuMMdd'T'HHmmss.SSS'Z'", Locale.ROOT).withZone(ZoneOffset.UTC);
+  private static final String TIME_GROUP = "(\\d{8}T\\d{6}\\.\\d{3}Z)";
+  private static final Pattern BASE =
+      Pattern.compile(TIME_GROUP + "/(" + MANIFEST + "|[^/]+\\.\\d{6,9})");
+  private static final Pattern SEGMENT =
+      Pattern.compile("([^/]+)/(\\d{18})-(\\d{18})-" + TIME_GROUP + "(\\.flush)?");
+  private static final Pattern METADATA = Pattern.compile("(\\d{18})-" + TIME_GROUP);
+
+  /** A manifest or a snapshot part. */
+  public record BaseKey(String key, long timeMillis, boolean manifest) {}
+
+  /**
+   * A log segment. Segments from different leaders can overlap.
+   *
+   * @param timeMillis the latest timestamp of the shard's entries up to {@code lastIndex},
+   *     corrected for the segment's clock skew
+   */
+  public record SegmentKey(
+      String key,
+      String groupId,
+      long firstIndex,
+      long lastIndex,
+      long timeMillis,
+      boolean hasFlush) {}
+
+  /** A record of the metadata. */
+  public record MetadataKey(String key, long version, long timeMillis) {}
+
+  public String bases() {
+    return clusterId + "/base/";
+  }
+
+  public String logs() {
+    return clusterId + "/log/";
+  }
+
+  public String log(String groupId) {
+    return logs() + groupId + "/";
+  }
+
+  public String metadataRecords() {
+    return clusterId + "/metadata/";
+  }
+
+  public String probes() {
+    return clusterId + "/probe/";
+  }
+
+  public String manifest(long baseMillis) {
+    return bases() + format(baseMillis) + "/" + MANIFEST;
+  }
+
+  public String part(long baseMillis, String groupId, int part) {
+    return bases() + String.format(Locale.ROOT, "%s/%s.%06d", format(baseMillis), groupId, part);
+  }
+
+  /** Returns a segment's key; see {@link SegmentKey} for the time. */
+  public String segment(LogSegment segment, long timeMillis) {
+    return log(segment.getGroupId())
+        + String.format(
+            Locale.ROOT, "%018d-%018d-", segment.getFirstIndex(), segment.getLastIndex())
+        + format(timeMillis)
+        + (segment.getFlushesCount() > 0 ? FLUSH_SUFFIX : "");
+  }
+
+  public String metadata(long version, long timeMillis) {
+    return metadataRecords() + String.format(Locale.ROOT, "%018d-%s", version, format(timeMillis));
+  }
+
+  /** Returns empty for a key that is not one of this cluster's base objects. */
+  public Optional<BaseKey> parseBase(String key) {
+    return match(key, bases(), BASE)
+        .flatMap(m -> parse(m.group(1)).map(t -> new BaseKey(key, t, m.group(2).equals(MANIFEST))));
+  }
+
+  /** Returns empty for a key that is not one of this cluster's log segments. */
+  public Optional<SegmentKey> parseSegment(String key) {
+    return match(key, logs(), SEGMENT)
+        .flatMap(m -> parse(m.group(4)).map(time -> segmentKey(key, m, time)));
+  }
+
+  /** Returns empty for a key that is not one of this cluster's metadata records. */
+  public Optional<MetadataKey> parseMetadata(String key) {
+    return match(key, metadataRecords(), METADATA)
+        .flatMap(
+            m -> parse(m.group(2)).map(t -> new MetadataKey(key, Long.parseLong(m.group(1)), t)));
+  }
+
+  private static SegmentKey segmentKey(String key, Matcher match, long timeMillis) {
+    long first = Long.parseLong(match.group(2));
+    long last = Long.parseLong(match.group(3));
+    return new SegmentKey(key, match.group(1), first, last, timeMillis, match.group(5) != null);
+  }
+
+  private static Optional<Matcher> match(String key, String prefix, Pattern rest) {
+    if (!key.startsWith(prefix)) {
+      return Optional.empty();
+    }
+    return Optional.of(rest.matcher(key.substring(prefix.length()))).filter(Matcher::matches);
+  }
+
+  private static String format(long millis) {
+    return TIME.format(Instant.ofEpochMilli(millis));
+  }
+
+  private static Optional<Long> parse(String time) {
+    try {
+      return Optional.of(Instant.from(TIME.parse(time)).toEpochMilli());
+    } catch (DateTimeParseException e) {
+      return Optional.empty();
+    }
+  }
+}

@@ -1,0 +1,47 @@
+package io.flotilla.node.archive.store;
+
+import java.io.Closeable;
+import java.io.IOException;
+import java.util.List;
+
+/**
+ * Immutable objects under slash-separated keys. Thread-safe.
+ *
+ * <p>Any call can block for as long as the store hangs, so none may run on a thread that serves
+ * clients or Raft. The messages of exceptions name the cause and never contain credentials.
+ */
+public interface ArchiveStore extends Closeable {
+  /** A listed object and its stored size. */
+  record StoredObject(String key, long bytes) {}
+
+  /**
+   * Returns the store at an absolute directory or an {@code s3://} URL, without accessing it.
+   *
+   * @throws IllegalArgumentException if the URL is malformed; the message is for the user
+   */
+  static ArchiveStore open(String url) {
+    return DirectoryStore.of(url);
+  }
+
+  /** Stores or replaces an object. It is durable on return, and is never visible in part. */
+  void put(String key, byte[] content) throws IOException;
+
+  /**
+   * Returns an object's content.
+   *
+   * @throws MissingObjectException if there is no such object
+   */
+  byte[] get(String key) throws IOException;
+
+  /** Returns all objects at any depth below a prefix that ends with a slash, sorted by key. */
+  List<StoredObject> list(String prefix) throws IOException;
+
+  /** Returns the sorted names directly below a prefix that is empty or ends with a slash. */
+  List<String> children(String prefix) throws IOException;
+
+  /** Deletes an object; does nothing if there is none. */
+  void delete(String key) throws IOException;
+
+  @Override
+  void close();
+}
