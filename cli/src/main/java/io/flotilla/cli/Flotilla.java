@@ -4,6 +4,7 @@ import io.flotilla.cli.client.CliContext;
 import io.flotilla.cli.client.CliException;
 import io.flotilla.cli.client.ExitCode;
 import io.flotilla.cli.command.AclCommand;
+import io.flotilla.cli.command.ArchiveCommand;
 import io.flotilla.cli.command.BackupCommand;
 import io.flotilla.cli.command.CertCommand;
 import io.flotilla.cli.command.ChangeCommands;
@@ -92,6 +93,7 @@ final class Flotilla implements Runnable {
             .addSubcommand(new ChangeCommands.SnapshotCommand(context))
             .addSubcommand(new BackupCommand(context))
             .addSubcommand(new RestoreCommand(context))
+            .addSubcommand(new CommandLine(new ArchiveCommand()))
             .addSubcommand(new ImportCommand(context))
             .addSubcommand(new FollowCommand(context))
             .addSubcommand(
