@@ -85,6 +85,7 @@ public final class MetadataStateMachine {
   private final MigrationRegistry migrations = new MigrationRegistry(results, shards, operations);
   private final SettingRegistry settings = new SettingRegistry(results);
   private final LiveMigrationRegistry liveMigration = new LiveMigrationRegistry(results, settings);
+  private final ArchiveRegistry archive = new ArchiveRegistry(results);
   private final UserRegistry users = new UserRegistry(results);
   private final LibraryRegistry libraries = new LibraryRegistry(results);
   private final TopologyChanges topologyChanges = new TopologyChanges(this, shards, operations);
@@ -161,6 +162,7 @@ public final class MetadataStateMachine {
       case NAME_MASTER -> nodes.nameMaster(index, entry.getNameMaster(), featureLevel);
       case PUT_LIVE_MIGRATION ->
           liveMigration.put(index, entry.getPutLiveMigration(), featureLevel);
+      case PUT_ARCHIVE -> archive.put(index, entry.getPutArchive(), featureLevel);
       case CHANGE_NOT_SET ->
           throw new IllegalStateException(
               "metadata entry "
@@ -351,6 +353,7 @@ public final class MetadataStateMachine {
     migrations.save(b);
     settings.save(b);
     liveMigration.save(b);
+    archive.save(b);
     users.save(b);
     libraries.save(b);
     return b.build();
@@ -376,6 +379,7 @@ public final class MetadataStateMachine {
     m.migrations.restore(state);
     m.settings.restore(state);
     m.liveMigration.restore(state);
+    m.archive.restore(state);
     m.users.restore(state);
     m.libraries.restore(state);
     return m;

@@ -206,6 +206,7 @@ final class MetadataGoldenTest {
           MetadataEntry.newBuilder()
               .setPutLiveMigration(LiveMigrationRegistryTest.copying(1))
               .build());
+      h.add(MetadataEntry.newBuilder().setPutArchive(ArchiveRegistryTest.config(1, 7)).build());
     }
     return h;
   }
