@@ -773,6 +773,7 @@ class NodeCommandsTest {
               + " \"spec\": {\"index\": 1}}, \"find_keys\": {\"type\": \"range\", \"spec\":"
               + " {\"lastkey\": 0, \"keystep\": 1, \"limit\": 0}}}], []]]");
       client.expect("COMMAND GETKEYS EVAL return 0", "[]");
+      client.expect("COMMAND GETKEYS XREADGROUP NOACK GROUP g streams STREAMS k >", "[\"k\"]");
       client.expect("COMMAND GETKEYSANDFLAGS SET a b", "[[\"a\", set[OW, update]]]");
       assertThat(client.call("COMMAND INFO client")).contains("[\"client|kill\", -3, ");
       assertThat(client.call("COMMAND DOCS client|kill"))

@@ -18,7 +18,7 @@ public final class TrackedKeys {
   /** Returns the argument indexes of the keys. */
   public static int[] of(Command command, byte[][] argv) {
     if (command.fullName().equals("xread")) {
-      return ofStreams(new Arguments(argv));
+      return ofStreams(new Arguments(argv), false);
     }
     int[] indexes = command.keyIndexes(argv);
     if (indexes != null) {
@@ -32,9 +32,11 @@ public final class TrackedKeys {
   }
 
   /** STREAMS must follow known options, whatever their values, and each key needs an ID. */
-  private static int[] ofStreams(Arguments arguments) {
+  static int[] ofStreams(Arguments arguments, boolean knowsClaim) {
     for (int i = 1; i < arguments.count(); i++) {
-      if (arguments.is(i, "COUNT") || arguments.is(i, "BLOCK")) {
+      if (arguments.is(i, "COUNT")
+          || arguments.is(i, "BLOCK")
+          || (knowsClaim && arguments.is(i, "CLAIM"))) {
         i++;
       } else if (arguments.is(i, "GROUP")) {
         i += 2;

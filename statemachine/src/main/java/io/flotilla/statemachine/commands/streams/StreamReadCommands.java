@@ -12,6 +12,7 @@ import io.flotilla.statemachine.command.BlockingCondition;
 import io.flotilla.statemachine.command.CommandException;
 import io.flotilla.statemachine.command.CommandSpec;
 import io.flotilla.statemachine.command.FeatureLevel;
+import io.flotilla.statemachine.command.GroupReadKeys;
 import io.flotilla.statemachine.command.KeySpec;
 import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.command.ReadContext;
@@ -34,6 +35,7 @@ import org.jspecify.annotations.Nullable;
  * entry is released or has been idle long enough.
  */
 final class StreamReadCommands {
+  private static final KeySpec GROUP_READ_KEYS = KeySpec.halfAfterKeyword("STREAMS", 4, RO, ACCESS);
 
   private static final Reply.Error TIMEOUT_NO_INTEGER =
       new Reply.Error("ERR timeout is not an integer or out of range");
@@ -90,7 +92,8 @@ final class StreamReadCommands {
             .since("5.0.0")
             .complexity("O(log(N)+M*log(P)) for M of N entries returned, with P pending entries")
             .flags(BLOCKING)
-            .keys(KeySpec.halfAfterKeyword("STREAMS", 4, RO, ACCESS)));
+            .keys(GROUP_READ_KEYS)
+            .keyFinder(new GroupReadKeys(GROUP_READ_KEYS)));
   }
 
   private StreamReadCommands() {}
