@@ -8,6 +8,7 @@ import io.flotilla.node.forwarding.StepRun;
 import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.node.shard.LocalShards;
 import io.flotilla.node.shard.ScriptLogger;
+import io.flotilla.statemachine.apply.ReplyRecorder;
 import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.command.CommandFlag;
 import io.flotilla.statemachine.command.CommandTable;
@@ -149,7 +150,7 @@ public final class NodeCoordinator implements RequestCoordinator, AutoCloseable 
     } catch (CancellationException | RejectedExecutionException e) {
       callback.accept(new Failed(STOPPING));
       return;
-    } catch (RuntimeException e) {
+    } catch (RuntimeException | Error e) {
       if (!isClosed()) {
         log.error("the coordinator of a transaction has failed", e);
       }
@@ -213,9 +214,7 @@ public final class NodeCoordinator implements RequestCoordinator, AutoCloseable 
   }
 
   private boolean runsScript(BatchItem item) {
-    return item instanceof BatchItem.Transaction transaction
-        ? transaction.commands().stream().anyMatch(this::isScript)
-        : isScript(((BatchItem.Single) item).argv());
+    return ReplyRecorder.commandsOf(item).stream().anyMatch(this::isScript);
   }
 
   private boolean isScript(byte[][] argv) {
