@@ -29,20 +29,18 @@ final class IncomingMessage {
   /**
    * Reserves the memory of the run that starts with this piece.
    *
-   * @throws CorruptException if its header is needed and it is not a run
+   * @throws CorruptException if it is not a run
    */
-  void reserve(RunMemory.Account memory, long bytes, ByteBuffer firstPiece) {
-    MemoryRejection reason = memory.reserveInTurn(bytes, () -> header(firstPiece).client());
+  void reserve(RunMemory.Account origin, long bytes, ByteBuffer firstPiece) {
+    Message.Header run = MessageCodec.decodeHeader(new ByteSource(firstPiece.duplicate()));
+    RunMemory.Account memory = origin.of(run.isUrgent());
+    MemoryRejection reason = memory.reserveInTurn(bytes, run.client());
     if (reason == null) {
       release = () -> memory.release(bytes);
     } else {
-      Message.Header run = header(firstPiece);
+
       rejection = link -> memory.reject(reason, run, bytes, link);
     }
-  }
-
-  private static Message.Header header(ByteBuffer firstPiece) {
-    return MessageCodec.decodeHeader(new ByteSource(firstPiece.duplicate()));
   }
 
   /** Ends the reservation. Called once. */

@@ -8,7 +8,6 @@ import java.util.List;
 import java.util.Queue;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
-import java.util.function.LongSupplier;
 
 /**
  * Grants a leader's memory for large runs in arrival order. A run that does not fit is discarded,
@@ -49,8 +48,9 @@ final class LargeRunQueue {
     return maxBytes;
   }
 
+  /** A run above the limit fits only alone. */
   boolean fits(long bytes) {
-    return usedBytes + bytes <= maxBytes;
+    return usedBytes == 0 || usedBytes + bytes <= maxBytes;
   }
 
   /** Changes the memory in use. Freed memory is granted in a later task of the loop. */
@@ -62,9 +62,9 @@ final class LargeRunQueue {
   }
 
   /** Whether no other run is ahead of this client's. Frees the memory that was set aside for it. */
-  boolean takeTurn(RunMemory.Account origin, LongSupplier client) {
+  boolean takeTurn(RunMemory.Account origin, long client) {
     for (Ticket ticket : granted) {
-      if (ticket.origin.equals(origin) && ticket.client == client.getAsLong()) {
+      if (ticket.origin.equals(origin) && ticket.client == client) {
         endGrant(ticket);
         return true;
       }

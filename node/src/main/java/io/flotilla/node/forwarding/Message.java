@@ -44,7 +44,7 @@ sealed interface Message {
       implements ToLeader {}
 
   /** The first fields of an {@link Execute}, which suffice to reject it. */
-  record Header(GroupId group, long attempt, long client) {}
+  record Header(GroupId group, long attempt, long client, boolean isUrgent) {}
 
   /**
    * The position of a logged run among its sender's commands; see {@link BatchItem.Forwarded}.

@@ -72,6 +72,7 @@ final class MessageCodec {
   private static final int BLOCKING = 4;
   private static final int HAS_TERM = 8;
   private static final int HAS_PREDECESSOR = 16;
+  private static final int URGENT = 32;
 
   private static final int SPLIT = 1;
   private static final int USES_KEYS = 2;
@@ -168,6 +169,7 @@ final class MessageCodec {
     int flags =
         (numbers == null ? 0 : LOGGED | (numbers.resent() ? RESENT : 0))
             | (execute.blocking() ? BLOCKING : 0)
+            | (StepClass.of(execute.calls().getFirst()).isUrgent() ? URGENT : 0)
             | (execute.originTerm() == OriginTerm.NONE ? 0 : HAS_TERM)
             | (numbers == null || numbers.predecessor() == 0 ? 0 : HAS_PREDECESSOR);
     begin(EXECUTE, execute.group(), sink).varint(execute.attempt()).varint(execute.client());
@@ -284,7 +286,8 @@ final class MessageCodec {
     if (type != EXECUTE) {
       throw new CorruptException("expected a run, but the message has type " + type);
     }
-    return new Message.Header(group(source), source.varint(), source.varint());
+    return new Message.Header(
+        group(source), source.varint(), source.varint(), (source.u8() & URGENT) != 0);
   }
 
   private static Message decodeExecute(ByteSource source) {

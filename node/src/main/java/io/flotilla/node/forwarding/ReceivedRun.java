@@ -264,7 +264,7 @@ final class ReceivedRun implements ConnectionListener {
   }
 
   private void releaseMemory() {
-    origin.memory.release(reservedBytes);
+    origin.memory.of(stepClass.isUrgent()).release(reservedBytes);
     reservedBytes = 0;
   }
 

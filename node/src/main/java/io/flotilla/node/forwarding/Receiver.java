@@ -118,17 +118,17 @@ public final class Receiver {
 
     /** Reserves a run's memory, or rejects it. A remote run took its turn with its first piece. */
     private boolean reserve(Message.Execute run, long bytes) {
-      if (StepClass.of(run.calls().getFirst()).isUrgent() && memory.reserveIfSmall(bytes)) {
-        return true;
-      }
+      boolean isUrgent = StepClass.of(run.calls().getFirst()).isUrgent();
+      RunMemory.Account account = memory.of(isUrgent);
       MemoryRejection rejection =
-          link.isLocal() ? memory.reserveInTurn(bytes, run::client) : memory.reserve(bytes);
+          link.isLocal() ? account.reserveInTurn(bytes, run.client()) : account.reserve(bytes);
       if (rejection == null) {
         return true;
       }
       if (link.isLocal()) {
-        memory.reject(
-            rejection, new Message.Header(run.group(), run.attempt(), run.client()), bytes, link);
+        Message.Header header =
+            new Message.Header(run.group(), run.attempt(), run.client(), isUrgent);
+        account.reject(rejection, header, bytes, link);
       } else {
         link.send(rejection.resultOf(run.group(), run.attempt()));
       }

@@ -14,7 +14,8 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>The runs of other nodes count toward the {@link RequestMemoryLimit}, but this node's clients
  * cannot displace them. Otherwise two nodes that are full of requests for each other's shards would
- * admit none. Large and small runs have separate limits, so that neither kind starves the other.
+ * admit none. Large and small runs have separate limits, so that neither kind starves the other. So
+ * do the large steps that end a transaction, because the other large runs may wait for its locks.
  *
  * <p>Confined to the home loop.
  */
@@ -30,7 +31,8 @@ public final class RunMemory {
 
   private final RequestMemoryLimit requests;
   private final LongSupplier freeHeapBytes;
-  private final LargeRunQueue large;
+  private final LargeRunQueue largeRuns;
+  private final LargeRunQueue largeUrgentSteps;
   private final AtomicLong unsentResultBytes = new AtomicLong();
   private long smallBytes;
 
@@ -45,7 +47,8 @@ public final class RunMemory {
       LongSupplier freeHeapBytes,
       ConnectionLoop home,
       Duration maxWait) {
-    this.large = new LargeRunQueue(requests.maxBytes() + ENVELOPE_BYTES, home, maxWait);
+    this.largeRuns = new LargeRunQueue(requests.maxBytes() + ENVELOPE_BYTES, home, maxWait);
+    this.largeUrgentSteps = new LargeRunQueue(requests.maxBytes() / 2, home, maxWait);
     this.requests = requests;
     this.freeHeapBytes = freeHeapBytes;
   }
@@ -56,7 +59,7 @@ public final class RunMemory {
    * @param isLocal whether it is this node, whose connections already count their requests
    */
   Account open(boolean isLocal) {
-    return new Account(isLocal);
+    return new Account(isLocal, largeRuns, new Account(isLocal, largeUrgentSteps, null));
   }
 
   /** The size of the large results that wait on the links to all origins. Thread-safe. */
@@ -71,11 +74,23 @@ public final class RunMemory {
   /** The runs of one origin. */
   final class Account {
     private final boolean isLocal;
+    private final LargeRunQueue large;
+
+    /** Null if this is the account of the urgent steps. */
+    private final @Nullable Account urgentSteps;
+
     private long ownSmallBytes;
     private long ownUnsentBytes;
 
-    private Account(boolean isLocal) {
+    private Account(boolean isLocal, LargeRunQueue large, @Nullable Account urgentSteps) {
       this.isLocal = isLocal;
+      this.large = large;
+      this.urgentSteps = urgentSteps;
+    }
+
+    /** The account for a run, depending on whether it is {@linkplain StepClass#isUrgent urgent}. */
+    Account of(boolean isUrgent) {
+      return isUrgent && urgentSteps != null ? urgentSteps : this;
     }
 
     /** Counts a run until {@link #release} and returns null, or returns why it does not fit. */
@@ -88,18 +103,9 @@ public final class RunMemory {
       return rejection;
     }
 
-    /** Counts a small run even beyond the limit; returns false for a large one. */
-    boolean reserveIfSmall(long bytes) {
-      if (isLarge(bytes)) {
-        return false;
-      }
-      add(bytes, 1);
-      return true;
-    }
-
     /** Like {@link #reserve}, but a large run does not overtake those that wait. */
-    @Nullable MemoryRejection reserveInTurn(long bytes, LongSupplier client) {
-      return isLarge(bytes) && bytes <= large.maxBytes() && !large.takeTurn(this, client)
+    @Nullable MemoryRejection reserveInTurn(long bytes, long client) {
+      return isLarge(bytes) && !isTooLarge(bytes) && !large.takeTurn(this, client)
           ? MemoryRejection.OVERLOADED
           : reserve(bytes);
     }
@@ -118,6 +124,9 @@ public final class RunMemory {
     /** Called when the origin's link has closed. */
     void closed() {
       large.removeAll(this);
+      if (urgentSteps != null) {
+        urgentSteps.closed();
+      }
     }
 
     /** Records the size of the large results that wait on the origin's link. */
@@ -131,14 +140,20 @@ public final class RunMemory {
     }
 
     private @Nullable MemoryRejection rejectionOfSmall(long bytes) {
-      return ownSmallBytes + bytes > GUARANTEED_BYTES
+      return urgentSteps != null
+              && ownSmallBytes + bytes > GUARANTEED_BYTES
               && smallBytes + bytes > requests.maxBytes() / 2
           ? MemoryRejection.OVERLOADED
           : null;
     }
 
+    /** A COMMIT cannot be refused, even if the leader that took its locks had a larger heap. */
+    private boolean isTooLarge(long bytes) {
+      return urgentSteps != null && bytes > large.maxBytes();
+    }
+
     private @Nullable MemoryRejection rejectionOfLarge(long bytes) {
-      if (bytes > large.maxBytes()) {
+      if (isTooLarge(bytes)) {
         return MemoryRejection.TOO_LARGE;
       }
       if (!large.fits(bytes)) {

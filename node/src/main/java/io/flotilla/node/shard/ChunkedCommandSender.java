@@ -4,6 +4,7 @@ import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
 import io.flotilla.node.consensus.Failure;
 import io.flotilla.statemachine.log.LogEntry;
+import io.flotilla.statemachine.transactions.TransactionStep;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
@@ -63,9 +64,18 @@ final class ChunkedCommandSender {
 
   /** Whether a command of this size is sent in chunks. */
   boolean shouldChunk(int bytes) {
-    return bytes > chunkBytes() + ENVELOPE_BYTES
-        && bytes <= node.commandBytesMax
-        && shard.supportsChunking();
+    return bytes <= node.commandBytesMax && needsChunks(bytes);
+  }
+
+  /** A COMMIT has no limit here: it is decided, and an earlier leader may have had a higher one. */
+  boolean shouldChunk(Request write) {
+    return write.step == TransactionStep.Kind.COMMIT
+        ? needsChunks(write.logBytes)
+        : shouldChunk(write.logBytes);
+  }
+
+  private boolean needsChunks(int bytes) {
+    return bytes > chunkBytes() + ENVELOPE_BYTES && shard.supportsChunking();
   }
 
   /** The size above which a command is rejected. */

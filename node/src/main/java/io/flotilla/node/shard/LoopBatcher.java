@@ -54,7 +54,7 @@ final class LoopBatcher implements Runnable {
   }
 
   boolean needsChunking(Request write) {
-    return write.chunkedId == 0 && shard.chunkSender.shouldChunk(write.logBytes);
+    return write.chunkedId == 0 && shard.chunkSender.shouldChunk(write);
   }
 
   /**

@@ -233,7 +233,7 @@ final class FrameLinkTest {
   @Test
   void partialRunCountsUntilItsLinkCloses() {
     receiving.limitRuns(memory.open(false));
-    receiving.onPiece(ByteBuffer.allocate(14).putInt(0, 1 << 20));
+    receiving.onPiece(firstPieceOfRun(1 << 20));
     assertThat(requests.heldBytes()).isEqualTo(1 << 20);
 
     receiving.closed();
@@ -243,11 +243,16 @@ final class FrameLinkTest {
   @Test
   void damagedLargeRunClosesTheLinkAndReleasesItsMemory() {
     receiving.limitRuns(memory.open(false));
-    receiving.onPiece(ByteBuffer.allocate(14).putInt(0, 10));
+    receiving.onPiece(firstPieceOfRun(30));
     deliver();
 
     assertThat(closed).isTrue();
     assertThat(requests.heldBytes()).isZero();
+  }
+
+  /** Has 30 bytes of a run, all zero except for its type. */
+  private static ByteBuffer firstPieceOfRun(int runBytes) {
+    return ByteBuffer.allocate(34).putInt(0, runBytes).put(4, (byte) 1);
   }
 
   private static List<Message> samples() {

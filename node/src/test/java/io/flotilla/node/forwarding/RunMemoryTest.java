@@ -44,4 +44,18 @@ final class RunMemoryTest {
     assertThat(remote.reserve(100)).isEqualTo(MemoryRejection.OVERLOADED);
     assertThat(memory.open(false).reserve(MIB / 4)).isNull();
   }
+
+  @Test
+  void stepThatUnlocksDoesNotWaitForTheRunsThatWaitForItsLocks() {
+    assertThat(remote.reserve(64 * MIB)).isNull();
+    assertThat(remote.reserve(8 * MIB)).isEqualTo(MemoryRejection.OVERLOADED);
+    assertThat(remote.of(true).reserveInTurn(30 * MIB, 1)).isNull();
+    assertThat(local.of(true).reserveInTurn(30 * MIB, 2)).isEqualTo(MemoryRejection.OVERLOADED);
+  }
+
+  @Test
+  void commitAboveTheLimitOfANewLeaderIsAdmittedAlone() {
+    assertThat(remote.of(true).reserveInTurn(100 * MIB, 1)).isNull();
+    assertThat(remote.of(true).reserveInTurn(MIB, 2)).isEqualTo(MemoryRejection.OVERLOADED);
+  }
 }

@@ -77,6 +77,17 @@ final class LockWaitsTest {
   }
 
   @Test
+  void commitAboveTheLeadersCommandLimitUnlocksItsKeys() {
+    node.shards.setMaxCommandBytes(1 << 20);
+    TransactionId id = lock("a");
+    new Client().read("STRLEN a");
+
+    commit(id, "SET a " + "x".repeat(20 << 20));
+
+    assertThat(settle()).containsExactly("COMMIT: OK", "STRLEN a: " + (20 << 20));
+  }
+
+  @Test
   void readBeforeWriteOfItsConnectionWaitsWithIt() {
     TransactionId id = lock("a");
     new Client().read("GET a").write("INCR b");
