@@ -552,7 +552,7 @@ final class CommandExecutor {
     long startedBefore = scriptsStarted;
     Reply reply = write.function().execute(context, new Arguments(argv));
     if (scriptsStarted == startedBefore) { // a script's writes were already reported individually
-      writeCallListener.called(context.nowMillis(), randomSeed, argv, reply);
+      written(context.nowMillis(), randomSeed, argv, reply);
     }
     return reply;
   }
@@ -615,6 +615,13 @@ final class CommandExecutor {
   /** Reports a write that has run in a context of its own. */
   void replayed(Scope callScope, long timeMillis, long randomSeed, byte[][] argv, Reply reply) {
     scope(callScope);
+    written(timeMillis, randomSeed, argv, reply);
+  }
+
+  private void written(long timeMillis, long randomSeed, byte[][] argv, Reply reply) {
+    if (state.archive.isOn() && !(reply instanceof Reply.Error)) {
+      state.archive.written(argv[0], scope.database(), state.index, state.replicatedTimeMillis);
+    }
     writeCallListener.called(timeMillis, randomSeed, argv, reply);
   }
 

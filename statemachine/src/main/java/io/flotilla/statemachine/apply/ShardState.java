@@ -43,6 +43,7 @@ final class ShardState {
   final CompletedBatches completedBatches = new CompletedBatches();
   final OpenTransactions transactions = new OpenTransactions();
   final MicrosecondClock clock = new MicrosecondClock();
+  final ArchiveProgress archive = new ArchiveProgress();
 
   final TransactionsSection transactionsSection = new TransactionsSection(transactions);
 
@@ -59,6 +60,7 @@ final class ShardState {
           senders,
           completedBatches,
           clock,
+          archive,
           transactionsSection);
 
   private @Nullable SipHash hash;

@@ -3,6 +3,7 @@ package io.flotilla.statemachine.apply;
 import static java.util.Objects.requireNonNull;
 
 import com.google.protobuf.ByteString;
+import io.flotilla.proto.snapshot.ArchiveState;
 import io.flotilla.statemachine.acl.Permissions;
 import io.flotilla.statemachine.blocking.Waiter;
 import io.flotilla.statemachine.bytes.HashSlot;
@@ -229,6 +230,7 @@ public final class ShardStateMachine {
       }
       case LogEntry.OpenSender open ->
           state.senders.open(open.node(), open.incarnation(), state.index);
+      case LogEntry.Archived archived -> state.archive.apply(archived, state.index);
       case LogEntry.Raise raise -> raise(raise.featureLevel());
       case LogEntry.Withdraw withdraw -> blocking.withdraw(withdraw.waiter());
     }
@@ -761,6 +763,19 @@ public final class ShardStateMachine {
   /** Statistics on the cached scripts and functions. */
   public ScriptCounts scriptCounts() {
     return ScriptCounts.of(state);
+  }
+
+  /**
+   * The result of the {@link LogEntry.Archived} entries, with the flushes since then that are not
+   * archived yet. Its generation is 0 before the first such entry.
+   */
+  public ArchiveState archiveState() {
+    return state.archive.describe();
+  }
+
+  /** The last log index that no archive needs; {@link Long#MAX_VALUE} while none is on. */
+  public long archivedIndex() {
+    return state.archive.isOn() ? state.archive.index() : Long.MAX_VALUE;
   }
 
   /** The current feature level. */

@@ -505,6 +505,12 @@ public final class EntryCodec {
               OpenSender.newBuilder()
                   .setNode(open.node().hex())
                   .setIncarnation(open.incarnation()));
+      case LogEntry.Archived archived ->
+          control
+              .getArchivedBuilder()
+              .setGeneration(archived.generation())
+              .setOn(archived.on())
+              .setIndex(archived.index());
       case LogEntry.Raise raise ->
           control.setRaise(Raise.newBuilder().setFeatureLevel(raise.featureLevel()));
     }
@@ -556,6 +562,12 @@ public final class EntryCodec {
       case UNPACK -> new LogEntry.Unpack(timestamp, control.getUnpack().getParcel());
       case RAISE -> new LogEntry.Raise(timestamp, control.getRaise().getFeatureLevel());
       case OPEN_SENDER -> openSender(timestamp, control.getOpenSender());
+      case ARCHIVED ->
+          new LogEntry.Archived(
+              timestamp,
+              control.getArchived().getGeneration(),
+              control.getArchived().getOn(),
+              control.getArchived().getIndex());
       case KIND_NOT_SET ->
           throw new CorruptException("control entry kind is not supported by this version");
     };

@@ -149,6 +149,17 @@ public sealed interface LogEntry {
   record OpenSender(long timestampMillis, NodeId node, long incarnation) implements LogEntry {}
 
   /**
+   * Starts, advances or ends the archiving of this shard. An entry of an earlier or ended
+   * generation is a no-op, and so is a lower index in the same one. From feature level 4 on.
+   *
+   * @param generation identifies the archive; positive, and higher for each one that is started
+   * @param on false to end that generation
+   * @param index the last log index that the archive no longer needs; −1 for none
+   */
+  record Archived(long timestampMillis, long generation, boolean on, long index)
+      implements LogEntry {}
+
+  /**
    * Slots from {@code first} to {@code last}, inclusive, owned under an epoch of the metadata
    * group.
    */

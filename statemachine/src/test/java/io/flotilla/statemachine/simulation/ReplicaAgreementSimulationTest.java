@@ -161,6 +161,15 @@ final class ReplicaAgreementSimulationTest {
       }
     }
 
+    private void archive() throws IOException {
+      ShardStateMachine leader = owner.leader();
+      if (leader.featureLevel() >= FeatureLevel.ARCHIVE && random.nextInt(20) == 0) {
+        long generation = leader.archiveState().getGeneration() + random.nextInt(2);
+        long index = leader.appliedIndex() - random.nextInt(40);
+        commit(owner, new LogEntry.Archived(nowMillis, generation, random.nextInt(8) != 0, index));
+      }
+    }
+
     private void step() throws IOException {
       LogEntry anyEntry = history.next();
       nowMillis = Math.max(nowMillis, anyEntry.timestampMillis());
@@ -170,6 +179,7 @@ final class ReplicaAgreementSimulationTest {
       if (!scripts.isEmpty()) {
         commit(owner, new LogEntry.Scripts(nowMillis, scripts));
       }
+      archive();
       switch (random.nextInt(40)) {
         case 0, 1, 2, 3, 4, 5, 6, 7, 8, 9 -> sweep();
         case 10, 11 -> evict();

@@ -1,0 +1,102 @@
+package io.flotilla.statemachine.apply;
+
+import io.flotilla.proto.archive.Flush;
+import io.flotilla.proto.snapshot.ArchiveState;
+import io.flotilla.proto.snapshot.ShardHead;
+import io.flotilla.statemachine.bytes.Ascii;
+import io.flotilla.statemachine.log.LogEntry;
+import java.util.ArrayDeque;
+import java.util.Comparator;
+import java.util.Deque;
+import java.util.Map;
+import java.util.TreeMap;
+
+/**
+ * Snapshot header section with the shard's progress in an archive, and the flushes that are not
+ * archived yet. Only the state machine knows whether a script or a transaction flushed, and the
+ * replica that uploads an entry may have restarted since it applied it.
+ */
+final class ArchiveProgress implements SnapshotHeaderSection {
+  /**
+   * Beyond this, each flush replaces the previous one, so the earliest ones and the latest remain.
+   * The limit is per database, so that frequent flushes of one cannot displace those of another.
+   */
+  static final int MAX_FLUSHES_PER_DATABASE = 256;
+
+  private static final int ALL_DATABASES = -1;
+
+  private final Map<Integer, Deque<Flush>> flushesByDatabase = new TreeMap<>();
+  private long generation;
+  private boolean on;
+  private long index;
+
+  boolean isOn() {
+    return on;
+  }
+
+  long index() {
+    return index;
+  }
+
+  void apply(LogEntry.Archived entry, long entryIndex) {
+    boolean starts = entry.generation() > generation;
+    if (!starts && !(on && entry.generation() == generation)) {
+      return;
+    }
+    long confirmed = Math.min(entry.index(), entryIndex - 1);
+    index = starts ? confirmed : Math.max(index, confirmed);
+    generation = entry.generation();
+    on = entry.on();
+    for (Deque<Flush> flushes : flushesByDatabase.values()) {
+      flushes.removeIf(flush -> !on || flush.getIndex() <= index);
+    }
+  }
+
+  /** Records a successful write command if it is a flush. Archiving must be on. */
+  void written(byte[] name, int database, long entryIndex, long timeMillis) {
+    boolean all = Ascii.equalsIgnoreCase(name, "FLUSHALL");
+    if (all || Ascii.equalsIgnoreCase(name, "FLUSHDB")) {
+      add(
+          Flush.newBuilder()
+              .setIndex(entryIndex)
+              .setTimeMillis(timeMillis)
+              .setDatabase(all ? ALL_DATABASES : database)
+              .build());
+    }
+  }
+
+  private void add(Flush flush) {
+    Deque<Flush> flushes =
+        flushesByDatabase.computeIfAbsent(flush.getDatabase(), first -> new ArrayDeque<>());
+    if (flushes.size() == MAX_FLUSHES_PER_DATABASE || flush.equals(flushes.peekLast())) {
+      flushes.removeLast();
+    }
+    flushes.addLast(flush);
+  }
+
+  ArchiveState describe() {
+    ArchiveState.Builder state =
+        ArchiveState.newBuilder().setGeneration(generation).setOn(on).setIndex(index);
+    flushesByDatabase.values().stream()
+        .flatMap(Deque::stream)
+        .sorted(Comparator.comparingLong(Flush::getIndex))
+        .forEachOrdered(state::addFlushes);
+    return state.build();
+  }
+
+  @Override
+  public void save(ShardHead.Builder header) {
+    if (generation != 0) {
+      header.setArchive(describe());
+    }
+  }
+
+  @Override
+  public void restore(ShardHead header) {
+    ArchiveState saved = header.getArchive();
+    generation = saved.getGeneration();
+    on = saved.getOn();
+    index = saved.getIndex();
+    saved.getFlushesList().forEach(this::add);
+  }
+}
