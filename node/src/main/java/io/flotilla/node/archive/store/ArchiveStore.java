@@ -1,5 +1,6 @@
 package io.flotilla.node.archive.store;
 
+import io.flotilla.proto.text.ArchiveUrl;
 import java.io.Closeable;
 import java.io.IOException;
 import java.util.List;
@@ -11,8 +12,16 @@ import java.util.List;
  * clients or Raft. The messages of exceptions name the cause and never contain credentials.
  */
 public interface ArchiveStore extends Closeable {
-  /** A listed object and its stored size. */
-  record StoredObject(String key, long bytes) {}
+  /**
+   * A listed object and its stored size.
+   *
+   * @param modifiedMillis when it was written, by the store's clock; 0 if that is unknown
+   */
+  record StoredObject(String key, long bytes, long modifiedMillis) {
+    public StoredObject(String key, long bytes) {
+      this(key, bytes, 0);
+    }
+  }
 
   /**
    * Returns the store at an absolute directory or an {@code s3://} URL, without accessing it.
@@ -20,7 +29,22 @@ public interface ArchiveStore extends Closeable {
    * @throws IllegalArgumentException if the URL is malformed; the message is for the user
    */
   static ArchiveStore open(String url) {
-    return DirectoryStore.of(url);
+    return open(url, /* mayCreate= */ true);
+  }
+
+  private static ArchiveStore open(String url, boolean mayCreate) {
+    return switch (ArchiveUrl.parse(url)) {
+      case ArchiveUrl.Directory directory -> new DirectoryStore(directory.path(), mayCreate);
+      case ArchiveUrl.S3 bucket -> throw new IllegalArgumentException("unsupported: " + bucket);
+    };
+  }
+
+  /**
+   * Like {@link #open}, for uploads to an archive that has been started. If its directory has
+   * vanished, as on a volume that is not mounted, calls fail instead of filling the local disk.
+   */
+  static ArchiveStore reopen(String url) {
+    return open(url, /* mayCreate= */ false);
   }
 
   /** Stores or replaces an object. It is durable on return, and is never visible in part. */
