@@ -17,6 +17,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.concurrent.Callable;
 import java.util.concurrent.locks.LockSupport;
@@ -33,6 +34,9 @@ import tools.jackson.databind.node.ObjectNode;
     description =
         "Measure transactions, reads and pipelines across three shards at the plain ports.")
 final class TransactionsBenchmark implements Callable<Integer> {
+  /** Single-key commands get this many times the rounds, to resolve a few percent. */
+  private static final int SINGLE_KEY_ROUNDS_FACTOR = 4;
+
   private static final int LOCKED_PAIRS = 16;
   private static final Duration LOAD_BEFORE_KILL = Duration.ofMillis(500);
   private static final Duration UNLOCK_TIMEOUT = Duration.ofSeconds(60);
@@ -53,10 +57,12 @@ final class TransactionsBenchmark implements Callable<Integer> {
    */
   private record Row(RequestLoad load, @Nullable RequestLoad reference) {}
 
-  private static List<Row> rows(TransactionLoads loads) {
+  private static List<Row> singleKeyRows(TransactionLoads loads) {
+    return List.of(new Row(loads.set(MANY_CLIENTS), null), new Row(loads.get(MANY_CLIENTS), null));
+  }
+
+  private static List<Row> crossShardRows(TransactionLoads loads) {
     return List.of(
-        new Row(loads.set(MANY_CLIENTS), null),
-        new Row(loads.get(MANY_CLIENTS), null),
         new Row(loads.mset(1), loads.set(1)),
         new Row(loads.mset(MANY_CLIENTS), loads.set(MANY_CLIENTS)),
         new Row(loads.multi(1), loads.set(1)),
@@ -87,18 +93,21 @@ final class TransactionsBenchmark implements Callable<Integer> {
                 ? null
                 : FlotillaTarget.startPlain(workspace, SHARDS, "other", otherLauncher)) {
       TransactionLoads loads = new TransactionLoads(cluster.status());
-      List<Row> rows = rows(loads);
+
       for (FlotillaTarget each : other == null ? List.of(cluster) : List.of(cluster, other)) {
         each.awaitHealthy();
         loads.fill(each.plainPort(0), elements);
       }
-      for (Row row : rows) {
-        run(row.load, cluster, warmUp.dividedBy(rows.size()));
-        if (row.reference == null && other != null) {
-          run(row.load, other, warmUp.dividedBy(rows.size()));
-        }
+      // These come first, so that compiling the code of transactions does not slow them.
+      warmUp(singleKeyRows(loads), cluster, other, warmUp, round);
+      for (Row row : singleKeyRows(loads)) {
+        measure(
+            row, cluster, other, SINGLE_KEY_ROUNDS_FACTOR * options.rounds(), round, report.row());
       }
-      rows.forEach(row -> measure(row, cluster, other, round, report.row()));
+      warmUp(crossShardRows(loads), cluster, other, warmUp.multipliedBy(2), round);
+      for (Row row : crossShardRows(loads)) {
+        measure(row, cluster, other, options.rounds(), round, report.row());
+      }
       report.printRows(
           "load",
           "clients",
@@ -108,6 +117,7 @@ final class TransactionsBenchmark implements Callable<Integer> {
           "errors",
           "compared_with",
           "rate_ratio",
+          "rate_quartiles",
           "latency_ratio");
       report.addResult(
           cluster.name(),
@@ -116,6 +126,22 @@ final class TransactionsBenchmark implements Callable<Integer> {
     }
     report.write(options.results());
     return 0;
+  }
+
+  /** Alternates between the builds, because an idle node shrinks its heap. */
+  private static void warmUp(
+      List<Row> rows,
+      FlotillaTarget cluster,
+      @Nullable FlotillaTarget other,
+      Duration duration,
+      Duration round) {
+    for (int i = 0; i < Math.max(rows.size(), duration.dividedBy(round)); i++) {
+      Row row = rows.get(i % rows.size());
+      run(row.load, cluster, round);
+      if (row.reference == null && other != null) {
+        run(row.load, other, round);
+      }
+    }
   }
 
   private static LoadStats run(RequestLoad load, FlotillaTarget cluster, Duration duration) {
@@ -130,10 +156,11 @@ final class TransactionsBenchmark implements Callable<Integer> {
   }
 
   /** Measures a load and its reference in alternating rounds. */
-  private void measure(
+  private static void measure(
       Row row,
       FlotillaTarget cluster,
       @Nullable FlotillaTarget other,
+      int rounds,
       Duration round,
       ObjectNode result) {
     List<LoadStats> samples = new ArrayList<>();
@@ -143,7 +170,7 @@ final class TransactionsBenchmark implements Callable<Integer> {
     FlotillaTarget referenceCluster = row.reference != null ? cluster : other;
     List<ProcessHandle> processes = cluster.processes();
     double entries = 0;
-    for (int i = 0; i < options.rounds(); i++) {
+    for (int i = 0; i < rounds; i++) {
       entries -= entries(cluster, processes);
       LoadStats sample = run(row.load, cluster, round);
       entries += entries(cluster, processes);
@@ -168,6 +195,10 @@ final class TransactionsBenchmark implements Callable<Integer> {
       result
           .put("compared_with", row.reference != null ? reference.name() : "other build")
           .put("rate_ratio", rates.median())
+          .put(
+              "rate_quartiles",
+              String.format(
+                  Locale.ROOT, "%.2f to %.2f", rates.lowerQuartile(), rates.upperQuartile()))
           .put("latency_ratio", latencies.median());
     }
   }
