@@ -54,7 +54,8 @@ final class ArchitectureTest {
           "metadata",
           "transactions",
           "apply",
-          "coordinator");
+          "coordinator",
+          "archive");
 
   /**
    * Dependencies that are forbidden although the target is listed earlier. The rest of the table's

@@ -17,6 +17,9 @@ import io.flotilla.proto.metadata.StopOperation;
 import io.flotilla.proto.nodes.MoveStanding;
 import io.flotilla.statemachine.apply.SlotExport;
 import io.flotilla.statemachine.bytes.SlotSet;
+import io.flotilla.statemachine.command.FeatureLevel;
+import io.flotilla.statemachine.ids.ShardId;
+import io.flotilla.statemachine.log.Dependencies;
 import io.flotilla.statemachine.log.EntryCodec;
 import io.flotilla.statemachine.metadata.SlotRanges;
 import java.time.Duration;
@@ -261,6 +264,7 @@ final class SlotMover {
           freezeFirst
               ? source.read(moves -> moves.beginExport(batch.getNumber(), slots).without(scripts))
               : live,
+          recordsDependencies() ? frozen.getIndex() : 0,
           copy ->
               copy.getKeys() == frozen.getKeys()
                   && (freezeFirst || copy.getBytes() == frozen.getBytes()));
@@ -311,7 +315,8 @@ final class SlotMover {
     return frozen;
   }
 
-  private void complete(Migration batch, SlotExport export, Predicate<MoveStanding> isComplete) {
+  private void complete(
+      Migration batch, SlotExport export, long freezeIndex, Predicate<MoveStanding> isComplete) {
     MoveStanding copy;
     do {
       copy = send(batch, source.read(moves -> export.next(STEP_BYTES)), CUT_OVER_STEP_TIMEOUT);
@@ -328,6 +333,7 @@ final class SlotMover {
         batch,
         DecideMigration.newBuilder()
             .setCommit(true)
+            .setFreezeIndex(freezeIndex)
             .setKeys(copy.getKeys())
             .setBytes(copy.getBytes()));
   }
@@ -373,14 +379,33 @@ final class SlotMover {
     reached(Point.DECIDED, decided);
     boolean committed = decided.getPhase() == MigrationPhase.MIGRATION_PHASE_COMMITTED;
     MoveStep step = finishStep(decided);
-    rpc.step(shard(committed ? decided.getToShard() : shardId), step, CUT_OVER_STEP_TIMEOUT);
+    String first = committed ? decided.getToShard() : shardId;
+    String second = committed ? shardId : decided.getToShard();
+    MoveStanding told =
+        rpc.step(
+            shard(first), after(step, second, decided.getFreezeIndex()), CUT_OVER_STEP_TIMEOUT);
     reached(Point.TOLD_ONE, decided);
-    rpc.step(shard(committed ? shardId : decided.getToShard()), step, CUT_OVER_STEP_TIMEOUT);
+    rpc.step(
+        shard(second), after(step, first, committed ? told.getIndex() : 0), CUT_OVER_STEP_TIMEOUT);
     reached(Point.TOLD_BOTH, decided);
     rpc.change(
         MetadataEntry.newBuilder()
             .setEndMigration(EndMigration.newBuilder().setId(decided.getId()))
             .build());
+  }
+
+  /** Makes a FINISH depend on an entry of the other shard, unless the index is 0. */
+  private MoveStep after(MoveStep finish, String otherShard, long index) {
+    MoveStep.Builder step = finish.toBuilder();
+    if (index != 0 && recordsDependencies()) {
+      step.getFinishBuilder()
+          .addAllAfter(Dependencies.on(new ShardId(otherShard), index).toProto());
+    }
+    return step.build();
+  }
+
+  private boolean recordsDependencies() {
+    return rpc.metadata().getFeatureLevel() >= FeatureLevel.ARCHIVE;
   }
 
   /** Returns the final step for both shards. */

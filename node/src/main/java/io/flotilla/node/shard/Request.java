@@ -14,6 +14,7 @@ import io.flotilla.statemachine.command.CommandFlag;
 import io.flotilla.statemachine.command.CommandTrait;
 import io.flotilla.statemachine.command.Scope;
 import io.flotilla.statemachine.log.BatchItem;
+import io.flotilla.statemachine.log.Dependencies;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.transactions.StepCodec;
 import io.flotilla.statemachine.transactions.TransactionStep;
@@ -256,7 +257,9 @@ public abstract class Request {
 
   /** Upper bound on its size in its batch's entry. */
   final int entryBytes() {
-    return chunkedId == 0 && (logged != null || mayLogRead()) ? logBytes : 2 * ITEM_BYTES;
+    return chunkedId == 0 && (logged != null || mayLogRead())
+        ? logBytes
+        : 2 * ITEM_BYTES + dependencies().maxEncodedBytes();
   }
 
   /**
@@ -484,7 +487,11 @@ public abstract class Request {
     if (isLoggedRead) {
       return new BatchItem.Single(argv, false, caller);
     }
-    return chunkedId != 0 ? new BatchItem.Chunked(chunkedId) : unpackedItem();
+    return chunkedId != 0 ? new BatchItem.Chunked(chunkedId, dependencies()) : unpackedItem();
+  }
+
+  private Dependencies dependencies() {
+    return step == null || logged == null ? Dependencies.NONE : StepCodec.dependenciesOf(logged);
   }
 
   /** The request's batch item as if it had not been chunked. */

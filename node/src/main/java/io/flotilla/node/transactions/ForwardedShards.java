@@ -12,7 +12,7 @@ import io.flotilla.statemachine.apply.Workspace;
 import io.flotilla.statemachine.coordinator.Placement;
 import io.flotilla.statemachine.coordinator.Shards;
 import io.flotilla.statemachine.ids.ShardId;
-import io.flotilla.statemachine.reply.Reply;
+import io.flotilla.statemachine.log.Dependencies;
 import io.flotilla.statemachine.transactions.TransactionId;
 import io.flotilla.statemachine.transactions.TransactionStep;
 import java.util.ArrayList;
@@ -104,9 +104,9 @@ final class ForwardedShards implements Shards, AutoCloseable {
   }
 
   @Override
-  public void end(TransactionId id, boolean forget) {
+  public void end(TransactionId id, @Nullable Dependencies commits) {
     attempts.remove(id);
-    node.attempts.end(id, forget);
+    node.attempts.end(id, commits);
   }
 
   @Override
@@ -123,7 +123,8 @@ final class ForwardedShards implements Shards, AutoCloseable {
     for (int i = 0; i < requests.size(); i++) {
       Request request = requests.get(i);
       StepRun run = runs.get(i);
-      responses.add(run == null ? ofUnknownShard(view, request) : receive(view, request, run));
+      responses.add(
+          run == null ? new Response(List.of(), Failure.UNAVAILABLE) : receive(view, request, run));
     }
     return responses;
   }
@@ -149,16 +150,6 @@ final class ForwardedShards implements Shards, AutoCloseable {
     return StepRun.send(node.forwarder, shard.group(), steps, caller, untilNanos);
   }
 
-  /** A removed shard has no locks. One that is merely missing may be newer than the view. */
-  private static Response ofUnknownShard(ClusterView view, Request request) {
-    boolean unlocks =
-        request.logged() instanceof TransactionStep.Commit
-            || request.logged() instanceof TransactionStep.Abort;
-    return unlocks && view.wasRemoved(request.shard())
-        ? new Response(List.of(Reply.OK), null)
-        : new Response(List.of(), Failure.UNAVAILABLE);
-  }
-
   private Response receive(ClusterView view, Request request, StepRun run) {
     StepRun.Result result = block(run.result()::get);
     if (result.index() > 0) {
@@ -172,7 +163,8 @@ final class ForwardedShards implements Shards, AutoCloseable {
           case Overloaded overloaded -> Failure.OVERLOADED;
           case TooLarge tooLarge -> Failure.TOO_LARGE;
           default -> Failure.UNAVAILABLE;
-        });
+        },
+        result.index());
   }
 
   /** The pauses are random, so that requests that have conflicted do not meet again. */
@@ -261,7 +253,7 @@ final class ForwardedShards implements Shards, AutoCloseable {
   /** Releases what the request holds. The leaders resolve any attempt that it has not ended. */
   @Override
   public void close() {
-    attempts.forEach(id -> node.attempts.end(id, false));
+    attempts.forEach(id -> node.attempts.end(id, null));
     memory.release();
     if (blockingWait != null) {
       blockingWait.close();

@@ -1,6 +1,7 @@
 package io.flotilla.node.transactions;
 
 import io.flotilla.statemachine.ids.ShardId;
+import io.flotilla.statemachine.log.Dependencies;
 import io.flotilla.statemachine.transactions.TransactionId;
 import io.flotilla.statemachine.transactions.TransactionStep;
 import java.util.ArrayList;
@@ -17,6 +18,7 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BiConsumer;
 import java.util.function.Function;
 import java.util.function.ObjLongConsumer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The attempts that this node coordinates. It sends their keep-alives, and drops the commit records
@@ -34,6 +36,8 @@ final class OpenAttempts {
   /** Keeps a step far below the size of a log entry. */
   private static final int MAX_IDS_PER_STEP = 1024;
 
+  private record Finished(TransactionId id, Dependencies commits) {}
+
   private final ObjLongConsumer<Runnable> timer;
   private final BiConsumer<ShardId, TransactionStep> sender;
   private final AtomicLong counter = new AtomicLong();
@@ -41,7 +45,7 @@ final class OpenAttempts {
   /** For each attempt, the shards to which it has sent a LOCK. */
   private final Map<TransactionId, Set<ShardId>> open = new ConcurrentHashMap<>();
 
-  private final Queue<TransactionId> finished = new ConcurrentLinkedQueue<>();
+  private final Queue<Finished> finished = new ConcurrentLinkedQueue<>();
   private final AtomicBoolean keepAliveScheduled = new AtomicBoolean();
   private final AtomicBoolean forgetScheduled = new AtomicBoolean();
 
@@ -70,10 +74,10 @@ final class OpenAttempts {
     }
   }
 
-  void end(TransactionId id, boolean forget) {
+  void end(TransactionId id, @Nullable Dependencies commits) {
     open.remove(id);
-    if (forget) {
-      finished.add(id);
+    if (commits != null) {
+      finished.add(new Finished(id, commits));
       if (forgetScheduled.compareAndSet(false, true)) {
         timer.accept(this::sendForgets, FORGET_NANOS);
       }
@@ -98,20 +102,24 @@ final class OpenAttempts {
 
   private void sendForgets() {
     forgetScheduled.set(false);
-    Map<ShardId, List<TransactionId>> byHome = new HashMap<>();
-    for (TransactionId id = finished.poll(); id != null; id = finished.poll()) {
-      add(byHome, id.home(), id);
+    Map<ShardId, List<Finished>> byHome = new HashMap<>();
+    for (Finished each = finished.poll(); each != null; each = finished.poll()) {
+      add(byHome, each.id.home(), each);
     }
-    send(byHome, TransactionStep.Forget::new);
+    send(byHome, OpenAttempts::forget);
   }
 
-  private static void add(Map<ShardId, List<TransactionId>> ids, ShardId shard, TransactionId id) {
-    ids.computeIfAbsent(shard, unused -> new ArrayList<>()).add(id);
+  private static TransactionStep forget(List<Finished> attempts) {
+    return new TransactionStep.Forget(
+        attempts.stream().map(Finished::id).toList(),
+        attempts.stream().map(Finished::commits).reduce(Dependencies.NONE, Dependencies::and));
   }
 
-  private void send(
-      Map<ShardId, List<TransactionId>> byShard,
-      Function<List<TransactionId>, TransactionStep> step) {
+  private static <T> void add(Map<ShardId, List<T>> byShard, ShardId shard, T attempt) {
+    byShard.computeIfAbsent(shard, unused -> new ArrayList<>()).add(attempt);
+  }
+
+  private <T> void send(Map<ShardId, List<T>> byShard, Function<List<T>, TransactionStep> step) {
     byShard.forEach((shard, ids) -> {
       for (int from = 0; from < ids.size(); from += MAX_IDS_PER_STEP) {
         int to = Math.min(from + MAX_IDS_PER_STEP, ids.size());

@@ -20,6 +20,11 @@ public record ViewPlacement(ClusterView view) implements Placement {
   }
 
   @Override
+  public List<ShardId> allShards() {
+    return view.shards().stream().map(ClusterView.Shard::id).toList();
+  }
+
+  @Override
   public int assignedSlots() {
     return view.slotsAssigned();
   }

@@ -33,6 +33,8 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
+import java.util.SortedMap;
+import java.util.TreeMap;
 import java.util.function.Function;
 import java.util.function.LongFunction;
 import java.util.stream.Collectors;
@@ -53,6 +55,9 @@ public final class MovingCluster implements MigrationRpc {
   /** All steps so far, for replaying as duplicates. */
   final List<Runnable> replays = new ArrayList<>();
 
+  /** The steps that were applied, by their index, which is unique across both logs. */
+  final SortedMap<Long, MoveStep> steps = new TreeMap<>();
+
   long freeBytes = Long.MAX_VALUE;
   long spareBytes = Long.MAX_VALUE;
 
@@ -60,12 +65,16 @@ public final class MovingCluster implements MigrationRpc {
   private long index = 1;
 
   public MovingCluster() {
+    this(FeatureLevel.NEWEST);
+  }
+
+  MovingCluster(int level) {
     MetadataState.Builder state =
         MetadataState.newBuilder()
             .setClusterId("f".repeat(40))
             .setVersion(1)
             .setEpoch(1)
-            .setFeatureLevel(FeatureLevel.NEWEST)
+            .setFeatureLevel(level)
             .addSlots(
                 OwnedSlots.newBuilder()
                     .setRange(SlotRange.newBuilder().setLast(HashSlot.COUNT - 1))
@@ -88,7 +97,7 @@ public final class MovingCluster implements MigrationRpc {
               .setEpoch(1));
       machines.add(new ShardStateMachine(TABLE, shard, check -> {}));
       apply(shard, timestamp -> new LogEntry.Genesis(timestamp, new SipHash(1, 2)));
-      apply(shard, timestamp -> new LogEntry.Raise(timestamp, FeatureLevel.NEWEST));
+      apply(shard, timestamp -> new LogEntry.Raise(timestamp, level));
     }
     apply(
         0,
@@ -133,6 +142,7 @@ public final class MovingCluster implements MigrationRpc {
     replays.add(applyStep);
     between.run();
     applyStep.run();
+    steps.put(index, step);
     between.run();
     return machines.get(shard.getNumber()).moves().status(step.getNumber());
   }

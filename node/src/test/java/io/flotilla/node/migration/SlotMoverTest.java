@@ -3,12 +3,15 @@ package io.flotilla.node.migration;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.flotilla.proto.log.Dependency;
+import io.flotilla.proto.log.MoveStep;
 import io.flotilla.proto.metadata.MetadataState;
 import io.flotilla.proto.metadata.Operation;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.HashSlot;
 import io.flotilla.statemachine.bytes.Sha1;
 import io.flotilla.statemachine.bytes.SlotSet;
+import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.log.LogEntry;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.ArrayList;
@@ -75,6 +78,33 @@ final class SlotMoverTest {
     assertThat(cluster.execute(owner, "INCR", "k")).isEqualTo(Reply.integer(acknowledged + 1));
     assertThat(cluster.execute(1 - owner, "INCR", "k")).isEqualTo(new Reply.Elsewhere(SLOT));
     assertThat(cluster.machines.get(1 - owner).moves().bytesOf(SLOTS)).isZero();
+    cluster.steps.forEach(this::assertDependency);
+  }
+
+  /** A committed FINISH comes after the FREEZE, or after the destination's FINISH. */
+  private void assertDependency(long index, MoveStep step) {
+    List<Dependency> after = step.getFinish().getAfterList();
+    assertThat(after).hasSize(step.getFinish().getEpoch() == 0 ? 0 : 1);
+    for (Dependency each : after) {
+      boolean onSource = each.getShard().equals(cluster.metadata().getShards(0).getId());
+      assertThat(each.getIndex()).isLessThan(index);
+      assertThat(cluster.steps.headMap(each.getIndex() + 1).values())
+          .filteredOn(earlier -> earlier.getNumber() == step.getNumber())
+          .anyMatch(earlier -> onSource ? earlier.hasFreeze() : earlier.hasFinish());
+    }
+  }
+
+  @Test
+  void nothingRecordsDependenciesBelowTheirLevel() {
+    MovingCluster older = new MovingCluster(FeatureLevel.ARCHIVE - 1);
+    older.between =
+        () ->
+            assertThat(older.metadata().getMigrationsList())
+                .allMatch(batch -> batch.getFreezeIndex() == 0);
+    new SlotOperations(older, () -> 0).begin(SLOTS, older.metadata().getShards(1), false);
+    older.drive(0);
+    assertThat(older.machines.get(1).owns(SLOT)).isTrue();
+    assertThat(older.steps.values()).allMatch(step -> step.getFinish().getAfterCount() == 0);
   }
 
   @Test

@@ -3,6 +3,7 @@ package io.flotilla.node.transactions;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.flotilla.statemachine.ids.ShardId;
+import io.flotilla.statemachine.log.Dependencies;
 import io.flotilla.statemachine.transactions.TransactionId;
 import io.flotilla.statemachine.transactions.TransactionStep;
 import io.flotilla.statemachine.transactions.TransactionStep.Forget;
@@ -32,7 +33,7 @@ final class OpenAttemptsTest {
     attempts.locks(id, OTHER);
     assertThat(fireTimers()).containsOnlyKeys(HOME, OTHER);
 
-    attempts.end(id, false);
+    attempts.end(id, null);
     assertThat(fireTimers()).isEmpty();
     assertThat(timers).isEmpty();
   }
@@ -43,11 +44,12 @@ final class OpenAttemptsTest {
     TransactionId undelivered = attempts.begin(HOME, 1);
     TransactionId last = attempts.begin(HOME, 1);
 
-    attempts.end(first, true);
-    attempts.end(undelivered, false);
-    attempts.end(last, true);
+    attempts.end(first, Dependencies.on(OTHER, 8));
+    attempts.end(undelivered, null);
+    attempts.end(last, Dependencies.on(OTHER, 7));
 
-    assertThat(fireTimers()).isEqualTo(Map.of(HOME, new Forget(List.of(first, last))));
+    assertThat(fireTimers())
+        .isEqualTo(Map.of(HOME, new Forget(List.of(first, last), Dependencies.on(OTHER, 8))));
   }
 
   private Map<ShardId, TransactionStep> fireTimers() {

@@ -218,14 +218,22 @@ final class OpenTransactions {
     return bytes;
   }
 
-  List<OpenTransaction> describe() {
+  List<OpenTransaction> describe(long appliedIndex) {
     List<OpenTransaction> all = new ArrayList<>();
     holders.forEach((id, each) ->
         all.add(
             new OpenTransaction(
-                id, each.timeMillis, each.keys.size(), each.wholeShard, null, each.activity)));
+                id,
+                each.timeMillis,
+                each.keys.size(),
+                each.wholeShard,
+                null,
+                each.activity,
+                appliedIndex)));
     records.forEach((id, each) ->
-        all.add(new OpenTransaction(id, each.timeMillis, 0, false, each.effects, each.activity)));
+        all.add(
+            new OpenTransaction(
+                id, each.timeMillis, 0, false, each.effects, each.activity, appliedIndex)));
     return all;
   }
 }

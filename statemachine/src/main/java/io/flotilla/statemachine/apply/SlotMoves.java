@@ -294,10 +294,11 @@ public final class SlotMoves {
   /** Returns the shard's status in this migration. */
   public MoveStanding status(long number) {
     MoveState now = state.moving.current();
+    MoveStanding.Builder status = MoveStanding.newBuilder().setIndex(state.index);
     if (now.getNumber() != number || now.getPhase() == Phase.PHASE_OVER) {
-      return MoveStanding.getDefaultInstance();
+      return status.build();
     }
-    return MoveStanding.newBuilder()
+    return status
         .setTakesPart(true)
         .setSequence(now.getSequence())
         .setSealed(now.getPhase() == Phase.PHASE_SEALED)

@@ -59,7 +59,7 @@ public final class TransactionParticipant {
 
   /** The transactions that hold locks or have a commit record on this shard. */
   public List<OpenTransaction> open() {
-    return state.transactions.describe();
+    return state.transactions.describe(state.index);
   }
 
   /** Whether {@link #open} is not empty. */

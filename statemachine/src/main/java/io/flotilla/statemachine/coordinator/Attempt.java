@@ -9,6 +9,7 @@ import io.flotilla.statemachine.coordinator.Participant.Queued;
 import io.flotilla.statemachine.ids.ShardId;
 import io.flotilla.statemachine.keyspace.Databases;
 import io.flotilla.statemachine.log.BatchItem;
+import io.flotilla.statemachine.log.Dependencies;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.reply.ReplySize;
 import io.flotilla.statemachine.settings.MigrationFence;
@@ -65,9 +66,12 @@ final class Attempt implements AutoCloseable {
   private final List<Operation.Call> homeEffects = new ArrayList<>();
 
   private @Nullable TransactionId id;
+
+  /** The applied COMMITs, once the commit record can be dropped. */
+  private @Nullable Dependencies commits;
+
   private boolean locksShards;
   private boolean overLimit;
-  private boolean forgets;
   private int rounds;
   private int evaluations;
   private int lockedSlots;
@@ -358,6 +362,7 @@ final class Attempt implements AutoCloseable {
       from.holdsLocks = true;
       from.needsLock = false;
       from.timeMillis = locked.timeMillis();
+      from.lockIndex = response.index();
       from.unlocked.clear();
       from.watched.clear();
       overLimit |= locked.overLimit();
@@ -452,28 +457,40 @@ final class Attempt implements AutoCloseable {
       shards.count(Shards.Event.VALIDATED_READ);
       return true;
     }
-    SortedMap<ShardId, Effects> others = new TreeMap<>();
-    for (Participant each : participants.values()) {
-      if (!each.equals(home) && !each.writes.isEmpty()) {
-        others.put(each.shard, Effects.of(each.writes));
-      }
-    }
-    home.writes.addAll(homeEffects);
-    if (!decide(new TransactionStep.Decide(requireNonNull(id), Effects.of(home.writes), others))) {
+    TransactionStep.Decide decide = decision();
+    Dependencies decided = decide(decide);
+    if (decided == null) {
       return false;
     }
     shards.count(Shards.Event.COMMIT);
     // A shard that misses its COMMIT keeps the keys locked, so the client can have its reply
     // anyway.
-    forgets =
+    Dependencies applied =
         release(shard ->
             new TransactionStep.Commit(
-                requireNonNull(id), others.getOrDefault(shard, Effects.NONE)))
-            && !others.isEmpty();
+                decide.id(), decide.others().getOrDefault(shard, Effects.NONE), decided));
+    commits = decide.others().isEmpty() ? null : applied;
     return true;
   }
 
-  private boolean decide(TransactionStep.Decide decide) {
+  private TransactionStep.Decide decision() {
+    SortedMap<ShardId, Effects> others = new TreeMap<>();
+    SortedMap<ShardId, Long> locks = new TreeMap<>();
+    for (Participant each : participants.values()) {
+      if (!each.equals(home) && each.holdsLocks) {
+        locks.put(each.shard, each.lockIndex);
+      }
+      if (!each.equals(home) && !each.writes.isEmpty()) {
+        others.put(each.shard, Effects.of(each.writes));
+      }
+    }
+    home.writes.addAll(homeEffects);
+    return new TransactionStep.Decide(
+        requireNonNull(id), Effects.of(home.writes), others, new Dependencies(locks));
+  }
+
+  /** Returns the entry that committed the attempt, or null if the outcome is unknown. */
+  private @Nullable Dependencies decide(TransactionStep.Decide decide) {
     // Until the home refuses, only its log may end the transaction.
     List<Participant> holders =
         participants.values().stream().filter(each -> each.holdsLocks).toList();
@@ -482,7 +499,7 @@ final class Attempt implements AutoCloseable {
         shards.exchange(List.of(new Shards.Request(home.shard, decide, null))).getFirst();
     Reply reply = response.replies().isEmpty() ? null : response.replies().getFirst();
     if (response.failure() == Shards.Failure.UNKNOWN || reply instanceof Reply.Error) {
-      return false;
+      return null;
     }
     holders.forEach(each -> each.holdsLocks = true);
     home.holdsLocks = reply == null && response.failure() != Shards.Failure.UNAVAILABLE;
@@ -492,7 +509,7 @@ final class Attempt implements AutoCloseable {
           : AttemptFailed.step(
               Shards.Failure.OVERLOADED, "the transaction was aborted because its node was slow");
     }
-    return true;
+    return Dependencies.on(home.shard, response.index());
   }
 
   /**
@@ -527,8 +544,8 @@ final class Attempt implements AutoCloseable {
     }
   }
 
-  /** Sends the step that unlocks to every shard with locks. Returns whether all have applied it. */
-  private boolean release(Function<ShardId, TransactionStep> step) {
+  /** Sends the step that unlocks to every shard with locks. See {@link Resolver#applyAll}. */
+  private @Nullable Dependencies release(Function<ShardId, TransactionStep> step) {
     List<Shards.Request> requests = new ArrayList<>();
     for (Participant each : participants.values()) {
       if (each.holdsLocks) {
@@ -536,7 +553,7 @@ final class Attempt implements AutoCloseable {
         requests.add(new Shards.Request(each.shard, step.apply(each.shard), null));
       }
     }
-    return requests.isEmpty() || Resolver.allApplied(shards.exchange(requests));
+    return Resolver.applyAll(shards, requests);
   }
 
   /** Aborts the attempt unless it has committed or may have. */
@@ -547,7 +564,7 @@ final class Attempt implements AutoCloseable {
       try {
         release(shard -> new TransactionStep.Abort(started));
       } finally {
-        shards.end(started, forgets);
+        shards.end(started, commits);
       }
     }
   }

@@ -58,6 +58,9 @@ final class Participant {
   boolean restarts = true;
   long timeMillis;
 
+  /** The log index of its last LOCK. */
+  long lockIndex;
+
   Participant(ShardId shard) {
     this.shard = shard;
   }

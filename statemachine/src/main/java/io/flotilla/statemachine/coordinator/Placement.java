@@ -12,6 +12,9 @@ public interface Placement {
   /** The shards that own slots. */
   List<ShardId> shards();
 
+  /** All shards, including those without slots. */
+  List<ShardId> allShards();
+
   /** The number of slots that have an owner. */
   int assignedSlots();
 

@@ -1,6 +1,7 @@
 package io.flotilla.statemachine.coordinator;
 
 import io.flotilla.statemachine.ids.ShardId;
+import io.flotilla.statemachine.log.Dependencies;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.transactions.Effects;
 import io.flotilla.statemachine.transactions.OpenTransaction;
@@ -61,12 +62,14 @@ public final class Resolver {
       Shards shards, ShardId self, OpenTransaction transaction, Predicate<ShardId> isRemoved) {
     TransactionId id = transaction.id();
     SortedMap<ShardId, Effects> undelivered = transaction.undelivered();
-    TransactionStep last =
-        undelivered != null
-            ? deliver(shards, id, undelivered, isRemoved)
-            : isRemoved.test(id.home()) ? new TransactionStep.Abort(id) : askHome(shards, self, id);
-    if (last != null
-        && allApplied(shards.exchange(List.of(new Shards.Request(self, last, null))))) {
+    TransactionStep last;
+    if (undelivered != null) {
+      Dependencies decided = Dependencies.on(self, transaction.appliedIndex());
+      last = deliver(shards, id, undelivered, decided, isRemoved);
+    } else {
+      last = isRemoved.test(id.home()) ? new TransactionStep.Abort(id) : askHome(shards, self, id);
+    }
+    if (last != null && applyAll(shards, List.of(new Shards.Request(self, last, null))) != null) {
       shards.count(Shards.Event.RESOLUTION);
     }
   }
@@ -75,33 +78,52 @@ public final class Resolver {
       Shards shards,
       TransactionId id,
       SortedMap<ShardId, Effects> effects,
+      Dependencies decided,
       Predicate<ShardId> isRemoved) {
-    List<Shards.Request> commits =
-        effects.entrySet().stream()
-            .filter(each -> !isRemoved.test(each.getKey()))
-            .map(each ->
-                new Shards.Request(
-                    each.getKey(), new TransactionStep.Commit(id, each.getValue()), null))
-            .toList();
-    return commits.isEmpty() || allApplied(shards.exchange(commits))
-        ? new TransactionStep.Forget(List.of(id))
-        : null;
+    SortedMap<ShardId, TransactionStep> steps = new TreeMap<>();
+    effects.forEach((shard, own) -> {
+      if (!isRemoved.test(shard)) {
+        steps.put(shard, new TransactionStep.Commit(id, own, decided));
+      }
+    });
+    if (steps.size() < effects.size()) {
+      // A removed shard cannot name its COMMIT. That preceded the moves of its slots, so any new
+      // entries of all remaining shards come after it.
+      for (ShardId shard : shards.placement().allShards()) {
+        if (!shard.equals(id.home())) {
+          steps.putIfAbsent(shard, new TransactionStep.Forget(List.of()));
+        }
+      }
+    }
+    List<Shards.Request> requests = new ArrayList<>();
+    steps.forEach((shard, step) -> requests.add(new Shards.Request(shard, step, null)));
+    Dependencies commits = applyAll(shards, requests);
+    return commits == null ? null : new TransactionStep.Forget(List.of(id), commits);
   }
 
   private static @Nullable TransactionStep askHome(Shards shards, ShardId self, TransactionId id) {
-    List<Reply> replies =
-        shards
-            .exchange(
-                List.of(new Shards.Request(id.home(), new TransactionStep.Resolve(id, self), null)))
-            .getFirst()
-            .replies();
-    Reply outcome = replies.isEmpty() ? null : replies.getFirst();
-    return outcome instanceof Reply.Bulk effects
-        ? new TransactionStep.Commit(id, new Effects(effects.bytes()))
-        : outcome instanceof Reply.Nil ? new TransactionStep.Abort(id) : null;
+    Shards.Request resolve =
+        new Shards.Request(id.home(), new TransactionStep.Resolve(id, self), null);
+    Shards.Response response = shards.exchange(List.of(resolve)).getFirst();
+    Reply outcome = response.replies().isEmpty() ? null : response.replies().getFirst();
+    if (outcome instanceof Reply.Bulk effects) {
+      Dependencies decided = Dependencies.on(id.home(), response.index());
+      return new TransactionStep.Commit(id, new Effects(effects.bytes()), decided);
+    }
+    return outcome instanceof Reply.Nil ? new TransactionStep.Abort(id) : null;
   }
 
-  static boolean allApplied(List<Shards.Response> responses) {
-    return responses.stream().allMatch(each -> each.replies().equals(List.of(Reply.OK)));
+  /** Sends a step to each shard. Returns their entries, or null unless all have been applied. */
+  static @Nullable Dependencies applyAll(Shards shards, List<Shards.Request> requests) {
+    List<Shards.Response> responses = requests.isEmpty() ? List.of() : shards.exchange(requests);
+    SortedMap<ShardId, Long> indexes = new TreeMap<>();
+    for (int i = 0; i < responses.size(); i++) {
+      Shards.Response response = responses.get(i);
+      if (!response.replies().equals(List.of(Reply.OK))) {
+        return null;
+      }
+      indexes.put(requests.get(i).shard(), response.index());
+    }
+    return new Dependencies(indexes);
   }
 }

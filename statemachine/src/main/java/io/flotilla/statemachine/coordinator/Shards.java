@@ -2,6 +2,7 @@ package io.flotilla.statemachine.coordinator;
 
 import io.flotilla.statemachine.apply.Workspace;
 import io.flotilla.statemachine.ids.ShardId;
+import io.flotilla.statemachine.log.Dependencies;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.transactions.TransactionId;
 import io.flotilla.statemachine.transactions.TransactionStep;
@@ -42,8 +43,14 @@ public interface Shards {
    *
    * @param replies those of its first steps, in order; never a {@link Reply.Forwarding}
    * @param failure null if every step has a reply
+   * @param index an applied index of the shard that includes the logged step; 0 if there is none
    */
-  record Response(List<Reply> replies, @Nullable Failure failure) {}
+  record Response(List<Reply> replies, @Nullable Failure failure, long index) {
+    /** A response without a log index. */
+    public Response(List<Reply> replies, @Nullable Failure failure) {
+      this(replies, failure, 0);
+    }
+  }
 
   /** The current placement. */
   Placement placement();
@@ -58,9 +65,10 @@ public interface Shards {
   /**
    * Ends an attempt.
    *
-   * @param forget whether its commit record must be dropped, which may happen later or not at all
+   * @param commits null unless its commit record must be dropped after these COMMITs, which may
+   *     happen later or not at all
    */
-  void end(TransactionId id, boolean forget);
+  void end(TransactionId id, @Nullable Dependencies commits);
 
   /**
    * Sends the requests in parallel, again after a failover, and waits for all responses, which are

@@ -146,8 +146,16 @@ public sealed interface BatchItem {
 
   /**
    * Reference to a command or transaction that was sent ahead in chunks. From feature level 2 on.
+   *
+   * @param after repeats the dependencies of a transaction step, so that they can be read without
+   *     its chunks
    */
-  record Chunked(long chunkedId) implements BatchItem {
+  record Chunked(long chunkedId, Dependencies after) implements BatchItem {
+    /** A reference to anything without dependencies. */
+    public Chunked(long chunkedId) {
+      this(chunkedId, Dependencies.NONE);
+    }
+
     /** Unused: the effective permissions are encoded in the chunks. */
     @Override
     public Permissions caller() {

@@ -218,7 +218,12 @@ public final class EntryCodec {
       }
       case BatchItem.Chunked chunked ->
           sink.varint(FACTS)
-              .block(ItemFacts.newBuilder().setParcel(chunked.chunkedId()).build().toByteArray());
+              .block(
+                  ItemFacts.newBuilder()
+                      .setParcel(chunked.chunkedId())
+                      .addAllAfter(chunked.after().toProto())
+                      .build()
+                      .toByteArray());
       case BatchItem.Forwarded forwarded -> encodeForwarded(forwarded, sink, blocks);
       case BatchItem.LocalRead read -> {}
     }
@@ -371,7 +376,8 @@ public final class EntryCodec {
       }
       ItemFacts facts = facts(encodedFacts);
       if (facts.getParcel() != 0) {
-        return new BatchItem.Chunked(facts.getParcel());
+        return new BatchItem.Chunked(
+            facts.getParcel(), Dependencies.fromProto(facts.getAfterList()));
       }
       overLimit = facts.getOverLimit();
       migrationRun = facts.getMigrationRun();

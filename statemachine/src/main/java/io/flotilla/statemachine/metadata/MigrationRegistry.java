@@ -131,7 +131,12 @@ final class MigrationRegistry {
     }
     operations.decided(existing, request);
     migrations.put(
-        request.getId(), existing.toBuilder().setPhase(requested).setEpoch(shards.epoch()).build());
+        request.getId(),
+        existing.toBuilder()
+            .setPhase(requested)
+            .setEpoch(shards.epoch())
+            .setFreezeIndex(request.getFreezeIndex())
+            .build());
     return results.applied(index);
   }
 

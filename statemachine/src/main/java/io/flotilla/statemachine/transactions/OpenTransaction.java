@@ -11,6 +11,7 @@ import org.jspecify.annotations.Nullable;
  * @param undelivered for a commit record, the effects of the other shards; null while it holds
  *     locks
  * @param activity changes whenever this replica receives a message from the coordinator
+ * @param appliedIndex the last entry that this state reflects
  */
 public record OpenTransaction(
     TransactionId id,
@@ -18,4 +19,5 @@ public record OpenTransaction(
     int lockedKeys,
     boolean wholeShard,
     @Nullable SortedMap<ShardId, Effects> undelivered,
-    long activity) {}
+    long activity,
+    long appliedIndex) {}

@@ -14,6 +14,7 @@ import io.flotilla.statemachine.command.RedisErrors;
 import io.flotilla.statemachine.datatypes.DataType;
 import io.flotilla.statemachine.ids.ShardId;
 import io.flotilla.statemachine.log.BatchItem;
+import io.flotilla.statemachine.log.Dependencies;
 import io.flotilla.statemachine.transactions.TransactionStep.Kind;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -36,15 +37,16 @@ import org.jspecify.annotations.Nullable;
  *   fields   := kind:u8, and then for
  *     LOCK        id flags:u8 count key* count (key token:signed)*
  *                 flags: 1 whole shard, 2 waits, 4 avoids blocked clients, 8 may grow
- *     DECIDE      id count shard*          effects: the home's, then those of each shard
- *     COMMIT      id                       effects: one
+ *     DECIDE      id count shard* [after]  effects: the home's, then those of each shard
+ *     COMMIT      id [after]               effects: one
  *     ABORT       id
  *     RESOLVE     id shard
- *     FORGET      count id*
+ *     FORGET      count id* [after]
  *     AWAIT       type:block count key* count position:u64*
  *     EVALUATE    hasId:u8 [id] sequence restarts:u8 maxReplyBytes count operation*
  *     KEEP_ALIVE  count id*
  *   id := shard sender counter      shard := byte[20]      key := database:u8 block
+ *   after := (shard index)+
  * </pre>
  */
 public final class StepCodec {
@@ -83,6 +85,21 @@ public final class StepCodec {
   public static @Nullable Kind kindOf(BatchItem item) {
     BatchItem inner = item instanceof BatchItem.Forwarded forwarded ? forwarded.item() : item;
     return inner instanceof BatchItem.Single single ? kindOf(single.argv()) : null;
+  }
+
+  /** The dependencies of the step that a logged item carries; none for any other item. */
+  public static Dependencies dependenciesOf(BatchItem item) {
+    if (item instanceof BatchItem.Chunked chunked) {
+      return chunked.after();
+    }
+    if (item instanceof BatchItem.Forwarded forwarded
+        && forwarded.item() instanceof BatchItem.Single single) {
+      Kind kind = kindOf(single.argv());
+      if (kind == Kind.DECIDE || kind == Kind.COMMIT || kind == Kind.FORGET) {
+        return decode(single.argv()).after();
+      }
+    }
+    return Dependencies.NONE;
   }
 
   /** Whether the step is an evaluation without a transaction ID. */
@@ -139,6 +156,7 @@ public final class StepCodec {
         writeAll(evaluate.operations(), sink, operation -> write(operation, sink));
       }
     }
+    step.after().indexes().forEach((shard, index) -> write(shard, sink).varint(index));
     byte[][] argv = new byte[2 + effects.size()][];
     Arrays.setAll(
         argv, i -> i == 0 ? NAME : i == 1 ? sink.toByteArray() : effects.get(i - 2).bytes());
@@ -155,12 +173,12 @@ public final class StepCodec {
         SortedMap<ShardId, Effects> others = new TreeMap<>();
         list(source, () -> shard(source))
             .forEach(shard -> others.put(shard, new Effects(argv[3 + others.size()])));
-        yield new TransactionStep.Decide(id, new Effects(argv[2]), others);
+        yield new TransactionStep.Decide(id, new Effects(argv[2]), others, after(source));
       }
-      case COMMIT -> new TransactionStep.Commit(id(source), new Effects(argv[2]));
+      case COMMIT -> new TransactionStep.Commit(id(source), new Effects(argv[2]), after(source));
       case ABORT -> new TransactionStep.Abort(id(source));
       case RESOLVE -> new TransactionStep.Resolve(id(source), shard(source));
-      case FORGET -> new TransactionStep.Forget(list(source, () -> id(source)));
+      case FORGET -> new TransactionStep.Forget(list(source, () -> id(source)), after(source));
       case KEEP_ALIVE -> new TransactionStep.KeepAlive(list(source, () -> id(source)));
       case AWAIT ->
           new TransactionStep.Await(
@@ -173,6 +191,14 @@ public final class StepCodec {
               source.varint(),
               list(source, () -> operation(source)));
     };
+  }
+
+  private static Dependencies after(ByteSource source) {
+    SortedMap<ShardId, Long> indexes = new TreeMap<>();
+    while (source.remaining() > 0) {
+      indexes.put(shard(source), source.varint());
+    }
+    return new Dependencies(indexes);
   }
 
   private static TransactionStep lock(ByteSource source) {

@@ -4,6 +4,7 @@ import io.flotilla.statemachine.command.DatabaseKey;
 import io.flotilla.statemachine.datatypes.DataType;
 import io.flotilla.statemachine.ids.ShardId;
 import io.flotilla.statemachine.log.BatchItem;
+import io.flotilla.statemachine.log.Dependencies;
 import java.util.List;
 import java.util.SortedMap;
 import org.jspecify.annotations.Nullable;
@@ -50,6 +51,11 @@ public sealed interface TransactionStep {
 
   Kind kind();
 
+  /** The entries of other shards that a recovery must include with this step. */
+  default Dependencies after() {
+    return Dependencies.NONE;
+  }
+
   /**
    * Locks all of the keys or none, and removes those that have expired. An attempt may lock further
    * keys later. Replies with {@link StepResult.Locked} or a {@link StepResult.Refusal}.
@@ -78,17 +84,34 @@ public sealed interface TransactionStep {
   /**
    * Commits the transaction at its home: stores the other shards' effects as a commit record,
    * replays its own and unlocks. Replies OK, or {@link StepResult.Refusal#LOCKS_LOST}.
+   *
+   * @param after the last LOCK of each other shard
    */
-  record Decide(TransactionId id, Effects own, SortedMap<ShardId, Effects> others)
+  record Decide(
+      TransactionId id, Effects own, SortedMap<ShardId, Effects> others, Dependencies after)
       implements TransactionStep {
+    /** A step without dependencies. */
+    public Decide(TransactionId id, Effects own, SortedMap<ShardId, Effects> others) {
+      this(id, own, others, Dependencies.NONE);
+    }
+
     @Override
     public Kind kind() {
       return Kind.DECIDE;
     }
   }
 
-  /** Replays the effects and unlocks. Does nothing without the transaction's locks. */
-  record Commit(TransactionId id, Effects effects) implements TransactionStep {
+  /**
+   * Replays the effects and unlocks. Does nothing without the transaction's locks.
+   *
+   * @param after the DECIDE
+   */
+  record Commit(TransactionId id, Effects effects, Dependencies after) implements TransactionStep {
+    /** A step without dependencies. */
+    public Commit(TransactionId id, Effects effects) {
+      this(id, effects, Dependencies.NONE);
+    }
+
     @Override
     public Kind kind() {
       return Kind.COMMIT;
@@ -114,8 +137,17 @@ public sealed interface TransactionStep {
     }
   }
 
-  /** Drops commit records whose effects have been applied everywhere. */
-  record Forget(List<TransactionId> ids) implements TransactionStep {
+  /**
+   * Drops commit records whose effects have been applied everywhere.
+   *
+   * @param after their COMMITs
+   */
+  record Forget(List<TransactionId> ids, Dependencies after) implements TransactionStep {
+    /** A step without dependencies. */
+    public Forget(List<TransactionId> ids) {
+      this(ids, Dependencies.NONE);
+    }
+
     @Override
     public Kind kind() {
       return Kind.FORGET;

@@ -185,8 +185,8 @@ final class CoordinatorTest {
   void resolverWaitsForOneSecondOfSilence() {
     TransactionId id = new TransactionId(cluster.members.getFirst().id, 1, 1);
     Resolver resolver = new Resolver();
-    List<OpenTransaction> first = List.of(new OpenTransaction(id, 0, 1, false, null, 1));
-    List<OpenTransaction> keptAlive = List.of(new OpenTransaction(id, 0, 1, false, null, 2));
+    List<OpenTransaction> first = List.of(new OpenTransaction(id, 0, 1, false, null, 1, 9));
+    List<OpenTransaction> keptAlive = List.of(new OpenTransaction(id, 0, 1, false, null, 2, 9));
     assertThat(resolver.overdue(first, 0)).isEmpty();
     assertThat(resolver.overdue(keptAlive, 900)).isEmpty();
     assertThat(resolver.overdue(keptAlive, 1899)).isEmpty();

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.flotilla.statemachine.apply.Workspace;
 import io.flotilla.statemachine.ids.ShardId;
+import io.flotilla.statemachine.log.Dependencies;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.transactions.TransactionId;
 import io.flotilla.statemachine.transactions.TransactionStep;
@@ -134,11 +135,11 @@ final class SimulatedClient implements Shards {
   }
 
   @Override
-  public void end(TransactionId id, boolean forget) {
-    if (forget && !killed) {
+  public void end(TransactionId id, @Nullable Dependencies commits) {
+    if (commits != null && !killed) {
       cluster.send(
           this,
-          new Request(id.home(), new TransactionStep.Forget(List.of(id)), null),
+          new Request(id.home(), new TransactionStep.Forget(List.of(id), commits), null),
           response -> {});
     }
   }

@@ -122,6 +122,11 @@ public final class SimulatedCluster implements Placement, AutoCloseable {
   }
 
   @Override
+  public List<ShardId> allShards() {
+    return shards();
+  }
+
+  @Override
   public int assignedSlots() {
     return HashSlot.COUNT;
   }
@@ -272,7 +277,8 @@ public final class SimulatedCluster implements Placement, AutoCloseable {
     }
     return replies.getFirst() instanceof Reply.Forwarding
         ? lost()
-        : new Shards.Response(replies, null);
+        : new Shards.Response(
+            replies, null, message.item == null ? 0 : shard.leader.appliedIndex());
   }
 
   // ---------------------------------------------------------------- slot moves

@@ -10,6 +10,7 @@ import io.flotilla.statemachine.datatypes.DataType;
 import io.flotilla.statemachine.ids.ShardId;
 import io.flotilla.statemachine.keyspace.NotificationClass;
 import io.flotilla.statemachine.log.BatchItem;
+import io.flotilla.statemachine.log.Dependencies;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
@@ -66,6 +67,13 @@ final class StepCodecTest {
         new TransactionStep.Decide(ID, Effects.NONE, new TreeMap<>(Map.of(OTHER, effects))),
         "01<home>040501<other>  " + call);
     assertEncoding(new TransactionStep.Commit(ID, effects), "02<home>0405 " + call);
+    Dependencies after = Dependencies.on(OTHER, 9).and(Dependencies.on(HOME, 128));
+    assertEncoding(
+        new TransactionStep.Decide(ID, Effects.NONE, new TreeMap<>(), after),
+        "01<home>040500<home>8001<other>09 ");
+    assertEncoding(
+        new TransactionStep.Commit(ID, Effects.NONE, after), "02<home>0405<home>8001<other>09 ");
+    assertEncoding(new TransactionStep.Forget(List.of(), after), "0500<home>8001<other>09");
     assertEncoding(new TransactionStep.Abort(ID), "03<home>0405");
     assertEncoding(new TransactionStep.Resolve(ID, OTHER), "04<home>0405<other>");
     assertEncoding(new TransactionStep.Forget(List.of(ID)), "0501<home>0405");
