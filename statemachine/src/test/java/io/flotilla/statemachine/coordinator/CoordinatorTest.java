@@ -6,6 +6,7 @@ import static io.flotilla.statemachine.transactions.TransactionStep.Kind.DECIDE;
 import static io.flotilla.statemachine.transactions.TransactionStep.Kind.EVALUATE;
 import static io.flotilla.statemachine.transactions.TransactionStep.Kind.FORGET;
 import static io.flotilla.statemachine.transactions.TransactionStep.Kind.LOCK;
+import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
@@ -14,6 +15,7 @@ import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.command.DeterministicRandom;
 import io.flotilla.statemachine.coordinator.CoordinatedRequest.Kind;
 import io.flotilla.statemachine.log.BatchItem;
+import io.flotilla.statemachine.log.Dependencies;
 import io.flotilla.statemachine.log.EntryBudget;
 import io.flotilla.statemachine.log.LogEntry;
 import io.flotilla.statemachine.reply.Reply;
@@ -179,6 +181,25 @@ final class CoordinatorTest {
             Coordinator.Outcome.Failed.class,
             failed -> assertThat(failed.failure()).isEqualTo(Shards.Failure.UNKNOWN));
     assertThat(cluster.sent).doesNotContain(ABORT);
+  }
+
+  @Test
+  void forgetComesAfterAllRemainingShardsIfOneWithEffectsWasRemoved() {
+    SimulatedShard home = cluster.ownerOf("a");
+    SimulatedShard removed = cluster.ownerOf("b");
+    SimulatedShard heir = cluster.ownerOf("c");
+    cluster.start("MSET a 1 b 2");
+    cluster.deliverUnless(message -> message.kind() == FORGET);
+    cluster.inFlight.clear();
+    cluster.removed.add(removed.id);
+
+    cluster.resolve(home);
+    cluster.deliverUnless(message -> message.request.shard().equals(home.id));
+
+    assertThat(requireNonNull(cluster.inFlight.getFirst().request.logged()).after())
+        .isEqualTo(Dependencies.on(heir.id, heir.leader.appliedIndex()));
+    cluster.deliverAll();
+    assertThat(cluster.hasOpenTransactions()).isFalse();
   }
 
   @Test

@@ -12,6 +12,7 @@ import io.flotilla.statemachine.bytes.SlotSet;
 import io.flotilla.statemachine.command.Scope;
 import io.flotilla.statemachine.ids.ShardId;
 import io.flotilla.statemachine.log.BatchItem;
+import io.flotilla.statemachine.log.Dependencies;
 import io.flotilla.statemachine.log.EntryCodec;
 import io.flotilla.statemachine.log.LogEntry;
 import io.flotilla.statemachine.reply.Reply;
@@ -80,6 +81,9 @@ public final class SimulatedCluster implements Placement, AutoCloseable {
   final List<SimulatedClient> clients = new ArrayList<>();
   final Deque<Workspace> workspaces = new ArrayDeque<>();
 
+  /** The shards that resolvers take as removed. */
+  final Set<ShardId> removed = new TreeSet<>();
+
   /** The kinds of all steps that were sent, in order. */
   final List<TransactionStep.Kind> sent = new ArrayList<>();
 
@@ -123,7 +127,7 @@ public final class SimulatedCluster implements Placement, AutoCloseable {
 
   @Override
   public List<ShardId> allShards() {
-    return shards();
+    return shards().stream().filter(each -> !removed.contains(each)).toList();
   }
 
   @Override
@@ -183,7 +187,7 @@ public final class SimulatedCluster implements Placement, AutoCloseable {
   void resolve(SimulatedShard shard) {
     for (OpenTransaction open : shard.leader.transactions().open()) {
       new SimulatedClient(this)
-          .start(client -> Resolver.resolve(client, shard.id, open, removed -> false));
+          .start(client -> Resolver.resolve(client, shard.id, open, removed::contains));
     }
   }
 
@@ -305,17 +309,24 @@ public final class SimulatedCluster implements Placement, AutoCloseable {
       }
       long epoch = exporter.equals(from.leader) && copy(export, to, number) ? number + 1 : 0;
       exporter.moves().endExport();
-      for (SimulatedShard each : List.of(to, from)) {
-        each.apply(
-            new LogEntry.Move(
-                each.nowMillis,
-                step.setFinish(MoveStep.Finish.newBuilder().setEpoch(epoch)).build()));
-      }
+      finish(to, number, epoch, from);
+      finish(from, number, epoch, to);
       owners[slot] = epoch == 0 ? from : to;
       separatesSlots = false;
       wake();
       return true;
     };
+  }
+
+  private static void finish(SimulatedShard shard, long number, long epoch, SimulatedShard other) {
+    MoveStep.Finish.Builder finish = MoveStep.Finish.newBuilder().setEpoch(epoch);
+    if (epoch != 0) {
+      finish.addAllAfter(
+          Dependencies.on(other.id, other.leader.moves().status(number).getIndex()).toProto());
+    }
+    shard.apply(
+        new LogEntry.Move(
+            shard.nowMillis, MoveStep.newBuilder().setNumber(number).setFinish(finish).build()));
   }
 
   private static boolean copy(SlotExport export, SimulatedShard to, long number) {

@@ -36,11 +36,14 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.function.Consumer;
 import java.util.stream.Stream;
 
 /** A shard of two replicas whose log commits at once. The follower applies what the log encodes. */
 public final class SimulatedShard {
   static final CommandTable TABLE = new CommandTable(CommandGroups.ALL);
+  static final SipHash HASH = new SipHash(1, 2);
+  static final long SEED = 7;
   private static final NodeId NODE = new NodeId("ab".repeat(20));
 
   final ShardId id;
@@ -55,6 +58,7 @@ public final class SimulatedShard {
   ShardStateMachine leader;
   long nowMillis = 1_700_000_000_000L;
   EntryBudget budget = EntryBudget.UNLIMITED;
+  Consumer<SimulatedArchive.Logged> onLogged = entry -> {};
 
   private final List<String> digests = new ArrayList<>();
   private ShardStateMachine follower;
@@ -67,7 +71,7 @@ public final class SimulatedShard {
     leader = newReplica();
     follower = newReplica();
     observeLeader();
-    apply(new LogEntry.Genesis(nowMillis, new SipHash(1, 2)));
+    apply(new LogEntry.Genesis(nowMillis, HASH));
     apply(new LogEntry.Raise(nowMillis, FeatureLevel.NEWEST));
     apply(new LogEntry.Own(nowMillis, List.of(new LogEntry.SlotRange(firstSlot, lastSlot, 1))));
     apply(new LogEntry.OpenSender(nowMillis, NODE, 1));
@@ -80,7 +84,7 @@ public final class SimulatedShard {
   }
 
   private ShardStateMachine newReplica() {
-    return new ShardStateMachine(TABLE, 7, check -> digests.add(check.digest()));
+    return new ShardStateMachine(TABLE, SEED, check -> digests.add(check.digest()));
   }
 
   private void observeLeader() {
@@ -112,7 +116,9 @@ public final class SimulatedShard {
   /** Applies an entry on both replicas, and returns the leader's replies. */
   public Reply[] apply(LogEntry entry) {
     index++;
-    follower.apply(term, index, EntryCodec.decode(ByteBuffer.wrap(EntryCodec.encode(entry))));
+    LogEntry logged = EntryCodec.decode(ByteBuffer.wrap(EntryCodec.encode(entry)));
+    onLogged.accept(new SimulatedArchive.Logged(this, term, index, logged));
+    follower.apply(term, index, logged);
     follower.effects().release();
     Reply[] replies = leader.apply(term, index, entry);
     leader.effects().release();
@@ -176,16 +182,20 @@ public final class SimulatedShard {
 
   /** Replaces the follower with one that installs the leader's snapshot. */
   void rebuildFollower() {
-    ByteArrayOutputStream bytes = new ByteArrayOutputStream();
-    leader.beginSnapshot(bytes::writeBytes);
-    finishScans(leader);
     follower = newReplica();
     try {
-      follower.restore(new ByteArrayInputStream(bytes.toByteArray()));
+      follower.restore(new ByteArrayInputStream(snapshot(leader)));
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
     observeLeader();
+  }
+
+  static byte[] snapshot(ShardStateMachine replica) {
+    ByteArrayOutputStream bytes = new ByteArrayOutputStream();
+    replica.beginSnapshot(bytes::writeBytes);
+    finishScans(replica);
+    return bytes.toByteArray();
   }
 
   void assertReplicasAgree() {
