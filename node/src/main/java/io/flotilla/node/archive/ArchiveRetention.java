@@ -90,10 +90,11 @@ public final class ArchiveRetention {
       }
       storeMillis = Math.max(storeMillis, object.modifiedMillis());
       firstSegmentEnds.merge(groupId, segment.lastIndex(), Math::min);
+      // A time after the upload is wrong, and would suspend retention until it arrives.
+      long time = Math.min(segment.timeMillis(), object.modifiedMillis());
       for (StoredBase base : bases) {
-        // A time in the future is wrong, and would suspend retention until it arrives.
-        if (segment.lastIndex() <= base.indexOf(groupId) && segment.timeMillis() <= callerMillis) {
-          contentMillis.merge(base.timeMillis(), segment.timeMillis(), Math::max);
+        if (segment.lastIndex() <= base.indexOf(groupId)) {
+          contentMillis.merge(base.timeMillis(), time, Math::max);
         }
       }
     }

@@ -5,6 +5,7 @@ import java.time.Instant;
 import java.time.ZoneOffset;
 import java.time.format.DateTimeFormatter;
 import java.time.format.DateTimeParseException;
+import java.time.format.ResolverStyle;
 import java.util.Locale;
 import java.util.Optional;
 import java.util.regex.Matcher;
@@ -26,7 +27,9 @@ public record ArchiveKeys(String clusterId) {
   private static final String MANIFEST = "manifest";
   private static final String FLUSH_SUFFIX = ".flush";
   private static final DateTimeFormatter TIME =
-      DateTimeFormatter.ofPattern("uuuuMMdd'T'HHmmss.SSS'Z'", Locale.ROOT).withZone(ZoneOffset.UTC);
+      DateTimeFormatter.ofPattern("uuuuMMdd'T'HHmmss.SSS'Z'", Locale.ROOT)
+          .withZone(ZoneOffset.UTC)
+          .withResolverStyle(ResolverStyle.STRICT);
   private static final String TIME_GROUP = "(\\d{8}T\\d{6}\\.\\d{3}Z)";
   private static final Pattern BASE =
       Pattern.compile(TIME_GROUP + "/(" + MANIFEST + "|[^/]+\\.\\d{6,9})");

@@ -95,6 +95,9 @@ public final class ArchiveObjects {
       if (inflater.inflate(content) != length) {
         throw new CorruptObjectException(key, "is corrupt: its content is too short");
       }
+      if (inflater.inflate(new byte[1]) > 0) {
+        throw new CorruptObjectException(key, "is corrupt: its content is too long");
+      }
       return content;
     } catch (DataFormatException e) {
       throw new CorruptObjectException(key, "is corrupt: " + e.getMessage());
