@@ -36,6 +36,7 @@
     <maven.compiler.release>21</maven.compiler.release>
 
     <!-- Runtime libraries. docs/decisions/0002-libraries.md explains each choice. -->
+    <aws-sdk.version>2.59.7</aws-sdk.version>
     <bouncycastle.version>1.87</bouncycastle.version>
     <grpc.version>1.83.1</grpc.version>
     <hash4j.version>0.31.0</hash4j.version>
@@ -93,7 +94,7 @@
     <!-- The same for the tagged tests of the node module, whose clusters run inside the test JVM. -->
     <tests.node.forks>${tests.forks}</tests.node.forks>
     <!-- -UsePerfData: a JVM would otherwise keep a file in the system's temporary directory, and leave it there when killed. -->
-    <tests.jvm>-XX:+UseSerialGC -XX:-UsePerfData --enable-native-access=ALL-UNNAMED -Djava.awt.headless=true</tests.jvm>
+    <tests.jvm>-XX:+UseSerialGC -XX:-UsePerfData --enable-native-access=ALL-UNNAMED -Djava.awt.headless=true -Daws.disableEc2Metadata=true</tests.jvm>
     <tests.jit>-XX:+TieredCompilation</tests.jit>
     <!-- bin/test points this into the checkout. -->
     <tests.tmp>${java.io.tmpdir}</tests.tmp>
@@ -171,6 +172,13 @@
         <groupId>org.slf4j</groupId>
         <artifactId>slf4j-bom</artifactId>
         <version>${slf4j.version}</version>
+        <type>pom</type>
+        <scope>import</scope>
+      </dependency>
+      <dependency>
+        <groupId>software.amazon.awssdk</groupId>
+        <artifactId>bom</artifactId>
+        <version>${aws-sdk.version}</version>
         <type>pom</type>
         <scope>import</scope>
       </dependency>

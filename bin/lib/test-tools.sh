@@ -25,6 +25,18 @@ newest_redis() {
   printf '%s\n' "$1/bin/redis-server"
 }
 
+# require_seaweedfs DIR: succeeds if SeaweedFS's weed is on the PATH. Otherwise it adds the one in DIR, which it first installs from
+# conda-forge if that is allowed. Needs micromamba.
+require_seaweedfs() {
+  ! command -v weed >/dev/null || return 0
+  if [ ! -x "$1/bin/weed" ]; then
+    [ "${FLOTILLA_INSTALL-}" = yes ] && command -v micromamba >/dev/null || return 1
+    echo 'Installing SeaweedFS.'
+    micromamba create -q -y -p "$1" -c conda-forge 'seaweedfs=4.18' || return 1
+  fi
+  export PATH="$PATH:$1/bin"
+}
+
 # porcupine_data DIR: downloads Porcupine's recorded histories into DIR, once, and prints their directory.
 porcupine_data() {
   local repository=https://github.com/anishathalye/porcupine commit=55508eb201b314c218d7e8412c3ea4b9499a5f53

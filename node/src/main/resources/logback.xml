@@ -26,4 +26,6 @@
   <logger name="org.apache.ratis.grpc.server" level="ERROR"/>
   <logger name="io.netty" level="WARN"/>
   <logger name="io.grpc" level="WARN"/>
+  <!-- Its messages can contain credentials. Flotilla reports each failed call itself. -->
+  <logger name="software.amazon.awssdk" level="OFF"/>
 </configuration>

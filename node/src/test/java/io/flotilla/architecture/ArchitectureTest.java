@@ -95,6 +95,7 @@ final class ArchitectureTest {
   private static final List<Library> LIBRARIES =
       List.of(
           new Library("Ratis", List.of("org.apache.ratis.."), List.of("raft")),
+          new Library("AWS SDK", List.of("software.amazon.."), List.of("archive.store")),
           new Library("Netty", List.of("io.netty.."), List.of("resp", "peer", "tls")),
           new Library("gRPC", List.of("io.grpc.."), List.of("admin", "rpc", "consistency", "tls")));
 

@@ -106,7 +106,7 @@ public sealed interface ArchiveUrl {
     if (Pattern.matches("(.*/)?\\.\\.?(/.*)?", prefix)) {
       throw invalid("has . or .. in its prefix");
     }
-    if (prefix.contains("&") && prefix.contains("=")) {
+    if (Pattern.matches(".*(&.*|endpoint|region)=.*", prefix)) {
       throw invalid("needs a ? before its first option");
     }
     return prefix;

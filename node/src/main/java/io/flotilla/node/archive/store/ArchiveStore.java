@@ -35,7 +35,7 @@ public interface ArchiveStore extends Closeable {
   private static ArchiveStore open(String url, boolean mayCreate) {
     return switch (ArchiveUrl.parse(url)) {
       case ArchiveUrl.Directory directory -> new DirectoryStore(directory.path(), mayCreate);
-      case ArchiveUrl.S3 bucket -> throw new IllegalArgumentException("unsupported: " + bucket);
+      case ArchiveUrl.S3 bucket -> new S3Store(bucket);
     };
   }
 

@@ -10,6 +10,10 @@ final class ObjectKeys {
 
   private ObjectKeys() {}
 
+  static boolean isKey(String text) {
+    return KEY.matcher(text).matches();
+  }
+
   static String checkKey(String key) {
     return check(key, KEY);
   }

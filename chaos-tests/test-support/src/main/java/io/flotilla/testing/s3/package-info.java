@@ -1,0 +1,5 @@
+/** An S3-compatible store for tests. */
+@NullMarked
+package io.flotilla.testing.s3;
+
+import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,128 @@
+package io.flotilla.node.archive.store;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatIOException;
+
+import com.sun.net.httpserver.HttpServer;
+import io.flotilla.proto.text.ArchiveUrl;
+import io.flotilla.testing.TestPorts;
+import io.flotilla.testing.TestTimeouts;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.net.InetSocketAddress;
+import java.net.Socket;
+import java.nio.channels.ServerSocketChannel;
+import java.nio.channels.SocketChannel;
+import java.time.Duration;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import software.amazon.awssdk.auth.credentials.AwsBasicCredentials;
+import software.amazon.awssdk.auth.credentials.AwsCredentialsProvider;
+import software.amazon.awssdk.auth.credentials.AwsCredentialsProviderChain;
+import software.amazon.awssdk.auth.credentials.StaticCredentialsProvider;
+import software.amazon.awssdk.auth.credentials.SystemPropertyCredentialsProvider;
+
+/** The failures that SeaweedFS does not produce, from servers in this JVM. */
+final class S3FailureTest {
+  private static final String ACCESS_KEY = "TESTACCESSKEY";
+  private static final AwsCredentialsProvider CREDENTIALS =
+      StaticCredentialsProvider.create(AwsBasicCredentials.create(ACCESS_KEY, "secret"));
+
+  @BeforeAll
+  static void disableInstanceMetadata() {
+    System.setProperty("aws.disableEc2Metadata", "true");
+  }
+
+  @ParameterizedTest
+  @CsvSource(
+      delimiter = '|',
+      textBlock =
+          """
+          301 | PermanentRedirect            | put region=eu-west-1 in the URL
+          400 | AuthorizationHeaderMalformed | put region=eu-west-1 in the URL
+          400 | ExpiredToken                 | the session token is invalid or has expired
+          403 | AccessDenied                 | s3:ListBucket
+          507 | Other                        | the store is full (HTTP 507 Other)
+          404 | ''                           | does not seem to be an S3 service
+          200 | ''                           | the response is not an S3 listing
+          """)
+  void replyIsExplainedAndNotQuoted(int status, String code, String problem) throws IOException {
+    String error = "<Error><Code>" + code + "</Code><Message>" + ACCESS_KEY + "</Message></Error>";
+    byte[] body = (code.isEmpty() ? "<html></html>" : error).getBytes(UTF_8);
+    HttpServer server = HttpServer.create(new InetSocketAddress("127.0.0.1", 0), 0);
+    server.createContext(
+        "/",
+        exchange -> {
+          exchange.getResponseHeaders().add("x-amz-bucket-region", "eu-west-1");
+          exchange.sendResponseHeaders(status, body.length);
+          exchange.getResponseBody().write(body);
+          exchange.close();
+        });
+    server.start();
+    try (ArchiveStore store = open(server.getAddress().getPort(), CREDENTIALS)) {
+      assertThatIOException()
+          .isThrownBy(() -> store.list("c/"))
+          .withMessageContaining(problem)
+          .withMessageNotContaining(ACCESS_KEY)
+          .withNoCause();
+    } finally {
+      server.stop(0);
+    }
+  }
+
+  @Test
+  void unreachableEndpointIsNamed() {
+    int port = TestPorts.one();
+    try (ArchiveStore store = open(port, CREDENTIALS)) {
+      assertThatIOException()
+          .isThrownBy(() -> store.get("c/a"))
+          .withMessageContainingAll("127.0.0.1:" + port, "unreachable: Connection refused");
+    }
+  }
+
+  @Test
+  void absenceOfCredentialsIsNamed() {
+    AwsCredentialsProvider none =
+        AwsCredentialsProviderChain.of(SystemPropertyCredentialsProvider.create());
+    try (ArchiveStore store = open(TestPorts.one(), none)) {
+      assertThatIOException()
+          .isThrownBy(() -> store.get("c/a"))
+          .withMessageContaining("no credentials were found");
+    }
+  }
+
+  @Test
+  void uploadToAStoreThatStoppedReadingEndsAndClosesItsConnection() throws IOException {
+    byte[] content = new byte[32 << 20];
+    S3Store.Limits limits = new S3Store.Limits(Duration.ofSeconds(1), Long.MAX_VALUE, 1000);
+    try (ServerSocketChannel hung =
+            ServerSocketChannel.open().bind(new InetSocketAddress("127.0.0.1", 0));
+        ArchiveStore store = new S3Store(url(hung.socket().getLocalPort()), CREDENTIALS, limits)) {
+      hung.configureBlocking(false);
+      // On a busy host, the first calls can time out before they connect.
+      SocketChannel connection;
+      do {
+        assertThatIOException()
+            .isThrownBy(() -> store.put("c/a", content))
+            .withMessageContaining("did not respond in 1 s");
+        connection = hung.accept();
+      } while (connection == null);
+      try (Socket accepted = connection.socket()) {
+        accepted.setSoTimeout((int) TestTimeouts.WAIT.toMillis());
+        assertThat(accepted.getInputStream().transferTo(OutputStream.nullOutputStream()))
+            .isLessThan(content.length);
+      }
+    }
+  }
+
+  private static ArchiveStore open(int port, AwsCredentialsProvider credentials) {
+    return new S3Store(url(port), credentials, S3Store.Limits.DEFAULT);
+  }
+
+  private static ArchiveUrl.S3 url(int port) {
+    return new ArchiveUrl.S3("bucket", "", "http://127.0.0.1:" + port, "");
+  }
+}
