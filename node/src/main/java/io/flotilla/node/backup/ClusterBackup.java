@@ -6,23 +6,17 @@ import io.flotilla.proto.admin.BackupPhase;
 import io.flotilla.proto.admin.BackupProgress;
 import io.flotilla.proto.admin.BackupReport;
 import io.flotilla.proto.admin.BackupRequest;
-import io.flotilla.proto.admin.BackupShard;
 import io.flotilla.proto.metadata.Library;
 import io.flotilla.proto.metadata.MetadataState;
-import io.flotilla.proto.metadata.Setting;
 import io.flotilla.proto.metadata.Shard;
-import io.flotilla.proto.metadata.User;
 import io.flotilla.proto.nodes.CutCount;
-import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.rdb.RdbFileWriter;
 import io.flotilla.statemachine.rdb.RdbVersion;
 import java.io.IOException;
 import java.security.SecureRandom;
 import java.time.Duration;
-import java.util.Collections;
 import java.util.List;
 import java.util.Set;
-import java.util.TreeSet;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
@@ -235,83 +229,24 @@ public final class ClusterBackup {
   // ---------------------------------------------------------------- file
 
   private void write(ClusterSnapshot snapshot) throws BackupException {
-    MetadataState metadata = state.get();
-    long keys = 0;
-    long keysWithTtl = 0;
-    RdbVersion rdb = RdbVersion.REDIS_7_0;
-    TreeSet<String> modules = new TreeSet<>();
-    for (ClusterSnapshot.Part part : snapshot.parts()) {
-      modules.addAll(part.count.getModulesList());
-      keys += part.count.getKeys();
-      keysWithTtl += part.count.getKeysWithDeadline();
-      rdb = Collections.max(List.of(rdb, LocalBackupSnapshots.requiredVersion(part.count)));
-    }
-    BackupReport.Builder report =
-        BackupReport.newBuilder()
-            .setClusterId(metadata.getClusterId())
-            .setCutMillis(snapshot.snapshotMillis())
-            .setRdbVersion(rdb.number)
-            .setOldestRedis(rdb.oldestRedis)
-            .addAllModules(modules)
-            .setKeys(keys)
-            .setSettings(metadata.getSettingsCount())
-            .setUsers(metadata.getUsersCount())
-            .setLibraries(metadata.getLibrariesCount());
     ChunkBuffer chunks =
         new ChunkBuffer(bytes -> output.accept(BackupPart.newBuilder().setData(bytes).build()));
-    RdbFileWriter file = new RdbFileWriter(chunks);
-    file.begin(rdb.number);
-    writeAuxFields(file, metadata, snapshot, rdb.oldestRedis);
-    file.sizes(keys, keysWithTtl);
+    BackupWriter file = new BackupWriter(chunks);
+    List<CutCount> counts = snapshot.parts().stream().map(part -> part.count).toList();
+    file.begin(state.get(), snapshot.snapshotMillis(), counts, version);
     long previousBytes = 0;
     for (ClusterSnapshot.Part part : snapshot.parts()) {
-      long from = file.bytes();
       export(snapshot, part, file, previousBytes);
       previousBytes += part.count.getOfBytes();
-      report.addShards(
-          BackupShard.newBuilder()
-              .setNumber(part.shard.getNumber())
-              .setNodeName(part.exporter.getName())
-              .setIndex(part.count.getIndex())
-              .setKeys(part.count.getKeys())
-              .setBytes(file.bytes() - from));
-      report.setPartsLeftOut(report.getPartsLeftOut() + part.count.getPartsLeftOut());
+      file.endShard(part.shard.getNumber(), part.exporter.getName(), part.count);
     }
-    for (ClusterSnapshot.Part part : snapshot.parts()) {
-      CutCount count = part.count;
-      file.aux(
-          "flotilla-shard:" + part.shard.getNumber(),
-          Ascii.bytes("index=" + count.getIndex() + " keys=" + count.getKeys()));
-    }
-    file.end();
+    BackupReport report = file.end();
     chunks.flush();
-    output.accept(BackupPart.newBuilder().setReport(report.setBytes(file.bytes())).build());
-  }
-
-  private void writeAuxFields(
-      RdbFileWriter file, MetadataState metadata, ClusterSnapshot snapshot, String oldestRedis) {
-    file.aux("redis-ver", Ascii.bytes(oldestRedis + ".0"));
-    file.aux("redis-bits", Ascii.bytes("64"));
-    file.aux("ctime", Ascii.bytes("" + snapshot.snapshotMillis() / 1000));
-    file.aux(FORMAT, Ascii.bytes("1"));
-    file.aux("flotilla-ver", Ascii.bytes(version));
-    file.aux("flotilla-cluster", Ascii.bytes(metadata.getClusterId()));
-    file.aux(SNAPSHOT_MILLIS, Ascii.bytes("" + snapshot.snapshotMillis()));
-    for (Setting setting : metadata.getSettingsList()) {
-      file.aux(SETTING_PREFIX + setting.getName(), setting.getValueBytes().toByteArray());
-    }
-    for (User user : metadata.getUsersList()) {
-      file.aux(
-          USER_PREFIX + Ascii.text(user.getNameBytes().toByteArray()),
-          user.getRules().toByteArray());
-    }
-    for (Library library : metadata.getLibrariesList()) {
-      file.library(library.getCode().toByteArray());
-    }
+    output.accept(BackupPart.newBuilder().setReport(report).build());
   }
 
   private void export(
-      ClusterSnapshot snapshot, ClusterSnapshot.Part part, RdbFileWriter file, long previousBytes)
+      ClusterSnapshot snapshot, ClusterSnapshot.Part part, BackupWriter file, long previousBytes)
       throws BackupException {
     long[] lastReportNanos = {System.nanoTime()};
     try {
@@ -320,8 +255,7 @@ public final class ClusterBackup {
           part.request,
           chunk -> {
             snapshot.maybeSendKeepAlives(wallMillis.getAsLong());
-            ByteString keys = chunk.getKeys();
-            file.keys(keys.toByteArray(), 0, keys.size());
+            file.keys(chunk.getKeys());
             if (System.nanoTime() - lastReportNanos[0] > PROGRESS_INTERVAL.toNanos()) {
               lastReportNanos[0] = System.nanoTime();
               reportProgress(

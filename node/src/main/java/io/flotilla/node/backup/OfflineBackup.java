@@ -1,0 +1,139 @@
+package io.flotilla.node.backup;
+
+import io.flotilla.proto.admin.BackupReport;
+import io.flotilla.proto.admin.SlotRange;
+import io.flotilla.proto.metadata.MetadataState;
+import io.flotilla.proto.nodes.CutCount;
+import io.flotilla.proto.nodes.CutEffects;
+import io.flotilla.statemachine.bytes.SlotSet;
+import io.flotilla.statemachine.rdb.RdbSink;
+import java.io.BufferedInputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+
+/**
+ * Writes a backup from consistent snapshots in local files, one per shard, without a cluster. Like
+ * {@link ClusterBackup}, it completes the committed transactions and reads each snapshot twice.
+ */
+public final class OfflineBackup {
+  private static final int BUFFER_BYTES = 64 * 1024;
+
+  /**
+   * A shard's snapshot.
+   *
+   * @param index the last log entry that it includes
+   * @param slots the slots to take from it, which it must serve; may be empty
+   */
+  public record Snapshot(int shardNumber, String shardId, long index, Path file, SlotSet slots) {}
+
+  /** Receives the snapshot bytes that both passes have read, of their total, and the keys found. */
+  public interface Progress {
+    void update(long doneBytes, long ofBytes, long keys);
+  }
+
+  private static final class Part {
+    final Snapshot snapshot;
+    final CommittedEffects effects = new CommittedEffects();
+    CutCount count = CutCount.getDefaultInstance();
+
+    Part(Snapshot snapshot) {
+      this.snapshot = snapshot;
+    }
+
+    InputStream open() throws IOException {
+      return new BufferedInputStream(Files.newInputStream(snapshot.file()), BUFFER_BYTES);
+    }
+
+    List<SlotRange> slots() {
+      return snapshot
+          .slots()
+          .ranges((first, last) -> SlotRange.newBuilder().setFirst(first).setLast(last).build());
+    }
+  }
+
+  private final List<Part> parts = new ArrayList<>();
+  private final Progress progress;
+  private long totalBytes;
+  private long doneBytes;
+  private long keys;
+
+  public OfflineBackup(Progress progress) {
+    this.progress = progress;
+  }
+
+  /**
+   * Writes the file. Call only once.
+   *
+   * @param metadata supplies the settings, users and libraries
+   * @param version the Flotilla version
+   */
+  public BackupReport write(
+      List<Snapshot> snapshots,
+      MetadataState metadata,
+      long snapshotMillis,
+      String version,
+      RdbSink output)
+      throws IOException {
+    for (Snapshot snapshot : snapshots) {
+      if (!snapshot.slots().isEmpty()) {
+        parts.add(new Part(snapshot));
+        totalBytes += 2 * Files.size(snapshot.file());
+      }
+    }
+    for (Snapshot home : snapshots) {
+      SnapshotEffectsReader.read(new Part(home)::open, this::addEffects);
+    }
+    for (Part part : parts) {
+      count(part);
+    }
+    BackupWriter writer = new BackupWriter(output);
+    writer.begin(metadata, snapshotMillis, parts.stream().map(p -> p.count).toList(), version);
+    for (Part part : parts) {
+      export(part, writer);
+    }
+    return writer.end();
+  }
+
+  private void addEffects(CutEffects effects) {
+    for (Part part : parts) {
+      List<CutEffects.Chunk> own =
+          effects.getChunksList().stream()
+              .filter(chunk -> chunk.getShardId().equals(part.snapshot.shardId()))
+              .toList();
+      part.effects.add(CutEffects.newBuilder().addAllChunks(own).build());
+    }
+  }
+
+  private void count(Part part) throws IOException {
+    part.count =
+        LocalBackupSnapshots.countKeys(
+            part::open,
+            part.slots(),
+            part.effects,
+            CutCount.newBuilder()
+                .setOfBytes(Files.size(part.snapshot.file()))
+                .setIndex(part.snapshot.index()),
+            count ->
+                progress.update(
+                    doneBytes + count.getReadBytes(), totalBytes, keys + count.getKeys()));
+    doneBytes += part.count.getOfBytes();
+    keys += part.count.getKeys();
+  }
+
+  private void export(Part part, BackupWriter writer) throws IOException {
+    LocalBackupSnapshots.exportKeys(
+        part::open,
+        part.slots(),
+        part.effects,
+        chunk -> {
+          writer.keys(chunk.getKeys());
+          progress.update(doneBytes + chunk.getReadBytes(), totalBytes, keys);
+        });
+    doneBytes += part.count.getOfBytes();
+    writer.endShard(part.snapshot.shardNumber(), "", part.count);
+  }
+}
