@@ -1,5 +1,6 @@
 package io.flotilla.node;
 
+import io.flotilla.node.archive.recovery.RecoveryMain;
 import io.flotilla.node.commands.ParameterAdvice;
 import io.flotilla.node.config.ConfigException;
 import io.flotilla.node.config.ConfigKeys;
@@ -13,6 +14,7 @@ import io.flotilla.node.server.NodeExitCode;
 import io.flotilla.node.server.RunningNode;
 import io.flotilla.node.server.StartupException;
 import io.flotilla.node.server.StartupLog;
+import io.flotilla.proto.text.RecoveryProtocol;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -51,6 +53,11 @@ public final class Main {
     List<String> args = new ArrayList<>();
     for (String argument : arguments) {
       args.addAll(List.of(argument.split("(?<=^--config)=", 2)));
+    }
+    if (args.equals(List.of(RecoveryProtocol.FLAG))) {
+      RecoveryMain.run(StartupLog.version());
+      exit(NodeExitCode.STOPPED);
+      return;
     }
     boolean recovers = args.remove(RECOVER);
     boolean confirmed = recovers && args.remove("--yes");

@@ -47,6 +47,11 @@ public final class StartupLog {
     }
   }
 
+  /** The release that this executable belongs to. */
+  public static String version() {
+    return NodeRuntimeState.VERSION;
+  }
+
   /** The first line is written at every log level, because any bug report needs it. */
   public static void begin(NodeConfig config) {
     if (config.of(ConfigKeys.LOG_FORMAT) == LogFormat.JSON) {

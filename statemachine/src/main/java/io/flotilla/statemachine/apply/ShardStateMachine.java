@@ -964,6 +964,21 @@ public final class ShardStateMachine {
     return snapshot;
   }
 
+  /** Returns the encoded header that a snapshot of the current state would have. */
+  public byte[] snapshotHeader() {
+    return state.header();
+  }
+
+  /** Starts a check of the current state, as a CHECK entry does, without changing that state. */
+  public void beginCheck(long checkId) {
+    scans.beginCheck(checkId, state);
+  }
+
+  /** Cancels the running check, if any. */
+  public void cancelCheck() {
+    scans.cancelCheck();
+  }
+
   /** Cancels the running snapshot, if any. */
   public void cancelSnapshot() {
     scans.cancelSnapshot();

@@ -1,0 +1,68 @@
+package io.flotilla.node.archive.recovery;
+
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+
+/** One FLUSHALL or FLUSHDB as its user saw it: at most one entry in each shard's log. */
+final class ClusterFlush {
+  private final String command;
+  private final Map<String, Long> indexes = new HashMap<>();
+  private long firstMillis;
+  private long lastMillis;
+
+  ClusterFlush(String command, String groupId, long index, long timeMillis) {
+    this.command = command;
+    this.firstMillis = timeMillis;
+    this.lastMillis = timeMillis;
+    indexes.put(groupId, index);
+  }
+
+  /** Adds the entries of other shards. */
+  void merge(ClusterFlush other) {
+    indexes.putAll(other.indexes);
+    firstMillis = Math.min(firstMillis, other.firstMillis);
+    lastMillis = Math.max(lastMillis, other.lastMillis);
+  }
+
+  boolean sharesShardWith(ClusterFlush other) {
+    return other.indexes.keySet().stream().anyMatch(indexes::containsKey);
+  }
+
+  String command() {
+    return command;
+  }
+
+  /** When the first shard was flushed. */
+  long timeMillis() {
+    return firstMillis;
+  }
+
+  /** When the last shard was flushed. */
+  long lastMillis() {
+    return lastMillis;
+  }
+
+  /** The entry that flushed this shard, or null if it was not flushed. */
+  @Nullable Long index(String groupId) {
+    return indexes.get(groupId);
+  }
+
+  List<Integer> shardNumbers(ShardHistory history) {
+    return indexes.keySet().stream()
+        .map(group -> Objects.requireNonNull(history.find(group)).shard().getNumber())
+        .sorted()
+        .toList();
+  }
+
+  /** Whether the base precedes this flush, and all logs reach it. */
+  boolean isRecoverableFrom(Timeline timeline) {
+    return indexes.entrySet().stream()
+            .allMatch(entry ->
+                timeline.log(entry.getKey()).filter(log -> log.has(entry.getValue())).isPresent())
+        && timeline.open().stream()
+            .allMatch(log -> indexes.containsKey(log.groupId()) || log.endMillis() >= firstMillis);
+  }
+}

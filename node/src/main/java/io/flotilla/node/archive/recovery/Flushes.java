@@ -1,0 +1,151 @@
+package io.flotilla.node.archive.recovery;
+
+import io.flotilla.node.archive.recovery.ArchiveReader.Segment;
+import io.flotilla.proto.archive.ArchivedEntry;
+import io.flotilla.proto.archive.Flush;
+import io.flotilla.proto.archive.LogSegment;
+import io.flotilla.statemachine.bytes.Ascii;
+import io.flotilla.statemachine.log.BatchItem;
+import io.flotilla.statemachine.log.LogEntry;
+import io.flotilla.statemachine.transactions.Effects;
+import io.flotilla.statemachine.transactions.StepCodec;
+import io.flotilla.statemachine.transactions.TransactionId;
+import io.flotilla.statemachine.transactions.TransactionStep;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.SortedSet;
+import java.util.TreeSet;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Combines the shards' flushes into those that a user sent. Reads only the segments whose keys are
+ * marked.
+ *
+ * <p>A flush at a plain port is a transaction: its ID joins the shards' entries, however late a
+ * COMMIT runs. A cluster client flushes the shards one by one, so flushes of different shards
+ * within {@link #SAME_FLUSH_MILLIS} also count as one. Two entries of one shard never do.
+ *
+ * @param all oldest first; a flush's number is its position, from 1
+ * @param damagedSegments the problems of marked segments, whose flushes are unknown
+ */
+record Flushes(List<ClusterFlush> all, List<String> damagedSegments) {
+  private static final long SAME_FLUSH_MILLIS = 5_000;
+
+  /**
+   * A log entry that flushed.
+   *
+   * @param transaction the transaction across shards that it belongs to, if any
+   */
+  private record Entry(
+      String groupId,
+      long index,
+      String command,
+      long timeMillis,
+      @Nullable TransactionId transaction) {}
+
+  static Flushes read(Catalog catalog) throws RecoveryException {
+    List<Segment> marked = catalog.segments().stream().filter(s -> s.key().hasFlush()).toList();
+    SortedSet<Entry> entries = // Overlapping segments repeat an entry.
+        new TreeSet<>(Comparator.comparing(Entry::groupId).thenComparingLong(Entry::index));
+    List<String> damaged = new ArrayList<>();
+    try (var loaded = new Prefetcher<>(marked, s -> entries(s, catalog.reader().read(s)))) {
+      while (loaded.hasNext()) {
+        try {
+          entries.addAll(loaded.next());
+        } catch (RecoveryException e) {
+          damaged.add(Catalog.damage(e));
+        }
+      }
+    }
+    List<Entry> inOrder =
+        entries.stream().sorted(Comparator.comparingLong(Entry::timeMillis)).toList();
+    return new Flushes(mergeByTime(mergeTransactions(inOrder)), damaged);
+  }
+
+  private static List<Entry> entries(Segment segment, LogSegment content) throws RecoveryException {
+    Map<Long, List<Flush>> byIndex =
+        content.getFlushesList().stream().collect(Collectors.groupingBy(Flush::getIndex));
+    List<Entry> entries = new ArrayList<>();
+    for (ArchivedEntry entry : content.getEntriesList()) {
+      List<Flush> flushes = byIndex.get(entry.getIndex());
+      if (flushes != null) {
+        LogEntry decoded = Entries.decode(segment, entry);
+        entries.add(
+            new Entry(
+                content.getGroupId(),
+                entry.getIndex(),
+                command(flushes),
+                Entries.timeMillis(content, decoded),
+                decoded instanceof LogEntry.Batch batch ? flushingTransaction(batch) : null));
+      }
+    }
+    return entries;
+  }
+
+  private static String command(List<Flush> flushes) {
+    return flushes.stream().anyMatch(flush -> flush.getDatabase() < 0)
+        ? "FLUSHALL"
+        : flushes.stream()
+            .map(flush -> Integer.toString(flush.getDatabase()))
+            .distinct()
+            .collect(Collectors.joining(",", "FLUSHDB ", ""));
+  }
+
+  private static @Nullable TransactionId flushingTransaction(LogEntry.Batch batch) {
+    for (BatchItem item : batch.items()) {
+      if (item instanceof BatchItem.Forwarded forwarded
+          && forwarded.item() instanceof BatchItem.Single single
+          && StepCodec.kindOf(single.argv()) != null) {
+        TransactionStep step = StepCodec.decode(single.argv());
+        if (step instanceof TransactionStep.Decide decide && hasFlush(decide.own())) {
+          return decide.id();
+        }
+        if (step instanceof TransactionStep.Commit commit && hasFlush(commit.effects())) {
+          return commit.id();
+        }
+      }
+    }
+    return null;
+  }
+
+  private static boolean hasFlush(Effects effects) {
+    boolean[] found = {false};
+    effects.forEach(call -> found[0] |= Ascii.text(call.argv()[0]).matches("(?i)flush(all|db)"));
+    return found[0];
+  }
+
+  private static List<ClusterFlush> mergeTransactions(List<Entry> entries) {
+    List<ClusterFlush> flushes = new ArrayList<>();
+    Map<TransactionId, ClusterFlush> transactions = new HashMap<>();
+    for (Entry entry : entries) {
+      ClusterFlush own =
+          new ClusterFlush(entry.command(), entry.groupId(), entry.index(), entry.timeMillis());
+      ClusterFlush first =
+          entry.transaction() == null ? null : transactions.putIfAbsent(entry.transaction(), own);
+      if (first == null || first.sharesShardWith(own)) {
+        flushes.add(own);
+      } else {
+        first.merge(own);
+      }
+    }
+    return flushes;
+  }
+
+  private static List<ClusterFlush> mergeByTime(List<ClusterFlush> flushes) {
+    List<ClusterFlush> merged = new ArrayList<>();
+    for (ClusterFlush flush : flushes) {
+      merged.reversed().stream()
+          .takeWhile(earlier ->
+              flush.timeMillis() - earlier.lastMillis() <= SAME_FLUSH_MILLIS
+                  && !earlier.sharesShardWith(flush))
+          .filter(earlier -> earlier.command().equals(flush.command()))
+          .findFirst()
+          .ifPresentOrElse(earlier -> earlier.merge(flush), () -> merged.add(flush));
+    }
+    return merged;
+  }
+}

@@ -1,0 +1,228 @@
+package io.flotilla.node.archive.recovery;
+
+import io.flotilla.node.archive.recovery.ArchiveReader.Segment;
+import io.flotilla.proto.archive.ArchivedEntry;
+import io.flotilla.proto.archive.LogSegment;
+import io.flotilla.proto.recovery.RecoveryTarget;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.function.Predicate;
+import java.util.stream.Collectors;
+
+/** Chooses the base for a target, and where each log ends before dependencies are considered. */
+final class Planner {
+  /**
+   * Shards that were not flushed end this long after the flush, so that an ordinary difference
+   * between clocks cannot exclude a write that was acknowledged before it.
+   */
+  private static final long CLOCK_ERROR_MILLIS = 250;
+
+  /** A flush this shortly before the chosen one is probably the one that the user means. */
+  private static final long REPEATED_FLUSH_MILLIS = 60_000;
+
+  /**
+   * The inputs of a recovery.
+   *
+   * @param timeMillis the time that the result represents
+   * @param ends by group, the last index to apply at most
+   * @param flushNumber the flush to stop before, or 0
+   * @param flushIndexes by group, that flush's entry
+   */
+  record Plan(
+      Timeline timeline,
+      long timeMillis,
+      Map<String, Long> ends,
+      int flushNumber,
+      Map<String, Long> flushIndexes) {
+    long end(ShardLog log) {
+      return Objects.requireNonNull(ends.get(log.groupId()));
+    }
+  }
+
+  private final Catalog catalog;
+  private final Reporter reporter;
+
+  Planner(Catalog catalog, Reporter reporter) {
+    this.catalog = catalog;
+    this.reporter = reporter;
+  }
+
+  Plan plan(RecoveryTarget target) throws RecoveryException {
+    if (catalog.timelines().isEmpty()) {
+      throw RecoveryException.damaged("the archive has no usable base" + unusableBases());
+    }
+    return switch (target.getPointCase()) {
+      case AT_MILLIS -> at(target.getAtMillis());
+      case END -> end();
+      case BEFORE_FLUSH -> beforeFlush(target.getBeforeFlush());
+      case POINT_NOT_SET -> latest();
+    };
+  }
+
+  private String unusableBases() {
+    return catalog.unusableBases().values().stream()
+        .map(problem -> "; " + problem)
+        .collect(Collectors.joining());
+  }
+
+  /** A hole hides newer writes, which the user must agree to lose. */
+  private Plan latest() throws RecoveryException {
+    Timeline newest = catalog.timelines().getLast();
+    long millis = newest.endMillis();
+    Optional<ShardLog> hole = newest.firstHole();
+    if (hole.isPresent()) {
+      throw RecoveryException.damaged(
+          hole.get().describeEnd()
+              + unusableBases()
+              + ". To recover the data from before that, add --at "
+              + reporter.time(millis));
+    }
+    requireNoLaterBase(newest);
+    newest
+        .laggard(newest.furthestMillis())
+        .ifPresent(log ->
+            reporter.warn(
+                log.describeEnd()
+                    + ", but others continue until "
+                    + reporter.time(newest.furthestMillis())
+                    + ". --at end also recovers their later writes"));
+    return at(millis);
+  }
+
+  /** An older base replaces a damaged one only if its logs reach that far. */
+  private void requireNoLaterBase(Timeline timeline) throws RecoveryException {
+    long millis = timeline.endMillis();
+    if (!catalog.unusableBases().tailMap(millis + 1).isEmpty()) {
+      throw RecoveryException.damaged(
+          "the newest data cannot be recovered"
+              + unusableBases()
+              + ". To recover older data, add --at "
+              + reporter.time(millis));
+    }
+  }
+
+  private Plan at(long millis) throws RecoveryException {
+    Timeline timeline = newest(each -> each.contains(millis), reporter.time(millis), millis);
+    Map<String, Long> ends = new HashMap<>();
+    for (ShardLog log : timeline.logs()) {
+      ends.put(log.groupId(), indexAt(log, millis));
+    }
+    return new Plan(timeline, millis, ends, 0, Map.of());
+  }
+
+  private Plan end() throws RecoveryException {
+    Timeline newest = catalog.timelines().getLast();
+    requireNoLaterBase(newest);
+    newest.firstHole().ifPresent(log -> reporter.warn(log.describeEnd()));
+    Map<String, Long> ends =
+        newest.logs().stream().collect(Collectors.toMap(ShardLog::groupId, ShardLog::lastIndex));
+    return new Plan(newest, newest.furthestMillis(), ends, 0, Map.of());
+  }
+
+  private Timeline newest(Predicate<Timeline> suitable, String target, long millis)
+      throws RecoveryException {
+    return catalog.timelines().reversed().stream()
+        .filter(suitable)
+        .findFirst()
+        .orElseThrow(() ->
+            RecoveryException.unavailable(
+                "the archive cannot recover the data as of "
+                    + target
+                    + Coverage.of(catalog).describeAround(millis, reporter)
+                    + unusableBases()));
+  }
+
+  private Plan beforeFlush(int requested) throws RecoveryException {
+    List<ClusterFlush> flushes = flushes(requested);
+    int number = requested == 0 ? flushes.size() : requested;
+    ClusterFlush flush = flushes.get(number - 1);
+    String name = "flush " + number + " (" + describe(flush) + ")";
+    Timeline timeline = newest(flush::isRecoverableFrom, "just before " + name, flush.timeMillis());
+    reporter.notice("Recovering the data from just before " + name + ".");
+    if (number > 1) {
+      warnIfRepeated(flushes.get(number - 2), number - 1, flush);
+    }
+    Map<String, Long> ends = new HashMap<>();
+    Map<String, Long> flushIndexes = new HashMap<>();
+    for (ShardLog log : timeline.logs()) {
+      Long index = flush.index(log.groupId());
+      if (index != null) {
+        flushIndexes.put(log.groupId(), index);
+      }
+      long end = index != null ? index : indexAt(log, flush.timeMillis() + CLOCK_ERROR_MILLIS);
+      ends.put(log.groupId(), before(flushes.subList(number - 1, flushes.size()), log, end));
+    }
+    return new Plan(timeline, flush.timeMillis(), ends, number, flushIndexes);
+  }
+
+  /** Returns the archive's flushes, which must include the requested one. */
+  private List<ClusterFlush> flushes(int requested) throws RecoveryException {
+    Flushes flushes = Flushes.read(catalog);
+    if (!flushes.damagedSegments().isEmpty()) {
+      throw RecoveryException.damaged(
+          flushes.damagedSegments().getFirst()
+              + ". It records a flush, so flushes cannot be numbered. Use --at TIME");
+    }
+    int count = flushes.all().size();
+    if (count < Math.max(1, requested)) {
+      throw RecoveryException.unavailable(
+          (count == 0 ? "the archive has no flush" : "the archive's last flush is number " + count)
+              + ". If the flush was recent, run `flotilla archive sync` first");
+    }
+    return flushes.all();
+  }
+
+  private String describe(ClusterFlush flush) {
+    return flush.command() + " at " + reporter.time(flush.timeMillis());
+  }
+
+  private void warnIfRepeated(ClusterFlush previous, int number, ClusterFlush chosen) {
+    if (chosen.timeMillis() - previous.lastMillis() <= REPEATED_FLUSH_MILLIS) {
+      reporter.warn(
+          "another flush ("
+              + describe(previous)
+              + ") came shortly before. To recover the keys that it deleted, use --before-flush "
+              + number);
+    }
+  }
+
+  /** Lowers an end to before the shard's first entry among these flushes. */
+  private static long before(List<ClusterFlush> flushes, ShardLog log, long end) {
+    return flushes.stream()
+        .map(flush -> flush.index(log.groupId()))
+        .filter(Objects::nonNull)
+        .filter(log::has)
+        .mapToLong(index -> index - 1)
+        .reduce(end, Math::min);
+  }
+
+  /**
+   * Returns the last index up to a time. It searches backward, so that one segment from a clock
+   * that was far ahead does not hide all later ones.
+   */
+  private long indexAt(ShardLog log, long millis) throws RecoveryException {
+    List<Segment> chain = log.chain();
+    int whole = chain.size();
+    while (whole > 0 && chain.get(whole - 1).key().timeMillis() > millis) {
+      whole--;
+    }
+    long index = whole == 0 ? log.start().getIndex() : chain.get(whole - 1).key().lastIndex();
+    if (whole == chain.size()) {
+      return index;
+    }
+    Segment segment = chain.get(whole);
+    LogSegment content = catalog.reader().read(segment);
+    for (ArchivedEntry entry : content.getEntriesList()) {
+      if (entry.getIndex() > index && !entry.getSkipped()) {
+        if (Entries.timeMillis(content, Entries.decode(segment, entry)) > millis) {
+          break;
+        }
+        index = entry.getIndex();
+      }
+    }
+    return index;
+  }
+}

@@ -1,0 +1,177 @@
+package io.flotilla.node.archive.recovery;
+
+import io.flotilla.node.archive.recovery.Planner.Plan;
+import io.flotilla.node.backup.OfflineBackup;
+import io.flotilla.proto.admin.BackupReport;
+import io.flotilla.proto.metadata.MetadataState;
+import io.flotilla.proto.recovery.ArchiveExport;
+import io.flotilla.proto.recovery.RecoveryTarget;
+import io.flotilla.proto.snapshot.ShardHead;
+import io.flotilla.statemachine.archive.SlotSources;
+import io.flotilla.statemachine.bytes.SlotSet;
+import io.flotilla.statemachine.ids.ShardId;
+import io.flotilla.statemachine.rdb.RdbSink;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+
+/**
+ * Recovers one point of an archive into a backup file.
+ *
+ * <pre>
+ *   Planner        the newest base before the target, and an end for each log
+ *   Cut            ends that split no transaction and no slot move
+ *   ShardReplay    for one shard at a time: base + log ─▶ snapshot file
+ *   OfflineBackup  each slot from one snapshot ─▶ RDB file
+ * </pre>
+ */
+final class Recovery {
+  static final String SNAPSHOT_SUFFIX = ".snapshot";
+
+  /** Dependencies shorten a log by the clocks' error, or by the time between two uploads. */
+  private static final long NORMAL_SHORTENING_MILLIS = 30_000;
+
+  /**
+   * A metadata record has the time at which another node noticed the change. The newest data must
+   * come with every change that preceded the last sync.
+   */
+  private static final long METADATA_DELAY_MILLIS = 30_000;
+
+  private final Catalog catalog;
+  private final Reporter reporter;
+  private final Path workDirectory;
+  private final String version;
+
+  /** A shard's state at the cut, which is in its snapshot file. */
+  private record Replayed(ShardLog log, long index, ShardHead header, long entries) {}
+
+  /** The plan's base is damaged, and has been discarded. */
+  private static final class BaseDiscarded extends Exception {
+    private static final long serialVersionUID = 1;
+  }
+
+  Recovery(Catalog catalog, Reporter reporter, Path workDirectory, String version) {
+    this.catalog = catalog;
+    this.reporter = reporter;
+    this.workDirectory = workDirectory;
+    this.version = version;
+  }
+
+  /** Writes the backup. If a base is damaged, the previous one and its logs may serve instead. */
+  ArchiveExport export(RecoveryTarget target, RdbSink output) throws IOException {
+    Plan plan = new Planner(catalog, reporter).plan(target);
+    catalog
+        .unusableBases()
+        .tailMap(plan.timeline().timeMillis())
+        .values()
+        .forEach(problem -> reporter.warn(problem + ", so an older base is used"));
+    try {
+      boolean newest = !target.hasAtMillis() && !target.hasBeforeFlush();
+      long metadataMillis = plan.timeMillis() + (newest ? METADATA_DELAY_MILLIS : 0);
+      MetadataState metadata = catalog.metadataAt(plan.timeline(), metadataMillis);
+      return write(plan, replay(plan), metadata, output);
+    } catch (BaseDiscarded e) {
+      return export(target, output);
+    } finally {
+      for (ShardLog log : plan.timeline().logs()) {
+        Files.deleteIfExists(snapshotFile(log));
+      }
+    }
+  }
+
+  private Path snapshotFile(ShardLog log) {
+    return workDirectory.resolve("shard-" + log.shard().getNumber() + SNAPSHOT_SUFFIX);
+  }
+
+  private List<Replayed> replay(Plan plan) throws IOException, BaseDiscarded {
+    Cut cut = Cut.find(plan, catalog.reader(), reporter);
+    List<ShardLog> logs = plan.timeline().logs().stream().filter(log -> cut.end(log) > 0).toList();
+    reporter.begin(
+        "Replaying",
+        logs.stream()
+            .mapToLong(
+                log -> ShardReplay.bytes(catalog.reader(), plan.timeline(), log, cut.end(log)))
+            .sum());
+    List<Replayed> replayed = new ArrayList<>();
+    for (ShardLog log : logs) {
+      replayed.add(replay(plan, cut, log));
+    }
+    return replayed;
+  }
+
+  private Replayed replay(Plan plan, Cut cut, ShardLog log) throws IOException, BaseDiscarded {
+    ShardReplay replay = new ShardReplay(catalog.reader(), reporter, plan.timeline(), log);
+    try {
+      replay.loadBase();
+    } catch (RecoveryException e) {
+      catalog.discard(plan.timeline(), Catalog.damage(e));
+      throw new BaseDiscarded();
+    }
+    long end = cut.end(log);
+    replay.replayThrough(end);
+    if (end < plan.end(log) && replay.timeMillis() < plan.timeMillis() - NORMAL_SHORTENING_MILLIS) {
+      reporter.warn(
+          log.name()
+              + " is recovered only until "
+              + reporter.time(replay.timeMillis())
+              + ", because its next transaction or slot move is incomplete in another shard's log");
+    }
+    if (plan.flushIndexes().getOrDefault(log.groupId(), -1L) == end + 1) {
+      replay.applyItemsBeforeFlush(end + 1, cut::satisfies, snapshotFile(log));
+    } else if (end < log.lastIndex()) {
+      replay.advanceTo(plan.timeMillis());
+    }
+    ShardHead header = replay.header();
+    replay.abandonMigration();
+    replay.writeSnapshot(snapshotFile(log));
+    return new Replayed(log, end, header, replay.entries());
+  }
+
+  private ArchiveExport write(
+      Plan plan, List<Replayed> shards, MetadataState metadata, RdbSink output) throws IOException {
+    Map<ShardId, SlotSet> slots = chooseSlots(plan, shards);
+    List<OfflineBackup.Snapshot> snapshots =
+        shards.stream()
+            .filter(each -> each.header().hasHash())
+            .map(each ->
+                new OfflineBackup.Snapshot(
+                    each.log().shard().getNumber(),
+                    each.log().shard().getId(),
+                    each.index(),
+                    snapshotFile(each.log()),
+                    slots.getOrDefault(each.log().shardId(), SlotSet.NONE)))
+            .toList();
+    BackupReport report =
+        new OfflineBackup((done, total, keys) -> reporter.update("Writing", done, total, keys))
+            .write(snapshots, metadata, plan.timeMillis(), version, output);
+    return ArchiveExport.newBuilder()
+        .setBackup(report)
+        .setBaseMillis(plan.timeline().timeMillis())
+        .setEntries(shards.stream().mapToLong(Replayed::entries).sum())
+        .setBeforeFlush(plan.flushNumber())
+        .build();
+  }
+
+  private static Map<ShardId, SlotSet> chooseSlots(Plan plan, List<Replayed> shards)
+      throws RecoveryException {
+    Map<ShardId, ShardHead> headers = new HashMap<>();
+    shards.forEach(each -> headers.put(each.log().shardId(), each.header()));
+    SlotSet assigned =
+        SlotSet.of(
+            plan.timeline().manifest().getMetadata().getSlotsList(),
+            owned -> owned.getRange().getFirst(),
+            owned -> owned.getRange().getLast());
+    try {
+      return SlotSources.choose(headers, assigned);
+    } catch (SlotSources.InconsistentCutException e) {
+      throw RecoveryException.damaged(
+          "the shards' logs do not fit together at this point: "
+              + e.getMessage()
+              + ". Try a slightly earlier or later time");
+    }
+  }
+}

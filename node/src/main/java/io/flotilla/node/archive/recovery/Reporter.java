@@ -1,0 +1,69 @@
+package io.flotilla.node.archive.recovery;
+
+import io.flotilla.proto.recovery.RecoveryEvent;
+import io.flotilla.proto.recovery.RecoveryProgress;
+import io.flotilla.proto.text.Times;
+import java.time.Duration;
+import java.time.ZoneId;
+import java.util.function.Consumer;
+
+/** Sends notices and progress to the user. Confined to one thread. */
+final class Reporter {
+  private static final long PROGRESS_NANOS = Duration.ofMillis(200).toNanos();
+
+  private final Consumer<RecoveryEvent> events;
+  private final ZoneId zone;
+  private final RecoveryProgress.Builder progress = RecoveryProgress.newBuilder();
+  private long sentNanos;
+
+  Reporter(Consumer<RecoveryEvent> events, ZoneId zone) {
+    this.events = events;
+    this.zone = zone;
+  }
+
+  /** Formats a time in the user's zone. */
+  String time(long millis) {
+    return Times.format(millis, zone);
+  }
+
+  void notice(String sentence) {
+    events.accept(RecoveryEvent.newBuilder().setNotice(sentence).build());
+  }
+
+  void warn(String problem) {
+    notice("Warning: " + problem + ".");
+  }
+
+  /** Starts a phase that processes this many bytes. */
+  void begin(String phase, long ofBytes) {
+    progress.clear().setPhase(phase).setOfBytes(ofBytes);
+    send();
+  }
+
+  /** Adds to the bytes that the phase has processed. */
+  void advance(long bytes) {
+    progress.setDoneBytes(progress.getDoneBytes() + bytes);
+    maybeSend();
+  }
+
+  void keys(long keys) {
+    progress.setKeys(keys);
+  }
+
+  /** Replaces the whole progress. */
+  void update(String phase, long doneBytes, long ofBytes, long keys) {
+    progress.setPhase(phase).setDoneBytes(doneBytes).setOfBytes(ofBytes).setKeys(keys);
+    maybeSend();
+  }
+
+  private void maybeSend() {
+    if (System.nanoTime() - sentNanos >= PROGRESS_NANOS) {
+      send();
+    }
+  }
+
+  private void send() {
+    sentNanos = System.nanoTime();
+    events.accept(RecoveryEvent.newBuilder().setProgress(progress).build());
+  }
+}

@@ -1,0 +1,153 @@
+package io.flotilla.node.archive.recovery;
+
+import static io.flotilla.node.archive.recovery.ArchivedCluster.time;
+import static io.flotilla.node.archive.recovery.Recoveries.LAST_FLUSH;
+import static io.flotilla.node.archive.recovery.Recoveries.beforeFlush;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.entry;
+import static org.assertj.core.api.Assertions.tuple;
+
+import io.flotilla.proto.recovery.ArchiveListing.Flush;
+import java.io.IOException;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** Flushes are numbered as their user sent them, and a recovery stops just before one. */
+final class BeforeFlushTest extends ArchiveFixture {
+  private void fill(String value) {
+    cluster.b.run("SET {b} " + value);
+    cluster.c.run("SET {c} " + value);
+    cluster.a.run("SET {a} " + value);
+  }
+
+  private void flushOneByOne(long pauseMillis) {
+    for (ArchivedShard shard : cluster.shards) {
+      shard.run("FLUSHALL");
+      cluster.now += pauseMillis;
+    }
+  }
+
+  @Test
+  void eachShardEndsAtItsOwnFlush() throws IOException {
+    cluster.base();
+    fill("1");
+    cluster.b.run("FLUSHALL");
+    cluster.b.run("SET {b}after 1");
+    cluster.at(2);
+    cluster.c.run("SET {c} 2");
+    cluster.base();
+    cluster.c.run("FLUSHALL");
+    cluster.at(4);
+    cluster.a.run("FLUSHALL");
+    cluster.upload();
+
+    assertThat(archive.list().getFlushesList())
+        .extracting(Flush::getNumber, Flush::getTimeMillis, Flush::getCommand, Flush::getShardsList)
+        .containsExactly(tuple(1, time(0), "FLUSHALL", List.of(0, 1, 2)));
+    assertThat(archive.export(LAST_FLUSH)).isEqualTo(Map.of("{b}", "1", "{c}", "2", "{a}", "1"));
+  }
+
+  @Test
+  void twoFlushesOfOneShardAreSeparateHoweverClose() throws IOException {
+    cluster.base();
+    fill("1");
+    flushOneByOne(10);
+    fill("2");
+    flushOneByOne(10);
+    cluster.upload();
+    cluster.b.uploadedIndex = 0;
+    cluster.upload(cluster.b);
+
+    assertThat(archive.list().getFlushesList())
+        .extracting(Flush::getShardsCount)
+        .containsExactly(3, 3);
+    assertThat(archive.export(beforeFlush(1)).values()).containsExactly("1", "1", "1");
+    assertThat(archive.export(LAST_FLUSH).values()).containsExactly("2", "2", "2");
+    assertThat(archive.notices).anyMatch(notice -> notice.contains("use --before-flush 1"));
+    assertThat(archive.failure(beforeFlush(3)).getMessage()).contains("last flush is number 2");
+  }
+
+  @Test
+  void distantFlushesAndOtherDatabasesAreSeparate() throws IOException {
+    cluster.base();
+    cluster.c.runIn(1, ArchivedShard.argv("SET k 1"));
+    cluster.b.run("FLUSHALL");
+    cluster.at(1);
+    cluster.c.runIn(1, ArchivedShard.argv("FLUSHDB"));
+    cluster.at(5.001);
+    cluster.a.run("FLUSHALL");
+    cluster.upload();
+
+    assertThat(archive.list().getFlushesList())
+        .extracting(Flush::getCommand)
+        .containsExactly("FLUSHALL", "FLUSHDB 1", "FLUSHALL");
+    assertThat(archive.export(beforeFlush(2))).containsOnly(entry("1:k", "1"));
+  }
+
+  @Test
+  void otherShardsKeepEarlierWritesDespiteTheirClocksButNoLaterFlush() throws IOException {
+    cluster.base();
+    cluster.c.aheadMillis = 200;
+    fill("1");
+    cluster.b.run("FLUSHALL");
+    cluster.a.run("FLUSHDB");
+    cluster.at(1);
+    cluster.c.run("SET {c} 2");
+    cluster.upload();
+
+    assertThat(archive.export(beforeFlush(1)).values()).containsExactly("1", "1", "1");
+  }
+
+  @Test
+  void transactionIsOneFlushEvenIfItsCommitIsLate() throws IOException {
+    cluster.base();
+    fill("1");
+    cluster.c.aheadMillis = 30_000;
+    cluster.transact(cluster.b, "FLUSHALL", cluster.c, "FLUSHALL");
+    cluster.upload();
+
+    assertThat(archive.list().getFlushesList()).hasSize(1);
+    assertThat(archive.export(LAST_FLUSH).values()).containsExactly("1", "1", "1");
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"FLUSHALL", "EVAL return~redis.call('flush'..'all') 0"})
+  void earlierItemsOfTheFlushingEntryAreKept(String flush) throws IOException {
+    cluster.base();
+    cluster.b.run("SET {b}n 1");
+    cluster.b.run(
+        "INCR {b}n", "EVAL return~redis.call('incr',KEYS[1]) 1 {b}n", flush, "SET {b}x 1");
+    cluster.upload();
+
+    assertThat(archive.export(LAST_FLUSH)).containsOnly(entry("{b}n", "3"));
+  }
+
+  @Test
+  void flushIsNotRecoverableUntilAllShardsHaveReachedIt() throws IOException {
+    cluster.base();
+    assertThat(archive.failure(LAST_FLUSH).getMessage()).contains("has no flush");
+    cluster.at(10);
+    flushOneByOne(0);
+    cluster.upload(cluster.b);
+
+    assertThat(archive.list().getFlushes(0).getRecoverable()).isFalse();
+    assertThat(archive.failure(LAST_FLUSH).getMessage())
+        .contains("just before flush 1", "nearest recoverable times");
+  }
+
+  @Test
+  void corruptSegmentWithAFlushDoesNotRenumberTheOthers() throws IOException {
+    cluster.base();
+    cluster.b.run("FLUSHALL");
+    cluster.upload();
+    cluster.at(100);
+    cluster.b.run("FLUSHALL");
+    String last = cluster.upload(cluster.b);
+    cluster.corrupt(last);
+
+    assertThat(archive.failure(LAST_FLUSH).getMessage()).contains(last);
+  }
+}
