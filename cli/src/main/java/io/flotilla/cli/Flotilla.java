@@ -5,6 +5,7 @@ import io.flotilla.cli.client.CliException;
 import io.flotilla.cli.client.ExitCode;
 import io.flotilla.cli.command.AclCommand;
 import io.flotilla.cli.command.ArchiveCommand;
+import io.flotilla.cli.command.ArchiveReadCommands;
 import io.flotilla.cli.command.BackupCommand;
 import io.flotilla.cli.command.CertCommand;
 import io.flotilla.cli.command.ChangeCommands;
@@ -92,8 +93,12 @@ final class Flotilla implements Runnable {
             .addSubcommand(new ChangeCommands.TransferLeaderCommand(context))
             .addSubcommand(new ChangeCommands.SnapshotCommand(context))
             .addSubcommand(new BackupCommand(context))
-            .addSubcommand(new RestoreCommand(context))
-            .addSubcommand(new CommandLine(new ArchiveCommand()))
+            .addSubcommand(RestoreCommand.commandLine(context))
+            .addSubcommand(
+                new CommandLine(new ArchiveCommand())
+                    .addSubcommand(new ArchiveReadCommands.ListContents(context))
+                    .addSubcommand(new ArchiveReadCommands.Verify(context))
+                    .addSubcommand(new ArchiveReadCommands.Export(context)))
             .addSubcommand(new ImportCommand(context))
             .addSubcommand(new FollowCommand(context))
             .addSubcommand(

@@ -22,12 +22,12 @@ public enum ExitCode {
   INCOMPLETE(
       6,
       "verify, snapshot, node drain: a node did not respond or could not complete the"
-          + " request"),
+          + " request; archive verify: the archive has gaps"),
   DEGRADED(7, "status: all slots are served, but another failure may cause an outage"),
   DOWN(8, "status: some slots are not served"),
   LOCAL_FAILURE(
       9,
-      "up, down, backup, restore, import, follow, cert, debug-bundle: error with a local process, port"
+      "up, down, backup, archive, restore, import, follow, cert, debug-bundle: error with a local process, port"
           + " or file"),
   ITEMS_SKIPPED(
       10, "import, restore, follow: completed, but some data could not be loaded; see the report"),
@@ -37,8 +37,8 @@ public enum ExitCode {
           + " Continue an import or restore with --resume"),
   BAD_FILE(
       12,
-      "import, restore: the file is corrupt or contains data that cannot be loaded;"
-          + " nothing was changed");
+      "import, restore, archive: the file or archive is corrupt, or lacks the requested time, or"
+          + " contains data that cannot be loaded; nothing was changed");
 
   private final int number;
   private final String meaning;

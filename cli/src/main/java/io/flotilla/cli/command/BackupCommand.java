@@ -80,18 +80,9 @@ public final class BackupCommand extends ClusterCommand {
             .addAllSlots(slots.stream().map(SlotRangeParser::range).toList())
             .build();
     boolean piped = file.equals("-");
-    if (piped && !context.terminal().equals(Terminal.PLAIN)) {
-      throw new CliException(
-          ExitCode.USAGE,
-          "a-terminal",
-          "Cannot write a backup to a terminal. Specify a file or redirect standard output.");
-    }
     long startNanos = System.nanoTime();
     BackupReport report;
-    try (BackupFile to =
-        piped
-            ? BackupFile.standardOutput()
-            : BackupFile.at(context.workingDirectory().resolve(file))) {
+    try (BackupFile to = open(context, file)) {
       report =
           write(request, to).toBuilder()
               .setFile(file)
@@ -111,6 +102,20 @@ public final class BackupCommand extends ClusterCommand {
   }
 
   // ---------------------------------------------------------------- the file
+
+  /** Opens the destination that a FILE argument names. */
+  static BackupFile open(CliContext context, String file) {
+    boolean piped = file.equals("-");
+    if (piped && !context.terminal().equals(Terminal.PLAIN)) {
+      throw new CliException(
+          ExitCode.USAGE,
+          "a-terminal",
+          "Cannot write a backup to a terminal. Specify a file or redirect standard output.");
+    }
+    return piped
+        ? BackupFile.standardOutput()
+        : BackupFile.at(context.workingDirectory().resolve(file));
+  }
 
   private BackupReport write(BackupRequest request, BackupFile to) {
     for (int attempt = 1; ; attempt++) {
@@ -290,7 +295,14 @@ public final class BackupCommand extends ClusterCommand {
           shard.getKeys(),
           shard.getBytes());
     }
-    StringBuilder text = new StringBuilder(table.render(Terminal.PLAIN)).append('\n');
+    return table.render(Terminal.PLAIN)
+        + '\n'
+        + summary(report, Instant.ofEpochMilli(report.getCutMillis()).toString());
+  }
+
+  /** Describes a backup file that holds the data as of this time. */
+  static String summary(BackupReport report, String time) {
+    StringBuilder text = new StringBuilder();
     if (report.getPartsLeftOut() > 0) {
       text.append("Skipped ")
           .append(report.getPartsLeftOut())
@@ -309,7 +321,7 @@ public final class BackupCommand extends ClusterCommand {
         String.format(
             Locale.ROOT,
             "Backup as of %s: %d keys (%s) written in %.1f s to %s.%n",
-            Instant.ofEpochMilli(report.getCutMillis()),
+            time,
             report.getKeys(),
             CellFormat.bytes(report.getBytes()),
             report.getTookMillis() / 1000.0,

@@ -179,10 +179,14 @@ public class ImportCommand extends ClusterCommand {
   @Override
   public Integer call() {
     checkOptions();
-    long startNanos = System.nanoTime();
+    return loadFile(file.toString(), System.nanoTime());
+  }
+
+  /** Loads or checks the file, reports it under this name, and returns the exit code. */
+  int loadFile(String name, long startNanos) {
     try (DumpFile dump = DumpFile.open(context.workingDirectory().resolve(file))) {
       ImportReport.Builder report =
-          ImportReport.newBuilder().setFile(file.toString()).setFileSize(dump.size());
+          ImportReport.newBuilder().setFile(name).setFileSize(dump.size());
       boolean incomplete = checkOnly ? check(dump, report) : load(dump, report);
       return printReport(report, incomplete, startNanos);
     }
@@ -233,7 +237,12 @@ public class ImportCommand extends ClusterCommand {
   }
 
   RdbUpload transfer() {
-    return new RdbUpload(context, () -> connection.open(context, RPC_TIMEOUT));
+    return new RdbUpload(context, () -> connection.open(context, RPC_TIMEOUT), resumeCommand());
+  }
+
+  /** Names the command that continues a stopped import with --resume. */
+  String resumeCommand() {
+    return "the same command";
   }
 
   private boolean load(DumpFile dump, ImportReport.Builder report) {

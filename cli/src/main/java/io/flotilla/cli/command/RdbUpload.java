@@ -38,13 +38,16 @@ final class RdbUpload {
 
   private final CliContext context;
   private final Supplier<AdminSession> sessions;
+  private final String resumeCommand;
 
   /**
    * Creates a transfer.
    *
    * @param sessions opens a session with any reachable node; called once per attempt
+   * @param resumeCommand names the command that continues a stopped import with --resume
    */
-  RdbUpload(CliContext context, Supplier<AdminSession> sessions) {
+  RdbUpload(CliContext context, Supplier<AdminSession> sessions, String resumeCommand) {
+    this.resumeCommand = resumeCommand;
     this.context = context;
     this.sessions = sessions;
   }
@@ -125,8 +128,10 @@ final class RdbUpload {
         e);
   }
 
-  private static String resumeHint(CliException e) {
-    return " To continue, run the same command with --resume"
+  private String resumeHint(CliException e) {
+    return " To continue, run "
+        + resumeCommand
+        + " with --resume"
         + (e.reason().equals("key-exists")
             ? " and either --existing replace or --existing skip."
             : ".");

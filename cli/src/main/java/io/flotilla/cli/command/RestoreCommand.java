@@ -6,19 +6,26 @@ import io.flotilla.cli.client.CliContext;
 import io.flotilla.cli.client.CliException;
 import io.flotilla.cli.client.ExitCode;
 import io.flotilla.cli.rdb.PipedDump;
+import io.flotilla.cli.recovery.WorkDirectory;
 import io.flotilla.proto.admin.ImportBegin;
 import io.flotilla.proto.admin.ImportCheckpoint;
 import io.flotilla.proto.admin.ImportDeadlines;
 import io.flotilla.proto.admin.ImportReport;
 import io.flotilla.proto.admin.ListShardsRequest;
 import io.flotilla.proto.admin.ShardStatus;
+import io.flotilla.proto.recovery.RecoveryRequest;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import org.jspecify.annotations.Nullable;
+import picocli.CommandLine;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Model.PositionalParamSpec;
 import picocli.CommandLine.Option;
+import picocli.CommandLine.ParameterException;
+import picocli.CommandLine.ParseResult;
 import picocli.CommandLine.Spec;
 
 /**
@@ -37,10 +44,13 @@ import picocli.CommandLine.Spec;
           + " backup's settings and ACL users. Restoring into a cluster that has keys"
           + " requires --existing. Use - as FILE to read standard input; the cluster must"
           + " then be empty, because a pipe cannot be validated first.",
+      "With --from instead of FILE, restore the data of an earlier time from an archive."
+          + " No key is deleted. To undo a FLUSHALL and keep the later writes, use --from URL"
+          + " --before-flush last --existing skip.",
       "Every key reported as loaded has been acknowledged by the cluster. To continue"
           + " an interrupted restore, run the same command with --resume.",
       "Exits with 0 if everything was loaded, 10 if some data could not be loaded, 11"
-          + " if the restore stopped partway, or 12 if the file was rejected."
+          + " if the restore stopped partway, or 12 if the file was rejected or the archive lacks the requested data."
     })
 public final class RestoreCommand extends ImportCommand {
   /** How to restore TTLs. */
@@ -60,6 +70,10 @@ public final class RestoreCommand extends ImportCommand {
       return name().toLowerCase(Locale.ROOT);
     }
   }
+
+  private static final List<String> ARCHIVE_OPTIONS =
+      List.of("--at", "--before-flush", "--cluster", "--heap", "--temp-dir");
+  private static final List<String> FILE_OPTIONS = List.of("--resume", "--restart", "--checkpoint");
 
   private final long restoreTimeMillis = System.currentTimeMillis();
   @Spec private CommandSpec spec = CommandSpec.create();
@@ -89,8 +103,29 @@ public final class RestoreCommand extends ImportCommand {
       description = "Alias of `--ttl`.")
   private @Nullable TtlMode ttlModeAlias;
 
-  public RestoreCommand(CliContext context) {
+  @Option(
+      names = "--from",
+      paramLabel = "URL",
+      description =
+          "Restore from this archive instead of a file: a directory, or s3://BUCKET/PREFIX.")
+  private @Nullable String archiveUrl;
+
+  @Mixin private RecoveryOptions.Target archiveTarget = new RecoveryOptions.Target();
+  @Mixin private RecoveryOptions.Source archiveSource = new RecoveryOptions.Source();
+  @Mixin private RecoveryOptions.Replay archiveReplay = new RecoveryOptions.Replay();
+
+  private RestoreCommand(CliContext context) {
     super(context);
+  }
+
+  /** Returns the command. Unlike that of an import, its FILE is optional. */
+  public static CommandLine commandLine(CliContext context) {
+    CommandLine line = new CommandLine(new RestoreCommand(context));
+    PositionalParamSpec file = line.getCommandSpec().positionalParameters().getFirst();
+    line.getCommandSpec()
+        .remove(file)
+        .addPositional(file.toBuilder().arity("0..1").required(false).build());
+    return line;
   }
 
   @Override
@@ -141,6 +176,10 @@ public final class RestoreCommand extends ImportCommand {
 
   @Override
   public Integer call() {
+    checkSource();
+    if (archiveUrl != null) {
+      return restoreArchive(archiveUrl);
+    }
     if (!file.toString().equals("-")) {
       return super.call();
     }
@@ -150,6 +189,73 @@ public final class RestoreCommand extends ImportCommand {
     ImportReport.Builder report = ImportReport.newBuilder().setFile("-");
     boolean incomplete = checkOnly ? check(dump, report) : load(dump, report);
     return printReport(report.setFileSize(dump.size()), incomplete, startNanos);
+  }
+
+  private void checkSource() {
+    ParseResult parsed = spec.commandLine().getParseResult();
+    if (parsed.hasMatchedPositional(0) == (archiveUrl != null)) {
+      throw new ParameterException(
+          spec.commandLine(),
+          archiveUrl == null
+              ? "Missing required parameter: 'FILE', or --from URL"
+              : "FILE and --from cannot be used together.");
+    }
+    for (String option : archiveUrl == null ? ARCHIVE_OPTIONS : FILE_OPTIONS) {
+      if (parsed.hasMatchedOption(option)) {
+        throw new ParameterException(
+            spec.commandLine(),
+            option
+                + (archiveUrl == null
+                    ? " requires --from URL."
+                    : " cannot be used with --from. Run the restore again with --existing, or"
+                        + " use `flotilla archive export` and restore that file."));
+      }
+    }
+  }
+
+  /** Nothing changes before the export is complete and validated. */
+  private int restoreArchive(String url) {
+    checkOptions();
+    long startNanos = System.nanoTime();
+    RecoveryRequest.Builder request = archiveSource.request(context, url);
+    request.getExportBuilder().setTarget(archiveTarget.parse(context));
+    ArchiveSource archive = new ArchiveSource(context, request, archiveReplay.process(context));
+    ImportBegin unused = checkOnly ? begin() : initialBegin(); // fails before the long export
+    try (WorkDirectory work = archiveReplay.workDirectory(context)) {
+      archive.sync(timeout -> connection.open(context, timeout));
+      file = work.path().resolve("backup.rdb");
+      archive.export(file);
+      try {
+        return loadFile(request.getUrl(), startNanos);
+      } catch (CliException e) {
+        if (e.exitCode() == ExitCode.PARTIALLY_APPLIED) {
+          work.keep();
+        }
+        throw e;
+      }
+    }
+  }
+
+  @Override
+  String resumeCommand() {
+    return archiveUrl == null
+        ? super.resumeCommand()
+        : "`flotilla restore " + file + "` (the exported data; delete it afterward)";
+  }
+
+  @Override
+  int printReport(ImportReport.Builder report, boolean incomplete, long startNanos) {
+    int exitCode = super.printReport(report, incomplete, startNanos);
+    if (archiveUrl != null && report.getCounts().getExpired() > 0) {
+      context
+          .err()
+          .println(
+              report.getCounts().getExpired()
+                  + " keys have expired since the recovered time. To restore them too, add --ttl"
+                  + " shift.");
+      context.err().flush();
+    }
+    return exitCode;
   }
 
   private boolean load(PipedDump dump, ImportReport.Builder report) {

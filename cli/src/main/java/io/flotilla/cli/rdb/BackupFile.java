@@ -102,6 +102,11 @@ public final class BackupFile implements AutoCloseable {
     return !outputPath.equals(target);
   }
 
+  /** The temporary file, if {@link #canRestart}. Another process may write the backup to it. */
+  public Path temporaryPath() {
+    return outputPath;
+  }
+
   /** Discards everything written so far. */
   public void restart() {
     try {

@@ -1,0 +1,86 @@
+package io.flotilla.cli.command;
+
+import io.flotilla.cli.client.AdminSession;
+import io.flotilla.cli.client.CliContext;
+import io.flotilla.cli.client.CliException;
+import io.flotilla.cli.recovery.RecoveryProcess;
+import io.flotilla.proto.admin.AdminGrpc.AdminBlockingStub;
+import io.flotilla.proto.admin.BackupReport;
+import io.flotilla.proto.archiving.ArchiveStatus;
+import io.flotilla.proto.archiving.ArchiveStatusRequest;
+import io.flotilla.proto.archiving.ArchivingGrpc;
+import io.flotilla.proto.archiving.SyncArchiveRequest;
+import io.flotilla.proto.recovery.RecoveryRequest;
+import io.flotilla.proto.text.Times;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.ZoneId;
+import java.util.function.Function;
+
+/** The first half of {@code flotilla restore --from}: turns an archive into a backup file. */
+final class ArchiveSource {
+  /** A restore must not wait long for a cluster that cannot upload. */
+  private static final Duration SYNC_TIMEOUT = Duration.ofSeconds(60);
+
+  private final CliContext context;
+  private final RecoveryRequest.Builder request;
+  private final RecoveryProcess process;
+
+  ArchiveSource(CliContext context, RecoveryRequest.Builder request, RecoveryProcess process) {
+    this.context = context;
+    this.request = request;
+    this.process = process;
+  }
+
+  /**
+   * Has the cluster upload its latest writes, if it writes this archive. A failure is only a
+   * warning: the archive may well hold the requested point.
+   *
+   * @param sessions opens a session with this default timeout
+   */
+  void sync(Function<Duration, AdminSession> sessions) {
+    try (AdminSession session = sessions.apply(SYNC_TIMEOUT)) {
+      ArchiveStatus status =
+          session.query(admin -> stub(admin).status(ArchiveStatusRequest.getDefaultInstance()));
+      if (status.getEnabled()
+          && status.getClusterId().startsWith(request.getCluster())
+          && location(status.getUrl()).equals(location(request.getUrl()))) {
+        print("Waiting for the cluster to archive its latest writes.");
+        session.query(admin -> stub(admin).sync(SyncArchiveRequest.getDefaultInstance()));
+      }
+    } catch (CliException e) {
+      print(
+          "Warning: the archive may lack this cluster's latest writes, because it could not be"
+              + " synced: "
+              + e.userMessage());
+    }
+  }
+
+  private static ArchivingGrpc.ArchivingBlockingStub stub(AdminBlockingStub admin) {
+    return ArchivingGrpc.newBlockingStub(admin.getChannel())
+        .withDeadline(admin.getCallOptions().getDeadline());
+  }
+
+  /** An endpoint or region may be written differently on another host. */
+  private static String location(String url) {
+    return url.replaceFirst("^(s3://[^?]*)\\?.*", "$1");
+  }
+
+  /** Writes the backup. Its directory also holds the other temporary files. */
+  void export(Path file) {
+    request.setWorkDirectory(String.valueOf(file.getParent()));
+    request.getExportBuilder().setFile(file.toString());
+    BackupReport backup = process.run(request.build()).getExport().getBackup();
+    print(
+        "Recovered "
+            + backup.getKeys()
+            + " keys as of "
+            + Times.format(backup.getCutMillis(), ZoneId.systemDefault())
+            + ".");
+  }
+
+  private void print(String line) {
+    context.err().println(line);
+    context.err().flush();
+  }
+}

@@ -1,0 +1,5 @@
+/** Reading an archive through the node executable, and parsing the point to recover. */
+@NullMarked
+package io.flotilla.cli.recovery;
+
+import org.jspecify.annotations.NullMarked;
