@@ -8,6 +8,7 @@ import io.flotilla.node.shard.hooks.ConnectionListener;
 import io.flotilla.node.shard.hooks.ReplyCapacity;
 import io.flotilla.proto.log.MoveStep;
 import io.flotilla.proto.nodes.MoveStanding;
+import io.flotilla.statemachine.archive.CutFinder;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.HashSlot;
 import io.flotilla.statemachine.bytes.SlotSet;
@@ -17,6 +18,7 @@ import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.command.Scope;
 import io.flotilla.statemachine.ids.ShardId;
 import io.flotilla.statemachine.log.BatchItem;
+import io.flotilla.statemachine.log.Dependencies;
 import io.flotilla.statemachine.log.EntryCodec;
 import io.flotilla.statemachine.log.LogEntry;
 import io.flotilla.statemachine.reply.Reply;
@@ -37,6 +39,7 @@ import org.junit.jupiter.api.Test;
 /** How a leader makes requests wait for the locks of transactions across shards. */
 final class LockWaitsTest {
   private static final ShardId HOME = new ShardId("5".repeat(40));
+  private static final Dependencies DECIDED = Dependencies.on(HOME, 7);
   private static final long MILLI = 1_000_000;
 
   private final ProposalSettings settings = ProposalSettings.defaults();
@@ -49,6 +52,7 @@ final class LockWaitsTest {
   private long sender;
   private long number;
   private int loggedItems;
+  private Dependencies loggedDependencies = Dependencies.NONE;
   private ReplyCapacity capacity = ReplyCapacity.ANY;
 
   @BeforeEach
@@ -85,6 +89,13 @@ final class LockWaitsTest {
     commit(id, "SET a " + "x".repeat(20 << 20));
 
     assertThat(settle()).containsExactly("COMMIT: OK", "STRLEN a: " + (20 << 20));
+  }
+
+  @Test
+  void chunkedCommitKeepsItsDependenciesInItsEntry() {
+    commit(lock("a"), "SET a " + "x".repeat(5 << 20));
+    settle();
+    assertThat(loggedDependencies).isEqualTo(DECIDED);
   }
 
   @Test
@@ -306,6 +317,7 @@ final class LockWaitsTest {
       while (shard.hasProposed()) {
         LogEntry entry = EntryCodec.decode(shard.log.proposed.getFirst().entry().duplicate());
         loggedItems += entry instanceof LogEntry.Batch batch ? batch.items().size() : 0;
+        loggedDependencies = loggedDependencies.and(CutFinder.dependenciesOf(entry));
         assertThat(shard.log.committed).as("the log does not spin").isLessThan(1000);
         shard.apply();
         idle = 0;
@@ -334,7 +346,7 @@ final class LockWaitsTest {
         Arrays.stream(lines)
             .map(line -> new Operation.Call(0, 0, false, argv(line), null))
             .toList();
-    new Client().step("COMMIT", new TransactionStep.Commit(id, Effects.of(calls)));
+    new Client().step("COMMIT", new TransactionStep.Commit(id, Effects.of(calls), DECIDED));
   }
 
   private TransactionId nextId() {

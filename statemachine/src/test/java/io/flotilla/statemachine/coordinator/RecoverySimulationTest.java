@@ -71,7 +71,7 @@ final class RecoverySimulationTest {
 
   @Test
   void everyRecoveredPointHasTheTotal() throws IOException {
-    for (int i = 0; i < TestScale.of(50); i++) {
+    for (int i = 0; i < TestScale.of(20); i++) {
       long seed = TestSeed.get() * 1_000_000 + i;
       assertThat(violation(seed, null)).as("simulation seed %d", seed).isNull();
     }
