@@ -127,8 +127,7 @@ final class ArchiveReader {
     } catch (MissingObjectException | CorruptObjectException e) {
       throw RecoveryException.damaged(String.valueOf(e.getMessage()));
     } catch (IOException e) {
-      throw new RecoveryException(
-          Kind.KIND_STORE, "store", "cannot read the archive: " + e.getMessage());
+      throw new RecoveryException(Kind.KIND_STORE, "store", String.valueOf(e.getMessage()));
     }
   }
 }

@@ -50,7 +50,8 @@ record Cut(Map<ShardId, Long> ends, Set<ShardId> removed) {
       throws RecoveryException {
     List<Segment> segments = log.segmentsThrough(end);
     long scanned = log.start().getIndex();
-    try (var loaded = new Prefetcher<>(segments, segment -> dependents(reader, segment, end))) {
+    try (var loaded =
+        new Prefetcher<>(segments, Segment::bytes, segment -> dependents(reader, segment, end))) {
       for (Segment segment : segments) {
         for (Dependent entry : loaded.next()) {
           if (entry.index() > scanned) {

@@ -52,7 +52,8 @@ record Flushes(List<ClusterFlush> all, List<String> damagedSegments) {
     SortedSet<Entry> entries = // Overlapping segments repeat an entry.
         new TreeSet<>(Comparator.comparing(Entry::groupId).thenComparingLong(Entry::index));
     List<String> damaged = new ArrayList<>();
-    try (var loaded = new Prefetcher<>(marked, s -> entries(s, catalog.reader().read(s)))) {
+    try (var loaded =
+        new Prefetcher<>(marked, Segment::bytes, s -> entries(s, catalog.reader().read(s)))) {
       while (loaded.hasNext()) {
         try {
           entries.addAll(loaded.next());

@@ -10,6 +10,7 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
+import java.util.function.ToLongFunction;
 
 /** Loads objects in the background, a few ahead of the one thread that takes them in order. */
 final class Prefetcher<K, V> implements AutoCloseable {
@@ -20,28 +21,46 @@ final class Prefetcher<K, V> implements AutoCloseable {
   private static final int DEPTH =
       Math.clamp(Runtime.getRuntime().maxMemory() / 10 / BYTES_PER_LOAD, 1, 16);
 
+  /** Large objects need no more than two requests at a time. */
+  private static final long MAX_STORED_BYTES = 4 << 20;
+
   /** Loads one object. Called concurrently. */
   interface Loader<K, V> {
     V load(K key) throws RecoveryException;
   }
 
+  private record Load<V>(Future<V> result, long storedBytes) {}
+
   private final Iterator<K> keys;
   private final Loader<K, V> loader;
-  private final Queue<Future<V>> loading = new ArrayDeque<>();
+  private final ToLongFunction<K> storedBytes;
+  private final Queue<Load<V>> loading = new ArrayDeque<>();
   private final ExecutorService threads =
       Executors.newFixedThreadPool(DEPTH, Thread.ofPlatform().daemon().name("prefetch").factory());
 
+  /** Starts loading objects that are small. */
   Prefetcher(List<K> keys, Loader<K, V> loader) {
+    this(keys, key -> 0, loader);
+  }
+
+  Prefetcher(List<K> keys, ToLongFunction<K> storedBytes, Loader<K, V> loader) {
+    this.storedBytes = storedBytes;
     this.keys = keys.iterator();
     this.loader = loader;
     fill();
   }
 
   private void fill() {
-    while (loading.size() < DEPTH && keys.hasNext()) {
+    while (hasRoom() && keys.hasNext()) {
       K key = keys.next();
-      loading.add(threads.submit(() -> loader.load(key)));
+      loading.add(new Load<>(threads.submit(() -> loader.load(key)), storedBytes.applyAsLong(key)));
     }
+  }
+
+  private boolean hasRoom() {
+    return loading.size() < DEPTH
+        && (loading.size() < 2
+            || loading.stream().mapToLong(Load::storedBytes).sum() < MAX_STORED_BYTES);
   }
 
   boolean hasNext() {
@@ -51,7 +70,7 @@ final class Prefetcher<K, V> implements AutoCloseable {
   /** Waits for the next key's object. A failure concerns only that key. */
   V next() throws RecoveryException {
     try {
-      return loading.remove().get();
+      return loading.remove().result().get();
     } catch (ExecutionException e) {
       if (e.getCause() instanceof RecoveryException known) {
         throw known;

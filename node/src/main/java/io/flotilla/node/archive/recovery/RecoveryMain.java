@@ -21,8 +21,14 @@ public final class RecoveryMain {
       throw new UncheckedIOException(e);
     }
     Thread.ofPlatform().daemon().name("await-cli").start(() -> exitWithCli(request));
+    GarbageLimit garbage = new GarbageLimit();
     RecoveryTasks.run(
-        request, version, event -> System.out.println(RecoveryProtocol.encode(event)));
+        request,
+        version,
+        event -> {
+          System.out.println(RecoveryProtocol.encode(event));
+          garbage.enforce(); // Progress is reported several times a second.
+        });
   }
 
   /** A CLI that is killed can neither stop this process nor delete its snapshots. */

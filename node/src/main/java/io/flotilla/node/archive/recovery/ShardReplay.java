@@ -75,7 +75,7 @@ final class ShardReplay {
     String name = "the snapshot that begins with " + parts.getFirst();
     try (InputStream in =
         new PartsStream(
-            reader, parts, key -> reporter.advance(timeline.partBytes().getOrDefault(key, 0L)))) {
+            reader, parts, key -> timeline.partBytes().getOrDefault(key, 0L), reporter)) {
       machine.restore(in);
     } catch (CorruptException e) {
       throw RecoveryException.damaged(name + " cannot be loaded: " + e.getMessage());
@@ -89,7 +89,7 @@ final class ShardReplay {
   /** Applies the entries after the base, up to and including this index. */
   void replayThrough(long index) throws RecoveryException {
     List<Segment> segments = log.segmentsThrough(index);
-    try (var loaded = new Prefetcher<Segment, LogSegment>(segments, reader::read)) {
+    try (var loaded = new Prefetcher<Segment, LogSegment>(segments, Segment::bytes, reader::read)) {
       for (Segment segment : segments) {
         LogSegment content = loaded.next();
         clockSkewMillis = content.getClockSkewMillis();
