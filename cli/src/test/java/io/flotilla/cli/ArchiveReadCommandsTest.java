@@ -105,7 +105,7 @@ final class ArchiveReadCommandsTest {
 
   @Test
   void exhaustedHeapNamesTheOption() throws IOException {
-    node("[ \"$FLOTILLA_NODE_OPTS\" = -Xmx64m ] && exit 3");
+    node("case $FLOTILLA_NODE_OPTS in -Xmx64m*) exit 3; esac");
 
     assertThat(run("archive verify /a --heap 64mb")).isEqualTo(ExitCode.LOCAL_FAILURE.number());
     assertThat(err.toString()).contains("out of memory", "64 MiB", "--heap");

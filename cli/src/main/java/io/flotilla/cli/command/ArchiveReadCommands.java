@@ -18,6 +18,7 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.time.ZoneId;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
@@ -130,8 +131,12 @@ public final class ArchiveReadCommands {
 
     @Override
     public Integer call() {
+      long startNanos = System.nanoTime();
       ArchiveExport.Builder result = export().toBuilder();
-      result.getBackupBuilder().setFile(file);
+      result
+          .getBackupBuilder()
+          .setFile(file)
+          .setTookMillis(Duration.ofNanos(System.nanoTime() - startNanos).toMillis());
       String time = Times.format(result.getBackup().getCutMillis(), ZoneId.systemDefault());
       String summary = BackupCommand.summary(result.getBackup(), time);
       if (file.equals("-")) {

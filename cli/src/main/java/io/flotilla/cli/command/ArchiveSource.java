@@ -11,7 +11,9 @@ import io.flotilla.proto.archiving.ArchiveStatusRequest;
 import io.flotilla.proto.archiving.ArchivingGrpc;
 import io.flotilla.proto.archiving.SyncArchiveRequest;
 import io.flotilla.proto.recovery.RecoveryRequest;
+import io.flotilla.proto.text.ArchiveUrl;
 import io.flotilla.proto.text.Times;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.ZoneId;
@@ -42,9 +44,7 @@ final class ArchiveSource {
     try (AdminSession session = sessions.apply(SYNC_TIMEOUT)) {
       ArchiveStatus status =
           session.query(admin -> stub(admin).status(ArchiveStatusRequest.getDefaultInstance()));
-      if (status.getEnabled()
-          && status.getClusterId().startsWith(request.getCluster())
-          && location(status.getUrl()).equals(location(request.getUrl()))) {
+      if (isWrittenBy(status)) {
         print("Waiting for the cluster to archive its latest writes.");
         session.query(admin -> stub(admin).sync(SyncArchiveRequest.getDefaultInstance()));
       }
@@ -61,9 +61,20 @@ final class ArchiveSource {
         .withDeadline(admin.getCallOptions().getDeadline());
   }
 
-  /** An endpoint or region may be written differently on another host. */
-  private static String location(String url) {
-    return url.replaceFirst("^(s3://[^?]*)\\?.*", "$1");
+  /** This host may mount the directory elsewhere, or reach the bucket at another endpoint. */
+  private boolean isWrittenBy(ArchiveStatus status) {
+    if (!status.getEnabled() || !status.getClusterId().startsWith(request.getCluster())) {
+      return false;
+    }
+    return switch (ArchiveUrl.parse(request.getUrl())) {
+      case ArchiveUrl.Directory directory ->
+          status.getUrl().equals(request.getUrl())
+              || Files.isDirectory(directory.path().resolve(status.getClusterId()));
+      case ArchiveUrl.S3 bucket ->
+          ArchiveUrl.parse(status.getUrl()) instanceof ArchiveUrl.S3 written
+              && written.bucket().equals(bucket.bucket())
+              && written.prefix().equals(bucket.prefix());
+    };
   }
 
   /** Writes the backup. Its directory also holds the other temporary files. */

@@ -75,7 +75,7 @@ public final class RestoreCommand extends ImportCommand {
       List.of("--at", "--before-flush", "--cluster", "--heap", "--temp-dir");
   private static final List<String> FILE_OPTIONS = List.of("--resume", "--restart", "--checkpoint");
 
-  private final long restoreTimeMillis = System.currentTimeMillis();
+  private long restoreTimeMillis = System.currentTimeMillis();
   @Spec private CommandSpec spec = CommandSpec.create();
 
   @Option(
@@ -122,9 +122,18 @@ public final class RestoreCommand extends ImportCommand {
   public static CommandLine commandLine(CliContext context) {
     CommandLine line = new CommandLine(new RestoreCommand(context));
     PositionalParamSpec file = line.getCommandSpec().positionalParameters().getFirst();
-    line.getCommandSpec()
-        .remove(file)
-        .addPositional(file.toBuilder().arity("0..1").required(false).build());
+    PositionalParamSpec optional =
+        PositionalParamSpec.builder()
+            .index("0")
+            .arity("0..1")
+            .paramLabel(file.paramLabel())
+            .description(file.description())
+            .type(file.type())
+            .getter(file.getter())
+            .setter(file.setter())
+            .hasInitialValue(false)
+            .build();
+    line.getCommandSpec().remove(file).addPositional(optional);
     return line;
   }
 
@@ -225,6 +234,7 @@ public final class RestoreCommand extends ImportCommand {
       archive.sync(timeout -> connection.open(context, timeout));
       file = work.path().resolve("backup.rdb");
       archive.export(file);
+      restoreTimeMillis = System.currentTimeMillis();
       try {
         return loadFile(request.getUrl(), startNanos);
       } catch (CliException e) {

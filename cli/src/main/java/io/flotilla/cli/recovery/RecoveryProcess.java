@@ -27,6 +27,9 @@ public final class RecoveryProcess {
   /** The heap grows only as needed, up to most of the host's or the container's memory. */
   private static final String DEFAULT_HEAP = "-XX:MaxRAMPercentage=75";
 
+  /** Pauses do not matter here, and this collector needs the least memory and CPU time. */
+  private static final String COLLECTOR = "-XX:+UseSerialGC";
+
   private static final int JVM_EXIT_OUT_OF_MEMORY = 3;
   private static final int EXIT_KILLED = 128 + 9;
 
@@ -51,10 +54,8 @@ public final class RecoveryProcess {
         new ProcessBuilder(NodeProcess.launcher(context).toString(), "node", RecoveryProtocol.FLAG)
             .redirectErrorStream(true);
     // A node's own options would limit the heap, or reuse its ports and log files.
-    builder
-        .environment()
-        .put(
-            "FLOTILLA_NODE_OPTS", heapMebibytes == 0 ? DEFAULT_HEAP : "-Xmx" + heapMebibytes + "m");
+    String heap = heapMebibytes == 0 ? DEFAULT_HEAP : "-Xmx" + heapMebibytes + "m";
+    builder.environment().put("FLOTILLA_NODE_OPTS", heap + " " + COLLECTOR);
     try {
       return converse(builder.start(), request);
     } catch (IOException e) {
