@@ -85,6 +85,19 @@ tls:
   # An existing Secret whose key `ca.crt` holds the CAs of the clients' certificates.
   clientCaSecretName: ""
 
+# Access to the store of `flotilla archive start` (docs/backup.md).
+archive:
+  # For S3: an existing Secret whose keys become variables, such as AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.
+  secretName: ""
+  # For a directory: an existing ReadWriteMany claim, which every pod mounts at /archive.
+  claimName: ""
+
+# For S3 with the credentials of a role. With annotations, such as eks.amazonaws.com/role-arn, the chart creates the account, by default
+# with the name of the StatefulSet. Without them, name selects an existing one.
+serviceAccount:
+  name: ""
+  annotations: {}
+
 # Requires the Prometheus Operator.
 serviceMonitor:
   enabled: false

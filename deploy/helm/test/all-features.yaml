@@ -12,6 +12,8 @@ plain:
   service: { type: LoadBalancer, annotations: { example.com/internal: "true" }, loadBalancerSourceRanges: [10.0.0.0/8] }
 sentinel: { enabled: true, replicaPort: true }
 tls: { enabled: true, http: true, authClients: "yes", clientCaSecretName: client-ca }
+archive: { secretName: archive-credentials, claimName: archive }
+serviceAccount: { annotations: { eks.amazonaws.com/role-arn: "arn:aws:iam::111122223333:role/flotilla" } }
 serviceMonitor: { enabled: true, labels: { release: prometheus } }
 settings:
   log.format: json

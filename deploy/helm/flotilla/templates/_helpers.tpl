@@ -19,6 +19,11 @@ app.kubernetes.io/name: {{ include "flotilla.name" . }}
 {{ .Values.tls.secretName | default (print (include "flotilla.name" .) "-tls") }}
 {{- end }}
 
+{{/* Empty for the namespace's default account. */}}
+{{- define "flotilla.serviceAccount" -}}
+{{ with .Values.serviceAccount }}{{ .name | default (empty .annotations | ternary "" (include "flotilla.name" $)) }}{{ end }}
+{{- end }}
+
 {{/* The value of cluster.members. Kubernetes expands $(DOMAIN), so the manifest works in any namespace. */}}
 {{- define "flotilla.members" -}}
 {{- range $ordinal := until (int .Values.cluster.initialMembers) }}

@@ -29,6 +29,9 @@ spec:
       annotations: {{- toYaml . | nindent 8 }}
       {{- end }}
     spec:
+      {{- with include "flotilla.serviceAccount" . }}
+      serviceAccountName: {{ quote . }}
+      {{- end }}
       automountServiceAccountToken: false
       enableServiceLinks: false
       {{- range $field := list "terminationGracePeriodSeconds" "imagePullSecrets" "nodeSelector" "tolerations" "priorityClassName" }}
@@ -120,6 +123,9 @@ spec:
             - name: FLOTILLA_SET_{{ regexReplaceAll "[.-]" $key "_" | upper }}
               value: {{ include "flotilla.settingValue" $value | quote }}
             {{- end }}
+          {{- with (.Values.archive).secretName }}
+          envFrom: [{ secretRef: { name: {{ quote . }} } }]
+          {{- end }}
           ports:
             - { name: client, containerPort: 6379 }
             - { name: plain, containerPort: 6380 }
@@ -158,8 +164,14 @@ spec:
             {{- if $tls.clientCaSecretName }}
             - { name: client-ca, mountPath: /etc/flotilla/client-ca, readOnly: true }
             {{- end }}
+            {{- if (.Values.archive).claimName }}
+            - { name: archive, mountPath: /archive }
+            {{- end }}
       volumes:
         - { name: tmp, emptyDir: {} }
+        {{- with (.Values.archive).claimName }}
+        - { name: archive, persistentVolumeClaim: { claimName: {{ quote . }} } }
+        {{- end }}
         - { name: secrets, secret: { secretName: {{ include "flotilla.authSecret" . | quote }} } }
         {{- if $tls.enabled }}
         - { name: tls, secret: { secretName: {{ include "flotilla.tlsSecret" . | quote }} } }
