@@ -30,9 +30,9 @@ import java.util.Optional;
 /**
  * Keeps each object in a private file below a directory, which several processes change at once.
  *
- * <p>The first component of a key names a cluster's directory. That directory is never deleted, so
- * its absence shows that the volume is not mounted. Files are written in its {@code .tmp} and then
- * renamed.
+ * <p>The first component of a key names a cluster's directory. A started archive always has objects
+ * there, so their absence shows that the volume is not mounted. Files are written in its {@code
+ * .tmp} and then renamed.
  */
 final class DirectoryStore implements ArchiveStore {
   private static final String TEMPORARY = ".tmp";
@@ -144,6 +144,11 @@ final class DirectoryStore implements ArchiveStore {
     Path directory = mayCreate ? root : clusterDirectory(key);
     if (!Files.readAttributes(directory, BasicFileAttributes.class).isDirectory()) {
       throw new NotDirectoryException(directory.toString());
+    }
+    // A start that failed before the volume was mounted leaves this directory under the mount
+    // point.
+    if (!mayCreate && names(directory).isEmpty()) {
+      throw new IOException(directory + " is empty; check that its volume is mounted");
     }
   }
 

@@ -66,9 +66,13 @@ final class DirectoryStoreTest extends ArchiveStoreContract {
 
     store().put("c/probe/n1", CONTENT);
     store().delete("c/probe/n1");
-    uploads.put("c/log/a", CONTENT);
+    assertThatIOException()
+        .isThrownBy(() -> uploads.put("c/log/a", CONTENT))
+        .withMessageContaining("is empty; check that its volume is mounted");
 
-    assertThat(keys("c/")).containsExactly("c/log/a");
+    store().put("c/marker", CONTENT);
+    uploads.put("c/log/a", CONTENT);
+    assertThat(keys("c/")).containsExactly("c/log/a", "c/marker");
   }
 
   @Test

@@ -10,11 +10,14 @@ import io.flotilla.testing.TestPorts;
 import io.flotilla.testing.TestTimeouts;
 import java.io.IOException;
 import java.io.OutputStream;
+import java.net.InetAddress;
 import java.net.InetSocketAddress;
+import java.net.ServerSocket;
 import java.net.Socket;
-import java.nio.channels.ServerSocketChannel;
-import java.nio.channels.SocketChannel;
+import java.net.SocketException;
 import java.time.Duration;
+import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.LinkedBlockingQueue;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -52,7 +55,8 @@ final class S3FailureTest {
   void replyIsExplainedAndNotQuoted(int status, String code, String problem) throws IOException {
     String error = "<Error><Code>" + code + "</Code><Message>" + ACCESS_KEY + "</Message></Error>";
     byte[] body = (code.isEmpty() ? "<html></html>" : error).getBytes(UTF_8);
-    HttpServer server = HttpServer.create(new InetSocketAddress("127.0.0.1", 0), 0);
+    HttpServer server =
+        HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
     server.createContext(
         "/",
         exchange -> {
@@ -95,26 +99,45 @@ final class S3FailureTest {
   }
 
   @Test
-  void uploadToAStoreThatStoppedReadingEndsAndClosesItsConnection() throws IOException {
+  void uploadToAStoreThatStoppedReadingEndsAndClosesItsConnection() throws Exception {
     byte[] content = new byte[32 << 20];
-    S3Store.Limits limits = new S3Store.Limits(Duration.ofSeconds(1), Long.MAX_VALUE, 1000);
-    try (ServerSocketChannel hung =
-            ServerSocketChannel.open().bind(new InetSocketAddress("127.0.0.1", 0));
-        ArchiveStore store = new S3Store(url(hung.socket().getLocalPort()), CREDENTIALS, limits)) {
-      hung.configureBlocking(false);
-      // On a busy host, the first calls can time out before they connect.
-      SocketChannel connection;
-      do {
+    S3Store.Limits limits = new S3Store.Limits(Duration.ofSeconds(2), Long.MAX_VALUE, 1000);
+    BlockingQueue<Socket> connections = new LinkedBlockingQueue<>();
+    try (ServerSocket hung = new ServerSocket(0, 10, InetAddress.getLoopbackAddress());
+        ArchiveStore store = new S3Store(url(hung.getLocalPort()), CREDENTIALS, limits)) {
+      Thread.ofVirtual().start(() -> acceptWithoutReading(hung, connections));
+      long received = 0;
+      // On a busy host, the first calls can time out before they send any content.
+      while (received < 10_000) {
         assertThatIOException()
             .isThrownBy(() -> store.put("c/a", content))
-            .withMessageContaining("did not respond in 1 s");
-        connection = hung.accept();
-      } while (connection == null);
-      try (Socket accepted = connection.socket()) {
-        accepted.setSoTimeout((int) TestTimeouts.WAIT.toMillis());
-        assertThat(accepted.getInputStream().transferTo(OutputStream.nullOutputStream()))
-            .isLessThan(content.length);
+            .withMessageContaining("did not respond");
+        try (Socket connection = connections.poll()) {
+          received = connection == null ? 0 : readUntilClosed(connection);
+        }
       }
+      assertThat(received).isLessThan(content.length);
+    }
+  }
+
+  private static void acceptWithoutReading(ServerSocket server, BlockingQueue<Socket> connections) {
+    try {
+      while (true) {
+        Socket connection = server.accept();
+        connection.getOutputStream().write("HTTP/1.1 100 Continue\r\n\r\n".getBytes(UTF_8));
+        connections.add(connection);
+      }
+    } catch (IOException closed) {
+      // The test has ended.
+    }
+  }
+
+  private static long readUntilClosed(Socket connection) throws IOException {
+    connection.setSoTimeout((int) TestTimeouts.WAIT.toMillis());
+    try {
+      return connection.getInputStream().transferTo(OutputStream.nullOutputStream());
+    } catch (SocketException reset) {
+      return 0; // The client closed it before reading the interim response.
     }
   }
 
