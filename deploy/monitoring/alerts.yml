@@ -140,3 +140,9 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The certificate of {{ $labels.instance }} expires within a week."
+      - alert: FlotillaArchiveLags
+        expr: flotilla_archive_lag_seconds > 300
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "Recent writes on {{ $labels.instance }} are not recoverable from the archive. Run flotilla archive status."

@@ -6,6 +6,7 @@ import io.flotilla.cli.client.ExitCode;
 import io.flotilla.cli.command.AclCommand;
 import io.flotilla.cli.command.ArchiveCommand;
 import io.flotilla.cli.command.ArchiveReadCommands;
+import io.flotilla.cli.command.ArchiveWriteCommands;
 import io.flotilla.cli.command.BackupCommand;
 import io.flotilla.cli.command.CertCommand;
 import io.flotilla.cli.command.ChangeCommands;
@@ -96,6 +97,10 @@ final class Flotilla implements Runnable {
             .addSubcommand(RestoreCommand.commandLine(context))
             .addSubcommand(
                 new CommandLine(new ArchiveCommand())
+                    .addSubcommand(new ArchiveWriteCommands.Start(context))
+                    .addSubcommand(new ArchiveWriteCommands.Stop(context))
+                    .addSubcommand(new ArchiveWriteCommands.Status(context))
+                    .addSubcommand(new ArchiveWriteCommands.Sync(context))
                     .addSubcommand(new ArchiveReadCommands.ListContents(context))
                     .addSubcommand(new ArchiveReadCommands.Verify(context))
                     .addSubcommand(new ArchiveReadCommands.Export(context)))

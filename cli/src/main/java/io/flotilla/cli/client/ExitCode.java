@@ -21,9 +21,11 @@ public enum ExitCode {
       5, "verify: replicas of a shard hold different data; follow: keys differ from the source"),
   INCOMPLETE(
       6,
-      "verify, snapshot, node drain: a node did not respond or could not complete the"
+      "verify, snapshot, node drain, archive start: a node did not respond or could not complete the"
           + " request; archive verify: the archive has gaps"),
-  DEGRADED(7, "status: all slots are served, but another failure may cause an outage"),
+  DEGRADED(
+      7,
+      "status: all slots are served, but another failure may cause an outage; archive status: the archive lags"),
   DOWN(8, "status: some slots are not served"),
   LOCAL_FAILURE(
       9,

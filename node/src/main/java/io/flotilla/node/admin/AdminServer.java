@@ -8,6 +8,7 @@ import io.flotilla.node.rpc.LocalNode;
 import io.flotilla.node.tls.ClusterSecret;
 import io.flotilla.node.tls.GrpcTls;
 import io.flotilla.node.tls.PortTls;
+import io.grpc.BindableService;
 import io.grpc.Grpc;
 import io.grpc.Metadata;
 import io.grpc.Server;
@@ -18,6 +19,7 @@ import io.grpc.Status;
 import io.grpc.netty.NettyServerBuilder;
 import java.io.IOException;
 import java.net.InetSocketAddress;
+import java.util.List;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.TimeUnit;
 
@@ -42,6 +44,7 @@ public final class AdminServer implements AutoCloseable {
       LocalNode node,
       ClusterClients clients,
       AdminService admin,
+      List<BindableService> more,
       ExecutorService executor,
       PortTls tls) {
     NettyServerBuilder b =
@@ -53,6 +56,7 @@ public final class AdminServer implements AutoCloseable {
             .addService(
                 new TransactionService(admin::cluster, clients.transactions(), node.transactions()))
             .addService(new NodeRpcService(node, executor));
+    more.forEach(b::addService);
     if (secret.exists()) {
       b.intercept(new TokenCheck(secret));
     }

@@ -190,6 +190,7 @@ final class ClusterStatuses {
                 .toList())
         .addAllWarnings(LayoutWarnings.of(state))
         .addAllWarnings(LeaderZoneWarnings.of(state, shards))
+        .addAllWarnings(ArchiveWarnings.of(responses.values()))
         .setLeaderZone(ClusterSettings.LEADER_ZONE.in(state))
         .setEpoch(state.getEpoch())
         .setFeatureLevel(state.getFeatureLevel())

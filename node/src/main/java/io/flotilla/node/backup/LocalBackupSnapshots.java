@@ -219,14 +219,25 @@ public final class LocalBackupSnapshots implements AutoCloseable {
     TrackedSnapshot tracked = tracked(group, snapshotId);
     addReaders(tracked, 1);
     try {
-      PinnedSnapshot snapshot = pollPinned(tracked.scheduled);
-      if (snapshot == null) {
-        throw new IOException("the keys in the backup snapshot have not been counted yet");
-      }
-      exportKeys(snapshot::open, slots, tracked.effects, output);
+      exportKeys(counted(group, snapshotId)::open, slots, tracked.effects, output);
     } finally {
       addReaders(tracked, -1);
     }
+  }
+
+  /** Returns a snapshot that has been counted, and marks it as still in use. */
+  public PinnedSnapshot counted(GroupId group, long snapshotId) throws IOException {
+    keepAlive(group, snapshotId);
+    PinnedSnapshot snapshot = pollPinned(tracked(group, snapshotId).scheduled);
+    if (snapshot == null) {
+      throw new IOException("the keys in the backup snapshot have not been counted yet");
+    }
+    return snapshot;
+  }
+
+  /** Whether the snapshot was scheduled and has not been released. */
+  public boolean contains(GroupId group, long snapshotId) {
+    return snapshots.containsKey(new SnapshotKey(group, snapshotId));
   }
 
   /** A snapshot that can be read repeatedly. */

@@ -681,6 +681,18 @@ public final class ConfigKeys {
                   + " or after the size of that one if it is larger.",
               "Limits disk usage, since full entries are large."));
 
+  public static final ConfigKey<Integer> ARCHIVE_MAX_BACKLOG_MEBIBYTES =
+      key(
+          ConfigKey.integer(
+              "archive.max-backlog-mebibytes",
+              4096,
+              1,
+              100_000_000,
+              "The most log that the node keeps while the archive's store is unavailable. Beyond it,"
+                  + " on a nearly full disk, or above 3,000 log entries per MiB of heap, the archive"
+                  + " gets a gap until its next base.",
+              "Covers an outage of an hour at 1 MiB of writes per second."));
+
   public static final ConfigKey<Integer> SNAPSHOT_KEEP_ENTRIES =
       key(
           ConfigKey.integer(

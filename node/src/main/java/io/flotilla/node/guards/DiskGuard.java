@@ -21,6 +21,9 @@ public final class DiskGuard {
   /** How far below a threshold the usage must fall to clear it. */
   private static final int HYSTERESIS_PERCENT = 2;
 
+  /** More than a node writes between two polls and the purge that follows. */
+  private static final long NEAR_BYTES = 2L << 30;
+
   private final Path directory;
   private final int lowPercent;
   private final int criticalPercent;
@@ -72,6 +75,13 @@ public final class DiskGuard {
   /** Whether the first threshold has been reached. */
   public boolean isLow() {
     return low;
+  }
+
+  /** Whether the first threshold is so near that dispensable files should be deleted. */
+  public boolean isNearlyLow() {
+    double marginPercent =
+        Math.min(HYSTERESIS_PERCENT, 100.0 * NEAR_BYTES / Math.max(1, totalBytes));
+    return low || (usedPercent > 0 && usedPercent >= lowPercent - marginPercent);
   }
 
   /** Whether the second threshold has been reached. */

@@ -17,6 +17,7 @@ import io.flotilla.statemachine.metadata.TopologySteps;
 import java.util.Collections;
 import java.util.Comparator;
 import java.util.List;
+import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -41,8 +42,12 @@ public final class PlanExecutor {
   private final SlotOperations metadata;
   private final LocalGroups groups;
   private final PlacementRpc rpc;
+  private final Predicate<Shard> mayRemove;
 
-  public PlanExecutor(SlotOperations metadata, LocalGroups groups, PlacementRpc rpc) {
+  /** {@code mayRemove} is asked repeatedly before a shard is removed, and can delay that. */
+  public PlanExecutor(
+      SlotOperations metadata, LocalGroups groups, PlacementRpc rpc, Predicate<Shard> mayRemove) {
+    this.mayRemove = mayRemove;
     this.metadata = metadata;
     this.groups = groups;
     this.rpc = rpc;
@@ -105,7 +110,7 @@ public final class PlanExecutor {
       case MOVE_REPLICA -> move(step.getMoveReplica(), leaderView, stopping);
       case REMOVE_SHARD -> {
         requireNoTransactions(step.getRemoveShard());
-        yield true;
+        yield mayRemove.test(SlotOperations.shard(metadata.known(), step.getRemoveShard()));
       }
       default -> true;
     };

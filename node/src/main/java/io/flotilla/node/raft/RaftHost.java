@@ -36,6 +36,7 @@ import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ThreadFactory;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
+import java.util.function.ToLongFunction;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.apache.ratis.proto.RaftProtos.RaftPeerRole;
@@ -91,6 +92,8 @@ public final class RaftHost implements AutoCloseable {
   private final RaftSettings settings;
   private final StateMachineFactory machines;
   private final KnownCommits knownCommits;
+  private final ToLongFunction<GroupId> retainedFrom;
+  private final Set<GroupId> purging = ConcurrentHashMap.newKeySet();
   private final Halt halt;
   private final RaftCounters counters = new RaftCounters();
   private final Map<GroupId, Replica> replicas = new ConcurrentHashMap<>();
@@ -134,6 +137,7 @@ public final class RaftHost implements AutoCloseable {
     this.settings = options.settings();
     this.machines = machines;
     this.knownCommits = options.knownCommits();
+    this.retainedFrom = options.retainedFrom();
     this.halt = halt;
     RaftLinks links = options.links();
     InetSocketAddress address = new InetSocketAddress(options.host(), options.port());
@@ -282,6 +286,7 @@ public final class RaftHost implements AutoCloseable {
             followerSelector,
             eventLoop,
             counters,
+            () -> retainedFrom.applyAsLong(group),
             halt);
     replicas.put(group, replica);
     return new RatisStateMachine(
@@ -585,6 +590,33 @@ public final class RaftHost implements AutoCloseable {
     replicas().forEach(replica -> replica.setLowOnDisk(low));
   }
 
+  /** Returns a reader of a replica's log; throws if there is no running replica. */
+  public LocalLog localLog(GroupId group) throws IOException {
+    Replica replica = replicas.get(group);
+    RaftServer.Division d = replica == null || replica.isClosing() ? null : replica.division();
+    if (d == null) {
+      throw new IOException("this node has no running replica of group " + group);
+    }
+    return new LocalLog(d.getRaftLog(), directories.of(group));
+  }
+
+  /**
+   * Starts to purge the entries that {@link RaftHostOptions#retainedFrom} has released since the
+   * last snapshot. An idle shard takes no further one that would do so.
+   */
+  public void purgeReleased(GroupId group) {
+    Replica replica = replicas.get(group);
+    if (replica != null && !closing && replica.hasReleasedEntries() && purging.add(group)) {
+      backgroundExecutor.execute(() -> {
+        try {
+          new Reporter().purgeAgain(replica);
+        } finally {
+          purging.remove(group);
+        }
+      });
+    }
+  }
+
   /** The operations for a node whose disk or links are faulty. */
   public LeaderYield leaderYield() {
     return leaderYield;
@@ -708,6 +740,26 @@ public final class RaftHost implements AutoCloseable {
       } catch (RejectedExecutionException e) {
         return; // the node is closing; the files are deleted when the group is next opened
       }
+    }
+
+    private void purgeAgain(Replica replica) {
+      RaftServer.Division d = replica.division();
+      if (d == null
+          || replica.isClosing()
+          || d.getInfo().getLifeCycleState() != LifeCycle.State.RUNNING
+          || replica.snapshots().files().isInstalling()) {
+        return;
+      }
+      long index =
+          Math.min(replica.snapshots().files().latestIndex(), replica.lastApplied().index());
+      linkObsoleteSegments(replica, index);
+      try {
+        long limit = replica.purgeLimit(directories.of(replica.group()).log(), index);
+        var unused = d.getRaftLog().purge(limit); // Ratis logs a failure.
+      } catch (IllegalStateException e) {
+        log.debug("the log closed before it was purged: group={}", replica.group(), e);
+      }
+      deleteObsoleteFiles(replica);
     }
 
     private void linkObsoleteSegments(Replica replica, long index) {

@@ -10,6 +10,7 @@ import io.soabase.recordbuilder.core.RecordBuilder;
 import java.nio.file.Path;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -30,6 +31,7 @@ import org.jspecify.annotations.Nullable;
  * @param quarantineDamaged whether a damaged replica is quarantined; otherwise opening fails
  * @param held the groups that count this node, whose replicas are damaged if they are missing
  * @param progress receives the stages of opening
+ * @param retainedFrom the first log index that a group must keep for the archive; must not block
  */
 @RecordBuilder
 public record RaftHostOptions(
@@ -45,7 +47,8 @@ public record RaftHostOptions(
     ClusterSecret secret,
     boolean quarantineDamaged,
     Set<GroupId> held,
-    LoadProgress progress)
+    LoadProgress progress,
+    ToLongFunction<GroupId> retainedFrom)
     implements RaftHostOptionsBuilder.With {
   public RaftHostOptions {
     if (port == 0) {
@@ -81,6 +84,7 @@ public record RaftHostOptions(
         ClusterSecret.NONE,
         false,
         Set.of(),
-        new LoadProgress());
+        new LoadProgress(),
+        group -> Long.MAX_VALUE);
   }
 }

@@ -28,6 +28,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.LongSupplier;
 import java.util.stream.Collectors;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.apache.ratis.proto.RaftProtos.RoleInfoProto;
@@ -101,6 +102,11 @@ final class Replica implements ShardLog {
   private final long snapshotLogBytes;
   private volatile boolean lowOnDisk;
 
+  /** The first index that the archive needs, now and at the last purge. */
+  private final LongSupplier retention;
+
+  private volatile long retainedFromAtPurge;
+
   /** The index of the snapshot that covers entries retained for a follower; -1 if none does. */
   private volatile long retainedUpTo = -1;
 
@@ -141,7 +147,9 @@ final class Replica implements ShardLog {
       FollowerSelector followerSelector,
       @Nullable RaftEventLoop eventLoop,
       RaftCounters counters,
+      LongSupplier retention,
       Halt halt) {
+    this.retention = retention;
     this.group = group;
     this.self = self;
     this.requests = requests;
@@ -667,8 +675,21 @@ final class Replica implements ShardLog {
     return appenders.values().stream().anyMatch(LinkedAppender::isSendingSnapshot);
   }
 
-  /** See {@link LogRetention}. */
+  /** Returns the last index to purge, given what the archive and the followers need. */
   long purgeLimit(Path logDirectory, long snapshotIndex) {
+    long retainedFrom = retention.getAsLong();
+    retainedFromAtPurge = retainedFrom;
+    return Math.min(retainedFrom - 1, purgeLimitOfFollowers(logDirectory, snapshotIndex));
+  }
+
+  /** Whether the archive has released entries that it kept the last purge from removing. */
+  boolean hasReleasedEntries() {
+    return retainedFromAtPurge <= snapshots.files().latestIndex()
+        && retention.getAsLong() > retainedFromAtPurge;
+  }
+
+  /** See {@link LogRetention}. */
+  private long purgeLimitOfFollowers(Path logDirectory, long snapshotIndex) {
     if (lowOnDisk) {
       return snapshotIndex;
     }
@@ -693,7 +714,8 @@ final class Replica implements ShardLog {
         && d != null
         && !isClosing()) {
       retainedUpTo = -1;
-      var unused = d.getRaftLog().purge(index); // Ratis logs a failure.
+      var unused =
+          d.getRaftLog().purge(Math.min(index, retention.getAsLong() - 1)); // Ratis logs a failure.
     }
   }
 

@@ -109,7 +109,9 @@ final class LocalStatusHandler implements StatusHandler {
   public LocalStatusResponse status() {
     ClusterMember member = access.member();
     LocalStatusResponse.Builder b =
-        LocalStatusResponse.newBuilder().setUsersVersion(users.enforcedVersion());
+        LocalStatusResponse.newBuilder()
+            .setUsersVersion(users.enforcedVersion())
+            .setArchiveLagMillis(state.archiveLagMillis());
     Runtime runtime = Runtime.getRuntime();
     NodeStatus.Builder node =
         NodeStatus.newBuilder()

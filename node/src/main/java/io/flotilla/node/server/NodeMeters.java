@@ -95,6 +95,11 @@ final class NodeMeters implements AutoCloseable {
     this.transactions = new TransactionMeters(metrics, node.state(), node.views());
   }
 
+  /** Registers the metrics of continuous backup. Call once. */
+  void archive(NodeArchive archive) {
+    archive.registerMeters(metrics);
+  }
+
   /** Registers the client metrics. Call once. */
   void clients(ClientServer clientServer) {
     metrics.counter(

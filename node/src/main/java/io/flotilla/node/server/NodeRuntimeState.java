@@ -8,6 +8,7 @@ import io.flotilla.node.transactions.NodeCoordinator;
 import io.flotilla.proto.admin.NodePhase;
 import java.util.Objects;
 import java.util.concurrent.TimeUnit;
+import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -26,6 +27,7 @@ final class NodeRuntimeState {
   private volatile NodePhase phase = NodePhase.NODE_PHASE_LOADING;
   private volatile @Nullable ClusterMember member;
   private volatile boolean draining;
+  private volatile LongSupplier archiveLag = () -> 0;
 
   NodePhase phase() {
     return phase;
@@ -85,6 +87,14 @@ final class NodeRuntimeState {
 
   void markStopping() {
     phase = NodePhase.NODE_PHASE_STOPPING;
+  }
+
+  void setArchiveLag(LongSupplier lagMillis) {
+    archiveLag = lagMillis;
+  }
+
+  long archiveLagMillis() {
+    return archiveLag.getAsLong();
   }
 
   void setCoordinator(NodeCoordinator value) {

@@ -67,12 +67,16 @@ final class NodeStateMachineFactory implements StateMachineFactory {
   @Override
   public ReplicatedStateMachine open(GroupId group, ShardLog groupLog, ShardLoop loop) {
     ReplicatedStateMachine machine = withApplyMarker(group, createMachine(group, groupLog, loop));
-    Set<LogPosition> skipped =
-        config.of(ConfigKeys.RAFT_SKIP_ENTRIES).stream()
-            .filter(e -> e.group().equals(group.uuid()))
-            .map(e -> new LogPosition(e.term(), e.index()))
-            .collect(Collectors.toUnmodifiableSet());
+    Set<LogPosition> skipped = skipped(config, group);
     return skipped.isEmpty() ? machine : new PoisonEntrySkipper(group, machine, skipped);
+  }
+
+  /** Returns the group's entries in {@code raft.skip-entries}. */
+  static Set<LogPosition> skipped(NodeConfig config, GroupId group) {
+    return config.of(ConfigKeys.RAFT_SKIP_ENTRIES).stream()
+        .filter(e -> e.group().equals(group.uuid()))
+        .map(e -> new LogPosition(e.term(), e.index()))
+        .collect(Collectors.toUnmodifiableSet());
   }
 
   private ReplicatedStateMachine withApplyMarker(GroupId group, ReplicatedStateMachine machine) {

@@ -8,9 +8,11 @@ import io.flotilla.node.placement.PlanExecutor;
 import io.flotilla.node.placement.RebuildSteps;
 import io.flotilla.node.placement.ReplicaReconciler;
 import io.flotilla.node.rpc.ClusterClients;
+import io.flotilla.proto.metadata.Shard;
 import java.time.Duration;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
+import java.util.function.Predicate;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -29,10 +31,11 @@ final class PlacementTasks implements AutoCloseable {
       ClusterClients clients,
       LocalGroups groups,
       LocalReplicaHandler replicas,
-      ReplicaRebuilder rebuilder) {
+      ReplicaRebuilder rebuilder,
+      Predicate<Shard> mayRemove) {
     SlotOperations metadata = new SlotOperations(clients.migration(), System::currentTimeMillis);
     PlacementSupervisor supervisor = new PlacementSupervisor(metadata, groups, clients.placement());
-    PlanExecutor executor = new PlanExecutor(metadata, groups, clients.placement());
+    PlanExecutor executor = new PlanExecutor(metadata, groups, clients.placement(), mayRemove);
     RebuildSteps rebuildSteps = new RebuildSteps(metadata, groups);
     replicas.serveRebuilds(rebuildSteps);
     every(PERIOD, () -> rebuildSteps.runExclusively(executor::tick));

@@ -54,6 +54,7 @@ import io.flotilla.node.replicas.DigestResults;
 import io.flotilla.node.replicas.ReplicaRegistry;
 import io.flotilla.node.rollback.DirectoryHistory;
 import io.flotilla.node.rollback.RollbackDetector;
+import io.flotilla.node.rpc.ArchiveRpcClient;
 import io.flotilla.node.rpc.ClusterClients;
 import io.flotilla.node.rpc.ClusterContext;
 import io.flotilla.node.rpc.GrpcNodeClient;
@@ -141,6 +142,7 @@ public final class RunningNode implements AutoCloseable {
   private final ClusterClients rpc;
   private final AdminServer adminServer;
   private final SlotMovers movers;
+  private final NodeArchive archive;
   private final DivergenceDetector detector;
   private final ResourceStack resources;
   private final NodeShutdown shutdown;
@@ -303,6 +305,9 @@ public final class RunningNode implements AutoCloseable {
           new LocalMigrationHandler(self, state, member, memory, disk, slotLoad);
       rpc = new ClusterClients(status, imports, migration, nodeClient, calls);
       movers = new SlotMovers(rpc.migration(), calls);
+      archive =
+          new NodeArchive(
+              config, self, state, disk, new ArchiveRpcClient(rpc, calls), backupSnapshots);
       clientServer =
           newClientServer(diskAdmission, NodePersistence.open(config, member, rpc, calls));
       LocalConsistencyCheckHandler localChecks = new LocalConsistencyCheckHandler(member, checks);
@@ -353,6 +358,7 @@ public final class RunningNode implements AutoCloseable {
       meters = resources.push(new NodeMeters(sources, clientServer.nodeInfo()));
       meters.node();
       meters.clients(clientServer);
+      meters.archive(archive);
       AdminService admin =
           new AdminService(
               localNode,
@@ -368,6 +374,7 @@ public final class RunningNode implements AutoCloseable {
               localNode,
               rpc,
               admin,
+              List.of(archive.service(admin)),
               calls,
               tls.admin());
       console = new NodeConsole(config, sources, history, admin.consoleSource());
@@ -504,7 +511,7 @@ public final class RunningNode implements AutoCloseable {
         new NodeStateMachineFactory(
             config, directory, views, hints, checks, table, metadataId, shards);
     resources.push(StartupLog.reportUntilReady(self.getName(), health::notReadyReason));
-    RaftHost raft = openRaft(membership, history, machineFactory);
+    RaftHost raft = openRaft(membership, history, machineFactory, shards);
     views.subscribe(view -> startJournalIfFinalized(raft, view.featureLevel()));
     startJournalIfFinalized(
         raft, Math.max(membership.getFeatureLevel(), views.get().featureLevel()));
@@ -542,13 +549,15 @@ public final class RunningNode implements AutoCloseable {
             config, directory.raft(), newMember, health, peers, nodeClient, clientServer.probes()));
     ClusterContext cluster = new ClusterContext(metadataId, metadata::state, hints, client);
     rpc.joined(cluster);
+    resources.push(archive.start());
     if (config.of(ConfigKeys.RAFT_TRANSPORT) == RaftTransport.LINKS) {
       resources.push(
           new PlacementTasks(
               rpc,
               new RunningGroups(newMember, self, localReplicas, peers::isAlive, health),
               localReplicas,
-              new ReplicaRebuilder(newMember, directory, nodeClient)));
+              new ReplicaRebuilder(newMember, directory, nodeClient),
+              archive.mayRemoveShard()));
     }
     views.subscribe(view -> movers.wake(shards));
     detector.joined(
@@ -659,7 +668,10 @@ public final class RunningNode implements AutoCloseable {
   }
 
   private RaftHost openRaft(
-      Membership membership, DirectoryHistory history, StateMachineFactory machineFactory)
+      Membership membership,
+      DirectoryHistory history,
+      StateMachineFactory machineFactory,
+      LocalShards shards)
       throws StartupException, IOException {
     HostPort listen = config.of(ConfigKeys.LISTEN_RAFT);
     RaftSettings raftSettings = SettingsMapping.raftSettings(config, membership);
@@ -687,6 +699,7 @@ public final class RunningNode implements AutoCloseable {
                   .withSecret(secret)
                   .withProgress(state.loadProgress())
                   .withKnownCommits(history)
+                  .withRetainedFrom(archive.retainedFrom(shards))
                   .withQuarantineDamaged(ReplicaRebuilder.isEnabled(config, membership))
                   .withHeld(ReplicaRegistry.counted(directory))
                   .withLeaving(ReplicaRegistry.leaving(directory)),

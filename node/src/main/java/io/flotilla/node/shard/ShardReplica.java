@@ -20,6 +20,7 @@ import io.flotilla.node.shard.readindex.ReadIndexResponse;
 import io.flotilla.node.shard.readindex.ReplicaProgress;
 import io.flotilla.proto.log.MoveStep;
 import io.flotilla.proto.nodes.MoveStanding;
+import io.flotilla.proto.snapshot.ArchiveState;
 import io.flotilla.statemachine.apply.BatchItemListener;
 import io.flotilla.statemachine.apply.ConsistencyCheckResult;
 import io.flotilla.statemachine.apply.EntryResult;
@@ -129,6 +130,7 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
   private volatile boolean hasLocks;
   private volatile boolean hasOpenTransactions;
   private volatile ServedSlots slots = ServedSlots.NONE;
+  private volatile ArchiveState archiveState = ArchiveState.getDefaultInstance();
   private volatile boolean supportsOriginTerms;
   private volatile boolean supportsChunking;
   private volatile boolean hasBudgets;
@@ -333,6 +335,7 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
     supportsChains = machine.featureLevel() >= FeatureLevel.CHAINED_WRITES;
     hasMicros = machine.featureLevel() >= FeatureLevel.MICROSECOND_TIME;
     hasBudgets = machine.featureLevel() >= FeatureLevel.ENTRY_BUDGET;
+    archiveState = machine.archiveState();
     recording.update(machine);
     ServedSlots before = slots;
     slots = machine.moves().served();
@@ -342,6 +345,17 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
     if (!slots.equals(before)) {
       node.slotsChanged.run();
     }
+  }
+
+  /** The shard's progress in the archive, as of the last entry that changed it. Thread-safe. */
+  public ArchiveState archiveState() {
+    return archiveState;
+  }
+
+  /** How far the leader's time is ahead of the wall clock; 0 below the alarm threshold. */
+  public long clockSkewMillis() {
+    long aheadMillis = clock.nowMillis() - node.clocks.wallMillis().getAsLong();
+    return Math.abs(aheadMillis) > LeaderClock.SKEW_ALARM_MILLIS ? aheadMillis : 0;
   }
 
   /** The replica's memory usage. */
@@ -765,6 +779,9 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
         || entry instanceof LogEntry.Libraries
         || entry instanceof LogEntry.Raise) {
       publish();
+    }
+    if (entry instanceof LogEntry.Archived) {
+      archiveState = machine.archiveState();
     }
     if (entry instanceof LogEntry.Check check) {
       if (checking) {

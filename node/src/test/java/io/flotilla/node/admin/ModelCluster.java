@@ -297,6 +297,7 @@ final class ModelCluster implements AutoCloseable {
               local,
               clients,
               service,
+              List.of(),
               executor,
               PortTls.PLAIN);
       server.start();

@@ -171,7 +171,7 @@ final class PlacedCluster implements MigrationRpc, PlacementRpc {
       for (Member each : members.values()) {
         if (each.alive && hasQuorum(METADATA)) {
           runTick(new ReplicaReconciler(operations, each)::tick);
-          runTick(new PlanExecutor(operations, each, this)::tick);
+          runTick(new PlanExecutor(operations, each, this, shard -> true)::tick);
           each.supervisor.tick(Duration.ofSeconds(1));
         }
       }

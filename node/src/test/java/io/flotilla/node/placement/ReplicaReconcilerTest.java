@@ -23,7 +23,8 @@ final class ReplicaReconcilerTest {
           stalled.beforeDiscard = () -> {};
           cluster.operations.begin(move(shard, second, first));
           for (String node : cluster.group(ClusterViewBuilder.group(shard)).voters()) {
-            new PlanExecutor(cluster.operations, cluster.member(node), cluster).tick();
+            new PlanExecutor(cluster.operations, cluster.member(node), cluster, removed -> true)
+                .tick();
           }
           assertThat(cluster.group(ClusterViewBuilder.group(shard)).voters()).doesNotContain(first);
         };

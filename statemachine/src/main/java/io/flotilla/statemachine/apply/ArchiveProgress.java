@@ -1,5 +1,6 @@
 package io.flotilla.statemachine.apply;
 
+import io.flotilla.proto.archive.ArchivedLog;
 import io.flotilla.proto.archive.Flush;
 import io.flotilla.proto.snapshot.ArchiveState;
 import io.flotilla.proto.snapshot.ShardHead;
@@ -10,6 +11,7 @@ import java.util.Comparator;
 import java.util.Deque;
 import java.util.Map;
 import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Snapshot header section with the shard's progress in an archive, and the flushes that are not
@@ -29,6 +31,7 @@ final class ArchiveProgress implements SnapshotHeaderSection {
   private long generation;
   private boolean on;
   private long index;
+  private @Nullable ArchivedLog log;
 
   boolean isOn() {
     return on;
@@ -45,6 +48,9 @@ final class ArchiveProgress implements SnapshotHeaderSection {
     }
     long confirmed = Math.min(entry.index(), entryIndex - 1);
     index = starts ? confirmed : Math.max(index, confirmed);
+    if (index == confirmed) {
+      log = entry.log();
+    }
     generation = entry.generation();
     on = entry.on();
     for (Deque<Flush> flushes : flushesByDatabase.values()) {
@@ -77,6 +83,9 @@ final class ArchiveProgress implements SnapshotHeaderSection {
   ArchiveState describe() {
     ArchiveState.Builder state =
         ArchiveState.newBuilder().setGeneration(generation).setOn(on).setIndex(index);
+    if (log != null) {
+      state.setLog(log);
+    }
     flushesByDatabase.values().stream()
         .flatMap(Deque::stream)
         .sorted(Comparator.comparingLong(Flush::getIndex))
@@ -97,6 +106,7 @@ final class ArchiveProgress implements SnapshotHeaderSection {
     generation = saved.getGeneration();
     on = saved.getOn();
     index = saved.getIndex();
+    log = saved.hasLog() ? saved.getLog() : null;
     saved.getFlushesList().forEach(this::add);
   }
 }

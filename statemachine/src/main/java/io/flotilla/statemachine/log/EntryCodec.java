@@ -511,12 +511,16 @@ public final class EntryCodec {
               OpenSender.newBuilder()
                   .setNode(open.node().hex())
                   .setIncarnation(open.incarnation()));
-      case LogEntry.Archived archived ->
-          control
-              .getArchivedBuilder()
-              .setGeneration(archived.generation())
-              .setOn(archived.on())
-              .setIndex(archived.index());
+      case LogEntry.Archived archived -> {
+        control
+            .getArchivedBuilder()
+            .setGeneration(archived.generation())
+            .setOn(archived.on())
+            .setIndex(archived.index());
+        if (archived.log() != null) {
+          control.getArchivedBuilder().setLog(archived.log());
+        }
+      }
       case LogEntry.Raise raise ->
           control.setRaise(Raise.newBuilder().setFeatureLevel(raise.featureLevel()));
     }
@@ -573,7 +577,8 @@ public final class EntryCodec {
               timestamp,
               control.getArchived().getGeneration(),
               control.getArchived().getOn(),
-              control.getArchived().getIndex());
+              control.getArchived().getIndex(),
+              control.getArchived().hasLog() ? control.getArchived().getLog() : null);
       case KIND_NOT_SET ->
           throw new CorruptException("control entry kind is not supported by this version");
     };

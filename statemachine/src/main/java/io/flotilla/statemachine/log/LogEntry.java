@@ -1,6 +1,7 @@
 package io.flotilla.statemachine.log;
 
 import com.google.protobuf.ByteString;
+import io.flotilla.proto.archive.ArchivedLog;
 import io.flotilla.proto.log.MoveStep;
 import io.flotilla.statemachine.blocking.Waiter;
 import io.flotilla.statemachine.bytes.SipHash;
@@ -155,9 +156,15 @@ public sealed interface LogEntry {
    * @param generation identifies the archive; positive, and higher for each one that is started
    * @param on false to end that generation
    * @param index the last log index that the archive no longer needs; −1 for none
+   * @param log describes the archive up to that index; the state machine only stores it
    */
-  record Archived(long timestampMillis, long generation, boolean on, long index)
-      implements LogEntry {}
+  record Archived(
+      long timestampMillis, long generation, boolean on, long index, @Nullable ArchivedLog log)
+      implements LogEntry {
+    public Archived(long timestampMillis, long generation, boolean on, long index) {
+      this(timestampMillis, generation, on, index, null);
+    }
+  }
 
   /**
    * Slots from {@code first} to {@code last}, inclusive, owned under an epoch of the metadata

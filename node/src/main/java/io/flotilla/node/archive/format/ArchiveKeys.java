@@ -21,6 +21,7 @@ import java.util.regex.Pattern;
  *   CLUSTER/log/GROUP/FIRST-LAST-TIME[.flush]
  *   CLUSTER/metadata/VERSION-TIME
  *   CLUSTER/probe/NAME
+ *   CLUSTER/started/GENERATION
  * </pre>
  */
 public record ArchiveKeys(String clusterId) {
@@ -75,6 +76,15 @@ public record ArchiveKeys(String clusterId) {
 
   public String probes() {
     return clusterId + "/probe/";
+  }
+
+  /** The empty object by which nodes recognize the store in which archiving was started. */
+  public String marker(long generation) {
+    return clusterId + "/started/" + generation;
+  }
+
+  public String base(long baseMillis) {
+    return bases() + format(baseMillis) + "/";
   }
 
   public String manifest(long baseMillis) {

@@ -1,0 +1,33 @@
+package io.flotilla.node.archive;
+
+import io.flotilla.node.shard.hooks.Clocks;
+import java.time.Duration;
+
+/**
+ * What all of a node's archiving shares.
+ *
+ * @param release the version of this node
+ */
+public record ArchiveContext(
+    ArchiveCluster cluster,
+    String nodeId,
+    String release,
+    Clocks clocks,
+    ArchiveCounters counters) {
+
+  long nanoTime() {
+    return clocks.nanoTime().getAsLong();
+  }
+
+  long nanosSince(long earlierNanos) {
+    return Math.max(0, nanoTime() - earlierNanos);
+  }
+
+  boolean hasElapsed(Duration time, long sinceNanos) {
+    return nanosSince(sinceNanos) >= time.toNanos();
+  }
+
+  long wallMillis() {
+    return clocks.wallMillis().getAsLong();
+  }
+}

@@ -1,0 +1,84 @@
+package io.flotilla.node.archive;
+
+import io.flotilla.node.archive.ArchiveException.Reason;
+import io.flotilla.proto.archiving.ArchiveStatus;
+import io.flotilla.proto.archiving.CoordinatorProgress;
+import io.flotilla.proto.metadata.ArchiveConfig;
+import io.flotilla.proto.metadata.MetadataState;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.Optional;
+
+/**
+ * One wait until all earlier writes are recoverable. It only polls the nodes, so it continues
+ * through failovers. Not thread-safe.
+ */
+final class ArchiveSync {
+  /** How long uploads may fail before the wait does: several elections and retries. */
+  static final Duration MAX_FAILING = Duration.ofSeconds(15);
+
+  private final ArchiveContext context;
+  private final long generation;
+  private final long metadataVersion;
+  private SyncTarget target = new SyncTarget();
+
+  /** The base that this wait has requested; 0 for none. */
+  private long request;
+
+  private long healthyNanos;
+
+  /** The state must be the latest. */
+  ArchiveSync(ArchiveContext context, MetadataState state) {
+    this.context = context;
+    this.generation = state.getArchive().getGeneration();
+    this.metadataVersion = state.getVersion();
+    this.healthyNanos = context.nanoTime();
+  }
+
+  void requestBase() throws IOException {
+    request = context.cluster().update(ArchiveConfigs::withBaseRequest).getBaseRequests();
+  }
+
+  /** Returns the status once the wait is over. */
+  Optional<ArchiveStatus> poll() throws ArchiveException, IOException, InterruptedException {
+    MetadataState state = context.cluster().known();
+    ArchiveConfig config = ArchiveConfigs.active(state);
+    if (config == null || config.getGeneration() != generation) {
+      throw new ArchiveException(
+          Reason.ARCHIVE_OFF, "another command has stopped or replaced the archive");
+    }
+    ClusterProgress progress = ClusterProgress.collect(context.cluster(), state, target.millis());
+    String error = progress.uploadError();
+    if (!config.hasLastBase() || config.getLastBase().getRequest() < request || progress.hasGap()) {
+      target = new SyncTarget(); // The logs must also pass the new base.
+      error = error.isEmpty() ? baseError(progress.coordinator()) : error;
+    } else if (target.isReached(progress, state.getShardsList())
+        && progress.coordinator().getMetadataVersion() >= metadataVersion) {
+      return Optional.of(progress.status());
+    }
+    failIfPersistent(error);
+    return Optional.empty();
+  }
+
+  /** An earlier failure may be minutes old, so only one after this wait's own request counts. */
+  private String baseError(CoordinatorProgress coordinator) throws IOException {
+    if (request == 0 && !coordinator.getBaseInProgress() && !coordinator.getBaseError().isEmpty()) {
+      requestBase();
+    }
+    return request > 0 && coordinator.getFailedRequest() >= request
+        ? coordinator.getBaseError()
+        : "";
+  }
+
+  private void failIfPersistent(String error) throws ArchiveException {
+    if (error.isEmpty()) {
+      healthyNanos = context.nanoTime();
+    } else if (context.hasElapsed(MAX_FAILING, healthyNanos)) {
+      throw new ArchiveException(
+          Reason.ARCHIVE_FAILING,
+          "the archive is not up to date: "
+              + error
+              + ". Archiving is on and keeps trying; see `flotilla archive status`");
+    }
+  }
+}

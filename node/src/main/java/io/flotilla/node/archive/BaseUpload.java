@@ -1,0 +1,102 @@
+package io.flotilla.node.archive;
+
+import io.flotilla.node.archive.store.ArchiveStore;
+import io.flotilla.node.backup.PinnedShards;
+import io.flotilla.proto.archive.BaseManifest;
+import io.flotilla.proto.archive.BaseShard;
+import io.flotilla.proto.archiving.UploadSnapshotRequest;
+import io.flotilla.proto.archiving.UploadSnapshotResponse;
+import io.flotilla.proto.metadata.Node;
+import java.io.IOException;
+import java.util.Collection;
+import java.util.Map;
+import java.util.TreeMap;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Takes one base: the replicas upload their snapshots, and then the manifest makes it complete. */
+final class BaseUpload {
+  private static final Logger log = LoggerFactory.getLogger(BaseUpload.class);
+
+  private final ArchiveWriter writer;
+  private final ArchiveContext context;
+
+  BaseUpload(ArchiveWriter writer, ArchiveContext context) {
+    this.writer = writer;
+    this.context = context;
+  }
+
+  BaseManifest run() throws IOException, InterruptedException {
+    // Spares the cluster its snapshots while the store is down or full, and keeps the marker from
+    // expiring by a bucket's lifecycle rules.
+    writer.write(writer.keys().marker(writer.generation()), new byte[0]);
+    PinnedShards pinned = context.cluster().pinShards();
+    BaseManifest manifest =
+        BaseManifest.newBuilder()
+            .setTimeMillis(pinned.timeMillis())
+            .setMetadata(pinned.metadata())
+            .setRelease(context.release())
+            .addAllShards(uploadOrDelete(pinned))
+            .build();
+    writer.write(writer.keys().manifest(pinned.timeMillis()), manifest.toByteArray());
+    return manifest;
+  }
+
+  private Collection<BaseShard> uploadOrDelete(PinnedShards pinned)
+      throws IOException, InterruptedException {
+    try {
+      return uploadAndRelease(pinned);
+    } catch (IOException e) {
+      deleteParts(pinned.timeMillis());
+      throw e;
+    }
+  }
+
+  private Collection<BaseShard> uploadAndRelease(PinnedShards pinned)
+      throws IOException, InterruptedException {
+    Map<String, BaseShard> uploaded = new TreeMap<>();
+    try {
+      while (uploaded.size() < pinned.holders().size()) {
+        if (Thread.interrupted()) {
+          throw new InterruptedException();
+        }
+        pollUploads(pinned, uploaded);
+      }
+    } finally {
+      pinned.release().run();
+    }
+    return uploaded.values();
+  }
+
+  private void pollUploads(PinnedShards pinned, Map<String, BaseShard> uploaded)
+      throws IOException {
+    for (Map.Entry<String, Node> holder : pinned.holders().entrySet()) {
+      if (uploaded.containsKey(holder.getKey())) {
+        continue;
+      }
+      UploadSnapshotRequest request =
+          UploadSnapshotRequest.newBuilder()
+              .setGeneration(writer.generation())
+              .setGroupId(holder.getKey())
+              .setSnapshotId(pinned.id())
+              .setBaseMillis(pinned.timeMillis())
+              .build();
+      UploadSnapshotResponse response =
+          context.cluster().uploadSnapshot(holder.getValue(), request);
+      if (response.hasShard()) {
+        uploaded.put(holder.getKey(), response.getShard());
+      }
+    }
+  }
+
+  /** Repeated failures would otherwise fill the store. */
+  private void deleteParts(long baseMillis) {
+    try {
+      for (ArchiveStore.StoredObject part : writer.store().list(writer.keys().base(baseMillis))) {
+        writer.store().delete(part.key());
+      }
+    } catch (IOException e) {
+      log.debug("cannot delete an incomplete base, which retention does later", e);
+    }
+  }
+}
