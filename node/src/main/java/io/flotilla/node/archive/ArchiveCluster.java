@@ -14,6 +14,7 @@ import io.flotilla.proto.metadata.MetadataState;
 import io.flotilla.proto.metadata.Node;
 import java.io.IOException;
 import java.util.Map;
+import java.util.Set;
 import java.util.function.Function;
 import java.util.function.UnaryOperator;
 
@@ -42,7 +43,7 @@ public interface ArchiveCluster {
       throws IOException;
 
   /** Takes a snapshot of all shards, which the caller must release. */
-  PinnedShards pinShards() throws IOException, InterruptedException;
+  PinnedShards pinShards(Set<String> avoidedNodes) throws IOException, InterruptedException;
 
   /**
    * Changes the latest configuration, and returns the result.

@@ -29,6 +29,7 @@ final class BaseScheduler {
 
   private final ArchiveWriter writer;
   private final ArchiveContext context;
+  private final BaseUpload upload;
   private final RetriedTask task;
   private volatile long checkedNanos;
   private volatile long attemptedRequest;
@@ -38,6 +39,7 @@ final class BaseScheduler {
   BaseScheduler(ArchiveWriter writer, Executor executor, ArchiveContext context) {
     this.writer = writer;
     this.context = context;
+    this.upload = new BaseUpload(writer, context);
     this.task = new RetriedTask("upload a base", executor, MAX_BACKOFF, context);
     this.checkedNanos = context.nanoTime();
   }
@@ -69,7 +71,7 @@ final class BaseScheduler {
     log.info("taking a base for the archive: reason={}", reason);
     inProgress = true;
     try {
-      record(new BaseUpload(writer, context).run(), config.getBaseRequests(), progress);
+      record(upload.run(), config.getBaseRequests(), progress);
     } catch (IOException e) {
       failedRequest = config.getBaseRequests();
       throw e;

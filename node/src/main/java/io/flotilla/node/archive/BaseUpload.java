@@ -10,16 +10,20 @@ import io.flotilla.proto.metadata.Node;
 import java.io.IOException;
 import java.util.Collection;
 import java.util.Map;
+import java.util.Set;
 import java.util.TreeMap;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Takes one base: the replicas upload their snapshots, and then the manifest makes it complete. */
+/** Takes bases, one at a time: replicas upload their snapshots, and the manifest comes last. */
 final class BaseUpload {
   private static final Logger log = LoggerFactory.getLogger(BaseUpload.class);
 
   private final ArchiveWriter writer;
   private final ArchiveContext context;
+
+  /** The node whose upload failed last. It may have lost the store, or be low on disk. */
+  private volatile Set<String> avoided = Set.of();
 
   BaseUpload(ArchiveWriter writer, ArchiveContext context) {
     this.writer = writer;
@@ -30,7 +34,7 @@ final class BaseUpload {
     // Spares the cluster its snapshots while the store is down or full, and keeps the marker from
     // expiring by a bucket's lifecycle rules.
     writer.write(writer.keys().marker(writer.generation()), new byte[0]);
-    PinnedShards pinned = context.cluster().pinShards();
+    PinnedShards pinned = context.cluster().pinShards(avoided);
     BaseManifest manifest =
         BaseManifest.newBuilder()
             .setTimeMillis(pinned.timeMillis())
@@ -39,6 +43,7 @@ final class BaseUpload {
             .addAllShards(uploadOrDelete(pinned))
             .build();
     writer.write(writer.keys().manifest(pinned.timeMillis()), manifest.toByteArray());
+    avoided = Set.of();
     return manifest;
   }
 
@@ -81,11 +86,20 @@ final class BaseUpload {
               .setSnapshotId(pinned.id())
               .setBaseMillis(pinned.timeMillis())
               .build();
-      UploadSnapshotResponse response =
-          context.cluster().uploadSnapshot(holder.getValue(), request);
+      UploadSnapshotResponse response = poll(holder.getValue(), request);
       if (response.hasShard()) {
         uploaded.put(holder.getKey(), response.getShard());
       }
+    }
+  }
+
+  private UploadSnapshotResponse poll(Node holder, UploadSnapshotRequest request)
+      throws IOException {
+    try {
+      return context.cluster().uploadSnapshot(holder, request);
+    } catch (IOException e) {
+      avoided = Set.of(holder.getId());
+      throw e;
     }
   }
 

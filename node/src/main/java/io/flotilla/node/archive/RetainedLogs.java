@@ -84,7 +84,9 @@ public final class RetainedLogs {
     }
     released = excess;
     backlogBytes = kept.bytes();
-    shards.forEach(ArchivedShard::purgeReleased);
+    shards.stream()
+        .filter(shard -> shard.archiveState().getGeneration() != 0)
+        .forEach(ArchivedShard::purgeReleased);
   }
 
   private boolean exceedsLimit(LocalLog.Extent backlog) {

@@ -26,15 +26,21 @@ import org.jspecify.annotations.Nullable;
 public record PinnedShards(
     MetadataState metadata, long id, long timeMillis, Map<String, Node> holders, Runnable release) {
 
-  /** Takes the snapshot and has the replicas check it, with the retries of a backup. */
+  /**
+   * Takes the snapshot and has the replicas check it, with the retries of a backup.
+   *
+   * @param avoided the IDs of the followers that should hold no snapshot
+   */
   public static PinnedShards take(
       Supplier<MetadataState> state,
       Function<Shard, @Nullable String> leaders,
+      Set<String> avoided,
       BackupRpc nodes,
       ExecutorService executor)
       throws IOException, InterruptedException {
     SnapshotRetries retries = new SnapshotRetries();
     Set<String> failedNodes = ConcurrentHashMap.newKeySet();
+    failedNodes.addAll(avoided);
     for (int attempt = 0; ; attempt++) {
       MetadataState metadata = state.get();
       long id = new SecureRandom().nextLong(1, Long.MAX_VALUE);

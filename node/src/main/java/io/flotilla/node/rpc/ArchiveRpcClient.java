@@ -25,6 +25,7 @@ import java.time.Duration;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
@@ -127,10 +128,14 @@ public final class ArchiveRpcClient implements ArchiveCluster {
   }
 
   @Override
-  public PinnedShards pinShards() throws IOException, InterruptedException {
+  public PinnedShards pinShards(Set<String> avoidedNodes) throws IOException, InterruptedException {
     ClusterContext cluster = Objects.requireNonNull(clients.context());
     return PinnedShards.take(
-        cluster.state(), cluster::leaderOf, new BackupRpcClient(clients.grpc()), executor);
+        cluster.state(),
+        cluster::leaderOf,
+        avoidedNodes,
+        new BackupRpcClient(clients.grpc()),
+        executor);
   }
 
   private static <R> R call(Node node, Supplier<R> call) throws IOException {

@@ -29,6 +29,18 @@ final class DiskGuardTest {
   }
 
   @Test
+  void nearlyLowIsTwoPercentOrTwoGibibytesEarlier() {
+    disk.update(1000, 879, 121);
+    assertThat(disk.isNearlyLow()).isFalse();
+    disk.update(1000, 880, 120);
+    assertThat(disk.isNearlyLow()).isTrue();
+    disk.update(1000L << 30, 897L << 30, 103L << 30);
+    assertThat(disk.isNearlyLow()).isFalse();
+    disk.update(1000L << 30, 899L << 30, 101L << 30);
+    assertThat(disk.isNearlyLow()).isTrue();
+  }
+
+  @Test
   void reservedBlocksCountAsNeitherUsedNorFree() {
     disk.update(1000, 27, 73);
     assertThat(disk.usedPercent()).isEqualTo(27);

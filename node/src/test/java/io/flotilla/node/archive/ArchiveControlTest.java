@@ -1,0 +1,117 @@
+package io.flotilla.node.archive;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.flotilla.proto.archiving.ArchiveStatus;
+import io.flotilla.proto.archiving.StartArchiveRequest;
+import io.flotilla.proto.metadata.ArchiveConfig;
+import java.time.Duration;
+import org.junit.jupiter.api.Test;
+
+final class ArchiveControlTest {
+  private final FakeArchive cluster = new FakeArchive();
+  private final ArchiveControl control = new ArchiveControl(cluster.context);
+
+  private void assertStartFails(String message) {
+    ArchiveConfig before = cluster.config();
+    assertThatThrownBy(
+            () -> control.start(StartArchiveRequest.newBuilder().setUrl("/other").build()))
+        .hasMessageContaining(message);
+    assertThat(cluster.config()).isEqualTo(before);
+    assertThat(cluster.store.objects).containsOnlyKeys(cluster.keys.marker(FakeArchive.GENERATION));
+  }
+
+  @Test
+  void failedStartNamesItsCauseAndChangesNothing() {
+    FakeArchive.Store own = new FakeArchive.Store();
+    cluster.stores.put("n2", own);
+    assertStartFails("the nodes do not share /other: node n1 does not see what node n2 wrote");
+    own.rejects = key -> true;
+    assertStartFails("node n2 cannot use the archive: No space left");
+    cluster.stores.remove("n2");
+    assertStartFails("node n2 is not responding");
+    cluster.state.setFeatureLevel(3);
+    assertStartFails("flotilla upgrade finalize");
+  }
+
+  @Test
+  void archivingIsOffAfterAnUnsafeRecoveryAndRestartsWithoutABase() throws Exception {
+    cluster
+        .state
+        .setClusterId("recovered")
+        .getArchiveBuilder()
+        .getLastBaseBuilder()
+        .setTimeMillis(1);
+    assertThat(control.status().getEnabled()).isFalse();
+
+    ArchiveStatus started =
+        control.start(StartArchiveRequest.newBuilder().setUrl("/archive").build());
+
+    assertThat(started.getEnabled()).isTrue();
+    assertThat(started.getLastBaseMillis()).isZero();
+    assertThat(cluster.config().getGeneration()).isGreaterThan(FakeArchive.GENERATION);
+  }
+
+  @Test
+  void statusLagsAfterFiveMinutes() throws Exception {
+    reportCompleteLog();
+    cluster.reported.getShardsBuilder(0).setNowMillis(cluster.millis + 300_000);
+    assertThat(control.status().getLagging()).isFalse();
+
+    cluster.reported.getShardsBuilder(0).setNowMillis(cluster.millis + 300_001);
+    assertThat(control.status().getLagging()).isTrue();
+    assertThat(control.status().getRecoverableUntilMillis()).isEqualTo(cluster.millis);
+  }
+
+  @Test
+  void syncNeedsAnUploadAfterItSawTheCurrentLeader() throws Exception {
+    reportCompleteLog();
+    ArchiveSync sync = new ArchiveSync(cluster.context, cluster.known());
+    assertThat(sync.poll()).isEmpty();
+
+    cluster.advance(Duration.ofMillis(1));
+    cluster.reportLog(10, 61);
+    cluster.reported.getShardsBuilder(0).setTerm(2);
+    assertThat(sync.poll()).isEmpty();
+
+    cluster.reported.getShardsBuilder(0).getLogBuilder().setTimeMillis(cluster.millis + 1);
+    assertThat(sync.poll()).isPresent();
+  }
+
+  @Test
+  void syncFailsWithAPersistentError() throws Exception {
+    reportCompleteLog();
+    cluster.reported.getShardsBuilder(0).setError("access denied");
+    ArchiveSync sync = new ArchiveSync(cluster.context, cluster.known());
+    assertThat(sync.poll()).isEmpty();
+
+    cluster.advance(ArchiveSync.MAX_FAILING);
+    assertThatThrownBy(sync::poll).hasMessageContaining("shard 0: access denied");
+  }
+
+  @Test
+  void shardRemovalWaitsAMinuteAndThenLeavesAGap() throws Exception {
+    reportCompleteLog();
+    ShardRemovalWait wait = new ShardRemovalWait(cluster.context);
+    for (long second = 0; second < ShardRemovalWait.MAX_WAIT.toSeconds(); second++) {
+      assertThat(wait.isOver(FakeArchive.SHARD)).isFalse();
+      cluster.advance(Duration.ofSeconds(1));
+    }
+
+    assertThat(wait.isOver(FakeArchive.SHARD)).isTrue();
+    assertThat(control.status().getGap()).isTrue();
+  }
+
+  private void reportCompleteLog() {
+    cluster
+        .state
+        .getArchiveBuilder()
+        .getLastBaseBuilder()
+        .setTimeMillis(1)
+        .addPositionsBuilder()
+        .setGroupId(FakeArchive.GROUP.toString())
+        .setIndex(50);
+    cluster.reportLog(10, 60);
+  }
+}

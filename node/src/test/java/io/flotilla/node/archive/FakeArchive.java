@@ -1,0 +1,255 @@
+package io.flotilla.node.archive;
+
+import io.flotilla.node.archive.format.ArchiveKeys;
+import io.flotilla.node.archive.format.ArchiveObjects;
+import io.flotilla.node.archive.store.ArchiveStore;
+import io.flotilla.node.archive.store.MissingObjectException;
+import io.flotilla.node.backup.PinnedShards;
+import io.flotilla.node.consensus.GroupId;
+import io.flotilla.node.consensus.LogPosition;
+import io.flotilla.node.shard.hooks.Clocks;
+import io.flotilla.proto.archive.LogSegment;
+import io.flotilla.proto.archiving.NodeProgress;
+import io.flotilla.proto.archiving.ProbeRequest;
+import io.flotilla.proto.archiving.ProbeResponse;
+import io.flotilla.proto.archiving.ProgressRequest;
+import io.flotilla.proto.archiving.UploadLogRequest;
+import io.flotilla.proto.archiving.UploadLogResponse;
+import io.flotilla.proto.archiving.UploadSnapshotRequest;
+import io.flotilla.proto.archiving.UploadSnapshotResponse;
+import io.flotilla.proto.metadata.ArchiveConfig;
+import io.flotilla.proto.metadata.MetadataState;
+import io.flotilla.proto.metadata.Node;
+import io.flotilla.proto.metadata.Shard;
+import java.io.ByteArrayInputStream;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.NavigableMap;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.UUID;
+import java.util.function.Function;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+
+/** A cluster of one shard and two nodes, with a store in memory and a manual clock. */
+final class FakeArchive implements ArchiveCluster {
+  static final long GENERATION = 7;
+  static final GroupId GROUP = new GroupId(new UUID(1, 2));
+  static final Shard SHARD =
+      Shard.newBuilder()
+          .setId("s")
+          .setGroupId(GROUP.toString())
+          .addReplicas("a")
+          .addReplicas("b")
+          .build();
+
+  final ArchiveKeys keys = new ArchiveKeys("cluster");
+  final Store store = new Store();
+  final ArchiveWriter writer =
+      new ArchiveWriter(store, keys, GENERATION, 1000, new ArchiveCounters());
+  long millis = 1_000_000;
+  final ArchiveContext context =
+      new ArchiveContext(
+          this, "a", "1.0", new Clocks(() -> millis * 1_000_000, () -> millis), writer.counters());
+  final MetadataState.Builder state =
+      MetadataState.newBuilder()
+          .setClusterId("cluster")
+          .setVersion(1)
+          .setFeatureLevel(4)
+          .addNodes(Node.newBuilder().setId("a").setName("n1"))
+          .addNodes(Node.newBuilder().setId("b").setName("n2"))
+          .addShards(SHARD)
+          .setArchive(
+              ArchiveConfig.newBuilder()
+                  .setEnabled(true)
+                  .setClusterId("cluster")
+                  .setUrl("/archive")
+                  .setGeneration(GENERATION)
+                  .setStartedMillis(millis)
+                  .setUploadEveryMillis(10_000)
+                  .setBaseEveryMillis(3_600_000)
+                  .addInitialGroups(GROUP.toString()));
+  final NodeProgress.Builder reported = NodeProgress.newBuilder().setRelease("1.0");
+
+  /** The stores of the nodes that respond to probes, by name. */
+  final Map<String, Store> stores = new HashMap<>(Map.of("n1", store, "n2", store));
+
+  /** The other replica; null while it is unreachable. */
+  @Nullable FakeShard follower;
+
+  boolean pinned;
+  Set<String> avoided = Set.of();
+  private final SnapshotUploads snapshots = new SnapshotUploads(new Pins(), Runnable::run);
+
+  FakeArchive() {
+    store.objects.put(keys.marker(GENERATION), new byte[0]);
+  }
+
+  void advance(Duration time) {
+    millis += time.toMillis();
+  }
+
+  ArchiveConfig config() {
+    return state.getArchive();
+  }
+
+  /** Reports the shard as archived up to now, in the given range. */
+  void reportLog(long startIndex, long index) {
+    reported
+        .clearShards()
+        .addShardsBuilder()
+        .setGroupId(GROUP.toString())
+        .setNowMillis(millis)
+        .getLogBuilder()
+        .setStartIndex(startIndex)
+        .setIndex(index)
+        .setTimeMillis(millis);
+    reported.getCoordinatorBuilder().setMetadataVersion(state.getVersion());
+  }
+
+  List<LogSegment> segments() throws IOException {
+    List<LogSegment> segments = new ArrayList<>();
+    for (ArchiveStore.StoredObject object : store.list(keys.logs())) {
+      segments.add(ArchiveObjects.read(store, object.key(), LogSegment.parser()));
+    }
+    return segments;
+  }
+
+  @Override
+  public MetadataState known() {
+    return state.build();
+  }
+
+  @Override
+  public MetadataState latest() {
+    return known();
+  }
+
+  @Override
+  public boolean put(ArchiveConfig config) {
+    state.setArchive(config);
+    return true;
+  }
+
+  @Override
+  public Map<String, NodeProgress> progress(MetadataState known, ProgressRequest request) {
+    return Map.of("a", reported.build());
+  }
+
+  @Override
+  public Map<String, ProbeResponse> probe(
+      MetadataState known, Function<Node, ProbeRequest> requests) {
+    Map<String, ProbeResponse> responses = new TreeMap<>();
+    for (Node node : known.getNodesList()) {
+      Store own = stores.get(node.getName());
+      if (own != null) {
+        responses.put(node.getName(), StoreCheck.execute(own, requests.apply(node)));
+      }
+    }
+    return responses;
+  }
+
+  @Override
+  public UploadLogResponse uploadLog(Node node, UploadLogRequest request) throws IOException {
+    if (follower == null) {
+      throw new IOException("node n2 is not responding");
+    }
+    try {
+      return SegmentUpload.forLeader(writer, follower, request);
+    } catch (InterruptedException e) {
+      throw new AssertionError(e);
+    }
+  }
+
+  @Override
+  public UploadSnapshotResponse uploadSnapshot(Node node, UploadSnapshotRequest request)
+      throws IOException {
+    try {
+      return snapshots.startOrPoll(writer, request);
+    } catch (InterruptedException e) {
+      throw new AssertionError(e);
+    }
+  }
+
+  @Override
+  public PinnedShards pinShards(Set<String> avoidedNodes) {
+    avoided = avoidedNodes;
+    pinned = true;
+    return new PinnedShards(
+        known(), millis, millis, Map.of(GROUP.toString(), state.getNodes(1)), () -> pinned = false);
+  }
+
+  void checkDisk(boolean low) {
+    snapshots.tick(low);
+  }
+
+  /** A snapshot of two and a half parts at index 50. */
+  private final class Pins implements SnapshotUploads.Pins {
+    @Override
+    public SnapshotUploads.Pin get(GroupId group, long id) {
+      return new SnapshotUploads.Pin(
+          new LogPosition(1, 50), () -> new ByteArrayInputStream(new byte[2500]));
+    }
+
+    @Override
+    public boolean contains(GroupId group, long id) {
+      return pinned;
+    }
+
+    @Override
+    public void release(GroupId group, long id) {
+      pinned = false;
+    }
+  }
+
+  /** Keeps objects in memory, and is full for the keys that {@link #rejects} selects. */
+  static class Store implements ArchiveStore {
+    final NavigableMap<String, byte[]> objects = new TreeMap<>();
+    final List<String> puts = new ArrayList<>();
+    Predicate<String> rejects = key -> false;
+
+    @Override
+    public void put(String key, byte[] content) throws IOException {
+      if (rejects.test(key)) {
+        throw new IOException("No space left on device");
+      }
+      puts.add(key);
+      objects.put(key, content);
+    }
+
+    @Override
+    public byte[] get(String key) throws IOException {
+      byte[] content = objects.get(key);
+      if (content == null) {
+        throw new MissingObjectException(key);
+      }
+      return content;
+    }
+
+    @Override
+    public List<StoredObject> list(String prefix) {
+      return objects.entrySet().stream()
+          .filter(object -> object.getKey().startsWith(prefix))
+          .map(object -> new StoredObject(object.getKey(), object.getValue().length))
+          .toList();
+    }
+
+    @Override
+    public List<String> children(String prefix) {
+      throw new UnsupportedOperationException();
+    }
+
+    @Override
+    public void delete(String key) {
+      objects.remove(key);
+    }
+
+    @Override
+    public void close() {}
+  }
+}
