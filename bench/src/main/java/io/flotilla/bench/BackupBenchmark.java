@@ -81,7 +81,7 @@ final class BackupBenchmark implements Callable<Integer> {
     report.addResult(source.name(), "backup_seconds", backup.join());
   }
 
-  private static List<Sample> writeFor(Target target, Duration duration) {
+  static List<Sample> writeFor(Target target, Duration duration) {
     long end = System.nanoTime() + duration.toNanos();
     return writeUntil(target, () -> System.nanoTime() > end);
   }

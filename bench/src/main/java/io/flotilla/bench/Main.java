@@ -37,6 +37,7 @@ import picocli.CommandLine.Mixin;
       ScriptsBenchmark.class,
       BackupBenchmark.class,
       RestoreBenchmark.class,
+      ArchiveBenchmark.class,
       FollowBenchmark.class,
       SlotMoveBenchmark.class,
       TopologyBenchmark.class,

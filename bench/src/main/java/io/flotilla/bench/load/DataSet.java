@@ -145,6 +145,16 @@ public enum DataSet {
     }
   }
 
+  /** Writes random strings of this length to the keys from {@code first} to before {@code end}. */
+  public static void fillStrings(int port, int first, int end, int length) throws IOException {
+    try (Pipe pipe = new Pipe(port)) {
+      for (int i = first; i < end; i++) {
+        pipe.send("SET", Load.key(i), text(pipe.random, length));
+      }
+      pipe.drain();
+    }
+  }
+
   static String text(Random random, int length) {
     char[] text = new char[length];
     for (int i = 0; i < length; i++) {

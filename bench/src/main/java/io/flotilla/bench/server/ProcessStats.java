@@ -50,12 +50,21 @@ public final class ProcessStats {
 
   /** Returns the current resident set size in bytes. */
   public static long residentBytes(ProcessHandle process) {
+    return statusBytes(process, "VmRSS");
+  }
+
+  /** Returns the largest resident set size so far, in bytes. */
+  public static long peakResidentBytes(ProcessHandle process) {
+    return statusBytes(process, "VmHWM");
+  }
+
+  private static long statusBytes(ProcessHandle process, String field) {
     for (String line : read(process, "status").lines().toList()) {
-      if (line.startsWith("VmRSS:")) {
+      if (line.startsWith(field + ":")) {
         return Long.parseLong(line.replaceAll("\\D", "")) * 1024;
       }
     }
-    throw new BenchException("process " + process.pid() + " reports no VmRSS");
+    throw new BenchException("process " + process.pid() + " reports no " + field);
   }
 
   static String read(ProcessHandle process, String file) {
