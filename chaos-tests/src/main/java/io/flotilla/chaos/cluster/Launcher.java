@@ -65,9 +65,15 @@ public final class Launcher {
 
   /** Runs a command and waits for it to exit. */
   public static Result run(Path workingDirectory, String... arguments) {
+    return run(workingDirectory, Map.of(), arguments);
+  }
+
+  /** The same, with additional environment variables. */
+  public static Result run(
+      Path workingDirectory, Map<String, String> environment, String... arguments) {
     Path output = temporaryFile();
     try {
-      Process process = start(workingDirectory, output, Map.of(), arguments);
+      Process process = start(workingDirectory, output, environment, arguments);
       if (!process.waitFor(TIMEOUT.toSeconds(), TimeUnit.SECONDS)) {
         process.destroyForcibly();
         throw new AssertionError(

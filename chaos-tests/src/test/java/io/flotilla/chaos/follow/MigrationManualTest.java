@@ -1,5 +1,6 @@
 package io.flotilla.chaos.follow;
 
+import static io.flotilla.chaos.cluster.ManualPages.commands;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
@@ -29,8 +30,6 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("cluster")
 final class MigrationManualTest {
   private static final String DOCUMENTED_URL = "redis://old-redis:6379";
-  private static final Pattern COMMAND =
-      Pattern.compile("(?m)^ +((?:bin/)?flotilla .*?)(?: +#.*)?$");
   private static final Pattern NEW_ADDRESS =
       Pattern.compile("Switch the clients now to the plain port.*\n +127\\.0\\.0\\.1:(\\d+)");
 
@@ -107,14 +106,6 @@ final class MigrationManualTest {
       application.awaitMoreOrders();
       application.stopAndVerify();
     }
-  }
-
-  /** Returns the indented {@code flotilla} commands between this heading and the next. */
-  private static List<String> commands(String page, String heading) throws IOException {
-    String text = Files.readString(Launcher.root().resolve(page));
-    assertThat(text).contains(heading + "\n");
-    String section = text.substring(text.indexOf(heading + "\n")).split("\n#", 2)[0];
-    return COMMAND.matcher(section).results().map(match -> match.group(1)).toList();
   }
 
   private FollowProcess start(String documented, Source source) throws IOException {
