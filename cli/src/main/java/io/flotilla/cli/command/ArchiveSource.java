@@ -4,11 +4,9 @@ import io.flotilla.cli.client.AdminSession;
 import io.flotilla.cli.client.CliContext;
 import io.flotilla.cli.client.CliException;
 import io.flotilla.cli.recovery.RecoveryProcess;
-import io.flotilla.proto.admin.AdminGrpc.AdminBlockingStub;
 import io.flotilla.proto.admin.BackupReport;
 import io.flotilla.proto.archiving.ArchiveStatus;
 import io.flotilla.proto.archiving.ArchiveStatusRequest;
-import io.flotilla.proto.archiving.ArchivingGrpc;
 import io.flotilla.proto.archiving.SyncArchiveRequest;
 import io.flotilla.proto.recovery.RecoveryRequest;
 import io.flotilla.proto.text.ArchiveUrl;
@@ -43,10 +41,12 @@ final class ArchiveSource {
   void sync(Function<Duration, AdminSession> sessions) {
     try (AdminSession session = sessions.apply(SYNC_TIMEOUT)) {
       ArchiveStatus status =
-          session.query(admin -> stub(admin).status(ArchiveStatusRequest.getDefaultInstance()));
+          session.query(admin ->
+              ArchiveWriteCommands.stub(admin).status(ArchiveStatusRequest.getDefaultInstance()));
       if (isWrittenBy(status)) {
         print("Waiting for the cluster to archive its latest writes.");
-        session.query(admin -> stub(admin).sync(SyncArchiveRequest.getDefaultInstance()));
+        session.query(admin ->
+            ArchiveWriteCommands.stub(admin).sync(SyncArchiveRequest.getDefaultInstance()));
       }
     } catch (CliException e) {
       print(
@@ -54,11 +54,6 @@ final class ArchiveSource {
               + " synced: "
               + e.userMessage());
     }
-  }
-
-  private static ArchivingGrpc.ArchivingBlockingStub stub(AdminBlockingStub admin) {
-    return ArchivingGrpc.newBlockingStub(admin.getChannel())
-        .withDeadline(admin.getCallOptions().getDeadline());
   }
 
   /** This host may mount the directory elsewhere, or reach the bucket at another endpoint. */

@@ -201,7 +201,7 @@ public final class ArchiveWriteCommands {
                 status, command.output.terminal(command.context), ZoneId.systemDefault()));
   }
 
-  private static ArchivingBlockingStub stub(AdminBlockingStub admin) {
+  static ArchivingBlockingStub stub(AdminBlockingStub admin) {
     return ArchivingGrpc.newBlockingStub(admin.getChannel())
         .withDeadline(admin.getCallOptions().getDeadline());
   }
