@@ -38,8 +38,11 @@ public final class LocalLog {
 
   private final RaftLog raftLog;
   private final GroupDirectory directory;
+  private final Runnable suspectDamage;
 
-  LocalLog(RaftLog raftLog, GroupDirectory directory) {
+  /** {@code suspectDamage} starts a repair, after which the log lacks the unreadable entries. */
+  LocalLog(RaftLog raftLog, GroupDirectory directory, Runnable suspectDamage) {
+    this.suspectDamage = suspectDamage;
     this.raftLog = raftLog;
     this.directory = directory;
   }
@@ -63,7 +66,7 @@ public final class LocalLog {
     long next = first;
     for (SegmentFile segment : closedSegments()) {
       if (segment.first() <= next && next <= segment.last()) {
-        if (!segment.read(next, more)) {
+        if (!read(segment, next, more)) {
           return;
         }
         next = segment.last() + 1;
@@ -71,6 +74,16 @@ public final class LocalLog {
     }
     while (more.test(cached(next))) {
       next++;
+    }
+  }
+
+  private boolean read(SegmentFile segment, long from, Predicate<LogEntryProto> more)
+      throws IOException {
+    try {
+      return segment.read(from, more);
+    } catch (IOException e) {
+      suspectDamage.run();
+      throw e;
     }
   }
 

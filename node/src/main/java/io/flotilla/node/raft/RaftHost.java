@@ -594,10 +594,10 @@ public final class RaftHost implements AutoCloseable {
   public LocalLog localLog(GroupId group) throws IOException {
     Replica replica = replicas.get(group);
     RaftServer.Division d = replica == null || replica.isClosing() ? null : replica.division();
-    if (d == null) {
+    if (replica == null || d == null) {
       throw new IOException("this node has no running replica of group " + group);
     }
-    return new LocalLog(d.getRaftLog(), directories.of(group));
+    return new LocalLog(d.getRaftLog(), directories.of(group), () -> scrubber.suspect(replica));
   }
 
   /**

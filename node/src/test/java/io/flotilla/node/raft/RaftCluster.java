@@ -71,6 +71,7 @@ public final class RaftCluster implements AutoCloseable {
   private final Map<NodeId, PeerMesh> meshes = new ConcurrentHashMap<>();
   private volatile @Nullable Runnable responseHook;
   private volatile boolean duplicateAppends;
+  private volatile long retainedFrom = Long.MAX_VALUE;
   private volatile Map<GroupId, NodeId> firstLeaders = Map.of();
   private final @Nullable ElectionDriver elections;
   private final Map<NodeId, Set<NodeId>> linked = new ConcurrentHashMap<>();
@@ -165,6 +166,11 @@ public final class RaftCluster implements AutoCloseable {
     firstLeaders = leaders;
   }
 
+  /** Makes every replica keep its log from this index on, as an archive does. */
+  void retainFrom(long index) {
+    retainedFrom = index;
+  }
+
   /** Starts a node on its directory. */
   public RaftHost start(NodeId node) throws IOException {
     Peer peer = Objects.requireNonNull(peers.get(node));
@@ -172,7 +178,8 @@ public final class RaftCluster implements AutoCloseable {
       RaftHost host =
           RaftHost.open(
               RaftHostOptions.of(node, peer.host(), peer.port(), dir(node), settings, links(peer))
-                  .withFirstLeaders(firstLeaders),
+                  .withFirstLeaders(firstLeaders)
+                  .withRetainedFrom(group -> retainedFrom),
               machines,
               (reason, cause) ->
                   halts.add(
