@@ -14,8 +14,9 @@ import java.util.Optional;
  * through failovers. Not thread-safe.
  */
 final class ArchiveSync {
-  /** How long uploads may fail before the wait does: several elections and retries. */
-  static final Duration MAX_FAILING = Duration.ofSeconds(15);
+  /** How long uploads may fail before the wait does: a call that is already hung, and a retry. */
+  static final Duration MAX_FAILING =
+      NodeArchiver.STORE_TIMEOUT.plus(LogUploader.MAX_BACKOFF).plusSeconds(5);
 
   private final ArchiveContext context;
   private final long generation;
@@ -51,7 +52,12 @@ final class ArchiveSync {
     String error = progress.uploadError();
     if (!config.hasLastBase() || config.getLastBase().getRequest() < request || progress.hasGap()) {
       target = new SyncTarget(); // The logs must also pass the new base.
-      error = error.isEmpty() ? baseError(progress.coordinator()) : error;
+      if (error.isEmpty()) {
+        error = baseError(progress.coordinator());
+        if (!error.isEmpty() && progress.coordinator().getBaseInProgress()) {
+          return Optional.empty(); // A retry takes as long as any base.
+        }
+      }
     } else if (target.isReached(progress, state.getShardsList())
         && progress.coordinator().getMetadataVersion() >= metadataVersion) {
       return Optional.of(progress.status());

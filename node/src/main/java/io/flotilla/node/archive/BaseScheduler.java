@@ -72,7 +72,7 @@ final class BaseScheduler {
     inProgress = true;
     try {
       record(upload.run(), config.getBaseRequests(), progress);
-    } catch (IOException e) {
+    } catch (IOException | RuntimeException e) {
       failedRequest = config.getBaseRequests();
       throw e;
     } finally {

@@ -34,7 +34,7 @@ final class LogUploader {
   /** How long missing entries are awaited from a replica that does not respond. */
   static final Duration REPLICA_WAIT = Duration.ofMinutes(1);
 
-  private static final Duration MAX_BACKOFF = Duration.ofSeconds(5);
+  static final Duration MAX_BACKOFF = Duration.ofSeconds(5);
 
   /** The size after a failure, so that retries during an outage cost little CPU and memory. */
   private static final int RETRY_BYTES = 64 << 10;
@@ -83,16 +83,20 @@ final class LogUploader {
 
   /** Starts a round if one is due. */
   void tick(ArchiveConfig config) {
-    ArchivedLog current = confirmed;
-    boolean wanted =
-        current != null
-            && current.getTimeMillis() <= wantedMillis
-            && shard.nowMillis() > wantedMillis;
     if (hasBacklog
-        || wanted
+        || isWanted()
         || context.hasElapsed(Duration.ofMillis(config.getUploadEveryMillis()), roundNanos)) {
       task.startIfReady(() -> round(config));
     }
+  }
+
+  /** After the clock was set back, only a new segment tells readers how far the log has come. */
+  private boolean isWanted() {
+    ArchivedLog current = confirmed;
+    long nowMillis = shard.nowMillis();
+    return current != null
+        && (current.getTimeMillis() > nowMillis
+            || (current.getTimeMillis() <= wantedMillis && nowMillis > wantedMillis));
   }
 
   private void round(ArchiveConfig config) throws IOException, InterruptedException {
@@ -222,7 +226,6 @@ final class LogUploader {
         ShardProgress.newBuilder()
             .setGroupId(groupId())
             .setTerm(term)
-            .setNowMillis(shard.nowMillis())
             .setLeadingSinceMillis(leadingSinceMillis)
             .setError(task.error());
     ArchivedLog current = confirmed;
@@ -232,7 +235,7 @@ final class LogUploader {
     } else if (state.getLog().getGeneration() == writer.generation()) {
       progress.setLog(state.getLog());
     }
-    return progress.build();
+    return progress.setNowMillis(shard.nowMillis()).build(); // Read last, to follow the log's time.
   }
 
   private String groupId() {

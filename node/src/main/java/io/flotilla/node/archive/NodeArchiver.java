@@ -45,7 +45,7 @@ public final class NodeArchiver implements AutoCloseable {
   private static final Duration LIMITS_TICK = Duration.ofSeconds(1);
 
   /** The timeout of a call to the store that carries little data. */
-  private static final Duration STORE_TIMEOUT = Duration.ofSeconds(20);
+  static final Duration STORE_TIMEOUT = Duration.ofSeconds(20);
 
   /** Enough to hide the latency of S3. */
   private static final int LOG_THREADS = 4;
@@ -258,7 +258,8 @@ public final class NodeArchiver implements AutoCloseable {
   public ProbeResponse probe(ProbeRequest request) {
     try (ArchiveStore store =
         new TimedStore(request.getUrl(), ArchiveStore::open, calls, STORE_TIMEOUT)) {
-      return StoreCheck.execute(store, request);
+      return StoreCheck.execute(
+          store, new ArchiveKeys(context.cluster().known().getClusterId()), request);
     }
   }
 

@@ -108,9 +108,10 @@ final class StoreCheck {
   }
 
   /** Executes a request on the called node. */
-  static ProbeResponse execute(ArchiveStore store, ProbeRequest request) {
+  static ProbeResponse execute(ArchiveStore store, ArchiveKeys keys, ProbeRequest request) {
     ProbeResponse.Builder response = ProbeResponse.newBuilder();
     try {
+      requireProbes(keys, request);
       for (String key : request.getWriteKeysList()) {
         ArchiveObjects.write(store, key, new byte[0]);
       }
@@ -128,5 +129,18 @@ final class StoreCheck {
       response.setError(String.valueOf(e.getMessage()));
     }
     return response.build();
+  }
+
+  /** The caller chooses the directory, so other keys would reach any of the node's files. */
+  private static void requireProbes(ArchiveKeys keys, ProbeRequest request) throws IOException {
+    for (List<String> named :
+        List.of(
+            request.getWriteKeysList(), request.getReadKeysList(), request.getDeleteKeysList())) {
+      for (String key : named) {
+        if (!key.startsWith(keys.probes()) && !key.startsWith(keys.markers())) {
+          throw new IOException(key + " is not a probe of this cluster");
+        }
+      }
+    }
   }
 }

@@ -1,5 +1,6 @@
 package io.flotilla.node.archive;
 
+import io.flotilla.proto.archive.ArchivedLog;
 import io.flotilla.proto.archiving.ShardProgress;
 import io.flotilla.proto.metadata.Shard;
 import java.util.HashMap;
@@ -16,6 +17,10 @@ import java.util.Objects;
  */
 final class SyncTarget {
   private final Map<String, Long> termsByGroup = new HashMap<>();
+
+  /** By group: the last index whose time was seen to be in the future, and so proves nothing. */
+  private final Map<String, Long> postdatedByGroup = new HashMap<>();
+
   private long millis;
 
   long millis() {
@@ -29,10 +34,17 @@ final class SyncTarget {
       if (!Objects.equals(termsByGroup.put(shard.getGroupId(), shard.getTerm()), shard.getTerm())) {
         millis = Math.max(millis, shard.getNowMillis());
       }
+      if (shard.getLog().getTimeMillis() > shard.getNowMillis()) {
+        postdatedByGroup.merge(shard.getGroupId(), shard.getLog().getIndex(), Math::max);
+      }
     }
-    return led.size() == shards.size()
-        && led.stream()
-            .map(ShardProgress::getLog)
-            .allMatch(log -> log.getIndex() > log.getStartIndex() && log.getTimeMillis() > millis);
+    return led.size() == shards.size() && led.stream().allMatch(this::hasPassed);
+  }
+
+  private boolean hasPassed(ShardProgress shard) {
+    ArchivedLog log = shard.getLog();
+    return log.getIndex() > log.getStartIndex()
+        && log.getIndex() > postdatedByGroup.getOrDefault(shard.getGroupId(), -1L)
+        && log.getTimeMillis() > millis;
   }
 }

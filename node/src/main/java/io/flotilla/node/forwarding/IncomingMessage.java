@@ -38,7 +38,6 @@ final class IncomingMessage {
     if (reason == null) {
       release = () -> memory.release(bytes);
     } else {
-
       rejection = link -> memory.reject(reason, run, bytes, link);
     }
   }

@@ -4,9 +4,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.flotilla.proto.archiving.ArchiveStatus;
+import io.flotilla.proto.archiving.ProbeRequest;
 import io.flotilla.proto.archiving.StartArchiveRequest;
 import io.flotilla.proto.metadata.ArchiveConfig;
 import java.time.Duration;
+import java.util.List;
 import org.junit.jupiter.api.Test;
 
 final class ArchiveControlTest {
@@ -75,8 +77,70 @@ final class ArchiveControlTest {
     cluster.reported.getShardsBuilder(0).setTerm(2);
     assertThat(sync.poll()).isEmpty();
 
-    cluster.reported.getShardsBuilder(0).getLogBuilder().setTimeMillis(cluster.millis + 1);
+    cluster.advance(Duration.ofMillis(1));
+    cluster.reportLog(10, 62);
+    cluster.reported.getShardsBuilder(0).setTerm(2);
     assertThat(sync.poll()).isPresent();
+  }
+
+  @Test
+  void syncIgnoresAnEarlierUploadFromAClockThatWasAhead() throws Exception {
+    reportCompleteLog();
+    cluster.reported.getShardsBuilder(0).getLogBuilder().setTimeMillis(cluster.millis + 6000);
+    ArchiveSync sync = new ArchiveSync(cluster.context, cluster.known());
+    assertThat(sync.poll()).isEmpty();
+
+    cluster.advance(Duration.ofSeconds(7));
+    cluster.reported.getShardsBuilder(0).setNowMillis(cluster.millis);
+    assertThat(sync.poll()).isEmpty();
+
+    cluster.reportLog(10, 61);
+    assertThat(sync.poll()).isPresent();
+  }
+
+  @Test
+  void syncOutlastsAnUploadThatHungBeforeTheStoreRecovered() throws Exception {
+    reportCompleteLog();
+    cluster.reported.getShardsBuilder(0).setError("did not respond within 20 s");
+    ArchiveSync sync = new ArchiveSync(cluster.context, cluster.known());
+
+    cluster.advance(NodeArchiver.STORE_TIMEOUT.plus(LogUploader.MAX_BACKOFF));
+    assertThat(sync.poll()).isEmpty();
+  }
+
+  @Test
+  void syncWaitsForTheRetryOfAFailedBase() throws Exception {
+    reportCompleteLog();
+    ArchiveSync sync = new ArchiveSync(cluster.context, cluster.known());
+    sync.requestBase();
+    cluster
+        .reported
+        .getCoordinatorBuilder()
+        .setFailedRequest(1)
+        .setBaseError("node n2 is not responding")
+        .setBaseInProgress(true);
+
+    cluster.advance(Duration.ofMinutes(10));
+    assertThat(sync.poll()).isEmpty();
+
+    cluster.reported.getCoordinatorBuilder().setBaseInProgress(false);
+    assertThatThrownBy(sync::poll).hasMessageContaining("node n2 is not responding");
+  }
+
+  @Test
+  void probeTouchesNothingButProbesAndMarkers() {
+    String manifest = cluster.keys.manifest(1);
+    cluster.store.objects.put(manifest, new byte[1]);
+
+    for (ProbeRequest.Builder request :
+        List.of(
+            ProbeRequest.newBuilder().addWriteKeys(manifest),
+            ProbeRequest.newBuilder().addReadKeys("notes"),
+            ProbeRequest.newBuilder().addDeleteKeys(manifest))) {
+      assertThat(StoreCheck.execute(cluster.store, cluster.keys, request.build()).getError())
+          .contains("is not a probe");
+    }
+    assertThat(cluster.store.objects.get(manifest)).hasSize(1);
   }
 
   @Test

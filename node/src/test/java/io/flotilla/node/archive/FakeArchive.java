@@ -148,7 +148,9 @@ final class FakeArchive implements ArchiveCluster {
     for (Node node : known.getNodesList()) {
       Store own = stores.get(node.getName());
       if (own != null) {
-        responses.put(node.getName(), StoreCheck.execute(own, requests.apply(node)));
+        responses.put(
+            node.getName(),
+            StoreCheck.execute(own, new ArchiveKeys(known.getClusterId()), requests.apply(node)));
       }
     }
     return responses;

@@ -33,6 +33,7 @@ final class FakeShard implements ArchivedShard {
   long firstIndex;
   long skippedIndex = -1;
   long skewMillis;
+  long wallOffsetMillis;
   LocalLog.Extent purgeable = LocalLog.Extent.NONE;
 
   FakeShard(FakeArchive cluster, GroupId group) {
@@ -54,7 +55,7 @@ final class FakeShard implements ArchivedShard {
 
   @Override
   public long commit(LongFunction<LogEntry> factory) {
-    LogEntry entry = factory.apply(cluster.millis + skewMillis);
+    LogEntry entry = factory.apply(nowMillis() + skewMillis);
     entries.add(entry);
     machine.apply(1, lastIndex(), EntryCodec.decode(encoded(entry)));
     if (follower != null) {
@@ -79,7 +80,7 @@ final class FakeShard implements ArchivedShard {
 
   @Override
   public long nowMillis() {
-    return cluster.millis;
+    return cluster.millis + wallOffsetMillis;
   }
 
   @Override

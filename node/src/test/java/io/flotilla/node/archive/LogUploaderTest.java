@@ -90,6 +90,17 @@ final class LogUploaderTest {
   }
 
   @Test
+  void clockThatIsSetBackCausesOneUploadAtOnce() throws IOException {
+    after(INTERVAL);
+    shard.wallOffsetMillis = -60_000;
+    shard.skewMillis = 60_000;
+    after(Duration.ofMillis(1));
+
+    assertThat(cluster.segments()).hasSize(2);
+    assertThat(uploader.progress().getLog().getTimeMillis()).isEqualTo(shard.nowMillis());
+  }
+
+  @Test
   void newShardArchivesFromItsFirstEntryWithSkipsAndSkew() throws IOException {
     cluster.state.getArchiveBuilder().clearInitialGroups();
     shard.skippedIndex = 1;

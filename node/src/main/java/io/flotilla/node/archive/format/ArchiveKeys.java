@@ -78,9 +78,13 @@ public record ArchiveKeys(String clusterId) {
     return clusterId + "/probe/";
   }
 
+  public String markers() {
+    return clusterId + "/started/";
+  }
+
   /** The empty object by which nodes recognize the store in which archiving was started. */
   public String marker(long generation) {
-    return clusterId + "/started/" + generation;
+    return markers() + generation;
   }
 
   public String base(long baseMillis) {
