@@ -65,8 +65,14 @@ public final class Chaos implements Callable<Integer> {
       names = "--workloads",
       paramLabel = "LIST",
       split = ",",
-      description = "Workloads to run. Default: all that apply.")
+      description = "Workloads to run. Default: all that apply, except archive.")
   private List<String> workloads = List.of();
+
+  @Option(
+      names = "--archive-points",
+      paramLabel = "N",
+      description = "Random points that the archive workload exports. Default: ${DEFAULT-VALUE}.")
+  private int archivePoints = Plan.ARCHIVE_POINTS;
 
   @Option(
       names = "--plain",
@@ -233,7 +239,8 @@ public final class Chaos implements Callable<Integer> {
               seed != null ? seed : ThreadLocalRandom.current().nextLong(1L << 31),
               settings,
               Duration.ofSeconds(livenessSeconds),
-              roundTrip());
+              roundTrip(),
+              archivePoints);
     } catch (IllegalArgumentException e) {
       System.out.println(e.getMessage());
       return USAGE;

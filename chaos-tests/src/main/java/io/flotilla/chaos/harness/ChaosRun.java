@@ -1,6 +1,7 @@
 package io.flotilla.chaos.harness;
 
 import io.flotilla.chaos.cluster.Cluster;
+import io.flotilla.chaos.cluster.DirectoryArchive;
 import io.flotilla.chaos.cluster.NodeContainers;
 import io.flotilla.chaos.cluster.NodeProcesses;
 import io.flotilla.chaos.nemesis.Fault;
@@ -9,6 +10,7 @@ import io.flotilla.chaos.nemesis.NemesisContext;
 import io.flotilla.chaos.witness.CommittedLogChecker;
 import io.flotilla.chaos.witness.LogArchive;
 import io.flotilla.chaos.witness.Transcript;
+import io.flotilla.chaos.workload.ArchiveWorkload;
 import io.flotilla.chaos.workload.BackupWorkload;
 import io.flotilla.chaos.workload.ClientWorker;
 import io.flotilla.chaos.workload.CrossShardWorkload;
@@ -199,6 +201,7 @@ final class ChaosRun {
             cluster, clients, transcript, plan.plain(), plan.livenessLimit(), this::violation);
     Random random = new Random(plan.seed());
     startWorkers(context, random);
+    startContinuousBackup(cluster);
     startMonitor(cluster, context);
     awaitProgress("startup");
     long endMillis = millis() + plan.time().toMillis();
@@ -267,6 +270,20 @@ final class ChaosRun {
           new ProbeWorkload(
               plan.keyPrefix(), shard.getNumber(), slot -> ownsSlot(shard, slot), processes),
           new WorkloadStats(startNanos));
+    }
+  }
+
+  private void startContinuousBackup(Cluster cluster) {
+    List<Workload> all = List.copyOf(workloadStats.keySet());
+    for (Workload workload : all) {
+      if (workload instanceof ArchiveWorkload archive) {
+        archive.start(
+            new ArchiveWorkload.Setup(
+                new DirectoryArchive(cluster, directory.resolve("continuous-backup"), environment),
+                all,
+                plan.archivePoints(),
+                Faults.extras(plan.faults()).contains(NodeProcesses.Extra.CLOCKS)));
+      }
     }
   }
 

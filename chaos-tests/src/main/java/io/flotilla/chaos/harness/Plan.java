@@ -20,6 +20,7 @@ import java.util.stream.Collectors;
  * @param settings additional node settings, by configuration key
  * @param livenessLimit the time within which a connected quorum must serve
  * @param roundTrip the constant delay between nodes, for both directions together
+ * @param archivePoints the number of random points that the archive workload exports
  */
 record Plan(
     boolean containers,
@@ -31,15 +32,24 @@ record Plan(
     long seed,
     Map<String, String> settings,
     Duration livenessLimit,
-    Duration roundTrip) {
+    Duration roundTrip,
+    int archivePoints) {
   /** The setting for the number of shards; by default there is one per node. */
   static final String SHARDS = "cluster.shards";
+
+  static final int ARCHIVE_POINTS = 10;
 
   private static final List<String> ONLY_ACROSS_SHARDS = List.of("multi-key", "persist");
 
   Plan {
     if (!livenessLimit.isPositive()) {
       throw new IllegalArgumentException("--liveness-limit needs a positive number");
+    }
+    if (archivePoints < 0) {
+      throw new IllegalArgumentException("--archive-points cannot be negative");
+    }
+    if (containers && workloads.contains("archive")) {
+      throw new IllegalArgumentException("archive is only available without --containers");
     }
     if (plain) {
       settings = new TreeMap<>(settings);
@@ -91,7 +101,8 @@ record Plan(
         seed,
         settings,
         Liveness.LIMIT,
-        Duration.ZERO);
+        Duration.ZERO,
+        ARCHIVE_POINTS);
   }
 
   static Plan withDefaults(Duration time, int nodes, long seed) {
@@ -99,9 +110,10 @@ record Plan(
         nodes, time, Faults.defaults(), defaultWorkloads(false, Map.of()), seed, Map.of());
   }
 
-  /** Returns all workloads that apply to a run. */
+  /** Returns all workloads that apply to a run, except the one whose exports take minutes. */
   static List<String> defaultWorkloads(boolean plain, Map<String, String> settings) {
     List<String> all = new ArrayList<>(Workloads.all().keySet());
+    all.remove("archive");
     if (!plain || hasOneShard(settings)) {
       all.removeAll(ONLY_ACROSS_SHARDS);
     }
@@ -138,7 +150,7 @@ record Plan(
 
   /** Returns the command line that repeats this run. */
   String command() {
-    return "bin/chaos%s --nodes %d --time %d --faults %s --workloads %s --seed %d%s%s%s"
+    return "bin/chaos%s --nodes %d --time %d --faults %s --workloads %s --seed %d%s%s%s%s"
         .formatted(
             containers ? " --containers" : plain ? " --plain" : "",
             nodes,
@@ -146,6 +158,7 @@ record Plan(
             faults.isEmpty() ? "none" : String.join(",", faults),
             String.join(",", workloads),
             seed,
+            archivePoints == ARCHIVE_POINTS ? "" : " --archive-points " + archivePoints,
             roundTrip.isZero() ? "" : " --delay " + roundTrip.toMillis(),
             livenessLimit.equals(Liveness.LIMIT)
                 ? ""

@@ -95,7 +95,9 @@ record SeededFault(
 
   /** Returns all seeded faults in the order in which they run. */
   static List<SeededFault> all() {
-    return Stream.concat(withinShards().stream(), TransactionFaults.all().stream()).toList();
+    return Stream.of(withinShards(), TransactionFaults.all(), ArchiveFaults.all())
+        .flatMap(List::stream)
+        .toList();
   }
 
   private static List<SeededFault> withinShards() {

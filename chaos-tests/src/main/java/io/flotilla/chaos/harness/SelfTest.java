@@ -94,7 +94,8 @@ final class SelfTest {
               seed + attempt,
               runSettings,
               Liveness.LIMIT,
-              roundTrip);
+              roundTrip,
+              Plan.ARCHIVE_POINTS);
       Path nodes = Files.createDirectories(faultDirectory.resolve("nodes-" + attempt));
       Result result = new ChaosRun(plan, nodes, environment, out).runUntil(fault::isDetectedBy);
       Optional<String> proof = result.violations().stream().filter(fault::isDetectedBy).findFirst();

@@ -1,16 +1,10 @@
 package io.flotilla.chaos.workload;
 
-import static io.flotilla.chaos.resp.RespValue.elements;
-import static io.flotilla.chaos.resp.RespValue.number;
-
 import com.google.protobuf.ByteString;
 import io.flotilla.chaos.check.PointInTimeChecker;
 import io.flotilla.chaos.cluster.Cluster;
 import io.flotilla.chaos.history.Completion;
-import io.flotilla.chaos.history.History;
 import io.flotilla.chaos.history.Operation;
-import io.flotilla.chaos.resp.RespConnection;
-import io.flotilla.chaos.resp.RespValue;
 import io.flotilla.proto.admin.AdminGrpc.AdminBlockingStub;
 import io.flotilla.proto.admin.BackupRequest;
 import io.flotilla.testing.redis.RedisProcess;
@@ -20,7 +14,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.BitSet;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -33,10 +26,6 @@ import org.jspecify.annotations.Nullable;
  * <p>A backup may fail during a fault, but the final one must succeed.
  */
 public final class BackupWorkload implements Workload {
-  /** Enough keys for each of five shards to get some. */
-  private static final int ACTIVE_KEYS = 16;
-
-  private static final int USES_PER_KEY = 100;
   private static final Duration INTERVAL = Duration.ofSeconds(10);
 
   /** Few backups fall between the steps of a transaction. */
@@ -48,9 +37,7 @@ public final class BackupWorkload implements Workload {
    */
   private static final Duration TIMEOUT = Duration.ofSeconds(8);
 
-  private final RotatingKeys keys;
-  private final AtomicInteger numbers = new AtomicInteger();
-  private final History<Integer, Long> history;
+  private final BackupContents contents;
 
   // Accessed by the first worker, and then by the thread that has joined it.
   private final List<PointInTimeChecker.Backup> backups = new ArrayList<>();
@@ -63,8 +50,7 @@ public final class BackupWorkload implements Workload {
       Cluster cluster, Path directory, List<Workload> workloads, Duration interval) {}
 
   public BackupWorkload(String run, AtomicInteger processes) {
-    this.keys = new RotatingKeys(run + ":backup", ACTIVE_KEYS, USES_PER_KEY);
-    this.history = new History<>(processes);
+    this.contents = new BackupContents(run + ":backup", processes);
   }
 
   /**
@@ -87,13 +73,7 @@ public final class BackupWorkload implements Workload {
   @Override
   public void step(ClientWorker worker) {
     if (worker.number() > 0) {
-      int number = numbers.incrementAndGet();
-      String key = keys.next(worker.random());
-      worker.perform(
-          history,
-          number,
-          () -> worker.client().send("SADD", key, Integer.toString(number)),
-          RespValue::number);
+      contents.addNumber(worker);
     } else if (source != null && System.nanoTime() - lastNanos > source.interval().toNanos()) {
       backUp(source, worker);
       lastNanos = System.nanoTime();
@@ -116,17 +96,13 @@ public final class BackupWorkload implements Workload {
     long completedNanos = System.nanoTime();
     try {
       Path directory = Files.createDirectories(from.directory().resolve("" + backups.size()));
-      Files.write(directory.resolve("dump.rdb"), file.get().toByteArray());
-      try (RedisProcess redis = RedisProcess.start(directory);
-          RespConnection restored = RespConnection.open("127.0.0.1", redis.port(), TIMEOUT)) {
-        for (Workload workload : from.workloads()) {
-          for (String violation : workload.checkBackup(restored, requestedNanos)) {
-            foundByOthers.add("backup " + backups.size() + " " + violation);
-          }
-        }
-        BitSet members = numbersIn(restored, worker.client().plainDatabase().orElse(0));
-        backups.add(new PointInTimeChecker.Backup(requestedNanos, completedNanos, members));
-      }
+      Files.write(directory.resolve(BackupContents.FILE), file.get().toByteArray());
+      BackupContents.Loaded loaded =
+          contents.load(directory, worker, from.workloads(), requestedNanos);
+      loaded
+          .violations()
+          .forEach(each -> foundByOthers.add("backup " + backups.size() + " " + each));
+      backups.add(new PointInTimeChecker.Backup(requestedNanos, completedNanos, loaded.numbers()));
     } catch (IOException e) {
       throw new UncheckedIOException("backup " + backups.size() + " cannot be read", e);
     }
@@ -139,17 +115,6 @@ public final class BackupWorkload implements Workload {
         .backup(BackupRequest.getDefaultInstance())
         .forEachRemaining(part -> chunks.add(part.getData()));
     return ByteString.copyFrom(chunks);
-  }
-
-  private BitSet numbersIn(RespConnection restored, int database) throws IOException {
-    BitSet found = new BitSet();
-    restored.call("SELECT", Integer.toString(database));
-    for (RespValue key : elements(restored.call("KEYS", keys.prefix() + ":*"))) {
-      for (RespValue member : elements(restored.call("SMEMBERS", RespValue.text(key)))) {
-        found.set(Integer.parseInt(RespValue.text(member)));
-      }
-    }
-    return found;
   }
 
   @Override
@@ -173,6 +138,6 @@ public final class BackupWorkload implements Workload {
 
   @Override
   public List<Operation<Integer, Long>> operations() {
-    return history.operations();
+    return contents.operations();
   }
 }

@@ -34,7 +34,8 @@ final class ChaosRunTest {
             TestSeed.get(),
             Map.of(),
             TestTimeouts.WAIT,
-            Duration.ZERO);
+            Duration.ZERO,
+            Plan.ARCHIVE_POINTS);
     CheckedRun.assertPasses(plan, directory, "chaos");
   }
 

@@ -2,12 +2,10 @@ package io.flotilla.chaos.harness;
 
 import io.flotilla.chaos.check.Liveness;
 import io.flotilla.chaos.nemesis.Faults;
-import io.flotilla.chaos.workload.Workloads;
 import io.flotilla.testing.TestSeed;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -38,11 +36,12 @@ final class ContainerChaosTest {
             3,
             TIME,
             Faults.defaults(true),
-            List.copyOf(Workloads.all().keySet()),
+            Plan.defaultWorkloads(false, Map.of()),
             seed,
             Map.of(),
             Liveness.LIMIT,
-            Duration.ZERO);
+            Duration.ZERO,
+            Plan.ARCHIVE_POINTS);
     CheckedRun.assertPasses(plan, directory, "chaos-containers");
   }
 }
