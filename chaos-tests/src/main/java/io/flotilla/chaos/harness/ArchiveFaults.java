@@ -64,7 +64,7 @@ final class ArchiveFaults {
         write,
         """
         Thread.startVirtualThread(new java.util.concurrent.FutureTask<>(() -> {
-          Thread.sleep(%d_000);
+          java.util.concurrent.locks.LockSupport.parkNanos(%d_000_000_000L);
           %s
           return true;
         }));
