@@ -18,6 +18,8 @@ import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.List;
 import java.util.Map;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -124,11 +126,39 @@ final class ArchiveReadCommandsTest {
     assertThat(out.toString()).contains("a hole", "Problem: object x is missing");
   }
 
-  @Test
-  void restoreGoesOnIfTheClusterCannotSync() throws IOException {
+  private void nodeThatExports() throws IOException {
     RecoveryEvent.Builder event = RecoveryEvent.newBuilder();
     event.getExportBuilder().getBackupBuilder().setKeys(3);
     node("cd '" + temporary + "'/flotilla-*; printf '" + DUMP + "' >backup.rdb; " + emit(event));
+  }
+
+  @Test
+  void restoreThatStopsPartwayKeepsTheExportAndNamesACommandThatContinues() throws IOException {
+    nodeThatExports();
+    ImportPlace half = ImportPlace.newBuilder().setOffset(5).build();
+    admin.imported =
+        List.of(ImportProgress.newBuilder().setPlace(half).build(), admin.imported.getFirst());
+    admin.failsLoads = true;
+
+    assertThat(run("restore --from /a --at end --match u:* --match it's --ttl shift --database 2"))
+        .isEqualTo(ExitCode.PARTIALLY_APPLIED.number());
+    Matcher hint = Pattern.compile("`flotilla (restore (\\S+).*)`").matcher(err.toString());
+    assertThat(hint.find()).as(err.toString()).isTrue();
+    assertThat(Path.of(hint.group(2))).hasContent(DUMP);
+
+    admin.failsLoads = false;
+    admin.requests.clear();
+    String unquoted = hint.group(1).replaceAll("\\\\(')|'", "$1");
+    assertThat(run(unquoted + " --resume")).as(err.toString()).isZero();
+    assertThat(hint.group(1)).contains("--match 'u:*'");
+    assertThat(admin.requests)
+        .anyMatch(r ->
+            r instanceof ImportBegin b && b.getFrom().equals(half) && b.getMatchingCount() == 2);
+  }
+
+  @Test
+  void restoreGoesOnIfTheClusterCannotSync() throws IOException {
+    nodeThatExports();
 
     assertThat(run("restore --from /a --before-flush last")).as(err.toString()).isZero();
     assertThat(err.toString()).contains("could not be synced", "Recovered 3 keys");

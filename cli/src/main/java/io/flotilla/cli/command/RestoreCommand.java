@@ -5,6 +5,7 @@ import io.flotilla.cli.client.AdminSession;
 import io.flotilla.cli.client.CliContext;
 import io.flotilla.cli.client.CliException;
 import io.flotilla.cli.client.ExitCode;
+import io.flotilla.cli.rdb.DumpFormat;
 import io.flotilla.cli.rdb.PipedDump;
 import io.flotilla.cli.recovery.WorkDirectory;
 import io.flotilla.proto.admin.ImportBegin;
@@ -17,11 +18,13 @@ import io.flotilla.proto.recovery.RecoveryRequest;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Model.OptionSpec;
 import picocli.CommandLine.Model.PositionalParamSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.ParameterException;
@@ -74,6 +77,11 @@ public final class RestoreCommand extends ImportCommand {
   private static final List<String> ARCHIVE_OPTIONS =
       List.of("--at", "--before-flush", "--cluster", "--heap", "--temp-dir");
   private static final List<String> FILE_OPTIONS = List.of("--resume", "--restart", "--checkpoint");
+
+  /** A restore can be resumed only with the same values of these. */
+  private static final List<String> FIXED_OPTIONS =
+      List.of(
+          "--match", "--ttl", "--deadlines", "--database", "--all-databases", "--keep-databases");
 
   private long restoreTimeMillis = System.currentTimeMillis();
   @Spec private CommandSpec spec = CommandSpec.create();
@@ -248,9 +256,20 @@ public final class RestoreCommand extends ImportCommand {
 
   @Override
   String resumeCommand() {
-    return archiveUrl == null
-        ? super.resumeCommand()
-        : "`flotilla restore " + file + "` (the exported data; delete it afterward)";
+    if (archiveUrl == null) {
+      return super.resumeCommand();
+    }
+    List<String> words = new ArrayList<>(List.of("flotilla", "restore", file.toString()));
+    for (OptionSpec option : spec.commandLine().getParseResult().matchedOptionsSet()) {
+      String name = option.longestName();
+      if (FIXED_OPTIONS.contains(name) && option.arity().max() == 0) {
+        words.add(name);
+      } else if (FIXED_OPTIONS.contains(name)) {
+        option.originalStringValues().forEach(value -> words.addAll(List.of(name, value)));
+      }
+    }
+    return words.stream().map(DumpFormat::quoted).collect(Collectors.joining(" ", "`", "`"))
+        + " (the exported data; delete it afterward)";
   }
 
   @Override

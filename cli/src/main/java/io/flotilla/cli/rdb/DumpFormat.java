@@ -72,7 +72,11 @@ public final class DumpFormat {
   }
 
   private static String quoted(Path file) {
-    String text = file.toString();
+    return quoted(file.toString());
+  }
+
+  /** Returns the text as one word of a shell command. */
+  public static String quoted(String text) {
     return text.matches("[\\w./+-]+") ? text : "'" + text.replace("'", "'\\''") + "'";
   }
 
