@@ -27,6 +27,7 @@ import java.util.stream.Collectors;
 final class Catalog {
   private final ArchiveReader reader;
   private final SortedMap<String, List<Segment>> segments = new TreeMap<>();
+  private final Map<String, SegmentChains> chains = new HashMap<>();
   private final List<MetadataKey> records = new ArrayList<>();
   private final ShardHistory history = new ShardHistory();
   private final List<Timeline> timelines = new ArrayList<>();
@@ -182,11 +183,16 @@ final class Catalog {
                 snapshots.containsKey(group)
                     ? timeMillis
                     : Math.max(timeMillis, added.timeMillis()),
-                segments.getOrDefault(group, List.of())));
+                chains(group)));
       }
     }
     logs.sort(Comparator.comparingInt(log -> log.shard().getNumber()));
     return logs;
+  }
+
+  private SegmentChains chains(String groupId) {
+    return chains.computeIfAbsent(
+        groupId, first -> new SegmentChains(segments.getOrDefault(groupId, List.of())));
   }
 
   ArchiveReader reader() {

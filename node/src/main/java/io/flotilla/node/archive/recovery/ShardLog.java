@@ -4,7 +4,6 @@ import io.flotilla.node.archive.recovery.ArchiveReader.Segment;
 import io.flotilla.proto.archive.BaseShard;
 import io.flotilla.proto.metadata.Shard;
 import io.flotilla.statemachine.ids.ShardId;
-import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -23,31 +22,9 @@ record ShardLog(
     List<Segment> chain,
     @Nullable Segment afterHole) {
 
-  /**
-   * Selects the chain. Committed entries never differ, so any of several overlapping segments will
-   * do.
-   *
-   * @param segments all of the shard's segments, sorted by first index
-   */
-  static ShardLog of(Shard shard, BaseShard start, long startMillis, List<Segment> segments) {
-    List<Segment> chain = new ArrayList<>();
-    long last = start.getIndex();
-    long beforeLast = last;
-    for (Segment segment : segments) {
-      if (segment.key().firstIndex() > last + 1) {
-        return new ShardLog(shard, start, startMillis, chain, segment);
-      }
-      if (segment.key().lastIndex() > last) {
-        if (!chain.isEmpty() && segment.key().firstIndex() <= beforeLast + 1) {
-          chain.removeLast(); // The new segment makes it redundant.
-        } else {
-          beforeLast = last;
-        }
-        chain.add(segment);
-        last = segment.key().lastIndex();
-      }
-    }
-    return new ShardLog(shard, start, startMillis, chain, null);
+  static ShardLog of(Shard shard, BaseShard start, long startMillis, SegmentChains segments) {
+    SegmentChains.Chain chain = segments.after(start.getIndex());
+    return new ShardLog(shard, start, startMillis, chain.segments(), chain.afterHole());
   }
 
   String groupId() {
