@@ -115,7 +115,7 @@ final class ArchivedCluster {
 
   /** Uploads the shard's new entries, after one that has the current time. Returns the key. */
   String upload(ArchivedShard shard) throws IOException {
-    shard.apply(LogEntry.Advance::new);
+    shard.beginRound();
     LogSegment segment = shard.segment(shard.uploadedIndex + 1);
     shard.uploadedIndex = shard.index();
     String key =

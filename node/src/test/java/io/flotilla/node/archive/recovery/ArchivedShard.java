@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
 import io.flotilla.proto.archive.ArchivedEntry;
+import io.flotilla.proto.archive.ArchivedLog;
 import io.flotilla.proto.archive.LogSegment;
 import io.flotilla.proto.metadata.Shard;
 import io.flotilla.statemachine.apply.ShardStateMachine;
@@ -89,6 +90,18 @@ final class ArchivedShard {
     LogEntry entry = factory.apply(clock.getAsLong() + aheadMillis);
     record(EntryCodec.encode(entry), false);
     return machine.apply(term, index() + 1, entry);
+  }
+
+  /** Commits the entry with which the uploader begins a round. */
+  void beginRound() {
+    ArchivedLog confirmed =
+        ArchivedLog.newBuilder()
+            .setGeneration(1)
+            .setStartIndex(-1)
+            .setIndex(uploadedIndex)
+            .setTimeMillis(machine.replicatedTimeMillis())
+            .build();
+    apply(now -> new LogEntry.Archived(now, 1, true, uploadedIndex, confirmed));
   }
 
   /** Appends an entry that raft.skip-entries lists. */
