@@ -27,16 +27,23 @@ final class Planner {
    * The inputs of a recovery.
    *
    * @param timeMillis the time that the result represents
-   * @param ends by group, the last index to apply at most
+   * @param ends by group, the last index to apply, unless dependencies require another
    * @param flushNumber the flush to stop before, or 0
    * @param flushIndexes by group, that flush's entry
+   * @param limits by group, how far the flushed shards' dependencies may extend a log
    */
   record Plan(
       Timeline timeline,
       long timeMillis,
       Map<String, Long> ends,
       int flushNumber,
-      Map<String, Long> flushIndexes) {
+      Map<String, Long> flushIndexes,
+      Map<String, Long> limits) {
+    /** Whether the shard was removed, and its whole log precedes the recovered time. */
+    boolean followsRemovalOf(ShardLog log) {
+      return timeMillis > log.endMillis() && timeline.isClosed(log);
+    }
+
     long end(ShardLog log) {
       return Objects.requireNonNull(ends.get(log.groupId()));
     }
@@ -110,7 +117,7 @@ final class Planner {
     for (ShardLog log : timeline.logs()) {
       ends.put(log.groupId(), indexAt(log, millis));
     }
-    return new Plan(timeline, millis, ends, 0, Map.of());
+    return new Plan(timeline, millis, ends, 0, Map.of(), Map.of());
   }
 
   private Plan end() throws RecoveryException {
@@ -119,7 +126,7 @@ final class Planner {
     newest.firstHole().ifPresent(log -> reporter.warn(log.describeEnd()));
     Map<String, Long> ends =
         newest.logs().stream().collect(Collectors.toMap(ShardLog::groupId, ShardLog::lastIndex));
-    return new Plan(newest, newest.furthestMillis(), ends, 0, Map.of());
+    return new Plan(newest, newest.furthestMillis(), ends, 0, Map.of(), Map.of());
   }
 
   private Timeline newest(Predicate<Timeline> suitable, String target, long millis)
@@ -147,15 +154,18 @@ final class Planner {
     }
     Map<String, Long> ends = new HashMap<>();
     Map<String, Long> flushIndexes = new HashMap<>();
+    Map<String, Long> limits = new HashMap<>();
     for (ShardLog log : timeline.logs()) {
       Long index = flush.index(log.groupId());
       if (index != null) {
         flushIndexes.put(log.groupId(), index);
       }
       long end = index != null ? index : indexAt(log, flush.timeMillis() + CLOCK_ERROR_MILLIS);
-      ends.put(log.groupId(), before(flushes.subList(number - 1, flushes.size()), log, end));
+      long limit = before(flushes.subList(number - 1, flushes.size()), log);
+      limits.put(log.groupId(), limit);
+      ends.put(log.groupId(), Math.min(end, limit));
     }
-    return new Plan(timeline, flush.timeMillis(), ends, number, flushIndexes);
+    return new Plan(timeline, flush.timeMillis(), ends, number, flushIndexes, limits);
   }
 
   /** Returns the archive's flushes, which must include the requested one. */
@@ -189,14 +199,14 @@ final class Planner {
     }
   }
 
-  /** Lowers an end to before the shard's first entry among these flushes. */
-  private static long before(List<ClusterFlush> flushes, ShardLog log, long end) {
+  /** Returns the log's last index before the shard's first entry among these flushes. */
+  private static long before(List<ClusterFlush> flushes, ShardLog log) {
     return flushes.stream()
         .map(flush -> flush.index(log.groupId()))
         .filter(Objects::nonNull)
         .filter(log::has)
         .mapToLong(index -> index - 1)
-        .reduce(end, Math::min);
+        .reduce(log.lastIndex(), Math::min);
   }
 
   /**

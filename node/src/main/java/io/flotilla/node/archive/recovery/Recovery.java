@@ -113,6 +113,9 @@ final class Recovery {
     }
     long end = cut.end(log);
     replay.replayThrough(end);
+    if (end == log.lastIndex() && plan.followsRemovalOf(log)) {
+      replay.requireDrained();
+    }
     if (end < plan.end(log) && replay.timeMillis() < plan.timeMillis() - NORMAL_SHORTENING_MILLIS) {
       reporter.warn(
           log.name()

@@ -42,7 +42,7 @@ final class Reporter {
 
   /** Adds to the bytes that the phase has processed. */
   void advance(long bytes) {
-    progress.setDoneBytes(progress.getDoneBytes() + bytes);
+    progress.setDoneBytes(Math.min(progress.getOfBytes(), progress.getDoneBytes() + bytes));
     maybeSend();
   }
 

@@ -1,10 +1,13 @@
 package io.flotilla.node.archive.recovery;
 
+import io.flotilla.proto.metadata.ArchiveConfig;
 import io.flotilla.proto.metadata.MetadataState;
 import io.flotilla.proto.metadata.Shard;
 import java.util.Collection;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.Map;
+import java.util.function.BinaryOperator;
 import org.jspecify.annotations.Nullable;
 
 /** When each shard was added and how it was removed, from states of the metadata in any order. */
@@ -12,16 +15,20 @@ final class ShardHistory {
   /** A shard, and the time of the first state that has it. */
   record Addition(Shard shard, long timeMillis) {}
 
+  private static final Comparator<ArchiveConfig> ORDER =
+      Comparator.comparingLong(ArchiveConfig::getGeneration)
+          .thenComparingLong(ArchiveConfig::getGapRequest);
+
   private final Map<String, Addition> additions = new HashMap<>();
 
-  /** By group: the archive's gap request in the first state in which the shard is removed. */
-  private final Map<String, Long> removals = new HashMap<>();
+  /** By group: the archive's configuration in the first state in which the shard is removed. */
+  private final Map<String, ArchiveConfig> removals = new HashMap<>();
 
   void add(MetadataState state, long timeMillis) {
     state.getShardsList().forEach(shard -> add(shard, timeMillis));
     for (Shard removed : state.getRemovedShardsList()) {
       add(removed, timeMillis);
-      removals.merge(removed.getGroupId(), state.getArchive().getGapRequest(), Math::min);
+      removals.merge(removed.getGroupId(), state.getArchive(), BinaryOperator.minBy(ORDER));
     }
   }
 
@@ -52,8 +59,9 @@ final class ShardHistory {
     return removals.containsKey(groupId);
   }
 
-  /** Whether the shard was removed, and no removal since this state has abandoned an upload. */
+  /** Whether the shard was removed, and neither a stop nor an abandoned upload came between. */
   boolean isRemovedWithWholeLog(String groupId, MetadataState since) {
-    return removals.getOrDefault(groupId, Long.MAX_VALUE) <= since.getArchive().getGapRequest();
+    ArchiveConfig removal = removals.get(groupId);
+    return removal != null && ORDER.compare(removal, since.getArchive()) <= 0;
   }
 }

@@ -5,6 +5,7 @@ import io.flotilla.node.commands.NodeCommands;
 import io.flotilla.proto.archive.ArchivedEntry;
 import io.flotilla.proto.archive.LogSegment;
 import io.flotilla.proto.log.MoveStep;
+import io.flotilla.proto.snapshot.MoveState;
 import io.flotilla.proto.snapshot.ShardHead;
 import io.flotilla.statemachine.apply.ConsistencyCheckResult;
 import io.flotilla.statemachine.apply.ShardStateMachine;
@@ -173,6 +174,18 @@ final class ShardReplay {
   private boolean hasFlushed(long index) {
     return machine.archiveState().getFlushesList().stream()
         .anyMatch(flush -> flush.getIndex() == index);
+  }
+
+  /** Fails if a removed shard still has slots at the end of its log, which is then incomplete. */
+  void requireDrained() throws IOException {
+    ShardHead header = header();
+    if (header.getOwnedCount() > 0 || header.getMove().getPhase() == MoveState.Phase.PHASE_FROZEN) {
+      throw RecoveryException.damaged(
+          log.describeEnd()
+              + ", before the shard was emptied and removed: its later objects are missing. To"
+              + " recover the data from before that, add --at "
+              + reporter.time(log.endMillis()));
+    }
   }
 
   /** Expires the keys that were due between the shard's last entry and this time. */

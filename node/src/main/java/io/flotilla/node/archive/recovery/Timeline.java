@@ -43,6 +43,11 @@ record Timeline(
     return logs.stream().filter(log -> log.groupId().equals(groupId)).findFirst();
   }
 
+  /** Whether the shard was removed after its log had been archived. */
+  boolean isClosed(ShardLog log) {
+    return open.stream().noneMatch(each -> each.groupId().equals(log.groupId()));
+  }
+
   /** The log with the earliest hole. */
   Optional<ShardLog> firstHole() {
     return logs.stream()

@@ -103,6 +103,9 @@ final class Verifier {
     long end = end(log, next);
     replay.replayThrough(end);
     result.setEntries(result.getEntries() + replay.entries());
+    if (next != null && next.log(log.groupId()).isEmpty() && timeline.isClosed(log)) {
+      replay.requireDrained();
+    }
     if (next != null && end > 0 && end == startIndex(next, log.groupId())) {
       replayed.put(log.groupId(), replay.digest());
     }

@@ -102,6 +102,22 @@ final class BeforeFlushTest extends ArchiveFixture {
   }
 
   @Test
+  void flushedShardKeepsWritesAfterATransactionWithShardsWhoseClocksAreAhead() throws IOException {
+    cluster.base();
+    cluster.c.aheadMillis = 4500;
+    cluster.a.aheadMillis = 9000;
+    cluster.transact(cluster.a, "SET {a} 1", cluster.c, "SET {c}first 1");
+    cluster.transact(cluster.c, "SET {c} 1", cluster.b, "SET {b} 1");
+    cluster.b.run("SET {b}acknowledged 1");
+    cluster.b.run("FLUSHALL");
+    cluster.c.run("SET {c}after 1");
+    cluster.upload();
+
+    assertThat(archive.export(LAST_FLUSH))
+        .containsOnlyKeys("{a}", "{b}", "{c}", "{c}first", "{b}acknowledged");
+  }
+
+  @Test
   void transactionIsOneFlushEvenIfItsCommitIsLate() throws IOException {
     cluster.base();
     fill("1");
