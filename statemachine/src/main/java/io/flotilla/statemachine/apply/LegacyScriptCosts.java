@@ -4,6 +4,7 @@ import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.Integers;
 import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.command.CommandFlag;
+import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.command.ReadContext;
 import io.flotilla.statemachine.datatypes.ElementVisitor;
 import io.flotilla.statemachine.datatypes.StringValue;
@@ -147,7 +148,7 @@ final class LegacyScriptCosts implements ScriptBudget {
       case "restore", "restore-asking", "pfadd", "pfmerge" -> argv[1];
       case "copy", "bitop" -> argv[2];
       case "sort", "georadius", "georadiusbymember" -> {
-        int[] keyIndexes = command.keyIndexes(argv);
+        int[] keyIndexes = command.keyIndexesAt(FeatureLevel.FIRST, argv);
         yield keyIndexes == null || keyIndexes.length < 2
             ? null
             : argv[keyIndexes[keyIndexes.length - 1]];
@@ -219,7 +220,8 @@ final class LegacyScriptCosts implements ScriptBudget {
       return 0;
     }
 
-    int[] keyIndexes = Objects.requireNonNullElse(command.keyIndexes(argv), new int[0]);
+    int[] keyIndexes =
+        Objects.requireNonNullElse(command.keyIndexesAt(FeatureLevel.FIRST, argv), new int[0]);
     int firstSource = command.fullName().endsWith("store") ? 2 : 1;
     List<Value> values =
         Arrays.stream(keyIndexes)

@@ -121,7 +121,7 @@ final class RequiredSlots {
       addKey(database, argv[singleKeyIndex]);
       return;
     }
-    int[] keyIndexes = command.keyIndexes(argv);
+    int[] keyIndexes = command.keyIndexesAt(state.featureLevel, argv);
     if (keyIndexes != null) {
       for (int keyIndex : keyIndexes) {
         addKey(database, argv[keyIndex]);

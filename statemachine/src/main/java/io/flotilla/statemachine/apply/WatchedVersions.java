@@ -2,6 +2,7 @@ package io.flotilla.statemachine.apply;
 
 import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.command.Command.Body;
+import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.keyspace.WatchTokens;
 import io.flotilla.statemachine.log.BatchItem;
 import io.flotilla.statemachine.reply.Reply;
@@ -104,7 +105,7 @@ final class WatchedVersions {
       lastTouchingAll = position;
       return;
     }
-    int[] keys = command.keyIndexes(argv);
+    int[] keys = command.keyIndexesAt(FeatureLevel.FIRST, argv);
     if (keys != null && keys.length > 0) {
       for (int key : keys) {
         lastNaming.put(ByteBuffer.wrap(argv[key]), position);

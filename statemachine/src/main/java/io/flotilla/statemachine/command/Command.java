@@ -96,6 +96,11 @@ public final class Command {
      * locate them.
      */
     boolean find(byte[][] argv, KeySpec.IndexList indexes);
+
+    /** The feature level below which the key specs are used instead. */
+    default int level() {
+      return FeatureLevel.FIRST;
+    }
   }
 
   /** Recognizes the arguments after a command's name that may be passwords. */
@@ -283,11 +288,16 @@ public final class Command {
    * command will reject such arguments.
    */
   public int @Nullable [] keyIndexes(byte[][] argv) {
+    return keyIndexesAt(FeatureLevel.NEWEST, argv);
+  }
+
+  /** The same, as all replicas at this feature level find them. */
+  public int @Nullable [] keyIndexesAt(int featureLevel, byte[][] argv) {
     if (keySpecs.isEmpty()) {
       return NO_KEY_INDEXES;
     }
     KeySpec.IndexList indexes = new KeySpec.IndexList();
-    if (keyFinder != null) {
+    if (keyFinder != null && featureLevel >= keyFinder.level()) {
       return keyFinder.find(argv, indexes) ? indexes.toArray() : null;
     }
     for (KeySpec spec : keySpecs) {

@@ -177,6 +177,9 @@ public final class FeatureLevel {
   /** From this level on, a request may use keys on several shards. */
   public static final int CROSS_SHARD_TRANSACTIONS = 4;
 
+  /** From this level on, XREADGROUP needs the right slots even if a name in it is STREAMS. */
+  public static final int GROUP_READ_KEYS = 4;
+
   /** From this level on, logs can be archived, and record their dependencies on each other. */
   public static final int ARCHIVE = 4;
 

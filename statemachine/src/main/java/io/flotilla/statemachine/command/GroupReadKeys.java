@@ -15,4 +15,9 @@ public record GroupReadKeys(KeySpec spec) implements Command.KeyFinder {
     }
     return keys.length > 0 || spec.find(argv, indexes);
   }
+
+  @Override
+  public int level() {
+    return FeatureLevel.GROUP_READ_KEYS;
+  }
 }
