@@ -12,6 +12,7 @@ final class ClusterFlush {
   private final Map<String, Long> indexes = new HashMap<>();
   private long firstMillis;
   private long lastMillis;
+  private boolean decisionMissing;
 
   ClusterFlush(String command, String groupId, long index, long timeMillis) {
     this.command = command;
@@ -23,8 +24,14 @@ final class ClusterFlush {
   /** Adds the entries of other shards. */
   void merge(ClusterFlush other) {
     indexes.putAll(other.indexes);
+    decisionMissing |= other.decisionMissing;
     firstMillis = Math.min(firstMillis, other.firstMillis);
     lastMillis = Math.max(lastMillis, other.lastMillis);
+  }
+
+  /** Records that the logs lack its DECIDE. A base may have it, and an export would complete it. */
+  void markDecisionMissing() {
+    decisionMissing = true;
   }
 
   boolean sharesShardWith(ClusterFlush other) {
@@ -59,7 +66,8 @@ final class ClusterFlush {
 
   /** Whether the base precedes this flush, and all logs reach it. */
   boolean isRecoverableFrom(Timeline timeline) {
-    return indexes.entrySet().stream()
+    return !decisionMissing
+        && indexes.entrySet().stream()
             .allMatch(entry ->
                 timeline.log(entry.getKey()).filter(log -> log.has(entry.getValue())).isPresent())
         && timeline.open().stream()

@@ -14,8 +14,10 @@ import io.flotilla.statemachine.transactions.TransactionStep;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.SortedSet;
 import java.util.TreeSet;
 import java.util.stream.Collectors;
@@ -38,14 +40,12 @@ record Flushes(List<ClusterFlush> all, List<String> damagedSegments) {
   /**
    * A log entry that flushed.
    *
-   * @param transaction the transaction across shards that it belongs to, if any
+   * @param step the DECIDE or COMMIT of the transaction across shards that it belongs to, if any
    */
   private record Entry(
-      String groupId,
-      long index,
-      String command,
-      long timeMillis,
-      @Nullable TransactionId transaction) {}
+      String groupId, long index, String command, long timeMillis, @Nullable Step step) {}
+
+  private record Step(TransactionId transaction, boolean decides) {}
 
   static Flushes read(Catalog catalog) throws RecoveryException {
     List<Segment> marked = catalog.segments().stream().filter(s -> s.key().hasFlush()).toList();
@@ -81,7 +81,7 @@ record Flushes(List<ClusterFlush> all, List<String> damagedSegments) {
                 entry.getIndex(),
                 command(flushes),
                 Entries.timeMillis(content, decoded),
-                decoded instanceof LogEntry.Batch batch ? flushingTransaction(batch) : null));
+                decoded instanceof LogEntry.Batch batch ? flushingStep(batch) : null));
       }
     }
     return entries;
@@ -96,17 +96,17 @@ record Flushes(List<ClusterFlush> all, List<String> damagedSegments) {
             .collect(Collectors.joining(",", "FLUSHDB ", ""));
   }
 
-  private static @Nullable TransactionId flushingTransaction(LogEntry.Batch batch) {
+  private static @Nullable Step flushingStep(LogEntry.Batch batch) {
     for (BatchItem item : batch.items()) {
       if (item instanceof BatchItem.Forwarded forwarded
           && forwarded.item() instanceof BatchItem.Single single
           && StepCodec.kindOf(single.argv()) != null) {
         TransactionStep step = StepCodec.decode(single.argv());
         if (step instanceof TransactionStep.Decide decide && hasFlush(decide.own())) {
-          return decide.id();
+          return new Step(decide.id(), true);
         }
         if (step instanceof TransactionStep.Commit commit && hasFlush(commit.effects())) {
-          return commit.id();
+          return new Step(commit.id(), false);
         }
       }
     }
@@ -122,17 +122,23 @@ record Flushes(List<ClusterFlush> all, List<String> damagedSegments) {
   private static List<ClusterFlush> mergeTransactions(List<Entry> entries) {
     List<ClusterFlush> flushes = new ArrayList<>();
     Map<TransactionId, ClusterFlush> transactions = new HashMap<>();
+    Set<TransactionId> decided = new HashSet<>();
     for (Entry entry : entries) {
       ClusterFlush own =
           new ClusterFlush(entry.command(), entry.groupId(), entry.index(), entry.timeMillis());
-      ClusterFlush first =
-          entry.transaction() == null ? null : transactions.putIfAbsent(entry.transaction(), own);
+      Step step = entry.step();
+      if (step != null && step.decides()) {
+        decided.add(step.transaction());
+      }
+      ClusterFlush first = step == null ? null : transactions.putIfAbsent(step.transaction(), own);
       if (first == null || first.sharesShardWith(own)) {
         flushes.add(own);
       } else {
         first.merge(own);
       }
     }
+    transactions.keySet().removeAll(decided);
+    transactions.values().forEach(ClusterFlush::markDecisionMissing);
     return flushes;
   }
 

@@ -13,6 +13,7 @@ import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.HashSlot;
 import io.flotilla.statemachine.bytes.SlotSet;
 import io.flotilla.statemachine.command.DatabaseKey;
+import io.flotilla.statemachine.log.Dependencies;
 import io.flotilla.statemachine.log.EntryCodec;
 import io.flotilla.statemachine.log.LogEntry;
 import io.flotilla.statemachine.transactions.Effects;
@@ -159,13 +160,31 @@ final class ArchivedCluster {
   }
 
   /** Runs a command on each of two shards in a transaction, with one second between its steps. */
-  void transact(ArchivedShard home, String homeLine, ArchivedShard other, String otherLine) {
+  void transact(ArchivedShard home, String homeLine, ArchivedShard other, String otherLine)
+      throws IOException {
+    transact(home, homeLine, other, otherLine, () -> {});
+  }
+
+  /** Something that happens between two steps. */
+  interface Action {
+    void run() throws IOException;
+  }
+
+  void transact(
+      ArchivedShard home,
+      String homeLine,
+      ArchivedShard other,
+      String otherLine,
+      Action afterDecide)
+      throws IOException {
     TransactionId id = lock(home, key(homeLine), other, key(otherLine));
     now += 1000;
     var others = new TreeMap<>(Map.of(other.id, effects(otherLine)));
     home.step(new TransactionStep.Decide(id, effects(homeLine), others, other.here()));
+    Dependencies decided = home.here();
+    afterDecide.run();
     now += 1000;
-    other.step(new TransactionStep.Commit(id, effects(otherLine), home.here()));
+    other.step(new TransactionStep.Commit(id, effects(otherLine), decided));
     now += 1000;
     home.step(new TransactionStep.Forget(List.of(id), other.here()));
   }

@@ -155,6 +155,25 @@ final class BeforeFlushTest extends ArchiveFixture {
   }
 
   @Test
+  void flushThatWasDecidedBeforeTheOnlyBaseIsNotRecoverable() throws IOException {
+    fill("1");
+    cluster.transact(
+        cluster.b,
+        "FLUSHALL",
+        cluster.c,
+        "FLUSHALL",
+        () -> {
+          String expired = cluster.upload(cluster.b);
+          cluster.base();
+          cluster.delete(expired);
+        });
+    cluster.upload();
+
+    assertThat(archive.list().getFlushes(0).getRecoverable()).isFalse();
+    assertThat(archive.failure(LAST_FLUSH).getMessage()).contains("just before flush 1");
+  }
+
+  @Test
   void corruptSegmentWithAFlushDoesNotRenumberTheOthers() throws IOException {
     cluster.base();
     cluster.b.run("FLUSHALL");
