@@ -25,8 +25,8 @@ final class ArchiveFaults {
                 // The shards of one node share its clock, so this stands for skew, and is no bug.
                 new Edit(
                     NODE + "archive/recovery/Planner.java",
-                    "indexAt(log, millis));",
-                    "indexAt(log, millis - 500L * log.shard().getNumber()));")),
+                    "indexAt(log, millis);",
+                    "indexAt(log, millis - 500L * log.shard().getNumber());")),
             List.of(),
             List.of("bank", "archive"),
             15,

@@ -16,6 +16,8 @@ import java.io.IOException;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.Function;
+import java.util.function.LongSupplier;
+import java.util.function.ObjLongConsumer;
 import java.util.function.UnaryOperator;
 
 /** The cluster as archiving uses it. Thread-safe; every method but {@link #known} blocks. */
@@ -33,6 +35,10 @@ public interface ArchiveCluster {
   Map<String, NodeProgress> progress(MetadataState state, ProgressRequest request)
       throws InterruptedException;
 
+  /** Passes on each node's ID and wall clock as soon as it responds, from any thread. */
+  void readClocks(MetadataState state, ObjLongConsumer<String> readings)
+      throws InterruptedException;
+
   /** Calls all nodes in parallel, and returns their responses by node name. */
   Map<String, ProbeResponse> probe(MetadataState state, Function<Node, ProbeRequest> requests)
       throws InterruptedException;
@@ -43,7 +49,8 @@ public interface ArchiveCluster {
       throws IOException;
 
   /** Takes a snapshot of all shards, which the caller must release. */
-  PinnedShards pinShards(Set<String> avoidedNodes) throws IOException, InterruptedException;
+  PinnedShards pinShards(Set<String> avoidedNodes, LongSupplier clock)
+      throws IOException, InterruptedException;
 
   /**
    * Changes the latest configuration, and returns the result.

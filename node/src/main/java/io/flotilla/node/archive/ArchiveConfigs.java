@@ -5,6 +5,8 @@ import io.flotilla.proto.archiving.ShardProgress;
 import io.flotilla.proto.metadata.ArchiveConfig;
 import io.flotilla.proto.metadata.MetadataState;
 import java.time.Duration;
+import java.util.Map;
+import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /** Interprets the archive's configuration. */
@@ -58,6 +60,17 @@ public final class ArchiveConfigs {
       untilMillis = Math.min(untilMillis, config.getGapMillis());
     }
     return Math.max(0, shard.getNowMillis() - untilMillis);
+  }
+
+  /** Returns the configuration after a sync. A concurrent one may have come further. */
+  static ArchiveConfig withSynced(ArchiveConfig config, Map<String, Long> indexes) {
+    Map<String, Long> merged = new TreeMap<>(indexes);
+    config
+        .getSyncedList()
+        .forEach(old -> merged.merge(old.getGroupId(), old.getIndex(), Math::max));
+    ArchiveConfig.Builder synced = config.toBuilder().clearSynced();
+    merged.forEach((group, index) -> synced.addSyncedBuilder().setGroupId(group).setIndex(index));
+    return synced.build();
   }
 
   /** Returns the configuration with one more request for a base. */

@@ -13,7 +13,16 @@ public record ArchiveContext(
     String nodeId,
     String release,
     Clocks clocks,
-    ArchiveCounters counters) {
+    ArchiveCounters counters,
+    MajorityClock majority) {
+  public ArchiveContext(
+      ArchiveCluster cluster,
+      String nodeId,
+      String release,
+      Clocks clocks,
+      ArchiveCounters counters) {
+    this(cluster, nodeId, release, clocks, counters, new MajorityClock(clocks, nodeId));
+  }
 
   long nanoTime() {
     return clocks.nanoTime().getAsLong();
@@ -27,7 +36,8 @@ public record ArchiveContext(
     return nanosSince(sinceNanos) >= time.toNanos();
   }
 
-  long wallMillis() {
-    return clocks.wallMillis().getAsLong();
+  /** The time by the majority of the nodes' clocks. */
+  long nowMillis() {
+    return majority.nowMillis();
   }
 }

@@ -73,8 +73,9 @@ public final class ArchiveControl {
         && !check.hasLost(keys.marker(active.getGeneration()))) {
       change(state, config -> withSchedule(config, request));
     } else {
+      context.majority().measure(cluster);
       // After an unsafe recovery, shards may know a later generation than the metadata does.
-      long generation = Math.max(state.getArchive().getGeneration() + 1, context.wallMillis());
+      long generation = Math.max(state.getArchive().getGeneration() + 1, context.nowMillis());
       check.run(keys.marker(generation));
       syncBriefly(state);
       change(state, config -> withSchedule(restarted(state, url, generation), request));
@@ -131,7 +132,7 @@ public final class ArchiveControl {
         .setClusterId(state.getClusterId())
         .setUrl(url)
         .setGeneration(generation)
-        .setStartedMillis(context.wallMillis())
+        .setStartedMillis(context.nowMillis())
         .setBaseEveryMillis(previous.getBaseEveryMillis())
         .setUploadEveryMillis(previous.getUploadEveryMillis())
         .setRetainMillis(previous.getRetainMillis())
@@ -202,7 +203,7 @@ public final class ArchiveControl {
             .setClusterId(state.getClusterId())
             .setUrl(state.getArchive().getUrl())
             .build()
-        : ClusterProgress.collect(cluster, state, 0).status();
+        : ClusterProgress.collect(cluster, state).status();
   }
 
   /**

@@ -64,7 +64,7 @@ final class ArchiveCoordinator {
   private void deleteExpired(ArchiveConfig config) throws IOException {
     int deleted =
         ArchiveRetention.run(
-            writer.store(), writer.keys(), context.wallMillis(), config.getRetainMillis());
+            writer.store(), writer.keys(), context.nowMillis(), config.getRetainMillis());
     if (deleted > 0) {
       log.info("deleted the archive's expired objects: count={}", deleted);
     }

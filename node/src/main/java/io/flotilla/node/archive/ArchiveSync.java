@@ -11,7 +11,8 @@ import java.util.Optional;
 
 /**
  * One wait until all earlier writes are recoverable. It only polls the nodes, so it continues
- * through failovers. Not thread-safe.
+ * through failovers. It ends by archiving the indexes that it waited for, as part of the metadata,
+ * so that a recovery includes them whatever their times are. Not thread-safe.
  */
 final class ArchiveSync {
   /** How long uploads may fail before the wait does: a call that is already hung, and a retry. */
@@ -20,11 +21,14 @@ final class ArchiveSync {
 
   private final ArchiveContext context;
   private final long generation;
-  private final long metadataVersion;
+
   private SyncTarget target = new SyncTarget();
 
   /** The base that this wait has requested; 0 for none. */
   private long request;
+
+  /** The version of the metadata that has the target's indexes; 0 until they are reached. */
+  private long syncedVersion;
 
   private long healthyNanos;
 
@@ -32,7 +36,7 @@ final class ArchiveSync {
   ArchiveSync(ArchiveContext context, MetadataState state) {
     this.context = context;
     this.generation = state.getArchive().getGeneration();
-    this.metadataVersion = state.getVersion();
+
     this.healthyNanos = context.nanoTime();
   }
 
@@ -48,22 +52,37 @@ final class ArchiveSync {
       throw new ArchiveException(
           Reason.ARCHIVE_OFF, "another command has stopped or replaced the archive");
     }
-    ClusterProgress progress = ClusterProgress.collect(context.cluster(), state, target.millis());
+    ClusterProgress progress =
+        ClusterProgress.collect(context.cluster(), state, target.wantedRounds());
     String error = progress.uploadError();
     if (!config.hasLastBase() || config.getLastBase().getRequest() < request || progress.hasGap()) {
       target = new SyncTarget(); // The logs must also pass the new base.
+      syncedVersion = 0;
       if (error.isEmpty()) {
         error = baseError(progress.coordinator());
         if (!error.isEmpty() && progress.coordinator().getBaseInProgress()) {
           return Optional.empty(); // A retry takes as long as any base.
         }
       }
-    } else if (target.isReached(progress, state.getShardsList())
-        && progress.coordinator().getMetadataVersion() >= metadataVersion) {
+    } else if (isArchived(progress, state)) {
       return Optional.of(progress.status());
     }
     failIfPersistent(error);
     return Optional.empty();
+  }
+
+  private boolean isArchived(ClusterProgress progress, MetadataState state) throws IOException {
+    if (syncedVersion == 0 && target.isReached(progress, state.getShardsList())) {
+      ArchiveConfig unused =
+          context
+              .cluster()
+              .update(config ->
+                  config.getGeneration() == generation
+                      ? ArchiveConfigs.withSynced(config, target.indexes())
+                      : config);
+      syncedVersion = context.cluster().latest().getVersion();
+    }
+    return syncedVersion != 0 && progress.coordinator().getMetadataVersion() >= syncedVersion;
   }
 
   /** An earlier failure may be minutes old, so only one after this wait's own request counts. */

@@ -20,7 +20,7 @@ public interface ArchivedShard {
   /** The leader's time, less {@link #clockSkewMillis}. */
   long nowMillis();
 
-  /** How far the leader's time is ahead of the wall clock; 0 below the alarm threshold. */
+  /** How far the leader's time is ahead of the {@link MajorityClock}; 0 within its tolerance. */
   long clockSkewMillis();
 
   /** The state after the last {@link LogEntry.Archived} entry, whose flushes may be outdated. */

@@ -62,7 +62,7 @@ final class BaseScheduler {
     MetadataState state = context.cluster().known();
     ArchiveConfig config = state.getArchive();
     attemptedRequest = config.getBaseRequests();
-    ClusterProgress progress = ClusterProgress.collect(context.cluster(), state, 0);
+    ClusterProgress progress = ClusterProgress.collect(context.cluster(), state);
     String reason = reason(state, progress);
     // A log that began after the snapshot would not continue it.
     if (reason == null || config.getGeneration() != writer.generation() || !progress.hasAllLogs()) {
@@ -89,7 +89,7 @@ final class BaseScheduler {
     if (progress.hasGap()) {
       return "gap";
     }
-    if (Math.abs(context.wallMillis() - last.getTimeMillis()) >= config.getBaseEveryMillis()) {
+    if (Math.abs(context.nowMillis() - last.getTimeMillis()) >= config.getBaseEveryMillis()) {
       return "schedule";
     }
     if (last.getFeatureLevel() != state.getFeatureLevel()

@@ -34,7 +34,7 @@ final class BaseUpload {
     // Spares the cluster its snapshots while the store is down or full, and keeps the marker from
     // expiring by a bucket's lifecycle rules.
     writer.write(writer.keys().marker(writer.generation()), new byte[0]);
-    PinnedShards pinned = context.cluster().pinShards(avoided);
+    PinnedShards pinned = context.cluster().pinShards(avoided, context::nowMillis);
     BaseManifest manifest =
         BaseManifest.newBuilder()
             .setTimeMillis(pinned.timeMillis())

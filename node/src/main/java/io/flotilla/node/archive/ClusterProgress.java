@@ -42,13 +42,19 @@ final class ClusterProgress {
             .max(Comparator.comparingLong(CoordinatorProgress::getTerm));
   }
 
-  /** Asks all nodes. Shards that are not archived beyond {@code wantedMillis} upload at once. */
-  static ClusterProgress collect(ArchiveCluster cluster, MetadataState state, long wantedMillis)
+  static ClusterProgress collect(ArchiveCluster cluster, MetadataState state)
+      throws InterruptedException {
+    return collect(cluster, state, Map.of());
+  }
+
+  /** Asks all nodes. Leaders that have begun fewer rounds than their group's begin one at once. */
+  static ClusterProgress collect(
+      ArchiveCluster cluster, MetadataState state, Map<String, Long> wantedRounds)
       throws InterruptedException {
     ProgressRequest request =
         ProgressRequest.newBuilder()
             .setGeneration(state.getArchive().getGeneration())
-            .setWantedMillis(wantedMillis)
+            .putAllWantedRounds(wantedRounds)
             .build();
     return new ClusterProgress(state, cluster.progress(state, request));
   }

@@ -15,6 +15,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.OptionalLong;
 import java.util.concurrent.Executor;
+import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -52,8 +53,13 @@ final class LogUploader {
 
   private volatile boolean hasBacklog = true;
   private volatile long roundNanos;
-  private volatile long wantedMillis;
+  private final AtomicLong begunRounds = new AtomicLong();
+  private volatile long wantedRounds;
+  private volatile Committed committed = new Committed(0, 0);
   private volatile OptionalLong lackingSinceNanos = OptionalLong.empty();
+
+  /** A round, and the index of its entry. */
+  private record Committed(long round, long index) {}
 
   LogUploader(
       ArchivedShard shard,
@@ -76,9 +82,9 @@ final class LogUploader {
     return term;
   }
 
-  /** Uploads ahead of the schedule until the log is archived beyond this time. */
-  synchronized void hurry(long timeMillis) {
-    wantedMillis = Math.max(wantedMillis, timeMillis);
+  /** Begins one round ahead of the schedule, unless this many have begun. */
+  synchronized void hurry(long rounds) {
+    wantedRounds = Math.max(wantedRounds, Math.min(rounds, begunRounds.get() + 1));
   }
 
   /** Starts a round if one is due. */
@@ -93,15 +99,14 @@ final class LogUploader {
   /** After the clock was set back, only a new segment tells readers how far the log has come. */
   private boolean isWanted() {
     ArchivedLog current = confirmed;
-    long nowMillis = shard.nowMillis();
-    return current != null
-        && (current.getTimeMillis() > nowMillis
-            || (current.getTimeMillis() <= wantedMillis && nowMillis > wantedMillis));
+    return begunRounds.get() < wantedRounds
+        || (current != null && current.getTimeMillis() > shard.nowMillis());
   }
 
   private void round(ArchiveConfig config) throws IOException, InterruptedException {
     hasBacklog = true;
     roundNanos = context.nanoTime();
+    long round = begunRounds.incrementAndGet();
     if (shard.applied().featureLevel() < FeatureLevel.ARCHIVE) {
       return; // The shard follows the metadata's level within moments.
     }
@@ -110,6 +115,7 @@ final class LogUploader {
     long lastIndex =
         shard.commit(now ->
             new LogEntry.Archived(now, before.getGeneration(), true, before.getIndex(), before));
+    committed = new Committed(round, lastIndex);
     UploadLogRequest request = request(before, lastIndex);
     ArchivedLog after =
         shard.hasEntry(before.getIndex() + 1)
@@ -222,11 +228,15 @@ final class LogUploader {
   }
 
   ShardProgress progress() {
+    Committed last = committed;
     ShardProgress.Builder progress =
         ShardProgress.newBuilder()
             .setGroupId(groupId())
             .setTerm(term)
             .setLeadingSinceMillis(leadingSinceMillis)
+            .setBegunRounds(begunRounds.get())
+            .setCommittedRound(last.round())
+            .setCommittedIndex(last.index())
             .setError(task.error());
     ArchivedLog current = confirmed;
     ArchiveState state = shard.archiveState();
@@ -235,7 +245,7 @@ final class LogUploader {
     } else if (state.getLog().getGeneration() == writer.generation()) {
       progress.setLog(state.getLog());
     }
-    return progress.setNowMillis(shard.nowMillis()).build(); // Read last, to follow the log's time.
+    return progress.setNowMillis(shard.nowMillis()).build();
   }
 
   private String groupId() {

@@ -13,9 +13,9 @@ import java.util.concurrent.Executor;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Uploads each change of shards, users, settings and libraries, while this node leads the metadata
- * group. Changes wait in a queue, so that they keep their times through an outage of the store.
- * Thread-safe.
+ * Uploads each change of shards, users, settings and libraries, and each sync, while this node
+ * leads the metadata group. Changes wait in a queue, so that they keep their times through an
+ * outage of the store. Thread-safe.
  */
 final class MetadataRecorder {
   /** Beyond this, each change replaces the previous one. */
@@ -50,7 +50,7 @@ final class MetadataRecorder {
       }
       pending.addLast(
           MetadataRecord.newBuilder()
-              .setTimeMillis(context.wallMillis())
+              .setTimeMillis(context.nowMillis())
               .setMetadata(state)
               .build());
     }
@@ -64,7 +64,8 @@ final class MetadataRecorder {
         state.getUsersList(),
         state.getSettingsList(),
         state.getLibrariesList(),
-        state.getFeatureLevel());
+        state.getFeatureLevel(),
+        state.getArchive().getSyncedList());
   }
 
   private void uploadPending() throws IOException {
@@ -88,7 +89,7 @@ final class MetadataRecorder {
     if (oldest == null) {
       progress.setMetadataVersion(observed.getVersion());
     } else {
-      progress.setMetadataLagMillis(Math.max(1, context.wallMillis() - oldest.getTimeMillis()));
+      progress.setMetadataLagMillis(Math.max(1, context.nowMillis() - oldest.getTimeMillis()));
     }
   }
 

@@ -76,6 +76,7 @@ public final class NodeArchiver implements AutoCloseable {
   private final ExecutorService taskThreads = Executors.newCachedThreadPool(threads("task"));
   private final SnapshotUploads snapshots;
   private final RetriedTask ending;
+  private final RetriedTask measuring;
   private final Map<GroupId, LogUploader> uploaders = new HashMap<>();
   private @Nullable ArchiveWriter writer;
   private @Nullable ArchiveCoordinator coordinator;
@@ -89,6 +90,7 @@ public final class NodeArchiver implements AutoCloseable {
     this.retained = retained;
     this.snapshots = new SnapshotUploads(new BackupPins(pinned), baseThread);
     this.ending = new RetriedTask("end its use of the logs", taskThreads, STORE_TIMEOUT, context);
+    this.measuring = new RetriedTask("read the nodes' clocks", taskThreads, STORE_TIMEOUT, context);
   }
 
   private static ThreadFactory threads(String name) {
@@ -158,8 +160,14 @@ public final class NodeArchiver implements AutoCloseable {
     if (writer == null) {
       writer = newWriter(active);
     }
-    tickUploaders(state, writer);
-    tickCoordinator(state, writer);
+    MajorityClock majority = context.majority();
+    if (majority.isMeasurementDue()) {
+      measuring.startIfReady(() -> majority.measure(context.cluster()));
+    }
+    if (majority.isMeasured()) {
+      tickUploaders(state, writer);
+      tickCoordinator(state, writer);
+    }
   }
 
   private ArchiveWriter newWriter(ArchiveConfig active) {
@@ -233,11 +241,15 @@ public final class NodeArchiver implements AutoCloseable {
   // Calls from other nodes
 
   public synchronized NodeProgress progress(ProgressRequest request) {
-    uploaders.values().forEach(uploader -> uploader.hurry(request.getWantedMillis()));
-    if (writer == null || request.getWantedMillis() != 0) {
+    uploaders.forEach(
+        (group, uploader) -> uploader.hurry(request.getWantedRoundsOrDefault(group.toString(), 0)));
+    if (writer == null || request.getWantedRoundsCount() > 0) {
       tick();
     }
-    NodeProgress.Builder progress = NodeProgress.newBuilder().setRelease(context.release());
+    NodeProgress.Builder progress =
+        NodeProgress.newBuilder()
+            .setRelease(context.release())
+            .setWallMillis(context.clocks().wallMillis().getAsLong());
     if (writer != null && writer.generation() == request.getGeneration()) {
       uploaders.values().forEach(uploader -> progress.addShards(uploader.progress()));
       progress.setBacklogBytes(retained.backlogBytes());
@@ -293,6 +305,7 @@ public final class NodeArchiver implements AutoCloseable {
   public synchronized void close() {
     closed = true;
     ending.cancel();
+    measuring.cancel();
     if (writer != null) {
       endGeneration(writer);
     }

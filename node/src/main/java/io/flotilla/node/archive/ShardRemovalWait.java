@@ -46,7 +46,7 @@ public final class ShardRemovalWait {
     }
     try {
       return isOver(
-          shard, config, ClusterProgress.collect(context.cluster(), state, target.millis()));
+          shard, config, ClusterProgress.collect(context.cluster(), state, target.wantedRounds()));
     } catch (IOException e) {
       log.debug("cannot record a gap in the archive, retrying", e);
       return false;

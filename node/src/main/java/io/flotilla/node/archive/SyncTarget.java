@@ -1,50 +1,61 @@
 package io.flotilla.node.archive;
 
-import io.flotilla.proto.archive.ArchivedLog;
 import io.flotilla.proto.archiving.ShardProgress;
 import io.flotilla.proto.metadata.Shard;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 
 /**
- * The time beyond which shards must be archived, so that a recovery includes all writes that were
+ * The index up to which each shard must be archived, so that the archive has all writes that were
  * acknowledged before this object was created.
  *
- * <p>A recovery ends all logs at one time, so the target is the latest of the leaders' clocks. A
- * leader that responds may already be deposed, so each new term can raise the target.
+ * <p>It is the entry of a round of uploading that began later. A deposed leader cannot commit one,
+ * and a committed entry stays valid in later terms. No clock is involved.
  */
 final class SyncTarget {
-  private final Map<String, Long> termsByGroup = new HashMap<>();
+  /** By group, until its index is known: the term of the leader that was last seen. */
+  private final Map<String, Long> terms = new HashMap<>();
 
-  /** By group: the last index whose time was seen to be in the future, and so proves nothing. */
-  private final Map<String, Long> postdatedByGroup = new HashMap<>();
+  /** By group, until its index is known: the first round that this leader had not begun. */
+  private final Map<String, Long> wantedRounds = new HashMap<>();
 
-  private long millis;
+  private final Map<String, Long> indexes = new HashMap<>();
 
-  long millis() {
-    return millis;
+  Map<String, Long> wantedRounds() {
+    return wantedRounds;
   }
 
-  /** Takes in the leaders' clocks, and returns whether these shards have passed the target. */
+  /** By group; complete once the target is reached. */
+  Map<String, Long> indexes() {
+    return indexes;
+  }
+
+  /** Takes in the leaders' rounds, and returns whether these shards have passed the target. */
   boolean isReached(ClusterProgress progress, List<Shard> shards) {
-    List<ShardProgress> led = shards.stream().map(progress::of).filter(Objects::nonNull).toList();
-    for (ShardProgress shard : led) {
-      if (!Objects.equals(termsByGroup.put(shard.getGroupId(), shard.getTerm()), shard.getTerm())) {
-        millis = Math.max(millis, shard.getNowMillis());
+    boolean reached = true;
+    for (Shard shard : shards) {
+      ShardProgress led = progress.of(shard);
+      if (led != null && !indexes.containsKey(led.getGroupId())) {
+        findIndex(led);
       }
-      if (shard.getLog().getTimeMillis() > shard.getNowMillis()) {
-        postdatedByGroup.merge(shard.getGroupId(), shard.getLog().getIndex(), Math::max);
-      }
+      reached &= led != null && hasPassed(led);
     }
-    return led.size() == shards.size() && led.stream().allMatch(this::hasPassed);
+    return reached;
+  }
+
+  private void findIndex(ShardProgress shard) {
+    String group = shard.getGroupId();
+    Long previousTerm = terms.put(group, shard.getTerm());
+    if (previousTerm == null || previousTerm != shard.getTerm()) {
+      wantedRounds.put(group, shard.getBegunRounds() + 1);
+    } else if (shard.getCommittedRound() >= wantedRounds.getOrDefault(group, Long.MAX_VALUE)) {
+      indexes.put(group, shard.getCommittedIndex());
+      wantedRounds.remove(group);
+    }
   }
 
   private boolean hasPassed(ShardProgress shard) {
-    ArchivedLog log = shard.getLog();
-    return log.getIndex() > log.getStartIndex()
-        && log.getIndex() > postdatedByGroup.getOrDefault(shard.getGroupId(), -1L)
-        && log.getTimeMillis() > millis;
+    return shard.getLog().getIndex() >= indexes.getOrDefault(shard.getGroupId(), Long.MAX_VALUE);
   }
 }

@@ -13,6 +13,7 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutorService;
 import java.util.function.Function;
+import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -36,7 +37,8 @@ public record PinnedShards(
       Function<Shard, @Nullable String> leaders,
       Set<String> avoided,
       BackupRpc nodes,
-      ExecutorService executor)
+      ExecutorService executor,
+      LongSupplier clock)
       throws IOException, InterruptedException {
     SnapshotRetries retries = new SnapshotRetries();
     Set<String> failedNodes = ConcurrentHashMap.newKeySet();
@@ -49,7 +51,8 @@ public record PinnedShards(
             metadata,
             id,
             new ClusterSnapshot(
-                metadata, leaders, id, attempt, failedNodes, List.of(), nodes, executor));
+                metadata, leaders, id, attempt, failedNodes, List.of(), nodes, executor),
+            clock);
       } catch (IOException e) {
         Duration backoff = retries.delayAfter(String.valueOf(e.getMessage()));
         if (backoff == null) {
@@ -60,10 +63,11 @@ public record PinnedShards(
     }
   }
 
-  private static PinnedShards take(MetadataState metadata, long id, ClusterSnapshot snapshot)
+  private static PinnedShards take(
+      MetadataState metadata, long id, ClusterSnapshot snapshot, LongSupplier clock)
       throws IOException {
     try {
-      snapshot.take(System::currentTimeMillis);
+      snapshot.take(clock);
       snapshot.count();
     } catch (IOException | RuntimeException e) {
       snapshot.release();

@@ -29,6 +29,8 @@ import java.util.Set;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
+import java.util.function.LongSupplier;
+import java.util.function.ObjLongConsumer;
 import java.util.function.Supplier;
 
 /** Makes the calls of archiving, to all nodes including this one. */
@@ -98,6 +100,25 @@ public final class ArchiveRpcClient implements ArchiveCluster {
   }
 
   @Override
+  public void readClocks(MetadataState state, ObjLongConsumer<String> readings)
+      throws InterruptedException {
+    var unused =
+        clients
+            .nodes()
+            .callAll(
+                state.getNodesList(),
+                node -> {
+                  NodeProgress progress = ping(node);
+                  readings.accept(node.getId(), progress.getWallMillis());
+                  return progress;
+                });
+  }
+
+  private NodeProgress ping(Node node) {
+    return stub(node, NodeRpcClient.STATUS_TIMEOUT).progress(ProgressRequest.getDefaultInstance());
+  }
+
+  @Override
   public Map<String, ProbeResponse> probe(
       MetadataState state, Function<Node, ProbeRequest> requests) throws InterruptedException {
     Map<String, ProbeResponse> byName = new LinkedHashMap<>();
@@ -114,9 +135,7 @@ public final class ArchiveRpcClient implements ArchiveCluster {
         node,
         () -> {
           // A hung node must not take the time that an upload may.
-          NodeProgress unused =
-              stub(node, NodeRpcClient.STATUS_TIMEOUT)
-                  .progress(ProgressRequest.getDefaultInstance());
+          NodeProgress unused = ping(node);
           return stub(node, UPLOAD_TIMEOUT).uploadLog(request);
         });
   }
@@ -128,14 +147,16 @@ public final class ArchiveRpcClient implements ArchiveCluster {
   }
 
   @Override
-  public PinnedShards pinShards(Set<String> avoidedNodes) throws IOException, InterruptedException {
+  public PinnedShards pinShards(Set<String> avoidedNodes, LongSupplier clock)
+      throws IOException, InterruptedException {
     ClusterContext cluster = Objects.requireNonNull(clients.context());
     return PinnedShards.take(
         cluster.state(),
         cluster::leaderOf,
         avoidedNodes,
         new BackupRpcClient(clients.grpc()),
-        executor);
+        executor,
+        clock);
   }
 
   private static <R> R call(Node node, Supplier<R> call) throws IOException {

@@ -1,6 +1,7 @@
 package io.flotilla.node.server;
 
 import io.flotilla.node.archive.ArchivedShard;
+import io.flotilla.node.archive.MajorityClock;
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.consensus.LogPosition;
 import io.flotilla.node.raft.LocalLog;
@@ -18,7 +19,8 @@ import java.util.concurrent.TimeoutException;
 import java.util.function.LongFunction;
 
 /** Gives archiving access to a running replica. */
-record LocalArchivedShard(ShardReplica replica, RaftHost raft, Set<LogPosition> skipped)
+record LocalArchivedShard(
+    ShardReplica replica, RaftHost raft, Set<LogPosition> skipped, MajorityClock majority)
     implements ArchivedShard {
   /** Far longer than a commit on a busy disk. */
   private static final Duration TIMEOUT = Duration.ofSeconds(30);
@@ -36,12 +38,13 @@ record LocalArchivedShard(ShardReplica replica, RaftHost raft, Set<LogPosition> 
 
   @Override
   public long nowMillis() {
-    return replica.readersNowMillis() - clockSkewMillis();
+    long millis = replica.readersNowMillis();
+    return millis - majority.skewOf(millis);
   }
 
   @Override
   public long clockSkewMillis() {
-    return replica.clockSkewMillis();
+    return majority.skewOf(replica.readersNowMillis());
   }
 
   @Override

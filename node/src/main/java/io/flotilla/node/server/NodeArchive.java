@@ -115,7 +115,10 @@ final class NodeArchive implements NodeArchiver.Host {
     return member.shards().shards().stream()
         .<ArchivedShard>map(shard ->
             new LocalArchivedShard(
-                shard, member.raft(), NodeStateMachineFactory.skipped(config, shard.group())))
+                shard,
+                member.raft(),
+                NodeStateMachineFactory.skipped(config, shard.group()),
+                context.majority()))
         .toList();
   }
 

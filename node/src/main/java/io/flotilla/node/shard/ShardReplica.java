@@ -352,12 +352,6 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
     return archiveState;
   }
 
-  /** How far the leader's time is ahead of the wall clock; 0 below the alarm threshold. */
-  public long clockSkewMillis() {
-    long aheadMillis = clock.nowMillis() - node.clocks.wallMillis().getAsLong();
-    return Math.abs(aheadMillis) > LeaderClock.SKEW_ALARM_MILLIS ? aheadMillis : 0;
-  }
-
   /** The replica's memory usage. */
   public ShardSize size() {
     return evictor;

@@ -66,35 +66,47 @@ final class ArchiveControlTest {
     assertThat(control.status().getRecoverableUntilMillis()).isEqualTo(cluster.millis);
   }
 
-  @Test
-  void syncNeedsAnUploadAfterItSawTheCurrentLeader() throws Exception {
-    reportCompleteLog();
-    ArchiveSync sync = new ArchiveSync(cluster.context, cluster.known());
-    assertThat(sync.poll()).isEmpty();
-
-    cluster.advance(Duration.ofMillis(1));
-    cluster.reportLog(10, 61);
-    cluster.reported.getShardsBuilder(0).setTerm(2);
-    assertThat(sync.poll()).isEmpty();
-
-    cluster.advance(Duration.ofMillis(1));
-    cluster.reportLog(10, 62);
-    cluster.reported.getShardsBuilder(0).setTerm(2);
-    assertThat(sync.poll()).isPresent();
+  private void reportRound(long term, long round, long committedIndex, long archivedIndex) {
+    cluster.reportLog(10, archivedIndex);
+    cluster
+        .reported
+        .getShardsBuilder(0)
+        .setTerm(term)
+        .setBegunRounds(round)
+        .setCommittedRound(round)
+        .setCommittedIndex(committedIndex);
   }
 
   @Test
-  void syncIgnoresAnEarlierUploadFromAClockThatWasAhead() throws Exception {
+  void syncNeedsARoundThatBeganAfterItSawTheCurrentLeader() throws Exception {
     reportCompleteLog();
-    cluster.reported.getShardsBuilder(0).getLogBuilder().setTimeMillis(cluster.millis + 6000);
+    ArchiveSync sync = new ArchiveSync(cluster.context, cluster.known());
+    reportRound(1, 3, 60, 60);
+    assertThat(sync.poll()).isEmpty();
+    assertThat(sync.poll()).isEmpty();
+    reportRound(2, 4, 61, 61);
+    assertThat(sync.poll()).isEmpty();
+    reportRound(2, 5, 70, 69);
+    assertThat(sync.poll()).isEmpty();
+    assertThat(cluster.config().getSyncedList()).isEmpty();
+
+    reportRound(3, 1, 80, 70);
+    assertThat(sync.poll()).as("before the indexes are archived").isEmpty();
+    reportRound(3, 1, 80, 70);
+    assertThat(sync.poll()).isPresent();
+    assertThat(cluster.config().getSynced(0).getIndex()).isEqualTo(70);
+  }
+
+  @Test
+  void syncDoesNotWaitForAClockThatWasSetBack() throws Exception {
+    reportCompleteLog();
     ArchiveSync sync = new ArchiveSync(cluster.context, cluster.known());
     assertThat(sync.poll()).isEmpty();
 
-    cluster.advance(Duration.ofSeconds(7));
-    cluster.reported.getShardsBuilder(0).setNowMillis(cluster.millis);
+    cluster.advance(Duration.ofMinutes(-10));
+    reportRound(0, 1, 61, 61);
     assertThat(sync.poll()).isEmpty();
-
-    cluster.reportLog(10, 61);
+    reportRound(0, 1, 61, 61);
     assertThat(sync.poll()).isPresent();
   }
 

@@ -33,6 +33,8 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.UUID;
 import java.util.function.Function;
+import java.util.function.LongSupplier;
+import java.util.function.ObjLongConsumer;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
@@ -53,9 +55,22 @@ final class FakeArchive implements ArchiveCluster {
   final ArchiveWriter writer =
       new ArchiveWriter(store, keys, GENERATION, 1000, new ArchiveCounters());
   long millis = 1_000_000;
+
+  /** How far this node's wall clock is ahead. */
+  long aheadMillis;
+
+  /** The same for the other nodes that respond, by ID. */
+  final Map<String, Long> othersAheadMillis = new HashMap<>();
+
+  Duration roundTrip = Duration.ZERO;
+
   final ArchiveContext context =
       new ArchiveContext(
-          this, "a", "1.0", new Clocks(() -> millis * 1_000_000, () -> millis), writer.counters());
+          this,
+          "a",
+          "1.0",
+          new Clocks(() -> millis * 1_000_000, () -> millis + aheadMillis),
+          writer.counters());
   final MetadataState.Builder state =
       MetadataState.newBuilder()
           .setClusterId("cluster")
@@ -132,13 +147,21 @@ final class FakeArchive implements ArchiveCluster {
 
   @Override
   public boolean put(ArchiveConfig config) {
-    state.setArchive(config);
+    state.setArchive(config).setVersion(state.getVersion() + 1);
     return true;
   }
 
   @Override
   public Map<String, NodeProgress> progress(MetadataState known, ProgressRequest request) {
     return Map.of("a", reported.build());
+  }
+
+  @Override
+  public void readClocks(MetadataState known, ObjLongConsumer<String> readings) {
+    long readMillis = millis;
+    advance(roundTrip);
+    readings.accept("a", readMillis + aheadMillis);
+    othersAheadMillis.forEach((id, ahead) -> readings.accept(id, readMillis + ahead));
   }
 
   @Override
@@ -179,11 +202,15 @@ final class FakeArchive implements ArchiveCluster {
   }
 
   @Override
-  public PinnedShards pinShards(Set<String> avoidedNodes) {
+  public PinnedShards pinShards(Set<String> avoidedNodes, LongSupplier clock) {
     avoided = avoidedNodes;
     pinned = true;
     return new PinnedShards(
-        known(), millis, millis, Map.of(GROUP.toString(), state.getNodes(1)), () -> pinned = false);
+        known(),
+        millis,
+        clock.getAsLong(),
+        Map.of(GROUP.toString(), state.getNodes(1)),
+        () -> pinned = false);
   }
 
   void checkDisk(boolean low) {

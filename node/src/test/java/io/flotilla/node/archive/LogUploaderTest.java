@@ -83,9 +83,11 @@ final class LogUploaderTest {
     after(Duration.ofSeconds(1));
     assertThat(cluster.segments()).hasSize(2);
 
-    uploader.hurry(cluster.millis);
+    uploader.hurry(uploader.progress().getBegunRounds() + 100);
     after(Duration.ofMillis(1));
     assertThat(cluster.segments()).hasSize(3);
+    assertThat(uploader.progress().getCommittedRound()).isEqualTo(3);
+    assertThat(uploader.progress().getCommittedIndex()).isEqualTo(shard.lastIndex());
     assertThat(uploader.progress().getLog().getTimeMillis()).isEqualTo(cluster.millis);
   }
 

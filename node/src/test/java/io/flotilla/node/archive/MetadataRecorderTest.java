@@ -16,6 +16,15 @@ final class MetadataRecorderTest {
   }
 
   @Test
+  void syncIsRecorded() {
+    tickAtVersion(1);
+    cluster.state.getArchiveBuilder().addSyncedBuilder().setIndex(5);
+    tickAtVersion(2);
+
+    assertThat(cluster.store.puts).endsWith(cluster.keys.metadata(2, cluster.millis));
+  }
+
+  @Test
   void relevantChangesKeepTheirTimesThroughAnOutageUpToALimit() {
     cluster.store.rejects = key -> true;
     tickAtVersion(1);

@@ -33,6 +33,8 @@ final class Catalog {
   private final List<Timeline> timelines = new ArrayList<>();
   private final SortedMap<Long, String> unusableBases = new TreeMap<>();
   private final List<String> damagedRecords = new ArrayList<>();
+  private final Map<Long, Long> baseVersions = new HashMap<>();
+  private LastSync lastSync = LastSync.NONE;
   private long bytes;
 
   private Catalog(ArchiveReader reader) {
@@ -59,6 +61,7 @@ final class Catalog {
     SortedMap<Long, BaseManifest> manifests = readManifests(reader.manifests(baseObjects));
     addUnlistedShards();
     manifests.forEach((timeMillis, manifest) -> addBase(timeMillis, manifest, sizes));
+    timelines.sort(Comparator.comparingLong(Timeline::metadataVersion));
   }
 
   private void listSegments() throws RecoveryException {
@@ -102,7 +105,9 @@ final class Catalog {
     try (var loaded = new Prefetcher<>(records, this::readRecord)) {
       for (MetadataKey key : records) {
         try {
-          history.add(loaded.next(), key.timeMillis());
+          MetadataState state = loaded.next();
+          history.add(state, key.timeMillis());
+          lastSync = lastSync.then(state);
         } catch (RecoveryException e) {
           damagedRecords.add(damage(e));
         }
@@ -122,6 +127,7 @@ final class Catalog {
         try {
           BaseManifest manifest = loaded.next();
           manifests.put(key.timeMillis(), manifest);
+          baseVersions.put(key.timeMillis(), manifest.getMetadata().getVersion());
           history.add(manifest.getMetadata(), key.timeMillis());
         } catch (RecoveryException e) {
           unusableBases.put(key.timeMillis(), damage(e));
@@ -203,7 +209,11 @@ final class Catalog {
     return history;
   }
 
-  /** The usable bases with their logs, oldest first. */
+  LastSync lastSync() {
+    return lastSync;
+  }
+
+  /** The usable bases with their logs, oldest first: by metadata version, and then by time. */
   List<Timeline> timelines() {
     return timelines;
   }
@@ -211,6 +221,13 @@ final class Catalog {
   /** The problem of each base that cannot be used, by its time. */
   SortedMap<Long, String> unusableBases() {
     return unusableBases;
+  }
+
+  /** Whether an unusable base lies beyond these logs, and is not known to be older. */
+  boolean hasUnusableBaseAfter(Timeline timeline) {
+    long version = timeline.metadataVersion();
+    return unusableBases.tailMap(timeline.endMillis() + 1).keySet().stream()
+        .anyMatch(millis -> baseVersions.getOrDefault(millis, version) >= version);
   }
 
   /** Records that one of a base's snapshots turned out to be damaged. */
@@ -233,11 +250,13 @@ final class Catalog {
     return bytes;
   }
 
-  /** Reads the metadata that was current at a time after this base. */
-  MetadataState metadataAt(Timeline timeline, long millis) throws RecoveryException {
+  /** Reads the metadata that was current at a time after this base, but at least this version. */
+  MetadataState metadataAt(Timeline timeline, long millis, long minVersion)
+      throws RecoveryException {
     MetadataState ofBase = timeline.manifest().getMetadata();
     for (MetadataKey key : records.reversed()) {
-      if (key.version() > ofBase.getVersion() && key.timeMillis() <= millis) {
+      if (key.version() > ofBase.getVersion()
+          && (key.timeMillis() <= millis || key.version() <= minVersion)) {
         return readRecord(key);
       }
     }

@@ -3,6 +3,7 @@ package io.flotilla.node.archive.recovery;
 import io.flotilla.proto.recovery.ArchiveListing.Gap;
 import io.flotilla.proto.recovery.ArchiveListing.Window;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
 
@@ -10,14 +11,17 @@ import java.util.Optional;
 record Coverage(List<Window> windows, List<Gap> gaps) {
   static Coverage of(Catalog catalog) {
     Coverage coverage = new Coverage(new ArrayList<>(), new ArrayList<>());
-    List<Timeline> timelines = catalog.timelines();
+    List<Timeline> timelines =
+        catalog.timelines().stream()
+            .sorted(Comparator.comparingLong(Timeline::timeMillis))
+            .toList();
     for (int i = 0; i < timelines.size(); i++) {
       Timeline timeline = timelines.get(i);
       coverage.addWindow(timeline.timeMillis(), timeline.endMillis());
-      if (i + 1 < timelines.size()) {
-        coverage.addGapBefore(timelines.get(i + 1).timeMillis(), timeline, catalog.history());
-      } else {
+      if (timeline.timeMillis() == catalog.timelines().getLast().timeMillis()) {
         coverage.addFinalGap(timeline, catalog);
+      } else if (i + 1 < timelines.size()) {
+        coverage.addGapBefore(timelines.get(i + 1).timeMillis(), timeline, catalog.history());
       }
     }
     return coverage;

@@ -4,6 +4,7 @@ import io.flotilla.node.archive.recovery.ArchiveReader.Segment;
 import io.flotilla.proto.archive.ArchivedEntry;
 import io.flotilla.proto.archive.LogSegment;
 import io.flotilla.proto.recovery.RecoveryTarget;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -31,6 +32,7 @@ final class Planner {
    * @param flushNumber the flush to stop before, or 0
    * @param flushIndexes by group, that flush's entry
    * @param limits by group, how far the flushed shards' dependencies may extend a log
+   * @param sync the sync that the result includes, whatever the times are
    */
   record Plan(
       Timeline timeline,
@@ -38,10 +40,11 @@ final class Planner {
       Map<String, Long> ends,
       int flushNumber,
       Map<String, Long> flushIndexes,
-      Map<String, Long> limits) {
+      Map<String, Long> limits,
+      LastSync sync) {
     /** Whether the shard was removed, and its whole log precedes the recovered time. */
     boolean followsRemovalOf(ShardLog log) {
-      return timeMillis > log.endMillis() && timeline.isClosed(log);
+      return (timeMillis > log.endMillis() || sync.followsRemovalOf(log)) && timeline.isClosed(log);
     }
 
     long end(ShardLog log) {
@@ -96,13 +99,13 @@ final class Planner {
                     + ", but others continue until "
                     + reporter.time(newest.furthestMillis())
                     + ". --at end also recovers their later writes"));
-    return at(millis);
+    return at(newest, millis, catalog.lastSync());
   }
 
   /** An older base replaces a damaged one only if its logs reach that far. */
   private void requireNoLaterBase(Timeline timeline) throws RecoveryException {
     long millis = timeline.endMillis();
-    if (!catalog.unusableBases().tailMap(millis + 1).isEmpty()) {
+    if (catalog.hasUnusableBaseAfter(timeline)) {
       throw RecoveryException.damaged(
           "the newest data cannot be recovered"
               + unusableBases()
@@ -113,11 +116,16 @@ final class Planner {
 
   private Plan at(long millis) throws RecoveryException {
     Timeline timeline = newest(each -> each.contains(millis), reporter.time(millis), millis);
+    return at(timeline, millis, LastSync.NONE);
+  }
+
+  private Plan at(Timeline timeline, long millis, LastSync sync) throws RecoveryException {
     Map<String, Long> ends = new HashMap<>();
     for (ShardLog log : timeline.logs()) {
-      ends.put(log.groupId(), indexAt(log, millis));
+      long index = indexAt(log, millis);
+      ends.put(log.groupId(), Math.max(index, sync.indexIn(log)));
     }
-    return new Plan(timeline, millis, ends, 0, Map.of(), Map.of());
+    return new Plan(timeline, millis, ends, 0, Map.of(), Map.of(), sync);
   }
 
   private Plan end() throws RecoveryException {
@@ -126,14 +134,15 @@ final class Planner {
     newest.firstHole().ifPresent(log -> reporter.warn(log.describeEnd()));
     Map<String, Long> ends =
         newest.logs().stream().collect(Collectors.toMap(ShardLog::groupId, ShardLog::lastIndex));
-    return new Plan(newest, newest.furthestMillis(), ends, 0, Map.of(), Map.of());
+    return new Plan(
+        newest, newest.furthestMillis(), ends, 0, Map.of(), Map.of(), catalog.lastSync());
   }
 
   private Timeline newest(Predicate<Timeline> suitable, String target, long millis)
       throws RecoveryException {
-    return catalog.timelines().reversed().stream()
+    return catalog.timelines().stream()
         .filter(suitable)
-        .findFirst()
+        .max(Comparator.comparingLong(Timeline::timeMillis))
         .orElseThrow(() ->
             RecoveryException.unavailable(
                 "the archive cannot recover the data as of "
@@ -165,7 +174,8 @@ final class Planner {
       limits.put(log.groupId(), limit);
       ends.put(log.groupId(), Math.min(end, limit));
     }
-    return new Plan(timeline, flush.timeMillis(), ends, number, flushIndexes, limits);
+    return new Plan(
+        timeline, flush.timeMillis(), ends, number, flushIndexes, limits, LastSync.NONE);
   }
 
   /** Returns the archive's flushes, which must include the requested one. */

@@ -35,10 +35,7 @@ final class Recovery {
   /** Dependencies shorten a log by the clocks' error, or by the time between two uploads. */
   private static final long NORMAL_SHORTENING_MILLIS = 30_000;
 
-  /**
-   * A metadata record has the time at which another node noticed the change. The newest data must
-   * come with every change that preceded the last sync.
-   */
+  /** A metadata record has the time at which another node noticed the change. */
   private static final long METADATA_DELAY_MILLIS = 30_000;
 
   private final Catalog catalog;
@@ -72,7 +69,8 @@ final class Recovery {
     try {
       boolean newest = !target.hasAtMillis() && !target.hasBeforeFlush();
       long metadataMillis = plan.timeMillis() + (newest ? METADATA_DELAY_MILLIS : 0);
-      MetadataState metadata = catalog.metadataAt(plan.timeline(), metadataMillis);
+      long minVersion = target.hasEnd() ? Long.MAX_VALUE : plan.sync().state().getVersion();
+      MetadataState metadata = catalog.metadataAt(plan.timeline(), metadataMillis, minVersion);
       return write(plan, replay(plan), metadata, output);
     } catch (BaseDiscarded e) {
       return export(target, output);

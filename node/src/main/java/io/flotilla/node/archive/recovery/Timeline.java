@@ -25,6 +25,11 @@ record Timeline(
 
   private static final long MIN_NORMAL_LAG_MILLIS = 60_000;
 
+  /** Orders bases without a clock, because each one changes the metadata. */
+  long metadataVersion() {
+    return manifest.getMetadata().getVersion();
+  }
+
   /** The latest time that all shards have reached. */
   long endMillis() {
     return open.stream().mapToLong(ShardLog::endMillis).min().orElse(timeMillis);
