@@ -42,13 +42,6 @@ public record DirectoryArchive(Cluster cluster, Path directory, Map<String, Stri
                 .build()));
   }
 
-  /** A sync waits until the slowest wall clock has passed the fastest one's current time. */
-  public void correctClocks() {
-    for (int node = 0; node < cluster.nodes(); node++) {
-      cluster.setClock(node, Duration.ZERO);
-    }
-  }
-
   public boolean sync() {
     return call(stub -> stub.sync(SyncArchiveRequest.getDefaultInstance()));
   }

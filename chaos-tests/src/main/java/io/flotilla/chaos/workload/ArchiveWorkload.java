@@ -106,9 +106,6 @@ public final class ArchiveWorkload implements Workload {
   @Override
   public boolean finish(ClientWorker worker) {
     Setup run = requireNonNull(setup);
-    if (run.clocksJump) {
-      run.archive.correctClocks();
-    }
     long endNanos = System.nanoTime();
     long endMillis = System.currentTimeMillis();
     if (!retry(() -> run.archive.sync()) || !retry(() -> run.archive.stop())) {
@@ -116,7 +113,7 @@ public final class ArchiveWorkload implements Workload {
       return false;
     }
     List<Window> windows = verify(run.archive);
-    export(run, run.clocksJump ? "end" : "latest", worker)
+    export(run, "latest", worker)
         .ifPresent(numbers -> checkWrites("the end", numbers, endNanos, endNanos));
     for (int i = 0; i < run.points && !windows.isEmpty(); i++) {
       long millis = randomPoint(windows, new Window(startMillis, endMillis), worker.random());
