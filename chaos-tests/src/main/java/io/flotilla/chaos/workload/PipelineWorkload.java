@@ -42,6 +42,9 @@ public final class PipelineWorkload implements CrossShardWorkload {
   private static final int COUNTERS_ACROSS_SHARDS = 6;
   private static final int PIPELINES_PER_KEY = 50;
 
+  /** Across shards, one client in this many only observes the others. */
+  private static final int OBSERVER_INTERVAL = 3;
+
   /** Spreads a pipeline over several entries and runs, which overlap if the nodes are distant. */
   private static final long GAP_NANOS = 3_000_000;
 
@@ -81,7 +84,7 @@ public final class PipelineWorkload implements CrossShardWorkload {
 
   @Override
   public int clients(int nodes) {
-    return 2 * nodes;
+    return Math.max(OBSERVER_INTERVAL, 2 * nodes);
   }
 
   @Override
@@ -97,7 +100,7 @@ public final class PipelineWorkload implements CrossShardWorkload {
   @Override
   public void step(ClientWorker worker) {
     Random random = worker.random();
-    if (spansShards && worker.number() % 3 == 2) {
+    if (spansShards && (worker.number() + 1) % OBSERVER_INTERVAL == 0) {
       observe(worker);
       return;
     }
