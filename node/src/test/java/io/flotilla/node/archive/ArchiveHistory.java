@@ -30,6 +30,7 @@ final class ArchiveHistory implements ArchiveStore {
     void run() throws IOException;
   }
 
+  @SuppressWarnings("ArrayRecordComponent") // never compared
   private record Stored(byte[] content, long modifiedMillis) {}
 
   private record Base(long timeMillis, long trueMillis, Map<String, byte[]> needs) {}
