@@ -14,6 +14,7 @@ import io.flotilla.testing.TestTimeouts;
 import io.grpc.ManagedChannel;
 import io.grpc.ManagedChannelBuilder;
 import java.net.ConnectException;
+import java.net.InetAddress;
 import java.net.Socket;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -62,7 +63,7 @@ final class ReplacedNodeTest {
     await()
         .atMost(TestTimeouts.WAIT)
         .ignoreException(ConnectException.class)
-        .untilAsserted(() -> new Socket("127.0.0.1", port).close());
+        .untilAsserted(() -> new Socket(InetAddress.getLoopbackAddress(), port).close());
   }
 
   private static List<ReplaceNodeProgress> replace(NodesInProcess nodes) throws Exception {
