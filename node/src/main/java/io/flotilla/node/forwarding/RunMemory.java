@@ -59,7 +59,7 @@ public final class RunMemory {
    * @param isLocal whether it is this node, whose connections already count their requests
    */
   Account open(boolean isLocal) {
-    return new Account(isLocal, largeRuns, new Account(isLocal, largeUrgentSteps, null));
+    return new Account(isLocal, /* isUrgent= */ false);
   }
 
   /** The size of the large results that wait on the links to all origins. Thread-safe. */
@@ -76,21 +76,22 @@ public final class RunMemory {
     private final boolean isLocal;
     private final LargeRunQueue large;
 
-    /** Null if this is the account of the urgent steps. */
-    private final @Nullable Account urgentSteps;
+    private final boolean isUrgent;
+    private final Account urgentSteps;
 
     private long ownSmallBytes;
     private long ownUnsentBytes;
 
-    private Account(boolean isLocal, LargeRunQueue large, @Nullable Account urgentSteps) {
+    private Account(boolean isLocal, boolean isUrgent) {
       this.isLocal = isLocal;
-      this.large = large;
-      this.urgentSteps = urgentSteps;
+      this.isUrgent = isUrgent;
+      this.large = isUrgent ? largeUrgentSteps : largeRuns;
+      this.urgentSteps = isUrgent ? this : new Account(isLocal, /* isUrgent= */ true);
     }
 
     /** The account for a run, depending on whether it is {@linkplain StepClass#isUrgent urgent}. */
     Account of(boolean isUrgent) {
-      return isUrgent && urgentSteps != null ? urgentSteps : this;
+      return isUrgent ? urgentSteps : this;
     }
 
     /** Counts a run until {@link #release} and returns null, or returns why it does not fit. */
@@ -124,9 +125,7 @@ public final class RunMemory {
     /** Called when the origin's link has closed. */
     void closed() {
       large.removeAll(this);
-      if (urgentSteps != null) {
-        urgentSteps.closed();
-      }
+      largeUrgentSteps.removeAll(urgentSteps);
     }
 
     /** Records the size of the large results that wait on the origin's link. */
@@ -140,7 +139,7 @@ public final class RunMemory {
     }
 
     private @Nullable MemoryRejection rejectionOfSmall(long bytes) {
-      return urgentSteps != null
+      return !isUrgent
               && ownSmallBytes + bytes > GUARANTEED_BYTES
               && smallBytes + bytes > requests.maxBytes() / 2
           ? MemoryRejection.OVERLOADED
@@ -149,7 +148,7 @@ public final class RunMemory {
 
     /** A COMMIT cannot be refused, even if the leader that took its locks had a larger heap. */
     private boolean isTooLarge(long bytes) {
-      return urgentSteps != null && bytes > large.maxBytes();
+      return !isUrgent && bytes > large.maxBytes();
     }
 
     private @Nullable MemoryRejection rejectionOfLarge(long bytes) {

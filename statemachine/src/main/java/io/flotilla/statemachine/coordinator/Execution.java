@@ -2,6 +2,7 @@ package io.flotilla.statemachine.coordinator;
 
 import static java.util.Objects.requireNonNull;
 
+import io.flotilla.statemachine.apply.ReplyRecorder;
 import io.flotilla.statemachine.apply.Workspace;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.command.Arguments;
@@ -68,7 +69,8 @@ final class Execution implements AutoCloseable {
     for (CoordinatedRequest.Item each : request.items()) {
       scope = each.scope();
       List<Supplier<Reply>> ofItem = new ArrayList<>();
-      Footprint.commandsOf(each.item()).forEach(argv -> ofItem.add(runCommand(each.item(), argv)));
+      ReplyRecorder.commandsOf(each.item())
+          .forEach(argv -> ofItem.add(runCommand(each.item(), argv)));
       replies.add(
           each.item() instanceof BatchItem.Transaction
               ? () -> Reply.array(await(ofItem))

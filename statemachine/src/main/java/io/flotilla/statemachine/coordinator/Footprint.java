@@ -1,5 +1,6 @@
 package io.flotilla.statemachine.coordinator;
 
+import io.flotilla.statemachine.apply.ReplyRecorder;
 import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.command.CommandFlag;
 import io.flotilla.statemachine.command.CommandKeys;
@@ -28,7 +29,7 @@ final class Footprint {
   /** Adds a command or a transaction that starts in this database. */
   void add(CommandTable table, int database, BatchItem item) {
     int selected = database;
-    for (byte[][] argv : commandsOf(item)) {
+    for (byte[][] argv : ReplyRecorder.commandsOf(item)) {
       Command command = table.find(argv);
       if (DatabaseArguments.isSelect(argv)) {
         int named = DatabaseArguments.parse(argv[1]);
@@ -53,12 +54,6 @@ final class Footprint {
       hasScriptAcrossSlots |=
           named.stream().mapToInt(DatabaseKey::owningSlot).distinct().count() > 1;
     }
-  }
-
-  static List<byte[][]> commandsOf(BatchItem item) {
-    return item instanceof BatchItem.Transaction transaction
-        ? transaction.commands()
-        : List.<byte[][]>of(((BatchItem.Single) item).argv());
   }
 
   static List<BatchItem.Watched> watchedBy(BatchItem item) {
