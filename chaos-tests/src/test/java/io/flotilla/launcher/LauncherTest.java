@@ -36,12 +36,18 @@ final class LauncherTest {
     assertThat(version.exitCode()).as(version.err()).isZero();
   }
 
+  private static String projectVersion() throws IOException {
+    String pom = Files.readString(Script.ROOT.resolve("pom.xml"));
+    return pom.substring(
+        pom.indexOf("<version>") + "<version>".length(), pom.indexOf("</version>"));
+  }
+
   @Test
   void cliRunsFromCurrentBuild() throws Exception {
     Script version = Script.run(scratch, Map.of(), LAUNCHER, "--version");
 
     assertThat(version.exitCode()).as(version.err()).isZero();
-    assertThat(version.out()).contains("0.1.0");
+    assertThat(version.out()).startsWith("flotilla " + projectVersion());
     assertThat(version.err()).isEmpty();
   }
 
@@ -127,7 +133,7 @@ final class LauncherTest {
         Script.run(scratch, Map.of("FLOTILLA_PACKAGED", ""), link.toString(), "--version");
 
     assertThat(version.exitCode()).as(version.err()).isZero();
-    assertThat(version.out()).contains("0.1.0");
+    assertThat(version.out()).startsWith("flotilla " + projectVersion());
   }
 
   @Test

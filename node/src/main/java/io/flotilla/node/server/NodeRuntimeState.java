@@ -18,7 +18,7 @@ import org.jspecify.annotations.Nullable;
 final class NodeRuntimeState {
   static final String VERSION =
       Objects.requireNonNullElse(
-          NodeRuntimeState.class.getPackage().getImplementationVersion(), "0.1.0-dev");
+          NodeRuntimeState.class.getPackage().getImplementationVersion(), "development");
 
   private final long startedNanos = System.nanoTime();
   private final long startedMillis = System.currentTimeMillis();
