@@ -394,20 +394,14 @@ public final class Main implements Callable<Integer> {
 
   /** Saves the score and regenerates the reference page and the README summary. */
   private void writeScore(Score score, String version) {
-    Path file = lists.resolve("score-" + version + setup().scoreSuffix() + ".json");
+    Path file =
+        lists.resolve("score-" + version + Setup.scoreSuffix(mode(), withoutHashTags) + ".json");
     Scores scores =
         (Files.exists(file) ? Scores.read(file) : new Scores(version, new TreeMap<>()))
             .with(shards, score);
     scores.write(file);
-    Path page =
-        lists.resolve("../../docs/reference/conformance" + mode().suffix() + ".md").normalize();
-    if (plain) {
-      Scores.write(page, PlainPage.of(lists, version));
-      System.out.println("Updated " + file + " and " + page);
-      return;
-    }
-    scores.writePages(page, lists.resolve("../../README.md").normalize());
-    System.out.println("Updated " + file + ", " + page + " and the README");
+    new ConformancePage(lists, version).write(lists.resolve("../..").normalize());
+    System.out.println("Updated " + file + ", the conformance page and the README");
   }
 
   private void write(

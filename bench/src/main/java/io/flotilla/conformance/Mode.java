@@ -15,7 +15,7 @@ enum Mode {
     this.skipsFile = skipsFile;
   }
 
-  /** Ends the names of this mode's lists, logs and page. */
+  /** Ends the names of this mode's lists and logs. */
   String suffix() {
     return suffix;
   }

@@ -24,15 +24,17 @@ record Setup(Mode mode, int shards, boolean withoutHashTags) {
 
   /** Ends the names of the passing list, the logs and the results. */
   String suffix() {
-    return mode.suffix() + (shards == 1 ? "" : "-" + shards + "-shards") + editSuffix();
+    return mode.suffix()
+        + (shards == 1 ? "" : "-" + shards + "-shards")
+        + editSuffix(withoutHashTags);
   }
 
   /** Ends the name of the score file, which has a score for each number of shards. */
-  String scoreSuffix() {
-    return mode.suffix() + editSuffix();
+  static String scoreSuffix(Mode mode, boolean withoutHashTags) {
+    return mode.suffix() + editSuffix(withoutHashTags);
   }
 
-  private String editSuffix() {
+  private static String editSuffix(boolean withoutHashTags) {
     return withoutHashTags ? "-no-hash-tags" : "";
   }
 

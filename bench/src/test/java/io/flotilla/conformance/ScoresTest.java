@@ -50,43 +50,46 @@ final class ScoresTest {
     assertThat(after.total()).isEqualTo(15);
   }
 
+  /** Run with -Dreference.write=true to regenerate both from the recorded results. */
   @Test
-  void pageAndReadmeMatchScoreFile() throws IOException {
-    Scores scores = Scores.read(list("score", Mode.CLUSTER));
+  void pageAndReadmeMatchRecordedResults() throws IOException {
+    ConformancePage page = new ConformancePage(LISTS, "7.0.15");
+    if (Boolean.getBoolean("reference.write")) {
+      page.write(ROOT);
+    }
     String readme = Files.readString(ROOT.resolve("README.md"));
 
     assertThat(Files.readString(ROOT.resolve("docs/reference/conformance.md")))
-        .isEqualTo(scores.page());
-    assertThat(readme).isEqualTo(scores.updateReadme(readme));
+        .isEqualTo(page.markdown());
+    assertThat(readme).isEqualTo(page.updateReadme(readme));
   }
 
   @Test
-  void pageNamesTheOnlyFailureOnThreeShards() throws IOException {
-    Scores scores = Scores.read(list("score", Mode.CLUSTER));
-    Path passing = ROOT.resolve("bench/conformance/passing-7.0.15-3-shards.json");
-
-    assertThat(requireNonNull(scores.byShards().get(3)).failed()).isOne();
-    assertThat(Files.readString(passing)).doesNotContain("\"RANDOMKEY\"");
-    assertThat(scores.page()).contains("The test RANDOMKEY");
+  void everyRecordedFailureHasAName() {
+    assertThat(RecordedRun.readAll(LISTS, "7.0.15"))
+        .isNotEmpty()
+        .allSatisfy(run -> assertThat(run.failures()).hasSize(run.score().failed()));
   }
 
   @Test
-  void plainPageMatchesScoreFile() throws IOException {
-    assertThat(Files.readString(ROOT.resolve("docs/reference/conformance-plain.md")))
-        .isEqualTo(PlainPage.of(LISTS, "7.0.15"));
-  }
-
-  @Test
-  void plainPageShowsFailuresAndFilesWithoutAResult(@TempDir Path lists) {
-    Score one = new Score(new TreeMap<>(Map.of("unit/quit", row(3, 3, 0))));
-    Score three = new Score(new TreeMap<>(Map.of("unit/quit", row(3, 1, 1))));
+  void pageNamesFailuresAndLeavesMissingResultsEmpty(@TempDir Path lists) throws IOException {
+    Score.Row complete = new Score.Row(3, 3, new TreeMap<>());
+    Score one = new Score(new TreeMap<>(Map.of("unit/quit", complete)));
+    Score three =
+        new Score(new TreeMap<>(Map.of("unit/quit", complete, "unit/sort", row(3, 1, 1))));
     new Scores("7.0.15", new TreeMap<>(Map.of(1, one, 3, three)))
-        .write(lists.resolve("score-7.0.15-plain.json"));
+        .write(lists.resolve("score-7.0.15.json"));
+    Files.writeString(lists.resolve("redis-7.0.15.json"), "{\"unit/sort\": [\"a\", \"b\", \"c\"]}");
+    Files.writeString(lists.resolve("passing-7.0.15-3-shards.json"), "{\"unit/sort\": [\"a\"]}");
+    Files.writeString(lists.resolve("skips.txt"), "unit/sort | needs x | b\n");
+    Files.createFile(lists.resolve("skips-cluster.txt"));
+    Files.createFile(lists.resolve("skips-several-shards.txt"));
 
-    assertThat(PlainPage.of(lists, "7.0.15"))
-        .contains("| excluded: needs x | 0 | 1 |\n")
-        .contains("| unit/quit | 3 of 3 | 1 of 3, 1 failed |\n")
-        .contains("| unit/sort | not run | not run |\n");
+    assertThat(new ConformancePage(lists, "7.0.15").markdown())
+        .contains("## Failures\n\n- Cluster, 3 shards: \"c\" in unit/sort.\n\n")
+        .contains("| needs x | | 1 |\n")
+        .contains("Every test passes in unit/quit.")
+        .contains("| unit/sort | | 1 of 3 |\n");
   }
 
   @Test
