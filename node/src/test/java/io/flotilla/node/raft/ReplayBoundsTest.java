@@ -5,7 +5,10 @@ import static org.awaitility.Awaitility.await;
 
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.statemachine.ids.NodeId;
+import java.lang.reflect.Method;
 import java.nio.file.Path;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import org.apache.ratis.protocol.ClientInvocationId;
 import org.apache.ratis.server.RaftServer;
@@ -32,6 +35,36 @@ final class ReplayBoundsTest {
             ClientInvocationId.valueOf(division.getRaftLog().get(index).getStateMachineLogEntry());
         assertThat(division.getRetryCache().getIfPresent(call)).isNull();
       }
+    }
+  }
+
+  /** A restarted follower receives new entries while it still replays the old ones. */
+  @Test
+  void followerKeepsFewOfTheEntriesThatItHasNotApplied() throws Exception {
+    try (RaftCluster cluster = RaftCluster.ofJournals(dir, 3, RaftCluster.stable())) {
+      GroupId group = cluster.createGroup();
+      NodeId follower = cluster.others(cluster.leader(group)).getFirst();
+      CompletableFuture<Void> resumed = new CompletableFuture<>();
+      cluster.journal(follower, group).setApplyCost(Integer.MAX_VALUE);
+      cluster.journal(follower, group).beforeApply(entry -> resumed.join());
+      RaftServer.Division division = cluster.division(follower, group);
+      long last = 0;
+      try {
+        for (int i = 0; i < 200; i++) {
+          last = cluster.write(group, "x".repeat(60_000)).index();
+        }
+        long written = last;
+        await().until(() -> division.getRaftLog().getFlushIndex() >= written);
+
+        Method contexts =
+            division.getClass().getDeclaredMethod("getTransactionContextMapForTesting");
+        contexts.setAccessible(true);
+        // Only the 4 MiB that are queued for the shard loop.
+        assertThat(((Map<?, ?>) contexts.invoke(division)).size()).isLessThan(80);
+      } finally {
+        resumed.complete(null);
+      }
+      cluster.awaitApplied(follower, group, last);
     }
   }
 
