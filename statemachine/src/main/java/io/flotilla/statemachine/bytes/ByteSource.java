@@ -2,7 +2,8 @@ package io.flotilla.statemachine.bytes;
 
 import com.google.protobuf.ByteString;
 import java.nio.ByteBuffer;
-import java.util.Iterator;
+import java.util.ArrayDeque;
+import java.util.Queue;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -39,16 +40,19 @@ public final class ByteSource {
     this(ByteBuffer.wrap(bytes));
   }
 
-  /** Reads a ByteString without copying, however many chunks it has. */
+  /**
+   * Reads a ByteString without copying, however many chunks it has. It does not retain the chunks
+   * that it has read, so a large input and its decoded form need not fit in the heap together.
+   */
   public static ByteSource of(ByteString bytes) {
-    Iterator<ByteBuffer> chunks = bytes.asReadOnlyByteBufferList().iterator();
+    Queue<ByteBuffer> chunks = new ArrayDeque<>(bytes.asReadOnlyByteBufferList());
     return new ByteSource(
         ByteBuffer.allocate(0),
         () -> {
-          if (!chunks.hasNext()) {
+          if (chunks.isEmpty()) {
             throw new CorruptException("unexpected end of input");
           }
-          return chunks.next();
+          return chunks.remove();
         });
   }
 

@@ -12,6 +12,7 @@ import io.flotilla.statemachine.modules.sketch.SketchType;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.IntFunction;
 
 /**
  * The serialized forms of a {@link BloomFilter}.
@@ -43,10 +44,11 @@ public final class BloomType extends SketchType {
     }
 
     @Override
-    public Sketch allocate() {
+    public Sketch allocate(IntFunction<PagedTable> table) {
       List<BloomLayer> layers = new ArrayList<>();
       for (int i = 0; i < shapes.size(); i++) {
-        layers.add(new BloomLayer(shapes.get(i), layerItems.get(i)));
+        LayerShape shape = shapes.get(i);
+        layers.add(new BloomLayer(shape, layerItems.get(i), table.apply((int) shape.bytes())));
       }
       return new BloomFilter(scaling, expansion, items, layers);
     }
@@ -63,7 +65,7 @@ public final class BloomType extends SketchType {
 
   @Override
   protected Sketch allocate(byte[] header) {
-    return parseHeader(header).allocate();
+    return parseHeader(header).allocate(PagedTable::toDecode);
   }
 
   static byte[] header(BloomFilter filter) {

@@ -42,7 +42,7 @@ public final class CountMinType extends SketchType {
   protected Sketch allocate(byte[] header) {
     require(header.length == HEADER_BYTES, "header length");
     ByteBuffer in = fields(header);
-    return validated(in.getInt(), in.getInt(), in.getLong(), PagedTable::new);
+    return validated(in.getInt(), in.getInt(), in.getLong(), PagedTable::toDecode);
   }
 
   @Override

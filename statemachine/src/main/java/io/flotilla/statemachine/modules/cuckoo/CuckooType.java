@@ -13,6 +13,7 @@ import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.function.IntFunction;
 
 /**
  * The serialized forms of a {@link CuckooFilter}.
@@ -41,9 +42,9 @@ public final class CuckooType extends SketchType {
     }
 
     @Override
-    public Sketch allocate() {
+    public Sketch allocate(IntFunction<PagedTable> table) {
       return new CuckooFilter(
-          shape, items, deletions, Arrays.stream(layerBytes).mapToObj(PagedTable::new).toList());
+          shape, items, deletions, Arrays.stream(layerBytes).mapToObj(table).toList());
     }
   }
 
@@ -58,7 +59,7 @@ public final class CuckooType extends SketchType {
 
   @Override
   protected Sketch allocate(byte[] header) {
-    return parseHeader(header).allocate();
+    return parseHeader(header).allocate(PagedTable::toDecode);
   }
 
   static byte[] header(CuckooFilter filter) {

@@ -9,6 +9,7 @@ import io.flotilla.statemachine.datatypes.DataType;
 import io.flotilla.statemachine.datatypes.UnsupportedValueException;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.function.Function;
+import java.util.function.IntFunction;
 
 /**
  * SCANDUMP and LOADCHUNK, which copy a filter in chunks. The first chunk is the header, with the
@@ -32,8 +33,8 @@ public final class FilterChunks {
     /** The heap size of its tables. */
     long footprint();
 
-    /** Creates the filter, with tables of zeros. */
-    Sketch allocate();
+    /** Creates the filter, with the tables that this function returns for their lengths. */
+    Sketch allocate(IntFunction<PagedTable> table);
   }
 
   private FilterChunks() {}
@@ -81,7 +82,7 @@ public final class FilterChunks {
       SketchCommands.check(filter == null, SketchCommands.ITEM_EXISTS);
       Header header = parse(parser, data);
       context.meter().store(header.footprint());
-      filter = header.allocate();
+      filter = header.allocate(PagedTable::new);
     } else {
       filter = SketchCommands.existing(filter, SketchCommands.NOT_FOUND);
       SketchCommands.check(cursor > data.length, BAD_DATA);

@@ -49,7 +49,7 @@ public final class PagedTable {
   /** Creates a table of zeros. */
   public PagedTable(int length) {
     this(length, new byte[pageCount(length)][]);
-    Arrays.setAll(pages, page -> new byte[Math.min(PAGE_BYTES, length - page * PAGE_BYTES)]);
+    Arrays.setAll(pages, page -> new byte[pageLength(page)]);
     Arrays.fill(owned, true);
   }
 
@@ -57,6 +57,11 @@ public final class PagedTable {
     this.length = length;
     this.pages = pages;
     this.owned = new boolean[pages.length];
+  }
+
+  /** Creates a table without pages, which is usable only after {@link #decode}. */
+  public static PagedTable toDecode(int length) {
+    return new PagedTable(length, new byte[pageCount(length)][]);
   }
 
   /** Reads an RDB string that must have this length. */
@@ -83,6 +88,10 @@ public final class PagedTable {
 
   private static int pageCount(int length) {
     return Math.ceilDiv(length, PAGE_BYTES);
+  }
+
+  private int pageLength(int page) {
+    return Math.min(PAGE_BYTES, length - page * PAGE_BYTES);
   }
 
   /** The length in bytes. */
@@ -150,11 +159,16 @@ public final class PagedTable {
     }
   }
 
-  /** Overwrites the first bytes with what {@link #emit} wrote. */
+  /**
+   * Reads the first bytes, as {@link #emit} wrote them, and clears the rest. Each page is allocated
+   * when its bytes arrive, so the input can be released at the same pace.
+   */
   public void decode(ByteSource source, int count) {
-    for (int at = 0; at < count; at += PAGE_BYTES) {
-      setBytes(at, source.raw(Math.min(PAGE_BYTES, count - at)));
+    for (int page = 0; page < pages.length; page++) {
+      byte[] read = source.raw(Math.clamp(count - page * PAGE_BYTES, 0, pageLength(page)));
+      pages[page] = read.length == pageLength(page) ? read : Arrays.copyOf(read, pageLength(page));
     }
+    Arrays.fill(owned, true);
   }
 
   /** Writes the table as one RDB string. */

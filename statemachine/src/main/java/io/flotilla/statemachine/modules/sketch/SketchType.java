@@ -60,7 +60,7 @@ public abstract class SketchType implements ModuleType {
     return ByteBuffer.wrap(header).order(ByteOrder.LITTLE_ENDIAN);
   }
 
-  /** Creates a value with this header, whose tables are zero. */
+  /** Creates a value with this header, whose tables are yet to be decoded. */
   protected abstract Sketch allocate(byte[] header);
 
   @Override

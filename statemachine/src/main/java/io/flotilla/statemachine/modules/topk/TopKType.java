@@ -54,7 +54,7 @@ public final class TopKType extends SketchType {
     int width = in.getInt();
     int depth = in.getInt();
     double decay = in.getDouble();
-    PagedTable buckets = new PagedTable(validatedTableBytes(k, width, depth, decay));
+    PagedTable buckets = PagedTable.toDecode(validatedTableBytes(k, width, depth, decay));
     return new TopK(width, depth, decay, buckets, ItemHeap.empty(k));
   }
 
