@@ -26,6 +26,7 @@ import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.Consumer;
+import java.util.function.LongPredicate;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -73,6 +74,16 @@ public final class LocalBackupSnapshots implements AutoCloseable {
   }
 
   private final Map<SnapshotKey, TrackedSnapshot> snapshots = new ConcurrentHashMap<>();
+  private final BackupMemory memory;
+
+  /**
+   * Creates the tracker.
+   *
+   * @param heap reserves bytes and returns whether they fit; a negative amount releases them
+   */
+  public LocalBackupSnapshots(LongPredicate heap) {
+    this.memory = new BackupMemory(heap);
+  }
 
   /** Registers a scheduled snapshot under the given ID. */
   public void add(GroupId group, long snapshotId, ScheduledSnapshot scheduled) throws IOException {
@@ -101,7 +112,7 @@ public final class LocalBackupSnapshots implements AutoCloseable {
           awaitPinned(tracked, () -> output.accept(CutCount.getDefaultInstance()));
       CutCount.Builder count =
           CutCount.newBuilder().setOfBytes(snapshot.bytes()).setIndex(snapshot.position().index());
-      output.accept(countKeys(snapshot::open, slots, tracked.effects, count, output));
+      output.accept(countKeys(snapshot::open, slots, tracked.effects, memory, count, output));
     } finally {
       addReaders(tracked, -1);
     }
@@ -141,6 +152,7 @@ public final class LocalBackupSnapshots implements AutoCloseable {
       Source snapshot,
       List<SlotRange> slots,
       CommittedEffects effects,
+      BackupMemory memory,
       CutCount.Builder count,
       Consumer<CutCount> output)
       throws IOException {
@@ -148,6 +160,7 @@ public final class LocalBackupSnapshots implements AutoCloseable {
         SnapshotKeyReader.of(
             slots,
             effects,
+            memory,
             (database, key, value, expiresAtMillis) -> {
               countKey(count, expiresAtMillis);
               requireVersion(count, RdbVersion.of(value));
@@ -219,7 +232,7 @@ public final class LocalBackupSnapshots implements AutoCloseable {
     TrackedSnapshot tracked = tracked(group, snapshotId);
     addReaders(tracked, 1);
     try {
-      exportKeys(counted(group, snapshotId)::open, slots, tracked.effects, output);
+      exportKeys(counted(group, snapshotId)::open, slots, tracked.effects, memory, output);
     } finally {
       addReaders(tracked, -1);
     }
@@ -246,7 +259,11 @@ public final class LocalBackupSnapshots implements AutoCloseable {
   }
 
   static void exportKeys(
-      Source snapshot, List<SlotRange> slots, CommittedEffects effects, Consumer<CutPiece> output)
+      Source snapshot,
+      List<SlotRange> slots,
+      CommittedEffects effects,
+      BackupMemory memory,
+      Consumer<CutPiece> output)
       throws IOException {
     SnapshotKeyReader[] readerRef = new SnapshotKeyReader[1];
     Consumer<ByteString> send =
@@ -263,6 +280,7 @@ public final class LocalBackupSnapshots implements AutoCloseable {
         SnapshotKeyReader.of(
             slots,
             effects,
+            memory,
             (database, key, value, expiresAtMillis) -> {
               writer.select(database);
               writer.key(key, value, expiresAtMillis);
@@ -278,6 +296,7 @@ public final class LocalBackupSnapshots implements AutoCloseable {
       SnapshotKeyReader.of(
               slots,
               effects,
+              memory,
               (database, key, value, expiresAtMillis) -> {},
               (database, key, length, expiresAtMillis) -> {
                 writer.select(database);

@@ -114,6 +114,7 @@ public final class OfflineBackup {
             part::open,
             part.slots(),
             part.effects,
+            BackupMemory.unlimited(),
             CutCount.newBuilder()
                 .setOfBytes(Files.size(part.snapshot.file()))
                 .setIndex(part.snapshot.index()),
@@ -129,6 +130,7 @@ public final class OfflineBackup {
         part::open,
         part.slots(),
         part.effects,
+        BackupMemory.unlimited(),
         chunk -> {
           writer.keys(chunk.getKeys());
           progress.update(doneBytes + chunk.getReadBytes(), totalBytes, keys);

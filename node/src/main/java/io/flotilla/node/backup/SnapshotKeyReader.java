@@ -63,8 +63,10 @@ final class SnapshotKeyReader implements ChunkReader.KeyConsumer {
   private final CommittedEffects effects;
   private final KeyConsumer consumer;
   private final LongStringConsumer longStrings;
+  private final BackupMemory.Lease memory;
   private final BitSet owned = new BitSet(HashSlot.COUNT);
   private @Nullable CommitReplay replay;
+  private Runnable onProgress = () -> {};
   private long snapshotMillis;
   private long skippedParts;
   private long readBytes;
@@ -72,10 +74,12 @@ final class SnapshotKeyReader implements ChunkReader.KeyConsumer {
   private SnapshotKeyReader(
       List<SlotRange> slots,
       CommittedEffects effects,
+      BackupMemory memory,
       KeyConsumer consumer,
       LongStringConsumer longStrings) {
     this.requestedSlots = slots(slots);
     this.effects = effects;
+    this.memory = memory.new Lease();
     this.consumer = consumer;
     this.longStrings = longStrings;
   }
@@ -84,9 +88,10 @@ final class SnapshotKeyReader implements ChunkReader.KeyConsumer {
   static SnapshotKeyReader of(
       List<SlotRange> slots,
       CommittedEffects effects,
+      BackupMemory memory,
       KeyConsumer consumer,
       LongStringConsumer longStrings) {
-    return new SnapshotKeyReader(slots, effects, consumer, longStrings);
+    return new SnapshotKeyReader(slots, effects, memory, consumer, longStrings);
   }
 
   private static BitSet slots(List<SlotRange> ranges) {
@@ -102,10 +107,12 @@ final class SnapshotKeyReader implements ChunkReader.KeyConsumer {
    * Reads and closes the snapshot. Call only once.
    *
    * @param onProgress runs regularly, also within a large key and while keys are skipped
-   * @throws IOException if the snapshot is unreadable or corrupt
+   * @throws IOException if the snapshot is unreadable or corrupt, or a value does not fit in memory
    */
   void read(InputStream snapshot, Runnable onProgress) throws IOException {
-    try (InputStream in = new CountingStream(snapshot, onProgress)) {
+    this.onProgress = onProgress;
+    try (memory;
+        InputStream in = new CountingStream(snapshot, onProgress)) {
       new ChunkReader(in).readKeys(this::readHeader);
       if (replay != null) {
         replay.finish(this::deliver);
@@ -140,6 +147,17 @@ final class SnapshotKeyReader implements ChunkReader.KeyConsumer {
     } else if (!isFlushed(database)) {
       deliver(database, key, value, expiresAtMillis);
     }
+  }
+
+  @Override
+  public void growing(long bytes) {
+    memory.grow(bytes, onProgress);
+  }
+
+  @Override
+  public void largeKey(int database, byte[] key, Value value, long expiresAtMillis, long version) {
+    key(database, key, value, expiresAtMillis, version);
+    memory.endValue(replay != null && replay.holds(database, key));
   }
 
   private boolean isFlushed(int database) {

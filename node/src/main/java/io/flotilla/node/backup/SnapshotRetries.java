@@ -12,6 +12,9 @@ final class SnapshotRetries {
   /** A shard's replicas write their own snapshots at the same time, for minutes if it is large. */
   private static final Duration MAX_BUSY_WAIT = Duration.ofMinutes(30);
 
+  /** Waiting does not help, so only the other two replicas are tried. */
+  private static final int FAILURES_PER_FULL_HEAP = 4;
+
   private static final long INITIAL_BACKOFF_MILLIS = 250;
   private static final long MAX_BACKOFF_MILLIS = 5_000;
 
@@ -26,7 +29,7 @@ final class SnapshotRetries {
     if (reason.contains(ScheduledSnapshot.BUSY)) {
       busyMillis += delayMillis;
     } else {
-      failures++;
+      failures += reason.contains(BackupMemory.TOO_LARGE) ? FAILURES_PER_FULL_HEAP : 1;
     }
     return failures < MAX_FAILURES && busyMillis <= MAX_BUSY_WAIT.toMillis()
         ? Duration.ofMillis(delayMillis)

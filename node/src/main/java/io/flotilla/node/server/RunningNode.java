@@ -259,7 +259,8 @@ public final class RunningNode implements AutoCloseable {
       resources.<AutoCloseable>push(access::shutdownNow);
       PeriodicTasks.startCertificateReload(tls, access);
       users = new LocalAclUsers(self.getId(), directory.loadUsers(), directory::saveUsers, access);
-      LocalBackupSnapshots backupSnapshots = resources.push(new LocalBackupSnapshots());
+      LocalBackupSnapshots backupSnapshots =
+          resources.push(new LocalBackupSnapshots(memory::reserveForImport));
       nodeClient = resources.push(new GrpcNodeClient(token, calls, tls.admin()));
       clusterJoin =
           resources.push(

@@ -96,6 +96,7 @@ final class ClusterBackupTest {
         .isBetween(Duration.ofMinutes(29), Duration.ofMinutes(30));
     assertThat(totalDelay("shard 1 has no leader"))
         .isBetween(Duration.ofSeconds(25), Duration.ofSeconds(30));
+    assertThat(totalDelay("shard 1: " + BackupMemory.TOO_LARGE)).isLessThan(Duration.ofSeconds(1));
   }
 
   private static Duration totalDelay(String reason) {
@@ -124,6 +125,7 @@ final class ClusterBackupTest {
     SnapshotKeyReader.of(
             List.of(SlotRange.getDefaultInstance()),
             new CommittedEffects(),
+            BackupMemory.unlimited(),
             (database, key, value, expiresAtMillis) -> keys.incrementAndGet(),
             (database, key, length, expiresAtMillis) -> SnapshotKeyReader.DISCARD)
         .read(new ByteArrayInputStream(snapshot.toByteArray()), reports::incrementAndGet);
@@ -159,6 +161,7 @@ final class ClusterBackupTest {
         () -> new ByteArrayInputStream(snapshot.toByteArray()),
         List.of(),
         new CommittedEffects(),
+        BackupMemory.unlimited(),
         piece -> exported.writeBytes(piece.getKeys().toByteArray()));
 
     ByteArrayOutputStream expected = new ByteArrayOutputStream();

@@ -395,14 +395,20 @@ final class TransactionBackupTest {
       Replica replica = replica(request);
       output.accept(
           LocalBackupSnapshots.countKeys(
-              replica.source(), List.of(), replica.effects, CutCount.newBuilder(), output));
+              replica.source(),
+              List.of(),
+              replica.effects,
+              BackupMemory.unlimited(),
+              CutCount.newBuilder(),
+              output));
     }
 
     @Override
     public void export(Node node, CutRequest request, Consumer<CutPiece> output)
         throws IOException {
       Replica replica = replica(request);
-      LocalBackupSnapshots.exportKeys(replica.source(), List.of(), replica.effects, output);
+      LocalBackupSnapshots.exportKeys(
+          replica.source(), List.of(), replica.effects, BackupMemory.unlimited(), output);
     }
 
     @Override

@@ -61,6 +61,18 @@ public final class ChunkReader {
     void key(int database, byte[] key, Value value, long expiresAtMillis, long version);
 
     /**
+     * Called repeatedly while a large value is decoded, with the memory that it takes so far. May
+     * throw {@link UncheckedIOException} to stop reading.
+     */
+    default void growing(long bytes) {}
+
+    /** Receives the key whose value was {@link #growing}. */
+    default void largeKey(
+        int database, byte[] key, Value value, long expiresAtMillis, long version) {
+      key(database, key, value, expiresAtMillis, version);
+    }
+
+    /**
      * May read all bytes of a large string and return true, instead of receiving it as a value.
      * Small keys that lie between its fragments are passed to {@link #key} meanwhile.
      */
@@ -92,9 +104,10 @@ public final class ChunkReader {
   public void readKeys(Function<byte[], KeyConsumer> keysFor) throws IOException {
     KeyConsumer to = keysFor.apply(begin());
     for (byte[] first = nextFragment(to, true); first.length > 0; first = nextFragment(to, true)) {
-      ByteSource key = new ByteSource(first, () -> continuationFragment(to));
+      PartialValue partial = new PartialValue(to::growing);
+      ByteSource key = new ByteSource(first, () -> partial.add(continuationFragment(to)));
       try {
-        KeyCodec.decodeLarge(to, database, key);
+        KeyCodec.decodeLarge(to, database, key, partial);
       } catch (UncheckedIOException failed) {
         throw failed.getCause();
       }

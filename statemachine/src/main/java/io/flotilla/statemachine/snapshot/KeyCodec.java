@@ -37,18 +37,20 @@ final class KeyCodec {
   }
 
   /** Like {@link #decode}, but lets the consumer read a string in parts. */
-  static void decodeLarge(ChunkReader.KeyConsumer to, int database, ByteSource source) {
+  static void decodeLarge(
+      ChunkReader.KeyConsumer to, int database, ByteSource source, PartialValue partial) {
     byte[] key = source.block();
     long expiresAt = source.varint() + Expirable.NEVER;
     long version = source.signed();
     int tag = source.u8();
     if (!ValueCodec.isString(tag)) {
-      to.key(database, key, ValueCodec.decode(tag, source, to.hash()), expiresAt, version);
+      to.largeKey(database, key, partial.decode(tag, source, to.hash()), expiresAt, version);
       return;
     }
     int length = source.count(1);
     if (!to.readString(database, key, expiresAt, length, source)) {
-      to.key(database, key, ValueCodec.string(tag, source.raw(length)), expiresAt, version);
+      to.growing(length);
+      to.largeKey(database, key, ValueCodec.string(tag, source.raw(length)), expiresAt, version);
     }
   }
 

@@ -18,6 +18,7 @@ import io.flotilla.statemachine.datatypes.StringValue;
 import io.flotilla.statemachine.datatypes.Value;
 import io.flotilla.statemachine.modules.ModuleTypes;
 import java.util.List;
+import java.util.function.Consumer;
 
 /**
  * Encodes a value: everything that affects its behavior, including its order and encoding, but
@@ -136,10 +137,11 @@ final class ValueCodec {
   }
 
   static Value decode(ByteSource source, SipHash hash) {
-    return decode(source.u8(), source, hash);
+    return decode(source.u8(), source, hash, collection -> {});
   }
 
-  static Value decode(int code, ByteSource source, SipHash hash) {
+  /** Passes a collection that is built element by element to {@code begun} while it is empty. */
+  static Value decode(int code, ByteSource source, SipHash hash, Consumer<Value> begun) {
     ModuleType module = code > Tag.STREAM.code ? ModuleTypes.withSnapshotTag(code) : null;
     if (module != null) {
       return module.decode(source, hash);
@@ -150,6 +152,7 @@ final class ValueCodec {
       case HASH_SMALL -> smallHash(elements(source, 2L * source.count(2)), hash);
       case HASH_LARGE -> {
         HashValue value = HashValue.restoring(hash, true);
+        begun.accept(value);
         for (long left = source.count(2); left > 0; left--) {
           value.restore(source.block(), source.block());
         }
@@ -157,6 +160,7 @@ final class ValueCodec {
       }
       case HASH_SMALL_WITH_TTLS, HASH_LARGE_WITH_TTLS -> {
         HashValue value = HashValue.restoring(hash, tag == Tag.HASH_LARGE_WITH_TTLS);
+        begun.accept(value);
         long fields = source.count(2);
         long ttlCount = source.varint();
         if (ttlCount < 0 || ttlCount > fields) {
@@ -174,16 +178,18 @@ final class ValueCodec {
       case LIST_SMALL -> ListValue.ofPacked(elements(source, source.count(1)));
       case LIST_LARGE -> {
         ListValue value = ListValue.restoring(true);
+        begun.accept(value);
         for (long left = source.count(1); left > 0; left--) {
           value.restore(source.block());
         }
         yield value;
       }
       case SET_INTEGERS -> SetValue.ofIntegers(hash, ascendingIntegers(source));
-      case SET_SMALL -> set(source, SetValue.empty(hash, SetValue.Form.SMALL));
-      case SET_LARGE -> set(source, SetValue.empty(hash, SetValue.Form.LARGE));
+      case SET_SMALL -> set(source, SetValue.empty(hash, SetValue.Form.SMALL), begun);
+      case SET_LARGE -> set(source, SetValue.empty(hash, SetValue.Form.LARGE), begun);
       case SORTED_SET_SMALL, SORTED_SET_LARGE -> {
         SortedSetValue value = SortedSetValue.empty(hash, tag == Tag.SORTED_SET_LARGE);
+        begun.accept(value);
         for (long left = source.count(9); left > 0; left--) {
           value.restore(source.block(), Double.longBitsToDouble(source.u64()));
         }
@@ -225,7 +231,8 @@ final class ValueCodec {
     return integers;
   }
 
-  private static SetValue set(ByteSource source, SetValue value) {
+  private static SetValue set(ByteSource source, SetValue value, Consumer<Value> begun) {
+    begun.accept(value);
     for (long left = source.count(1); left > 0; left--) {
       value.restore(source.block());
     }
