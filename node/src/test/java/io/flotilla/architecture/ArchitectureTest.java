@@ -30,7 +30,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestFactory;
 
 /**
- * Enforces the node's package list and forbidden dependencies from docs/architecture.md. Every new
+ * Enforces the package list in docs/architecture.md, and the forbidden dependencies. Every new
  * package must be added here. Third-party libraries stay in the packages that own them: Ratis in
  * {@code raft}, Netty and gRPC in the packages that open sockets or make calls.
  */
@@ -248,9 +248,7 @@ final class ArchitectureTest {
         .that(resideInAPackage(root + ".."))
         .should()
         .resideInAnyPackage(known.toArray(String[]::new))
-        .because(
-            "every node package needs a row in docs/architecture.md that lists its"
-                + " forbidden dependencies")
+        .because("every node package needs a row in docs/architecture.md")
         .allowEmptyShould(false);
   }
 

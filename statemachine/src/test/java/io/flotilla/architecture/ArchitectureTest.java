@@ -57,10 +57,7 @@ final class ArchitectureTest {
           "coordinator",
           "archive");
 
-  /**
-   * Dependencies that are forbidden although the target is listed earlier. The rest of the table's
-   * last column follows from the order.
-   */
+  /** Dependencies that are forbidden although the target is listed earlier. */
   private static final Map<String, List<String>> FORBIDDEN_DEPENDENCIES =
       Map.of(
           "datatypes", List.of("reply"),
@@ -167,8 +164,7 @@ final class ArchitectureTest {
         .that(resideInAnyPackage(root + ".."))
         .should()
         .resideInAnyPackage(packagePatterns(root, LAYERS))
-        .because(
-            "every package must be listed with its allowed dependencies in docs/architecture.md")
+        .because("every package must be listed in LAYERS and in docs/architecture.md")
         .allowEmptyShould(false);
   }
 
