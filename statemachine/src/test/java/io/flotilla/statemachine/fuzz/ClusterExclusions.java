@@ -6,8 +6,7 @@ import java.util.Set;
 
 /**
  * The generated inputs that the cluster fuzzer discards, in addition to those of {@link
- * CommandFilter}. {@code docs/testing.md} lists them together with the inputs that have no
- * template.
+ * CommandFilter}. {@code docs/testing.md} lists the inputs that have no template.
  */
 final class ClusterExclusions {
   private static final Set<String> WHOLE_DATABASE = Set.of("KEYS", "DBSIZE", "FLUSHDB", "FLUSHALL");

@@ -13,8 +13,7 @@ import java.util.stream.IntStream;
 
 /**
  * Known differences between each oracle and Flotilla, and replies that differ between any two
- * servers. Each has a stated reason; nothing else may differ. They are also listed in {@code
- * docs/testing.md}.
+ * servers. Each has a stated reason; nothing else may differ.
  */
 final class KnownDifferences {
   /** Maximum clock skew between the two sides during a run. */
