@@ -28,20 +28,38 @@ final class ChunkedCommands implements SnapshotHeaderSection {
 
   private static final long ABANDONED_MILLIS = 60_000;
 
+  /** Far below half a G1 region, above which an array takes whole regions. */
+  private static final int PIECE_BYTES = 64 << 10;
+
   private final NavigableMap<Long, Buffer> buffers = new TreeMap<>();
   private final Queue<Buffer> pendingRestore = new ArrayDeque<>();
 
   private static final class Buffer {
     final List<ByteString> chunks = new ArrayList<>();
     final CRC32C checksum = new CRC32C();
+    final long id;
     long bytes;
     long touchedMillis;
 
+    Buffer(long id) {
+      this.id = id;
+    }
+
     void add(ByteString chunk) {
-      chunks.add(chunk);
+      chunks.add(id == MIGRATION_ID ? inPieces(chunk) : chunk);
       bytes += chunk.size();
       chunk.asReadOnlyByteBufferList().forEach(checksum::update);
     }
+  }
+
+  /** A moved value is admitted by its size, so its record must not take twice that. */
+  private static ByteString inPieces(ByteString chunk) {
+    List<ByteString> pieces = new ArrayList<>();
+    for (int at = 0; at < chunk.size(); at += PIECE_BYTES) {
+      ByteString piece = chunk.substring(at, Math.min(chunk.size(), at + PIECE_BYTES));
+      pieces.add(UnsafeByteOperations.unsafeWrap(piece.toByteArray()));
+    }
+    return ByteString.copyFrom(pieces);
   }
 
   /** Appends the chunk if it is the next in sequence; otherwise discards the whole command. */
@@ -55,7 +73,7 @@ final class ChunkedCommands implements SnapshotHeaderSection {
   }
 
   void add(long chunkedId, ByteString chunk, long nowMillis) {
-    Buffer buffer = buffers.computeIfAbsent(chunkedId, first -> new Buffer());
+    Buffer buffer = buffers.computeIfAbsent(chunkedId, Buffer::new);
     buffer.add(chunk);
     buffer.touchedMillis = nowMillis;
   }
@@ -114,7 +132,7 @@ final class ChunkedCommands implements SnapshotHeaderSection {
   @Override
   public void restore(ShardHead header) {
     for (Parcel saved : header.getParcelsList()) {
-      Buffer buffer = new Buffer();
+      Buffer buffer = new Buffer(saved.getNumber());
       buffer.touchedMillis = saved.getTouchedMillis();
       buffers.put(saved.getNumber(), buffer);
       pendingRestore.addAll(Collections.nCopies(saved.getPieces(), buffer));

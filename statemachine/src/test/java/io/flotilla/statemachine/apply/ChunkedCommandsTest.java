@@ -15,6 +15,7 @@ import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.transcripts.BareMachine;
 import java.nio.ByteBuffer;
 import java.util.List;
+import java.util.Random;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
@@ -59,6 +60,19 @@ final class ChunkedCommandsTest {
         .isInstanceOfSatisfying(
             Reply.Error.class, error -> assertThat(error.code()).isEqualTo("TRYAGAIN"));
     assertThat(shard.machine().keys()).isZero();
+  }
+
+  @Test
+  void recordOfAMoveIsKeptInSmallArrays() {
+    byte[] step = new byte[600_000];
+    new Random(1).nextBytes(step);
+    ChunkedCommands buffers = new ChunkedCommands();
+
+    buffers.add(ChunkedCommands.MIGRATION_ID, ByteString.copyFrom(step), 0);
+
+    assertThat(buffers.chunks()).containsExactly(ByteString.copyFrom(step));
+    assertThat(buffers.take(ChunkedCommands.MIGRATION_ID).asReadOnlyByteBufferList())
+        .allMatch(piece -> piece.capacity() < 256 << 10);
   }
 
   @Test
