@@ -4,6 +4,7 @@ import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.command.Arguments;
 import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.command.CommandException;
+import io.flotilla.statemachine.command.CommandKeys;
 import io.flotilla.statemachine.command.Coverage;
 import io.flotilla.statemachine.command.DatabaseKey;
 import io.flotilla.statemachine.command.Meter;
@@ -69,6 +70,7 @@ final class DryRun {
   /** Keys that the item may list and inspect although the dry run did not. */
   private final List<DatabaseKey> unlisted = new ArrayList<>();
 
+  private final CopiedPages pages = new CopiedPages();
   private @Nullable Runnable nextScan;
   private long copiedBytes;
   private boolean hasStopped;
@@ -213,7 +215,19 @@ final class DryRun {
               && recorder.state.blocked.waiters.isAwaited(
                   new DatabaseKey(context.scope().database(), argv[keyIndexes[i]]));
     }
-    return executor.call(command, argv);
+    Reply reply =
+        pages.count(
+            scratch.databases(),
+            () -> CommandKeys.of(context.scope().database(), command, argv),
+            () -> executor.call(command, argv));
+    stopIfCopiesAreTooLarge();
+    return reply;
+  }
+
+  private void stopIfCopiesAreTooLarge() {
+    if (copiedBytes + pages.bytes() - pages.reservedBytes() > recorder.budget.replyBytes()) {
+      throw new Stopped();
+    }
   }
 
   private KeyOverlay overlay(int database) {
@@ -276,14 +290,12 @@ final class DryRun {
     boolean exists = !overlay.isFlushed && from.exists(name) && !to.exists(name);
     Value value = exists && withValue ? from.inspect(name) : null;
     copiedBytes += KEY_BYTES + name.length + (value == null ? 0 : bytesOfCopy(value));
-    if (copiedBytes > recorder.budget.replyBytes()) {
-      throw new Stopped();
-    }
+    stopIfCopiesAreTooLarge();
     if (exists) {
       overlay.replaced.add(key.key());
       to.restore(
           key.key(),
-          value == null ? StringValue.of(new byte[0]) : value.copy(),
+          value == null ? StringValue.of(new byte[0]) : pages.copyOf(value),
           from.expiresAtMillis(name),
           scratch.index);
       to.setAccessStats(key.key(), from.idleSeconds(name), from.frequency(name));

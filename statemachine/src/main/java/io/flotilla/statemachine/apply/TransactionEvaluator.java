@@ -57,6 +57,7 @@ final class TransactionEvaluator {
   /** One attempt's progress on this leader. */
   private static final class Progress {
     final Set<DatabaseKey> copied = new TreeSet<>();
+    CopiedPages pages = new CopiedPages();
     int sequence;
     Reply lastReply = Reply.NIL;
     long steps;
@@ -123,6 +124,7 @@ final class TransactionEvaluator {
     }
     addBytes(progress, -progress.bytes);
     totalGrownBytes -= progress.grownBytes;
+    progress.pages = new CopiedPages();
     progress.grownBytes = 0;
     progress.growthBytes = 0;
     progress.effectBytes = 0;
@@ -384,7 +386,8 @@ final class TransactionEvaluator {
         executor.observer().readStarted(command, call.argv());
       }
       state.databases().stats().inReadCommand(reads);
-      Reply reply = DirectCalls.run(context, command, call);
+      Reply reply =
+          reads ? DirectCalls.run(context, command, call) : write(context, command, call, keys);
       state.databases().stats().inReadCommand(false);
       if (reads) {
         executor.observer().readEnded();
@@ -394,6 +397,29 @@ final class TransactionEvaluator {
         exceeded = Meter.tooMuchWork(maxSteps);
       }
       return reply;
+    }
+
+    private Reply write(
+        ReadContext context, Command command, Operation.Call call, List<DatabaseKey> keys) {
+      CopiedPages pages = progress.pages;
+      long before = pages.bytes();
+      Reply reply =
+          pages.count(scratch(), () -> keys, () -> DirectCalls.run(context, command, call));
+      if (pages.bytes() > before) {
+        addBytes(progress, pages.bytes() - before);
+        boolean unused = mayCopy(0);
+      }
+      return reply;
+    }
+
+    /** Returns whether the copies may grow by this much, and fails the step otherwise. */
+    private boolean mayCopy(long bytes) {
+      long maxCopiedBytes = limits == null ? 0 : limits.replyBytes();
+      if (progress.bytes - progress.grownBytes - progress.pages.reservedBytes() + bytes
+          > maxCopiedBytes) {
+        exceeded = Meter.replyTooLarge(maxCopiedBytes);
+      }
+      return exceeded == null;
     }
 
     /** Such a write may have stopped early, but its replay has no limit and would not. */
@@ -448,9 +474,7 @@ final class TransactionEvaluator {
               + key.key().length
               + (value == null || ignoresValues ? 0 : DryRun.bytesOfCopy(value));
       progress.steps += bytes / Meter.BYTES_PER_STEP;
-      long maxCopiedBytes = limits == null ? 0 : limits.replyBytes();
-      if (progress.bytes - progress.grownBytes + bytes > maxCopiedBytes) {
-        exceeded = Meter.replyTooLarge(maxCopiedBytes);
+      if (!mayCopy(bytes)) {
         return;
       }
       addBytes(progress, bytes);
@@ -460,7 +484,7 @@ final class TransactionEvaluator {
             .at(key.database())
             .restore(
                 key.key(),
-                ignoresValues ? StringValue.of(new byte[0]) : value.copy(),
+                ignoresValues ? StringValue.of(new byte[0]) : progress.pages.copyOf(value),
                 real.expiresAtMillis(key.key()),
                 state.version());
       }

@@ -22,6 +22,19 @@ public non-sealed interface ModuleValue extends Value {
    */
   void writeFingerprint(ModuleWriter out);
 
+  /**
+   * The size of the pages that the value changes in place. While a capture or a copy shares them,
+   * one command with short arguments may copy them all.
+   */
+  default long pagedBytes() {
+    return 0;
+  }
+
+  /** The bytes of such pages that this object has copied. It differs between replicas. */
+  default long copiedPageBytes() {
+    return 0;
+  }
+
   @Override
   default DataType<?> type() {
     return moduleType().dataType();

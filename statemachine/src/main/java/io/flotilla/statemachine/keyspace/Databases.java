@@ -172,7 +172,10 @@ public final class Databases {
     return size;
   }
 
-  /** The capacity of the longest string that changes in place; 0 if it is below 1 MiB. */
+  /**
+   * The capacity of the longest string that changes in place, or half the size of the largest
+   * filter or sketch if that is more; 0 if it is below 1 MiB.
+   */
   public long largestMutableStringBytes() {
     long largest = 0;
     for (Keyspace keyspace : shared.allocated) {

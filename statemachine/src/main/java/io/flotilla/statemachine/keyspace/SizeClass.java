@@ -2,6 +2,7 @@ package io.flotilla.statemachine.keyspace;
 
 import io.flotilla.statemachine.datatypes.HashValue;
 import io.flotilla.statemachine.datatypes.ListValue;
+import io.flotilla.statemachine.datatypes.ModuleValue;
 import io.flotilla.statemachine.datatypes.PackedValue;
 import io.flotilla.statemachine.datatypes.SetValue;
 import io.flotilla.statemachine.datatypes.SortedSetValue;
@@ -36,10 +37,11 @@ final class SizeClass {
   private static final int CAPACITIES = 9;
 
   /**
-   * From {@link #COUNT} up to here, long strings that change in place are classed by capacity.
-   * These classes never leave the node.
+   * From {@link #COUNT} up to here, long strings that change in place are classed by capacity. Each
+   * class is followed by that of the paged values of twice the size, which need space for one copy
+   * instead of two. These classes never leave the node.
    */
-  static final int LOCAL_COUNT = COUNT + (MAGNITUDES - LONG_MAGNITUDE) * CAPACITIES;
+  static final int LOCAL_COUNT = COUNT + 2 * (MAGNITUDES - LONG_MAGNITUDE) * CAPACITIES;
 
   private SizeClass() {}
 
@@ -49,8 +51,7 @@ final class SizeClass {
       if (magnitude < LONG_MAGNITUDE || !string.isChangedInPlace()) {
         return STRING + magnitude;
       }
-      int eighths = Math.ceilDiv(string.length(), eighthOf(magnitude));
-      return COUNT + (magnitude - LONG_MAGNITUDE) * CAPACITIES + eighths - 8;
+      return local(string.length());
     }
     return switch (value) {
       case ListValue list -> LIST + magnitude(list.size());
@@ -59,8 +60,16 @@ final class SizeClass {
       case HashValue hash ->
           (hash.firstExpiresAtMillis() == Expirable.NEVER ? HASH : HASH_WITH_TTLS)
               + magnitude(hash.size());
+      case ModuleValue module when magnitude(module.pagedBytes() / 2) >= LONG_MAGNITUDE ->
+          local((int) (module.pagedBytes() / 2)) + 1;
       default -> STREAM;
     };
+  }
+
+  private static int local(int length) {
+    int magnitude = magnitude(length);
+    int eighths = Math.ceilDiv(length, eighthOf(magnitude));
+    return COUNT + 2 * ((magnitude - LONG_MAGNITUDE) * CAPACITIES + eighths - 8);
   }
 
   /** The class of a packed value with this many bytes or elements. */
@@ -80,12 +89,17 @@ final class SizeClass {
     return Math.min(MAGNITUDES - 1, Long.SIZE - Long.numberOfLeadingZeros(length));
   }
 
-  static int magnitudeOfLocal(int localClass) {
-    return LONG_MAGNITUDE + (localClass - COUNT) / CAPACITIES;
+  /** The class under which other nodes know the keys of a local one. */
+  static int sharedOfLocal(int localClass) {
+    return (localClass - COUNT) % 2 == 0 ? STRING + magnitudeOfLocal(localClass) : STREAM;
+  }
+
+  private static int magnitudeOfLocal(int localClass) {
+    return LONG_MAGNITUDE + (localClass - COUNT) / 2 / CAPACITIES;
   }
 
   static long capacityOfLocal(int localClass) {
-    return (8L + (localClass - COUNT) % CAPACITIES) * eighthOf(magnitudeOfLocal(localClass));
+    return (8L + (localClass - COUNT) / 2 % CAPACITIES) * eighthOf(magnitudeOfLocal(localClass));
   }
 
   private static int eighthOf(int magnitude) {

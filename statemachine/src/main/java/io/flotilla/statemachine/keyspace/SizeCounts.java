@@ -56,7 +56,7 @@ final class SizeCounts {
   KeySizes current() {
     long[] counts = Arrays.copyOf(totals, SizeClass.COUNT);
     for (int local = SizeClass.COUNT; local < totals.length; local++) {
-      counts[SizeClass.STRING + SizeClass.magnitudeOfLocal(local)] += totals[local];
+      counts[SizeClass.sharedOfLocal(local)] += totals[local];
     }
     return new KeySizes(counts);
   }

@@ -69,6 +69,19 @@ final class LevelFourCommandChangesTest {
     assertThat(shard.machine.largestMutableStringBytes()).isZero();
   }
 
+  /** The node keeps twice this free, and one BF.MADD during a snapshot can copy a whole filter. */
+  @Test
+  void filterCountsAsAMutableStringOfHalfItsSize() throws IOException {
+    shard.raised().run(0, "CF.RESERVE a 8388608");
+    shard.run(1, "CMS.INITBYDIM b 1048576 1");
+    shard.restore(shard.snapshot());
+    assertThat(shard.machine.largestMutableStringBytes()).isEqualTo(4 << 20);
+    shard.run(0, "DEL a");
+    assertThat(shard.machine.largestMutableStringBytes()).isEqualTo(2 << 20);
+    shard.run(1, "FLUSHDB");
+    assertThat(shard.machine.largestMutableStringBytes()).isZero();
+  }
+
   @Test
   void emptyAndNegativeCursorsStayValid() {
     shard.raised();

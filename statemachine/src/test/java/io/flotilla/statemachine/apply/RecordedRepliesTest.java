@@ -55,6 +55,7 @@ final class RecordedRepliesTest {
   private final ShardStateMachine follower = new ShardStateMachine(TABLE, 1, check -> {});
   private long nowMillis = 1_700_000_000_000L;
   private long maxBytes = Long.MAX_VALUE;
+  private EntryBudget budget = EntryBudget.UNLIMITED;
 
   RecordedRepliesTest() {
     apply(new LogEntry.Genesis(nowMillis, new SipHash(1, 2)));
@@ -370,6 +371,19 @@ final class RecordedRepliesTest {
   }
 
   @Test
+  void dryRunStopsWhenItHasCopiedTooManyPagesOfFilters() {
+    apply(new LogEntry.Raise(nowMillis, FeatureLevel.PROBABILISTIC_TYPES));
+    run(multi("BF.RESERVE a 0.01 2000000", "BF.RESERVE b 0.01 2000000"));
+    budget = new EntryBudget(1 << 30, 1 << 20, 1 << 20, 1 << 30);
+    String script =
+        "for _, k in ipairs(ARGV) do for i = 1, 50 do redis.call('bf.add', k, #ARGV .. i) end end"
+            + " return redis.call('object', 'idletime', 'a')";
+
+    assertThat(run(eval(script, "a"))).isEqualTo("0");
+    assertThat(run(eval(script, "a", "b"))).contains("did not record");
+  }
+
+  @Test
   void settingsOfATransactionEndWithIt() {
     assertThat(run(multi("HSET a f v", "CONFIG SET hash-max-listpack-entries 0", "HSET b f v")))
         .isEqualTo("[1, OK, 1]");
@@ -410,7 +424,7 @@ final class RecordedRepliesTest {
   }
 
   private ReplyRecorder recorder() {
-    return leader.recorder(EntryBudget.UNLIMITED, nowMillis * 1000, maxBytes);
+    return leader.recorder(budget, nowMillis * 1000, maxBytes);
   }
 
   private String run(BatchItem item) {

@@ -274,6 +274,24 @@ final class CoordinatorTest {
     assertThat(cluster.hasOpenTransactions()).isFalse();
   }
 
+  /** Adding 50 items copies nearly all pages of a filter of 2.7 MB. */
+  @Test
+  void copiedPagesOfAllButOneFilterCountTowardTheLimit() {
+    for (String key : List.of("{a}1", "{a}2", "{a}3")) {
+      cluster.ownerOf("a").run("BF.RESERVE " + key + " 0.01 2000000");
+    }
+    cluster.members.forEach(
+        each -> each.budget = new EntryBudget(1 << 30, 1 << 20, 1 << 20, 1 << 30));
+    String items = IntStream.range(0, 50).mapToObj(i -> " " + i).collect(Collectors.joining());
+
+    assertThat(exec("SET b 1", "BF.MADD {a}1" + items, "BF.MADD {a}2" + items))
+        .startsWith("-EXECABORT")
+        .contains("temporary results");
+    assertThat(exec("GET b", "BF.CARD {a}1")).isEqualTo("nil 0");
+    assertThat(exec("SET b 1", "BF.MADD {a}1" + items, "BF.ADD {a}2 x", "BF.ADD {a}3 x"))
+        .startsWith("OK");
+  }
+
   @Test
   void largeRequestRunsAgainWithFullMemory() {
     cluster.smallMemoryBytes = 10_000;

@@ -24,8 +24,8 @@ public interface ShardSize {
   boolean isCurrent();
 
   /**
-   * The heap that must stay free for copies of strings, which no entry's budget covers because they
-   * depend on this replica's reads and snapshots.
+   * The heap that must stay free for copies of strings and sketches, which no entry's budget covers
+   * because they depend on this replica's reads and snapshots.
    */
   default long copyBytes() {
     return 0;

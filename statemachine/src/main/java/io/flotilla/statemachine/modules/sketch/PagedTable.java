@@ -99,6 +99,10 @@ public final class PagedTable {
     return length;
   }
 
+  long copiedBytes() {
+    return copiedBytes;
+  }
+
   /** Returns an independent table, in time proportional to the number of pages. */
   public PagedTable copy() {
     Arrays.fill(owned, false);

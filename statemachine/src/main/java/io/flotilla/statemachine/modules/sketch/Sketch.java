@@ -49,6 +49,16 @@ public abstract class Sketch implements ModuleValue {
   }
 
   @Override
+  public final long pagedBytes() {
+    return tableBytes();
+  }
+
+  @Override
+  public final long copiedPageBytes() {
+    return tables().stream().mapToLong(PagedTable::copiedBytes).sum();
+  }
+
+  @Override
   public long weight() {
     return tables().size();
   }
