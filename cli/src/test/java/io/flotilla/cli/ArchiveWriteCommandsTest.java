@@ -11,10 +11,8 @@ import io.flotilla.proto.archiving.SyncArchiveRequest;
 import io.grpc.Status;
 import io.grpc.stub.StreamObserver;
 import java.io.IOException;
-import java.io.StringWriter;
 import java.nio.file.Path;
 import java.util.List;
-import java.util.Map;
 import java.util.concurrent.CopyOnWriteArrayList;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -84,12 +82,7 @@ final class ArchiveWriteCommandsTest {
   }
 
   private String run(int exitCode, String line) {
-    StringWriter out = new StringWriter();
-    Map<String, String> environment = Map.of("FLOTILLA_ENDPOINTS", ENDPOINT);
-    assertThat(network.execute(out, out, environment, directory, line.split(" ")))
-        .as("%s", out)
-        .isEqualTo(exitCode);
-    return out.toString();
+    return network.run(ENDPOINT, directory, exitCode, line);
   }
 
   @Test

@@ -1,5 +1,7 @@
 package io.flotilla.cli;
 
+import static org.assertj.core.api.Assertions.assertThat;
+
 import io.flotilla.cli.client.CliContext;
 import io.flotilla.cli.client.Terminal;
 import io.grpc.BindableService;
@@ -10,6 +12,7 @@ import io.grpc.inprocess.InProcessChannelBuilder;
 import io.grpc.inprocess.InProcessServerBuilder;
 import java.io.IOException;
 import java.io.PrintWriter;
+import java.io.StringWriter;
 import java.io.Writer;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -56,5 +59,15 @@ final class InProcessNetwork implements AutoCloseable {
   @Override
   public void close() {
     servers.forEach(Server::shutdownNow);
+  }
+
+  /** Runs a command line at the endpoint, checks its exit code, and returns all of its output. */
+  String run(String endpoint, Path directory, int exitCode, String line) {
+    StringWriter out = new StringWriter();
+    assertThat(
+            execute(out, out, Map.of("FLOTILLA_ENDPOINTS", endpoint), directory, line.split(" ")))
+        .as("%s", out)
+        .isEqualTo(exitCode);
+    return out.toString();
   }
 }

@@ -16,9 +16,6 @@ import java.util.stream.LongStream;
  * and a jump of this node's wall clock is outvoted at once. Thread-safe.
  */
 public final class MajorityClock {
-  /** A clock within this distance is left alone. It is the threshold of the shards' skew alarm. */
-  static final long TOLERANCE_MILLIS = 5_000;
-
   static final Duration MEASURE_INTERVAL = Duration.ofSeconds(2);
 
   /** A slower response says too little about when the clock was read. */
@@ -69,7 +66,7 @@ public final class MajorityClock {
     return wallMillis - skewOf(wallMillis, wallMillis);
   }
 
-  /** Returns how far a clock's current time is ahead of the median; 0 within the tolerance. */
+  /** Returns how far a clock's current time is ahead of the median; 0 unless it is alarming. */
   public long skewOf(long millis) {
     return skewOf(millis, clocks.wallMillis().getAsLong());
   }
@@ -84,7 +81,7 @@ public final class MajorityClock {
             .toArray();
     // Of two middle values, the one nearer to this node's clock counts.
     long median = Math.clamp(wallMillis, times[(times.length - 1) / 2], times[times.length / 2]);
-    return Math.abs(millis - median) > TOLERANCE_MILLIS ? millis - median : 0;
+    return Math.abs(millis - median) > Clocks.SKEW_ALARM_MILLIS ? millis - median : 0;
   }
 
   private long nanoTime() {

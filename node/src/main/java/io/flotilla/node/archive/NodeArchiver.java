@@ -25,6 +25,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.ThreadFactory;
 import java.util.concurrent.TimeUnit;
@@ -79,6 +80,7 @@ public final class NodeArchiver implements AutoCloseable {
   private final RetriedTask measuring;
   private final Map<GroupId, LogUploader> uploaders = new HashMap<>();
   private @Nullable ArchiveWriter writer;
+  private @Nullable Future<?> ticking;
   private @Nullable ArchiveCoordinator coordinator;
   private ArchiveConfig config = ArchiveConfig.getDefaultInstance();
   private boolean closed;
@@ -99,11 +101,10 @@ public final class NodeArchiver implements AutoCloseable {
 
   /** Call once the node belongs to a cluster. */
   public void start() {
-    every(TICK, this::tick);
-    every(LIMITS_TICK, this::enforceLimits);
+    var unused = every(LIMITS_TICK, this::enforceLimits);
   }
 
-  private void every(Duration period, Runnable task) {
+  private Future<?> every(Duration period, Runnable task) {
     Runnable guarded =
         () -> {
           try {
@@ -114,7 +115,7 @@ public final class NodeArchiver implements AutoCloseable {
             }
           }
         };
-    var unused = ticks.scheduleWithFixedDelay(guarded, 0, period.toNanos(), TimeUnit.NANOSECONDS);
+    return ticks.scheduleWithFixedDelay(guarded, 0, period.toNanos(), TimeUnit.NANOSECONDS);
   }
 
   private void enforceLimits() {
@@ -124,6 +125,9 @@ public final class NodeArchiver implements AutoCloseable {
     retained.enforceLimits(host.shards(), active == null ? 0 : active.getGeneration(), lowOnDisk);
     if (active == null && !ledAndArchiving().isEmpty()) {
       ending.startIfReady(this::endArchiving);
+    }
+    if (active != null) {
+      tick(); // Starts the faster ticks if the archive is new.
     }
   }
 
@@ -159,6 +163,7 @@ public final class NodeArchiver implements AutoCloseable {
     config = active;
     if (writer == null) {
       writer = newWriter(active);
+      ticking = every(TICK, this::tick);
     }
     MajorityClock majority = context.majority();
     if (majority.isMeasurementDue()) {
@@ -182,6 +187,9 @@ public final class NodeArchiver implements AutoCloseable {
   }
 
   private void endGeneration(ArchiveWriter ended) {
+    if (ticking != null) {
+      ticking.cancel(false);
+    }
     uploaders.values().forEach(LogUploader::cancel);
     uploaders.clear();
     if (coordinator != null) {

@@ -1,5 +1,6 @@
 package io.flotilla.node.archive;
 
+import io.flotilla.node.archive.store.TimedCall;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -7,7 +8,6 @@ import java.util.Collections;
 import java.util.List;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.FutureTask;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 
 /**
@@ -34,18 +34,13 @@ final class StoreCalls {
     FutureTask<T> task = new FutureTask<>(call::run);
     start(url, task);
     try {
-      return task.get(timeout.toNanos(), TimeUnit.NANOSECONDS);
+      return TimedCall.await(task, timeout, url);
     } catch (TimeoutException e) {
       throw new IOException(url + " did not respond within " + timeout.toSeconds() + " s", e);
     } catch (ExecutionException e) {
       throw e.getCause() instanceof IOException known
           ? known
           : new IOException(url + " failed: " + e.getCause(), e);
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-      throw new IOException("interrupted", e);
-    } finally {
-      task.cancel(true);
     }
   }
 

@@ -1,5 +1,6 @@
 package io.flotilla.node.shard;
 
+import io.flotilla.node.shard.hooks.Clocks;
 import java.util.function.LongSupplier;
 
 /**
@@ -22,12 +23,6 @@ import java.util.function.LongSupplier;
 final class LeaderClock {
   /** The clock runs at most one part in this many faster or slower than {@code nanoTime}. */
   static final long SLEW = 10;
-
-  /**
-   * Skew from the wall clock that raises the alarm: well above NTP's residual error, well below
-   * what a user would notice in a one-minute TTL.
-   */
-  static final long SKEW_ALARM_MILLIS = 5_000;
 
   private static final long NANOS_PER_MILLI = 1_000_000;
 
@@ -107,7 +102,7 @@ final class LeaderClock {
    */
   private void checkSkew(long wall) {
     long ahead = millis - wall;
-    if (Math.abs(ahead) <= SKEW_ALARM_MILLIS) {
+    if (Math.abs(ahead) <= Clocks.SKEW_ALARM_MILLIS) {
       alarmed = false;
     } else if (!alarmed) {
       alarmed = true;

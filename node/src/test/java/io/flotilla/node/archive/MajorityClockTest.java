@@ -2,6 +2,7 @@ package io.flotilla.node.archive;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.flotilla.node.shard.hooks.Clocks;
 import java.time.Duration;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
@@ -32,7 +33,7 @@ final class MajorityClockTest {
 
     assertThat(clock.nowMillis()).isEqualTo(cluster.millis);
     assertThat(clock.skewOf(cluster.millis - ERROR)).isEqualTo(-ERROR);
-    assertThat(clock.skewOf(cluster.millis + MajorityClock.TOLERANCE_MILLIS)).isZero();
+    assertThat(clock.skewOf(cluster.millis + Clocks.SKEW_ALARM_MILLIS)).isZero();
   }
 
   @Test

@@ -2,6 +2,7 @@ package io.flotilla.node.shard;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.flotilla.node.shard.hooks.Clocks;
 import java.util.ArrayList;
 import java.util.List;
 import net.jqwik.api.ForAll;
@@ -82,8 +83,8 @@ final class LeaderClockTest {
 
   @Test
   void replicatedClockFarAheadRaisesAlarmAtElection() {
-    clock.elected(1_000_000 + LeaderClock.SKEW_ALARM_MILLIS + 1);
-    assertThat(alarms).containsExactly(LeaderClock.SKEW_ALARM_MILLIS + 1);
+    clock.elected(1_000_000 + Clocks.SKEW_ALARM_MILLIS + 1);
+    assertThat(alarms).containsExactly(Clocks.SKEW_ALARM_MILLIS + 1);
   }
 
   @Property(tries = 300)

@@ -37,10 +37,6 @@ final class ArchiveProgress implements SnapshotHeaderSection {
     return on;
   }
 
-  long index() {
-    return index;
-  }
-
   void apply(LogEntry.Archived entry, long entryIndex) {
     boolean starts = entry.generation() > generation;
     if (!starts && !(on && entry.generation() == generation)) {

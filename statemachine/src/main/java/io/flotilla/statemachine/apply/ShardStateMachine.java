@@ -773,11 +773,6 @@ public final class ShardStateMachine {
     return state.archive.describe();
   }
 
-  /** The last log index that no archive needs; {@link Long#MAX_VALUE} while none is on. */
-  public long archivedIndex() {
-    return state.archive.isOn() ? state.archive.index() : Long.MAX_VALUE;
-  }
-
   /** The current feature level. */
   public int featureLevel() {
     return state.featureLevel;

@@ -15,7 +15,6 @@ final class ArchiveProgressTest {
   void recordsNothingWithoutAnArchive() {
     shard.run(0, "FLUSHALL");
     assertThat(shard.machine.archiveState().getSerializedSize()).isZero();
-    assertThat(shard.machine.archivedIndex()).isEqualTo(Long.MAX_VALUE);
   }
 
   @Test
@@ -49,12 +48,12 @@ final class ArchiveProgressTest {
     archived(2, true, 1);
     archived(1, true, 5);
     archived(1, false, 5);
-    assertThat(shard.machine.archivedIndex()).isEqualTo(3);
+    assertThat(shard.machine.archiveState().getIndex()).isEqualTo(3);
 
     shard.run(0, "FLUSHALL");
     archived(2, false, 3);
     archived(2, true, 4);
-    assertThat(shard.machine.archivedIndex()).isEqualTo(Long.MAX_VALUE);
+    assertThat(shard.machine.archiveState().getOn()).isFalse();
     assertThat(flushes()).isEmpty();
   }
 
@@ -62,7 +61,7 @@ final class ArchiveProgressTest {
   void newArchiveDoesNotInheritProgress() {
     archived(1, true, 4);
     archived(2, true, 1);
-    assertThat(shard.machine.archivedIndex()).isEqualTo(1);
+    assertThat(shard.machine.archiveState().getIndex()).isEqualTo(1);
   }
 
   @Test

@@ -3,7 +3,6 @@ package io.flotilla.node.archive.store;
 import io.flotilla.proto.text.ArchiveUrl;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
-import java.io.InterruptedIOException;
 import java.net.URI;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -11,7 +10,6 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.FutureTask;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.Consumer;
 import java.util.function.Function;
@@ -201,19 +199,14 @@ final class S3Store implements ArchiveStore {
     FutureTask<T> task = new FutureTask<>(() -> request.apply(client()));
     Thread.ofVirtual().name("archive-s3").start(task);
     try {
-      return task.get(timeout.toMillis(), TimeUnit.MILLISECONDS);
+      return TimedCall.await(task, timeout, url.toString());
     } catch (TimeoutException e) {
       throw errors.failure(action, "the store did not respond in " + timeout.toSeconds() + " s");
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-      throw new InterruptedIOException("interrupted while waiting for the archive " + url);
     } catch (ExecutionException e) {
       if (e.getCause() instanceof Error error) {
         throw error;
       }
       throw errors.translate(action, key, e);
-    } finally {
-      task.cancel(true);
     }
   }
 
