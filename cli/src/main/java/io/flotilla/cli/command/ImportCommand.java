@@ -13,6 +13,7 @@ import io.flotilla.proto.admin.ImportBegin;
 import io.flotilla.proto.admin.ImportCheckpoint;
 import io.flotilla.proto.admin.ImportExisting;
 import io.flotilla.proto.admin.ImportReport;
+import io.flotilla.proto.admin.StatusRequest;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -71,6 +72,11 @@ public class ImportCommand extends ClusterCommand {
 
   static final Duration RPC_TIMEOUT = Duration.ofSeconds(10);
 
+  private static final int LAST_DATABASE = 15;
+
+  /** Older nodes ignore --database with --keep-databases, and would load all databases. */
+  private static final int KEPT_SELECTION_LEVEL = 4;
+
   @Parameters(
       index = "0",
       paramLabel = "FILE",
@@ -93,19 +99,19 @@ public class ImportCommand extends ClusterCommand {
           "Load only keys from this database, into database 0. Repeatable. To import a file with"
               + " keys in other databases than 0, give this option, --keep-databases or"
               + " --all-databases.")
-  private List<Long> databases = new ArrayList<>();
+  List<Long> databases = new ArrayList<>();
 
   @Option(
       names = "--all-databases",
       description = "Merge the keys of all databases into database 0.")
-  private boolean allDatabases;
+  boolean allDatabases;
 
   @Option(
       names = "--keep-databases",
       description =
           "Load databases 0 to 15 under their own numbers, for clients of the plain port. This is"
-              + " the default of restore.")
-  private boolean keepDatabases;
+              + " the default of restore. With --database, load only those.")
+  boolean keepDatabases;
 
   @Option(
       names = "--skip-invalid",
@@ -151,7 +157,28 @@ public class ImportCommand extends ClusterCommand {
       throw new CliException(
           ExitCode.USAGE, "bad-options", "--resume and --restart cannot be used together.");
     }
-    checkDatabaseOptions(databases, allDatabases, keepDatabases);
+    if (keepDatabases && !databases.isEmpty()) {
+      checkDatabaseOptions(databases, allDatabases, false);
+      checkKeptDatabases();
+    } else {
+      checkDatabaseOptions(databases, allDatabases, keepDatabases);
+    }
+  }
+
+  private void checkKeptDatabases() {
+    if (databases.stream().anyMatch(database -> database > LAST_DATABASE)) {
+      throw new CliException(
+          ExitCode.USAGE, "bad-options", "With --keep-databases, --database must be 0 to 15.");
+    }
+    StatusRequest request = StatusRequest.newBuilder().setLocalOnly(true).build();
+    try (AdminSession session = connection.open(context, RPC_TIMEOUT)) {
+      if (session.query(s -> s.status(request)).getFeatureLevel() < KEPT_SELECTION_LEVEL) {
+        throw new CliException(
+            ExitCode.REFUSED,
+            "old-level",
+            "--keep-databases with --database needs feature level 4. Run `flotilla upgrade finalize`.");
+      }
+    }
   }
 
   static void checkDatabaseOptions(
@@ -173,7 +200,7 @@ public class ImportCommand extends ClusterCommand {
 
   /** Whether the options name the databases to load into database 0. */
   boolean selectsDatabases() {
-    return allDatabases || !databases.isEmpty();
+    return !keepDatabases && (allDatabases || !databases.isEmpty());
   }
 
   @Override

@@ -1,5 +1,6 @@
 package io.flotilla.node.rdbimport;
 
+import com.google.protobuf.ByteString;
 import io.flotilla.proto.admin.ImportBegin;
 import io.flotilla.proto.admin.ImportDeadlines;
 import io.flotilla.statemachine.bytes.Ascii;
@@ -20,13 +21,19 @@ final class ImportFilter {
   private static final String WRITTEN_SECONDS = "ctime";
   private static final String WRITTEN_MILLIS = "flotilla-cut-millis";
 
+  /** As in KEYS, this pattern also selects the empty name, which it does not match as a glob. */
+  private static final ByteString ALL_KEYS = ByteString.copyFromUtf8("*");
+
   private final List<Glob> patterns;
   private final ImportDeadlines ttlMode;
   private final long momentMillis;
   private long writtenMillis;
 
   ImportFilter(ImportBegin begin) {
-    this.patterns = begin.getMatchingList().stream().map(m -> new Glob(m.toByteArray())).toList();
+    this.patterns =
+        begin.getMatchingList().contains(ALL_KEYS)
+            ? List.of()
+            : begin.getMatchingList().stream().map(m -> new Glob(m.toByteArray())).toList();
     this.ttlMode = begin.getDeadlines();
     this.momentMillis = begin.getMomentMillis();
     this.writtenMillis = begin.getWrittenMillis();

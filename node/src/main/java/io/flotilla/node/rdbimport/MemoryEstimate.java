@@ -4,6 +4,7 @@ import io.flotilla.proto.metadata.MetadataState;
 import io.flotilla.proto.metadata.Node;
 import io.flotilla.proto.metadata.Shard;
 import io.flotilla.proto.nodes.SurveyResponse;
+import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.HashSlot;
 import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.datatypes.Value;
@@ -30,7 +31,18 @@ public final class MemoryEstimate {
   /** A snapshot rewrites all of a shard's data, so it may have at most this many times as much. */
   private static final int SNAPSHOT_MAX_RATIO = 8;
 
+  private static final String MAXMEMORY_FIELD = "flotilla-setting:maxmemory";
+
   private final long[] slotBytes = new long[HashSlot.COUNT];
+
+  /** The file's own setting; 0 if it has none. */
+  private long maxmemoryBytes;
+
+  void onAuxField(String name, byte[] value) {
+    if (name.equals(MAXMEMORY_FIELD) && Ascii.text(value).matches("\\d{1,18}")) {
+      maxmemoryBytes = Long.parseLong(Ascii.text(value));
+    }
+  }
 
   void add(int database, byte[] key, Value value, int featureLevel) {
     if (featureLevel >= FeatureLevel.PACKED_SIZES) {
@@ -84,12 +96,21 @@ public final class MemoryEstimate {
   /** Returns a warning for each surveyed node that has less free memory than its replicas need. */
   public List<String> warnings(MetadataState state, List<SurveyResponse> surveys) {
     List<String> warnings = new ArrayList<>();
+    boolean isEmpty =
+        surveys.stream()
+            .flatMap(each -> each.getBytesList().stream())
+            .allMatch(bytes -> bytes == 0);
     for (Node node : state.getNodesList()) {
       long needed =
           state.getShardsList().stream()
               .filter(shard -> shard.getReplicasList().contains(node.getId()))
               .mapToLong(shard -> bytesOf(shard, state))
               .sum();
+      if (isEmpty && maxmemoryBytes > 0 && needed > maxmemoryBytes) {
+        warnings.add(
+            "a restore sets the backup's maxmemory of %d MiB, but the keys need about %d MiB on node %s"
+                .formatted(maxmemoryBytes >> 20, Math.ceilDiv(needed, 1L << 20), node.getName()));
+      }
       for (SurveyResponse survey : surveys) {
         if (survey.getNodeId().equals(node.getId()) && needed > survey.getRoomBytes()) {
           warnings.add(

@@ -237,6 +237,7 @@ public final class RdbImport {
     @Override
     public void aux(String name, byte[] value) {
       filter.onAuxField(name, value);
+      memory.onAuxField(name, value);
       ClusterStateImporter.Kind kind = shared.importField(name, value);
       window.counters.shared(kind);
       if (kind == ClusterStateImporter.Kind.REJECTED_SETTING) {
@@ -380,7 +381,9 @@ public final class RdbImport {
   private boolean wanted(long database) {
     if (begin.getKeepDatabases()) {
       int clusterDatabases = featureLevel >= FeatureLevel.PLAIN_CLIENTS ? Databases.COUNT : 1;
-      return database >= 0 && database < clusterDatabases;
+      return database >= 0
+          && database < clusterDatabases
+          && (begin.getDatabasesCount() == 0 || begin.getDatabasesList().contains(database));
     }
     if (begin.getDatabasesCount() > 0 && !begin.getAllDatabases()) {
       return begin.getDatabasesList().contains(database);

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.tuple;
 
+import com.google.protobuf.ByteString;
 import io.flotilla.node.backup.BackupMetadataFields;
 import io.flotilla.node.consensus.Failure;
 import io.flotilla.node.consensus.GroupId;
@@ -456,6 +457,31 @@ final class RdbImportTest {
     assertThat(keys(run(new FaultyShard(0), stream(file), keep).getCounts()))
         .as("below feature level 3")
         .isEqualTo(1);
+  }
+
+  @Test
+  void selectedDatabaseKeepsItsNumberAndAStarMatchesTheEmptyKey() throws IOException {
+    byte[] file = file(source(), "\u00fe\u0003\u0000\u0000\u0001v");
+    ImportBegin begin =
+        ImportBegin.newBuilder()
+            .setKeepDatabases(true)
+            .addDatabases(3)
+            .addMatching(ByteString.copyFromUtf8("*"))
+            .build();
+    FaultyShard shard = new FaultyShard(0);
+
+    new RdbImport(
+            begin,
+            shard,
+            RdbImportTest::viewWithDatabases,
+            COMMAND_BYTES,
+            () -> NOW,
+            executor,
+            report -> {})
+        .run(stream(file));
+
+    assertThat(shard.content(0)).isEmpty();
+    assertThat(shard.content(3)).hasSize(1);
   }
 
   @Test
