@@ -1,5 +1,6 @@
 package io.flotilla.node.archive;
 
+import io.flotilla.node.archive.format.MetadataChecksum;
 import io.flotilla.proto.archive.ArchivedLog;
 import io.flotilla.proto.archiving.ShardProgress;
 import io.flotilla.proto.archiving.UploadLogRequest;
@@ -112,9 +113,11 @@ final class LogUploader {
     }
     ArchivedLog before = confirmedOrReplicated(config);
     confirmed = before;
+    long skewMillis = shard.clockSkewMillis();
     long lastIndex =
         shard.commit(now ->
-            new LogEntry.Archived(now, before.getGeneration(), true, before.getIndex(), before));
+            new LogEntry.Archived(
+                now, before.getGeneration(), true, before.getIndex(), before, skewMillis));
     committed = new Committed(round, lastIndex);
     UploadLogRequest request = request(before, lastIndex);
     ArchivedLog after =
@@ -149,17 +152,20 @@ final class LogUploader {
             .setStartIndex(state.getIndex())
             .setIndex(state.getIndex())
             .setTimeMillis(shard.nowMillis())
+            .setClockSkewMillis(shard.clockSkewMillis())
             .build();
   }
 
   private UploadLogRequest request(ArchivedLog before, long lastIndex) {
+    MetadataState metadata = context.cluster().known();
     return UploadLogRequest.newBuilder()
         .setGroupId(groupId())
         .setShardId(shardId)
         .setLog(before)
         .setLastIndex(lastIndex)
         .setMaxBytes(task.error().isEmpty() ? writer.maxObjectBytes() : RETRY_BYTES)
-        .setClockSkewMillis(shard.clockSkewMillis())
+        .setMetadataVersion(metadata.getVersion())
+        .setMetadataChecksum(MetadataChecksum.of(metadata))
         .build();
   }
 

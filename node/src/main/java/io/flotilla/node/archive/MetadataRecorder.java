@@ -9,13 +9,15 @@ import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.List;
+import java.util.OptionalLong;
 import java.util.concurrent.Executor;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Uploads each change of shards, users, settings and libraries, and each sync, while this node
  * leads the metadata group. Changes wait in a queue, so that they keep their times through an
- * outage of the store. Thread-safe.
+ * outage of the store. Each record names the previous one, unless changes may have been lost in
+ * between, so that a recovery can tell. Thread-safe.
  */
 final class MetadataRecorder {
   /** Beyond this, each change replaces the previous one. */
@@ -28,6 +30,7 @@ final class MetadataRecorder {
   private final RetriedTask task;
   private final Deque<MetadataRecord> pending = new ArrayDeque<>();
   private MetadataState observed = MetadataState.getDefaultInstance();
+  private OptionalLong queuedVersion = OptionalLong.empty();
 
   MetadataRecorder(ArchiveWriter writer, Executor executor, ArchiveContext context) {
     this.writer = writer;
@@ -45,14 +48,15 @@ final class MetadataRecorder {
   private synchronized boolean observe(MetadataState state) {
     if (state.getVersion() != observed.getVersion()
         && !relevant(state).equals(relevant(observed))) {
+      MetadataRecord.Builder record =
+          MetadataRecord.newBuilder().setTimeMillis(context.nowMillis()).setMetadata(state);
       if (pending.size() == MAX_PENDING) {
         pending.removeLast();
+      } else {
+        queuedVersion.ifPresent(record::setPreviousVersion);
       }
-      pending.addLast(
-          MetadataRecord.newBuilder()
-              .setTimeMillis(context.nowMillis())
-              .setMetadata(state)
-              .build());
+      pending.addLast(record.build());
+      queuedVersion = OptionalLong.of(state.getVersion());
     }
     observed = state;
     return !pending.isEmpty();

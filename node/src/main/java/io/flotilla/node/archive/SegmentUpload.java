@@ -9,24 +9,43 @@ import io.flotilla.proto.archiving.UploadLogRequest;
 import io.flotilla.proto.archiving.UploadLogResponse;
 import io.flotilla.proto.snapshot.ArchiveState;
 import io.flotilla.statemachine.log.EntryCodec;
+import io.flotilla.statemachine.log.LogEntry;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** Uploads one segment of a replica's applied entries. Any replica can do so. */
+/**
+ * Uploads one segment of a replica's applied entries. Any replica can do so.
+ *
+ * <p>A segment has one clock skew: that of its first {@link LogEntry.Archived} entry, or else that
+ * of the previous segment. Leaders commit those entries during an outage too, so a backlog is split
+ * where the skew changed, and is dated as if it had been uploaded at once.
+ */
 final class SegmentUpload implements LocalLog.Visitor {
   /** The heap that an entry takes apart from its data, so that tiny ones are bounded too. */
   private static final int ENTRY_OVERHEAD_BYTES = 128;
+
+  /** No {@link LogEntry.Archived} entry is longer, so longer ones need not be decoded. */
+  private static final int MAX_ARCHIVED_BYTES = 160;
+
+  /** A smaller change of the skew does not end a segment. */
+  private static final long SKEW_STEP_MILLIS = 1000;
+
+  /** The last {@link LogEntry.Archived} entry so far, and the number of entries up to it. */
+  private record Round(long index, int entries, ByteBuffer data) {}
 
   private final ArchivedShard shard;
   private final UploadLogRequest request;
   private final LogSegment.Builder segment = LogSegment.newBuilder();
   private @Nullable ByteBuffer lastApplied;
+  private @Nullable Round lastRound;
   private long heapBytes;
 
   private SegmentUpload(ArchivedShard shard, UploadLogRequest request) {
     this.shard = shard;
     this.request = request;
+    segment.setClockSkewMillis(request.getLog().getClockSkewMillis());
   }
 
   /**
@@ -62,12 +81,13 @@ final class SegmentUpload implements LocalLog.Visitor {
     long timeMillis =
         lastApplied == null
             ? request.getLog().getTimeMillis()
-            : EntryCodec.decode(lastApplied).timestampMillis() - request.getClockSkewMillis();
+            : EntryCodec.decode(lastApplied).timestampMillis() - built.getClockSkewMillis();
     byte[] content = built.toByteArray();
     writer.write(writer.keys().segment(built, timeMillis), content);
     return request.getLog().toBuilder()
         .setIndex(built.getLastIndex())
         .setTimeMillis(timeMillis)
+        .setClockSkewMillis(built.getClockSkewMillis())
         .setBytes(request.getLog().getBytes() + content.length)
         .build();
   }
@@ -91,7 +111,8 @@ final class SegmentUpload implements LocalLog.Visitor {
         .setShardId(request.getShardId())
         .setGroupSeed(shard.group().randomSeed())
         .setFirstIndex(first)
-        .setClockSkewMillis(request.getClockSkewMillis())
+        .setMetadataVersion(request.getMetadataVersion())
+        .setMetadataChecksum(request.getMetadataChecksum())
         .build();
   }
 
@@ -108,7 +129,34 @@ final class SegmentUpload implements LocalLog.Visitor {
               .setSkipped(skipped));
       heapBytes += ENTRY_OVERHEAD_BYTES + data.remaining();
       lastApplied = skipped ? lastApplied : data;
+      if (!skipped && !keepsSkew(index, data)) {
+        return false;
+      }
     }
     return heapBytes < request.getMaxBytes();
+  }
+
+  /** If this entry has another skew, ends the segment with the previous round and returns false. */
+  private boolean keepsSkew(long index, ByteBuffer data) {
+    if (data.remaining() > MAX_ARCHIVED_BYTES
+        || !(EntryCodec.decode(data.duplicate()) instanceof LogEntry.Archived round)
+        || round.log() == null) {
+      return true;
+    }
+    if (lastRound == null) {
+      segment.setClockSkewMillis(round.clockSkewMillis());
+    } else if (Math.abs(round.clockSkewMillis() - segment.getClockSkewMillis())
+        > SKEW_STEP_MILLIS) {
+      endWith(lastRound);
+      return false;
+    }
+    lastRound = new Round(index, segment.getEntriesCount(), data);
+    return true;
+  }
+
+  private void endWith(Round round) {
+    List<ArchivedEntry> kept = List.copyOf(segment.getEntriesList().subList(0, round.entries()));
+    segment.clearEntries().addAllEntries(kept).setLastIndex(round.index());
+    lastApplied = round.data();
   }
 }

@@ -2,10 +2,15 @@ package io.flotilla.node.archive;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.flotilla.node.archive.format.MetadataChecksum;
 import io.flotilla.proto.archive.ArchivedEntry;
 import io.flotilla.proto.archive.LogSegment;
+import io.flotilla.statemachine.log.EntryCodec;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.Test;
 
@@ -117,6 +122,43 @@ final class LogUploaderTest {
         .containsExactly(1L);
     assertThat(segment.getClockSkewMillis()).isEqualTo(60_000);
     assertThat(cluster.store.puts).containsExactly(cluster.keys.segment(segment, cluster.millis));
+  }
+
+  @Test
+  void backlogIsDatedWithTheSkewOfItsOwnTime() throws IOException {
+    shard.skewMillis = 3_600_000;
+    after(INTERVAL);
+    cluster.store.rejects = key -> true;
+    Map<Long, Long> actualMillis = new TreeMap<>();
+    for (long skewMillis : List.of(3_600_000L, 60_000L, 0L)) {
+      shard.skewMillis = skewMillis;
+      after(INTERVAL);
+      shard.append(10); // more than one segment
+      actualMillis.put(shard.lastIndex(), cluster.millis);
+      after(INTERVAL);
+    }
+    cluster.store.rejects = key -> false;
+    after(INTERVAL);
+
+    assertArchivedFrom(2);
+    Map<Long, Long> archivedMillis = new TreeMap<>();
+    for (LogSegment segment : cluster.segments()) {
+      for (ArchivedEntry entry : segment.getEntriesList()) {
+        long stamp = EntryCodec.decode(entry.getData().asReadOnlyByteBuffer()).timestampMillis();
+        archivedMillis.put(entry.getIndex(), stamp - segment.getClockSkewMillis());
+      }
+    }
+    assertThat(archivedMillis).containsAllEntriesOf(actualMillis);
+  }
+
+  @Test
+  void segmentDescribesTheMetadataAtItsUpload() throws IOException {
+    cluster.state.setVersion(9).addUsersBuilder().setName("app");
+    after(INTERVAL);
+
+    assertThat(cluster.segments().getLast())
+        .returns(9L, LogSegment::getMetadataVersion)
+        .returns(MetadataChecksum.of(cluster.state), LogSegment::getMetadataChecksum);
   }
 
   @Test

@@ -2,6 +2,9 @@ package io.flotilla.node.archive;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.flotilla.node.archive.format.ArchiveObjects;
+import io.flotilla.proto.archive.MetadataRecord;
+import java.io.IOException;
 import java.time.Duration;
 import org.junit.jupiter.api.Test;
 
@@ -25,7 +28,7 @@ final class MetadataRecorderTest {
   }
 
   @Test
-  void relevantChangesKeepTheirTimesThroughAnOutageUpToALimit() {
+  void relevantChangesKeepTheirTimesThroughAnOutageUpToALimit() throws IOException {
     cluster.store.rejects = key -> true;
     tickAtVersion(1);
     String first = cluster.keys.metadata(1, cluster.millis);
@@ -42,5 +45,12 @@ final class MetadataRecorderTest {
         .hasSize(MetadataRecorder.MAX_PENDING)
         .startsWith(first)
         .endsWith(last);
+    assertThat(stored(first).hasPreviousVersion()).isFalse();
+    assertThat(stored(cluster.store.puts.get(2)).getPreviousVersion()).isEqualTo(2);
+    assertThat(stored(last).hasPreviousVersion()).as("it has replaced others").isFalse();
+  }
+
+  private MetadataRecord stored(String key) throws IOException {
+    return ArchiveObjects.read(cluster.store, key, MetadataRecord.parser());
   }
 }

@@ -516,7 +516,8 @@ public final class EntryCodec {
             .getArchivedBuilder()
             .setGeneration(archived.generation())
             .setOn(archived.on())
-            .setIndex(archived.index());
+            .setIndex(archived.index())
+            .setClockSkewMillis(archived.clockSkewMillis());
         if (archived.log() != null) {
           control.getArchivedBuilder().setLog(archived.log());
         }
@@ -578,7 +579,8 @@ public final class EntryCodec {
               control.getArchived().getGeneration(),
               control.getArchived().getOn(),
               control.getArchived().getIndex(),
-              control.getArchived().hasLog() ? control.getArchived().getLog() : null);
+              control.getArchived().hasLog() ? control.getArchived().getLog() : null,
+              control.getArchived().getClockSkewMillis());
       case KIND_NOT_SET ->
           throw new CorruptException("control entry kind is not supported by this version");
     };

@@ -157,12 +157,19 @@ public sealed interface LogEntry {
    * @param on false to end that generation
    * @param index the last log index that the archive no longer needs; −1 for none
    * @param log describes the archive up to that index; the state machine only stores it
+   * @param clockSkewMillis how far the timestamp is ahead of the cluster's time; only uploads read
+   *     it
    */
   record Archived(
-      long timestampMillis, long generation, boolean on, long index, @Nullable ArchivedLog log)
+      long timestampMillis,
+      long generation,
+      boolean on,
+      long index,
+      @Nullable ArchivedLog log,
+      long clockSkewMillis)
       implements LogEntry {
     public Archived(long timestampMillis, long generation, boolean on, long index) {
-      this(timestampMillis, generation, on, index, null);
+      this(timestampMillis, generation, on, index, null, 0);
     }
   }
 

@@ -30,6 +30,7 @@ final class Catalog {
   private final Map<String, SegmentChains> chains = new HashMap<>();
   private final List<MetadataKey> records = new ArrayList<>();
   private final ShardHistory history = new ShardHistory();
+  private final MetadataHistory metadata = new MetadataHistory();
   private final List<Timeline> timelines = new ArrayList<>();
   private final SortedMap<Long, String> unusableBases = new TreeMap<>();
   private final List<String> damagedRecords = new ArrayList<>();
@@ -105,9 +106,10 @@ final class Catalog {
     try (var loaded = new Prefetcher<>(records, this::readRecord)) {
       for (MetadataKey key : records) {
         try {
-          MetadataState state = loaded.next();
-          history.add(state, key.timeMillis());
-          lastSync = lastSync.then(state);
+          MetadataRecord record = loaded.next();
+          history.add(record.getMetadata(), key.timeMillis());
+          metadata.add(key, record);
+          lastSync = lastSync.then(record.getMetadata());
         } catch (RecoveryException e) {
           damagedRecords.add(damage(e));
         }
@@ -115,8 +117,8 @@ final class Catalog {
     }
   }
 
-  private MetadataState readRecord(MetadataKey key) throws RecoveryException {
-    return reader.read(key.key(), MetadataRecord.parser()).getMetadata();
+  private MetadataRecord readRecord(MetadataKey key) throws RecoveryException {
+    return reader.read(key.key(), MetadataRecord.parser());
   }
 
   private SortedMap<Long, BaseManifest> readManifests(List<BaseKey> keys) throws RecoveryException {
@@ -129,6 +131,7 @@ final class Catalog {
           manifests.put(key.timeMillis(), manifest);
           baseVersions.put(key.timeMillis(), manifest.getMetadata().getVersion());
           history.add(manifest.getMetadata(), key.timeMillis());
+          metadata.add(manifest.getMetadata(), key.timeMillis());
         } catch (RecoveryException e) {
           unusableBases.put(key.timeMillis(), damage(e));
         }
@@ -241,6 +244,17 @@ final class Catalog {
     return damagedRecords;
   }
 
+  /** Describes the deleted metadata records that a usable base needs. */
+  List<String> missingRecords() {
+    return timelines.isEmpty()
+        ? List.of()
+        : metadata.missingRecords(records, timelines.getFirst().metadataVersion());
+  }
+
+  MetadataHistory metadataHistory() {
+    return metadata;
+  }
+
   List<Segment> segments() {
     return segments.values().stream().flatMap(List::stream).toList();
   }
@@ -257,7 +271,7 @@ final class Catalog {
     for (MetadataKey key : records.reversed()) {
       if (key.version() > ofBase.getVersion()
           && (key.timeMillis() <= millis || key.version() <= minVersion)) {
-        return readRecord(key);
+        return readRecord(key).getMetadata();
       }
     }
     return ofBase;

@@ -4,18 +4,19 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /** One FLUSHALL or FLUSHDB as its user saw it: at most one entry in each shard's log. */
 final class ClusterFlush {
-  private final String command;
+  private final List<Integer> databases;
   private final Map<String, Long> indexes = new HashMap<>();
   private long firstMillis;
   private long lastMillis;
   private boolean decisionMissing;
 
-  ClusterFlush(String command, String groupId, long index, long timeMillis) {
-    this.command = command;
+  ClusterFlush(List<Integer> databases, String groupId, long index, long timeMillis) {
+    this.databases = databases;
     this.firstMillis = timeMillis;
     this.lastMillis = timeMillis;
     indexes.put(groupId, index);
@@ -39,7 +40,14 @@ final class ClusterFlush {
   }
 
   String command() {
-    return command;
+    return databases.isEmpty()
+        ? "FLUSHALL"
+        : databases.stream().map(String::valueOf).collect(Collectors.joining(",", "FLUSHDB ", ""));
+  }
+
+  /** The databases that FLUSHDB has emptied; none for FLUSHALL. */
+  List<Integer> databases() {
+    return databases;
   }
 
   /** When the first shard was flushed. */

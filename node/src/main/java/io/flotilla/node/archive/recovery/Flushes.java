@@ -43,7 +43,7 @@ record Flushes(List<ClusterFlush> all, List<String> damagedSegments) {
    * @param step the DECIDE or COMMIT of the transaction across shards that it belongs to, if any
    */
   private record Entry(
-      String groupId, long index, String command, long timeMillis, @Nullable Step step) {}
+      String groupId, long index, List<Integer> databases, long timeMillis, @Nullable Step step) {}
 
   private record Step(TransactionId transaction, boolean decides) {}
 
@@ -79,7 +79,7 @@ record Flushes(List<ClusterFlush> all, List<String> damagedSegments) {
             new Entry(
                 content.getGroupId(),
                 entry.getIndex(),
-                command(flushes),
+                databases(flushes),
                 Entries.timeMillis(content, decoded),
                 decoded instanceof LogEntry.Batch batch ? flushingStep(batch) : null));
       }
@@ -87,13 +87,10 @@ record Flushes(List<ClusterFlush> all, List<String> damagedSegments) {
     return entries;
   }
 
-  private static String command(List<Flush> flushes) {
+  private static List<Integer> databases(List<Flush> flushes) {
     return flushes.stream().anyMatch(flush -> flush.getDatabase() < 0)
-        ? "FLUSHALL"
-        : flushes.stream()
-            .map(flush -> Integer.toString(flush.getDatabase()))
-            .distinct()
-            .collect(Collectors.joining(",", "FLUSHDB ", ""));
+        ? List.of()
+        : flushes.stream().map(Flush::getDatabase).distinct().toList();
   }
 
   private static @Nullable Step flushingStep(LogEntry.Batch batch) {
@@ -125,7 +122,7 @@ record Flushes(List<ClusterFlush> all, List<String> damagedSegments) {
     Set<TransactionId> decided = new HashSet<>();
     for (Entry entry : entries) {
       ClusterFlush own =
-          new ClusterFlush(entry.command(), entry.groupId(), entry.index(), entry.timeMillis());
+          new ClusterFlush(entry.databases(), entry.groupId(), entry.index(), entry.timeMillis());
       Step step = entry.step();
       if (step != null && step.decides()) {
         decided.add(step.transaction());

@@ -30,6 +30,7 @@ final class Planner {
    * @param timeMillis the time that the result represents
    * @param ends by group, the last index to apply, unless dependencies require another
    * @param flushNumber the flush to stop before, or 0
+   * @param flushedDatabases see {@link ClusterFlush#databases}
    * @param flushIndexes by group, that flush's entry
    * @param limits by group, how far the flushed shards' dependencies may extend a log
    * @param sync the sync that the result includes, whatever the times are
@@ -39,6 +40,7 @@ final class Planner {
       long timeMillis,
       Map<String, Long> ends,
       int flushNumber,
+      List<Integer> flushedDatabases,
       Map<String, Long> flushIndexes,
       Map<String, Long> limits,
       LastSync sync) {
@@ -125,7 +127,7 @@ final class Planner {
       long index = indexAt(log, millis);
       ends.put(log.groupId(), Math.max(index, sync.indexIn(log)));
     }
-    return new Plan(timeline, millis, ends, 0, Map.of(), Map.of(), sync);
+    return new Plan(timeline, millis, ends, 0, List.of(), Map.of(), Map.of(), sync);
   }
 
   private Plan end() throws RecoveryException {
@@ -135,7 +137,14 @@ final class Planner {
     Map<String, Long> ends =
         newest.logs().stream().collect(Collectors.toMap(ShardLog::groupId, ShardLog::lastIndex));
     return new Plan(
-        newest, newest.furthestMillis(), ends, 0, Map.of(), Map.of(), catalog.lastSync());
+        newest,
+        newest.furthestMillis(),
+        ends,
+        0,
+        List.of(),
+        Map.of(),
+        Map.of(),
+        catalog.lastSync());
   }
 
   private Timeline newest(Predicate<Timeline> suitable, String target, long millis)
@@ -175,7 +184,14 @@ final class Planner {
       ends.put(log.groupId(), Math.min(end, limit));
     }
     return new Plan(
-        timeline, flush.timeMillis(), ends, number, flushIndexes, limits, LastSync.NONE);
+        timeline,
+        flush.timeMillis(),
+        ends,
+        number,
+        flush.databases(),
+        flushIndexes,
+        limits,
+        LastSync.NONE);
   }
 
   /** Returns the archive's flushes, which must include the requested one. */

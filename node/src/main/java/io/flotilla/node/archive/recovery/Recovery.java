@@ -1,5 +1,6 @@
 package io.flotilla.node.archive.recovery;
 
+import io.flotilla.node.archive.recovery.ArchiveReader.Segment;
 import io.flotilla.node.archive.recovery.Planner.Plan;
 import io.flotilla.node.backup.OfflineBackup;
 import io.flotilla.proto.admin.BackupReport;
@@ -71,7 +72,9 @@ final class Recovery {
       long metadataMillis = plan.timeMillis() + (newest ? METADATA_DELAY_MILLIS : 0);
       long minVersion = target.hasEnd() ? Long.MAX_VALUE : plan.sync().state().getVersion();
       MetadataState metadata = catalog.metadataAt(plan.timeline(), metadataMillis, minVersion);
-      return write(plan, replay(plan), metadata, output);
+      List<Replayed> shards = replay(plan);
+      warnIfOutdated(metadata, plan);
+      return write(plan, shards, metadata, output);
     } catch (BaseDiscarded e) {
       return export(target, output);
     } finally {
@@ -79,6 +82,19 @@ final class Recovery {
         Files.deleteIfExists(snapshotFile(log));
       }
     }
+  }
+
+  /** Only the logs show a change that follows the last record and the last base. */
+  private void warnIfOutdated(MetadataState metadata, Plan plan) throws RecoveryException {
+    MetadataHistory history = catalog.metadataHistory();
+    for (ShardLog log : plan.timeline().logs()) {
+      List<Segment> segments = log.segmentsThrough(plan.end(log));
+      if (!segments.isEmpty()) {
+        Segment last = segments.getLast();
+        history.add(catalog.reader().read(last), last.key().timeMillis());
+      }
+    }
+    history.doubtAbout(metadata, plan.timeMillis(), reporter).ifPresent(reporter::warn);
   }
 
   private Path snapshotFile(ShardLog log) {
@@ -154,6 +170,7 @@ final class Recovery {
         .setBaseMillis(plan.timeline().timeMillis())
         .setEntries(shards.stream().mapToLong(Replayed::entries).sum())
         .setBeforeFlush(plan.flushNumber())
+        .addAllFlushedDatabases(plan.flushedDatabases())
         .build();
   }
 

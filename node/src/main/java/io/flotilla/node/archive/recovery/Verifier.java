@@ -35,6 +35,7 @@ final class Verifier {
   ArchiveVerification verify() throws IOException {
     problems.addAll(catalog.unusableBases().values());
     problems.addAll(catalog.damagedRecords());
+    problems.addAll(catalog.missingRecords());
     Coverage coverage = Coverage.of(catalog);
     List<Timeline> timelines = List.copyOf(catalog.timelines());
     for (int i = 0; i < timelines.size(); i++) {

@@ -2,6 +2,7 @@ package io.flotilla.node.archive.recovery;
 
 import io.flotilla.node.archive.format.ArchiveKeys;
 import io.flotilla.node.archive.format.ArchiveObjects;
+import io.flotilla.node.archive.format.MetadataChecksum;
 import io.flotilla.node.archive.store.ArchiveStore;
 import io.flotilla.proto.archive.BaseManifest;
 import io.flotilla.proto.archive.LogSegment;
@@ -117,7 +118,11 @@ final class ArchivedCluster {
   /** Uploads the shard's new entries, after one that has the current time. Returns the key. */
   String upload(ArchivedShard shard) throws IOException {
     shard.beginRound();
-    LogSegment segment = shard.segment(shard.uploadedIndex + 1);
+    LogSegment segment =
+        shard.segment(shard.uploadedIndex + 1).toBuilder()
+            .setMetadataVersion(metadata.getVersion())
+            .setMetadataChecksum(MetadataChecksum.of(metadata))
+            .build();
     shard.uploadedIndex = shard.index();
     String key =
         keys.segment(segment, shard.machine.replicatedTimeMillis() - shard.recordedSkewMillis);
@@ -126,11 +131,19 @@ final class ArchivedCluster {
   }
 
   String uploadMetadata() throws IOException {
+    return uploadMetadata(MetadataRecord.newBuilder().setPreviousVersion(metadata.getVersion()));
+  }
+
+  /** Uploads the first record of a new leader, which does not know its predecessor's last one. */
+  void uploadMetadataAsNewLeader() throws IOException {
+    uploadMetadata(MetadataRecord.newBuilder());
+  }
+
+  private String uploadMetadata(MetadataRecord.Builder record) throws IOException {
     metadata.setVersion(metadata.getVersion() + 1);
     String key = keys.metadata(metadata.getVersion(), now);
-    MetadataRecord record =
-        MetadataRecord.newBuilder().setTimeMillis(now).setMetadata(metadata).build();
-    ArchiveObjects.write(store, key, record.toByteArray());
+    ArchiveObjects.write(
+        store, key, record.setTimeMillis(now).setMetadata(metadata).build().toByteArray());
     return key;
   }
 

@@ -101,7 +101,7 @@ final class ArchivedShard {
             .setIndex(uploadedIndex)
             .setTimeMillis(machine.replicatedTimeMillis())
             .build();
-    apply(now -> new LogEntry.Archived(now, 1, true, uploadedIndex, confirmed));
+    apply(now -> new LogEntry.Archived(now, 1, true, uploadedIndex, confirmed, 0));
   }
 
   /** Appends an entry that raft.skip-entries lists. */
