@@ -8,6 +8,7 @@ import io.flotilla.proto.admin.ImportBegin;
 import io.flotilla.proto.admin.ImportPlace;
 import io.flotilla.proto.admin.ImportProgress;
 import io.flotilla.proto.admin.ShardStatus;
+import io.flotilla.proto.recovery.ArchiveExport;
 import io.flotilla.proto.recovery.RecoveryEvent;
 import io.flotilla.proto.recovery.RecoveryFailure;
 import io.flotilla.proto.text.RecoveryProtocol;
@@ -41,7 +42,8 @@ final class ArchiveReadCommandsTest {
   @BeforeEach
   void serve() throws IOException {
     network.serve("127.0.0.1:7300", admin);
-    admin.status = ClusterStatus.newBuilder().addShards(ShardStatus.newBuilder()).build();
+    admin.status =
+        ClusterStatus.newBuilder().setFeatureLevel(4).addShards(ShardStatus.newBuilder()).build();
     admin.imported =
         List.of(
             ImportProgress.newBuilder()
@@ -127,7 +129,11 @@ final class ArchiveReadCommandsTest {
   }
 
   private void nodeThatExports() throws IOException {
-    RecoveryEvent.Builder event = RecoveryEvent.newBuilder();
+    nodeThatExports(ArchiveExport.newBuilder());
+  }
+
+  private void nodeThatExports(ArchiveExport.Builder export) throws IOException {
+    RecoveryEvent.Builder event = RecoveryEvent.newBuilder().setExport(export);
     event.getExportBuilder().getBackupBuilder().setKeys(3);
     node("cd '" + temporary + "'/flotilla-*; printf '" + DUMP + "' >backup.rdb; " + emit(event));
   }
@@ -164,6 +170,60 @@ final class ArchiveReadCommandsTest {
     assertThat(err.toString()).contains("could not be synced", "Recovered 3 keys");
     assertThat(admin.requests).anyMatch(r -> r instanceof ImportBegin b && b.getSharedState());
     assertThat(temporary).isEmptyDirectory();
+  }
+
+  /** Returns the request that loads an export of this cluster's own archive. */
+  private ImportBegin restoreOwn(ArchiveExport.Builder export, String options) throws IOException {
+    export.getBackupBuilder().setClusterId(admin.identity.getClusterId());
+    nodeThatExports(export);
+    assertThat(run("restore --from /a " + options)).as(err.toString()).isZero();
+    return admin.requests.stream()
+        .filter(ImportBegin.class::isInstance)
+        .map(ImportBegin.class::cast)
+        .toList()
+        .getLast();
+  }
+
+  @Test
+  void emptiedClusterKeepsItsNewerUsersAndSettings() throws IOException {
+    assertThat(restoreOwn(ArchiveExport.newBuilder(), "--at end").getSharedState()).isFalse();
+  }
+
+  @Test
+  void undoneFlushRestoresOnlyWhatItDeleted() throws IOException {
+    ArchiveExport.Builder export = ArchiveExport.newBuilder().setBeforeFlush(1);
+    assertThat(restoreOwn(export, "--before-flush 1"))
+        .returns(false, ImportBegin::getSharedState)
+        .as("a pattern excludes function libraries")
+        .returns(1, ImportBegin::getMatchingCount)
+        .returns(List.of(), ImportBegin::getDatabasesList);
+
+    export.addFlushedDatabases(3);
+    assertThat(restoreOwn(export, "--before-flush 1"))
+        .returns(true, ImportBegin::getKeepDatabases)
+        .returns(List.of(3L), ImportBegin::getDatabasesList);
+    assertThat(restoreOwn(export, "--before-flush 1 --keep-databases").getDatabasesList())
+        .isEmpty();
+    assertThat(restoreOwn(export, "--before-flush 1 --database 3").getKeepDatabases()).isFalse();
+  }
+
+  @Test
+  void interruptedUndoResumesWithTheSameSelection() throws IOException {
+    ArchiveExport.Builder export =
+        ArchiveExport.newBuilder().setBeforeFlush(1).addFlushedDatabases(3);
+    export.getBackupBuilder().setClusterId(admin.identity.getClusterId());
+    nodeThatExports(export);
+    ImportPlace half = ImportPlace.newBuilder().setOffset(5).build();
+    admin.imported =
+        List.of(ImportProgress.newBuilder().setPlace(half).build(), admin.imported.getFirst());
+    admin.failsLoads = true;
+    assertThat(run("restore --from /a --before-flush 1"))
+        .isEqualTo(ExitCode.PARTIALLY_APPLIED.number());
+
+    Matcher hint = Pattern.compile("`flotilla (restore .*)`").matcher(err.toString());
+    assertThat(hint.find()).as(err.toString()).isTrue();
+    admin.failsLoads = false;
+    assertThat(run(hint.group(1).replace("'", "") + " --resume")).as(err.toString()).isZero();
   }
 
   @Test

@@ -34,6 +34,8 @@ final class RestoreCommandTest {
   @AutoClose private final InProcessNetwork network = new InProcessNetwork();
   private final StringWriter err = new StringWriter();
   private final FakeAdmin admin = new FakeAdmin();
+  private int featureLevel = 4;
+  private boolean unknownKeys;
 
   @BeforeEach
   void serve() throws IOException {
@@ -51,7 +53,9 @@ final class RestoreCommandTest {
   private int restore(long keysInTheCluster, String... options) {
     admin.status =
         ClusterStatus.newBuilder()
+            .setFeatureLevel(featureLevel)
             .addShards(ShardStatus.newBuilder().setKeys(keysInTheCluster))
+            .addShards(ShardStatus.newBuilder().setKeysUnknown(unknownKeys))
             .build();
     admin.requests.clear();
     Map<String, String> environment =
@@ -89,6 +93,32 @@ final class RestoreCommandTest {
         .returns(ImportDeadlines.IMPORT_DEADLINES_SHIFT, ImportBegin::getDeadlines);
     assertThat(restore(0, "restore", "b.rdb", "--match", "user:*")).isZero();
     assertThat(loads()).singleElement().returns(false, ImportBegin::getSharedState);
+  }
+
+  @Test
+  void shardWithoutLeaderDoesNotCountAsEmpty() {
+    unknownKeys = true;
+
+    assertThat(restore(0, "restore", "b.rdb", "--existing", "skip", "--timeout", "2s"))
+        .isEqualTo(ExitCode.UNREACHABLE.number());
+    assertThat(err.toString()).contains("whether the cluster is empty");
+    assertThat(loads()).isEmpty();
+    assertThat(restore(7, "restore", "b.rdb", "--existing", "skip")).isZero();
+  }
+
+  @Test
+  void oneDatabaseIsRestoredUnderItsNumberFromFeatureLevel4() {
+    String[] line = {"restore", "b.rdb", "--keep-databases", "--database", "3"};
+    assertThat(restore(0, line)).isZero();
+    assertThat(loads())
+        .singleElement()
+        .returns(true, ImportBegin::getKeepDatabases)
+        .returns(List.of(3L), ImportBegin::getDatabasesList);
+
+    featureLevel = 3; // An older node would load all databases.
+    assertThat(restore(0, line)).isEqualTo(ExitCode.REFUSED.number());
+    assertThat(restore(0, "restore", "b.rdb", "--keep-databases", "--database", "16"))
+        .isEqualTo(ExitCode.USAGE.number());
   }
 
   @Test

@@ -8,6 +8,7 @@ import io.flotilla.proto.admin.BackupReport;
 import io.flotilla.proto.archiving.ArchiveStatus;
 import io.flotilla.proto.archiving.ArchiveStatusRequest;
 import io.flotilla.proto.archiving.SyncArchiveRequest;
+import io.flotilla.proto.recovery.ArchiveExport;
 import io.flotilla.proto.recovery.RecoveryRequest;
 import io.flotilla.proto.text.ArchiveUrl;
 import io.flotilla.proto.text.Times;
@@ -73,16 +74,18 @@ final class ArchiveSource {
   }
 
   /** Writes the backup. Its directory also holds the other temporary files. */
-  void export(Path file) {
+  ArchiveExport export(Path file) {
     request.setWorkDirectory(String.valueOf(file.getParent()));
     request.getExportBuilder().setFile(file.toString());
-    BackupReport backup = process.run(request.build()).getExport().getBackup();
+    ArchiveExport export = process.run(request.build()).getExport();
+    BackupReport backup = export.getBackup();
     print(
         "Recovered "
             + backup.getKeys()
             + " keys as of "
             + Times.format(backup.getCutMillis(), ZoneId.systemDefault())
             + ".");
+    return export;
   }
 
   private void print(String line) {

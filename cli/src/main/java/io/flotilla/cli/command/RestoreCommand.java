@@ -12,8 +12,7 @@ import io.flotilla.proto.admin.ImportBegin;
 import io.flotilla.proto.admin.ImportCheckpoint;
 import io.flotilla.proto.admin.ImportDeadlines;
 import io.flotilla.proto.admin.ImportReport;
-import io.flotilla.proto.admin.ListShardsRequest;
-import io.flotilla.proto.admin.ShardStatus;
+import io.flotilla.proto.recovery.ArchiveExport;
 import io.flotilla.proto.recovery.RecoveryRequest;
 import java.util.ArrayList;
 import java.util.List;
@@ -24,7 +23,6 @@ import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
-import picocli.CommandLine.Model.OptionSpec;
 import picocli.CommandLine.Model.PositionalParamSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.ParameterException;
@@ -78,12 +76,11 @@ public final class RestoreCommand extends ImportCommand {
       List.of("--at", "--before-flush", "--cluster", "--heap", "--temp-dir");
   private static final List<String> FILE_OPTIONS = List.of("--resume", "--restart", "--checkpoint");
 
-  /** A restore can be resumed only with the same values of these. */
-  private static final List<String> FIXED_OPTIONS =
-      List.of(
-          "--match", "--ttl", "--deadlines", "--database", "--all-databases", "--keep-databases");
-
   private long restoreTimeMillis = System.currentTimeMillis();
+
+  /** Whether this cluster wrote the archive. Its users and settings are then the newer ones. */
+  private boolean isOwnArchive;
+
   @Spec private CommandSpec spec = CommandSpec.create();
 
   @Option(
@@ -154,11 +151,16 @@ public final class RestoreCommand extends ImportCommand {
     }
   }
 
+  private TtlMode ttlMode() {
+    return ttlModeAlias == null ? ttlMode : ttlModeAlias;
+  }
+
   @Override
   ImportBegin begin() {
-    TtlMode mode = ttlModeAlias == null ? ttlMode : ttlModeAlias;
     ImportBegin.Builder begin =
-        super.begin().toBuilder().setDeadlines(mode.message).setMomentMillis(restoreTimeMillis);
+        super.begin().toBuilder()
+            .setDeadlines(ttlMode().message)
+            .setMomentMillis(restoreTimeMillis);
     begin.setKeepDatabases(!selectsDatabases());
     patterns.forEach(pattern -> begin.addMatching(ByteString.copyFromUtf8(pattern)));
     return begin.build();
@@ -176,18 +178,15 @@ public final class RestoreCommand extends ImportCommand {
               + " keys. Choose how to handle conflicting keys with --existing replace, skip or"
               + " fail. Nothing was loaded.");
     }
-    return begin().toBuilder().setSharedState(keys == 0 && patterns.isEmpty()).build();
+    return begin().toBuilder()
+        .setSharedState(keys == 0 && patterns.isEmpty() && !isOwnArchive)
+        .build();
   }
 
   /** Returns the number of keys in the cluster, as counted by the leaders. */
   private long keys() {
     try (AdminSession session = connection.open(context, RPC_TIMEOUT)) {
-      return session
-          .query(s -> s.listShards(ListShardsRequest.getDefaultInstance()))
-          .getShardsList()
-          .stream()
-          .mapToLong(ShardStatus::getKeys)
-          .sum();
+      return ClusterKeys.count(session);
     }
   }
 
@@ -241,7 +240,11 @@ public final class RestoreCommand extends ImportCommand {
     try (WorkDirectory work = archiveReplay.workDirectory(context)) {
       archive.sync(timeout -> connection.open(context, timeout));
       file = work.path().resolve("backup.rdb");
-      archive.export(file);
+      ArchiveExport export = archive.export(file);
+      isOwnArchive = export.getBackup().getClusterId().equals(clusterId());
+      if (isOwnArchive && export.getBeforeFlush() != 0) {
+        selectFlushedData(export.getFlushedDatabasesList());
+      }
       restoreTimeMillis = System.currentTimeMillis();
       try {
         return loadFile(request.getUrl(), startNanos);
@@ -254,19 +257,35 @@ public final class RestoreCommand extends ImportCommand {
     }
   }
 
+  /**
+   * Undoes only the flush. Restoring other databases or function libraries would revert what has
+   * changed in them since. Options that the user gave take precedence.
+   */
+  private void selectFlushedData(List<Integer> flushedDatabases) {
+    if (patterns.isEmpty()) {
+      patterns = List.of("*");
+    }
+    if (!flushedDatabases.isEmpty() && !keepDatabases && !selectsDatabases()) {
+      keepDatabases = true;
+      databases = flushedDatabases.stream().map(Integer::longValue).toList();
+      context.err().println("Restoring only the flushed databases: " + databases + ".");
+      context.err().flush();
+    }
+  }
+
   @Override
   String resumeCommand() {
     if (archiveUrl == null) {
       return super.resumeCommand();
     }
     List<String> words = new ArrayList<>(List.of("flotilla", "restore", file.toString()));
-    for (OptionSpec option : spec.commandLine().getParseResult().matchedOptionsSet()) {
-      String name = option.longestName();
-      if (FIXED_OPTIONS.contains(name) && option.arity().max() == 0) {
-        words.add(name);
-      } else if (FIXED_OPTIONS.contains(name)) {
-        option.originalStringValues().forEach(value -> words.addAll(List.of(name, value)));
-      }
+    patterns.forEach(pattern -> words.addAll(List.of("--match", pattern)));
+    databases.forEach(database -> words.addAll(List.of("--database", database.toString())));
+    if (keepDatabases || allDatabases) {
+      words.add(keepDatabases ? "--keep-databases" : "--all-databases");
+    }
+    if (ttlMode() != TtlMode.KEEP) {
+      words.addAll(List.of("--ttl", ttlMode().toString()));
     }
     return words.stream().map(DumpFormat::quoted).collect(Collectors.joining(" ", "`", "`"))
         + " (the exported data; delete it afterward)";
