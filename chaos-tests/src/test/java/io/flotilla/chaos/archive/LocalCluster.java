@@ -54,8 +54,12 @@ final class LocalCluster implements AutoCloseable {
     return output.toString();
   }
 
+  RespSocket connect() throws IOException {
+    return new RespSocket(port + TestPorts.PLAIN_OFFSET, TestTimeouts.WAIT);
+  }
+
   String call(String... command) throws IOException {
-    try (RespSocket client = new RespSocket(port + TestPorts.PLAIN_OFFSET, TestTimeouts.WAIT)) {
+    try (RespSocket client = connect()) {
       return client.call(command);
     }
   }
