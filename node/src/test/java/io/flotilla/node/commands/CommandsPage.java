@@ -4,37 +4,36 @@ import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.command.CommandTable;
 import io.flotilla.statemachine.commands.CommandFacts;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.HashMap;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.function.UnaryOperator;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
  * Generates the reference page that describes Flotilla's support for every core command of Redis
  * 8.8 and Valkey 9.1. It combines their command metadata, our command table and handwritten notes
- * on differences. Commands that return an error are sent to a node, so the page quotes the actual
- * reply.
+ * on differences. Commands that return an error are sent to a node, so the page gives the reason in
+ * the actual reply.
  */
 final class CommandsPage {
   private enum Support {
-    SAME("as Redis"),
-    DIFFERS("differs"),
-    ERROR("an error");
-
-    private final String shown;
-
-    Support(String shown) {
-      this.shown = shown;
-    }
+    SAME,
+    DIFFERS,
+    ERROR
   }
 
   private record Note(Support support, String text) {}
 
   private record Line(String name, Support support, String text) {}
+
+  private static final String UNSUPPORTED = " is not supported on Flotilla: ";
 
   private final Map<String, String> facts = CommandFacts.all();
   private final Map<String, Command> ours = new HashMap<>();
@@ -87,10 +86,15 @@ final class CommandsPage {
     Note note = notes.get(name);
     if (!ours.containsKey(name) || (note != null && note.support() == Support.ERROR)) {
       String reply = send.apply(request(name));
-      if (!reply.startsWith("(error) ")) {
-        throw new IllegalStateException(name + " should return an error, but returned " + reply);
+      String reason = reply.replaceFirst("^\\(error\\) ERR " + shown(name) + UNSUPPORTED, "");
+      if (reason.equals(reply)) {
+        throw new IllegalStateException(name + " should be unsupported, but returned " + reply);
       }
-      return new Line(name, Support.ERROR, "`-" + reply.substring("(error) ".length()) + "`");
+      String addition = note == null || note.text().isEmpty() ? "" : "; " + note.text();
+      return new Line(
+          name,
+          Support.ERROR,
+          "**Not supported:** " + reason.replaceAll("\\B'([^']+)'", "`$1`") + addition);
     }
     return note == null
         ? new Line(name, Support.SAME, "")
@@ -120,7 +124,7 @@ final class CommandsPage {
     return groups;
   }
 
-  /** Containers other than COMMAND do nothing themselves; only their subcommands get rows. */
+  /** Containers other than COMMAND do nothing themselves; only their subcommands are listed. */
   private boolean isContainer(String name) {
     return !name.equals("command")
         && Stream.concat(facts.keySet().stream(), ours.keySet().stream())
@@ -130,16 +134,13 @@ final class CommandsPage {
   String markdown() {
     SortedMap<String, List<Line>> groups = groups();
     StringBuilder page = new StringBuilder();
-    page.append("# Commands\n\n");
     page.append(
         """
-        Every command of Redis 8.8's core, its [JSON and probabilistic types](../json-and-probabilistic-types.md), and the commands that Valkey 9.1
-        adds. Arrays, vector sets, search and time series are not supported: their commands are unknown and have no row. Commands and options
-        newer than Redis 7.2, except hash field expiration, need [feature level 3](../upgrading.md#level-3); JSON and the probabilistic types need
-        level 4.
+        # Commands
 
-        Generated from the command table and from [notes](commands-notes.txt) by a test (`CommandsPageTest`), which fails when this page is stale or
-        a command has no row; the quoted errors are actual replies from a node.
+        This page lists every command of Redis 8.8's core, its [JSON and probabilistic types](../json-and-probabilistic-types.md), and the commands
+        that Valkey 9.1 adds. Arrays, vector sets, search and time series are not supported: their commands are unknown.
+        `CommandsPageTest` generates it from the command table, [notes](commands-notes.txt) and a node's replies.
 
         | Redis 8.8 | Only in Valkey 9.1 | Status |
         |---:|---:|---|
@@ -149,32 +150,62 @@ final class CommandsPage {
       page.append(" | ").append(count(groups, support, true)).append(" | ");
       page.append(
           switch (support) {
-            case SAME ->
-                "**as Redis**: replies, errors and effects match Redis 8.8, or Valkey 9.1 for its own commands";
-            case DIFFERS -> "**differs**: supported, with the differences noted in its row";
-            case ERROR -> "**an error**: returns the quoted error";
+            case SAME -> "**As Redis** or **as Valkey**: replies, errors and effects are the same";
+            case DIFFERS -> "Supported, with the differences in its row";
+            case ERROR -> "**Not supported**: returns `-ERR NAME" + UNSUPPORTED + "REASON`";
           });
       page.append(" |\n");
     }
     page.append("\n## Differences that apply to all commands\n\n");
     general.forEach(each -> page.append("- ").append(each).append('\n'));
-    groups.forEach((group, lines) -> {
-      page.append("\n## ").append(group).append("\n\n");
-      page.append("| Command | Flotilla | Notes |\n|---|---|---|\n");
-      for (Line line : lines) {
-        page.append("| ")
-            .append(line.name().toUpperCase(Locale.ROOT).replace('|', ' '))
-            .append(" | ")
-            .append(
-                line.support() == Support.SAME && CommandFacts.isValkeyOnly(line.name())
-                    ? "as Valkey"
-                    : line.support().shown)
-            .append(" | ")
-            .append(line.text().replace("|", "\\|"))
-            .append(line.text().isEmpty() ? "|\n" : " |\n");
-      }
-    });
+    Map<String, String> linkByText = new HashMap<>();
+    groups.forEach((group, lines) ->
+        page.append(
+            "\n## " + group + "\n" + unchanged(lines) + differences(group, lines, linkByText)));
     return page.toString();
+  }
+
+  private static String unchanged(List<Line> lines) {
+    StringBuilder text = new StringBuilder();
+    lines.stream()
+        .filter(line -> line.support() == Support.SAME)
+        .collect(
+            Collectors.groupingBy(
+                line -> CommandFacts.isValkeyOnly(line.name()) ? "Valkey" : "Redis",
+                TreeMap::new,
+                Collectors.toList()))
+        .forEach((server, same) -> text.append("\n**As " + server + ":** " + names(same) + ".\n"));
+    return text.toString();
+  }
+
+  /**
+   * Returns a table with one row for each note, the unsupported commands last.
+   *
+   * @param linkByText links to the notes of earlier groups; receives those of this group
+   */
+  private static String differences(
+      String group, List<Line> lines, Map<String, String> linkByText) {
+    StringBuilder rows = new StringBuilder();
+    lines.stream()
+        .filter(line -> line.support() != Support.SAME)
+        .sorted(Comparator.comparing(Line::support))
+        .collect(Collectors.groupingBy(Line::text, LinkedHashMap::new, Collectors.toList()))
+        .forEach((text, same) -> {
+          Line first = same.getFirst();
+          String link =
+              linkByText.putIfAbsent(text, "as [" + shown(first.name()) + "](#" + group + ")");
+          String cell = link == null || first.support() == Support.ERROR ? text : link;
+          rows.append("| " + names(same) + " | " + cell.replace("|", "\\|") + " |\n");
+        });
+    return rows.isEmpty() ? "" : "\n| Command | Difference |\n|---|---|\n" + rows;
+  }
+
+  private static String names(List<Line> lines) {
+    return lines.stream().map(line -> shown(line.name())).collect(Collectors.joining(", "));
+  }
+
+  static String shown(String name) {
+    return name.toUpperCase(Locale.ROOT).replace('|', ' ');
   }
 
   private static long count(

@@ -12,9 +12,11 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Collections;
 import java.util.List;
-import java.util.Locale;
 import java.util.Set;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -42,16 +44,22 @@ final class CommandsPageTest {
   }
 
   @Test
-  void everyCommandHasOneRow() throws IOException {
-    String page = page();
+  void everyCommandIsListedOnce() throws IOException {
+    List<String> listed =
+        Pattern.compile("(?m)^(?:\\*\\*As \\w+:\\*\\* (.*)\\.$|\\| ([^|]*) \\|)")
+            .matcher(page())
+            .results()
+            .map(found -> found.group(1) == null ? found.group(2) : found.group(1))
+            .flatMap(names -> Stream.of(names.split(", ", -1)))
+            .toList();
     Set<String> names = CommandFacts.all().keySet();
     for (String name : names) {
-      String row = "\n| " + name.toUpperCase(Locale.ROOT).replace('|', ' ') + " | ";
       boolean isContainer = names.stream().anyMatch(each -> each.startsWith(name + "|"));
-      int rows = page.split(java.util.regex.Pattern.quote(row), -1).length - 1;
-      assertThat(rows).as(name).isEqualTo(isContainer && !name.equals("command") ? 0 : 1);
+      assertThat(Collections.frequency(listed, CommandsPage.shown(name)))
+          .as(name)
+          .isEqualTo(isContainer && !name.equals("command") ? 0 : 1);
     }
-    assertThat(page).contains("\n| HEXPIRE | ");
+    assertThat(listed).contains("HEXPIRE");
   }
 
   @Test
