@@ -117,6 +117,13 @@ final class ConfigParametersTest {
   }
 
   @Test
+  void referencePageNamesEveryParameter() {
+    String markdown = new ParametersPage(node.context).markdown();
+    assertThat(ConfigParameters.withoutNode().names())
+        .allSatisfy(name -> assertThat(markdown).containsPattern("\n\\| [^|]*`" + name + "`"));
+  }
+
+  @Test
   void referencePageIsUpToDate() throws IOException {
     Path page = Path.of("..", "docs", "reference", "parameters.md");
     String markdown = new ParametersPage(node.context).markdown();

@@ -6,6 +6,8 @@ import io.flotilla.node.session.SessionContext;
 import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.settings.ClusterSetting;
 import io.flotilla.statemachine.settings.ClusterSettings;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -13,17 +15,26 @@ import java.util.Objects;
 /** Generates docs/reference/parameters.md. */
 final class ParametersPage {
   private static final Map<String, String> NOTES =
-      Map.of(
-          "databases", "`16` at the plain port.",
-          "cluster-enabled", "`no` at the plain port.",
-          "port", "The port of the client's connection.",
-          "requirepass", "See [Security](../security.md#set-a-password).",
-          "client-output-buffer-limit",
-              "The `slave` class has no effect: replicas are not clients.",
-          "client-query-buffer-limit", "Limits one argument, and the buffered part of a pipeline.",
-          "latency-tracking", "`no` only hides the percentiles in INFO.",
-          "tcp-keepalive", "Applies to new connections.",
-          "proto-max-bulk-len", "Depends on `write.max-command-mebibytes` and the heap size.");
+      Map.ofEntries(
+          Map.entry("appendonly", "Durability cannot be turned off."),
+          Map.entry("appendfsync", "Durability cannot be turned off."),
+          Map.entry("databases", "`16` at the plain port."),
+          Map.entry("cluster-enabled", "`no` at the plain port."),
+          Map.entry("port", "The port of the client's connection."),
+          Map.entry("requirepass", "See [Security](../security.md#set-a-password)."),
+          Map.entry(
+              "client-output-buffer-limit",
+              "The `slave` class has no effect: replicas are not clients."),
+          Map.entry(
+              "client-query-buffer-limit",
+              "Limits one argument, and the buffered part of a pipeline."),
+          Map.entry(
+              "flotilla-replica-reads",
+              "With `linearizable`, a replica contacts its leader before it reads."),
+          Map.entry("latency-tracking", "`no` only hides the percentiles in INFO."),
+          Map.entry("tcp-keepalive", "Applies to new connections."),
+          Map.entry(
+              "proto-max-bulk-len", "Depends on `write.max-command-mebibytes` and the heap size."));
 
   /** Parameters whose values depend on the node. */
   private static final List<String> WITHOUT_DEFAULT =
@@ -40,15 +51,15 @@ final class ParametersPage {
     return """
     # CONFIG parameters
 
-    Generated from `io.flotilla.node.commands.ConfigParameters`; a test keeps it up to date.
-
     These are the parameters of CONFIG GET and CONFIG SET, which include all those of Redis 8.8. They have the same meaning as in Redis
-    unless noted. The settings in a node's file are listed under [Node configuration](config.md).
+    or Valkey unless noted, and names joined by "or" are aliases. The settings in a node's file are listed under
+    [Node configuration](config.md). A test generates this page from `ConfigParameters`.
 
     ## Cluster-wide
 
     A change applies to all nodes and survives restarts. Except for `requirepass`, `flotilla config` can also show, set and reset them.
-    [Scaling](../scaling.md#automatic-repair-and-balancing) explains the `flotilla-` parameters.
+    [Scaling](../scaling.md#automatic-repair-and-balancing) and [Plain clients](../plain-clients.md#growing-past-one-shard) explain the
+    `flotilla-` parameters.
 
     %s
     ## Per node
@@ -72,14 +83,38 @@ final class ParametersPage {
             table(Scope.CLUSTER), table(Scope.NODE), table(Scope.READ_ONLY), table(Scope.IGNORED));
   }
 
+  /** Parameters share a row if they have the same note, or no note and the same first word. */
   private String table(Scope scope) {
-    StringBuilder table = new StringBuilder("| Parameter | Default | Notes |\n|---|---|---|\n");
+    Map<String, List<String>> rows = new LinkedHashMap<>();
     for (String name : parameters.names()) {
-      if (parameters.scope(name) == scope) {
-        table.append("| `%s` | %s | %s |\n".formatted(name, defaultOf(name), notes(name)));
+      if (parameters.scope(name) == scope && mainName(name).equals(name)) {
+        String group = notes(name).isEmpty() ? name.split("-", 2)[0] : notes(name);
+        rows.computeIfAbsent(group, any -> new ArrayList<>()).add(name);
       }
     }
+    StringBuilder table = new StringBuilder("| Parameter (default) | Notes |\n|---|---|\n");
+    for (List<String> row : rows.values()) {
+      List<String> cells = row.stream().map(name -> namesOf(name) + defaultOf(name)).toList();
+      String note = notes(row.getFirst());
+      table.append(
+          "| " + String.join(", ", cells) + (note.isEmpty() ? " | |\n" : " | " + note + " |\n"));
+    }
     return table.toString();
+  }
+
+  private String mainName(String name) {
+    return Objects.requireNonNullElse(parameters.sharedName(name), parameters.mainName(name));
+  }
+
+  /** Returns the name with its aliases. */
+  private String namesOf(String name) {
+    StringBuilder names = new StringBuilder("`" + name + "`");
+    for (String alias : parameters.names()) {
+      if (!alias.equals(name) && mainName(alias).equals(name)) {
+        names.append(" or `").append(alias).append('`');
+      }
+    }
+    return names.toString();
   }
 
   private String defaultOf(String name) {
@@ -91,21 +126,19 @@ final class ParametersPage {
         setting == null
             ? parameters.value(context, name)
             : setting.defaultValue(FeatureLevel.NEWEST);
-    return value.isEmpty() ? "empty" : "`" + value + "`";
+    return value.isEmpty() ? " (empty)" : " (`" + value + "`)";
   }
 
   private String notes(String name) {
-    String shared =
-        Objects.requireNonNullElse(parameters.sharedName(name), parameters.mainName(name));
     ClusterSetting<?> declared = ClusterSettings.find(name);
     RedisParameters.ReadOnly readOnly = RedisParameters.READ_ONLY.get(name);
     String reason = readOnly == null ? IgnoredParameters.reason(name) : readOnly.reason();
     ConfigKey<?> setting = ParameterAdvice.nodeSetting(name);
-    return ((shared.equals(name) ? "" : "Alias of `" + shared + "`. ")
-            + (reason == null ? "" : reason.replaceAll("[a-z]+[-.][-a-z.*]*[a-z*]", "`$0`") + ".")
+    return ((reason == null ? "" : reason.replaceAll("[a-z]+[-.][-a-z.*]*[a-z*]", "`$0`") + ".")
             + (declared == null ? "" : Objects.requireNonNullElse(declared.description(), ""))
             + NOTES.getOrDefault(name, "")
             + (setting == null ? "" : " Node setting: `" + setting + "`."))
+        .replace("It tunes", "Each tunes")
         .strip();
   }
 }

@@ -115,8 +115,7 @@ public final class ClusterSettings {
 
   private static final ClusterSetting<String> REDIS_VERSION =
       add("reported-redis-version", ClusterSettings::versionOrAuto, text -> text, "auto")
-          .describedAs(
-              "The Redis version that clients and scripts see from feature level 3 on, or auto.");
+          .describedAs("The Redis version that clients and scripts see, or auto.");
   public static final ClusterSetting<Boolean> PROTECTED_MODE =
       flag("protected-mode").inNewClusters("yes");
   public static final ClusterSetting<Boolean> PLAIN_SPLIT =
