@@ -95,7 +95,7 @@ public final class ConfigKeys {
               "listen.client",
               "127.0.0.1:6379",
               "Listen address for Redis clients.",
-              "Redis's standard port. Bound to loopback because no password is set by default."));
+              "Bound to loopback because no password is set by default."));
 
   public static final ConfigKey<List<HostPort>> LISTEN_PLAIN =
       key(
@@ -111,7 +111,7 @@ public final class ConfigKeys {
               "listen.sentinel",
               "Listen address for clients that ask Redis Sentinel for their server. It names a"
                   + " node's plain port as the master, and requires `listen.plain`.",
-              "Off by default. Sentinel's standard port, 26379, is the default of `listen.peer`,"
+              "Sentinel's standard port, 26379, is the default of `listen.peer`,"
                   + " so the examples use 26380."));
 
   public static final ConfigKey<List<HostPort>> LISTEN_REPLICA =
@@ -244,8 +244,8 @@ public final class ConfigKeys {
               "client.protected-mode",
               true,
               "Whether a node without a password rejects clients from other hosts, like"
-                  + " Redis's protected mode. Clusters formed by a version without protected mode"
-                  + " only log a warning until you run `flotilla config set protected-mode yes`.",
+                  + " Redis's protected mode. The cluster's `protected-mode` parameter must"
+                  + " also be `yes`.",
               "Without it, an accidentally exposed port lets anyone read and write data and"
                   + " stop the node."));
 
@@ -276,8 +276,7 @@ public final class ConfigKeys {
                   + " peer ports. `auto` requires proof if a token is configured and the cluster is"
                   + " at feature level 2 or higher. `accepted` makes proof optional, and `required`"
                   + " always demands it.",
-              "Feature level 1 versions send no proof, and run alongside newer versions until"
-                  + " the upgrade is finalized."));
+              "Level 1 versions send no proof."));
 
   // TLS
 
@@ -376,8 +375,7 @@ public final class ConfigKeys {
               64,
               "Number of threads that read and write client sockets. 0 means one per two"
                   + " CPUs, and at least one.",
-              "In measurements on two cores, a second thread was slower because it split"
-                  + " reads into smaller batches."));
+              "On two cores, a second thread is slower because it splits reads into smaller batches."));
 
   public static final ConfigKey<Integer> CLIENT_LEADER_WAIT_MILLIS =
       key(
@@ -485,12 +483,9 @@ public final class ConfigKeys {
               "Maximum size of a value in a write, and approximately of a whole command or"
                   + " transaction, in MiB. Larger commands, and those above one eighth of the heap"
                   + " or 64 MiB, whichever is larger, are rejected without being executed."
-                  + " In a cluster formed at feature level 1,"
-                  + " this setting also determines the maximum log entry size (8 MiB if unset, at"
-                  + " most 60 MiB): do not lower or remove it there while the logs contain larger"
-                  + " entries.",
-              "Equivalent to Redis's `proto-max-bulk-len`. From feature level 2, commands"
-                  + " above 1 MiB are replicated in chunks."));
+                  + " Read docs/upgrading.md before you lower or remove it in a cluster formed at"
+                  + " feature level 1.",
+              "Equivalent to Redis's `proto-max-bulk-len`. Commands above 1 MiB are replicated in chunks."));
 
   public static final ConfigKey<Integer> READ_DEADLINE_MILLIS =
       key(
@@ -512,8 +507,8 @@ public final class ConfigKeys {
               100_000,
               "How long a batch waits for more commands while several connections are active."
                   + " A single active connection never waits.",
-              "A log entry costs about 3 ms of CPU across three nodes regardless of how full"
-                  + " it is, so fewer, larger entries are more efficient."));
+              "A log entry has a fixed CPU cost on every replica, so fewer, larger entries are"
+                  + " more efficient."));
 
   public static final ConfigKey<OptionalInt> WRITE_MAX_IN_FLIGHT_ENTRIES =
       key(
@@ -533,7 +528,8 @@ public final class ConfigKeys {
               "raft.transport",
               RaftTransport.LINKS,
               "Transport for Raft messages. Must be the same on all nodes. `grpc` does not"
-                  + " support scaling, automatic rebuilds, `tls.nodes` or `unsafe-recover`.",
+                  + " support scaling, automatic rebuilds, `tls.nodes`, `unsafe-recover` or"
+                  + " changing a Raft address.",
               "`links` is Flotilla's own transport and causes fewer context switches; `grpc`"
                   + " is the Ratis default."));
 
@@ -546,8 +542,7 @@ public final class ConfigKeys {
               60_000,
               "Minimum election timeout: how long a follower waits without contact from the"
                   + " leader before starting an election.",
-              "With lower values, pauses on a busy host trigger needless elections (observed"
-                  + " at 150 to 300 ms during a compile)."));
+              "At 300 ms or less, pauses on a busy host trigger needless elections."));
 
   public static final ConfigKey<Integer> RAFT_ELECTION_MAX_MILLIS =
       key(
