@@ -1,52 +1,30 @@
 package io.flotilla.cli;
 
-import com.google.protobuf.Descriptors.Descriptor;
-import com.google.protobuf.Descriptors.EnumValueDescriptor;
-import com.google.protobuf.Descriptors.FieldDescriptor;
 import io.flotilla.cli.client.ExitCode;
-import io.flotilla.proto.admin.BackupReport;
-import io.flotilla.proto.admin.ClusterStatus;
-import io.flotilla.proto.admin.DrainResponse;
-import io.flotilla.proto.admin.FinalizeUpgradeResponse;
-import io.flotilla.proto.admin.GetConfigResponse;
-import io.flotilla.proto.admin.Identity;
-import io.flotilla.proto.admin.ImportReport;
-import io.flotilla.proto.admin.InitResponse;
-import io.flotilla.proto.admin.ListNodesResponse;
-import io.flotilla.proto.admin.ListOperationsResponse;
-import io.flotilla.proto.admin.ListShardsResponse;
-import io.flotilla.proto.admin.ListSlotsResponse;
-import io.flotilla.proto.admin.OperationStatus;
-import io.flotilla.proto.admin.ReplaceNodeProgress;
-import io.flotilla.proto.admin.ResetConfigResponse;
-import io.flotilla.proto.admin.SetConfigResponse;
-import io.flotilla.proto.admin.StopResponse;
-import io.flotilla.proto.admin.TakeSnapshotResponse;
-import io.flotilla.proto.admin.TransferLeaderResponse;
-import io.flotilla.proto.admin.UpgradeStatus;
-import io.flotilla.proto.admin.VerifyResponse;
-import io.flotilla.proto.json.JsonMapping;
-import java.util.ArrayDeque;
 import java.util.ArrayList;
-import java.util.Deque;
+import java.util.Comparator;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
-import java.util.LinkedHashSet;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.Predicate;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import picocli.CommandLine;
 import picocli.CommandLine.Help;
+import picocli.CommandLine.Model.ArgSpec;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Model.OptionSpec;
 
 /**
- * Generates the CLI reference page from the commands and protobuf messages. A test checks that
+ * Generates the CLI reference page from the commands' help texts. A test checks that
  * docs/reference/cli.md matches it.
  */
 final class CliReference {
-  private static final int WIDTH = 100;
+  private static final String CONNECTION = "connection";
+  private static final String OUTPUT = "output";
+  private static final String HELP = "mixinStandardHelpOptions";
 
   private static final String VALUES =
       """
@@ -55,7 +33,7 @@ final class CliReference {
 
       Options, `flotilla config set` and node settings accept these forms. CONFIG SET accepts only Redis's.
 
-      | kind | examples | notes |
+      | Kind | Examples | Notes |
       |---|---|---|
       | Duration | `500ms`, `1.5s`, `1h 30m`, `2 days` | In an option, a bare number means seconds. |
       | Size | `512 MB`, `1.5GiB`, `2Gi` | As in Redis, `1k` is 1000 bytes and `1kb` is 1024. |
@@ -66,202 +44,212 @@ final class CliReference {
       | Source | `host:6379`, `valkey://host/3?timeout=5` | `/3` means `--database 3`; `/0` and client tuning options are ignored. |
       """;
 
-  /** Options that many commands get from a picocli mixin. The page lists them once. */
-  private enum SharedOptions {
-    CONNECTION("connection", "Connection options"),
-    OUTPUT("output", "Output options"),
-    HELP("mixinStandardHelpOptions", "Help options");
+  /** Commands whose help repeats a part of the table of exit codes. */
+  private static final Set<String> REPEAT_EXIT_CODES =
+      Set.of("status", "verify", "import", "restore");
 
-    /** The name of the {@code @Mixin} field, or picocli's name for its own mixin. */
-    private final String mixin;
+  private final StringBuilder page = new StringBuilder();
+  private final CommandSpec root;
+  private final List<CommandSpec> commands;
 
-    private final String title;
+  /** The first command with each option, by the option's list item. */
+  private final Map<String, CommandSpec> describedAt = new HashMap<>();
 
-    SharedOptions(String mixin, String title) {
-      this.mixin = mixin;
-      this.title = title;
-    }
-
-    /** Returns these options of the command, or an empty list if it does not have them. */
-    List<OptionSpec> of(CommandSpec command) {
-      CommandSpec options = command.mixins().get(mixin);
-      return options == null ? List.of() : options.options();
-    }
-
-    String link() {
-      String text = title.toLowerCase(Locale.ROOT);
-      return "[" + text + "](#" + text.replace(' ', '-') + ")";
-    }
+  private CliReference(CommandLine root) {
+    this.root = root.getCommandSpec();
+    this.commands =
+        Flotilla.everyCommand(root).stream().skip(1).map(CommandLine::getCommandSpec).toList();
   }
 
-  private CliReference() {}
-
-  private static Map<String, Descriptor> responseTypes() {
-    Map<String, Descriptor> responseTypes = new LinkedHashMap<>();
-    responseTypes.put("status", ClusterStatus.getDescriptor());
-    responseTypes.put("nodes", ListNodesResponse.getDescriptor());
-    responseTypes.put("shards", ListShardsResponse.getDescriptor());
-    responseTypes.put("slots", ListSlotsResponse.getDescriptor());
-    responseTypes.put("verify", VerifyResponse.getDescriptor());
-    responseTypes.put("transfer-leader", TransferLeaderResponse.getDescriptor());
-    responseTypes.put("snapshot", TakeSnapshotResponse.getDescriptor());
-    responseTypes.put("backup", BackupReport.getDescriptor());
-    responseTypes.put("restore", ImportReport.getDescriptor());
-    responseTypes.put("import", ImportReport.getDescriptor());
-    responseTypes.put("config get", GetConfigResponse.getDescriptor());
-    responseTypes.put("config set", SetConfigResponse.getDescriptor());
-    responseTypes.put("config reset", ResetConfigResponse.getDescriptor());
-    responseTypes.put("node show", Identity.getDescriptor());
-    responseTypes.put("node replace", ReplaceNodeProgress.getDescriptor());
-    responseTypes.put("node drain", DrainResponse.getDescriptor());
-    responseTypes.put("node undrain", DrainResponse.getDescriptor());
-    responseTypes.put("node stop", StopResponse.getDescriptor());
-    responseTypes.put("upgrade status", UpgradeStatus.getDescriptor());
-    responseTypes.put("upgrade finalize", FinalizeUpgradeResponse.getDescriptor());
-    List.of(
-            "slots move",
-            "node add",
-            "node remove",
-            "shard add",
-            "shard split",
-            "shard remove",
-            "shard merge",
-            "rebalance")
-        .forEach(command -> responseTypes.put(command, OperationStatus.getDescriptor()));
-    responseTypes.put("operations", ListOperationsResponse.getDescriptor());
-    responseTypes.put("operations cancel", OperationStatus.getDescriptor());
-    responseTypes.put("init", InitResponse.getDescriptor());
-    return responseTypes;
-  }
-
-  /** Returns the page as Markdown. Removes the shared options from the given commands. */
+  /** Returns the page as Markdown. */
   static String markdown(CommandLine root) {
-    StringBuilder page = new StringBuilder();
-    page.append("# CLI reference\n\n");
-    page.append("Generated from the code in `io.flotilla.cli`. A test keeps it up to date.\n\n");
-    page.append("## Exit codes\n\n| code | meaning |\n|---|---|\n");
+    CliReference reference = new CliReference(root);
+    reference.introduction();
+    reference.sharedOptions();
+    reference.page.append(VALUES);
+    reference.exitCodes();
+    reference.page.append(
+        "\n## Commands\n\nEach list starts with the arguments, in their order. Those in brackets are optional.\n");
+    reference.commands.forEach(reference::command);
+    return reference.page + JsonReference.markdown();
+  }
+
+  /** Returns the commands that accept {@code --output json}. */
+  static List<String> commandsWithJson(CommandLine root) {
+    return new CliReference(root)
+        .commands.stream().filter(each -> has(each, OUTPUT)).map(CliReference::name).toList();
+  }
+
+  private void introduction() {
+    page.append(
+        """
+        # CLI reference
+
+        Generated from the code in `io.flotilla.cli`. This page has the [shared options](#shared-options), the forms of [values](#values), the
+        [exit codes](#exit-codes), the [JSON output](#json) and these commands:
+
+        """);
+    page.append(links(commands, each -> root.equals(each.parent()))).append(".\n");
+  }
+
+  private void sharedOptions() {
+    List<CommandSpec> runnable =
+        commands.stream()
+            .filter(each -> each.subcommands().isEmpty() || has(each, OUTPUT))
+            .toList();
+    page.append(
+        """
+
+        ## Shared options
+
+        Connection and output options may come before or after the command's name. `-h` or `--help` shows a command's help, and `-V` or
+        `--version` the version.
+        """);
+    sharedGroup("Connection options", CONNECTION, runnable);
+    sharedGroup("Output options", OUTPUT, runnable);
+  }
+
+  private void sharedGroup(String title, String mixin, List<CommandSpec> runnable) {
+    page.append("\n### ").append(title).append("\n\nEvery command accepts these, except ");
+    page.append(links(runnable, each -> !has(each, mixin))).append(".\n\n");
+    CommandSpec example = runnable.stream().filter(c -> has(c, mixin)).findFirst().orElseThrow();
+    sorted(optionsOf(example, mixin).stream())
+        .forEach(option -> page.append(item(example, option)));
+  }
+
+  private void exitCodes() {
+    page.append("\n## Exit codes\n\n| Code | Meaning | Action |\n|---|---|---|\n");
     for (ExitCode code : ExitCode.values()) {
-      page.append("| ").append(code.number()).append(" | ").append(code.meaning()).append(" |\n");
+      String action = action(code);
+      page.append("| " + code.number() + " | " + prose(code.meaning()) + " |");
+      page.append(action.isEmpty() ? "" : " " + action).append(" |\n");
     }
-    root.setUsageHelpWidth(WIDTH);
-    List<CommandSpec> commands =
-        Flotilla.everyCommand(root).stream().map(CommandLine::getCommandSpec).toList();
-    sharedOptions(page, commands);
-    page.append("\n## Commands\n");
-    commands.forEach(command -> command(page, command));
-    aliases(page, commands);
-    page.append("\n## JSON\n\n");
     page.append(
-        "With `--output json`, a command prints one JSON document: the admin API's response,");
-    page.append(" with the field names that `admin.proto` defines and documents.\n");
-    page.append("Every field is always present. Released field names never change meaning.");
-    page.append(" `node replace` prints one document per line, one for each state it reaches.\n");
-    page.append(
-        "`up` and `down` act on the local host and have their own documents, listed below.\n");
-    page.append(
-        "A failure prints an object to standard error with `error` (a stable code),"
-            + " `message` and");
-    page.append(" `exit_code`.\n\n| command | document |\n|---|---|\n");
-    Map<String, Descriptor> responseTypes = responseTypes();
-    responseTypes.forEach((command, message) ->
-        page.append("| `").append(command).append("` | ").append(message.getName()).append(" |\n"));
-    page.append("| `up` | `directory`, `shards`, `replicas`, `took_millis`, `nodes`: a list of");
-    page.append(" `name`, `pid`, `running`, `started`, `client`, `admin`, `http`, `log` |\n");
-    page.append("| `down` | `directory`, `nodes`: a list of `name`, `pid`, `state`");
-    page.append(" (stopped, not-running, killed or running) |\n");
-    messages(page, responseTypes);
-    return page.toString();
+        "\nThe node process has [its own exit codes](../troubleshooting.md#a-node-exits).\n");
   }
 
-  private static void sharedOptions(StringBuilder page, List<CommandSpec> commands) {
-    page.append(VALUES);
-    page.append("\n## Shared options\n\n");
-    page.append("Every command except `help` accepts the help options.");
-    page.append(" Each command's section names the other groups that it accepts.\n");
-    page.append("Connection and output options may come before or after the command's name.\n");
-    for (SharedOptions shared : SharedOptions.values()) {
-      CommandSpec example =
-          commands.stream().filter(c -> !shared.of(c).isEmpty()).findFirst().orElseThrow();
-      Help help = new Help(example, Help.defaultColorScheme(Help.Ansi.OFF));
-      section(page, shared.title, help.optionListExcludingGroups(shared.of(example)));
-    }
-  }
-
-  private static void command(StringBuilder page, CommandSpec command) {
-    List<String> links = new ArrayList<>();
-    for (SharedOptions shared : SharedOptions.values()) {
-      List<OptionSpec> options = shared.of(command);
-      options.forEach(command::remove);
-      if (!options.isEmpty() && shared != SharedOptions.HELP) {
-        links.add(shared.link());
-      }
-    }
-    section(page, command.qualifiedName(), command.commandLine().getUsageMessage(Help.Ansi.OFF));
-    if (!links.isEmpty()) {
-      page.append("\nAlso accepts the ").append(String.join(" and the ", links)).append(".\n");
-    }
-  }
-
-  private static void section(StringBuilder page, String title, String helpText) {
-    page.append("\n### ").append(title).append("\n\n```\n");
-    page.append(helpText.lines().map(String::stripTrailing).collect(Collectors.joining("\n")));
-    page.append("\n```\n");
-  }
-
-  /** Lists the hidden options. Each is an alias, and its description names the current option. */
-  private static void aliases(StringBuilder page, List<CommandSpec> commands) {
-    page.append("\n## Aliases\n\nThese earlier option names still work, but help omits them.\n\n");
-    page.append("| command | option | meaning |\n|---|---|---|\n");
-    for (CommandSpec command : commands) {
-      for (OptionSpec option : command.options()) {
-        if (option.hidden()) {
-          page.append("| `")
-              .append(command.qualifiedName())
-              .append("` | `")
-              .append(option.longestName())
-              .append("` | ")
-              .append(String.join(" ", option.description()))
-              .append(" |\n");
-        }
-      }
-    }
-  }
-
-  private static void messages(StringBuilder page, Map<String, Descriptor> responseTypes) {
-    Set<Descriptor> seen = new LinkedHashSet<>(responseTypes.values());
-    Deque<Descriptor> pending = new ArrayDeque<>(seen);
-    while (!pending.isEmpty()) {
-      Descriptor message = pending.removeFirst();
-      page.append("\n### ").append(message.getName()).append("\n\n| field | value |\n|---|---|\n");
-      for (FieldDescriptor field : message.getFields()) {
-        page.append("| `")
-            .append(field.getName())
-            .append("` | ")
-            .append(field.isRepeated() ? "list of " : "")
-            .append(type(field))
-            .append(" |\n");
-        if (field.getJavaType() == FieldDescriptor.JavaType.MESSAGE
-            && seen.add(field.getMessageType())) {
-          pending.addLast(field.getMessageType());
-        }
-      }
-    }
-  }
-
-  private static String type(FieldDescriptor field) {
-    return switch (field.getJavaType()) {
-      case MESSAGE -> field.getMessageType().getName() + (field.isRepeated() ? "" : " or null");
-      case ENUM ->
-          field.getEnumType().getValues().stream()
-              .map(CliReference::enumName)
-              .collect(Collectors.joining(" "));
-      case BOOLEAN -> "true or false";
-      case INT, LONG, FLOAT, DOUBLE -> "number";
-      case STRING, BYTE_STRING -> "text";
+  private static String action(ExitCode code) {
+    return switch (code) {
+      case OK, REFUSED, USAGE, UNREACHABLE, LOCAL_FAILURE, ITEMS_SKIPPED, BAD_FILE -> "";
+      case UNKNOWN_OUTCOME -> "Run `status` and `shards`.";
+      case DIVERGED ->
+          "After `verify`, stop writing and keep every data directory; see"
+              + " [Replicas diverge](../troubleshooting.md#replicas-diverge).";
+      case INCOMPLETE -> "Run `status`.";
+      case DEGRADED ->
+          "Fix the problems that it lists: start or replace a node, open its ports, or add memory"
+              + " or disk space.";
+      case DOWN -> "As for 7, immediately.";
+      case PARTIALLY_APPLIED -> "Fix the cause, then resume or repeat the command.";
     };
   }
 
-  private static String enumName(EnumValueDescriptor value) {
-    return "`" + JsonMapping.enumName(value) + "`";
+  private void command(CommandSpec command) {
+    page.append(root.equals(command.parent()) ? "\n### " : "\n#### ");
+    page.append(command.qualifiedName()).append('\n');
+    List<String> description = new ArrayList<>(List.of(command.usageMessage().header()));
+    description.addAll(List.of(command.usageMessage().description()));
+    description.removeIf(
+        line -> line.startsWith("Exits with") && REPEAT_EXIT_CODES.contains(name(command)));
+    description.forEach(line -> page.append('\n').append(prose(line)).append('\n'));
+    String arguments = positionals(command) + options(command);
+    page.append(arguments.isEmpty() ? "" : "\n").append(arguments);
+  }
+
+  private static String positionals(CommandSpec command) {
+    return command.positionalParameters().stream()
+        .map(each -> item(command, each))
+        .collect(Collectors.joining());
+  }
+
+  /** An option that an earlier command has too gets a link instead of its description. */
+  private String options(CommandSpec command) {
+    List<OptionSpec> shared =
+        Stream.of(CONNECTION, OUTPUT, HELP).flatMap(m -> optionsOf(command, m).stream()).toList();
+    StringBuilder list = new StringBuilder();
+    Map<CommandSpec, List<String>> repeated = new LinkedHashMap<>();
+    for (OptionSpec option :
+        sorted(command.options().stream().filter(o -> !shared.contains(o) && !o.usageHelp()))) {
+      String item = item(command, option);
+      CommandSpec first = describedAt.putIfAbsent(item, command);
+      if (first == null) {
+        list.append(item);
+      } else {
+        repeated.computeIfAbsent(first, any -> new ArrayList<>()).add(code(option.longestName()));
+      }
+    }
+    repeated.forEach((first, names) ->
+        list.append("- " + String.join(", ", names) + ": As for " + link(first) + ".\n"));
+    return list.toString();
+  }
+
+  private static List<OptionSpec> sorted(Stream<OptionSpec> options) {
+    return options.sorted(Comparator.comparing(OptionSpec::longestName)).toList();
+  }
+
+  private static String item(CommandSpec command, ArgSpec argument) {
+    String label =
+        new Help(command, Help.defaultColorScheme(Help.Ansi.OFF))
+            .createDefaultParamLabelRenderer()
+            .renderParameterLabel(argument, Help.Ansi.OFF, List.of())
+            .toString();
+    String description = prose(String.join(" ", argument.description()));
+    if (!(argument instanceof OptionSpec option)) {
+      return "- " + code(label) + ": " + description + "\n";
+    }
+    String shortName = option.names().length > 1 ? code(option.shortestName()) + ", " : "";
+    String required = option.required() ? " (required)" : "";
+    return "- "
+        + shortName
+        + code(option.longestName() + label)
+        + required
+        + ": "
+        + description
+        + "\n";
+  }
+
+  /**
+   * Converts a help text to Markdown: options and variables become code, and pages become links.
+   */
+  private static String prose(String help) {
+    // The odd parts are already code.
+    String[] parts = help.replace("%n", " ").strip().split("`", -1);
+    for (int i = 0; i < parts.length; i += 2) {
+      parts[i] =
+          parts[i]
+              .replaceAll(
+                  "(?:--[a-z][-a-z]*(?: URL| last| skip)?|FLOTILLA_\\w+|source <\\(.*\\))", "`$0`")
+              .replace("` `", " ")
+              .replace("docs/reference/config.md", "[Node configuration](config.md)");
+    }
+    return String.join("`", parts).replaceAll(" +", " ");
+  }
+
+  private static List<OptionSpec> optionsOf(CommandSpec command, String mixin) {
+    CommandSpec options = command.mixins().get(mixin);
+    return options == null ? List.of() : options.options();
+  }
+
+  private static boolean has(CommandSpec command, String mixin) {
+    return command.mixins().containsKey(mixin);
+  }
+
+  private static String links(List<CommandSpec> commands, Predicate<CommandSpec> filter) {
+    return commands.stream()
+        .filter(filter)
+        .map(CliReference::link)
+        .collect(Collectors.joining(", "));
+  }
+
+  private static String link(CommandSpec command) {
+    return "[" + code(name(command)) + "](#" + command.qualifiedName("-") + ")";
+  }
+
+  private static String name(CommandSpec command) {
+    return command.qualifiedName().substring("flotilla ".length());
+  }
+
+  private static String code(String text) {
+    return "`" + text + "`";
   }
 }

@@ -9,6 +9,9 @@ import java.io.StringWriter;
 import java.nio.file.Path;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
+import picocli.CommandLine;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Model.OptionSpec;
 
 /** Checks that the CLI reference page matches the commands. */
 final class CliReferenceTest {
@@ -18,22 +21,46 @@ final class CliReferenceTest {
   }
 
   @Test
-  void sharedOptionsAreListedOnce() {
+  void sharedOptionsAreDescribedOnce() {
     assertThat(page())
         .containsOnlyOnce("FLOTILLA_CACERT")
         .containsOnlyOnce("--color=")
-        .containsOnlyOnce("-V, --version")
-        .contains("Also accepts the [connection options](#connection-options) and the [output");
+        .containsOnlyOnce("--by=WHAT");
   }
 
   @Test
-  void aliasesAreListed() {
-    assertThat(page())
-        .contains("| `flotilla import` | `--leave-out` | Alias of `--skip-invalid`. |")
-        .contains("| `flotilla restore` | `--deadlines` | Alias of `--ttl`. |");
+  void everyOptionIsInItsCommandsSectionOrShared() {
+    String page = page();
+    for (CommandLine command : Flotilla.everyCommand(root())) {
+      CommandSpec spec = command.getCommandSpec();
+      String shared = section(page, "## Shared options", "\n## ");
+      String own = spec.parent() == null ? "" : section(page, "# " + spec.qualifiedName(), "\n#");
+      for (OptionSpec option : spec.options()) {
+        assertThat(shared + own)
+            .as(spec.qualifiedName())
+            .containsPattern("`" + option.longestName() + "[`=]");
+      }
+    }
+  }
+
+  @Test
+  void everyJsonDocumentIsListed() {
+    assertThat(CliReference.commandsWithJson(root()))
+        .isNotEmpty()
+        .allSatisfy(command ->
+            assertThat(JsonReference.markdown()).containsPattern("\n\\| [^|]*`" + command + "`"));
+  }
+
+  private static String section(String page, String heading, String end) {
+    int start = page.indexOf(heading + "\n") + heading.length();
+    return page.substring(start, page.indexOf(end, start));
   }
 
   private static String page() {
+    return CliReference.markdown(root());
+  }
+
+  private static CommandLine root() {
     CliContext context =
         new CliContext(
             new PrintWriter(new StringWriter()),
@@ -44,6 +71,6 @@ final class CliReferenceTest {
             endpoint -> {
               throw new AssertionError("generating the page must not connect to a node");
             });
-    return CliReference.markdown(Flotilla.commandLine(context));
+    return Flotilla.commandLine(context);
   }
 }

@@ -8,7 +8,7 @@ import java.util.stream.Stream;
  * Process exit codes, one for each outcome that a script may need to distinguish.
  *
  * <p>Released numbers never change meaning. The lists in {@code flotilla --help} and in
- * docs/reference/cli.md are generated from this enum; docs/operations.md is maintained by hand.
+ * docs/reference/cli.md are generated from this enum.
  */
 public enum ExitCode {
   OK(0, "Success"),
@@ -35,7 +35,7 @@ public enum ExitCode {
       10, "import, restore, follow: completed, but some data could not be loaded; see the report"),
   PARTIALLY_APPLIED(
       11,
-      "import, restore, follow, slots move, restart: stopped partway; completed work is kept."
+      "import, restore, follow, restart, up, any operation: stopped partway; completed work is kept."
           + " Continue an import or restore with --resume"),
   BAD_FILE(
       12,
