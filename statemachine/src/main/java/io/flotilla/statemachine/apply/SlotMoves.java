@@ -9,6 +9,7 @@ import io.flotilla.statemachine.bytes.ByteSource;
 import io.flotilla.statemachine.bytes.SlotSet;
 import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.command.Coverage;
+import io.flotilla.statemachine.command.DatabaseKey;
 import io.flotilla.statemachine.command.Scope;
 import io.flotilla.statemachine.datatypes.EncodingLimits;
 import io.flotilla.statemachine.keyspace.Databases;
@@ -250,12 +251,19 @@ public final class SlotMoves {
   }
 
   void evicted(int database, byte[] key) {
-    called(
-        new Scope(database, Scope.Mode.PLAIN),
-        state.replicatedTimeMillis,
-        0,
-        new byte[][] {Ascii.bytes("DEL"), key},
-        Reply.ONE);
+    calledNow(database, Ascii.bytes("DEL"), key);
+  }
+
+  /**
+   * Makes the destination expire a key and its fields as of now, because the key's next write has
+   * an earlier time. RENAMENX to the same name looks up a key of any type, and changes nothing.
+   */
+  void expireAtDestination(DatabaseKey key) {
+    calledNow(key.database(), Ascii.bytes("RENAMENX"), key.key(), key.key());
+  }
+
+  private void calledNow(int database, byte[]... argv) {
+    called(new Scope(database, Scope.Mode.PLAIN), state.replicatedTimeMillis, 0, argv, Reply.ONE);
   }
 
   // ---------------------------------------------------------------- local to one replica

@@ -140,11 +140,7 @@ public final class TransactionParticipant {
       return Refusal.CONFLICT.toReply();
     }
     Databases databases = state.databases();
-    for (DatabaseKey key : lock.keys()) {
-      if (state.transactions.holderOf(key) == null) {
-        databases.at(key.database()).removeIfDue(key.key());
-      }
-    }
+    lock.keys().forEach(key -> removeIfDue(key, lock.id()));
     for (BatchItem.Watched watched : lock.watched()) {
       if (!databases
           .watchTokens()
@@ -164,6 +160,16 @@ public final class TransactionParticipant {
     return new StepResult.Locked(
             holder.timeMillis, overLimit, lock.wholeShard() ? state.ownership.servedCount() : 0)
         .toReply();
+  }
+
+  private void removeIfDue(DatabaseKey key, TransactionId id) {
+    if (state.transactions.holderOf(key) != null) {
+      return;
+    }
+    state.databases().at(key.database()).removeIfDue(key.key());
+    if (moves.isExporting() && state.transactions.holder(id) != null) {
+      moves.expireAtDestination(key); // The effects will have the time of the first LOCK.
+    }
   }
 
   /** A shard without slots may be removed at any time, so it must not become a home. */
