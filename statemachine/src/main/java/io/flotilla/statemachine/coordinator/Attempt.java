@@ -296,6 +296,7 @@ final class Attempt implements AutoCloseable {
       }
     }
     boolean waits = mode == Mode.ORDERED && rounds == 0;
+    boolean wasOverLimit = overLimit;
     rounds++;
     // A large request may need nearly all of its memory for one shard's replies.
     if (waits || shards.hasFullMemory()) {
@@ -305,6 +306,10 @@ final class Attempt implements AutoCloseable {
     }
     if (overLimit && footprint.deniesOom) {
       throw AttemptFailed.rejected(Meter.OUT_OF_MEMORY);
+    }
+    if (overLimit && !wasOverLimit && rounds > 1 && footprint.hasWritingScript) {
+      // A script must know of a full shard when it starts. The next attempt locks that one first.
+      throw new AttemptFailed(new Cause.Conflict());
     }
   }
 
