@@ -40,6 +40,7 @@ public final class Coordinator {
   private final CommandTable table;
   private final Shards shards;
   private final CoordinatedRequest request;
+  private final boolean hasWaited;
 
   /** Grows by the keys that scripts use without declaring them. */
   private final Footprint footprint = new Footprint();
@@ -50,7 +51,9 @@ public final class Coordinator {
   /** What the last attempt of a blocking command waits for if it found nothing. */
   private @Nullable Wait wait;
 
-  private Coordinator(CommandTable table, Shards shards, CoordinatedRequest request) {
+  private Coordinator(
+      CommandTable table, Shards shards, CoordinatedRequest request, boolean hasWaited) {
+    this.hasWaited = hasWaited;
     this.table = table;
     this.shards = shards;
     this.request = request;
@@ -65,8 +68,8 @@ public final class Coordinator {
   /** Runs the request on the calling thread, which it blocks. */
   public static Outcome run(CommandTable table, Shards shards, CoordinatedRequest request) {
     CoordinatedRequest current = request;
-    while (true) {
-      Coordinator coordinator = new Coordinator(table, shards, current);
+    for (boolean hasWaited = false; ; hasWaited = true) {
+      Coordinator coordinator = new Coordinator(table, shards, current, hasWaited);
       Outcome outcome = coordinator.runAttempts();
       Wait wait = coordinator.wait;
       if (outcome instanceof Outcome.Failed) {
@@ -106,7 +109,7 @@ public final class Coordinator {
   private Outcome runAttempt() {
     request.observer().attemptStarted();
     try (Attempt attempt = new Attempt(shards, request, footprint, mode);
-        Execution execution = new Execution(table, shards, request, attempt)) {
+        Execution execution = new Execution(table, shards, request, attempt, hasWaited)) {
       List<Reply> replies = execution.run();
       wait = execution.waitAfter(replies);
       return attempt.commit()

@@ -40,6 +40,9 @@ import org.jspecify.annotations.Nullable;
 final class Execution implements AutoCloseable {
   final Attempt attempt;
 
+  /** Whether it repeats a blocking command. Then only data of the awaited type ends the wait. */
+  final boolean hasWaited;
+
   private final CommandTable table;
   private final Shards shards;
   private final CoordinatedRequest request;
@@ -53,11 +56,17 @@ final class Execution implements AutoCloseable {
   private boolean inScript;
   private Scope scope;
 
-  Execution(CommandTable table, Shards shards, CoordinatedRequest request, Attempt attempt) {
+  Execution(
+      CommandTable table,
+      Shards shards,
+      CoordinatedRequest request,
+      Attempt attempt,
+      boolean hasWaited) {
     this.table = table;
     this.shards = shards;
     this.request = request;
     this.attempt = attempt;
+    this.hasWaited = hasWaited;
     this.seeds = new DeterministicRandom(shards.randomSeed());
     this.sources = new ScriptSources(attempt, this::workspace);
     this.scope = request.items().getFirst().scope();

@@ -227,7 +227,9 @@ final class Rewrites {
     List<Reply> types =
         await(
             call.keys.stream().map(key -> execution.send(call.database, TYPE, key.key())).toList());
-    for (int i = 0; i < types.size(); i++) {
+    boolean staysBlocked =
+        execution.hasWaited && !types.contains(new Reply.Simple(type.toString()));
+    for (int i = 0; i < types.size() && !staysBlocked; i++) {
       if (!types.get(i).equals(NO_TYPE)) {
         return execution.send(call.database, call.restrictedTo(List.of(i), 1));
       }
@@ -244,7 +246,7 @@ final class Rewrites {
     Supplier<Reply> source = send(call, "LINDEX", call.argv[1], Ascii.bytes(fromLeft ? "0" : "-1"));
     Supplier<Reply> destination = send(call, "LLEN", call.argv[2]);
     if (!(source.get() instanceof Reply.Bulk element)) {
-      return source.get() instanceof Reply.Error ? source.get() : ifAbsent;
+      return source.get() instanceof Reply.Error && !execution.hasWaited ? source.get() : ifAbsent;
     }
     if (destination.get() instanceof Reply.Error error) {
       return error;
@@ -299,7 +301,11 @@ final class Rewrites {
                   .toList();
       List<Reply> replies = await(parts);
       wait = positions.isEmpty() ? null : streamWait(call, await(positions));
-      return firstError(replies).orElseGet(() -> merge(replies));
+      Reply found = merge(replies);
+      // As in Redis, only XREADGROUP stops waiting when one of its streams is replaced.
+      boolean staysBlocked =
+          execution.hasWaited && !call.command.writes() && found.equals(Reply.NIL_ARRAY);
+      return staysBlocked ? found : firstError(replies).orElse(found);
     });
   }
 
