@@ -450,6 +450,7 @@ final class TransactionEvaluator {
 
     private WriteContext withCopies(Command command, List<DatabaseKey> keys) {
       Databases copies = scratch();
+      copies.accessStats().settings(state.databases().accessStats().settings());
       boolean ignoresValues = ValueTransfer.ignoresValues(command);
       for (DatabaseKey key : keys) {
         if (exceeded == null && progress.copied.add(key)) {
