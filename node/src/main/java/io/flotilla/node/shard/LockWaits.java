@@ -4,6 +4,7 @@ import io.flotilla.node.consensus.Failure;
 import io.flotilla.node.shard.hooks.ReplyCapacity;
 import io.flotilla.statemachine.apply.LockChecks;
 import io.flotilla.statemachine.apply.LockFootprint;
+import io.flotilla.statemachine.apply.ShardStateMachine;
 import io.flotilla.statemachine.log.BatchItem;
 import io.flotilla.statemachine.transactions.StepCodec;
 import io.flotilla.statemachine.transactions.StepResult.Refusal;
@@ -40,6 +41,13 @@ import org.jspecify.annotations.Nullable;
 final class LockWaits {
   static final Failure TIMED_OUT = new Failure.Overloaded(ShardReplica.LOCK_WAIT_TIMED_OUT);
 
+  /**
+   * A forwarded waiter keeps its sender's floor from rising, which stops all of that node's writes
+   * at the end of the window. After this many later commands its wait ends, and the node sends it
+   * again with a new number.
+   */
+  private static final int MAX_LATER_COMMANDS = ShardStateMachine.SENDER_WINDOW / 2;
+
   private final Backpressure backpressure;
   private final long maxWaitNanos;
   private final NavigableMap<Long, Wait> byTicket = new TreeMap<>();
@@ -47,6 +55,9 @@ final class LockWaits {
 
   /** A connection's next run has another strand, and names the command that it follows. */
   private final Map<CommandId, Wait> byCommand = new HashMap<>();
+
+  /** By sender, the number below which waits end at the next {@link #removeExpired}. */
+  private final Map<Long, Long> minNumbers = new HashMap<>();
 
   /** Includes the keys of all waits. */
   private LockFootprint awaited = new LockFootprint();
@@ -99,10 +110,13 @@ final class LockWaits {
     if (empty) {
       return false;
     }
+    BatchItem.Forwarded item = request.forwarded();
+    if (item != null && item.number() - MAX_LATER_COMMANDS > item.floor()) {
+      minNumbers.merge(item.sender(), item.number() - MAX_LATER_COMMANDS, Math::max);
+    }
     if (follow(request)) {
       return true;
     }
-    BatchItem.Forwarded item = request.forwarded();
     if (request.step != TransactionStep.Kind.LOCK
         || request.lockTicket != 0
         || item == null
@@ -315,14 +329,20 @@ final class LockWaits {
         continue;
       }
       Request first = wait.requests.getFirst();
-      if (nowNanos - first.lockDeadlineNanos >= 0) {
+      if (nowNanos - first.lockDeadlineNanos >= 0 || holdsBackSender(first)) {
         expired.addAll(take(wait));
         remove(wait.ticket);
       } else if (first.withdrawn) {
         changed = true;
       }
     }
+    minNumbers.clear();
     return expired;
+  }
+
+  private boolean holdsBackSender(Request request) {
+    BatchItem.Forwarded item = request.forwarded();
+    return item != null && item.number() < minNumbers.getOrDefault(item.sender(), 0L);
   }
 
   /** Removes everything, and returns the waiting requests. They count toward backpressure again. */

@@ -8,6 +8,7 @@ import io.flotilla.node.shard.hooks.ConnectionListener;
 import io.flotilla.node.shard.hooks.ReplyCapacity;
 import io.flotilla.proto.log.MoveStep;
 import io.flotilla.proto.nodes.MoveStanding;
+import io.flotilla.statemachine.apply.ShardStateMachine;
 import io.flotilla.statemachine.archive.CutFinder;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.HashSlot;
@@ -212,6 +213,25 @@ final class LockWaitsTest {
     commit(id);
     new Client().write("INCR a");
     assertThat(settle()).containsExactly("COMMIT: OK", "INCR a: 1");
+    assertThat(shard.replica.queuedBytes()).isZero();
+  }
+
+  @Test
+  void waitEndsEarlyBeforeItExhaustsTheNumbersOfItsSender() {
+    TransactionId id = lock("a");
+    new Client().forward("old", argv("INCR a"), 0);
+    number += ShardStateMachine.SENDER_WINDOW / 4;
+    new Client().forward("recent", argv("INCR a"), 0);
+    new Client().write("INCR a");
+    settle();
+    assertThat(tick(50 * MILLI)).isEmpty();
+
+    number += ShardStateMachine.SENDER_WINDOW / 4;
+    new Client().forward("unrelated", argv("INCR b"), 0);
+    assertThat(settle()).containsExactly("unrelated: 1");
+    assertThat(tick(50 * MILLI)).containsExactly("old: Overloaded");
+    commit(id);
+    assertThat(settle()).containsExactly("COMMIT: OK", "recent: 1", "INCR a: 2");
     assertThat(shard.replica.queuedBytes()).isZero();
   }
 
