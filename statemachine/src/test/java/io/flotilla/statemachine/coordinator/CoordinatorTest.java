@@ -26,12 +26,15 @@ import io.flotilla.statemachine.transcripts.Notation;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.function.BooleanSupplier;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** Scenarios with the keys b, c and a, which are on the first, second and third shard. */
 final class CoordinatorTest {
@@ -135,6 +138,42 @@ final class CoordinatorTest {
     cluster.deliverAll();
     assertThat(shown(client.reply())).isEqualTo("1 11 1");
     assertThat(run("GET b")).isEqualTo("11");
+  }
+
+  @Test
+  void movingKeyThatExpiresBetweenTheLocksOfScriptStaysExpired() {
+    SimulatedShard source = cluster.ownerOf("b");
+    run("SET {b}hits 50 PX 100");
+    BooleanSupplier move = cluster.beginMove("b", cluster.ownerOf("c"));
+    SimulatedClient client =
+        cluster.start(
+            "EVAL \"redis.call('INCR','{b}hits') return redis.call('EXPIRE','{b}hits',60)\" 2 a b");
+    List.copyOf(cluster.inFlight)
+        .forEach(lock -> cluster.deliver(lock, SimulatedCluster.Fate.DELIVERED));
+    source.nowMillis += 200;
+    cluster.deliverAll();
+    assertThat(shown(client.reply())).isEqualTo("1");
+    assertThat(run("GET {b}hits")).isEqualTo("1");
+
+    assertThat(move.getAsBoolean()).isTrue();
+    assertThat(cluster.ownerOf("b")).isNotEqualTo(source);
+    assertThat(run("GET {b}hits")).isEqualTo("1");
+  }
+
+  @Test
+  void scriptCannotAddUndeclaredKeyToFullShard() {
+    run("SET c old");
+    cluster.ownerOf("c").overLimit = true;
+    assertThat(run("EVAL \"return redis.call('SET','{c}new',1)\" 2 a b")).startsWith("-OOM");
+    assertThat(run("EVAL \"return redis.call('DEL','c','{c}new')\" 2 a b")).isEqualTo("1");
+  }
+
+  @Test
+  void writtenKeyHasTheAccessStatisticsOfThePolicy() {
+    cluster.members.forEach(
+        each -> each.apply(new LogEntry.Settle(0, 1, Map.of("maxmemory-policy", "allkeys-lfu"))));
+    assertThat(exec("MSET a 1 b 2", "OBJECT FREQ a", "OBJECT IDLETIME b"))
+        .startsWith("OK 5 -ERR An LFU maxmemory policy is selected");
   }
 
   @Test
@@ -391,6 +430,35 @@ final class CoordinatorTest {
     cluster.wake();
     cluster.deliverAll();
     assertThat(shown(client.reply())).startsWith("b 1-0 f first");
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "XREAD BLOCK 0 STREAMS a b $ $, XADD a 1 f v, a 1-0 f v",
+    "BLPOP a b 0, RPUSH a job, a job",
+    "BZPOPMIN a b 0, ZADD a 1 job, a job 1",
+    "BLMOVE a b LEFT LEFT 0, RPUSH a job, job"
+  })
+  void keyOfAnotherTypeLeavesClientBlocked(String command, String push, String reply) {
+    SimulatedClient client = block(command);
+    for (String line : List.of(push, "SET a text")) {
+      cluster.ownerOf("a").run(line);
+    }
+    cluster.wake();
+    cluster.deliverAll();
+    assertThat(client.blocked).isTrue();
+
+    run("DEL a");
+    run(push);
+    assertThat(shown(client.reply())).isEqualTo(reply);
+  }
+
+  @Test
+  void servedClientFailsOnKeyOfAnotherType() {
+    SimulatedClient client = block("XREAD BLOCK 0 STREAMS a b $ $");
+    run("SET a text");
+    run("XADD b 1 f v");
+    assertThat(shown(client.reply())).startsWith("-WRONGTYPE");
   }
 
   @Test

@@ -14,6 +14,7 @@ import io.flotilla.statemachine.transcripts.Notation;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
+import java.util.function.BooleanSupplier;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
@@ -21,6 +22,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** A committed write does what its reply said. The keys a and b are on different shards. */
@@ -79,6 +81,26 @@ final class ReplayMatchesEvaluationTest {
         cluster.run(new BatchItem.Single(Notation.arguments("EVAL \"" + script + "\" 2 a b")));
     assertThat(length).isEqualTo(Reply.integer((1 << 23) + 1));
     assertThat(shard.run("STRLEN b")).isEqualTo(length);
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "SADD b, SPOP b 700",
+    "SADD b, SPOP b",
+    "CF.INSERT b CAPACITY 2048 ITEMS, CF.INSERT b ITEMS p q r s t u v w x y z",
+    "TOPK.ADD b, TOPK.INCRBY b x 20 y 20 z 20"
+  })
+  void randomWriteHasOneResultInEvaluationReplayAndSlotMove(String fill, String write) {
+    shard.run(fill.startsWith("TOPK") ? "TOPK.RESERVE b 3 4 2 0.9" : "DEL b");
+    shard.run(fill + IntStream.range(0, 2000).mapToObj(i -> " " + i).collect(Collectors.joining()));
+    BooleanSupplier move = cluster.beginMove("b", cluster.ownerOf("c"));
+
+    Reply replies = cluster.run(transaction("SET a 1", write, "DUMP b"));
+
+    String evaluated = Notation.inline(((Reply.Array) replies).elements().getLast());
+    assertThat(Notation.inline(shard.run("DUMP b"))).isEqualTo(evaluated);
+    assertThat(move.getAsBoolean()).isTrue();
+    assertThat(Notation.inline(cluster.ownerOf("c").run("DUMP b"))).isEqualTo(evaluated);
   }
 
   @ParameterizedTest

@@ -3,6 +3,7 @@ package io.flotilla.statemachine.coordinator;
 import static java.util.Objects.requireNonNull;
 
 import io.flotilla.proto.log.MoveStep;
+import io.flotilla.statemachine.acl.Permissions;
 import io.flotilla.statemachine.apply.ShardStateMachine;
 import io.flotilla.statemachine.apply.SlotExport;
 import io.flotilla.statemachine.apply.Workspace;
@@ -199,10 +200,12 @@ public final class SimulatedCluster implements Placement, AutoCloseable {
 
   void send(SimulatedClient from, Shards.Request request, Consumer<Shards.Response> callback) {
     TransactionStep logged = request.logged();
+    SimulatedShard to = shard(request.shard());
     BatchItem.Forwarded item =
         logged == null
             ? null
-            : shard(request.shard()).numbered(0, new BatchItem.Single(StepCodec.encode(logged)));
+            : to.numbered(
+                0, new BatchItem.Single(StepCodec.encode(logged), to.overLimit, Permissions.ALL));
     inFlight.add(new Message(from, request, item, callback));
     sent.add(inFlight.getLast().kind());
   }
@@ -289,7 +292,10 @@ public final class SimulatedCluster implements Placement, AutoCloseable {
 
   /** Starts moving a key's slot. The task returns false while the slot cannot be frozen. */
   BooleanSupplier beginMove(String key, SimulatedShard to) {
-    int slot = HashSlot.of(Ascii.bytes(key));
+    return beginMove(HashSlot.of(Ascii.bytes(key)), to);
+  }
+
+  BooleanSupplier beginMove(int slot, SimulatedShard to) {
     SlotSet slots = SlotSet.of(IntStream.of(slot));
     SimulatedShard from = owners[slot];
     long number = ++moves;

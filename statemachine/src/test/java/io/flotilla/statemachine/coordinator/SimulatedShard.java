@@ -60,6 +60,9 @@ public final class SimulatedShard {
   EntryBudget budget = EntryBudget.UNLIMITED;
   Consumer<SimulatedArchive.Logged> onLogged = entry -> {};
 
+  /** Whether the leader marks steps as over its memory limit. */
+  boolean overLimit;
+
   private final List<String> digests = new ArrayList<>();
   private ShardStateMachine follower;
   private long term = 1;
@@ -156,10 +159,15 @@ public final class SimulatedShard {
   }
 
   Reply read(Command command, byte[][] argv) {
-    Reply reply = leader.read(command, argv, Permissions.ALL, Scope.plain(0, false), nowMillis, 0);
+    return read(0, command, argv);
+  }
+
+  Reply read(int database, Command command, byte[][] argv) {
+    Reply reply =
+        leader.read(command, argv, Permissions.ALL, Scope.plain(database, false), nowMillis, 0);
     if (reply == null) {
       apply(new LogEntry.Advance(nowMillis));
-      return read(command, argv);
+      return read(database, command, argv);
     }
     return reply;
   }
@@ -182,6 +190,7 @@ public final class SimulatedShard {
 
   /** Replaces the follower with one that installs the leader's snapshot. */
   void rebuildFollower() {
+    finishScans(follower);
     follower = newReplica();
     try {
       follower.restore(new ByteArrayInputStream(snapshot(leader)));
@@ -199,7 +208,17 @@ public final class SimulatedShard {
   }
 
   void assertReplicasAgree() {
+    beginCheck();
+    endCheck();
+  }
+
+  /** The follower completes its digest at once, and the leader while further entries apply. */
+  void beginCheck() {
     apply(new LogEntry.Check(nowMillis, index));
+    finishScans(follower);
+  }
+
+  void endCheck() {
     finishScans(leader);
     finishScans(follower);
     assertThat(digests.removeLast()).as("digests of shard %s", id).isEqualTo(digests.removeLast());
