@@ -1,5 +1,6 @@
 package io.flotilla.statemachine.command;
 
+import io.flotilla.statemachine.command.KeySpec.KeyFlag;
 import java.util.Arrays;
 import java.util.List;
 
@@ -25,5 +26,17 @@ public final class CommandKeys {
     return indexes == null
         ? List.of()
         : Arrays.stream(indexes).mapToObj(index -> new DatabaseKey(database, argv[index])).toList();
+  }
+
+  /** The keys that a write only reads or adds to. Redis counts them as hits or misses. */
+  public static List<DatabaseKey> sources(int database, Command command, byte[][] argv) {
+    return command.keySpecs().stream()
+        .filter(spec ->
+            spec.flags().contains(KeyFlag.ACCESS)
+                && !spec.flags().contains(KeyFlag.UPDATE)
+                && !spec.flags().contains(KeyFlag.DELETE))
+        .flatMapToInt(spec -> Arrays.stream(command.keyIndexes(argv, spec)))
+        .mapToObj(index -> new DatabaseKey(database, argv[index]))
+        .toList();
   }
 }

@@ -286,7 +286,8 @@ final class Execution implements AutoCloseable {
     }
     return fits
         ? send(command, keys, newCall(database, argv), false)
-        : known(attempt.withTemporaryReplies(inScript, () -> gather(database, argv, keys)));
+        : known(
+            attempt.withTemporaryReplies(inScript, () -> gather(database, command, argv, keys)));
   }
 
   /** A slot export cannot replay a write that also uses other slots. */
@@ -336,11 +337,15 @@ final class Execution implements AutoCloseable {
     return result.reply();
   }
 
-  private Reply gather(int database, byte[][] argv, List<DatabaseKey> keys) {
+  private Reply gather(int database, Command command, byte[][] argv, List<DatabaseKey> keys) {
     requestEnvironment();
     SortedMap<DatabaseKey, Supplier<Reply>> fetches = new TreeMap<>();
-    for (DatabaseKey key : keys) {
+    for (DatabaseKey key : command.writes() ? CommandKeys.sources(database, command, argv) : keys) {
       fetches.computeIfAbsent(key, each -> send(each.database(), ValueTransfer.fetch(each.key())));
+    }
+    for (DatabaseKey key : keys) {
+      fetches.computeIfAbsent(
+          key, each -> send(each.database(), ValueTransfer.fetchUncounted(each.key())));
     }
     List<Workspace.Stored> values = new ArrayList<>();
     fetches.forEach((key, reply) -> values.add(Workspace.Stored.of(key, reply.get())));

@@ -22,9 +22,10 @@ import org.jspecify.annotations.Nullable;
 public final class ValueTransfer {
   private static final byte[] FETCH_NAME = Ascii.bytes("\0fetch");
   private static final byte[] STORE_NAME = Ascii.bytes("\0store");
+  private static final byte[] UNCOUNTED = Ascii.bytes("UNCOUNTED");
 
   private static final Command FETCH =
-      CommandSpec.read("FETCHVALUE key", ValueTransfer::fetchValue).command();
+      CommandSpec.read("FETCHVALUE key [UNCOUNTED]", ValueTransfer::fetchValue).command();
   private static final Command STORE =
       CommandSpec.write("STOREVALUE key [payload]", ValueTransfer::storeValue).command();
 
@@ -33,6 +34,11 @@ public final class ValueTransfer {
   /** The command that returns a key's payload, or nil. */
   public static byte[][] fetch(byte[] key) {
     return new byte[][] {FETCH_NAME, key};
+  }
+
+  /** Like {@link #fetch}, but it counts as neither a hit nor a miss. */
+  public static byte[][] fetchUncounted(byte[] key) {
+    return new byte[][] {FETCH_NAME, key, UNCOUNTED};
   }
 
   /** The command that gives a key this payload, or deletes it if that is null. */
@@ -51,6 +57,9 @@ public final class ValueTransfer {
 
   private static Reply fetchValue(ReadContext context, Arguments arguments) {
     byte[] key = arguments.at(1);
+    if (arguments.count() > 2) {
+      context.keyspace().stats().inReadCommand(false);
+    }
     Value value = context.readAny(key);
     if (value == null) {
       return Reply.NIL;

@@ -279,6 +279,23 @@ final class CoordinatorTest {
   }
 
   @Test
+  void gatheredWriteCountsOnlyItsSourcesAsMisses() {
+    assertThat(run("MOVE a 1")).isEqualTo("0");
+    assertThat(run("RENAME a b")).startsWith("-ERR no such key");
+    assertThat(misses()).isZero();
+    assertThat(run("COPY a b")).isEqualTo("0");
+    assertThat(misses()).isEqualTo(1);
+    assertThat(run("SUNIONSTORE a b c")).isEqualTo("0");
+    assertThat(misses()).isEqualTo(3);
+    assertThat(run("SUNION a b")).isEmpty();
+    assertThat(misses()).isEqualTo(5);
+  }
+
+  private long misses() {
+    return cluster.members.stream().mapToLong(each -> each.leader.stats().keyspaceMisses()).sum();
+  }
+
+  @Test
   void functionsComeFromTheHome() {
     String library =
         "#!lua name=lib\nredis.register_function('both', function(keys) return redis.call('MSETNX', keys[1], 1, keys[2], 2) end)";
