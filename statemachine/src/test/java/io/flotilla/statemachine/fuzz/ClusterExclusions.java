@@ -22,11 +22,6 @@ final class ClusterExclusions {
     severalShards = shards > 1;
   }
 
-  /** A command cannot span shards, and databases lie on different ones. */
-  boolean excludes(ClusterFeature feature) {
-    return severalShards && feature == ClusterFeature.DATABASES;
-  }
-
   boolean excludes(FuzzCommand line) {
     return switch (line.name()) {
       // Redis caches the count in the value, which is a write. Flotilla's reads never write.
@@ -34,11 +29,9 @@ final class ClusterExclusions {
       // Redis therefore rejects any PFCOUNT in a read-only script. Flotilla runs it.
       case "EVAL_RO", "EVALSHA_RO", "FCALL_RO" ->
           FuzzScripts.calledBy(line).stream().anyMatch(called -> called.name().equals("PFCOUNT"));
-      // A command cannot span shards.
-      case "MOVE" -> severalShards;
-      case "COPY" -> severalShards && line.size() > 4;
-      // Redis leaves the clients' caches stale. Flotilla invalidates all keys.
-      case "SWAPDB" -> tracking;
+      // It cannot span shards. Redis leaves the clients' caches stale, and Flotilla invalidates all
+      // keys.
+      case "SWAPDB" -> severalShards || tracking;
       // Redis creates the key without invalidating it.
       case "XGROUP" -> tracking && line.formatted().toUpperCase(Locale.ROOT).contains("MKSTREAM");
       // Redis signals nothing if it creates the key and every write fails.
@@ -47,7 +40,7 @@ final class ClusterExclusions {
     };
   }
 
-  /** A transaction or script cannot span shards. */
+  /** On several shards, a transaction or script can use only the keys that it names. */
   boolean excludesWhenAtomic(FuzzCommand line) {
     return (severalShards && WHOLE_DATABASE.contains(line.name()))
         // A client that the transaction unblocks is served before the setting is stored.

@@ -58,7 +58,7 @@ final class ClusterGenerator {
       }
     }
     exclusions = new ClusterExclusions(shards, features);
-    features.removeIf(exclusions::excludes);
+
     int firstNode = random.nextInt(LocalCluster.NODES);
     int nodes = random.nextInt(6) == 0 ? 1 : LocalCluster.NODES;
     for (int i = 0; i < CLIENTS; i++) {
