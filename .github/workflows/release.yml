@@ -52,7 +52,7 @@ jobs:
       FLOTILLA_IMAGE: flotilla:${{ matrix.arch }}
     steps:
       - uses: actions/checkout@v7
-        with: { persist-credentials: false }
+        with: { fetch-depth: 0, persist-credentials: false } # the package check builds the previous release
       - uses: actions/setup-java@v6
         with: { distribution: temurin, java-version: 25 }
       - name: Build and test the image
