@@ -3,6 +3,7 @@ package io.flotilla.bench;
 import io.flotilla.bench.server.BenchException;
 import io.flotilla.bench.server.FlotillaTarget;
 import io.flotilla.bench.server.Subprocesses;
+import io.flotilla.testing.Processor;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -21,7 +22,8 @@ final class HostInfo {
     Map<String, String> properties = new LinkedHashMap<>();
     properties.put("time", Instant.now().toString());
     properties.put(
-        "processor", cpu() + ", " + Runtime.getRuntime().availableProcessors() + " in use");
+        "processor",
+        Processor.model() + ", " + Runtime.getRuntime().availableProcessors() + " in use");
     properties.put("memory", firstLine("/proc/meminfo").replaceAll("\\s+", " "));
     properties.put("load before", firstLine("/proc/loadavg"));
     properties.put(
@@ -37,18 +39,6 @@ final class HostInfo {
       properties.put(variable, System.getenv().getOrDefault(variable, ""));
     }
     return properties;
-  }
-
-  private static String cpu() {
-    try {
-      return Files.readAllLines(Path.of("/proc/cpuinfo")).stream()
-          .filter(l -> l.startsWith("model name"))
-          .map(l -> l.substring(l.indexOf(':') + 1).strip())
-          .findFirst()
-          .orElse(System.getProperty("os.arch"));
-    } catch (IOException e) {
-      return System.getProperty("os.arch");
-    }
   }
 
   private static String fileSystem() {

@@ -1,6 +1,7 @@
 package io.flotilla.bench.publish;
 
 import io.flotilla.bench.server.BenchException;
+import io.flotilla.testing.GeneratedBlock;
 import java.util.List;
 import java.util.function.Function;
 
@@ -15,17 +16,15 @@ record Page(String path, List<Block> blocks) {
 
   /** Returns the page with all blocks regenerated. */
   String render(String page, Run run) {
-    StringBuilder text = new StringBuilder(page);
+    String text = page;
     for (Block block : blocks) {
-      String begin = "<!-- bin/bench publish writes this: " + block.name() + " -->";
-      String end = "<!-- end of " + block.name() + " -->";
-      int from = text.indexOf(begin);
-      int to = text.indexOf(end);
-      if (from < 0 || to < from) {
-        throw new BenchException(path + " must contain " + begin + " followed by " + end);
+      String content = block.text().apply(run);
+      try {
+        text = new GeneratedBlock(path, "bin/bench publish", block.name()).replace(text, content);
+      } catch (IllegalArgumentException e) {
+        throw new BenchException(String.valueOf(e.getMessage()), e);
       }
-      text.replace(from + begin.length(), to, "\n\n" + block.text().apply(run) + "\n");
     }
-    return text.toString();
+    return text;
   }
 }
