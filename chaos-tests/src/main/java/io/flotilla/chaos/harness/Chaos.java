@@ -4,12 +4,13 @@ import io.flotilla.chaos.check.Liveness;
 import io.flotilla.chaos.cluster.Launcher;
 import io.flotilla.chaos.cluster.NodeProcesses;
 import io.flotilla.chaos.nemesis.Faults;
-import io.flotilla.chaos.workload.Workloads;
+import io.flotilla.testing.redis.RedisProcess;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.HashSet;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -21,7 +22,10 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
+import picocli.CommandLine.ParseResult;
+import picocli.CommandLine.Spec;
 
 /** Entry point of {@code bin/chaos}. */
 @Command(
@@ -162,35 +166,49 @@ public final class Chaos implements Callable<Integer> {
       description = "Summarize the reports in a directory as Markdown tables and exit.")
   private @Nullable Path summary;
 
-  @Option(names = "--list", description = "List the faults and workloads and exit.")
+  @Option(
+      names = "--release",
+      arity = "0..1",
+      fallbackValue = "all",
+      split = ",",
+      paramLabel = "NAMES",
+      description =
+          "Run the hour of faults that a release must pass, or only the named runs. With --time,"
+              + " each run is a trial of that length.")
+  private List<String> release = List.of();
+
+  @Option(
+      names = "--publish",
+      paramLabel = "DIR",
+      description =
+          "Write the results of --release to " + ReleaseResults.FILE + " and the manual, and exit.")
+  private @Nullable Path publish;
+
+  @Option(
+      names = "--list",
+      description = "Describe the faults, workloads, injected bugs and release runs, and exit.")
   private boolean list;
+
+  @Spec private CommandSpec spec = CommandSpec.create();
 
   public static void main(String[] arguments) {
     System.exit(new CommandLine(new Chaos()).execute(arguments));
   }
 
   @Override
-  public Integer call() throws IOException {
+  public Integer call() throws IOException, InterruptedException {
     if (list) {
-      System.out.println("faults: " + String.join(", ", Faults.all().keySet()));
-      Faults.all().keySet().stream()
-          .filter(name -> !Faults.isAvailable(name, true) || !Faults.isAvailable(name, false))
-          .forEach(name ->
-              System.out.println(
-                  (Faults.isAvailable(name, true) ? "only with" : "only without")
-                      + " --containers: "
-                      + name));
-      Faults.optIn()
-          .forEach((name, reason) -> System.out.println("opt-in: " + name + ": " + reason));
-      System.out.println("workloads: " + String.join(", ", Workloads.all().keySet()));
-      SeededFault.all()
-          .forEach(
-              each -> System.out.println("seeded: " + each.name() + ": " + each.description()));
+      System.out.print(Catalog.list());
       return 0;
     }
     if (summary != null) {
-      System.out.print(Summary.of(summary));
-      return 0;
+      return withReports(summary, reports -> System.out.print(Summary.of(reports)));
+    }
+    if (publish != null) {
+      return withReports(publish, Chaos::publish);
+    }
+    if (!release.isEmpty()) {
+      return runRelease();
     }
     if (delayMillis < 0 || delayMillis > MAX_DELAY_MILLIS) {
       System.out.println(
@@ -236,7 +254,7 @@ public final class Chaos implements Callable<Integer> {
               Duration.ofSeconds(seconds),
               faults.equals(List.of("none")) ? List.of() : List.copyOf(faults),
               List.copyOf(workloads),
-              seed != null ? seed : ThreadLocalRandom.current().nextLong(1L << 31),
+              nextSeed(),
               settings,
               Duration.ofSeconds(livenessSeconds),
               roundTrip(),
@@ -274,6 +292,56 @@ public final class Chaos implements Callable<Integer> {
     }
     System.out.println("node files kept in: " + directory);
     return FAILED;
+  }
+
+  private long nextSeed() {
+    return seed != null ? seed : ThreadLocalRandom.current().nextLong(1L << 31);
+  }
+
+  private interface ReportsAction {
+    void accept(List<Result> reports) throws IOException;
+  }
+
+  private static int withReports(Path directory, ReportsAction action) {
+    try {
+      action.accept(Report.readAll(directory));
+      return 0;
+    } catch (IOException | IllegalArgumentException e) {
+      System.out.println(e.getMessage());
+      return FAILED;
+    }
+  }
+
+  private static void publish(List<Result> reports) throws IOException {
+    ReleasePages pages = new ReleasePages(ReleaseResults.of(reports));
+    pages.publish(Launcher.root());
+    System.out.print(pages.headline());
+  }
+
+  private int runRelease() throws IOException, InterruptedException {
+    ParseResult given = spec.commandLine().getParseResult();
+    Set<String> allowed = Set.of("--release", "--time", "--report");
+    if (!given.matchedOptions().stream().allMatch(each -> allowed.contains(each.longestName()))) {
+      System.out.println("--release accepts only --time and --report");
+      return USAGE;
+    }
+    Map<String, Plan> plans = new LinkedHashMap<>();
+    for (ReleaseRun run : ReleaseRun.ALL) {
+      Duration time = given.hasMatchedOption("--time") ? Duration.ofSeconds(seconds) : run.time();
+      plans.put(run.name(), run.plan(time, nextSeed()));
+    }
+    if (!release.equals(List.of("all"))) {
+      if (!plans.keySet().containsAll(release)) {
+        System.out.println("unknown release run in " + release + "; available: " + plans.keySet());
+        return USAGE;
+      }
+      plans.keySet().retainAll(release);
+    }
+    if (!RedisProcess.isInstalled()) {
+      System.out.println("--release needs redis-server, which loads the backups");
+      return FAILED;
+    }
+    return ReleaseRunner.run(plans, report, System.out) ? 0 : FAILED;
   }
 
   private int runLeaderKills(int kills) throws IOException {
@@ -367,7 +435,7 @@ public final class Chaos implements Callable<Integer> {
                 settings,
                 roundTrip(),
                 System.out)
-            .run(faults, seed != null ? seed : ThreadLocalRandom.current().nextLong(1L << 31));
+            .run(faults, nextSeed());
     Directories.remove(work);
     all.forEach(found ->
         System.out.printf(

@@ -32,6 +32,8 @@ import java.io.IOException;
 import java.io.PrintStream;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.LocalDate;
+import java.time.ZoneOffset;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.Comparator;
@@ -116,6 +118,9 @@ final class ChaosRun {
   private final PrintStream out;
   private final Path directory;
   private final Map<String, String> environment;
+  private final Testbed testbed;
+  private final LocalDate date = LocalDate.now(ZoneOffset.UTC);
+  private final Set<String> triedFaults = new HashSet<>();
   private final long startNanos = System.nanoTime();
   private final List<String> violations = new CopyOnWriteArrayList<>();
   private final List<Result.Event> timeline = new CopyOnWriteArrayList<>();
@@ -126,13 +131,16 @@ final class ChaosRun {
   private final Transcript transcript = new Transcript();
   private final List<Thread> threads = new ArrayList<>();
   private volatile boolean stopping;
+  private long faultMillis;
   private String logCheckSummary = "logs not checked";
 
   /**
    * @param directory an empty directory for the nodes
    * @param environment additional environment variables for the nodes
    */
-  ChaosRun(Plan plan, Path directory, Map<String, String> environment, PrintStream out) {
+  ChaosRun(Plan plan, Path directory, Map<String, String> environment, PrintStream out)
+      throws IOException {
+    this.testbed = Testbed.current();
     this.plan = plan;
     this.directory = directory;
     this.environment = environment;
@@ -204,14 +212,16 @@ final class ChaosRun {
     startContinuousBackup(cluster);
     startMonitor(cluster, context);
     awaitProgress("startup");
-    long endMillis = millis() + plan.time().toMillis();
-    while (millis() < endMillis) {
+    long firstMillis = millis();
+    while (faultMillis < plan.time().toMillis()) {
       try {
         runNemesisRound(context, random, isDecided);
       } catch (ConditionTimeoutException e) {
         // The history so far must still be checked.
         violation("the cluster did not reach the state that a fault needs: " + e.getMessage());
         break;
+      } finally {
+        faultMillis = millis() - firstMillis;
       }
       if (isDecided.getAsBoolean()) {
         stop();
@@ -440,6 +450,8 @@ final class ChaosRun {
     }
     List<String> names = new ArrayList<>(plan.faults());
     Collections.shuffle(names, random);
+    // No fault repeats before every fault has had its turn.
+    names.sort(Comparator.comparing(triedFaults::contains));
     int together = random.nextInt(10) < 3 ? 2 : 1;
     if (Faults.runsAlone(names.getFirst())) {
       together = 1;
@@ -458,6 +470,7 @@ final class ChaosRun {
       }
       Fault.Injected one = fault.inject(context, random);
       injected.put(one, name);
+      triedFaults.add(name);
       duration = duration.compareTo(one.duration()) < 0 ? one.duration() : duration;
     }
     if (isDecided.getAsBoolean()) {
@@ -480,10 +493,13 @@ final class ChaosRun {
             .max()
             .orElse(0);
     long gapMillis = TimeUnit.NANOSECONDS.toMillis(gap);
-    injected.forEach((one, name) ->
+    injected.forEach((one, name) -> {
+      if (!one.isSkipped()) {
         timeline.add(
             new Result.Event(
-                name, one.description(), from, millis(), gapMillis, injected.size() == 1)));
+                name, one.description(), from, millis(), gapMillis, injected.size() == 1));
+      }
+    });
     progress(
         faultNames
             + " ("
@@ -665,7 +681,10 @@ final class ChaosRun {
     return new Result(
         plan.command(),
         plan.seed(),
+        testbed,
+        date.toString(),
         millis() / 1000,
+        faultMillis / 1000,
         sum(WorkloadStats::ok),
         sum(WorkloadStats::fail),
         sum(WorkloadStats::info),

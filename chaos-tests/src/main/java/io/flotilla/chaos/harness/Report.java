@@ -4,11 +4,14 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.stream.Stream;
+import tools.jackson.core.JacksonException;
 import tools.jackson.databind.SerializationFeature;
 import tools.jackson.databind.json.JsonMapper;
 
@@ -30,12 +33,39 @@ final class Report {
     Files.createDirectories(directory);
     JsonMapper json = JsonMapper.builder().enable(SerializationFeature.INDENT_OUTPUT).build();
     Files.writeString(
-        directory.resolve("chaos-" + result.seed() + ".json"),
-        json.writeValueAsString(result),
-        StandardCharsets.UTF_8);
+        directory.resolve(name(result)), json.writeValueAsString(result), StandardCharsets.UTF_8);
     Path page = directory.resolve("chaos-" + result.seed() + ".html");
     Files.writeString(page, html(result), StandardCharsets.UTF_8);
     return page;
+  }
+
+  /** Returns the name of a result's JSON file. */
+  static String name(Result result) {
+    return "chaos-" + result.seed() + ".json";
+  }
+
+  /** Reads the JSON reports in a directory, of which there must be at least one. */
+  static List<Result> readAll(Path directory) throws IOException {
+    List<Result> results = new ArrayList<>();
+    try (Stream<Path> files = Files.isDirectory(directory) ? Files.list(directory) : Stream.of()) {
+      for (Path file : files.sorted().toList()) {
+        if (file.getFileName().toString().matches("chaos-\\d+\\.json")) {
+          results.add(read(file));
+        }
+      }
+    }
+    if (results.isEmpty()) {
+      throw new IOException("no reports found in " + directory);
+    }
+    return results;
+  }
+
+  private static Result read(Path file) throws IOException {
+    try {
+      return JsonMapper.shared().readValue(Files.readString(file), Result.class);
+    } catch (JacksonException e) {
+      throw new IOException(file + " is damaged or from another version of the harness", e);
+    }
   }
 
   private static String escaped(String text) {

@@ -7,8 +7,10 @@ import java.util.Map;
  * The result of a run, serialized as its report.
  *
  * @param command the command line that repeats the run
+ * @param date the day on which the run started, in UTC
+ * @param faultSeconds the time from the first fault to the recovery from the last
  * @param violations all violations found; empty if the run passed
- * @param timeline the faults in order
+ * @param timeline the faults in order, without those that were skipped
  * @param leaders the leader changes of each shard
  * @param unavailability by fault type
  * @param verify the result of comparing replica digests
@@ -18,7 +20,10 @@ import java.util.Map;
 record Result(
     String command,
     long seed,
+    Testbed testbed,
+    String date,
     long tookSeconds,
+    long faultSeconds,
     long ok,
     long fail,
     long info,

@@ -138,8 +138,7 @@ record SeededFault(
                 "read matches no log position allowed by real-time order")),
         new SeededFault(
             "read-without-round",
-            "a leader serves reads without confirming its leadership, as Ratis's own read"
-                + " path did",
+            "a leader serves reads without confirming its leadership",
             List.of(
                 new Edit(
                     NODE + "shard/readindex/ReadIndexRounds.java",
@@ -394,8 +393,7 @@ record SeededFault(
                 "if (slot >= 0) {")),
         slotMoveFault(
             "late-thaw",
-            "the source briefly serves slots again after their copy is sealed, as if a"
-                + " timer had fired",
+            "the source serves slots again after their copy is sealed",
             new Edit(
                 NODE + "migration/SlotMover.java",
                 "reached(Point.SEALED, batch);",

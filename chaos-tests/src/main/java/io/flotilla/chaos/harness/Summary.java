@@ -1,140 +1,134 @@
 package io.flotilla.chaos.harness;
 
-import java.io.IOException;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.util.ArrayList;
-import java.util.Collections;
+import java.util.Collection;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
-import java.util.stream.Stream;
-import tools.jackson.databind.JsonNode;
-import tools.jackson.databind.json.JsonMapper;
+import java.util.function.ToLongFunction;
 
 /**
  * Summarizes the reports of many runs as Markdown tables of runs, faults and workloads, followed by
  * the commands.
  */
 final class Summary {
-  /** Statistics of one fault type across all runs. */
-  private static final class FaultStats {
-    private int times;
-    private final List<Long> gapsAlone = new ArrayList<>();
-    private long longest;
-  }
-
-  private static final class CompletionCounts {
-    private long ok;
-    private long fail;
-    private long info;
-
-    private void add(JsonNode counts) {
-      ok += counts.get("ok").asLong();
-      fail += counts.get("fail").asLong();
-      info += counts.get("info").asLong();
+  /**
+   * How often one type of fault was injected, and how long the worst shard was unavailable.
+   *
+   * @param alone how often it overlapped with no other fault; the median and the longest time cover
+   *     only these cases, and are 0 if there are none
+   */
+  record FaultStats(
+      int count, int alone, long medianMillis, long longestMillis, long longestOverallMillis) {
+    static FaultStats of(List<Result.Event> events) {
+      long[] gaps =
+          events.stream()
+              .filter(Result.Event::isAlone)
+              .mapToLong(Result.Event::longestGapMillis)
+              .sorted()
+              .toArray();
+      return new FaultStats(
+          events.size(),
+          gaps.length,
+          gaps.length == 0 ? 0 : gaps[gaps.length / 2],
+          gaps.length == 0 ? 0 : gaps[gaps.length - 1],
+          events.stream().mapToLong(Result.Event::longestGapMillis).max().orElse(0));
     }
   }
-
-  private final Map<String, FaultStats> kinds = new TreeMap<>();
-  private final Map<String, CompletionCounts> workloads = new TreeMap<>();
-  private final CompletionCounts all = new CompletionCounts();
-  private final StringBuilder runs = new StringBuilder();
-  private final StringBuilder commands = new StringBuilder();
-  private long seconds;
-  private long faults;
-  private long violations;
-  private int reports;
 
   private Summary() {}
 
-  /** Reads all {@code chaos-*.json} files in the directory and returns the summary. */
-  static String of(Path directory) throws IOException {
-    Summary summary = new Summary();
-    List<Path> files;
-    try (Stream<Path> found = Files.list(directory)) {
-      files =
-          found
-              .filter(f -> f.getFileName().toString().matches("chaos-\\d+\\.json"))
-              .sorted()
-              .toList();
-    }
-    if (files.isEmpty()) {
-      throw new IOException("no reports found in " + directory);
-    }
-    JsonMapper json = JsonMapper.builder().build();
-    for (Path file : files) {
-      summary.add(json.readTree(Files.readString(file)));
-    }
-    return summary.tables();
-  }
-
-  private void add(JsonNode run) {
-    reports++;
-    seconds += run.get("tookSeconds").asLong();
-    faults += run.get("faultsDone").asLong();
-    violations += run.get("violations").size();
-    all.add(run);
-    runs.append(
-        "| %s | %d | %d | %d | %d | %d | %d | %s |%n"
-            .formatted(
-                run.get("seed").asString(),
-                run.get("tookSeconds").asLong(),
-                run.get("ok").asLong(),
-                run.get("fail").asLong(),
-                run.get("info").asLong(),
-                run.get("faultsDone").asLong(),
-                run.get("violations").size(),
-                run.get("witnessed").asString()));
-    commands.append("    ").append(run.get("command").asString()).append('\n');
-    for (JsonNode counts : run.get("workloads")) {
-      String name = counts.get("name").asString();
-      workloads
-          .computeIfAbsent(name.startsWith("probe-") ? "probes" : name, n -> new CompletionCounts())
-          .add(counts);
-    }
-    for (JsonNode event : run.get("timeline")) {
-      FaultStats kind = kinds.computeIfAbsent(event.get("fault").asString(), f -> new FaultStats());
-      long gap = event.get("longestGapMillis").asLong();
-      kind.times++;
-      kind.longest = Math.max(kind.longest, gap);
-      if (event.get("isAlone").asBoolean()) {
-        kind.gapsAlone.add(gap);
-      }
-    }
-  }
-
-  private String tables() {
+  static String of(Collection<Result> runs) {
     StringBuilder page = new StringBuilder();
+    appendRuns(runs, page);
+    appendFaults(runs, page);
+    appendWorkloads(runs, page);
+    page.append('\n');
+    runs.forEach(run -> page.append("    ").append(run.command()).append('\n'));
+    return page.toString();
+  }
+
+  /** Returns the statistics of each fault that the runs injected, sorted by name. */
+  static Map<String, FaultStats> faults(Collection<Result> runs) {
+    Map<String, List<Result.Event>> events = new TreeMap<>();
+    for (Result run : runs) {
+      run.timeline()
+          .forEach(each -> events.computeIfAbsent(each.fault(), f -> new ArrayList<>()).add(each));
+    }
+    Map<String, FaultStats> faults = new TreeMap<>();
+    events.forEach((name, each) -> faults.put(name, FaultStats.of(each)));
+    return faults;
+  }
+
+  private static <T> long sum(Collection<T> all, ToLongFunction<T> count) {
+    return all.stream().mapToLong(count).sum();
+  }
+
+  private static void appendRuns(Collection<Result> runs, StringBuilder page) {
     page.append(
         ("%d runs, %d minutes; operations: %d ok, %d fail, %d info (indeterminate); %d"
                 + " faults; %d violations.%n%n")
-            .formatted(reports, seconds / 60, all.ok, all.fail, all.info, faults, violations));
+            .formatted(
+                runs.size(),
+                sum(runs, Result::tookSeconds) / 60,
+                sum(runs, Result::ok),
+                sum(runs, Result::fail),
+                sum(runs, Result::info),
+                sum(runs, Result::faultsDone),
+                sum(runs, run -> run.violations().size())));
     page.append("| seed | s | ok | fail | info | faults | violations | logs |\n");
-    page.append("|---|---|---|---|---|---|---|---|\n").append(runs).append('\n');
+    page.append("|---|---|---|---|---|---|---|---|\n");
+    for (Result run : runs) {
+      page.append(
+          "| %d | %d | %d | %d | %d | %d | %d | %s |%n"
+              .formatted(
+                  run.seed(),
+                  run.tookSeconds(),
+                  run.ok(),
+                  run.fail(),
+                  run.info(),
+                  run.faultsDone(),
+                  run.violations().size(),
+                  run.witnessed()));
+    }
+  }
+
+  private static void appendFaults(Collection<Result> runs, StringBuilder page) {
     page.append(
         """
+
         | fault | count | injected alone | median, ms | max, ms | max incl. combined, ms |
         |---|---|---|---|---|---|
         """);
-    kinds.forEach((name, kind) -> {
-      Collections.sort(kind.gapsAlone);
-      boolean none = kind.gapsAlone.isEmpty();
-      page.append(
-          "| `%s` | %d | %d | %s | %s | %d |%n"
-              .formatted(
-                  name,
-                  kind.times,
-                  kind.gapsAlone.size(),
-                  none ? "" : kind.gapsAlone.get(kind.gapsAlone.size() / 2),
-                  none ? "" : kind.gapsAlone.getLast(),
-                  kind.longest));
-    });
+    faults(runs)
+        .forEach((name, stats) ->
+            page.append(
+                "| `%s` | %d | %d | %s | %s | %d |%n"
+                    .formatted(
+                        name,
+                        stats.count,
+                        stats.alone,
+                        stats.alone == 0 ? "" : stats.medianMillis,
+                        stats.alone == 0 ? "" : stats.longestMillis,
+                        stats.longestOverallMillis)));
+  }
+
+  private static void appendWorkloads(Collection<Result> runs, StringBuilder page) {
+    Map<String, List<Result.Counts>> workloads = new TreeMap<>();
+    for (Result run : runs) {
+      for (Result.Counts counts : run.workloads()) {
+        String name = counts.name().startsWith("probe-") ? "probes" : counts.name();
+        workloads.computeIfAbsent(name, n -> new ArrayList<>()).add(counts);
+      }
+    }
     page.append("\n| workload | ok | fail | info |\n|---|---|---|---|\n");
-    workloads.forEach((name, completions) ->
+    workloads.forEach((name, counts) ->
         page.append(
             "| `%s` | %d | %d | %d |%n"
-                .formatted(name, completions.ok, completions.fail, completions.info)));
-    return page.append('\n').append(commands).toString();
+                .formatted(
+                    name,
+                    sum(counts, Result.Counts::ok),
+                    sum(counts, Result.Counts::fail),
+                    sum(counts, Result.Counts::info))));
   }
 }

@@ -28,5 +28,10 @@ public interface Fault {
     static Injected instant(String description) {
       return new Injected(description, Duration.ZERO, () -> {});
     }
+
+    /** Whether the fault was not possible, which its description notes. */
+    public boolean isSkipped() {
+      return description.contains("skipped: ");
+    }
   }
 }

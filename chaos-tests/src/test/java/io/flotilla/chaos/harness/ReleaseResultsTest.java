@@ -1,0 +1,172 @@
+package io.flotilla.chaos.harness;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+
+import io.flotilla.chaos.cluster.Launcher;
+import io.flotilla.chaos.nemesis.Faults;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Publishes invented reports into a copy of the pages. */
+final class ReleaseResultsTest {
+  private static final Testbed TESTBED = new Testbed("9.9.9 (abc)", "0123", "2 CPUs, Test", "");
+  private static final ReleaseRun LAST = ReleaseRun.ALL.getLast();
+
+  private final List<Result> reports = new ArrayList<>();
+  private long seed;
+
+  @TempDir private Path root = Path.of("");
+
+  @BeforeEach
+  void prepareCompleteRelease() throws IOException {
+    Files.createDirectories(root.resolve("docs"));
+    Files.createDirectories(root.resolve("chaos-tests"));
+    for (String page : List.of("README.md", "docs/chaos.md")) {
+      Files.copy(Launcher.root().resolve(page), root.resolve(page));
+    }
+    ReleaseRun.ALL.forEach(run -> reports.add(report(run, run.time(), TESTBED)));
+  }
+
+  private Result report(ReleaseRun run, Duration time, Testbed testbed, String... violations) {
+    return report(run.plan(run.time(), ++seed).command(), time, testbed, violations);
+  }
+
+  /**
+   * Every report has one kill, which leaves a shard unavailable for as many seconds as its seed.
+   */
+  private Result report(String command, Duration time, Testbed testbed, String... violations) {
+    return new Result(
+        command,
+        seed,
+        testbed,
+        "2030-01-%02d".formatted(seed),
+        time.toSeconds() + 30,
+        time.toSeconds(),
+        5000,
+        40,
+        3,
+        1,
+        List.of(violations),
+        List.of(new Result.Counts("set", 5000, 40, 3, 9, Map.of(0L, new long[] {5000, 40, 3}))),
+        List.of(new Result.Event("kill", "one n1", 0, 9000, 1000 * seed, true)),
+        List.of(),
+        Map.of(),
+        "agree",
+        "checked",
+        "0 checks");
+  }
+
+  private void publish() throws IOException {
+    for (Result report : reports) {
+      Report.write(report, root.resolve("reports"));
+    }
+    new ReleasePages(ReleaseResults.of(Report.readAll(root.resolve("reports")))).publish(root);
+  }
+
+  private void assertRefused(String message) {
+    assertThatThrownBy(this::publish).hasMessageContaining(message);
+    assertThat(root.resolve(ReleaseResults.FILE)).doesNotExist();
+  }
+
+  private static void assertPagesMatchResults(Path root) throws IOException {
+    new ReleasePages(ReleaseResults.read(root))
+        .render(root)
+        .forEach((page, text) -> assertThat(page).hasContent(text));
+  }
+
+  @Test
+  void repositoryPagesMatchThePublishedResults() throws IOException {
+    assumeTrue(Files.exists(Launcher.root().resolve(ReleaseResults.FILE)), "nothing is published");
+    assertPagesMatchResults(Launcher.root());
+  }
+
+  @Test
+  void releaseRunsAreValidPlansForAnHourOfAllFaults() {
+    Set<String> faults = new HashSet<>(Set.of("disk-full"));
+    ReleaseRun.ALL.forEach(run -> faults.addAll(run.plan(run.time(), 1).faults()));
+
+    assertThat(faults).isEqualTo(Faults.all().keySet());
+    assertThat(ReleaseRun.ALL.stream().mapToLong(run -> run.time().toMinutes()).sum())
+        .isEqualTo(60);
+  }
+
+  @Test
+  void completeReleaseIsPublished() throws IOException {
+    publish();
+
+    assertThat(Files.readString(root.resolve("README.md")))
+        .contains("On version 9.9.9 (abc), 60 minutes", "with 7 faults of 1 kinds found no lost");
+    assertThat(Files.readString(root.resolve("docs/chaos.md")))
+        .contains(
+            "tested on 2030-01-07 with 2 CPUs, Test: no lost write",
+            "Faults not reached: `stop`, ",
+            "| `archive` | 240 | 5,000 | 40 | 3 | 1 | 0 |",
+            "| `kill` | 4.0 | 7.0 |");
+    assertPagesMatchResults(root);
+  }
+
+  @Test
+  void violationIsPublishedEvenIfTheRunPassesWhenRepeated() throws IOException {
+    reports.add(report(LAST, Duration.ofSeconds(50), TESTBED, "a write is lost"));
+
+    publish();
+
+    for (String page : List.of("README.md", "docs/chaos.md")) {
+      assertThat(Files.readString(root.resolve(page)))
+          .contains("**1 violation**")
+          .doesNotContain("no lost write");
+    }
+  }
+
+  @Test
+  void missingRunIsRefused() {
+    reports.removeLast();
+    assertRefused("a complete run is missing: bin/chaos --release=archive");
+  }
+
+  @Test
+  void shortRunIsRefused() {
+    reports.add(report(LAST, LAST.time().minusSeconds(1), TESTBED));
+    assertRefused("chaos-8.json is too short, with 239 of 240 s");
+  }
+
+  @Test
+  void runWithOtherOptionsIsRefused() {
+    String command = LAST.plan(LAST.time(), ++seed).command() + " --liveness-limit 60";
+    reports.add(report(command, LAST.time(), TESTBED));
+    assertRefused("chaos-8.json is not a release run");
+  }
+
+  @Test
+  void runOfAnotherBuildIsRefused() {
+    reports.add(report(LAST, LAST.time(), new Testbed("9.9.9 (abc)", "4567", "2 CPUs, Test", "")));
+    assertRefused("the runs differ in their build");
+  }
+
+  @Test
+  void pageWithoutMarkersIsRefused() throws IOException {
+    Files.writeString(root.resolve("docs/chaos.md"), "no markers");
+    assertRefused("docs/chaos.md must contain <!-- bin/chaos --publish writes this: long runs -->");
+  }
+
+  @Test
+  void summaryAddsUpTheReports() {
+    assertThat(Summary.of(reports))
+        .contains(
+            "7 runs, 63 minutes; operations: 35000 ok",
+            "| `kill` | 7 | 7 | 4000 | 7000 | 7000 |",
+            "| `set` | 35000 | 280 | 21 |");
+  }
+}
