@@ -1,6 +1,7 @@
 package io.flotilla.bench;
 
 import io.flotilla.bench.server.BenchException;
+import io.flotilla.bench.server.RunIdentity;
 import io.flotilla.bench.server.StolenTime;
 import java.io.IOException;
 import java.lang.management.ManagementFactory;
@@ -123,6 +124,8 @@ final class AllBenchmarks implements Callable<Integer> {
       StolenTime before = StolenTime.now();
       try {
         JsonNode report = runner.apply(step);
+        RunIdentity.requireSame("the result", report.path("machine"), results.machine());
+        entry.set("machine", report.get("machine"));
         entry.put("load_before", report.path("machine").path("load before").asString(""));
         entry.set("flags", report.get("flags"));
         entry.set("rows", report.get("rows"));

@@ -2,10 +2,9 @@ package io.flotilla.bench;
 
 import io.flotilla.bench.load.CommandGroupLoad;
 import io.flotilla.bench.load.Sample;
-import io.flotilla.bench.server.BenchException;
 import io.flotilla.bench.server.FlotillaTarget;
+import io.flotilla.bench.server.RedisPrograms;
 import io.flotilla.bench.server.RedisTarget;
-import io.flotilla.bench.server.Subprocesses;
 import io.flotilla.bench.server.Target;
 import io.flotilla.bench.server.Workspace;
 import java.time.Duration;
@@ -47,12 +46,7 @@ final class CommandGroupsBenchmark implements Callable<Integer> {
 
   @Override
   public Integer call() {
-    for (String program : List.of("redis-server", "redis-benchmark")) {
-      if (!Subprocesses.isInstalled(program)) {
-        throw new BenchException(
-            program + " not found; install it with: apt-get install redis-server");
-      }
-    }
+    RedisPrograms.requireInstalled();
     Report report = new Report("families", options.flags());
     List<List<String>> table = new ArrayList<>();
     table.add(List.of("load", "flotilla-1", "p50 ms", "p99 ms", "redis-aof", "its p50", "ratio"));

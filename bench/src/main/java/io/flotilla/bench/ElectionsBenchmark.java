@@ -41,6 +41,11 @@ final class ElectionsBenchmark implements Callable<Integer> {
       description = "Number of times that a leader is stopped. Default: 10, or 2 with --quick.")
   private int freezes;
 
+  @Option(
+      names = "--no-overload",
+      description = "Warm up without busy threads, and count no elections.")
+  private boolean noOverload;
+
   @Override
   public Integer call() {
     Report report = new Report("elections", options.flags());
@@ -49,13 +54,18 @@ final class ElectionsBenchmark implements Callable<Integer> {
     try (Workspace workspace = new Workspace();
         FlotillaTarget flotilla = FlotillaTarget.start(workspace, SHARDS)) {
       flotilla.awaitHealthy();
-      int before = terms(flotilla);
-      overload(flotilla);
-      report.addResult(flotilla.name(), "elections_while_overloaded", terms(flotilla) - before);
+      if (noOverload) {
+        new Retries(flotilla::awaitHealthy).run(() -> write(flotilla));
+      } else {
+        int before = terms(flotilla);
+        overload(flotilla);
+        report.addResult(flotilla.name(), "elections_while_overloaded", terms(flotilla) - before);
+      }
       List<Double> gaps = new ArrayList<>();
       for (int i = 0; i < count; i++) {
         flotilla.awaitHealthy();
         gaps.add(freezeLeader(flotilla, i % SHARDS));
+        report.addResult(flotilla.name(), "gap_seconds", gaps.getLast());
       }
       report.addResult(flotilla.name(), "silent_leader_median_seconds", Report.median(gaps));
       report.addResult(flotilla.name(), "silent_leader_worst_seconds", Collections.max(gaps));
@@ -75,9 +85,13 @@ final class ElectionsBenchmark implements Callable<Integer> {
   private void overload(FlotillaTarget flotilla) {
     int count = SPINNERS_PER_CPU * Runtime.getRuntime().availableProcessors();
     try (BusyThreads threads = new BusyThreads(count)) {
-      Load writes = new Load(Load.Kind.SET, 50, 16, 100_000);
-      LoadRunner.overAllSlots().warmUp(flotilla, List.of(writes), options.warmUp());
+      write(flotilla);
     }
+  }
+
+  private void write(FlotillaTarget flotilla) {
+    Load writes = new Load(Load.Kind.SET, 50, 16, 100_000);
+    LoadRunner.overAllSlots().warmUp(flotilla, List.of(writes), options.warmUp());
   }
 
   /**

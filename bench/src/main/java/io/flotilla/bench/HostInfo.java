@@ -2,8 +2,11 @@ package io.flotilla.bench;
 
 import io.flotilla.bench.server.BenchException;
 import io.flotilla.bench.server.FlotillaTarget;
+import io.flotilla.bench.server.RedisPrograms;
+import io.flotilla.bench.server.RunIdentity;
 import io.flotilla.bench.server.Subprocesses;
 import io.flotilla.testing.Processor;
+import io.flotilla.testing.redis.RedisProcess;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -30,12 +33,15 @@ final class HostInfo {
         "system", System.getProperty("os.name") + " " + System.getProperty("os.version"));
     properties.put("disk", fileSystem());
     properties.put("java", String.valueOf(Runtime.version()));
-    properties.put("redis", outputOf("redis-server", "--version"));
+    properties.put(
+        "redis",
+        RedisProcess.selectedProgram().isPresent() ? RedisPrograms.versionLine() : "not installed");
     properties.put(
         "flotilla",
         outputOf(FlotillaTarget.launcher().toString(), "--version").lines().findFirst().orElse(""));
     properties.put("commit", commit());
-    for (String variable : List.of("FLOTILLA_NODE_OPTS")) {
+    properties.put("build", RunIdentity.build(Path.of(".")));
+    for (String variable : List.of("FLOTILLA_NODE_OPTS", "FLOTILLA_AOT", "FLOTILLA_DIST")) {
       properties.put(variable, System.getenv().getOrDefault(variable, ""));
     }
     return properties;

@@ -28,6 +28,8 @@ final class IdleBenchmark implements Callable<Integer> {
     Duration settle = options.warmUpOr(Duration.ofSeconds(options.quick() ? 10 : 30));
     Duration watch = options.measureOr(Duration.ofSeconds(options.quick() ? 10 : 60));
     Report report = new Report("idle", options.flags());
+    int rounds = options.roundsOr(1);
+    report.flag("rounds", rounds);
     report.flag("seconds of warm-up", settle.toSeconds());
     report.flag("seconds per measurement", watch.toMillis() / 1e3);
     try (Workspace workspace = new Workspace();
@@ -35,45 +37,53 @@ final class IdleBenchmark implements Callable<Integer> {
       flotilla.awaitHealthy();
       List<ProcessHandle> nodes = flotilla.processes();
       Workspace.pause(settle);
-      List<Double> before = nodes.stream().map(ProcessStats::cpuSeconds).toList();
-      long startNanos = System.nanoTime();
-      Workspace.pause(watch);
-      double seconds = (System.nanoTime() - startNanos) / 1e9;
-      List<List<String>> table = new ArrayList<>();
-      table.add(List.of("node", "CPU %", "resident MiB"));
-      double totalPercent = 0;
-      double maxMebibytes = 0;
-      for (int i = 0; i < nodes.size(); i++) {
-        double percent = 100 * (ProcessStats.cpuSeconds(nodes.get(i)) - before.get(i)) / seconds;
-        double mebibytes = ProcessStats.residentBytes(nodes.get(i)) / 1048576.0;
-        totalPercent += percent;
-        maxMebibytes = Math.max(maxMebibytes, mebibytes);
-        table.add(
-            List.of(
-                "n" + (i + 1),
-                String.format(Locale.ROOT, "%.1f", percent),
-                String.format(Locale.ROOT, "%.0f", mebibytes)));
-        ObjectNode node = report.row();
-        node.put("node", "n" + (i + 1));
-        node.put("cpu_percent", percent);
-        node.put("resident_mebibytes", mebibytes);
+      Rounds totals = new Rounds();
+      for (int round = 0; round < rounds; round++) {
+        measure(nodes, watch, totals, report);
       }
-      Report.print(table);
-      System.out.printf(
-          Locale.ROOT,
-          "Total CPU: %.1f %% of one core (at most %.0f: %s); largest node: %.0f MiB (at"
-              + " most %.0f: %s)%n",
-          totalPercent,
-          MAX_CPU_PERCENT,
-          totalPercent <= MAX_CPU_PERCENT ? "met" : "MISSED",
-          maxMebibytes,
-          MAX_NODE_MEBIBYTES,
-          maxMebibytes <= MAX_NODE_MEBIBYTES ? "met" : "MISSED");
-      ObjectNode node = report.row();
-      node.put("all_cpu_percent", totalPercent);
-      node.put("largest_resident_mebibytes", maxMebibytes);
+      totals.writeTo(report.row());
     }
     report.write(options.results());
     return 0;
+  }
+
+  private static void measure(
+      List<ProcessHandle> nodes, Duration watch, Rounds totals, Report report) {
+    List<Double> before = nodes.stream().map(ProcessStats::cpuSeconds).toList();
+    long startNanos = System.nanoTime();
+    Workspace.pause(watch);
+    double seconds = (System.nanoTime() - startNanos) / 1e9;
+    List<List<String>> table = new ArrayList<>();
+    table.add(List.of("node", "CPU %", "resident MiB"));
+    double totalPercent = 0;
+    double maxMebibytes = 0;
+    for (int i = 0; i < nodes.size(); i++) {
+      double percent = 100 * (ProcessStats.cpuSeconds(nodes.get(i)) - before.get(i)) / seconds;
+      double mebibytes = ProcessStats.residentBytes(nodes.get(i)) / 1048576.0;
+      totalPercent += percent;
+      maxMebibytes = Math.max(maxMebibytes, mebibytes);
+      table.add(
+          List.of(
+              "n" + (i + 1),
+              String.format(Locale.ROOT, "%.1f", percent),
+              String.format(Locale.ROOT, "%.0f", mebibytes)));
+      ObjectNode node = report.row();
+      node.put("node", "n" + (i + 1));
+      node.put("cpu_percent", percent);
+      node.put("resident_mebibytes", mebibytes);
+    }
+    Report.print(table);
+    System.out.printf(
+        Locale.ROOT,
+        "Total CPU: %.1f %% of one core (at most %.0f: %s); largest node: %.0f MiB (at"
+            + " most %.0f: %s)%n",
+        totalPercent,
+        MAX_CPU_PERCENT,
+        totalPercent <= MAX_CPU_PERCENT ? "met" : "MISSED",
+        maxMebibytes,
+        MAX_NODE_MEBIBYTES,
+        maxMebibytes <= MAX_NODE_MEBIBYTES ? "met" : "MISSED");
+    totals.add("all_cpu_percent", totalPercent);
+    totals.add("largest_resident_mebibytes", maxMebibytes);
   }
 }

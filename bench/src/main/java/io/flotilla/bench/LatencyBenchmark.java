@@ -8,9 +8,9 @@ import io.flotilla.bench.server.BenchException;
 import io.flotilla.bench.server.CustomCluster;
 import io.flotilla.bench.server.DelayRelay;
 import io.flotilla.bench.server.FlotillaTarget;
+import io.flotilla.bench.server.RedisPrograms;
 import io.flotilla.bench.server.RedisReplicaSet;
 import io.flotilla.bench.server.StolenTime;
-import io.flotilla.bench.server.Subprocesses;
 import io.flotilla.bench.server.Workspace;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -97,7 +97,7 @@ final class LatencyBenchmark implements Callable<Integer> {
   public Integer call() {
     List<LatencyRow> rows = rows();
     Path otherLauncher = other == null ? null : FlotillaTarget.launcherIn(other);
-    Path redisProgram = noRedis ? null : RedisReplicaSet.program();
+    Path redisProgram = noRedis ? null : RedisPrograms.server();
     Report report = new Report("latency", flags(redisProgram));
     try (Workspace workspace = new Workspace();
         DelayRelay relay = new DelayRelay(Duration.ofNanos(Math.round(roundTripMillis * 1e6)));
@@ -158,8 +158,7 @@ final class LatencyBenchmark implements Callable<Integer> {
       flags.put("other", other.toString());
     }
     if (redisProgram != null) {
-      List<String> command = List.of(redisProgram.toString(), "--version");
-      flags.put("peer", Subprocesses.run(Duration.ofMinutes(1), Path.of("."), command).strip());
+      flags.put("peer", RedisPrograms.versionLine());
     }
     return flags;
   }

@@ -23,6 +23,7 @@ import picocli.CommandLine.Mixin;
       IdleBenchmark.class,
       GrowthBenchmark.class,
       SizeBenchmark.class,
+      DatasetBenchmark.class,
       ShardsBenchmark.class,
       LatencyBenchmark.class,
       ScaleOutBenchmark.class,

@@ -4,6 +4,7 @@ import io.flotilla.bench.load.DataSet;
 import io.flotilla.bench.server.BenchException;
 import io.flotilla.bench.server.FlotillaTarget;
 import io.flotilla.bench.server.ProcessStats;
+import io.flotilla.bench.server.RedisPrograms;
 import io.flotilla.bench.server.RedisTarget;
 import io.flotilla.bench.server.Subprocesses;
 import io.flotilla.bench.server.Workspace;
@@ -201,7 +202,12 @@ final class MemoryBenchmark implements Callable<Integer> {
         Subprocesses.run(
             TIMEOUT,
             Path.of("."),
-            List.of("redis-cli", "-p", Integer.toString(redis.port()), "INFO", "memory"));
+            List.of(
+                RedisPrograms.tool("redis-cli"),
+                "-p",
+                Integer.toString(redis.port()),
+                "INFO",
+                "memory"));
     for (String line : info.lines().toList()) {
       if (line.startsWith("used_memory:")) {
         return new Memory(

@@ -103,6 +103,7 @@ final class Options {
 
   Map<String, String> flags() {
     Map<String, String> flags = new LinkedHashMap<>();
+    flags.put("quick", Boolean.toString(quick));
     flags.put("rounds", Integer.toString(rounds()));
     flags.put("seconds per measurement", Double.toString(measure().toMillis() / 1000.0));
     flags.put("seconds of warm-up", Long.toString(warmUp().toSeconds()));

@@ -1,12 +1,12 @@
 package io.flotilla.bench;
 
 import io.flotilla.bench.server.BenchException;
+import io.flotilla.bench.server.RunIdentity;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.util.Map;
-import java.util.Set;
 import tools.jackson.core.JacksonException;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
@@ -18,13 +18,10 @@ import tools.jackson.databind.node.ObjectNode;
  *
  * <p>The file contains {@code machine}, from {@link HostInfo}, and {@code benchmarks}, an object
  * with one entry per name. An entry has {@code arguments}, {@code time}, {@code seconds} and {@code
- * stolen_percent}, and either the {@code flags} and {@code rows} of a {@link Report} or {@code
- * error}.
+ * stolen_percent}, and either the {@code machine}, {@code flags} and {@code rows} of a {@link
+ * Report} or {@code error}.
  */
 final class RunFile {
-  /** Host properties that differ between runs on one machine. */
-  private static final Set<String> VOLATILE = Set.of("time", "load before");
-
   private final Path path;
   private final ObjectNode root;
 
@@ -43,14 +40,8 @@ final class RunFile {
       return created;
     }
     ObjectNode root = read(path);
-    machine.forEach((name, value) -> {
-      String recorded = root.path("machine").path(name).asString("");
-      if (!VOLATILE.contains(name) && !recorded.equals(value)) {
-        throw new BenchException(
-            "%s is from another machine or build: its %s is '%s', not '%s'; use a new file"
-                .formatted(path, name, recorded, value));
-      }
-    });
+    RunIdentity.requireSame(
+        path.toString(), root.path("machine"), JsonMapper.shared().valueToTree(machine));
     return new RunFile(path, root);
   }
 
@@ -68,6 +59,10 @@ final class RunFile {
 
   Path path() {
     return path;
+  }
+
+  JsonNode machine() {
+    return root.path("machine");
   }
 
   /**

@@ -19,7 +19,6 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.concurrent.Callable;
-import java.util.function.Supplier;
 import java.util.stream.Stream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -47,9 +46,6 @@ final class ScaleOutBenchmark implements Callable<Integer> {
   private static final int CONTROL_NODES = 3;
   private static final int KEYS_PER_NODE = 5000;
   private static final Duration WARM_UP_STEP = Duration.ofSeconds(1);
-
-  /** An overloaded host causes elections, whose redirects invalidate a round. */
-  private static final int MAX_ATTEMPTS = 5;
 
   private static final List<Count> COSTS =
       List.of(Count.FRAMES, Count.LINK_WRITES, Count.FSYNCS, Count.IO_SYSCALLS, Count.CPU_MICROS);
@@ -85,8 +81,6 @@ final class ScaleOutBenchmark implements Callable<Integer> {
 
   @Option(names = "--plain", description = "Send the load to the plain ports, which forward it.")
   private boolean plain;
-
-  private int repeatedRounds;
 
   @Override
   public Integer call() {
@@ -147,13 +141,14 @@ final class ScaleOutBenchmark implements Callable<Integer> {
       List<ObjectNode> rows = new ArrayList<>();
       for (Load load : loads) {
         warmUp(set, List.of(load), options.rowWarmUp());
-        repeatedRounds = 0;
+        Retries retries = new Retries(set::awaitHealthy);
         Rounds rounds = new Rounds();
         for (int i = 0; i < options.rounds(); i++) {
-          withRetries(set, () -> round(set, load)).forEach(rounds::add);
+          retries.get(() -> round(set, load)).forEach(rounds::add);
         }
         ObjectNode row = report.row().put("target", target).put("load", load.kind().name());
-        rounds.writeTo(row.put("repeated_rounds", repeatedRounds));
+        row.put("clusters", count).put("nodes", set.nodes());
+        rounds.writeTo(row.put("repeated_rounds", retries.count()));
         System.out.println(target + ", " + load + ": " + Report.rate(rate(row)) + "/s");
         rows.add(row);
       }
@@ -165,7 +160,7 @@ final class ScaleOutBenchmark implements Callable<Integer> {
   private void warmUp(ClusterSet set, List<Load> loads, Duration duration) {
     for (int step = 0; step < duration.dividedBy(WARM_UP_STEP); step++) {
       Load load = loads.get(step % loads.size());
-      var unused = withRetries(set, () -> generator(set, load).runFor(WARM_UP_STEP));
+      new Retries(set::awaitHealthy).run(() -> generator(set, load).runFor(WARM_UP_STEP));
     }
   }
 
@@ -173,19 +168,6 @@ final class ScaleOutBenchmark implements Callable<Integer> {
     return plain
         ? PipelineLoad.atPlainPorts(set.plainPorts(), load)
         : PipelineLoad.across(set.clusters(), load);
-  }
-
-  private <T> T withRetries(ClusterSet set, Supplier<T> round) {
-    for (int attempt = 1; attempt < MAX_ATTEMPTS; attempt++) {
-      try {
-        return round.get();
-      } catch (BenchException e) {
-        System.out.println("repeating a round: " + e.getMessage());
-        repeatedRounds++;
-        set.awaitHealthy();
-      }
-    }
-    return round.get();
   }
 
   private Map<String, Double> round(ClusterSet set, Load load) {

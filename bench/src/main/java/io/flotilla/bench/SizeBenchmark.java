@@ -7,9 +7,9 @@ import io.flotilla.bench.load.LoadStats;
 import io.flotilla.bench.server.BenchException;
 import io.flotilla.bench.server.FlotillaReplicaSet;
 import io.flotilla.bench.server.ProcessStats;
+import io.flotilla.bench.server.RedisPrograms;
 import io.flotilla.bench.server.RedisReplicaSet;
 import io.flotilla.bench.server.ReplicaSet;
-import io.flotilla.bench.server.Subprocesses;
 import io.flotilla.bench.server.Workspace;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -132,8 +132,7 @@ final class SizeBenchmark implements Callable<Integer> {
     flags.put("seconds of warm-up", Long.toString(warmUp().toSeconds()));
     flags.put("open-loop requests per second", Integer.toString(KeyLoad.OPEN_LOOP_RATE));
     if (!noRedis) {
-      List<String> version = List.of(RedisReplicaSet.program().toString(), "--version");
-      flags.put("peer", Subprocesses.run(Duration.ofSeconds(30), Path.of("."), version).strip());
+      flags.put("peer", RedisPrograms.versionLine());
     }
     return flags;
   }
@@ -163,7 +162,7 @@ final class SizeBenchmark implements Callable<Integer> {
   }
 
   private void runRedis(Workspace workspace, KeyShape shape, SizeResults results) {
-    try (ReplicaSet redis = new RedisReplicaSet(workspace, RedisReplicaSet.program(), nodes)) {
+    try (ReplicaSet redis = new RedisReplicaSet(workspace, RedisPrograms.server(), nodes)) {
       new Phases(redis, shape, results).run(Duration.ofMillis(500));
     }
   }

@@ -3,6 +3,7 @@ package io.flotilla.bench;
 import io.flotilla.bench.load.RedirectFollowingLoad;
 import io.flotilla.bench.server.BenchException;
 import io.flotilla.bench.server.FlotillaTarget;
+import io.flotilla.bench.server.RedisPrograms;
 import io.flotilla.bench.server.RedisTarget;
 import io.flotilla.bench.server.Subprocesses;
 import io.flotilla.bench.server.Target;
@@ -90,7 +91,7 @@ final class SlotMoveBenchmark implements Callable<Integer> {
         TIMEOUT,
         Path.of("."),
         List.of(
-            "redis-cli",
+            RedisPrograms.tool("redis-cli"),
             "--cluster",
             "reshard",
             "127.0.0.1:" + from,
@@ -105,7 +106,9 @@ final class SlotMoveBenchmark implements Callable<Integer> {
 
   private static String id(int port) {
     return Subprocesses.run(
-            TIMEOUT, Path.of("."), List.of("redis-cli", "-p", "" + port, "cluster", "myid"))
+            TIMEOUT,
+            Path.of("."),
+            List.of(RedisPrograms.tool("redis-cli"), "-p", "" + port, "cluster", "myid"))
         .strip();
   }
 

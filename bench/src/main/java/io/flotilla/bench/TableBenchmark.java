@@ -5,8 +5,8 @@ import io.flotilla.bench.load.LoadRunner;
 import io.flotilla.bench.load.Sample;
 import io.flotilla.bench.server.BenchException;
 import io.flotilla.bench.server.FlotillaTarget;
+import io.flotilla.bench.server.RedisPrograms;
 import io.flotilla.bench.server.RedisTarget;
-import io.flotilla.bench.server.Subprocesses;
 import io.flotilla.bench.server.Target;
 import io.flotilla.bench.server.Workspace;
 import java.util.ArrayList;
@@ -90,11 +90,7 @@ final class TableBenchmark implements Callable<Integer> {
 
   @Override
   public Integer call() {
-    if (!Subprocesses.isInstalled("redis-server") || !Subprocesses.isInstalled("redis-benchmark")) {
-      throw new BenchException(
-          "redis-server, redis-cli and redis-benchmark are required; install them with:"
-              + " apt-get install redis-server");
-    }
+    RedisPrograms.requireInstalled();
     Map<Integer, List<Row>> chosen = new LinkedHashMap<>();
     chosen.put(1, chosen(1, ONE_SHARD));
     chosen.put(3, chosen(3, THREE_SHARDS));
@@ -155,11 +151,13 @@ final class TableBenchmark implements Callable<Integer> {
     LoadRunner runner = new LoadRunner();
     flotilla.awaitHealthy();
     LoadRunner.fill(flotilla, KEYS);
-    runner.warmUp(flotilla, rows.stream().map(Row::load).toList(), options.warmUp());
+    Retries retries = new Retries(flotilla::awaitHealthy);
+    retries.run(
+        () -> runner.warmUp(flotilla, rows.stream().map(Row::load).toList(), options.warmUp()));
     for (Row row : rows) {
       List<String> names =
           row.goals.stream().filter(g -> !g.isLatency()).map(Goal::against).distinct().toList();
-      runner.warmUp(flotilla, List.of(row.load), options.rowWarmUp());
+      retries.run(() -> runner.warmUp(flotilla, List.of(row.load), options.rowWarmUp()));
       Map<String, List<Sample>> samples = new LinkedHashMap<>();
       for (int round = 0; round < options.rounds(); round++) {
         List<Target> targets = new ArrayList<>(List.of(flotilla));
@@ -167,11 +165,12 @@ final class TableBenchmark implements Callable<Integer> {
         for (Target target : targets) {
           samples
               .computeIfAbsent(target.name(), n -> new ArrayList<>())
-              .add(runner.measure(target, row.load, options.measure()));
+              .add(retries.get(() -> runner.measure(target, row.load, options.measure())));
         }
       }
       reportRow(flotilla.name(), row, samples, report, table);
     }
+    report.row().put("target", flotilla.name()).put("repeated_rounds", retries.count());
   }
 
   private static void reportRow(
@@ -238,5 +237,8 @@ final class TableBenchmark implements Callable<Integer> {
     samples.forEach(s -> all.add(s.perSecond()));
     var stolen = node.putArray("all_stolen_percent");
     samples.forEach(s -> stolen.add(s.stolenPercent()));
+    Rounds rounds = new Rounds();
+    samples.forEach(rounds::add);
+    rounds.writeValuesTo(node);
   }
 }

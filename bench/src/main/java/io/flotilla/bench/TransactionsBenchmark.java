@@ -83,6 +83,7 @@ final class TransactionsBenchmark implements Callable<Integer> {
     Path otherLauncher = against == null ? null : FlotillaTarget.launcherIn(against);
     Report report =
         new Report("transactions", Map.of("rounds", Integer.toString(options.rounds())));
+    report.flag("quick", options.quick());
     report.flag("seconds per measurement", round.toMillis() / 1e3);
     report.flag("seconds of warm-up", warmUp.toSeconds());
     report.flag("elements of a long list", elements);
@@ -169,14 +170,20 @@ final class TransactionsBenchmark implements Callable<Integer> {
     RequestLoad reference = row.reference != null ? row.reference : row.load;
     FlotillaTarget referenceCluster = row.reference != null ? cluster : other;
     List<ProcessHandle> processes = cluster.processes();
+    Rounds figures = new Rounds();
+    long referenceErrors = 0;
     double entries = 0;
     for (int i = 0; i < rounds; i++) {
       entries -= entries(cluster, processes);
       LoadStats sample = run(row.load, cluster, round);
       entries += entries(cluster, processes);
       samples.add(sample);
+      figures.add("per_second", sample.perSecond());
+      figures.add("p50_millis", sample.percentileMillis(50));
       if (referenceCluster != null) {
         LoadStats base = run(reference, referenceCluster, round);
+        figures.add("reference_per_second", base.perSecond());
+        referenceErrors += base.errorCount();
         rates.add(sample.perSecond(), base.perSecond());
         latencies.add(sample.percentileMillis(50), base.percentileMillis(50));
       }
@@ -184,16 +191,15 @@ final class TransactionsBenchmark implements Callable<Integer> {
     result
         .put("load", row.load.name())
         .put("clients", row.load.clients())
-        .put("per_second", Report.median(samples.stream().map(LoadStats::perSecond).toList()))
-        .put(
-            "p50_millis", Report.median(samples.stream().map(s -> s.percentileMillis(50)).toList()))
         .put(
             "entries_per_request",
             entries / samples.stream().mapToDouble(s -> s.perSecond() * s.seconds()).sum())
         .put("errors", samples.stream().mapToLong(LoadStats::errorCount).sum());
+    figures.writeTo(result);
     if (referenceCluster != null) {
       result
           .put("compared_with", row.reference != null ? reference.name() : "other build")
+          .put("reference_errors", referenceErrors)
           .put("rate_ratio", rates.median())
           .put(
               "rate_quartiles",

@@ -19,11 +19,19 @@ import tools.jackson.databind.json.JsonMapper;
 
 /** Tests {@code bin/bench all} with fake benchmarks. */
 final class AllBenchmarksTest {
-  private static final Map<String, String> MACHINE = Map.of("commit", "abc", "time", "first");
+  private static final Map<String, String> MACHINE =
+      Map.of("build", "abc", "commit", "1", "time", "first");
 
   private static JsonNode succeed(Step step) {
     return JsonMapper.shared()
-        .readTree("{\"flags\": {}, \"rows\": [{\"name\": \"" + step.name() + "\"}]}");
+        .valueToTree(
+            Map.of(
+                "machine",
+                MACHINE,
+                "flags",
+                Map.of(),
+                "rows",
+                List.of(Map.of("name", step.name()))));
   }
 
   private static JsonNode failShards(Step step) {
@@ -72,7 +80,7 @@ final class AllBenchmarksTest {
         AllBenchmarksTest::failShards);
     String table = read(file).at("/benchmarks/table").toString();
 
-    RunFile reopened = RunFile.open(file, Map.of("commit", "abc", "time", "second"));
+    RunFile reopened = RunFile.open(file, Map.of("build", "abc", "commit", "2", "time", "second"));
     int exitCode =
         AllBenchmarks.run(
             AllBenchmarks.select(List.of("shards")), reopened, AllBenchmarksTest::succeed);
@@ -86,8 +94,21 @@ final class AllBenchmarksTest {
   void fileFromAnotherBuildIsRejected(@TempDir Path directory) {
     Path file = RunFile.open(directory.resolve("all.json"), MACHINE).path();
 
-    assertThatThrownBy(() -> RunFile.open(file, Map.of("commit", "def")))
-        .hasMessageContaining("its commit is 'abc', not 'def'");
+    assertThatThrownBy(() -> RunFile.open(file, Map.of("build", "def")))
+        .hasMessageContaining("its build is 'abc', not 'def'");
+  }
+
+  @Test
+  void buildThatChangesDuringTheRunFailsTheBenchmark(@TempDir Path directory) throws IOException {
+    RunFile results = RunFile.open(directory.resolve("all.json"), Map.of("build", "earlier"));
+
+    int exitCode =
+        AllBenchmarks.run(
+            AllBenchmarks.select(List.of("shards")), results, AllBenchmarksTest::succeed);
+
+    assertThat(exitCode).isEqualTo(1);
+    assertThat(read(results.path()).at("/benchmarks/shards/error").asString())
+        .contains("its build is 'abc', not 'earlier'");
   }
 
   @Test

@@ -1,6 +1,7 @@
 package io.flotilla.bench.load;
 
 import io.flotilla.bench.server.BenchException;
+import io.flotilla.bench.server.RedisPrograms;
 import io.flotilla.bench.server.Subprocesses;
 import io.flotilla.bench.server.Target;
 import io.flotilla.testing.redis.RespSocket;
@@ -77,7 +78,7 @@ public record CommandGroupLoad(Kind kind, int pipeline) {
     List<String> line =
         new ArrayList<>(
             List.of(
-                "redis-benchmark",
+                RedisPrograms.tool("redis-benchmark"),
                 "-p",
                 Integer.toString(target.port()),
                 "-c",

@@ -1,6 +1,7 @@
 package io.flotilla.bench.load;
 
 import io.flotilla.bench.server.BenchException;
+import io.flotilla.bench.server.RedisPrograms;
 import io.flotilla.bench.server.Subprocesses;
 import io.flotilla.bench.server.Target;
 import java.nio.file.Path;
@@ -20,7 +21,7 @@ public final class RedisBenchmark {
     List<String> command =
         new ArrayList<>(
             List.of(
-                "redis-benchmark",
+                RedisPrograms.tool("redis-benchmark"),
                 "-t",
                 test,
                 "-c",

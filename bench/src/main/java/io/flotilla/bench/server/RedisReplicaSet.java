@@ -43,13 +43,6 @@ public final class RedisReplicaSet implements ReplicaSet {
     }
   }
 
-  /** Returns the program that FLOTILLA_REDIS_SERVER names, or else the one on the PATH. */
-  public static Path program() {
-    return RedisProcess.selectedProgram()
-        .orElseThrow(() ->
-            new BenchException("no redis-server; set FLOTILLA_REDIS_SERVER or use --no-redis"));
-  }
-
   private void awaitReplicas() {
     Workspace.await(
         "the replicas are in sync",

@@ -100,7 +100,8 @@ public final class RedisTarget implements Target {
       target.launch(workspace.directory("redis-cluster-" + i), port + i, options);
       addresses.add("127.0.0.1:" + (port + i));
     }
-    List<String> create = new ArrayList<>(List.of("redis-cli", "--cluster", "create"));
+    List<String> create =
+        new ArrayList<>(List.of(RedisPrograms.tool("redis-cli"), "--cluster", "create"));
     create.addAll(addresses);
     create.addAll(List.of("--cluster-replicas", Integer.toString(replicas), "--cluster-yes"));
     Subprocesses.run(TIMEOUT, Path.of("."), create);
@@ -122,7 +123,7 @@ public final class RedisTarget implements Target {
     if (leaders > 1 && Subprocesses.isInstalled("setsid")) {
       command.add("setsid");
     }
-    command.add("redis-server");
+    command.add(RedisPrograms.server().toString());
     // A double space yields the empty argument that "--save" requires.
     try {
       servers.add(
