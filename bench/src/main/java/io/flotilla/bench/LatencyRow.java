@@ -17,6 +17,9 @@ record LatencyRow(Traffic traffic, boolean atFollower) {
   /** WAITAOF blocks its connection, so a smaller pool would limit Redis's rate. */
   private static final int ROUND_TRIPS_BETWEEN_REQUESTS = 4;
 
+  /** With a short round trip, fsyncs and scheduling determine how long a connection is blocked. */
+  private static final int MIN_MILLIS_BETWEEN_REQUESTS = 25;
+
   /** Returns the lone requests, and then each kind of load at each rate. */
   static List<LatencyRow> all(List<Integer> rates, double roundTripMillis) {
     List<LatencyRow> rows = new ArrayList<>(List.of(LONE_SET, LONE_GET));
@@ -32,7 +35,9 @@ record LatencyRow(Traffic traffic, boolean atFollower) {
   }
 
   private static int poolSize(int rate, double roundTripMillis) {
-    long needed = Math.round(rate * roundTripMillis / 1000 * ROUND_TRIPS_BETWEEN_REQUESTS);
+    double gapMillis =
+        Math.max(MIN_MILLIS_BETWEEN_REQUESTS, roundTripMillis * ROUND_TRIPS_BETWEEN_REQUESTS);
+    long needed = Math.round(rate * gapMillis / 1000);
     return Math.clamp(needed, MIN_CONNECTIONS, MAX_CONNECTIONS);
   }
 
