@@ -521,6 +521,10 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
                 .run();
             outcome = EventKind.EVENT_KIND_BACKUP_DONE;
           } catch (BackupException e) {
+            if (e.lacksMemory()) {
+              throw new AdminException(
+                  Kind.FAILED_PRECONDITION, "no-memory", String.valueOf(e.getMessage()));
+            }
             throw new AdminException(
                 Kind.UNAVAILABLE,
                 e.partial() ? "export-broken" : "no-cut",

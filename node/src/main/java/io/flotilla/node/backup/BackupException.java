@@ -16,4 +16,9 @@ public final class BackupException extends Exception {
   public boolean partial() {
     return partial;
   }
+
+  /** Whether the heaps are too full for a large value, so that repeating is futile. */
+  public boolean lacksMemory() {
+    return !partial && String.valueOf(getMessage()).contains(BackupMemory.TOO_LARGE);
+  }
 }

@@ -1,6 +1,7 @@
 package io.flotilla.node.backup;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.flotilla.proto.admin.BackupPart;
 import io.flotilla.proto.admin.BackupReport;
@@ -71,6 +72,18 @@ final class ClusterBackupTest {
     assertThat(backUp(state.build()).getShardsList())
         .hasSize(3)
         .allMatch(shard -> shard.getNodeName().equals("n2"));
+  }
+
+  @Test
+  void fullHeapEndsTheBackupForGood() {
+    MetadataState state =
+        MetadataState.newBuilder()
+            .addNodes(Node.newBuilder().setId("n1"))
+            .addShards(Shard.newBuilder().setGroupId("full"))
+            .build();
+
+    assertThatThrownBy(() -> backUp(state))
+        .isInstanceOfSatisfying(BackupException.class, e -> assertThat(e.lacksMemory()).isTrue());
   }
 
   private BackupReport backUp(MetadataState state) throws BackupException {
@@ -207,7 +220,10 @@ final class ClusterBackupTest {
     public void addEffects(Node node, CutRequest request, CutEffects effects) {}
 
     @Override
-    public void count(Node node, CutRequest request, Consumer<CutCount> output) {
+    public void count(Node node, CutRequest request, Consumer<CutCount> output) throws IOException {
+      if (request.getGroupId().equals("full")) {
+        throw new IOException(BackupMemory.TOO_LARGE);
+      }
       output.accept(CutCount.newBuilder().setDone(true).build());
     }
 
