@@ -55,7 +55,8 @@ final class ConsoleScreenshot implements Callable<Integer> {
     cluster.run("slots", "move", "8192-8999", "--to", "0");
     ConsoleTool.pause(Duration.ofSeconds(30));
     cluster.kill(3);
-    ConsoleTool.pause(Duration.ofSeconds(30));
+    // Until the failover has left the load panel's last minute.
+    ConsoleTool.pause(Duration.ofSeconds(80));
     // The CLI must not delay the wait below, because the move may take only a few seconds.
     Future<?> move =
         CompletableFuture.runAsync(() -> cluster.run("slots", "move", "10000-15999", "--to", "1"));

@@ -15,6 +15,8 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.LongAdder;
+import java.util.logging.Level;
+import java.util.logging.Logger;
 
 /**
  * The load of a session store: 85% reads and 15% writes, at a rate that rises and falls. It stays
@@ -32,6 +34,9 @@ final class SessionLoad implements AutoCloseable {
   /** Bounds the client's memory while a shard has no leader. */
   private static final int MAX_OUTSTANDING = 2000;
 
+  /** Lettuce logs every attempt to reconnect to a killed node. */
+  private static final Logger LETTUCE = Logger.getLogger("io.lettuce");
+
   private final RedisClusterClient client;
   private final List<StatefulRedisClusterConnection<String, String>> connections =
       new ArrayList<>();
@@ -44,6 +49,7 @@ final class SessionLoad implements AutoCloseable {
   private long sent;
 
   SessionLoad(int port) {
+    LETTUCE.setLevel(Level.OFF);
     client = RedisClusterClient.create(RedisURI.create("127.0.0.1", port));
     client.setOptions(
         ClusterClientOptions.builder()
