@@ -15,10 +15,12 @@ final class ClusterExclusions {
   private final boolean severalShards;
   private final boolean tracking;
   private final boolean blocking;
+  private final boolean notifications;
 
   ClusterExclusions(int shards, List<ClusterFeature> features) {
     tracking = features.contains(ClusterFeature.TRACKING);
     blocking = features.contains(ClusterFeature.BLOCKING);
+    notifications = features.contains(ClusterFeature.NOTIFICATIONS);
     severalShards = shards > 1;
   }
 
@@ -32,6 +34,8 @@ final class ClusterExclusions {
       // It cannot span shards. Redis leaves the clients' caches stale, and Flotilla invalidates all
       // keys.
       case "SWAPDB" -> severalShards || tracking;
+      // Across shards, a write also tracks the keys that it fetches.
+      case "MOVE", "COPY" -> tracking && spansShards(line);
       // Redis creates the key without invalidating it.
       case "XGROUP" -> tracking && line.formatted().toUpperCase(Locale.ROOT).contains("MKSTREAM");
       // Redis signals nothing if it creates the key and every write fails.
@@ -45,8 +49,22 @@ final class ClusterExclusions {
     return (severalShards && WHOLE_DATABASE.contains(line.name()))
         // A client that the transaction unblocks is served before the setting is stored.
         || (blocking && line.name().equals("CONFIG"))
+        // Across shards, keymiss events precede the commit and omit the keys that were written.
+        || (notifications && spansShards(line))
         // Redis rejects it in a transaction. Flotilla subscribes.
         || line.name().equals("SSUBSCRIBE");
+  }
+
+  /** The generated scripts declare one slot, so they run on one shard. */
+  boolean excludesInScript(FuzzCommand line) {
+    return excludesWhenAtomic(line) || spansShards(line);
+  }
+
+  private boolean spansShards(FuzzCommand line) {
+    return severalShards
+        && (line.name().equals("SELECT")
+            || line.name().equals("MOVE")
+            || (line.name().equals("COPY") && line.size() > 4));
   }
 
   boolean excludesInRace(FuzzCommand line) {
@@ -54,6 +72,8 @@ final class ClusterExclusions {
     return REPLACES_DATABASE.contains(line.name())
         // Settings are not in the shard's log. Other clients get them just after the transaction.
         || line.name().equals("CONFIG")
+        // Each shard publishes its own part of a transaction's events.
+        || spansShards(line)
         || FuzzScripts.calledBy(line).stream().anyMatch(this::excludesInRace);
   }
 }

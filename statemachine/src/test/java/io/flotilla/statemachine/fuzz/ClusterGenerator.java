@@ -264,7 +264,7 @@ final class ClusterGenerator {
     FuzzCommand line =
         FuzzScripts.calling(
             Stream.generate(this::simpleCommand)
-                .filter(called -> !exclusions.excludesWhenAtomic(called))
+                .filter(called -> !exclusions.excludesInScript(called))
                 .limit(1 + random.nextInt(3))
                 .toList(),
             random);
