@@ -462,7 +462,7 @@ rpc.step(shard(shardId), again.build(), CUT_OVER_STEP_TIMEOUT);
                 NODE + "forwarding/ReceivedRun.java",
                 "var unused = strand.submit(part);",
                 """
-                if (numbers != null && parts.indexOf(part) == 0 && execute.attempt() % 64 == 0) {
+                if (execute.numbers() != null && parts.indexOf(part) == 0 && execute.attempt() % 64 == 0) {
                   part.failed(new Failure.Overloaded("seeded gap"));
                   continue;
                 }

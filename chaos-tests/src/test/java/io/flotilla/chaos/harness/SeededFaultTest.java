@@ -59,7 +59,7 @@ final class SeededFaultTest {
 
   /** An edit can match although its replacement uses a name that no longer exists. */
   @Test
-  @Tag("soak")
+  @Tag("slow")
   void everyEditCompiles(@TempDir Path directory) throws IOException {
     Map<String, List<SeededFault.Edit>> builds = new TreeMap<>();
     builds.put("instrumented", InstrumentedBuilds.edits(EnumSet.allOf(Extra.class)));
