@@ -557,9 +557,7 @@ final class ShardProposer {
         replies[position] = Reply.DEFERRED; // It ran before an earlier request of its connection.
       }
       if (replies[position++] instanceof Reply.Deferred) {
-        if (result.metLocks()) {
-          behind.add(request.strand());
-        }
+        behind.add(request.strand());
         backpressure.reserve(request.bytes); // the batch releases its bytes when it completes
         (closed || ahead.contains(request.strand()) ? outOfOrder : deferred).add(request);
       }

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.flotilla.node.consensus.Failure;
 import io.flotilla.node.consensus.Proposal;
 import io.flotilla.node.shard.DistantShard.Client;
+import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.List;
@@ -108,6 +109,22 @@ final class BatchChainTest {
         .filteredOn(reply -> reply instanceof Reply.Bulk bulk && bulk.bytes().length > 1)
         .as("reads")
         .hasSize(2);
+  }
+
+  @Test
+  void loggedReadDoesNotOvertakeADeferredRead() {
+    client.send("SET", "large", "x".repeat(20_000));
+    world.drain();
+    client.send("SET", "key", "old");
+    client.send("GETRANGE", "large", "0", "-1");
+    client.send("GETRANGE", "key", "0", "-1");
+    client.send("GET", "key");
+    world.clients.getLast().send("SET", "key", "new");
+    world.drain();
+
+    assertThat(client.outcomes.subList(3, 5))
+        .extracting(reply -> Ascii.text(((Reply.Bulk) reply).bytes()))
+        .containsExactly("new", "new");
   }
 
   @Test
