@@ -52,9 +52,16 @@ public final class Coverage {
     tried.add(command);
     if (error == null) {
       succeeded.add(command);
-    } else if (!error.startsWith("TIMEOUT") && MALFORMED.matcher(error).find()) {
+    } else if (!error.startsWith("TIMEOUT")
+        && !spansShards(command, error)
+        && MALFORMED.matcher(error).find()) {
       malformed.add(sent + " is malformed: " + error);
     }
+  }
+
+  /** SWAPDB cannot span shards, however well it is formed. */
+  private static boolean spansShards(String command, String error) {
+    return command.equals("swapdb") && error.startsWith("CROSSSLOT");
   }
 
   /** The malformed cases, and those of these commands that had no successful case. */
