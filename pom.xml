@@ -38,15 +38,15 @@
     <!-- Runtime libraries. docs/decisions/0002-libraries.md explains each choice. -->
     <aws-sdk.version>2.59.7</aws-sdk.version>
     <bouncycastle.version>1.87</bouncycastle.version>
-    <grpc.version>1.83.1</grpc.version>
+    <grpc.version>1.85.1</grpc.version>
     <hash4j.version>0.31.0</hash4j.version>
     <jackson.version>3.2.4</jackson.version>
     <jspecify.version>1.0.1</jspecify.version>
     <logback.version>1.6.6</logback.version>
     <micrometer.version>1.17.2</micrometer.version>
-    <netty.version>4.2.18.Final</netty.version>
+    <netty.version>4.2.21.Final</netty.version>
     <picocli.version>4.7.7</picocli.version>
-    <protobuf.version>4.36.1</protobuf.version>
+    <protobuf.version>4.36.2</protobuf.version>
     <ratis.version>3.3.0</ratis.version>
     <slf4j.version>2.0.20</slf4j.version>
     <snakeyaml-engine.version>3.2</snakeyaml-engine.version>
