@@ -217,7 +217,11 @@ final class ArchivingClusterTest {
   }
 
   private static void reshape(ReshapeRequest.Builder request) {
-    long number = admin().reshape(request.build()).getNumber();
+    // The metadata leader may not have reached a restarted node yet.
+    long number =
+        await()
+            .ignoreExceptionsMatching(e -> e.toString().contains("require 3 reachable"))
+            .until(() -> admin().reshape(request.build()).getNumber(), started -> started > 0);
     await()
         .until(() ->
             admin()

@@ -186,10 +186,13 @@ final class CrossShardRequestsTest {
     awaitWaitAtShards();
     other.expect("CLIENT UNBLOCK " + id + " ERROR", "1");
     assertThat(client.reply()).contains("UNBLOCKED");
+    await("the first wait ends").until(() -> !hasWaitAtShards());
 
     client.pipeline("BLMOVE a b LEFT LEFT 0");
+    await("the client blocks").until(() -> other.call("CLIENT LIST").contains("flags=b"));
     awaitWaitAtShards();
     client.close();
+    await("the client has left").until(() -> !other.call("CLIENT LIST").contains("flags=b"));
     await("the wait ends").until(() -> !hasWaitAtShards());
 
     other.expect("RPUSH a job", "1").expect("EXISTS a b", "1").expect("LLEN a", "1");

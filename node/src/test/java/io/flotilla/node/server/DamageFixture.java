@@ -89,8 +89,11 @@ abstract class DamageFixture {
     return admin(node, stub -> stub.status(StatusRequest.getDefaultInstance())).getProblemsList();
   }
 
+  /** A node that has just started rejects the request until it has applied the metadata. */
   void awaitHealthy() {
-    await().untilAsserted(() -> assertThat(problems("n1")).isEmpty());
+    await()
+        .ignoreExceptionsMatching(e -> e.toString().contains("is not serving yet"))
+        .untilAsserted(() -> assertThat(problems("n1")).isEmpty());
   }
 
   /** Returns the results of the shards and the metadata group, once every replica has reported. */
