@@ -442,6 +442,9 @@ final class LocalShardAccess extends ShardAccess {
    * Updates the leader hints from a rejection. If the local replica knows no leader, the hint that
    * names this node is withdrawn. If it names itself, it is transferring leadership and may keep
    * it. A rejection may be older than the current hint, so the replica is queried again first.
+   *
+   * <p>An absent replica proves nothing: it may lead while the node still loads other replicas, and
+   * it reports its leadership only once per term.
    */
   private void updateHints(Shard shard, @Nullable LeaderHint hint) {
     RouteTable routes = context.router().table();
@@ -455,7 +458,8 @@ final class LocalShardAccess extends ShardAccess {
     LocalShard local = context.shards().local(shard.group());
     if (known != null
         && known.node().equals(routes.self())
-        && (local == null || !known.equals(local.leader()))) {
+        && local != null
+        && !known.equals(local.leader())) {
       context.hints().rejected(shard.group(), known);
       context.router().refresh();
     }

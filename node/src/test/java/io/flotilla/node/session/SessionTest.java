@@ -459,6 +459,22 @@ class SessionTest {
     }
   }
 
+  /** Sessions cannot reach an elected replica until the node has loaded all of its other ones. */
+  @Test
+  void requestDuringStartupDoesNotWithdrawOwnLeadership() {
+    node.local.clear();
+    try (RespClient client = node.connect()) {
+      client.pipeline("GET a");
+      await().until(() -> node.context.parkedNow() == 1);
+      node.advancePastLeaderWait();
+      client.expectNext("(error) CLUSTERDOWN The cluster is down");
+
+      assertThat(node.hints.leader(TestNode.group(0))).isEqualTo(new LeaderHint(1, TestNode.A));
+      node.local.put(TestNode.group(0), node.shards.get(0));
+      client.expect("SET a 1", "OK");
+    }
+  }
+
   /**
    * Regression: a leaderless follower's rejection arrived just after the node was elected and
    * withdrew its leader hint, so the node replied CLUSTERDOWN for the whole term.

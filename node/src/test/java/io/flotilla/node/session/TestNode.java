@@ -73,7 +73,6 @@ import java.io.UncheckedIOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.util.ArrayList;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -167,7 +166,7 @@ public final class TestNode implements AutoCloseable, NodeInfo {
   private final RespServer server;
   private final RespServer.Options options;
   private @Nullable RespServer plainServer;
-  private final Map<GroupId, LocalShard> local = new HashMap<>();
+  final Map<GroupId, LocalShard> local = new ConcurrentHashMap<>();
   private long version = 1;
   private volatile LongSupplier realNanos = System::nanoTime;
   private @Nullable SettingsFailure settingsProblem;
