@@ -47,37 +47,20 @@ final class AllBenchmarks implements Callable<Integer> {
     }
   }
 
-  /**
-   * The steps are shortened to share about 75 minutes on two cores; the first two get the most.
-   * {@code memory} measures fewer data sets instead of smaller ones, which its noise would hide.
-   */
+  /** Each step has at least three rounds, without which its results cannot be published. */
   static final List<Step> STEPS =
       List.of(
-          new Step("table", List.of("--seconds", "3", "--row-warm-up", "5")),
-          Step.of("shards --seconds 3 --row-warm-up 5"),
-          new Step("latency-10", List.of("latency", "--delay", "10", "--seconds", "2")),
-          new Step("latency-2", List.of("latency", "--delay", "2", "--seconds", "2")),
-          Step.of("scale-out --seconds 3 --warm-up 30 --row-warm-up 5"),
-          Step.of("failover --kills 25"),
-          Step.of("elections --warm-up 20 --freezes 5"),
-          Step.of("start --rounds 1"),
-          Step.of("idle --warm-up 60 --seconds 20"),
-          Step.of("values --rounds 1 --seconds 2 --warm-up 60 --row-warm-up 2"),
-          Step.of("large"),
+          Step.of("shards --seconds 2 --warm-up 80"),
           Step.of(
-              "growth --keys 10000,1000000 --rounds 1 --seconds 2 --warm-up 60 --row-warm-up 1"),
-          Step.of("families --rounds 1 --seconds 1.5 --warm-up 60 --row-warm-up 1"),
-          Step.of("waiting --rounds 1 --warm-up 10 --row-warm-up 3"),
-          Step.of("replica-lag --row-warm-up 3"),
-          Step.of("scripts --rounds 3 --warm-up 12 --row-warm-up 3"),
-          Step.of("lua --rounds 3"),
-          Step.of("cache"),
-          Step.of("tls --rounds 1 --warm-up 10"),
-          Step.of("backup --shrink 20 --row-warm-up 5"),
-          Step.of("memory --only STRINGS --only HASHES --only SORTED_SET"),
-          Step.of("moves --shrink 20 --seconds 1.5 --row-warm-up 4"),
-          Step.of("nodes --shrink 20 --transfers 20 --seconds 2 --row-warm-up 8"),
-          Step.of("longest --rounds 2"));
+              "latency --delay 2 --rates 1000,5000,10000,20000 --seconds 2"
+                  + " --only leader.[SG]ET.[0-9]|ET.1000/"),
+          Step.of("dataset --seconds 3"),
+          Step.of("scale-out --seconds 2 --warm-up 30 --row-warm-up 3"),
+          Step.of("transactions"),
+          Step.of("failover --kills 15"),
+          Step.of("elections --no-overload --warm-up 20 --freezes 9"),
+          Step.of("start"),
+          Step.of("idle --rounds 3 --warm-up 60 --seconds 5"));
 
   @Option(
       names = "--file",

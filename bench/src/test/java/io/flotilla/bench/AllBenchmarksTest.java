@@ -68,17 +68,17 @@ final class AllBenchmarksTest {
     assertThat(exitCode).isEqualTo(1);
     assertThat(read(file).at("/benchmarks/shards/error").asString()).isEqualTo("exit code 1");
     assertThat(read(file).at("/benchmarks/failover/rows/0/name").asString()).isEqualTo("failover");
-    assertThat(read(file).at("/benchmarks/failover/arguments/2").asString()).isEqualTo("25");
+    assertThat(read(file).at("/benchmarks/failover/arguments/2").asString()).isEqualTo("15");
   }
 
   @Test
   void rerunReplacesOnlyNamedBenchmarks(@TempDir Path directory) throws IOException {
     Path file = directory.resolve("all.json");
     AllBenchmarks.run(
-        AllBenchmarks.select(List.of("table", "shards")),
+        AllBenchmarks.select(List.of("latency", "shards")),
         RunFile.open(file, MACHINE),
         AllBenchmarksTest::failShards);
-    String table = read(file).at("/benchmarks/table").toString();
+    String latency = read(file).at("/benchmarks/latency").toString();
 
     RunFile reopened = RunFile.open(file, Map.of("build", "abc", "commit", "2", "time", "second"));
     int exitCode =
@@ -87,7 +87,7 @@ final class AllBenchmarksTest {
 
     assertThat(exitCode).isZero();
     assertThat(read(file).at("/benchmarks/shards").has("error")).isFalse();
-    assertThat(read(file).at("/benchmarks/table").toString()).isEqualTo(table);
+    assertThat(read(file).at("/benchmarks/latency").toString()).isEqualTo(latency);
   }
 
   @Test
@@ -114,6 +114,6 @@ final class AllBenchmarksTest {
   @Test
   void unknownNameIsRejected() {
     assertThatThrownBy(() -> AllBenchmarks.select(List.of("shard")))
-        .hasMessageContaining("unknown benchmark shard; choose from: table, shards");
+        .hasMessageContaining("unknown benchmark shard; choose from: shards, latency");
   }
 }

@@ -21,9 +21,7 @@ public final class PublishCommand implements Callable<Integer> {
 
   @Parameters(
       paramLabel = "FILE",
-      description =
-          "The JSON file of `bin/bench all`, relative to the repository's root. A file of"
-              + " `latency` or `scale-out` replaces only that benchmark's results.")
+      description = "The JSON file of `bin/bench all`, relative to the repository's root.")
   private Path file = Path.of(PUBLISHED);
 
   PublishCommand() {}
@@ -40,21 +38,27 @@ public final class PublishCommand implements Callable<Integer> {
   static void publish(Path file, Path root) {
     try {
       String json = Files.readString(file);
-      Run run = Run.parse(json);
-      if (run.root().has("benchmark")) {
-        run = SingleReport.merge(run.root(), Run.parse(Files.readString(root.resolve(PUBLISHED))));
-        json = run.root().toPrettyString() + "\n";
-      }
-      Map<String, String> files = new LinkedHashMap<>();
+      Map<String, String> files = render(Run.parse(json), root);
       files.put(PUBLISHED, json);
-      for (Page page : Tables.PAGES) {
-        files.put(page.path(), page.render(Files.readString(root.resolve(page.path())), run));
-      }
       for (Map.Entry<String, String> each : files.entrySet()) {
-        Files.writeString(root.resolve(each.getKey()), each.getValue());
+        Path path = root.resolve(each.getKey()).toAbsolutePath();
+        Files.createDirectories(path.resolveSibling(""));
+        Files.writeString(path, each.getValue());
       }
     } catch (IOException | JacksonException e) {
       throw new BenchException("cannot publish " + file + ": " + e, e);
     }
+  }
+
+  /** Returns the text of each page and chart, by its path from the repository's root. */
+  static Map<String, String> render(Run run, Path root) throws IOException {
+    Map<String, String> files = new LinkedHashMap<>();
+    for (Page page : Tables.PAGES) {
+      files.put(page.path(), page.render(Files.readString(root.resolve(page.path())), run));
+    }
+    files.put("docs/charts/latency.svg", Charts.latency(run).toSvg());
+    files.put("docs/charts/dataset.svg", Charts.dataset(run).toSvg());
+    files.put("docs/charts/nodes.svg", Charts.nodes(run).toSvg());
+    return files;
   }
 }

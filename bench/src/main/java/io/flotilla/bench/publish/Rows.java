@@ -11,11 +11,20 @@ import tools.jackson.databind.JsonNode;
  * @param description the benchmark and the conditions of the selection, for error messages
  */
 record Rows(String description, List<JsonNode> rows) {
+  private static final int MIN_ROUNDS = 3;
+
   /** Selects the rows in which a field has this value. */
   Rows where(String field, String value) {
     return new Rows(
         description + ", " + field + " '" + value + "'",
         rows.stream().filter(row -> row.path(field).asString("").equals(value)).toList());
+  }
+
+  /** Selects the rows in which a field matches a regular expression. */
+  Rows matching(String field, String regex) {
+    return new Rows(
+        description + ", " + field + " '" + regex + "'",
+        rows.stream().filter(row -> row.path(field).asString("").matches(regex)).toList());
   }
 
   /** Selects the rows of one server. */
@@ -41,14 +50,32 @@ record Rows(String description, List<JsonNode> rows) {
     return found.getFirst().asDouble();
   }
 
-  /** Formats a field with this many decimal places. */
-  String fixed(String field, int places) {
-    return format(number(field), places);
+  /** Returns the sum of a count over the rows that have it. There is at least one. */
+  long total(String field) {
+    return all(field).stream().mapToLong(JsonNode::asLong).sum();
   }
 
-  /** Formats a field that holds operations per second. */
-  String rate(String field) {
-    return formatRate(number(field));
+  /** Returns the rounds of a figure, which exactly one row must list. */
+  Measurement rounds(String figure) {
+    List<JsonNode> found = all("rounds");
+    if (found.size() > 1) {
+      throw new BenchException(description + ": several rows have rounds");
+    }
+    return measurement(figure, found.getFirst().path(figure).valueStream().toList());
+  }
+
+  /** Returns a figure of a benchmark that reports each round as a row. */
+  Measurement column(String field) {
+    return measurement(field, all(field));
+  }
+
+  private Measurement measurement(String figure, List<JsonNode> values) {
+    if (values.size() < MIN_ROUNDS || !values.stream().allMatch(JsonNode::isNumber)) {
+      throw new BenchException(
+          "%s: '%s' needs numbers from at least %s rounds, but has %s"
+              .formatted(description, figure, MIN_ROUNDS, values));
+    }
+    return new Measurement(values.stream().map(JsonNode::asDouble).toList());
   }
 
   static String format(double value, int places) {
@@ -58,17 +85,13 @@ record Rows(String description, List<JsonNode> rows) {
     return String.format(Locale.ROOT, "%,." + places + "f", value);
   }
 
-  static String formatRate(double perSecond) {
-    return format(perSecond / 1000, 1) + "k/s";
+  private List<JsonNode> distinct(String field) {
+    return all(field).stream().distinct().toList();
   }
 
-  private List<JsonNode> distinct(String field) {
+  private List<JsonNode> all(String field) {
     List<JsonNode> found =
-        rows.stream()
-            .filter(row -> row.hasNonNull(field))
-            .map(row -> row.path(field))
-            .distinct()
-            .toList();
+        rows.stream().filter(row -> row.hasNonNull(field)).map(row -> row.path(field)).toList();
     if (found.isEmpty()) {
       throw new BenchException(description + ": no row has '" + field + "'");
     }

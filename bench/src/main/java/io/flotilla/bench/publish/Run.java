@@ -26,13 +26,14 @@ record Run(JsonNode root) {
     return machine("time").replaceFirst("T.*", "");
   }
 
-  /** Returns the date of one benchmark in UTC. */
-  String date(String benchmark) {
-    return text(entry(benchmark), "time", benchmark).replaceFirst("T.*", "");
+  /** Returns the peer's name and version, such as "Redis 8.8.0". */
+  String peer() {
+    return machine("redis").replaceFirst(" server v=(\\S+).*", " $1");
   }
 
-  boolean has(String benchmark) {
-    return root.path("benchmarks").has(benchmark);
+  /** Returns Flotilla's version without its commit, such as "0.2.0". */
+  String version() {
+    return machine("flotilla").replaceFirst("flotilla (\\S+).*", "$1");
   }
 
   /** Returns all rows of a benchmark. */
@@ -48,7 +49,8 @@ record Run(JsonNode root) {
     }
     return arguments
         .valueStream()
-        .map(each -> " " + each.asString())
+        .map(JsonNode::asString)
+        .map(word -> word.matches("[\\w.,-]+") ? " " + word : " '" + word + "'")
         .collect(Collectors.joining("", "`bin/bench", "`"));
   }
 
@@ -60,14 +62,13 @@ record Run(JsonNode root) {
         .replaceAll(found -> text(flags, found.group(1), benchmark).replaceFirst("\\.0$", ""));
   }
 
-  /** Returns a paragraph with a benchmark's command, machine and method. */
+  /** Returns a paragraph with a benchmark's command and method. */
   String caption(String benchmark, String method) {
     double stolen = new Rows(benchmark, List.of(entry(benchmark))).number("stolen_percent");
     return String.format(
         Locale.ROOT,
-        "%s on %s (CPU steal %.1f%%).\n%s\n",
+        "%s (CPU steal %.1f%%).\n%s\n",
         command(benchmark),
-        host(),
         stolen,
         withFlags(benchmark, method));
   }

@@ -6,9 +6,11 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Arrays;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ObjectNode;
 
 /** Tests the generation of the performance tables, and that the committed ones are current. */
@@ -16,34 +18,52 @@ final class PublishTest {
   private static final Path ROOT = Path.of("..");
   private static final String PAGE = "docs/performance.md";
 
-  private final ObjectNode json = FakeRun.json();
+  /** The published run, which tests modify in memory. */
+  private final JsonNode json;
+
+  PublishTest() throws IOException {
+    json = Run.parse(Files.readString(ROOT.resolve(PublishCommand.PUBLISHED))).root();
+  }
 
   @Test
-  void committedPagesMatchCommittedRun() throws IOException {
-    Run run = Run.parse(Files.readString(ROOT.resolve(PublishCommand.PUBLISHED)));
-    for (Page page : Tables.PAGES) {
-      String text = Files.readString(ROOT.resolve(page.path()));
-
-      assertThat(text)
-          .as("%s; update it with: bin/bench publish %s", page.path(), PublishCommand.PUBLISHED)
-          .isEqualTo(page.render(text, run));
+  void committedPagesAndChartsMatchCommittedRun() throws IOException {
+    for (var file : PublishCommand.render(new Run(json), ROOT).entrySet()) {
+      assertThat(Files.readString(ROOT.resolve(file.getKey())))
+          .as("%s; update it with: bin/bench publish %s", file.getKey(), PublishCommand.PUBLISHED)
+          .isEqualTo(file.getValue());
     }
   }
 
   @Test
-  void publishWritesRunAndTables(@TempDir Path root) throws IOException {
+  void publishWritesMedianAndRangeOfPairedRounds(@TempDir Path root) throws IOException {
+    replaceSetRates(0, 30_000, 10_000, 20_000);
+    replaceSetRates(1, 10_000, 20_000, 5_000);
+    replaceSetRates(2, 60_000, 40_000, 50_000);
     publish(root);
 
+    String cells = "| 20.0 (10.0–30.0) | 3.00 (0.50–4.00) | 0.40 (0.25–0.50) |";
     assertThat(root.resolve(PublishCommand.PUBLISHED)).hasContent(json.toString());
-    assertThat(Files.readString(root.resolve("README.md")))
-        .contains("Measured on 2 CPUs, Fake CPU, on 2000-01-02.")
-        .contains("| GET, 3 shards | 2.00 of Redis Cluster |");
+    assertThat(Files.readString(root.resolve("README.md"))).contains("| SET " + cells);
     assertThat(Files.readString(root.resolve(PAGE)))
-        .contains("`bin/bench shards` on 2 CPUs, Fake CPU (CPU steal 0.5%).\nRounds: 7 of 7 s.")
-        .contains("| SET, P=1 | 10.0k/s | 2.00 | 5.0k/s | 2.00 | 5.0k/s | 2.00 | 2.00 |")
-        .contains(
-            "| Three shards, GET, P=1 | 10.0k/s | 2.00 | 5.0k/s | 2.00 | n/a | n/a | 2.00, **missed** |")
+        .contains("| SET | 3 " + cells)
         .doesNotContain("|  |", "{");
+    assertThat(root.resolve("docs/charts/latency.svg"))
+        .hasSameTextualContentAs(ROOT.resolve("docs/charts/latency.svg"));
+  }
+
+  @Test
+  void errorsOfAllRowsArePublished(@TempDir Path root) throws IOException {
+    json.at("/benchmarks/dataset/rows").forEach(row -> ((ObjectNode) row).put("errors", 2));
+    publish(root);
+
+    assertThat(Files.readString(root.resolve(PAGE))).contains("Errors: 8 in Flotilla, 8 in Redis.");
+  }
+
+  @Test
+  void commandIsQuotedForTheShell() {
+    json.withObject("/benchmarks/start").putArray("arguments").add("--only").add("a|b");
+
+    assertThat(new Run(json).command("start")).isEqualTo("`bin/bench --only 'a|b'`");
   }
 
   @Test
@@ -59,27 +79,26 @@ final class PublishTest {
 
   @Test
   void missingBenchmarkChangesNoFile(@TempDir Path root) {
-    json.withObject("/benchmarks").remove("longest");
+    json.withObject("/benchmarks").remove("idle");
 
     assertThatThrownBy(() -> publish(root))
-        .hasMessage("benchmark longest is missing; run it with: bin/bench all --file FILE longest");
+        .hasMessage("benchmark idle is missing; run it with: bin/bench all --file FILE idle");
     assertThat(root.resolve(PublishCommand.PUBLISHED)).doesNotExist();
     assertThat(root.resolve("README.md")).hasSameTextualContentAs(ROOT.resolve("README.md"));
   }
 
   @Test
   void failedBenchmarkIsRejected(@TempDir Path root) {
-    json.withObject("/benchmarks/tls").put("error", "exit code 1");
+    json.withObject("/benchmarks/start").put("error", "exit code 1");
 
-    assertThatThrownBy(() -> publish(root)).hasMessageContaining("tls failed (exit code 1)");
+    assertThatThrownBy(() -> publish(root)).hasMessageContaining("start failed (exit code 1)");
   }
 
   @Test
   void missingFieldIsRejected(@TempDir Path root) {
-    json.withObject("/benchmarks/replica-lag/rows/0").remove("shown_after_median_millis");
+    json.withObject("/benchmarks/start").remove("stolen_percent");
 
-    assertThatThrownBy(() -> publish(root))
-        .hasMessage("replica-lag, target 'flotilla-1': no row has 'shown_after_median_millis'");
+    assertThatThrownBy(() -> publish(root)).hasMessage("start: no row has 'stolen_percent'");
   }
 
   @Test
@@ -91,86 +110,42 @@ final class PublishTest {
 
   @Test
   void nonNumericResultIsRejected(@TempDir Path root) {
-    json.withObject("/benchmarks/idle/rows/0").put("all_cpu_percent", Double.NaN);
+    replaceSetRates(0, 1, 2, Double.NaN);
+
+    assertThatThrownBy(() -> publish(root)).hasMessageContaining("'per_second' needs numbers");
+  }
+
+  @Test
+  void twoRoundsAreRejected(@TempDir Path root) {
+    replaceSetRates(0, 1, 2);
 
     assertThatThrownBy(() -> publish(root))
-        .hasMessageContaining("'all_cpu_percent' is not one number");
+        .hasMessageEndingWith("at least 3 rounds, but has [1.0, 2.0]");
+  }
+
+  @Test
+  void unpairedRoundsAreRejected(@TempDir Path root) {
+    replaceSetRates(0, 1, 2, 3);
+    replaceSetRates(1, 1, 2, 3, 4);
+
+    assertThatThrownBy(() -> publish(root)).hasMessageStartingWith("cannot pair the rounds");
   }
 
   @Test
   void conflictingResultsAreRejected(@TempDir Path root) {
-    json.withArray("/benchmarks/idle/rows").addObject().put("all_cpu_percent", 3);
+    json.withArray("/benchmarks/idle/rows").addObject().putObject("rounds");
 
-    assertThatThrownBy(() -> publish(root)).hasMessageEndingWith("is not one number: [2, 3]");
+    assertThatThrownBy(() -> publish(root)).hasMessage("idle: several rows have rounds");
   }
 
-  @Test
-  void singleReportsAreAddedToPublishedRun(@TempDir Path root) throws IOException {
-    publish(root);
-    ObjectNode latency = report("latency");
-    for (String target : List.of("flotilla", "other")) {
-      addRow(latency, target, "leader SET lone")
-          .put("p50_millis", 11)
-          .put("p99_millis", 12)
-          .put("p999_millis", 13)
-          .put("errors", 4);
-    }
-    ObjectNode scaleOut = report("scale-out");
-    addRow(scaleOut, "1 x 9 nodes", "SET")
-        .put("per_second", 9000)
-        .put("of_control", 0.9)
-        .put("frames_per_command", 2);
-    publish(latency, root);
-    publish(scaleOut, root);
-
-    assertThat(Files.readString(root.resolve(PAGE)))
-        .contains("`bin/bench latency --delay 10`", "Date: 2000-01-02.", "| SET, P=1 | 10.0k/s |")
-        .contains("| leader SET lone | 11.0/12.0/13.0 (4 errors) | n/a |")
-        .contains("| 1 x 9 nodes | 9.0k/s (0.90) | n/a | n/a | n/a | 2.00 |");
-    assertThat(Files.readString(root.resolve(PublishCommand.PUBLISHED))).doesNotContain("other");
+  /** Rows 0 to 2 are those of Flotilla, Redis Cluster and redis-server. */
+  private void replaceSetRates(int row, double... rates) {
+    ObjectNode rounds = json.withObject("/benchmarks/shards/rows/" + row + "/rounds");
+    Arrays.stream(rates).forEach(rounds.putArray("per_second")::add);
   }
 
-  @Test
-  void unsuitableSingleReportIsRejected(@TempDir Path root) throws IOException {
-    publish(root);
-    ObjectNode foreign = report("latency");
-    foreign.withObject("/machine").put("processor", "Faster CPU");
-
-    assertThatThrownBy(() -> publish(foreign, root)).hasMessageContaining("Faster CPU");
-    assertThatThrownBy(() -> publish(report("tls"), root)).hasMessageContaining("tls alone");
-  }
-
-  private ObjectNode report(String benchmark) {
-    ObjectNode report = json.objectNode().put("benchmark", benchmark);
-    report.set("machine", json.path("machine").deepCopy());
-    report.set(
-        "flags",
-        json.withObject("/benchmarks/shards/flags")
-            .deepCopy()
-            .put("round trip, ms", "10.0")
-            .put("other", "directory")
-            .put("clients per node", "16")
-            .put("shards per node", "1")
-            .put("ports", "cluster"));
-    return report;
-  }
-
-  private static ObjectNode addRow(ObjectNode report, String target, String load) {
-    return report
-        .withArrayProperty("rows")
-        .addObject()
-        .put("target", target)
-        .put("load", load)
-        .put("stolen_percent", 1);
-  }
-
-  private static void publish(ObjectNode report, Path root) throws IOException {
-    PublishCommand.publish(Files.writeString(root.resolve("one.json"), report.toString()), root);
-  }
-
-  /** Publishes the fake run into a copy of the pages. */
+  /** Publishes the run into a copy of the pages. */
   private void publish(Path root) throws IOException {
-    Files.createDirectories(root.resolve("bench"));
     Files.createDirectories(root.resolve("docs"));
     for (Page page : Tables.PAGES) {
       Files.copy(ROOT.resolve(page.path()), root.resolve(page.path()));
