@@ -320,7 +320,8 @@ final class NodeMeters implements AutoCloseable {
   }
 
   /** Registers metrics for new local replicas. Called for each new view. */
-  synchronized void shards(ClusterMember member, ClusterView view) {
+  synchronized void shards(ClusterMember member) {
+    ClusterView view = node.views().get(); // Read under the lock, so that the newest view wins.
     List<Integer> held =
         view.shardsOn(member.raft().self()).stream().map(ClusterView.Shard::number).toList();
     registered.stream()

@@ -537,8 +537,8 @@ public final class RunningNode implements AutoCloseable {
         .setNodeCheck((group, target) -> health.transferObstacle(newMember, group, target));
     state.markJoined(newMember);
     meters.groups(newMember);
-    views.subscribe(view -> meters.shards(newMember, view));
-    meters.shards(newMember, views.get());
+    views.subscribe(view -> meters.shards(newMember));
+    meters.shards(newMember);
     resources.push(new LeaderBalancer(raft, () -> newMember.preferredLeaders(views)));
     shards.start();
     ScheduledExecutorService transfers =
