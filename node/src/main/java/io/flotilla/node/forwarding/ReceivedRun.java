@@ -405,6 +405,12 @@ final class ReceivedRun implements ConnectionListener {
     }
 
     @Override
+    protected boolean isResent() {
+      Message.Numbers numbers = execute.numbers();
+      return numbers != null && numbers.resent();
+    }
+
+    @Override
     protected void onReply(Reply value) {
       reply = value;
       missing--;

@@ -21,6 +21,9 @@ final class ChunkedCommandSender {
   /** With its entry, a chunk must stay below 1 MiB, or G1 gives it twice as much heap. */
   private static final int MAX_CONTENT_BYTES = ProposalSettings.CHUNK_BYTES - 4096;
 
+  /** A chunk index that is never in sequence, so that the state machine drops the command. */
+  private static final int DISCARD = Integer.MAX_VALUE;
+
   private static final long TURN_POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(10);
 
   /** A command waits for other shards this long, well before its chunks count as abandoned. */
@@ -119,6 +122,18 @@ final class ChunkedCommandSender {
                 sendFrom(rest.substring(chunk.size()), chunkedId, chunkIndex + 1, startNanos, sent);
               }
             });
+  }
+
+  /**
+   * Releases the chunks of a request that will not run, if it has any. Its retry sends new ones. If
+   * the proposal fails, they are dropped as abandoned.
+   */
+  void discard(Request request) {
+    long chunkedId = request.chunkedId;
+    if (chunkedId != 0) {
+      var unused =
+          shard.propose(time -> new LogEntry.Chunk(time, chunkedId, DISCARD, ByteString.EMPTY));
+    }
   }
 
   /** Proposes a sealed internal entry as a chunked command. */

@@ -44,7 +44,7 @@ final class LockWaits {
   /**
    * A forwarded waiter keeps its sender's floor from rising, which stops all of that node's writes
    * at the end of the window. After this many later commands its wait ends, and the node sends it
-   * again with a new number.
+   * again with a new number. A resent one must keep its number, so it waits until its deadline.
    */
   private static final int MAX_LATER_COMMANDS = ShardStateMachine.SENDER_WINDOW / 2;
 
@@ -342,7 +342,9 @@ final class LockWaits {
 
   private boolean holdsBackSender(Request request) {
     BatchItem.Forwarded item = request.forwarded();
-    return item != null && item.number() < minNumbers.getOrDefault(item.sender(), 0L);
+    return item != null
+        && !request.isResent()
+        && item.number() < minNumbers.getOrDefault(item.sender(), 0L);
   }
 
   /** Removes everything, and returns the waiting requests. They count toward backpressure again. */

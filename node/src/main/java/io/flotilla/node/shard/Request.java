@@ -418,6 +418,11 @@ public abstract class Request {
     return false;
   }
 
+  /** Whether an earlier copy may have run, so that its sender cannot give it a new number. */
+  protected boolean isResent() {
+    return false;
+  }
+
   /** Called on the shard loop when its client has blocked. */
   protected void onBlocked() {}
 

@@ -730,6 +730,7 @@ final class ShardProposer {
       }
     }
     counters.overloaded(lockedTooLong.size());
+    lockedTooLong.forEach(shard.chunkSender::discard);
     fail(lockedTooLong, LockWaits.TIMED_OUT);
     maybePostLockReview();
     for (WriteBatch batch : unknown) {

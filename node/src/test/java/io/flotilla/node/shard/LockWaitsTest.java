@@ -43,6 +43,9 @@ final class LockWaitsTest {
   private static final Dependencies DECIDED = Dependencies.on(HOME, 7);
   private static final long MILLI = 1_000_000;
 
+  /** The label of a request of which an earlier copy may have run. */
+  private static final String RESENT = "resent";
+
   private final ProposalSettings settings = ProposalSettings.defaults();
   private final ScriptedNode node = new ScriptedNode(settings);
   private final ScriptedNode.Shard shard = node.lead();
@@ -236,6 +239,34 @@ final class LockWaitsTest {
   }
 
   @Test
+  void resentWriteKeepsWaitingBecauseItsNumberCannotChange() {
+    TransactionId id = lock("a");
+    new Client().forward(RESENT, argv("INCR a"), 0);
+    settle();
+
+    number += ShardStateMachine.SENDER_WINDOW / 2;
+    new Client().forward("unrelated", argv("INCR b"), 0);
+    settle();
+
+    assertThat(tick(50 * MILLI)).isEmpty();
+    commit(id);
+    assertThat(settle()).containsExactly("COMMIT: OK", "resent: 1");
+  }
+
+  @Test
+  void endedWaitReleasesTheChunksOfItsWrite() {
+    node.shards.setMaxCommandBytes(8 << 20);
+    lock("a");
+    new Client().forward("large", argv("SET a " + "x".repeat(3 << 20)), 0);
+    settle();
+    assertThat(chunkBytes()).isGreaterThan(3 << 20);
+
+    assertThat(tick(20_000 * MILLI)).containsExactly("large: Overloaded");
+
+    assertThat(chunkBytes()).isZero();
+  }
+
+  @Test
   void waitEndsWithTheLeadership() {
     lock("a");
     new Client().write("INCR a");
@@ -354,6 +385,12 @@ final class LockWaitsTest {
     return settle();
   }
 
+  private long chunkBytes() {
+    CompletableFuture<Long> bytes = shard.replica.onLoop(ShardStateMachine::chunkBytes);
+    settle();
+    return bytes.join();
+  }
+
   private TransactionId lock(String key) {
     TransactionId id = nextId();
     new Client().step("LOCK", lockStep(id, false, key));
@@ -460,6 +497,11 @@ final class LockWaitsTest {
     @Override
     protected boolean continuesTransaction() {
       return continuesTransaction;
+    }
+
+    @Override
+    protected boolean isResent() {
+      return label.equals(RESENT);
     }
 
     @Override
