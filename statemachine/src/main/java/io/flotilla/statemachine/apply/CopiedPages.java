@@ -6,6 +6,8 @@ import io.flotilla.statemachine.datatypes.Value;
 import io.flotilla.statemachine.keyspace.Databases;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.List;
+import java.util.Set;
+import java.util.TreeSet;
 import java.util.function.Supplier;
 
 /**
@@ -28,14 +30,14 @@ final class CopiedPages {
     if (!hasPagedValues) {
       return call.get();
     }
-    List<DatabaseKey> keys = keysOfCall.get();
+    Set<DatabaseKey> keys = new TreeSet<>(keysOfCall.get());
     long before = copiedBy(scratch, keys);
     Reply reply = call.get();
     bytes += Math.max(0, copiedBy(scratch, keys) - before);
     return reply;
   }
 
-  private long copiedBy(Databases scratch, List<DatabaseKey> keys) {
+  private long copiedBy(Databases scratch, Set<DatabaseKey> keys) {
     long sum = 0;
     for (DatabaseKey key : keys) {
       if (scratch.at(key.database()).inspect(key.key()) instanceof ModuleValue module) {

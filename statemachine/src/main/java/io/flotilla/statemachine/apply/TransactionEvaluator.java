@@ -5,6 +5,7 @@ import static java.util.Objects.requireNonNull;
 import io.flotilla.statemachine.apply.OpenTransactions.Holder;
 import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.command.CommandKeys;
+import io.flotilla.statemachine.command.CommandTrait;
 import io.flotilla.statemachine.command.DatabaseKey;
 import io.flotilla.statemachine.command.DeterministicRandom;
 import io.flotilla.statemachine.command.Meter;
@@ -274,13 +275,16 @@ final class TransactionEvaluator {
       this.encodingLimits =
           state.settings.limitsOf(
               holder == null ? state.settings.values() : holder.settings, state.featureLevel);
-      this.onReal =
-          new ReadContext(
-              state.databases(),
-              encodingLimits,
-              new DeterministicRandom(0),
-              state.featureLevel,
-              executor.scripts());
+      this.onReal = readContext(state.databases());
+    }
+
+    private ReadContext readContext(Databases databases) {
+      return new ReadContext(
+          databases,
+          encodingLimits,
+          new DeterministicRandom(0),
+          state.featureLevel,
+          executor.scripts());
     }
 
     Reply run(List<Operation> operations) {
@@ -448,7 +452,7 @@ final class TransactionEvaluator {
       }
     }
 
-    private WriteContext withCopies(Command command, List<DatabaseKey> keys) {
+    private ReadContext withCopies(Command command, List<DatabaseKey> keys) {
       Databases copies = scratch();
       copies.accessStats().settings(state.databases().accessStats().settings());
       boolean ignoresValues = ValueTransfer.ignoresValues(command);
@@ -458,6 +462,9 @@ final class TransactionEvaluator {
         }
       }
       copies.beginWrite(timeMillis, state.version());
+      if (command.has(CommandTrait.DIFFERS_WHEN_LOGGED)) {
+        return readContext(copies);
+      }
       if (onCopies == null) {
         onCopies =
             DirectCalls.writeContext(
@@ -481,13 +488,13 @@ final class TransactionEvaluator {
       addBytes(progress, bytes);
       if (value != null) {
         copies.beginWrite(timeMillis, state.version());
-        copies
-            .at(key.database())
-            .restore(
-                key.key(),
-                ignoresValues ? StringValue.of(new byte[0]) : progress.pages.copyOf(value),
-                real.expiresAtMillis(key.key()),
-                state.version());
+        Keyspace target = copies.at(key.database());
+        target.restore(
+            key.key(),
+            ignoresValues ? StringValue.of(new byte[0]) : progress.pages.copyOf(value),
+            real.expiresAtMillis(key.key()),
+            state.version());
+        target.setAccessStats(key.key(), 0, real.frequency(key.key()));
       }
     }
   }

@@ -14,7 +14,7 @@ final class AttemptFailed extends RuntimeException {
     /** A key that it read without a lock has changed. */
     record Changed() implements Cause {}
 
-    /** Another transaction has or awaits one of its keys. */
+    /** It must lock its shards in order: others have or await its keys, or a shard is full. */
     record Conflict() implements Cause {}
 
     /** It needs more than the memory of a small request. */

@@ -177,6 +177,16 @@ final class CoordinatorTest {
   }
 
   @Test
+  void writtenKeyKeepsItsAccessFrequency() {
+    Map<String, String> countEveryAccess =
+        Map.of("maxmemory-policy", "allkeys-lfu", "lfu-log-factor", "0");
+    cluster.members.forEach(each -> each.apply(new LogEntry.Settle(0, 1, countEveryAccess)));
+    IntStream.range(0, 50).forEach(i -> cluster.ownerOf("a").run("INCR a"));
+
+    assertThat(exec("INCR a", "SET b 1", "OBJECT FREQ a")).matches("51 OK 5\\d");
+  }
+
+  @Test
   void renamedKeyKeepsItsExpirationTimeAcrossSkewedClocks() {
     cluster.ownerOf("a").nowMillis += 60_000;
     run("SET a v PX 1000");
@@ -346,6 +356,20 @@ final class CoordinatorTest {
     assertThat(exec("GET b", "BF.CARD {a}1")).isEqualTo("nil 0");
     assertThat(exec("SET b 1", "BF.MADD {a}1" + items, "BF.ADD {a}2 x", "BF.ADD {a}3 x"))
         .startsWith("OK");
+  }
+
+  @Test
+  void pagesOfSketchThatIsSourceAndDestinationCountOnce() {
+    String items =
+        IntStream.range(0, 5000).mapToObj(i -> " " + i + " 1").collect(Collectors.joining());
+    for (String key : List.of("{a}d", "{a}s")) {
+      cluster.ownerOf("a").run("CMS.INITBYDIM " + key + " 1048576 1");
+      cluster.ownerOf("a").run("CMS.INCRBY " + key + items);
+    }
+    cluster.members.forEach(
+        each -> each.budget = new EntryBudget(1 << 30, 1 << 20, 1 << 20, 1 << 30));
+
+    assertThat(exec("SET b 1", "CMS.MERGE {a}d 2 {a}d {a}s")).isEqualTo("OK OK");
   }
 
   @Test
