@@ -53,6 +53,7 @@ final class ForwardedItems {
     OrderedBatches batches = new OrderedBatches();
     boolean versioned = false;
     long versionOffset = 0;
+    long servesFrom = indexOfInitialSlots(log);
     for (Entry entry : log) {
       state.register(entry);
       versioned |= entry.featureLevel() >= ITEM_VERSIONS_LEVEL;
@@ -60,7 +61,8 @@ final class ForwardedItems {
       for (Item item : batches.itemsThatStart(entry)) {
         Forwarded header = item.forwarded();
         boolean canRun =
-            header == null || (!item.commands().isEmpty() && isServed.test(entry, item));
+            entry.index() >= servesFrom
+                && (header == null || (!item.commands().isEmpty() && isServed.test(entry, item)));
         if (header == null || state.starts(header, canRun)) {
           versionOffset += versioned ? 1 : 0;
           if (canRun) {
@@ -72,6 +74,16 @@ final class ForwardedItems {
           new Entry(entry.term(), entry.index(), entry.timestampMillis(), items, entry.move()));
     }
     return result;
+  }
+
+  /** A new shard can log commands before it has slots. Returns 0 if a migration brings them. */
+  private static long indexOfInitialSlots(List<Entry> log) {
+    return log.stream()
+        .takeWhile(entry -> !entry.move().hasOpen())
+        .filter(Entry::assignsSlots)
+        .mapToLong(Entry::index)
+        .findFirst()
+        .orElse(0);
   }
 
   private void register(Entry entry) {

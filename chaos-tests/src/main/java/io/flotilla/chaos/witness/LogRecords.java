@@ -65,6 +65,7 @@ public final class LogRecords {
    * @param move a slot migration step; usually empty
    * @param opened the sender that the entry registers; usually empty
    * @param featureLevel the level that the entry activates; usually 0
+   * @param assignsSlots whether it gives the group slots without a migration
    */
   public record Entry(
       long term,
@@ -74,6 +75,7 @@ public final class LogRecords {
       MoveStep move,
       OpenSender opened,
       int featureLevel,
+      boolean assignsSlots,
       Order order) {
     Entry(long term, long index, long timestampMillis, List<Item> items, MoveStep move) {
       this(
@@ -84,6 +86,7 @@ public final class LogRecords {
           move,
           OpenSender.getDefaultInstance(),
           0,
+          false,
           Order.NONE);
     }
 
@@ -164,14 +167,20 @@ public final class LogRecords {
   public record Location(Entry entry, int from, int to) {}
 
   private record Data(
-      long timestampMillis, List<Item> items, MoveStep move, OpenSender opened, int featureLevel) {
+      long timestampMillis,
+      List<Item> items,
+      MoveStep move,
+      OpenSender opened,
+      int featureLevel,
+      boolean assignsSlots) {
     Data(long timestampMillis, List<Item> items) {
       this(
           timestampMillis,
           items,
           MoveStep.getDefaultInstance(),
           OpenSender.getDefaultInstance(),
-          0);
+          0,
+          false);
     }
   }
 
@@ -232,6 +241,7 @@ public final class LogRecords {
         data.move,
         data.opened,
         data.featureLevel,
+        data.assignsSlots,
         order);
   }
 
@@ -275,7 +285,8 @@ public final class LogRecords {
             List.of(),
             control.getMove().toBuilder().clearCopy().build(),
             control.getOpenSender(),
-            control.getRaise().getFeatureLevel());
+            control.getRaise().getFeatureLevel(),
+            control.hasOwn());
       }
       default -> new Data(0, List.of());
     };

@@ -69,6 +69,27 @@ final class CommittedLogCheckerTest {
   }
 
   @Test
+  void writeLoggedBeforeTheShardHasSlotsDoesNotRun() {
+    LogRecords.Entry assignment =
+        new LogRecords.Entry(
+            1,
+            5,
+            5,
+            List.of(),
+            MoveStep.getDefaultInstance(),
+            OpenSender.getDefaultInstance(),
+            0,
+            true,
+            LogRecords.Order.NONE);
+    String write = "INCRBY n 2";
+    RecordedRequest request = ok(0, 10, ":2", write);
+
+    assertThat(check(List.of(entry(4, write), assignment, entry(6, write)), request)).isEmpty();
+    assertViolation("in the log 0 times", List.of(entry(4, write), assignment), request);
+    assertViolation("in the log 2 times", List.of(assignment, entry(6, write, write)), request);
+  }
+
+  @Test
   void writesLoggedOnceInOrderPass() {
     assertThat(
             check(
@@ -192,6 +213,7 @@ final class CommittedLogCheckerTest {
                 MoveStep.getDefaultInstance(),
                 OpenSender.getDefaultInstance(),
                 4,
+                false,
                 LogRecords.Order.NONE),
             entry(4, "SET k a", "SET k b"),
             transaction(5, Map.of("k", 5L), "SET k c"),

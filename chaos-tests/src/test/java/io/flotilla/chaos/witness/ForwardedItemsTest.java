@@ -23,7 +23,8 @@ final class ForwardedItemsTest {
     OpenSender opened = OpenSender.newBuilder().setNode(node).setIncarnation(incarnation).build();
     long index = log.size() + 1L;
     log.add(
-        new Entry(1, index, 0, List.of(), MoveStep.getDefaultInstance(), opened, 0, Order.NONE));
+        new Entry(
+            1, index, 0, List.of(), MoveStep.getDefaultInstance(), opened, 0, false, Order.NONE));
     return index;
   }
 
@@ -42,6 +43,7 @@ final class ForwardedItemsTest {
             MoveStep.getDefaultInstance(),
             OpenSender.getDefaultInstance(),
             0,
+            false,
             order));
   }
 
