@@ -40,6 +40,9 @@ public final class ClientRequest implements ReplyCallback {
    */
   private boolean notRun;
 
+  /** Whether it is an EXEC that has reached a CLIENT PAUSE, and so has run its shard commands. */
+  private boolean pausesClients;
+
   /** Whether part of its reply exists, which may become stale while the rest is pending. */
   private volatile boolean replyStarted;
 
@@ -224,6 +227,14 @@ public final class ClientRequest implements ReplyCallback {
   /** Whether its reply, or part of it, exists. */
   boolean hasStartedReply() {
     return replyStarted || reply != null;
+  }
+
+  boolean pausesClients() {
+    return pausesClients;
+  }
+
+  void markPausesClients() {
+    pausesClients = true;
   }
 
   boolean isFirst() {

@@ -249,6 +249,9 @@ final class PendingExec {
             session.connection().loop().execute(this::run);
           }
         };
+    if (command.entry().command().fullName().equals("client|pause")) {
+      exec.markPausesClients();
+    }
     running++;
     startingCommand = true;
     EntryCommand part = context.registry().entryCommand(command.entry());

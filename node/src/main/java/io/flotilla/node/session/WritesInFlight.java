@@ -50,7 +50,8 @@ public final class WritesInFlight {
       List<ClientRequest> writes,
       long deadlineNanos,
       CompletableFuture<Boolean> done) {
-    writes.removeIf(write -> write.reply() != null);
+    // An EXEC that pauses replies only after this wait.
+    writes.removeIf(write -> write.reply() != null || write.pausesClients());
     if (writes.isEmpty()
         || session.isClosed()
         || session.context().nanoTime() - deadlineNanos >= 0) {

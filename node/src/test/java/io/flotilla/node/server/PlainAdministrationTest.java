@@ -94,6 +94,26 @@ final class PlainAdministrationTest {
     connect("n1", "client").expect("CLIENT UNPAUSE", "OK");
   }
 
+  /** If each pause waited until its timeout, the clients would give up. */
+  @Test
+  void pauseInTransactionWaitsNeitherForItsOwnExecNorForAnotherThatPauses() {
+    int pauses = 40;
+    for (RespClient each : List.of(a, b)) {
+      each.expect("MULTI", "OK").expect("SET before-pause 1", "QUEUED");
+      for (int i = 0; i < pauses; i++) {
+        each.expect("CLIENT PAUSE 1 WRITE", "QUEUED");
+      }
+    }
+
+    a.pipeline("EXEC", "SET after-pause 1");
+    b.pipeline("EXEC", "SET after-pause 1");
+
+    for (RespClient each : List.of(a, b)) {
+      each.expectNext(Collections.nCopies(1 + pauses, "OK").toString());
+      each.expectNext("OK");
+    }
+  }
+
   @Test
   void dataIsUnchangedAfterPauseReplies() {
     for (int round = 0; round < 10; round++) {
