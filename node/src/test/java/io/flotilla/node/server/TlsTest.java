@@ -129,9 +129,13 @@ final class TlsTest {
             .ignoreException(UncheckedIOException.class)
             .untilAsserted(() -> assertUserIsRestricted(nodes.port(name, "plain")));
       }
-      try (RespClient sentinel = connect(nodes, "sentinel", application)) {
-        sentinel.expect("PING", "PONG");
-      }
+      await("the Sentinel port opens once there is a master to name")
+          .ignoreException(UncheckedIOException.class)
+          .untilAsserted(() -> {
+            try (RespClient sentinel = connect(nodes, "sentinel", application)) {
+              sentinel.expect("PING", "PONG");
+            }
+          });
       for (String listener : List.of("plain", "sentinel", "replica")) {
         assertRejected(nodes, new RespClient(nodes.port("n1", listener)));
         assertRejected(nodes, connect(nodes, listener, nodeCa.client("node", nodeCa)));
