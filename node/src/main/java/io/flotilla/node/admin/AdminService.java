@@ -14,7 +14,6 @@ import io.flotilla.node.consistency.ReplicaVerification;
 import io.flotilla.node.console.ConsoleSource;
 import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.node.metadata.ClusterViewBuilder;
-import io.flotilla.node.metadata.MetadataRpc;
 import io.flotilla.node.migration.SlotOperations;
 import io.flotilla.node.rdbimport.ClusterStateImporter;
 import io.flotilla.node.rdbimport.MemoryEstimate;
@@ -27,7 +26,6 @@ import io.flotilla.node.rpc.ClusterContext;
 import io.flotilla.node.rpc.DisplayNames;
 import io.flotilla.node.rpc.LocalNode;
 import io.flotilla.node.rpc.NodeRpcClient;
-import io.flotilla.node.rpc.RpcErrors;
 import io.flotilla.node.rpc.RpcHandlers;
 import io.flotilla.node.rpc.StreamingResponse;
 import io.flotilla.node.scripts.LibraryImport;
@@ -39,7 +37,6 @@ import io.flotilla.proto.admin.ClusterStatus;
 import io.flotilla.proto.admin.Diagnostics;
 import io.flotilla.proto.admin.DrainRequest;
 import io.flotilla.proto.admin.DrainResponse;
-import io.flotilla.proto.admin.Endpoint;
 import io.flotilla.proto.admin.FinalizeUpgradeRequest;
 import io.flotilla.proto.admin.FinalizeUpgradeResponse;
 import io.flotilla.proto.admin.GetConfigRequest;
@@ -91,12 +88,10 @@ import io.flotilla.proto.metadata.Shard;
 import io.flotilla.statemachine.command.CommandException;
 import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.metadata.ApplyResult;
-import io.grpc.StatusRuntimeException;
 import io.grpc.stub.ServerCallStreamObserver;
 import io.grpc.stub.StreamObserver;
 import java.nio.charset.CharacterCodingException;
 import java.time.Duration;
-import java.util.Iterator;
 import java.util.List;
 import java.util.concurrent.ExecutorService;
 import java.util.function.Consumer;
@@ -375,51 +370,23 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
     }
   }
 
-  /**
-   * Forwards the request to another node if this node is the one being replaced, because it will
-   * stop receiving metadata, or if it is still joining, because it does not receive metadata yet.
-   */
+  /** Forwards the request if this node cannot coordinate the replacement. */
   private boolean forwardIfNeeded(
       ClusterContext cluster, ReplaceNodeRequest request, StreamObserver<ReplaceNodeProgress> out) {
-    MetadataState state = cluster.state().get();
-    Node old = DisplayNames.maybeNode(state, request.getOldNode());
-    Node me = DisplayNames.maybeNode(state, nodeRpc.self());
-    boolean isLeaving = old != null && old.getId().equals(nodeRpc.self());
-    boolean isJoining =
-        me == null
-            || (!me.getReplaces().isEmpty()
-                && DisplayNames.maybeNode(state, me.getReplaces()) != null);
-    if (!isLeaving && !isJoining) {
+    var forwarding = new ReplacementForwarding(cluster.state().get(), request.getOldNode());
+    if (forwarding.canCoordinate(nodeRpc.self())) {
       return false;
     }
-    Endpoint own = node.status().identity().getAdmin();
-    for (Node other : state.getNodesList()) {
-      if (other.getId().equals(nodeRpc.self())
-          || ClusterStatuses.endpoint(other.getAdmin()).equals(own)) {
-        continue; // Skip this node, and the lost node whose address it has taken.
-      }
-      try {
-        Iterator<ReplaceNodeProgress> progress =
+    forwarding.forward(
+        node.status().identity().getAdmin(),
+        other ->
             clients
                 .grpc()
                 .admin(admin(other), RpcHandlers.timeout(NodeReplacement.MEMBER_TIMEOUT))
-                .replaceNode(request);
-        progress.forEachRemaining(out::onNext);
-        out.onCompleted();
-        return true;
-      } catch (StatusRuntimeException e) {
-        boolean unreachable =
-            e.getStatus().getCode() == io.grpc.Status.Code.UNAVAILABLE
-                && !(RpcErrors.ofCall(e) instanceof MetadataRpc.RejectedException);
-        if (!unreachable) {
-          throw e;
-        }
-      }
-    }
-    throw new AdminException(
-        Kind.UNAVAILABLE,
-        "no-other-node",
-        "no other node is responding, and a node cannot replace itself");
+                .replaceNode(request)
+                .forEachRemaining(out::onNext));
+    out.onCompleted();
+    return true;
   }
 
   // Operations
