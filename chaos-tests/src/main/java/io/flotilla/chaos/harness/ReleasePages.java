@@ -52,14 +52,20 @@ final class ReleasePages {
   String headline() {
     return format(
         """
-        On version %s, %d minutes of `bin/chaos --release` with %,d faults of %d kinds found %s.
+        On version %s, %d minutes of `bin/chaos --release` with %,d faults of %d kinds found
+        %s.
         The [runs](docs/chaos.md#long-runs) cover three and five nodes, containers, plain ports, transactions across shards and the archive.
         """,
-        results.testbed().version(),
+        version(),
         results.total(Run::faultSeconds) / 60,
         results.total(Run::faults),
         results.faults().size(),
         verdict());
+  }
+
+  /** Omits the commit, which the JSON file has. */
+  private String version() {
+    return results.testbed().version().replaceFirst(" .*", "");
   }
 
   private String verdict() {
@@ -73,19 +79,21 @@ final class ReleasePages {
     Testbed testbed = results.testbed();
     return format(
         """
-        Version %s, tested on %s with %s%s: %s.
+        Version %s, tested on %s with %s%s:
+        %s.
         [The results](../%s) include each run's command. Faults not reached: %s.
 
         | Run | Seconds of faults | Successful operations | Rejected | Outcome unknown | Faults | Violations |
         |---|---:|---:|---:|---:|---:|---:|
         %s
-        The worst shard was unavailable for this long, during faults that overlapped with no other:
+        The worst shard was unavailable for this long, during faults that overlapped with no other. A fault can hit a majority or all nodes,
+        or start while a node is still restarting, so the longest times include restarts.
 
         | Fault | Median, s | Longest, s |
         |---|---:|---:|
         %s\
         """,
-        testbed.version(),
+        version(),
         results.date(),
         testbed.machine(),
         testbed.nodeOptions().isEmpty()

@@ -107,10 +107,10 @@ final class ReleaseResultsTest {
     publish();
 
     assertThat(Files.readString(root.resolve("README.md")))
-        .contains("On version 9.9.9 (abc), 60 minutes", "with 7 faults of 1 kinds found no lost");
+        .contains("On version 9.9.9, 60 minutes", "with 7 faults of 1 kinds found\nno lost");
     assertThat(Files.readString(root.resolve("docs/chaos.md")))
         .contains(
-            "tested on 2030-01-07 with 2 CPUs, Test: no lost write",
+            "tested on 2030-01-07 with 2 CPUs, Test:\nno lost write",
             "Faults not reached: `stop`, ",
             "| `archive` | 240 | 5,000 | 40 | 3 | 1 | 0 |",
             "| `kill` | 4.0 | 7.0 |");
