@@ -87,7 +87,12 @@ final class TransactionFaults {
             "a backup lacks the writes of transactions that are decided but not yet on every shard",
             List.of("bank", "backup"),
             BankWorkload.WRONG_TOTAL_IN_BACKUP,
-            new Edit(NODE + "backup/ClusterSnapshot.java", "forEachPart(this::relayEffects);", "")),
+            new Edit(NODE + "backup/ClusterSnapshot.java", "forEachPart(this::relayEffects);", ""),
+            // Few backups fall between a DECIDE and its COMMITs otherwise. The delay is no bug.
+            new Edit(
+                ATTEMPT,
+                "shards.count(Shards.Event.COMMIT);",
+                "java.util.concurrent.locks.LockSupport.parkNanos(50_000_000L);")),
         fault(
             "reordered-pipeline",
             "a pipeline's commands for one shard overtake earlier ones for other shards",
