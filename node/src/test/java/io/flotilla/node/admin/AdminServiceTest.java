@@ -415,11 +415,18 @@ class AdminServiceTest {
                     .setHost("127.0.0.1")
                     .setPort(fresh.port))
             .build();
-    // Neither of the other nodes has joined, so this error proves that the request was forwarded.
     assertThatThrownBy(() -> admin.replaceNode(request).next())
-        .isInstanceOfSatisfying(
-            StatusRuntimeException.class,
-            e -> assertThat(e.getStatus().getDescription()).contains("node n2 is not serving yet"));
+        .as("neither of the other nodes has joined")
+        .hasMessageContaining("no other node is responding");
+
+    // The request passes n2, which still has not joined. Only a coordinator calls the new node.
+    cluster
+        .process(N3)
+        .clients
+        .joined(Objects.requireNonNull(cluster.process(N1).clients.context()));
+    cluster.kill(ModelCluster.id(9));
+    assertThatThrownBy(() -> admin.replaceNode(request).next())
+        .hasMessageContaining("First start the replacement for n1");
   }
 
   @Test
