@@ -42,9 +42,6 @@ final class DatasetBenchmark implements Callable<Integer> {
   private static final int NODES = 3;
   private static final int PIPELINE = 16;
 
-  /** Unlike a JVM, Redis needs only its buffers allocated. */
-  private static final Duration REDIS_WARM_UP = Duration.ofSeconds(1);
-
   @Mixin private Options options = new Options();
 
   @Option(
@@ -63,16 +60,10 @@ final class DatasetBenchmark implements Callable<Integer> {
     Report report = new Report("dataset", options.flags());
     report.flag("seconds of warm-up of each row", settleTime().toSeconds());
     report.flag("open-loop requests per second", KeyLoad.OPEN_LOOP_RATE);
-    measure(
-        "flotilla",
-        workspace -> new FlotillaReplicaSet(workspace, NODES),
-        options.warmUp(),
-        sizes,
-        report);
+    measure("flotilla", workspace -> new FlotillaReplicaSet(workspace, NODES), sizes, report);
     measure(
         "redis",
         workspace -> new RedisReplicaSet(workspace, RedisPrograms.server(), NODES),
-        REDIS_WARM_UP,
         sizes,
         report);
     report.printRows(
@@ -107,11 +98,7 @@ final class DatasetBenchmark implements Callable<Integer> {
 
   /** Adds a row for each size. Keeps the servers' logs if it fails. */
   private void measure(
-      String target,
-      Function<Workspace, ReplicaSet> start,
-      Duration warmUp,
-      List<Integer> sizes,
-      Report report) {
+      String target, Function<Workspace, ReplicaSet> start, List<Integer> sizes, Report report) {
     try (Workspace workspace = new Workspace()) {
       // Not in --results, which `bin/bench all` deletes.
       workspace.keepLogsIn(
@@ -122,7 +109,8 @@ final class DatasetBenchmark implements Callable<Integer> {
           Stage stage = new Stage(servers, keys);
           stage.fillFrom(loaded);
           if (loaded == 0) {
-            stage.warmUp(warmUp);
+            // For Redis too: the disk may still be busy with the deletion of Flotilla's files.
+            stage.warmUp(options.warmUp());
           }
           ObjectNode row = report.row().put("target", target).put("keys", keys);
           stage.measure(row);
