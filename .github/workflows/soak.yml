@@ -22,7 +22,7 @@ env:
 jobs:
   soak:
     runs-on: ubuntu-24.04
-    timeout-minutes: 300
+    timeout-minutes: 360
     env:
       FLOTILLA_POD_IMAGE: flotilla-pod
       SEED: ${{ inputs.seed || 'random' }}
