@@ -48,6 +48,20 @@ record DatasetStats(
           .thenComparing(Replica::leading)
           .thenComparingLong(Replica::appliedIndex);
 
+  /** A replica, with the replicas and totals of its node. */
+  private record Reported(
+      Replica replica, List<Replica> onNode, long nodeBytes, ScriptCounts scripts) {
+    /** Uses the leaders' sizes, because followers may not have applied an acknowledged write. */
+    long currentNodeBytes(Map<ShardId, Reported> current) {
+      List<Replica> leaders =
+          onNode.stream()
+              .map(each -> Objects.requireNonNull(current.get(each.shard())).replica())
+              .toList();
+      return Objects.requireNonNullElse(
+          total(leaders, Replica::usedBytes, 0L, Long::sum), nodeBytes);
+    }
+  }
+
   /**
    * Covers the shards that this node leads or, if it leads none, all of its replicas. Hits and
    * misses cover all replicas, because followers serve reads too.
@@ -69,7 +83,6 @@ record DatasetStats(
 
   /** Covers each shard once, by its most current replica in the nodes' {@link #answer}s. */
   static DatasetStats ofCluster(List<List<byte[]>> answers, UnaryOperator<Replica> adjust) {
-    record Reported(Replica replica, long nodeBytes, ScriptCounts scripts) {}
     Map<ShardId, Reported> byShard = new HashMap<>();
     List<PersistenceInfo> jobs = new ArrayList<>();
     for (List<byte[]> answer : answers) {
@@ -80,17 +93,18 @@ record DatasetStats(
       if (node.remaining() > 0) {
         jobs.add(PersistenceInfo.read(node));
       }
-      for (byte[] encoded : answer.subList(1, answer.size())) {
-        Replica replica = decode(new ByteSource(encoded));
+      List<Replica> onNode =
+          answer.stream().skip(1).map(each -> decode(new ByteSource(each))).toList();
+      for (Replica replica : onNode) {
         byShard.merge(
             replica.shard(),
-            new Reported(replica, nodeBytes, scripts),
+            new Reported(replica, onNode, nodeBytes, scripts),
             BinaryOperator.maxBy(Comparator.comparing(Reported::replica, RECENCY)));
       }
     }
     List<Replica> current = byShard.values().stream().map(Reported::replica).map(adjust).toList();
     return of(
-        byShard.values().stream().mapToLong(Reported::nodeBytes).max().orElse(0),
+        byShard.values().stream().mapToLong(each -> each.currentNodeBytes(byShard)).max().orElse(0),
         byShard.values().stream()
             .map(Reported::scripts)
             .max(Comparator.comparingInt(ScriptCounts::scripts))
@@ -136,7 +150,7 @@ record DatasetStats(
   // ------------------------------------------------------------------ between nodes
 
   /** Returns a node's answer to the query: its used memory and scripts, then its replicas. */
-  static List<byte[]> answer(NodeInfo node) {
+  static List<byte[]> answer(NodeInfo node, List<Replica> replicas) {
     ScriptCounts scripts = node.scripts();
     ByteSink totals =
         new ByteSink(64)
@@ -148,7 +162,7 @@ record DatasetStats(
             .signed(scripts.libraryBytes());
     PersistenceInfo.of(node).write(totals);
     return Stream.concat(
-            Stream.of(totals.toByteArray()), node.replicas().stream().map(DatasetStats::encode))
+            Stream.of(totals.toByteArray()), replicas.stream().map(DatasetStats::encode))
         .toList();
   }
 
@@ -179,7 +193,8 @@ record DatasetStats(
     Expirations expirations = Objects.requireNonNull(replica.stats().expirations());
     sink.signed(expirations.fields())
         .signed(expirations.sweptKeys())
-        .signed(expirations.sweptFields());
+        .signed(expirations.sweptFields())
+        .signed(Objects.requireNonNull(replica.usedBytes()));
     return sink.toByteArray();
   }
 
@@ -200,7 +215,8 @@ record DatasetStats(
             in.signed(),
             in.signed(),
             decodeDatabases(in),
-            in.remaining() > 0 ? new Expirations(in.signed(), in.signed(), in.signed()) : null));
+            in.remaining() > 0 ? new Expirations(in.signed(), in.signed(), in.signed()) : null),
+        in.remaining() > 0 ? in.signed() : null);
   }
 
   private static List<DatabaseSize> decodeDatabases(ByteSource in) {

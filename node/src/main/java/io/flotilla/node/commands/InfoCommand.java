@@ -232,7 +232,9 @@ final class InfoCommand {
     return nodeInfo
         .refresh()
         .completeOnTimeout(null, queries.timeout().toNanos() / 2, TimeUnit.NANOSECONDS)
-        .handleAsync((done, failure) -> DatasetStats.answer(nodeInfo), Thread::startVirtualThread);
+        .handleAsync(
+            (done, failure) -> DatasetStats.answer(nodeInfo, nodeInfo.replicas()),
+            Thread::startVirtualThread);
   }
 
   /**

@@ -162,6 +162,7 @@ public interface NodeInfo {
    * @param term its current Raft term
    * @param committedIndex the highest index that it knows to be committed
    * @param appliedIndex the last index that it has applied
+   * @param usedBytes its part of {@link Memory#used}; null if an earlier release reported it
    */
   record Replica(
       ShardId shard,
@@ -170,9 +171,11 @@ public interface NodeInfo {
       long term,
       long committedIndex,
       long appliedIndex,
-      ShardStats stats) {
+      ShardStats stats,
+      @Nullable Long usedBytes) {
     Replica with(ShardStats other) {
-      return new Replica(shard, number, leading, term, committedIndex, appliedIndex, other);
+      return new Replica(
+          shard, number, leading, term, committedIndex, appliedIndex, other, usedBytes);
     }
 
     /** Returns the number of keys in all databases. */

@@ -229,7 +229,8 @@ final class RunningNodeInfo implements NodeInfo {
               log.currentTerm(),
               log.committedIndex(),
               log.lastApplied().index(),
-              c.stats()));
+              c.stats(),
+              shard.slots().isEmpty() ? 0 : replica.size().bytes()));
     }
     return replicas;
   }

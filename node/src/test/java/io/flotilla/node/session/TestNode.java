@@ -523,7 +523,8 @@ public final class TestNode implements AutoCloseable, NodeInfo {
                   shards.get(i).keyspaceMisses(),
                   1_000_000,
                   List.of(new DatabaseSize(0, 2, 1, wallMillis.get() + 5000, KeySizes.NONE)),
-                  KeyspaceStats.Expirations.NONE)));
+                  KeyspaceStats.Expirations.NONE),
+              memory().used() / shards.size()));
     }
     return replicas;
   }
