@@ -27,7 +27,6 @@ import io.flotilla.proto.metadata.ReplaceReplica;
 import io.flotilla.proto.metadata.RetireNode;
 import io.flotilla.proto.metadata.Shard;
 import io.flotilla.proto.nodes.ChangeMembersRequest;
-import io.flotilla.proto.nodes.GreetRequest;
 import io.flotilla.proto.nodes.Greeting;
 import io.flotilla.proto.nodes.LocalStatusRequest;
 import io.flotilla.proto.nodes.LocalStatusResponse;
@@ -153,14 +152,12 @@ final class NodeReplacement {
     }
   }
 
-  private Greeting greetSuccessor(ClusterView.Endpoint admin, String oldNode)
-      throws InterruptedException {
+  private Greeting greetSuccessor(ClusterView.Endpoint admin, String oldNode) {
     try {
       return NodeRpcClient.remote(
-          admin.toString(),
-          nodeClient.greet(admin, GreetRequest.getDefaultInstance(), CALL_TIMEOUT));
+          admin.toString(), () -> nodeClient.greetWhenConnected(admin, CALL_TIMEOUT));
     } catch (AdminException e) {
-      if (e.kind() != Kind.UNAVAILABLE) {
+      if (e.kind() != Kind.UNKNOWN_OUTCOME) {
         throw e;
       }
       throw new AdminException(

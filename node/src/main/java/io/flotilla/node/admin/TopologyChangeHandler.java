@@ -20,7 +20,6 @@ import io.flotilla.proto.metadata.Node;
 import io.flotilla.proto.metadata.Operation;
 import io.flotilla.proto.metadata.Reshaping;
 import io.flotilla.proto.metadata.Shard;
-import io.flotilla.proto.nodes.GreetRequest;
 import io.flotilla.proto.nodes.Greeting;
 import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.metadata.TopologySteps;
@@ -146,12 +145,7 @@ final class TopologyChangeHandler {
     ClusterView.Endpoint endpoint = new ClusterView.Endpoint(admin.getHost(), admin.getPort());
     Greeting greeting;
     try {
-      nodeClient.resetBackoff(endpoint);
-      greeting =
-          nodeClient
-              .node(endpoint, GREETING_TIMEOUT)
-              .withWaitForReady()
-              .greet(GreetRequest.getDefaultInstance());
+      greeting = nodeClient.greetWhenConnected(endpoint, GREETING_TIMEOUT);
     } catch (StatusRuntimeException e) {
       throw new AdminException(
           RpcErrors.ofCall(e) instanceof MetadataRpc.RejectedException

@@ -124,6 +124,15 @@ public final class GrpcNodeClient implements MetadataRpc, AutoCloseable {
     return call(admin, NodeLinkGrpc.getGreetMethod(), request, timeout);
   }
 
+  /**
+   * Greets a node that may have just started. Waits for the connection, because a channel whose
+   * last attempt failed rejects other calls until it has reconnected.
+   */
+  public Greeting greetWhenConnected(Endpoint admin, Duration timeout) {
+    resetBackoff(admin);
+    return node(admin, timeout).withWaitForReady().greet(GreetRequest.getDefaultInstance());
+  }
+
   @Override
   public CompletableFuture<AdoptResponse> adopt(
       Endpoint admin, AdoptRequest request, Duration timeout) {

@@ -97,6 +97,22 @@ class NodeReplacementTest {
   }
 
   @Test
+  void reachesNewNodeRightAfterFailedConnectionToItsAddress() throws Exception {
+    try (ModelCluster cluster = new ModelCluster()) {
+      int port = cluster.process(LOST).port;
+      cluster.kill(LOST);
+      assertThatThrownBy(() -> replace(cluster, "n2", 0))
+          .hasMessageContaining("First start the replacement for n2")
+          .hasMessageNotContaining("deadline");
+
+      cluster.start(FRESH, "n2", port);
+      replace(cluster, "n2", 0);
+
+      assertReplaced(cluster, FRESH);
+    }
+  }
+
+  @Test
   void replacesLiveLeaderWithNodeAtOtherAddress() throws Exception {
     try (ModelCluster cluster = new ModelCluster()) {
       cluster.groups.values().forEach(g -> g.leader = LOST);
