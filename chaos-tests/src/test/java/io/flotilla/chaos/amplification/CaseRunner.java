@@ -105,7 +105,7 @@ final class CaseRunner {
     return names.contains(subcommand) ? subcommand : name;
   }
 
-  /** Runs cases until the time is up, prints how many, and returns the gaps in their coverage. */
+  /** Runs cases until the time is up, prints the rest, and returns the gaps in coverage. */
   List<String> run(List<Case> chosen, Duration timeCap) {
     long start = System.nanoTime();
     Set<String> commands = new TreeSet<>();
@@ -125,6 +125,9 @@ final class CaseRunner {
     System.out.printf(
         "%d commands, %d of %d cases, %d trials in %d s%n",
         commands.size(), done, chosen.size(), trials.size(), since(start).toSeconds());
+    for (Case skipped : chosen.subList(done, chosen.size())) {
+      System.out.println("Skipped at the time cap: " + skipped.name());
+    }
     Set<String> finished = chosen.subList(0, done).stream().map(Case::name).collect(toSet());
     cases.stream()
         .filter(each -> !finished.contains(each.name()))
