@@ -18,7 +18,6 @@ import org.junit.jupiter.params.provider.MethodSource;
  * every client. No O(1) or O(log N) command may do work in proportion to the structure's size.
  *
  * <p>The test counts steps of the state machine, and allocated bytes for copies made by the JDK.
- * {@code bin/bench longest} measures the time of the same commands.
  */
 @Tag("soak")
 final class LongestCommandTest {

@@ -206,30 +206,6 @@ public final class FlotillaTarget implements Target {
     }
   }
 
-  /**
-   * Starts an extra node that waits at {@link #spareAdmin} to be added. The caller must stop it.
-   */
-  public Process startSpare() throws IOException {
-    ProcessBuilder node =
-        new ProcessBuilder(launcher.toString(), "node")
-            .redirectErrorStream(true)
-            .redirectOutput(directory.resolve("spare.log").toFile());
-    node.environment().put("FLOTILLA_SET_NODE_NAME", "n" + (nodes + 1));
-    node.environment().put("FLOTILLA_SET_NODE_DIRECTORY", directory.resolve("spare").toString());
-    List<String> listeners = List.of("CLIENT", "RAFT", "PEER", "ADMIN", "HTTP");
-    for (int i = 0; i < listeners.size(); i++) {
-      node.environment()
-          .put(
-              "FLOTILLA_SET_LISTEN_" + listeners.get(i),
-              "127.0.0.1:" + (firstPort + OFFSETS[i] + nodes));
-    }
-    return node.start();
-  }
-
-  public String spareAdmin() {
-    return "127.0.0.1:" + (firstPort + ADMIN_OFFSET + nodes);
-  }
-
   public void transfer(int shard, int node) {
     var unused =
         AdminGrpc.newBlockingStub(channels.getFirst())
