@@ -12,7 +12,7 @@
 
   <artifactId>test-support</artifactId>
   <name>Flotilla test-support</name>
-  <description>Ports, seeds, timeouts, a RESP client and launchers of Redis and SeaweedFS for the tests of all modules.</description>
+  <description>Ports, seeds, timeouts, a RESP client and launchers of nodes, Redis and SeaweedFS for the tests of all modules.</description>
 
   <!-- Provided scope: tests already have these, and bench uses no class that needs them. -->
   <dependencies>

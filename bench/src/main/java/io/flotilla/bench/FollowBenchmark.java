@@ -6,6 +6,7 @@ import io.flotilla.bench.server.FlotillaTarget;
 import io.flotilla.bench.server.RedisTarget;
 import io.flotilla.bench.server.Subprocesses;
 import io.flotilla.bench.server.Workspace;
+import io.flotilla.testing.launch.Launcher;
 import io.flotilla.testing.redis.RespSocket;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -97,10 +98,7 @@ final class FollowBenchmark implements Callable<Integer> {
       throws IOException {
     List<String> follow =
         new ArrayList<>(
-            List.of(
-                FlotillaTarget.launcher().toString(),
-                "follow",
-                "redis://127.0.0.1:" + source.port()));
+            List.of(Launcher.path().toString(), "follow", "redis://127.0.0.1:" + source.port()));
     cluster
         .status()
         .getNodesList()

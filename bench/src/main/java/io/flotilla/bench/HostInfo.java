@@ -1,11 +1,11 @@
 package io.flotilla.bench;
 
 import io.flotilla.bench.server.BenchException;
-import io.flotilla.bench.server.FlotillaTarget;
 import io.flotilla.bench.server.RedisPrograms;
 import io.flotilla.bench.server.RunIdentity;
 import io.flotilla.bench.server.Subprocesses;
 import io.flotilla.testing.Processor;
+import io.flotilla.testing.launch.Launcher;
 import io.flotilla.testing.redis.RedisProcess;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -38,7 +38,7 @@ final class HostInfo {
         RedisProcess.selectedProgram().isPresent() ? RedisPrograms.versionLine() : "not installed");
     properties.put(
         "flotilla",
-        outputOf(FlotillaTarget.launcher().toString(), "--version").lines().findFirst().orElse(""));
+        outputOf(Launcher.path().toString(), "--version").lines().findFirst().orElse(""));
     properties.put("commit", commit());
     properties.put("build", RunIdentity.build(Path.of(".")));
     for (String variable : List.of("FLOTILLA_NODE_OPTS", "FLOTILLA_AOT", "FLOTILLA_DIST")) {

@@ -5,7 +5,6 @@ import io.flotilla.bench.load.KeyShape;
 import io.flotilla.bench.load.LatencyLoad;
 import io.flotilla.bench.load.LoadStats;
 import io.flotilla.bench.server.BenchException;
-import io.flotilla.bench.server.CustomCluster;
 import io.flotilla.bench.server.DelayRelay;
 import io.flotilla.bench.server.FlotillaTarget;
 import io.flotilla.bench.server.RedisPrograms;
@@ -103,15 +102,15 @@ final class LatencyBenchmark implements Callable<Integer> {
         DelayRelay relay = new DelayRelay(Duration.ofNanos(Math.round(roundTripMillis * 1e6)));
         RedisReplicaSet redis =
             redisProgram == null ? null : startRedis(workspace, redisProgram, relay);
-        CustomCluster theirs =
+        FlotillaTarget theirs =
             otherLauncher == null
                 ? null
-                : CustomCluster.delayed(workspace, "other", otherLauncher, relay);
-        CustomCluster ours =
-            CustomCluster.delayed(workspace, "flotilla", FlotillaTarget.launcher(), relay)) {
-      List<Server> servers = new ArrayList<>(List.of(new Server("flotilla", ours::ports, false)));
+                : FlotillaTarget.startDelayed(workspace, "other", otherLauncher, relay);
+        FlotillaTarget ours = FlotillaTarget.startDelayed(workspace, "flotilla", null, relay)) {
+      List<Server> servers =
+          new ArrayList<>(List.of(new Server("flotilla", ours::leaderAndFollowerPorts, false)));
       if (theirs != null) {
-        servers.add(new Server("other", theirs::ports, false));
+        servers.add(new Server("other", theirs::leaderAndFollowerPorts, false));
       }
       if (redis != null) {
         servers.add(new Server("redis", redis::ports, true));

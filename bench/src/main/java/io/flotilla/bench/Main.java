@@ -2,6 +2,7 @@ package io.flotilla.bench;
 
 import io.flotilla.bench.publish.PublishCommand;
 import io.flotilla.bench.server.BenchException;
+import io.flotilla.testing.launch.LaunchException;
 import java.util.concurrent.Callable;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
@@ -49,7 +50,7 @@ public final class Main implements Callable<Integer> {
   public static void main(String[] arguments) {
     CommandLine line = new CommandLine(new Main());
     line.setExecutionExceptionHandler((e, at, parsed) -> {
-      if (e instanceof BenchException) {
+      if (e instanceof BenchException || e instanceof LaunchException) {
         System.err.println("bench: " + e.getMessage());
       } else {
         e.printStackTrace();

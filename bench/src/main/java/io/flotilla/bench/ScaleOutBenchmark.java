@@ -6,7 +6,7 @@ import io.flotilla.bench.load.PipelineLoad;
 import io.flotilla.bench.load.Sample;
 import io.flotilla.bench.server.BenchException;
 import io.flotilla.bench.server.ClusterSet;
-import io.flotilla.bench.server.CustomCluster.Layout;
+import io.flotilla.bench.server.ClusterSet.Layout;
 import io.flotilla.bench.server.NodeCounts;
 import io.flotilla.bench.server.NodeCounts.Count;
 import io.flotilla.bench.server.StolenTime;

@@ -1,5 +1,6 @@
 package io.flotilla.conformance;
 
+import io.flotilla.testing.launch.LaunchException;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -165,7 +166,7 @@ public final class Main implements Callable<Integer> {
   public static void main(String[] arguments) {
     CommandLine line = new CommandLine(new Main());
     line.setExecutionExceptionHandler((e, at, parsed) -> {
-      if (e instanceof ConformanceException) {
+      if (e instanceof ConformanceException || e instanceof LaunchException) {
         System.err.println("conformance: " + e.getMessage());
       } else {
         e.printStackTrace();

@@ -9,7 +9,11 @@ import io.flotilla.proto.admin.ShardStatus;
 import io.flotilla.proto.admin.StatusRequest;
 import io.flotilla.proto.admin.TakeSnapshotRequest;
 import io.flotilla.proto.admin.TransferLeaderRequest;
-import io.flotilla.testing.TestPorts;
+import io.flotilla.testing.launch.LaunchException;
+import io.flotilla.testing.launch.LaunchedCluster;
+import io.flotilla.testing.launch.Listener;
+import io.flotilla.testing.launch.NodeByNodeCluster;
+import io.flotilla.testing.launch.UpCluster;
 import io.grpc.Grpc;
 import io.grpc.InsecureChannelCredentials;
 import io.grpc.ManagedChannel;
@@ -19,63 +23,35 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
-import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /**
- * A Flotilla cluster of separate node processes with fsync, started by {@code flotilla up}. With
- * one shard, clients connect directly to its leader, which serves all slots.
+ * A Flotilla cluster of separate node processes with fsync. With one shard, clients connect
+ * directly to its leader, which serves all slots.
  */
 public final class FlotillaTarget implements Target {
   private static final Duration TIMEOUT = Duration.ofMinutes(9);
   private static final Duration RPC_TIMEOUT = Duration.ofSeconds(15);
-  private static final int ADMIN_OFFSET = 300;
-  private static final int PLAIN_OFFSET = 500;
-
-  /** The port ranges of {@code flotilla up}, including those of {@code --plain}. */
-  private static final int[] OFFSETS = {0, 100, 200, 300, 400, PLAIN_OFFSET, 600};
-
-  /** The listeners as environment variables name them, in the order of {@link #OFFSETS}. */
-  static final List<String> LISTENERS = List.of("CLIENT", "RAFT", "PEER", "ADMIN", "HTTP", "PLAIN");
-
-  /** An inherited FLOTILLA_DIST would make another build's launcher run this build. */
-  static final Map<String, String> OTHER_BUILD = Map.of("FLOTILLA_DIST", "");
 
   private final String name;
-  private final Path launcher;
+  private final LaunchedCluster cluster;
   private final int nodes;
   private final int shards;
-  private final Path directory;
-  private final int firstPort;
-  private final Map<String, String> environment;
   private final List<ManagedChannel> channels = new ArrayList<>();
-  private boolean closed;
 
-  private FlotillaTarget(
-      String name,
-      Path launcher,
-      int nodes,
-      int shards,
-      Path directory,
-      int firstPort,
-      Map<String, String> environment) {
+  private FlotillaTarget(String name, LaunchedCluster cluster, int shards) {
     this.name = name;
-    this.launcher = launcher;
-    this.environment = new HashMap<>(environment);
-    this.environment.put("FLOTILLA_DIR", ".flotilla");
-    this.nodes = nodes;
+    this.cluster = cluster;
+    this.nodes = cluster.nodes();
     this.shards = shards;
-    this.directory = directory;
-    this.firstPort = firstPort;
+    cluster.setShards(shards);
+    cluster.setTimeout(TIMEOUT);
     for (int node = 0; node < nodes; node++) {
-      channels.add(
-          Grpc.newChannelBuilder(
-                  "127.0.0.1:" + (firstPort + ADMIN_OFFSET + node),
-                  InsecureChannelCredentials.create())
-              .build());
+      String admin = cluster.address(node, Listener.ADMIN);
+      channels.add(Grpc.newChannelBuilder(admin, InsecureChannelCredentials.create()).build());
     }
   }
 
@@ -93,14 +69,15 @@ public final class FlotillaTarget implements Target {
 
   /** Starts a cluster of this many nodes and waits until it is ready. */
   public static FlotillaTarget start(Workspace workspace, int nodes, int shards) {
-    FlotillaTarget target = prepare(workspace, name(shards), launcher(), nodes, shards, Map.of());
+    FlotillaTarget target = prepare(workspace, name(shards), nodes, shards);
     target.up();
     return target;
   }
 
   /** Starts a three-node cluster with another build's {@code bin/flotilla}. */
   public static FlotillaTarget start(Workspace workspace, int shards, String name, Path launcher) {
-    FlotillaTarget target = prepare(workspace, name, launcher, 3, shards, OTHER_BUILD);
+    FlotillaTarget target = prepare(workspace, name, 3, shards);
+    target.cluster.setLauncher(launcher);
     target.up();
     return target;
   }
@@ -108,7 +85,8 @@ public final class FlotillaTarget implements Target {
   /** Starts a three-node cluster with settings from the given environment variables. */
   public static FlotillaTarget startWith(
       Workspace workspace, int shards, String name, Map<String, String> variables) {
-    FlotillaTarget target = prepare(workspace, name, launcher(), 3, shards, variables);
+    FlotillaTarget target = prepare(workspace, name, 3, shards);
+    target.cluster.setEnvironment(variables);
     target.up();
     return target;
   }
@@ -123,14 +101,15 @@ public final class FlotillaTarget implements Target {
   /** Starts such a cluster with another build's {@code bin/flotilla}. */
   public static FlotillaTarget startPlain(
       Workspace workspace, int shards, String name, Path launcher) {
-    FlotillaTarget target = prepare(workspace, name, launcher, 3, shards, OTHER_BUILD);
+    FlotillaTarget target = prepare(workspace, name, 3, shards);
+    target.cluster.setLauncher(launcher);
     target.upPlain();
     return target;
   }
 
   /** Creates a three-node cluster without starting it. */
   public static FlotillaTarget prepare(Workspace workspace, int shards) {
-    return prepare(workspace, name(shards), launcher(), 3, shards, Map.of());
+    return prepare(workspace, name(shards), 3, shards);
   }
 
   /**
@@ -145,62 +124,76 @@ public final class FlotillaTarget implements Target {
   /** Creates a cluster with these JVM flags added to FLOTILLA_NODE_OPTS, without starting it. */
   static FlotillaTarget prepareOneShard(Workspace workspace, int nodes, String flags) {
     String all = System.getenv().getOrDefault("FLOTILLA_NODE_OPTS", "") + " " + flags;
-    return prepare(workspace, name(1), launcher(), nodes, 1, Map.of("FLOTILLA_NODE_OPTS", all));
+    FlotillaTarget target = prepare(workspace, name(1), nodes, 1);
+    target.cluster.setEnvironment(Map.of("FLOTILLA_NODE_OPTS", all));
+    return target;
   }
 
-  static FlotillaTarget prepare(
-      Workspace workspace,
-      String name,
-      Path launcher,
-      int nodes,
-      int shards,
-      Map<String, String> environment) {
+  private static FlotillaTarget prepare(Workspace workspace, String name, int nodes, int shards) {
     Path directory = workspace.directory(name + "-" + System.nanoTime());
-    int firstPort = TestPorts.ranges(nodes + 1, OFFSETS);
-    FlotillaTarget target =
-        new FlotillaTarget(name, launcher, nodes, shards, directory, firstPort, environment);
+    FlotillaTarget target = new FlotillaTarget(name, new UpCluster(directory, nodes), shards);
     workspace.closeOnSignal(target);
     return target;
   }
 
-  /** Starts any stopped nodes and returns when all slots are served. */
-  public synchronized void up() {
-    if (closed) {
-      throw new BenchException(name + " is closed");
+  /**
+   * Starts one shard on three nodes with plain ports. The nodes reach each other, but not clients,
+   * through the relay.
+   *
+   * @param launcher another build's {@code bin/flotilla}, or null for this build
+   */
+  public static FlotillaTarget startDelayed(
+      Workspace workspace, String name, @Nullable Path launcher, DelayRelay relay) {
+    NodeByNodeCluster cluster = new NodeByNodeCluster(workspace.directory(name), 3);
+    cluster.setLauncher(launcher);
+    cluster.setPlainPorts(true);
+    for (int node = 0; node < cluster.nodes(); node++) {
+      for (Listener listener : List.of(Listener.RAFT, Listener.PEER)) {
+        cluster.node(node).advertise(listener, relay.to(cluster.port(node, listener)));
+      }
     }
-    if (Files.exists(directory.resolve(".flotilla/cluster.json"))) {
-      flotilla("up", "--timeout", TIMEOUT.toSeconds() + "s");
-    } else {
-      flotilla(
-          "up",
-          "--nodes",
-          Integer.toString(nodes),
-          "--shards",
-          Integer.toString(shards),
-          "--port",
-          Integer.toString(firstPort),
-          "--timeout",
-          TIMEOUT.toSeconds() + "s");
+    return startNodeByNode(name, cluster, 1);
+  }
+
+  /** Starts each node in its own session, and waits until the cluster is healthy. */
+  static FlotillaTarget startNodeByNode(String name, NodeByNodeCluster cluster, int shards) {
+    FlotillaTarget target = new FlotillaTarget(name, cluster, shards);
+    for (int node = 0; node < cluster.nodes(); node++) {
+      cluster.node(node).setCommandPrefix(Subprocesses.inNewSession());
+    }
+    try {
+      cluster.start();
+      cluster.await(name + " is healthy", target::isHealthy);
+      if (cluster.hasPlainPorts()) {
+        cluster.awaitPlainPorts();
+      }
+      return target;
+    } catch (RuntimeException e) {
+      target.close();
+      throw new BenchException("cannot start " + name + ": " + e.getMessage(), e);
+    }
+  }
+
+  /** Starts any stopped nodes. With {@code flotilla up}, returns when all slots are served. */
+  public void up() {
+    try {
+      cluster.start();
+    } catch (LaunchException e) {
+      throw new BenchException(name + ": " + e.getMessage(), e);
     }
   }
 
   /** Starts a new cluster with plain ports. */
   void upPlain() {
-    String timeout = TIMEOUT.toSeconds() + "s";
-    flotilla(
-        "up",
-        "--plain",
-        "--nodes=" + nodes,
-        "--shards=" + shards,
-        "--port=" + firstPort,
-        "--timeout=" + timeout);
+    cluster.setPlainPorts(true);
+    up();
   }
 
   /** Moves a stopped node's data directory away. Deleting it would load the other nodes' disk. */
   void discardData(int node) {
-    Path data = directory.resolve(".flotilla/n" + (node + 1) + "/data");
+    Path data = cluster.home(node).resolve("data");
     try {
-      Files.move(data, directory.resolve("discarded-" + System.nanoTime()));
+      Files.move(data, cluster.directory().resolve("discarded-" + System.nanoTime()));
     } catch (IOException e) {
       throw new BenchException("cannot move " + data + ": " + e, e);
     }
@@ -213,7 +206,7 @@ public final class FlotillaTarget implements Target {
             .transferLeader(
                 TransferLeaderRequest.newBuilder()
                     .setShard("" + shard)
-                    .setToNode("n" + (node + 1))
+                    .setToNode(LaunchedCluster.nameOf(node))
                     .build());
   }
 
@@ -222,16 +215,11 @@ public final class FlotillaTarget implements Target {
   }
 
   public String flotilla(String... args) {
-    List<String> command = Stream.concat(Stream.of(launcher.toString()), Stream.of(args)).toList();
-    return Subprocesses.run(TIMEOUT, directory, environment, command);
-  }
-
-  public static Path launcher() {
-    String configured = System.getProperty("flotilla.launcher", "");
-    if (configured.isEmpty() || !Files.isExecutable(Path.of(configured))) {
-      throw new BenchException("cannot find bin/flotilla; run benchmarks with bin/bench");
+    try {
+      return cluster.succeed(args);
+    } catch (LaunchException e) {
+      throw new BenchException(name + ": " + e.getMessage(), e);
     }
-    return Path.of(configured);
   }
 
   /** Returns the launcher of another build. */
@@ -280,7 +268,7 @@ public final class FlotillaTarget implements Target {
     Workspace.await(name + " is healthy", TIMEOUT, this::isHealthy);
   }
 
-  boolean isHealthy() {
+  private boolean isHealthy() {
     try {
       ClusterStatus status = status();
       return status.getHealth() == Health.HEALTH_OK
@@ -321,15 +309,21 @@ public final class FlotillaTarget implements Target {
   }
 
   public int clientPort(int node) {
-    return firstPort + node;
+    return cluster.port(node, Listener.CLIENT);
   }
 
   public int plainPort(int node) {
-    return firstPort + PLAIN_OFFSET + node;
+    return cluster.port(node, Listener.PLAIN);
   }
 
-  int listenerPort(String listener, int node) {
-    return firstPort + OFFSETS[LISTENERS.indexOf(listener)] + node;
+  List<Integer> ports(Listener listener) {
+    return cluster.ports(listener);
+  }
+
+  /** Returns the plain ports of the first shard's current leader and of a follower. */
+  public List<Integer> leaderAndFollowerPorts() {
+    int leader = leaderOf(0);
+    return List.of(plainPort(leader), plainPort((leader + 1) % nodes));
   }
 
   public int nodes() {
@@ -337,7 +331,7 @@ public final class FlotillaTarget implements Target {
   }
 
   public ProcessHandle process(int node) {
-    String nodeName = "n" + (node + 1);
+    String nodeName = LaunchedCluster.nameOf(node);
     for (NodeStatus status : status().getNodesList()) {
       if (status.getName().equals(nodeName) && status.getReachable()) {
         return ProcessHandle.of(status.getPid())
@@ -377,11 +371,8 @@ public final class FlotillaTarget implements Target {
   }
 
   @Override
-  public synchronized void close() {
+  public void close() {
     channels.forEach(ManagedChannel::shutdownNow);
-    if (!closed && Files.exists(directory.resolve(".flotilla/cluster.json"))) {
-      flotilla("down", "--force");
-    }
-    closed = true;
+    cluster.close();
   }
 }

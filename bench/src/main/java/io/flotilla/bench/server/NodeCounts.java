@@ -1,6 +1,7 @@
 package io.flotilla.bench.server;
 
 import io.flotilla.node.peer.FramePurpose;
+import io.flotilla.testing.launch.Listener;
 import java.io.IOException;
 import java.io.InputStream;
 import java.net.Proxy;
@@ -48,7 +49,7 @@ public record NodeCounts(Map<Count, Double> values) {
   /** Reads the counts since the start of the node with this process. */
   public static NodeCounts read(FlotillaTarget cluster, int node, ProcessHandle process) {
     try {
-      String metrics = metrics(cluster.listenerPort("HTTP", node));
+      String metrics = metrics(cluster.ports(Listener.HTTP).get(node));
       String io = ProcessStats.read(process, "io");
       Map<Count, Double> counts =
           new EnumMap<>(

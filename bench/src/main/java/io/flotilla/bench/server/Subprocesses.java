@@ -7,7 +7,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
-import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 
@@ -19,11 +18,6 @@ public final class Subprocesses {
 
   /** Runs a command. A nonzero exit code aborts the benchmark. */
   public static String run(Duration timeout, Path directory, List<String> command) {
-    return run(timeout, directory, Map.of(), command);
-  }
-
-  static String run(
-      Duration timeout, Path directory, Map<String, String> environment, List<String> command) {
     try {
       Path output = Files.createTempFile("bench-", ".out");
       try {
@@ -33,7 +27,6 @@ public final class Subprocesses {
                 .redirectInput(ProcessBuilder.Redirect.from(new File("/dev/null")))
                 .redirectErrorStream(true)
                 .redirectOutput(output.toFile());
-        builder.environment().putAll(environment);
         Process process = builder.start();
         if (!process.waitFor(timeout.toMillis(), TimeUnit.MILLISECONDS)) {
           process.destroyForcibly();

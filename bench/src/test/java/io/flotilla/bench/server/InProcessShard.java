@@ -38,27 +38,8 @@ public final class InProcessShard {
     return Arrays.stream(line.split(" ", -1)).map(Ascii::bytes).toArray(byte[][]::new);
   }
 
-  public ShardStateMachine machine() {
-    return machine;
-  }
-
-  /** The index of the last entry. */
-  public long index() {
-    return index;
-  }
-
-  /** Starts a consistency check. */
-  public void beginCheck() {
-    apply(new LogEntry.Check(NOW_MILLIS, index + 1));
-  }
-
   /** Runs a write as an entry of its own, or a read as the leader does; throws on an error. */
   public void run(byte[][] argv) {
-    Reply unused = call(argv);
-  }
-
-  /** Like {@link #run}, and returns the reply. */
-  public Reply call(byte[][] argv) {
     Command command = Objects.requireNonNull(table.find(argv));
     Reply reply;
     if (command.body() instanceof Body.Read) {
@@ -70,7 +51,6 @@ public final class InProcessShard {
     if (reply == null || reply instanceof Reply.Error) {
       throw new BenchException(command.fullName() + " failed: " + reply);
     }
-    return reply;
   }
 
   private Reply[] apply(LogEntry entry) {

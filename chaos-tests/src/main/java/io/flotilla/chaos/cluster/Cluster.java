@@ -11,6 +11,7 @@ import io.flotilla.proto.admin.ReplaceNodeState;
 import io.flotilla.proto.admin.ShardStatus;
 import io.flotilla.proto.admin.StatusRequest;
 import io.flotilla.proto.nodes.NodeLinkGrpc.NodeLinkBlockingStub;
+import io.flotilla.testing.launch.LaunchedCluster;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.nio.file.Files;
@@ -55,7 +56,7 @@ public interface Cluster extends AutoCloseable {
   Duration CALL_TIMEOUT = Duration.ofSeconds(10);
 
   static String nameOf(int node) {
-    return "n" + (node + 1);
+    return LaunchedCluster.nameOf(node);
   }
 
   /** The inverse of {@link #nameOf}. */

@@ -6,6 +6,7 @@ import io.flotilla.proto.archiving.ArchivingGrpc.ArchivingBlockingStub;
 import io.flotilla.proto.archiving.StartArchiveRequest;
 import io.flotilla.proto.archiving.StopArchiveRequest;
 import io.flotilla.proto.archiving.SyncArchiveRequest;
+import io.flotilla.testing.launch.Launcher;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;

@@ -4,6 +4,9 @@ import io.flotilla.proto.admin.AdminGrpc.AdminBlockingStub;
 import io.flotilla.proto.admin.Endpoint;
 import io.flotilla.proto.nodes.NodeLinkGrpc.NodeLinkBlockingStub;
 import io.flotilla.testing.TestPorts;
+import io.flotilla.testing.launch.ChildNode;
+import io.flotilla.testing.launch.Listener;
+import io.flotilla.testing.launch.NodeByNodeCluster;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.nio.charset.StandardCharsets;
@@ -11,22 +14,16 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
-import java.util.TreeMap;
-import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
+import java.util.function.IntSupplier;
 import java.util.function.Supplier;
-import java.util.stream.Collectors;
 import java.util.stream.IntStream;
-import org.awaitility.Awaitility;
 
 /**
  * Node processes that a chaos run starts, stops, pauses and partitions directly rather than through
@@ -35,11 +32,6 @@ import org.awaitility.Awaitility;
  * <p>Nodes are numbered from 0; node i is named n(i+1).
  */
 public final class NodeProcesses implements Cluster {
-  private static final int RAFT = 100;
-  private static final int PEER = 200;
-  private static final int ADMIN = 300;
-  private static final int HTTP = 400;
-
   /**
    * Enough for several minutes of a chaos run, whose snapshots are small and whose logs are purged.
    */
@@ -60,35 +52,16 @@ public final class NodeProcesses implements Cluster {
   /** The variable that names {@link #powerSwitch}. */
   public static final String POWER_SWITCH = "FLOTILLA_CHAOS_POWER_SWITCH";
 
-  private static final Duration EXIT_TIMEOUT = Duration.ofSeconds(90);
-
-  private final Path directory;
-  private final int nodes;
-  private final int port;
+  private final NodeByNodeCluster processes;
   private final Map<String, String> environment;
   private final Set<Path> mounted = new LinkedHashSet<>();
   private final PeerNetwork network = new PeerNetwork();
-  private final Map<Integer, Process> processes = new ConcurrentHashMap<>();
   private final AdminRpcClient admin;
-  private final Map<String, String> settings;
-  private final boolean hasPlainPorts;
 
-  /** Each node's advertised ports. */
-  private final Map<Integer, AdvertisedPorts> advertised = new ConcurrentHashMap<>();
-
-  private NodeProcesses(
-      Path directory,
-      int nodes,
-      boolean hasPlainPorts,
-      Map<String, String> settings,
-      Map<String, String> environment) {
-    this.settings = settings;
-    this.directory = directory;
-    this.nodes = nodes;
-    this.hasPlainPorts = hasPlainPorts;
-    this.port = hasPlainPorts ? TestPorts.plainCluster(nodes + 1) : TestPorts.cluster(nodes + 1);
+  private NodeProcesses(NodeByNodeCluster processes, Map<String, String> environment) {
+    this.processes = processes;
     this.environment = environment;
-    this.admin = new AdminRpcClient(node -> "127.0.0.1:" + (port + ADMIN + node), "");
+    this.admin = new AdminRpcClient(node -> processes.address(node, Listener.ADMIN), "");
   }
 
   /**
@@ -121,24 +94,25 @@ public final class NodeProcesses implements Cluster {
     if (extras.contains(Extra.FAULTY_DISKS)) {
       variables.putAll(FaultyDisk.environment());
     }
-    NodeProcesses cluster =
-        new NodeProcesses(
-            directory,
-            nodes,
-            extras.contains(Extra.PLAIN_PORTS),
-            new TreeMap<>(settings),
-            variables);
+    NodeByNodeCluster processes = new NodeByNodeCluster(directory, nodes);
+    processes.set(settings);
+    processes.setPlainPorts(extras.contains(Extra.PLAIN_PORTS));
+    processes.setTimeout(HEALTH_TIMEOUT);
+    NodeProcesses cluster = new NodeProcesses(processes, variables);
     try {
       cluster.prepare(extras);
       cluster.network.setRoundTrip(roundTrip);
-      for (int node = 0; node <= cluster.spare(); node++) {
-        cluster.advertised.put(node, cluster.advertise(node, relayed || roundTrip.isPositive()));
+      if (relayed || roundTrip.isPositive()) {
+        for (int node = 0; node <= cluster.spare(); node++) {
+          cluster.advertise(node, AdvertisedPorts.unused());
+        }
       }
-      cluster.configure();
       for (int node = 0; node < nodes; node++) {
         cluster.start(node);
       }
-      cluster.awaitStarted();
+      processes.await(
+          "the cluster is healthy",
+          () -> cluster.tryStatus().filter(cluster::isHealthy).isPresent());
       return cluster;
     } catch (IOException e) {
       cluster.close();
@@ -147,22 +121,6 @@ public final class NodeProcesses implements Cluster {
       cluster.close();
       throw e;
     }
-  }
-
-  /** Waits until the cluster is healthy; fails immediately if a node exits. */
-  private void awaitStarted() {
-    Awaitility.await("the cluster is healthy")
-        .atMost(HEALTH_TIMEOUT)
-        .pollInterval(Duration.ofMillis(300))
-        .until(() -> {
-          for (int node = 0; node < nodes; node++) {
-            if (!isRunning(node)) {
-              throw new AssertionError(
-                  Cluster.nameOf(node) + " exited during startup; log: " + log(node));
-            }
-          }
-          return tryStatus().filter(this::isHealthy).isPresent();
-        });
   }
 
   /** Optional capabilities, most of which need host support or an instrumented build. */
@@ -186,6 +144,7 @@ public final class NodeProcesses implements Cluster {
   private void prepare(Set<Extra> extras) throws IOException {
     for (int node = 0; node <= spare(); node++) {
       Path disk = Files.createDirectories(disk(node));
+      processes.node(node).setDataDirectory(dataOf(node));
       if (extras.contains(Extra.SMALL_DISKS)) {
         SmallDisks.mount(disk, DISK_MEBIBYTES);
         mounted.add(disk);
@@ -249,62 +208,10 @@ public final class NodeProcesses implements Cluster {
     boolean rotate = swap && moving.size() > 1;
     try {
       for (int i = 0; i < moving.size(); i++) {
-        int node = moving.get(i);
-        advertised.put(
-            node,
-            rotate
-                ? advertise(node, old.get((i + 1) % old.size()))
-                : advertise(node, AdvertisedPorts.unused()));
+        advertise(moving.get(i), rotate ? old.get((i + 1) % old.size()) : AdvertisedPorts.unused());
       }
-      configure();
     } catch (IOException e) {
       throw new AssertionError("cannot change node addresses", e);
-    }
-  }
-
-  private void configure() throws IOException {
-    String members =
-        IntStream.range(0, nodes)
-            .mapToObj(n -> Cluster.nameOf(n) + "=127.0.0.1:" + advertisedPorts(n).admin())
-            .collect(Collectors.joining(", "));
-    for (int node = 0; node <= spare(); node++) {
-      Files.createDirectories(home(node));
-      StringBuilder yaml =
-          new StringBuilder(
-              """
-              node:
-                name: '%s'
-                directory: '%s'
-              listen:
-                client: 127.0.0.1:%d
-                raft: 127.0.0.1:%d
-                peer: 127.0.0.1:%d
-                admin: 127.0.0.1:%d
-                http: 127.0.0.1:%d
-              advertise:
-                raft: 127.0.0.1:%d
-                peer: 127.0.0.1:%d
-                admin: 127.0.0.1:%d
-              """
-                  .formatted(
-                      Cluster.nameOf(node),
-                      dataOf(node),
-                      port + node,
-                      port + RAFT + node,
-                      port + PEER + node,
-                      port + ADMIN + node,
-                      port + HTTP + node,
-                      advertisedPorts(node).raft(),
-                      advertisedPorts(node).peer(),
-                      advertisedPorts(node).admin()));
-      if (hasPlainPorts) {
-        yaml.append("listen.plain: 127.0.0.1:").append(plainPort(node)).append('\n');
-      }
-      if (node != spare()) {
-        yaml.append("cluster.members: [").append(members).append("]\n");
-      }
-      settings.forEach((key, value) -> yaml.append(key).append(": ").append(value).append('\n'));
-      Files.writeString(home(node).resolve("node.yaml"), yaml, StandardCharsets.UTF_8);
     }
   }
 
@@ -317,33 +224,36 @@ public final class NodeProcesses implements Cluster {
   }
 
   private AdvertisedPorts advertisedPorts(int node) {
-    return Objects.requireNonNull(advertised.get(node));
-  }
-
-  private AdvertisedPorts advertise(int node, boolean relayed) throws IOException {
-    return relayed
-        ? advertise(node, AdvertisedPorts.unused())
-        : new AdvertisedPorts(port + RAFT + node, port + PEER + node, port + ADMIN + node);
+    ChildNode child = processes.node(node);
+    return new AdvertisedPorts(
+        child.advertisedPort(Listener.RAFT),
+        child.advertisedPort(Listener.PEER),
+        child.advertisedPort(Listener.ADMIN));
   }
 
   /** Starts relays at these ports. */
-  private AdvertisedPorts advertise(int node, AdvertisedPorts at) throws IOException {
-    return new AdvertisedPorts(
-        network.relay(node, NodeNetwork.Port.RAFT, port + RAFT + node, at.raft()),
-        network.relay(node, NodeNetwork.Port.PEER, port + PEER + node, at.peer()),
-        network.relay(node, NodeNetwork.Port.ADMIN, port + ADMIN + node, at.admin()));
+  private void advertise(int node, AdvertisedPorts at) throws IOException {
+    relay(node, Listener.RAFT, NodeNetwork.Port.RAFT, at.raft());
+    relay(node, Listener.PEER, NodeNetwork.Port.PEER, at.peer());
+    relay(node, Listener.ADMIN, NodeNetwork.Port.ADMIN, at.admin());
+  }
+
+  private void relay(int node, Listener listener, NodeNetwork.Port kind, int at)
+      throws IOException {
+    int port = network.relay(node, kind, processes.port(node, listener), at);
+    processes.node(node).advertise(listener, port);
   }
 
   @Override
   public int nodes() {
-    return nodes;
+    return processes.nodes();
   }
 
   /**
    * Returns the number of an extra node that is configured but is not a member and is not started.
    */
   public int spare() {
-    return nodes;
+    return processes.nodes();
   }
 
   /** Returns a node's advertised admin endpoint. */
@@ -356,7 +266,7 @@ public final class NodeProcesses implements Cluster {
 
   /** Returns the client address of a node, which may be the spare. */
   public InetSocketAddress client(int node) {
-    return InetSocketAddress.createUnresolved("127.0.0.1", port + node);
+    return InetSocketAddress.createUnresolved("127.0.0.1", processes.port(node, Listener.CLIENT));
   }
 
   /**
@@ -369,36 +279,32 @@ public final class NodeProcesses implements Cluster {
 
   /** Returns the file that stalls fsyncs on all nodes of a build with {@link Extra#POWER_LOSS}. */
   public Path powerSwitch() {
-    return directory.resolve("power-loss");
+    return processes.directory().resolve("power-loss");
   }
 
   @Override
   public Path home(int node) {
-    return directory.resolve(Cluster.nameOf(node));
+    return processes.home(node);
   }
 
   @Override
   public String log(int node) {
-    return Launcher.read(home(node).resolve("node.log"));
+    return processes.log(node);
   }
 
   @Override
   public List<InetSocketAddress> clients() {
-    return IntStream.range(0, nodes).mapToObj(this::client).toList();
+    return IntStream.range(0, nodes()).mapToObj(this::client).toList();
   }
 
   @Override
   public List<InetSocketAddress> plainClients() {
-    if (!hasPlainPorts) {
+    if (!processes.hasPlainPorts()) {
       return Cluster.super.plainClients();
     }
-    return IntStream.range(0, nodes)
-        .mapToObj(node -> InetSocketAddress.createUnresolved("127.0.0.1", plainPort(node)))
+    return processes.ports(Listener.PLAIN).stream()
+        .map(port -> InetSocketAddress.createUnresolved("127.0.0.1", port))
         .toList();
-  }
-
-  private int plainPort(int node) {
-    return port + TestPorts.PLAIN_OFFSET + node;
   }
 
   @Override
@@ -418,96 +324,46 @@ public final class NodeProcesses implements Cluster {
     all.put(POWER_SWITCH, powerSwitch().toString());
     all.put(CLOCK, clock(node).toString());
     all.put(STALLED_DISK, diskStallFile(node).toString());
-    Process process =
-        Launcher.start(
-            home(node),
-            home(node).resolve("node.log"),
-            all,
-            "node",
-            "--config",
-            home(node).resolve("node.yaml").toString());
-    processes.put(node, process);
-    network.setPid(node, process.pid());
+    processes.node(node).start(all);
+    network.setPid(node, processes.node(node).process().pid());
   }
 
   @Override
   public boolean isRunning(int node) {
-    Process process = processes.get(node);
-    return process != null && process.isAlive();
+    return processes.node(node).isRunning();
   }
 
   @Override
   public Optional<Integer> exitCode(int node) {
-    Process process = processes.get(node);
-    return process == null || process.isAlive()
-        ? Optional.empty()
-        : Optional.of(process.exitValue());
+    return processes.node(node).exitCode();
   }
 
   @Override
   public void kill(int node) {
-    Process process = processes.get(node);
-    if (process != null) {
-      process.destroyForcibly();
-      awaitExit(node, process);
-    }
+    processes.node(node).kill();
   }
 
   /** Sends SIGKILL to all nodes before it waits for any. */
   public void killAll() {
-    processes.values().forEach(Process::destroyForcibly);
-    processes.forEach(this::awaitExit);
+    processes.killAll();
   }
 
   @Override
   public Supplier<Optional<Integer>> terminate(int node) {
-    Process process = processes.get(node);
-    if (process == null) {
-      throw new AssertionError(Cluster.nameOf(node) + " was never started");
-    }
-    process.destroy();
-    return () -> Optional.of(awaitExit(node, process));
-  }
-
-  private int awaitExit(int node, Process process) {
-    try {
-      if (!process.waitFor(EXIT_TIMEOUT.toSeconds(), TimeUnit.SECONDS)) {
-        signal(node, "QUIT"); // Allow time for the thread dump to reach node.log.
-        process.waitFor(2, TimeUnit.SECONDS);
-        throw new AssertionError(Cluster.nameOf(node) + " did not exit");
-      }
-      return process.exitValue();
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-      throw new AssertionError("interrupted", e);
-    }
+    IntSupplier exitCode = processes.node(node).terminate();
+    return () -> Optional.of(exitCode.getAsInt());
   }
 
   /** SIGSTOP. */
   @Override
   public void pause(int node) {
-    signal(node, "STOP");
+    processes.node(node).signal("STOP");
   }
 
   /** SIGCONT. */
   @Override
   public void resume(int node) {
-    signal(node, "CONT");
-  }
-
-  private void signal(int node, String signal) {
-    Process process = processes.get(node);
-    if (process == null || !process.isAlive()) {
-      return;
-    }
-    try {
-      new ProcessBuilder("kill", "-" + signal, Long.toString(process.pid())).start().waitFor();
-    } catch (IOException e) {
-      throw new AssertionError("cannot send a signal", e);
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-      throw new AssertionError("interrupted", e);
-    }
+    processes.node(node).signal("CONT");
   }
 
   @Override
@@ -544,11 +400,7 @@ public final class NodeProcesses implements Cluster {
   @Override
   public void close() {
     admin.close();
-    List<Process> left = new ArrayList<>(processes.values());
-    left.forEach(Process::destroyForcibly);
-    Awaitility.await("all processes have exited")
-        .atMost(HEALTH_TIMEOUT)
-        .until(() -> left.stream().noneMatch(Process::isAlive));
+    processes.close();
     network.close();
     mounted.forEach(SmallDisks::unmount);
   }

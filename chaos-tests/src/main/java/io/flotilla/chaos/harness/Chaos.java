@@ -1,9 +1,9 @@
 package io.flotilla.chaos.harness;
 
 import io.flotilla.chaos.check.Liveness;
-import io.flotilla.chaos.cluster.Launcher;
 import io.flotilla.chaos.cluster.NodeProcesses;
 import io.flotilla.chaos.nemesis.Faults;
+import io.flotilla.testing.launch.Launcher;
 import io.flotilla.testing.redis.RedisProcess;
 import java.io.IOException;
 import java.nio.file.Files;

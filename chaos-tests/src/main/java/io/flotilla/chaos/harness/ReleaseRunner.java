@@ -1,6 +1,6 @@
 package io.flotilla.chaos.harness;
 
-import io.flotilla.chaos.cluster.Launcher;
+import io.flotilla.testing.launch.Launcher;
 import java.io.IOException;
 import java.io.PrintStream;
 import java.nio.file.Path;

@@ -1,7 +1,7 @@
 package io.flotilla.chaos.harness;
 
-import io.flotilla.chaos.cluster.Launcher;
 import io.flotilla.testing.Processor;
+import io.flotilla.testing.launch.Launcher;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

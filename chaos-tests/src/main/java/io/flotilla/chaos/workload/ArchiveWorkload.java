@@ -4,9 +4,9 @@ import static java.util.Objects.requireNonNull;
 
 import io.flotilla.chaos.check.PointInTimeChecker;
 import io.flotilla.chaos.cluster.DirectoryArchive;
-import io.flotilla.chaos.cluster.Launcher;
 import io.flotilla.chaos.history.Completion;
 import io.flotilla.chaos.history.Operation;
+import io.flotilla.testing.launch.Launcher;
 import io.flotilla.testing.redis.RedisProcess;
 import java.io.IOException;
 import java.io.UncheckedIOException;

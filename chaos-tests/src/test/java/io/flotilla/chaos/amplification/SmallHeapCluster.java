@@ -12,6 +12,7 @@ import io.flotilla.proto.admin.VerifyRequest;
 import io.flotilla.proto.admin.VerifyResponse;
 import io.flotilla.proto.admin.VerifyVerdict;
 import io.flotilla.testing.TestTimeouts;
+import io.flotilla.testing.launch.LaunchedCluster;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.nio.file.Path;
@@ -38,8 +39,6 @@ final class SmallHeapCluster implements Entrance, AutoCloseable {
   private static final Map<String, String> SETTINGS =
       Map.of(
           "client.max-connections", "20000",
-          "raft.election-min-millis", "4000",
-          "raft.election-max-millis", "5000",
           "client.leader-wait-millis", "8000",
           "read.deadline-millis", "60000",
           "write.deadline-millis", "60000");
@@ -69,6 +68,7 @@ final class SmallHeapCluster implements Entrance, AutoCloseable {
 
   static SmallHeapCluster start(Path directory, int heapMebibytes, int shards) {
     Map<String, String> settings = new HashMap<>(SETTINGS);
+    settings.putAll(LaunchedCluster.STABLE_LEADERS);
     settings.put("cluster.shards", "" + shards);
     Map<String, String> environment = Map.of("FLOTILLA_NODE_OPTS", "-Xmx" + heapMebibytes + "m");
     SmallHeapCluster cluster =

@@ -20,8 +20,8 @@ final class BackupManualTest {
 
   @Test
   void guideUndoesAFlushAndRecoversALostCluster() throws IOException {
-    try (LocalCluster lost = new LocalCluster(directory.resolve("lost"))) {
-      lost.create(3, 3);
+    try (LocalCluster lost = new LocalCluster(directory.resolve("lost"), 3, 3)) {
+      lost.create();
       write(lost, "base");
       follow(lost, "# Backup and restore");
       write(lost, "log");
@@ -33,8 +33,8 @@ final class BackupManualTest {
       assertRecovered(lost);
       lost.succeed("archive", "sync");
     }
-    try (LocalCluster fresh = new LocalCluster(directory.resolve("fresh"))) {
-      fresh.create(1, 2);
+    try (LocalCluster fresh = new LocalCluster(directory.resolve("fresh"), 1, 2)) {
+      fresh.create();
 
       follow(fresh, "## Recover from the loss of the cluster");
 

@@ -32,8 +32,8 @@ final class CombinedRecoveryTest {
   void recoveredDataEqualsTheLiveData() throws Exception {
     String url = directory.resolve("archive").toString();
     Map<String, String> live;
-    try (LocalCluster source = new LocalCluster(directory.resolve("source"))) {
-      source.create(3, 2);
+    try (LocalCluster source = new LocalCluster(directory.resolve("source"), 3, 2)) {
+      source.create();
       source.succeed("archive", "start", url, "--upload-every", "1s");
       prepare(source);
       changeShardsUnderLoad(source);
@@ -49,8 +49,8 @@ final class CombinedRecoveryTest {
             .split(" ", -1)) {
       assertThat(live.values()).as(type).anyMatch(value -> value.startsWith("+" + type));
     }
-    try (LocalCluster target = new LocalCluster(directory.resolve("target"))) {
-      target.create(1, 5);
+    try (LocalCluster target = new LocalCluster(directory.resolve("target"), 1, 5)) {
+      target.create();
       assertThat(target.succeed("archive", "verify", url)).doesNotContain("compared 0", "Warning");
       target.succeed("restore", "--from", url);
       assertHas(target, live);

@@ -2,33 +2,33 @@ package io.flotilla.chaos.archive;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.flotilla.chaos.cluster.Launcher;
-import io.flotilla.testing.TestPorts;
 import io.flotilla.testing.TestTimeouts;
+import io.flotilla.testing.launch.Launcher;
+import io.flotilla.testing.launch.Listener;
+import io.flotilla.testing.launch.UpCluster;
 import io.flotilla.testing.redis.RespSocket;
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Map;
 
 /** A cluster of {@code flotilla up} with plain ports, and the output of its commands. */
 final class LocalCluster implements AutoCloseable {
-  private final Path directory;
-  private final int port = TestPorts.plainCluster(3);
+  private final UpCluster cluster;
   private final StringBuilder output = new StringBuilder();
-  private Map<String, String> environment = Map.of();
 
-  LocalCluster(Path directory) throws IOException {
-    this.directory = Files.createDirectories(directory);
+  LocalCluster(Path directory, int nodes, int shards) {
+    cluster = new UpCluster(directory, nodes);
+    cluster.setShards(shards);
+    cluster.setPlainPorts(true);
   }
 
   /** Sets the variables of later commands, and of the nodes that they start. */
   void setEnvironment(Map<String, String> variables) {
-    environment = variables;
+    cluster.setEnvironment(variables);
   }
 
-  void create(int nodes, int shards) {
-    succeed("up", "--plain", "--nodes=" + nodes, "--shards=" + shards, "--port=" + port);
+  void create() {
+    output.append(cluster.up());
   }
 
   String succeed(String... arguments) {
@@ -44,7 +44,7 @@ final class LocalCluster implements AutoCloseable {
   }
 
   private Launcher.Result run(String... arguments) {
-    Launcher.Result result = Launcher.run(directory, environment, arguments);
+    Launcher.Result result = cluster.run(arguments);
     output.append(result.output());
     return result;
   }
@@ -55,7 +55,7 @@ final class LocalCluster implements AutoCloseable {
   }
 
   RespSocket connect() throws IOException {
-    return new RespSocket(port + TestPorts.PLAIN_OFFSET, TestTimeouts.WAIT);
+    return new RespSocket(cluster.port(0, Listener.PLAIN), TestTimeouts.WAIT);
   }
 
   String call(String... command) throws IOException {
@@ -66,8 +66,6 @@ final class LocalCluster implements AutoCloseable {
 
   @Override
   public void close() {
-    if (Files.exists(directory.resolve(".flotilla/cluster.json"))) {
-      succeed("down", "--force");
-    }
+    cluster.close();
   }
 }

@@ -35,7 +35,7 @@ final class S3ArchiveTest {
   void archivesAndRecoversWithoutRevealingTheCredentials() throws IOException {
     Path home = directory.resolve("cluster");
     try (SeaweedProcess store = new SeaweedProcess(directory.resolve("seaweedfs"));
-        LocalCluster cluster = new LocalCluster(home)) {
+        LocalCluster cluster = new LocalCluster(home, 1, 2)) {
       String url = store.url(BUCKET + "/production");
       rejectWrongCredentials(cluster, url);
       assertNoCredentialsInBundle(cluster, home);
@@ -58,7 +58,7 @@ final class S3ArchiveTest {
     assertThat(cluster.fail("archive", "list", url)).contains("no credentials were found");
 
     cluster.setEnvironment(environment(ACCESS_KEY, WRONG_SECRET));
-    cluster.create(1, 2);
+    cluster.create();
     assertThat(cluster.fail("archive", "start", url)).contains("n1", "credentials are wrong");
     String withSecret = url.replace("s3://", "s3://" + ACCESS_KEY + ":" + SECRET_KEY + "@");
     assertThat(cluster.fail("archive", "start", withSecret))

@@ -3,9 +3,9 @@ package io.flotilla.chaos.clients;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import io.flotilla.chaos.cluster.Launcher;
 import io.flotilla.chaos.cluster.ProcessCluster;
 import io.flotilla.proto.admin.ShardStatus;
+import io.flotilla.testing.launch.Launcher;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

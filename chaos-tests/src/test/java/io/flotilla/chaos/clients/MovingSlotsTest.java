@@ -4,7 +4,6 @@ import static io.flotilla.chaos.resp.RespValue.text;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import io.flotilla.chaos.cluster.Launcher;
 import io.flotilla.chaos.cluster.ProcessCluster;
 import io.flotilla.chaos.ledger.SlotClient;
 import io.flotilla.chaos.resp.RespConnection;
@@ -14,6 +13,7 @@ import io.flotilla.proto.admin.MoveSlotsRequest;
 import io.flotilla.proto.admin.OperationState;
 import io.flotilla.proto.admin.SlotRange;
 import io.flotilla.testing.TestTimeouts;
+import io.flotilla.testing.launch.Launcher;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;

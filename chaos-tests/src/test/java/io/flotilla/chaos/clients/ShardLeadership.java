@@ -2,9 +2,9 @@ package io.flotilla.chaos.clients;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.flotilla.chaos.cluster.Launcher;
 import io.flotilla.chaos.cluster.ProcessCluster;
 import io.flotilla.testing.TestTimeouts;
+import io.flotilla.testing.launch.Launcher;
 import java.net.InetSocketAddress;
 import org.awaitility.Awaitility;
 import redis.clients.jedis.Jedis;

@@ -6,8 +6,8 @@ import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.flotilla.chaos.cluster.ConfiguredCluster;
-import io.flotilla.chaos.cluster.Launcher;
 import io.flotilla.chaos.cluster.RedisServer;
+import io.flotilla.testing.launch.Launcher;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;

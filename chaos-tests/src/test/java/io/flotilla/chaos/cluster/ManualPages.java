@@ -2,6 +2,7 @@ package io.flotilla.chaos.cluster;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.flotilla.testing.launch.Launcher;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.util.List;

@@ -10,28 +10,30 @@ import io.flotilla.proto.admin.Identity;
 import io.flotilla.proto.admin.NodeStatus;
 import io.flotilla.proto.admin.ShardStatus;
 import io.flotilla.proto.admin.StatusRequest;
-import io.flotilla.testing.TestPorts;
 import io.flotilla.testing.TestTimeouts;
+import io.flotilla.testing.launch.ChildNode;
+import io.flotilla.testing.launch.Directories;
+import io.flotilla.testing.launch.LaunchedCluster;
+import io.flotilla.testing.launch.Launcher;
+import io.flotilla.testing.launch.Listener;
+import io.flotilla.testing.launch.Processes;
+import io.flotilla.testing.launch.UpCluster;
 import io.grpc.ConnectivityState;
 import io.grpc.Grpc;
 import io.grpc.InsecureChannelCredentials;
 import io.grpc.ManagedChannel;
 import io.grpc.StatusRuntimeException;
-import java.io.IOException;
 import java.net.InetSocketAddress;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
-import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import java.util.stream.IntStream;
-import java.util.stream.Stream;
 import org.awaitility.Awaitility;
 import org.jspecify.annotations.Nullable;
 
@@ -44,31 +46,27 @@ import org.jspecify.annotations.Nullable;
  * deletes the directory.
  */
 public final class ProcessCluster implements AutoCloseable {
-  private static final int ADMIN_OFFSET = 300;
   private static final int LOG_LINES = 40;
 
   /** The exit code of {@code flotilla verify} if a replica did not report its digest. */
   private static final int INCOMPLETE = 6;
 
   /** Timeouts that a stall of a few seconds does not reach. */
-  private static final List<String> LONG_TIMEOUTS =
-      List.of(
-          "raft.election-min-millis=4000",
-          "raft.election-max-millis=5000",
-          "client.leader-wait-millis=8000",
-          "read.deadline-millis=30000",
-          "write.deadline-millis=30000");
+  private static final Map<String, String> LONG_DEADLINES =
+      Map.of(
+          "client.leader-wait-millis", "8000",
+          "read.deadline-millis", "30000",
+          "write.deadline-millis", "30000");
 
   private static final Duration CALL_TIMEOUT = Duration.ofSeconds(20);
 
-  private final Path directory;
+  private final UpCluster cluster;
   private int nodes;
-  private int port;
   private final Map<Integer, ManagedChannel> channels = new ConcurrentHashMap<>();
   private boolean failed;
 
-  private ProcessCluster(Path directory, int nodes) {
-    this.directory = directory;
+  private ProcessCluster(int nodes) {
+    this.cluster = UpCluster.temporary(nodes);
     this.nodes = nodes;
   }
 
@@ -77,14 +75,9 @@ public final class ProcessCluster implements AutoCloseable {
    * passed to {@code flotilla up}.
    */
   public static ProcessCluster start(int nodes, String... upOptions) {
-    try {
-      ProcessCluster cluster =
-          new ProcessCluster(Files.createTempDirectory("flotilla-cluster-").toRealPath(), nodes);
-      cluster.firstUp(upOptions);
-      return cluster;
-    } catch (IOException e) {
-      throw new AssertionError("cannot create a temporary directory", e);
-    }
+    ProcessCluster started = new ProcessCluster(nodes);
+    started.firstUp(upOptions);
+    return started;
   }
 
   /**
@@ -92,44 +85,26 @@ public final class ProcessCluster implements AutoCloseable {
    * node causes neither an election nor a timeout.
    */
   public static ProcessCluster startStable(int nodes, String... upOptions) {
-    return start(
-        nodes,
-        Stream.concat(
-                LONG_TIMEOUTS.stream().flatMap(setting -> Stream.of("--set", setting)),
-                Stream.of(upOptions))
-            .toArray(String[]::new));
+    ProcessCluster started = new ProcessCluster(nodes);
+    started.cluster.set(LaunchedCluster.STABLE_LEADERS);
+    started.cluster.set(LONG_DEADLINES);
+    started.firstUp(upOptions);
+    return started;
   }
 
   private void firstUp(String... upOptions) {
-    port =
-        List.of(upOptions).contains("--plain")
-            ? TestPorts.plainCluster(nodes + 1)
-            : TestPorts.cluster(nodes + 1);
-    String[] args =
-        Stream.concat(
-                Stream.of(
-                    "up",
-                    "--nodes",
-                    Integer.toString(nodes),
-                    "--port",
-                    Integer.toString(port),
-                    "--timeout",
-                    TestTimeouts.WAIT.toSeconds() + "s"),
-                Stream.of(upOptions))
-            .toArray(String[]::new);
-    Launcher.Result up = Launcher.run(directory, args);
-    if (up.exitCode() != 0) {
+    try {
+      cluster.up(upOptions);
+    } catch (RuntimeException e) {
       fail();
       close();
-      throw new AssertionError("flotilla up: exit code " + up.exitCode() + "\n" + up.output());
+      throw e;
     }
   }
 
   /** Starts every stopped node and waits until all slots are served. */
   public void up() {
-    Launcher.Result up =
-        Launcher.run(directory, "up", "--timeout", TestTimeouts.WAIT.toSeconds() + "s");
-    assertThat(up.exitCode()).as("flotilla up: %s", up.output()).isZero();
+    cluster.start();
   }
 
   /** Adds one node with {@code flotilla up}. Ports are reserved for one extra node. */
@@ -142,29 +117,33 @@ public final class ProcessCluster implements AutoCloseable {
         TestTimeouts.WAIT.toSeconds() + "s");
   }
 
+  /** Prepares the extra node, as an alternative to {@link #grow}. The caller must kill it. */
+  public ChildNode newSpare() {
+    return cluster.newSpare();
+  }
+
   /** Stops all nodes gracefully. */
   public void down() {
-    Launcher.Result down = Launcher.run(directory, "down");
-    assertThat(down.exitCode()).as("flotilla down: %s", down.output()).isZero();
+    cluster.succeed("down");
     closeChannels();
   }
 
   /** Runs any other CLI command against this cluster. */
   public Launcher.Result flotilla(String... args) {
-    return Launcher.run(directory, args);
+    return cluster.run(args);
   }
 
   public Path directory() {
-    return directory;
+    return cluster.directory();
   }
 
   /** Returns the directory with a node's configuration, log and data. */
   public Path directoryOf(int node) {
-    return directory.resolve(".flotilla").resolve(nameOf(node));
+    return cluster.home(node);
   }
 
   public static String nameOf(int node) {
-    return "n" + (node + 1);
+    return LaunchedCluster.nameOf(node);
   }
 
   public int nodes() {
@@ -172,7 +151,7 @@ public final class ProcessCluster implements AutoCloseable {
   }
 
   public InetSocketAddress client(int node) {
-    return InetSocketAddress.createUnresolved("127.0.0.1", port + node);
+    return InetSocketAddress.createUnresolved("127.0.0.1", cluster.port(node, Listener.CLIENT));
   }
 
   public List<InetSocketAddress> clients() {
@@ -180,7 +159,7 @@ public final class ProcessCluster implements AutoCloseable {
   }
 
   public int adminPort(int node) {
-    return port + ADMIN_OFFSET + node;
+    return cluster.port(node, Listener.ADMIN);
   }
 
   private AdminBlockingStub admin(int node) {
@@ -251,21 +230,7 @@ public final class ProcessCluster implements AutoCloseable {
 
   /** Sends SIGKILL to several nodes as simultaneously as possible. */
   public void kill(List<Integer> victims) {
-    List<ProcessHandle> processes = victims.stream().map(this::process).toList();
-    processes.forEach(ProcessHandle::destroyForcibly);
-    Awaitility.await("killed processes have exited")
-        .atMost(TestTimeouts.WAIT)
-        .until(() -> processes.stream().noneMatch(ProcessCluster::isRunning));
-  }
-
-  /** Whether a process is running. A zombie process has an empty command line. */
-  public static boolean isRunning(ProcessHandle process) {
-    try {
-      return process.isAlive()
-          && Files.readAllBytes(Path.of("/proc/" + process.pid() + "/cmdline")).length > 0;
-    } catch (IOException e) {
-      return false;
-    }
+    Processes.kill(victims.stream().map(this::process).toList());
   }
 
   /** Waits until all nodes are reachable and all shards are healthy. */
@@ -283,13 +248,7 @@ public final class ProcessCluster implements AutoCloseable {
 
   /** Deletes the data of a killed node. */
   public void wipe(int node) {
-    try (Stream<Path> files = Files.walk(directoryOf(node).resolve("data"))) {
-      for (Path file : files.sorted(Comparator.reverseOrder()).toList()) {
-        Files.delete(file);
-      }
-    } catch (IOException e) {
-      throw new AssertionError("the data of " + nameOf(node) + " cannot be removed", e);
-    }
+    Directories.delete(directoryOf(node).resolve("data"));
   }
 
   /** Returns the identity that the process at a node's address reports. */
@@ -342,17 +301,18 @@ public final class ProcessCluster implements AutoCloseable {
 
   /** Returns the tail of a node's log. */
   public String logTail(int node) {
-    List<String> lines = Launcher.read(directoryOf(node).resolve("node.log")).lines().toList();
+    List<String> lines = cluster.log(node).lines().toList();
     return String.join("\n", lines.subList(Math.max(0, lines.size() - LOG_LINES), lines.size()));
   }
 
   public String log(int node) {
-    return Launcher.read(directoryOf(node).resolve("node.log"));
+    return cluster.log(node);
   }
 
   /** Marks the run as failed, so that closing prints the logs and keeps the files. */
   public void fail() {
     failed = true;
+    cluster.keepFiles();
   }
 
   /** Runs a test's body so that a failure keeps the logs. */
@@ -378,50 +338,12 @@ public final class ProcessCluster implements AutoCloseable {
   @Override
   public void close() {
     closeChannels();
-    killProcesses();
+    cluster.close();
     if (failed) {
       for (int node = 0; node < nodes; node++) {
         System.out.printf("---- %s, log tail%n%s%n", nameOf(node), logTail(node));
       }
-      System.out.println("---- kept: " + directory);
-      return;
+      System.out.println("---- kept: " + directory());
     }
-    try (Stream<Path> files = Files.walk(directory)) {
-      for (Path file : files.sorted(Comparator.reverseOrder()).toList()) {
-        Files.delete(file);
-      }
-    } catch (IOException e) {
-      throw new AssertionError(directory + " cannot be removed", e);
-    }
-  }
-
-  /**
-   * Kills the processes named in this cluster's pid files, if they still belong to this cluster.
-   */
-  private void killProcesses() {
-    List<ProcessHandle> own = new ArrayList<>();
-    for (int node = 0; node < nodes; node++) {
-      ProcessHandle process = byPidFile(node);
-      if (process != null) {
-        own.add(process);
-        process.destroyForcibly();
-      }
-    }
-    Awaitility.await("all processes have exited")
-        .atMost(TestTimeouts.WAIT)
-        .until(() -> own.stream().noneMatch(ProcessCluster::isRunning));
-  }
-
-  private @Nullable ProcessHandle byPidFile(int node) {
-    Path file = directoryOf(node).resolve("node.pid");
-    if (!Files.exists(file)) {
-      return null;
-    }
-    long pid = Long.parseLong(Launcher.read(file).split(" ", 2)[0]);
-    return ProcessHandle.of(pid)
-        .filter(p ->
-            Launcher.read(Path.of("/proc/" + pid + "/cmdline"))
-                .contains(directoryOf(node).toString()))
-        .orElse(null);
   }
 }

@@ -2,6 +2,7 @@ package io.flotilla.chaos.cluster;
 
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import io.flotilla.testing.launch.Launcher;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -26,7 +27,7 @@ public final class Release {
       Files.createDirectories(tree.resolve("target/tmp"));
       if (!run(tree, log, "tar", "-xf", archive)
           || !run(tree, log, tree.resolve("bin/flotilla").toString(), "--version")) {
-        throw new IOException("release " + commit + " cannot be built: " + Launcher.read(log));
+        throw new IOException("release " + commit + " cannot be built: " + Files.readString(log));
       }
     }
     return distribution.toRealPath();

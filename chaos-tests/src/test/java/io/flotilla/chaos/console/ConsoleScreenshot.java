@@ -1,5 +1,6 @@
 package io.flotilla.chaos.console;
 
+import io.flotilla.testing.launch.Listener;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -35,7 +36,7 @@ final class ConsoleScreenshot implements Callable<Integer> {
     try (ZonedCluster cluster =
         new ZonedCluster(directory, 6, "eu-west-1a", "eu-west-1b", "eu-west-1c")) {
       cluster.awaitHealthy();
-      try (SessionLoad load = new SessionLoad(cluster.port(1, "CLIENT"));
+      try (SessionLoad load = new SessionLoad(cluster.port(1, Listener.CLIENT));
           Browser browser = new Browser(directory.resolve("browser"))) {
         load.start();
         System.out.printf("The keys are written; warming up for %d s%n", warmUpSeconds);

@@ -5,6 +5,7 @@ import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.flotilla.testing.TestTimeouts;
+import io.flotilla.testing.launch.Listener;
 import io.flotilla.testing.redis.RespSocket;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -161,7 +162,8 @@ final class ConsoleTest {
     browser.logIn(cluster.consoleUrl(2));
     browser.click("#period option[value='900']");
     for (int node = 1; node <= 3; node++) {
-      try (RespSocket client = new RespSocket(cluster.port(node, "PLAIN"), TestTimeouts.WAIT)) {
+      try (RespSocket client =
+          new RespSocket(cluster.port(node, Listener.PLAIN), TestTimeouts.WAIT)) {
         client.call("SET", "CANARY", "CANARY value");
         client.call("CANARY");
         client.call("EVAL", "return {err = redis.call('GET', KEYS[1])}", "1", "CANARY");
@@ -238,7 +240,7 @@ final class ConsoleTest {
     awaitText("#events", "A backup through n1 finished");
     awaitText("#events", "n2 took ");
     try (RedisClusterClient client =
-        RedisClusterClient.create(new HostAndPort("127.0.0.1", cluster.port(1, "CLIENT")))) {
+        RedisClusterClient.create(new HostAndPort("127.0.0.1", cluster.port(1, Listener.CLIENT)))) {
       await()
           .ignoreExceptions()
           .untilAsserted(() -> {

@@ -3,9 +3,9 @@ package io.flotilla.chaos.faults;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import io.flotilla.chaos.cluster.Launcher;
 import io.flotilla.chaos.cluster.ProcessCluster;
 import io.flotilla.testing.TestPorts;
+import io.flotilla.testing.launch.Launcher;
 import io.flotilla.testing.redis.RedisProcess;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;

@@ -7,7 +7,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import io.flotilla.chaos.cluster.ConfiguredCluster;
-import io.flotilla.chaos.cluster.Launcher;
+import io.flotilla.testing.launch.Launcher;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;

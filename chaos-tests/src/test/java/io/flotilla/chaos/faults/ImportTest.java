@@ -3,10 +3,10 @@ package io.flotilla.chaos.faults;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import io.flotilla.chaos.cluster.Launcher;
 import io.flotilla.chaos.cluster.ProcessCluster;
 import io.flotilla.chaos.cluster.RedisServer;
 import io.flotilla.testing.TestSeed;
+import io.flotilla.testing.launch.Launcher;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.nio.charset.StandardCharsets;

@@ -2,11 +2,11 @@ package io.flotilla.chaos.faults;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.flotilla.chaos.cluster.Launcher;
 import io.flotilla.chaos.cluster.ProcessCluster;
 import io.flotilla.chaos.ledger.LoadGenerator;
 import io.flotilla.testing.TestSeed;
 import io.flotilla.testing.TestTimeouts;
+import io.flotilla.testing.launch.Launcher;
 import java.util.function.BiConsumer;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Tag;

@@ -2,7 +2,6 @@ package io.flotilla.chaos.faults;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.flotilla.chaos.cluster.Launcher;
 import io.flotilla.chaos.cluster.ProcessCluster;
 import io.flotilla.chaos.ledger.LoadGenerator;
 import io.flotilla.chaos.resp.RespConnection;
@@ -10,12 +9,13 @@ import io.flotilla.chaos.resp.RespValue;
 import io.flotilla.proto.admin.ClusterStatus;
 import io.flotilla.proto.admin.NodePhase;
 import io.flotilla.proto.admin.NodeStatus;
-import io.flotilla.testing.TestPorts;
 import io.flotilla.testing.TestSeed;
 import io.flotilla.testing.TestTimeouts;
+import io.flotilla.testing.launch.ChildNode;
+import io.flotilla.testing.launch.Launcher;
+import io.flotilla.testing.launch.Processes;
 import java.io.IOException;
 import java.net.InetSocketAddress;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -122,39 +122,16 @@ final class ReplaceNodeTest {
       throws Exception {
     int old = 2;
     String oldId = cluster.identity(old).getNodeId();
-    int port = TestPorts.cluster(1);
-    Path directory = Files.createDirectory(cluster.directory().resolve("n4"));
-    Path yaml = directory.resolve("node.yaml");
-    Files.writeString(
-        yaml,
-        """
-        node: {name: n4, directory: '%s'}
-        listen:
-          client: 127.0.0.1:%d
-          raft: 127.0.0.1:%d
-          peer: 127.0.0.1:%d
-          admin: 127.0.0.1:%d
-          http: 127.0.0.1:%d
-        """
-            .formatted(
-                directory.resolve("data"), port, port + 100, port + 200, port + 300, port + 400),
-        StandardCharsets.UTF_8);
-    Process fresh =
-        Launcher.start(
-            directory,
-            directory.resolve("node.log"),
-            Map.of(),
-            "node",
-            "--config",
-            yaml.toString());
+    ChildNode fresh = cluster.newSpare();
+    fresh.start(Map.of());
     try {
       ProcessHandle replaced = cluster.process(old);
-      String with = "127.0.0.1:" + (port + 300);
+      String with = "127.0.0.1:" + cluster.adminPort(NODES);
       Awaitility.await("n4 listens")
           .until(() -> cluster.flotilla("node", "show", "--endpoint", with).exitCode() == 0);
       step("live node n3 is replaced by n4", generator);
       assertDone(cluster.flotilla("node", "replace", "n3", "--with", with), oldId);
-      Awaitility.await("the replaced node exits").until(() -> !ProcessCluster.isRunning(replaced));
+      Awaitility.await("the replaced node exits").until(() -> !Processes.isRunning(replaced));
       assertThat(cluster.log(old)).contains("its id is retired permanently");
       generator.awaitProgress(TestTimeouts.WAIT);
 
@@ -172,9 +149,7 @@ final class ReplaceNodeTest {
       assertThat(generator.violations()).as(generator.summary()).isEmpty();
       cluster.assertReplicasAgree();
     } finally {
-      fresh.descendants().forEach(ProcessHandle::destroyForcibly);
-      fresh.destroyForcibly();
-      fresh.waitFor();
+      fresh.kill();
     }
   }
 

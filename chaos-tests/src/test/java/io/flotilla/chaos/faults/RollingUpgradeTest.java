@@ -4,7 +4,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import io.flotilla.chaos.cluster.Cluster;
-import io.flotilla.chaos.cluster.Launcher;
 import io.flotilla.chaos.cluster.NodeProcesses;
 import io.flotilla.chaos.cluster.Release;
 import io.flotilla.chaos.ledger.LoadGenerator;
@@ -18,6 +17,7 @@ import io.flotilla.proto.admin.VerifyRequest;
 import io.flotilla.proto.admin.VerifyVerdict;
 import io.flotilla.testing.TestSeed;
 import io.flotilla.testing.TestTimeouts;
+import io.flotilla.testing.launch.Launcher;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;

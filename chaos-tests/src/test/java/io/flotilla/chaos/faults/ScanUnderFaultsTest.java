@@ -2,11 +2,11 @@ package io.flotilla.chaos.faults;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.flotilla.chaos.cluster.Launcher;
 import io.flotilla.chaos.cluster.ProcessCluster;
 import io.flotilla.chaos.resp.RespConnection;
 import io.flotilla.chaos.resp.RespValue;
 import io.flotilla.testing.TestTimeouts;
+import io.flotilla.testing.launch.Launcher;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.time.Duration;

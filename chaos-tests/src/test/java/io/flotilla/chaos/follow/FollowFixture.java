@@ -6,12 +6,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import com.google.protobuf.ByteString;
-import io.flotilla.chaos.cluster.Launcher;
 import io.flotilla.chaos.cluster.ProcessCluster;
 import io.flotilla.proto.follow.FollowGrpc;
 import io.flotilla.proto.follow.GetMigrationRequest;
 import io.flotilla.proto.follow.SyncKeysRequest;
 import io.flotilla.testing.TestPorts;
+import io.flotilla.testing.launch.Launcher;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -5,8 +5,8 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import io.flotilla.chaos.cluster.Launcher;
 import io.flotilla.testing.TestPorts;
+import io.flotilla.testing.launch.Launcher;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.file.Files;

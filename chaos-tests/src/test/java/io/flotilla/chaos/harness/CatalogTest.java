@@ -2,9 +2,9 @@ package io.flotilla.chaos.harness;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.flotilla.chaos.cluster.Launcher;
 import io.flotilla.chaos.nemesis.Faults;
 import io.flotilla.testing.GeneratedBlock;
+import io.flotilla.testing.launch.Launcher;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

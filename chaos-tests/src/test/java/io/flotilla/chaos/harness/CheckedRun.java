@@ -3,9 +3,9 @@ package io.flotilla.chaos.harness;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import io.flotilla.chaos.cluster.Launcher;
 import io.flotilla.chaos.cluster.RedisServer;
 import io.flotilla.chaos.nemesis.Faults;
+import io.flotilla.testing.launch.Launcher;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.Map;

@@ -2,6 +2,8 @@ package io.flotilla.statemachine.fuzz;
 
 import io.flotilla.statemachine.fuzz.ClusterRunner.Finding;
 import io.flotilla.statemachine.transcripts.RealRedis;
+import io.flotilla.testing.launch.Listener;
+import io.flotilla.testing.launch.UpCluster;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -31,6 +33,10 @@ import picocli.CommandLine.Option;
       "Exit codes: 0, no differences; 1, differences found; 2, usage error; 69, Redis 8.8 is not installed."
     })
 final class ClusterFuzz implements Callable<Integer> {
+  static final int NODES = 3;
+
+  private static final Duration START_TIMEOUT = Duration.ofMinutes(5);
+
   private static final int NO_SERVER = 69;
   private static final int DEFAULT_CASES = 100;
   private static final int CASES_PER_PROGRESS_LINE = 100;
@@ -109,25 +115,35 @@ final class ClusterFuzz implements Callable<Integer> {
       return fail(NO_SERVER, "cannot run " + server + "; pass Redis 8.8 with --server");
     }
     try (RealRedis redis = RealRedis.startStandalone(server);
-        LocalCluster cluster = new LocalCluster(distribution)) {
+        UpCluster cluster = UpCluster.temporary(NODES)) {
       if (redis.version().isBefore("8.8")) {
         return fail(
             NO_SERVER, server + " is " + redis.version() + "; pass Redis 8.8 with --server");
       }
-      Runtime.getRuntime().addShutdownHook(new Thread(cluster::close));
       boolean passed = false;
-      try (FuzzTarget ours = new FuzzTarget(cluster.start(shards));
+      try (FuzzTarget ours = new FuzzTarget(start(cluster));
           FuzzTarget theirs = FuzzTarget.of(redis)) {
         System.out.println(redis.version() + ", seed " + seed + ", shards " + shards);
         fuzz(ours, theirs);
         passed = seedsBySignature.isEmpty();
       } finally {
         if (!passed) {
-          System.out.println("the nodes' logs are in " + cluster.keepFiles());
+          cluster.keepFiles();
+          System.out.println("the nodes' logs are in " + cluster.home(0).getParent());
         }
       }
       return passed ? 0 : 1;
     }
+  }
+
+  /** Starts the nodes and returns their plain ports. */
+  private List<Integer> start(UpCluster cluster) {
+    cluster.setLauncher(distribution == null ? null : distribution.resolve("bin/flotilla"));
+    cluster.setShards(shards);
+    cluster.setPlainPorts(true);
+    cluster.setTimeout(START_TIMEOUT);
+    cluster.start();
+    return cluster.ports(Listener.PLAIN);
   }
 
   private static int fail(int exitCode, String message) {

@@ -59,10 +59,10 @@ final class ClusterGenerator {
     }
     exclusions = new ClusterExclusions(shards, features);
 
-    int firstNode = random.nextInt(LocalCluster.NODES);
-    int nodes = random.nextInt(6) == 0 ? 1 : LocalCluster.NODES;
+    int firstNode = random.nextInt(ClusterFuzz.NODES);
+    int nodes = random.nextInt(6) == 0 ? 1 : ClusterFuzz.NODES;
     for (int i = 0; i < CLIENTS; i++) {
-      int node = (firstNode + random.nextInt(nodes)) % LocalCluster.NODES;
+      int node = (firstNode + random.nextInt(nodes)) % ClusterFuzz.NODES;
       clients.add(new Client(node, random.nextInt(3) == 0 ? 2 : 3));
     }
   }

@@ -1,4 +1,4 @@
-package io.flotilla.chaos.cluster;
+package io.flotilla.testing.launch;
 
 import java.io.File;
 import java.io.IOException;
@@ -10,14 +10,13 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import java.util.concurrent.TimeUnit;
 
-/** Runs {@code bin/flotilla} as a user would. */
+/** Runs {@code bin/flotilla} as a user would. {@link LaunchedCluster} starts whole clusters. */
 public final class Launcher {
   private static final Path LAUNCHER = find();
 
   /** Timeout of one command on a busy host, including any build. */
-  private static final Duration TIMEOUT = Duration.ofMinutes(5);
+  static final Duration TIMEOUT = Duration.ofMinutes(5);
 
   private Launcher() {}
 
@@ -37,7 +36,7 @@ public final class Launcher {
       }
       directory = directory.getParent();
     }
-    throw new AssertionError("bin/flotilla not found above " + Path.of("").toAbsolutePath());
+    throw new LaunchException("bin/flotilla not found above " + Path.of("").toAbsolutePath());
   }
 
   /** Returns the launcher's path. */
@@ -71,18 +70,22 @@ public final class Launcher {
   /** The same, with additional environment variables. */
   public static Result run(
       Path workingDirectory, Map<String, String> environment, String... arguments) {
+    return run(command(workingDirectory, environment, arguments), TIMEOUT);
+  }
+
+  static Result run(ProcessBuilder command, Duration timeout) {
     Path output = temporaryFile();
     try {
-      Process process = start(workingDirectory, output, environment, arguments);
-      if (!process.waitFor(TIMEOUT.toSeconds(), TimeUnit.SECONDS)) {
+      Process process = start(command, output);
+      try {
+        if (!Processes.waitFor(process, timeout)) {
+          throw new LaunchException(
+              String.join(" ", command.command()) + " timed out: " + read(output));
+        }
+        return new Result(process.exitValue(), read(output));
+      } finally {
         process.destroyForcibly();
-        throw new AssertionError(
-            "flotilla " + String.join(" ", arguments) + " timed out: " + read(output));
       }
-      return new Result(process.exitValue(), read(output));
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-      throw new AssertionError("interrupted", e);
     } finally {
       delete(output);
     }
@@ -91,30 +94,39 @@ public final class Launcher {
   /** Starts a long-running command, such as a node. */
   public static Process start(
       Path workingDirectory, Path output, Map<String, String> environment, String... arguments) {
+    return start(command(workingDirectory, environment, arguments), output);
+  }
+
+  static Process start(ProcessBuilder command, Path output) {
+    try {
+      return command
+          .redirectInput(new File("/dev/null"))
+          .redirectErrorStream(true)
+          .redirectOutput(ProcessBuilder.Redirect.appendTo(output.toFile()))
+          .start();
+    } catch (IOException e) {
+      throw new LaunchException("cannot start " + command.command().getFirst(), e);
+    }
+  }
+
+  /** Prepares a command, without the variables that would direct it to the user's own cluster. */
+  static ProcessBuilder command(
+      Path workingDirectory, Map<String, String> environment, String... arguments) {
     List<String> command = new ArrayList<>(List.of(LAUNCHER.toString()));
     command.addAll(List.of(arguments));
-    ProcessBuilder builder =
-        new ProcessBuilder(command)
-            .directory(workingDirectory.toFile())
-            .redirectInput(ProcessBuilder.Redirect.from(new File("/dev/null")))
-            .redirectErrorStream(true)
-            .redirectOutput(ProcessBuilder.Redirect.appendTo(output.toFile()));
+    ProcessBuilder builder = new ProcessBuilder(command).directory(workingDirectory.toFile());
     builder.environment().putAll(environment);
     builder.environment().remove("FLOTILLA_ENDPOINTS");
     builder.environment().remove("FLOTILLA_TOKEN");
     builder.environment().remove("FLOTILLA_DIR");
-    try {
-      return builder.start();
-    } catch (IOException e) {
-      throw new AssertionError(LAUNCHER + " cannot be started", e);
-    }
+    return builder;
   }
 
   private static Path temporaryFile() {
     try {
       return Files.createTempFile("flotilla-", ".out");
     } catch (IOException e) {
-      throw new AssertionError("cannot create a temporary file", e);
+      throw new LaunchException("cannot create a temporary file", e);
     }
   }
 
@@ -130,7 +142,7 @@ public final class Launcher {
     try {
       Files.deleteIfExists(file);
     } catch (IOException e) {
-      throw new AssertionError(file + " cannot be deleted", e);
+      throw new LaunchException(file + " cannot be deleted", e);
     }
   }
 }
