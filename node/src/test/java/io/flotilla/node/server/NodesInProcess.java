@@ -13,6 +13,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
@@ -245,9 +246,18 @@ final class NodesInProcess implements AutoCloseable {
     return (reason, cause) -> {};
   }
 
+  /** Stops all nodes together, as {@code flotilla down} does. */
   @Override
   public void close() {
-    List.copyOf(running.keySet()).forEach(this::stop);
-    starters.shutdownNow();
+    CompletableFuture<?>[] stopping =
+        running.values().stream()
+            .map(node -> CompletableFuture.runAsync(node::close, starters))
+            .toArray(CompletableFuture<?>[]::new);
+    running.clear();
+    try {
+      CompletableFuture.allOf(stopping).join();
+    } finally {
+      starters.shutdownNow();
+    }
   }
 }
