@@ -1,5 +1,11 @@
 # The Maven builds that the scripts in bin start on demand.
 
+# Maven's JVM flags for a build that compiles the project. They override .mvn/jvm.config, which suits short runs. The build is almost
+# all javac on one thread, so C2 and the collector can use another core. The higher thresholds limit C2 to javac's hottest methods.
+compiler_jvm_flags='-XX:-UseSerialGC -XX:+UseParallelGC -XX:InitialRAMPercentage=5 -XX:TieredStopAtLevel=4'
+compiler_jvm_flags+=' -XX:Tier4InvocationThreshold=15000 -XX:Tier4MinInvocationThreshold=2000 -XX:Tier4CompileThreshold=40000'
+! grep -qs '\[madvise\]' /sys/kernel/mm/transparent_hugepage/enabled || compiler_jvm_flags+=' -XX:+UseTransparentHugePages'
+
 # project_version ROOT: prints the version in the parent POM, without starting Maven.
 project_version() {
   sed -n 's,^  <version>\(.*\)</version>$,\1,p' "$1/pom.xml"
@@ -12,7 +18,8 @@ launcher_build() {
   echo 'flotilla: starting Maven (the first build downloads it and the libraries) …' >&2
   if ! (
     set -o pipefail
-    "$1/mvnw" -B -f "$1/pom.xml" -pl "$2" -am package "${@:4}" -Dmaven.test.skip=true 2>&1 </dev/null \
+    MAVEN_OPTS="$compiler_jvm_flags ${MAVEN_OPTS-}" \
+      "$1/mvnw" -B -T2 -f "$1/pom.xml" -pl "$2" -am package "${@:4}" -Dmaven.test.skip=true 2>&1 </dev/null \
       | tee "$3" | while IFS= read -r line; do
       if [[ "$line" =~ ^\[INFO\]\ Building\ Flotilla\ ([a-z-]+)\ .*(\[[0-9]+/[0-9]+\])$ ]]; then
         echo "flotilla: building ${BASH_REMATCH[1]} ${BASH_REMATCH[2]} …" >&2
