@@ -1,5 +1,7 @@
 package io.flotilla.testing;
 
+import java.util.stream.LongStream;
+
 /**
  * The seed of all randomized tests: {@code -Dtests.seed}, or 1.
  *
@@ -14,6 +16,14 @@ public final class TestSeed {
   /** Returns the seed of this run. */
   public static long get() {
     return parse(System.getProperty(PROPERTY, "1"));
+  }
+
+  /**
+   * Returns the seeds 1 to {@code limit} for the search of an injected bug, starting with those
+   * that are known to expose one. The others are needed only after the simulation has changed.
+   */
+  public static LongStream searchOrder(int limit, long... known) {
+    return LongStream.concat(LongStream.of(known), LongStream.rangeClosed(1, limit));
   }
 
   /** Rejects a malformed value, which {@link Long#getLong} would replace with the default. */

@@ -7,6 +7,7 @@ import io.flotilla.node.shard.RaftModel.Member;
 import io.flotilla.node.shard.readindex.OriginTerm;
 import io.flotilla.node.shard.readindex.ReadPoint;
 import io.flotilla.statemachine.ids.NodeId;
+import io.flotilla.testing.TestSeed;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -53,7 +54,7 @@ final class OriginTermSimulationTest {
 
   @Test
   void confirmedReadIncludesAllEarlierAcknowledgedWrites() {
-    assertThat(seedsWithStaleRead(Fault.NONE, SEEDS)).isEmpty();
+    assertThat(seedsWithStaleRead(Fault.NONE, LongStream.rangeClosed(1, SEEDS))).isEmpty();
 
     assertThat(confirmed).isGreaterThan(10 * SEEDS);
     assertThat(confirmedWhileJoint).isGreaterThan(SEEDS);
@@ -63,11 +64,13 @@ final class OriginTermSimulationTest {
   @ParameterizedTest
   @EnumSource(mode = EnumSource.Mode.EXCLUDE, names = "NONE")
   void faultIsDetected(Fault fault) {
-    assertThat(seedsWithStaleRead(fault, SEEDS_TO_DETECT).findFirst()).isPresent();
+    LongStream seeds = TestSeed.searchOrder(SEEDS_TO_DETECT, 77, 546, 721, 1999);
+
+    assertThat(seedsWithStaleRead(fault, seeds).findFirst()).isPresent();
   }
 
-  private LongStream seedsWithStaleRead(Fault fault, int seeds) {
-    return LongStream.rangeClosed(1, seeds).filter(seed -> new History(fault, seed).hasStaleRead());
+  private LongStream seedsWithStaleRead(Fault fault, LongStream seeds) {
+    return seeds.filter(seed -> new History(fault, seed).hasStaleRead());
   }
 
   private final class History {
