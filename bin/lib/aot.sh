@@ -1,8 +1,9 @@
 # Startup (AOT) caches: class data and profiles that a JVM records in a training run, so that later JVMs start faster.
-# Sourced by bin/flotilla and bin/lib/distribution.sh.
+# Sourced by bin/flotilla and bin/package.
 #
-#   DIST/aot/<JDK>/node.aot   cli.aot     created by `bin/flotilla train` and by the build
+#   DIST/aot/<JDK>/node.aot   cli.aot     created by `bin/flotilla train`
 #   DIST/aot/<JDK>/jars                   marker with the modification time of the jars used for training
+#   DIST/aot/<JDK>/failure.log            the output of the last training run, if it failed
 #
 # A cache holds the parsed, verified and linked classes of a whole run and the profiles of its hot methods (JEP 483, 514, 515). With
 # it, a node starts with a third of the CPU time and reaches full speed sooner. A cache is valid only for the exact JDK, jars, garbage
@@ -80,11 +81,12 @@ train_distribution() {
   if [ "$status" -eq 0 ] && [ -f "$work/node.aot" ] && [ -f "$work/cli.aot" ]; then
     mv -f "$work/node.aot" "$place/node.aot" && mv -f "$work/cli.aot" "$place/cli.aot" \
       && touch -r "$dist/flotilla-cli.jar" "$place/jars" || status=1
-    rm -rf -- "$work"
+    rm -f -- "$place/failure.log"
   else
     [ "$status" -ne 0 ] || status=1
-    rm -rf -- "$work/nodes" "$work/cluster" "$work"/*.aot*
-    echo "flotilla: the training run failed, so no startup caches were created; see $work/log" >&2
+    mv -f "$work/log" "$place/failure.log"
+    echo "flotilla: the training run failed, so no startup caches were created; see $place/failure.log" >&2
   fi
+  rm -rf -- "$work"
   return "$status"
 }

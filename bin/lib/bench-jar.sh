@@ -1,5 +1,8 @@
 # Builds the bench module's jar. Sourced by bin/bench and bin/conformance, after build.sh.
 
+# Measured nodes have their startup caches, and no training runs beside them.
+export FLOTILLA_AOT="${FLOTILLA_AOT:-wait}"
+
 # bench_jar ROOT: prints the jar's path, rebuilding it first if a source is newer. Also brings the node distribution up to date.
 bench_jar() {
   local root="$1" output="$1/bench/target" jar

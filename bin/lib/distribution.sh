@@ -3,11 +3,11 @@
 #   target/dist/current -> target/dist/<time>-<pid>/
 #     bin/  docs/  deploy/                          listed in deploy/package/common.xml
 #     flotilla-node.jar  flotilla-cli.jar  lib/     listed in deploy/package/program.xml
-#     aot/             startup caches for the JDK that built it (aot.sh)
+#     aot/             startup caches, which are added after the build (training.sh)
 #     .built           its modification time is the start of the build
 #     .commit          the source commit, if known
 #
-# A distribution is immutable, because running nodes have its jars open. Each build creates a new directory and switches the
+# A distribution's jars never change, because running nodes have them open. Each build creates a new directory and switches the
 # symlink; directories that no running process refers to are removed.
 
 # Prints the inputs of a distribution. Directories are included so that a deleted file is detected.
@@ -74,14 +74,13 @@ make_distribution() {
 }
 
 # assemble_distribution ROOT STAMP
-# The symlink is switched last, so an incomplete distribution never runs. The startup caches are optional.
+# The symlink is switched last, so an incomplete distribution never runs.
 assemble_distribution() {
   local root="$1" started="$2" name place previous
   previous="$(readlink "$root/target/dist/current")" || previous=''
   name="$(date -u +%Y%m%dT%H%M%SZ)-$$"
   place="$root/target/dist/$name"
   merge_assemblies "$root" "$place" \
-    && train_new_distribution "$place" \
     && cp -p "$started" "$place/.built" \
     && ln -sfn "$name" "$root/target/dist/current" \
     && remove_old_distributions "$root/target/dist" "$name" "$previous"
@@ -105,17 +104,6 @@ replace_source_links() {
     text="$(sed -E "s#\[([^]]*)\]\((\.\./)*(($omitted)[^)]*)\)#\1 (\3 in the source tree)#g" "$page")" || return 1
     printf '%s\n' "$text" >"$page" || return 1
   done < <(find "$1" -name '*.md')
-}
-
-# train_new_distribution DIST: creates the startup caches if the JDK supports them. A node reports a missing cache when it starts.
-train_new_distribution() {
-  local java_home version
-  java_home="$(newest_jdk)" && version="$(jdk_feature_version "$java_home")" || return 0
-  if [ "$version" -ge "$FLOTILLA_AOT_OLDEST_JDK" ] && [ "${FLOTILLA_AOT-}" != off ]; then
-    echo 'flotilla: training the startup caches (about 30 s; FLOTILLA_AOT=off skips this) …' >&2
-    # The caches are optional here, and a command is waiting for the build.
-    train_distribution "$1" "$java_home" 120 || echo 'flotilla: continuing without startup caches' >&2
-  fi
 }
 
 # remove_old_distributions DIRECTORY KEEP KEEP: removes distributions that appear in no running process's command line (nodes are started

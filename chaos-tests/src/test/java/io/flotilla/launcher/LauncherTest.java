@@ -32,7 +32,7 @@ final class LauncherTest {
   /** The first call may assemble the distribution, and then prints its progress. */
   @BeforeAll
   static void assembleDistribution(@TempDir Path directory) throws Exception {
-    Script version = Script.run(directory, Map.of(), LAUNCHER, "--version");
+    Script version = Script.run(directory, Map.of("FLOTILLA_AOT", "wait"), LAUNCHER, "--version");
     assertThat(version.exitCode()).as(version.err()).isZero();
   }
 
