@@ -708,7 +708,7 @@
       </build>
     </profile>
 
-    <!-- bin/test, after its first phase: runs the classes of the previous build. -->
+    <!-- bin/test, after its first phase: runs the classes and the assembly of the previous build. -->
     <profile>
       <id>no-compile</id>
       <activation>
@@ -716,6 +716,14 @@
           <name>compile.skip</name>
         </property>
       </activation>
+      <properties>
+        <protobuf.skip>true</protobuf.skip>
+        <maven.antrun.skip>true</maven.antrun.skip>
+        <maven.resources.skip>true</maven.resources.skip>
+        <maven.clean.skip>true</maven.clean.skip>
+        <assembly.skipAssembly>true</assembly.skipAssembly>
+        <mdep.skip>true</mdep.skip>
+      </properties>
       <build>
         <pluginManagement>
           <plugins>

@@ -14,9 +14,26 @@ concurrency:
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
 
 jobs:
-  test:
+  plan:
     runs-on: ubuntu-24.04
-    timeout-minutes: 120
+    timeout-minutes: 5
+    outputs:
+      parts: ${{ steps.list.outputs.parts }}
+    steps:
+      - uses: actions/checkout@v7
+        with: { persist-credentials: false }
+      - id: list
+        shell: bash # with pipefail
+        run: .ci/run --list | jq -Rnr '"parts=\([inputs])"' >>"$GITHUB_OUTPUT"
+
+  test:
+    needs: plan
+    strategy:
+      fail-fast: false
+      matrix:
+        part: ${{ fromJSON(needs.plan.outputs.parts) }}
+    runs-on: ubuntu-24.04
+    timeout-minutes: 40
     # The conformance lists are those of Debian 12's Redis. An init process must reap the nodes that tests kill.
     container:
       image: debian:12
@@ -37,13 +54,16 @@ jobs:
         with: { distribution: temurin, java-version: 25 }
       - uses: mamba-org/setup-micromamba@d7c9bd84e824b79d2af72a2d4196c7f4300d3476 # v3.0.0
         with: { init-shell: none }
-      - run: .ci/run
+      - run: .ci/run --share "$PART"
+        env:
+          PART: ${{ matrix.part }}
       - if: failure()
         uses: actions/upload-artifact@v7
         with:
-          name: test-reports
+          name: test-reports-${{ matrix.part }}
           path: |
             **/target/*-reports
+            target/test.log
             target/tmp/**/*.log
           retention-days: 14
 

@@ -52,6 +52,7 @@ jobs:
           path: |
             **/target/*-reports
             **/target/chaos
+            target/test.log
             target/tmp/**/*.log
           retention-days: 14
 

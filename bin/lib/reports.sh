@@ -1,5 +1,15 @@
 # Summarizes the XML reports of Surefire and Failsafe. Sourced by bin/test, which runs in the repository root.
 
+# shellcheck disable=SC2016 # an awk function
+report_attribute='
+  function attribute(name,    start, rest) {
+    start = index($0, " " name "=\"")
+    if (!start) return ""
+    rest = substr($0, start + length(name) + 3)
+    return substr(rest, 1, index(rest "\"", "\"") - 1)
+  }
+'
+
 report_files() {
   find . -path ./.git -prune -o \
     \( -path '*/target/surefire-reports/TEST-*.xml' -o -path '*/target/failsafe-reports/TEST-*.xml' \) -type f -print
@@ -21,14 +31,8 @@ summarise_reports() {
     files+=("$file")
   done < <(report_files | sort)
   [ ${#files[@]} -gt 0 ] || return 0
-  summary="$(awk '
+  summary="$(awk "$report_attribute"'
     # Each of these tags starts a line, and only message text spans several lines.
-    function attribute(name,    start, rest) {
-      start = index($0, " " name "=\"")
-      if (!start) return ""
-      rest = substr($0, start + length(name) + 3)
-      return substr(rest, 1, index(rest "\"", "\"") - 1)
-    }
     function plain(text) {
       gsub(/&quot;/, "\"", text); gsub(/&apos;/, "\047", text); gsub(/&lt;/, "<", text); gsub(/&gt;/, ">", text)
       gsub(/&#10;/, " ", text); gsub(/&amp;/, "\\&", text)
@@ -61,14 +65,38 @@ summarise_reports() {
   done <<<"$summary"
 }
 
+# class_results: prints "MODULE PLUGIN CLASS SECONDS PASSED FAILED SKIPPED" for each report.
+class_results() {
+  report_files | sort | tr '\n' '\0' | xargs -0 grep -m 1 '^ *<testsuite ' /dev/null | awk "$report_attribute"'
+    {
+      seconds = attribute("time"); gsub(/,/, "", seconds)
+      failed = attribute("failures") + attribute("errors"); skipped = attribute("skipped") + 0
+      print substr($0, 3, index($0, "/target/") - 3), (index($0, "/failsafe-reports/") ? "failsafe" : "surefire"), attribute("name"),
+        seconds, attribute("tests") - failed - skipped, failed, skipped
+    }
+  '
+}
+
+module_results() {
+  class_results | awk '
+    { passed[$1] += $5; failed[$1] += $6; skipped[$1] += $7 }
+    END { for (m in passed) printf "%-4s  %-24s %5d passed, %d failed, %d skipped\n", failed[m] ? "FAIL" : "ok", m, passed[m], failed[m], skipped[m] }
+  ' | sort -b -k2,2
+}
+
 # slowest_classes N: prints the N test classes that took longest, with their seconds.
 slowest_classes() {
-  local file
-  report_files | while IFS= read -r file; do
-    sed -n '/^ *<testsuite /{s/.* name="\([^"]*\)".* time="\([^"]*\)".*/\2 \1/p;q;}' "$file"
-  done | LC_ALL=C awk '
+  class_results | LC_ALL=C awk '
     # A class with tagged and untagged tests has two reports.
-    { gsub(/,/, "", $1); seconds[$2] += $1 }
+    { seconds[$3] += $4 }
     END { for (class in seconds) printf "%7.1f s  %s\n", seconds[class], class }
   ' | LC_ALL=C sort -rn | sed -n "1,$1p"
+}
+
+# skips_by_reason: shortens the lines of report_skips on standard input to one for each reason.
+skips_by_reason() {
+  awk '
+    { at = index($0, ": "); reason = substr($0, at); if (!count[reason]++) first[reason] = substr($0, 1, at - 1) }
+    END { for (reason in count) print first[reason] (count[reason] > 1 ? " and " (count[reason] - 1) " more" : "") reason }
+  ' | sort
 }

@@ -5,12 +5,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.stream.Stream;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -27,28 +25,46 @@ import org.junit.platform.launcher.TagFilter;
 final class TestTiersTest {
   private static final List<String> TAGS = List.of("smoke", "slow", "cluster", "soak", "docker");
 
-  @TempDir Path root;
+  private final Path root;
+  private final StubCheckout checkout;
+
+  TestTiersTest(@TempDir Path root) {
+    this.root = root;
+    this.checkout = new StubCheckout(root);
+  }
 
   @BeforeEach
   void copyScripts() throws IOException {
-    Files.createDirectories(root.resolve("bin/lib"));
-    try (Stream<Path> libraries = Files.list(Script.ROOT.resolve("bin/lib"))) {
-      for (Path file :
-          Stream.concat(libraries, Stream.of(Script.ROOT.resolve("bin/test"))).toList()) {
-        Files.copy(
-            file, root.resolve(Script.ROOT.relativize(file)), StandardCopyOption.COPY_ATTRIBUTES);
-      }
+    checkout.copy("bin/lib", "bin/test");
+    checkout.write(
+        ".ci/durations",
+        """
+        fixed 1 unit m a.FixedTest
+        quick 1 unit m a.QuickTest
+        core  1 unit m a.SafetyTest
+        1     1 unit m a.SlowTest
+        none  1 unit m a.ScaledTest
+        2     1 full m a.ScaledTest
+        core  1 integration m a.LedgerTest
+        1     1 integration m a.ClusterTest
+        core  1 step . conformance
+        """);
+    for (String scaled : List.of("ScaledTest", "NewScaledTest")) {
+      // In two parts, because the scripts also search this file.
+      checkout.write("m/src/test/java/a/" + scaled + ".java", "@" + "Property\n");
     }
+    checkout.stub("bin/flotilla", "echo \"launcher aot=$FLOTILLA_AOT\"");
+    checkout.stub("path/micromamba", "exit 1");
     maven(0, 0);
-    stub("bin/conformance", "echo \"conformance $* install=$FLOTILLA_INSTALL\"");
-    stub("path/docker", "exit 0");
-    stub("path/id", "echo 0");
-    stub("path/apt-get", "exit 1");
+    checkout.stub("bin/conformance", "echo \"conformance $* install=$FLOTILLA_INSTALL\"");
+    checkout.stub("path/docker", "exit 0");
+    checkout.stub("path/id", "echo 0");
+    checkout.stub("path/apt-get", "exit 1");
   }
 
   /** Creates a Maven stub that prints its arguments and reports two tests. */
   private void maven(int failures, int exitCode) throws IOException {
-    stub(
+    checkout.stub(
         "mvnw",
         """
         printf '%%s\\n' "$@" "install=$FLOTILLA_INSTALL"
@@ -60,25 +76,72 @@ final class TestTiersTest {
             .formatted(failures, exitCode));
   }
 
-  private void stub(String name, String script) throws IOException {
-    Path file = root.resolve(name);
-    Files.createDirectories(file.getParent());
-    Files.writeString(file, "#!/bin/sh\n" + script + "\n");
-    assertThat(file.toFile().setExecutable(true)).isTrue();
-  }
-
   private Script run(String ci, String arguments) throws Exception {
     Map<String, String> environment =
         Map.of(
             "CI",
             ci,
-            "PATH",
-            root.resolve("path") + ":" + System.getenv("PATH"),
+            "FLOTILLA_AOT",
+            "",
             "FLOTILLA_POD_IMAGE",
             "a-base",
             "FLOTILLA_PORCUPINE_DATA",
             "given");
-    return Script.run(root, environment, "sh", "-c", "bin/test " + arguments);
+    return checkout.run(environment, "bin/test " + arguments);
+  }
+
+  /** Returns the lines of a run's output and of its log, which has Maven's arguments. */
+  private List<String> logged(String ci, String arguments) throws Exception {
+    return (run(ci, arguments).out() + Files.readString(root.resolve("target/test.log")))
+        .lines()
+        .toList();
+  }
+
+  @Test
+  void plannedClassRunsInOnePartAndNewClassInEveryRun() throws Exception {
+    assertThat(logged("", ""))
+        .contains("-Dsurefire.excludes=**/*$*,a/SafetyTest.java,a/SlowTest.java,a/ScaledTest.java");
+    assertThat(logged("", "--share core"))
+        .contains(
+            "-Dtests.scale=1",
+            "-Dtest=a/SafetyTest.java,a/NewScaledTest.java",
+            "-Dfailsafe.excludes=**/*$*,a/ClusterTest.java",
+            "conformance --fast install=no",
+            "- The shares 1 2: .ci/run --all");
+    assertThat(logged("", "--share 1"))
+        .contains("-Dtest=a/SlowTest.java", "-Dit.test=a/ClusterTest.java")
+        .noneMatch(line -> line.startsWith("conformance"));
+    assertThat(logged("", "--share 2")).contains("-Dtest=a/ScaledTest.java", "-Dit.test=None");
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"--unit", "--integration", "--all", "--quick -Dtest=SlowTest"})
+  void completeTiersAndNamedClassesIgnoreThePlan(String arguments) throws Exception {
+    assertThat(logged("", arguments))
+        .noneMatch(line -> line.contains("a/SlowTest") || line.contains("a/ClusterTest"));
+  }
+
+  @Test
+  void onlyLongTiersTrainStartupCaches() throws Exception {
+    assertThat(logged("", "")).noneMatch(line -> line.startsWith("launcher"));
+    assertThat(logged("", "--share 1")).contains("launcher aot=wait");
+  }
+
+  @Test
+  void mavenOutputIsShownOnlyForFailure() throws Exception {
+    assertThat(run("", "").out()).containsPattern("ok +node +2 passed").doesNotContain("-Dtests");
+    checkout.stub("mvnw", "echo '[ERROR] cannot find symbol'; exit 1");
+    assertThat(run("", "").out()).contains("cannot find symbol", "target/test.log");
+  }
+
+  @Test
+  void onlyWholePassedClassesAreMeasured() throws Exception {
+    run("", "");
+    run("", "-Dtest=A#method");
+    maven(1, 1);
+    run("", "");
+
+    assertThat(root.resolve("target/durations")).content().containsOnlyOnce("1.5 unit node a.A");
   }
 
   @Test
@@ -100,9 +163,7 @@ final class TestTiersTest {
 
   private String expressionOf(String tier) throws Exception {
     String option = "-Dtests.tier=";
-    return run("", tier)
-        .out()
-        .lines()
+    return logged("", tier).stream()
         .filter(line -> line.startsWith(option))
         .findFirst()
         .orElseThrow()
@@ -134,7 +195,7 @@ final class TestTiersTest {
   @ParameterizedTest
   @ValueSource(strings = {"", "--quick"})
   void readmeCommandInstallsNothingEvenInCi(String tier) throws Exception {
-    assertThat(run("true", tier).out().lines()).contains("install=no");
+    assertThat(logged("true", tier)).contains("install=no");
   }
 
   @Test
@@ -146,36 +207,39 @@ final class TestTiersTest {
 
   @Test
   void onlyShortTiersAreScaledDown() throws Exception {
-    assertThat(run("", "").out()).contains("-Dtests.scale=0.1\n", "bin/test --quick --scale 1");
-    assertThat(run("", "--quick --scale 1").out()).contains("-Dtests.scale=1\n");
-    assertThat(run("", "--all").out()).contains("-Dtests.scale=1\n");
+    assertThat(logged("", ""))
+        .contains("-Dtests.scale=0.1")
+        .anyMatch(line -> line.endsWith("at full size: bin/test --unit"));
+    assertThat(logged("", "--quick --scale 1")).contains("-Dtests.scale=1");
+    assertThat(logged("", "--unit")).contains("-Dtests.scale=1");
+    assertThat(logged("", "--all")).contains("-Dtests.scale=1");
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"test-compile", "test", "verify"})
+  @ValueSource(strings = {"package", "test", "verify"})
   void failureOfOnePhaseFailsRun(String phase) throws Exception {
     Files.move(root.resolve("mvnw"), root.resolve("passing"));
-    stub("mvnw", "./passing; case \" $* \" in *' " + phase + " '*) exit 1 ;; esac");
+    checkout.stub("mvnw", "./passing; case \" $* \" in *' " + phase + " '*) exit 1 ;; esac");
 
     assertThat(run("", "").exitCode()).isOne();
   }
 
   @Test
   void anyFailureFailsRun() throws Exception {
-    stub("bin/conformance", "exit 1");
+    checkout.stub("bin/conformance", "exit 1");
     assertThat(run("", "--integration").exitCode()).as("conformance").isOne();
     maven(1, 0);
     assertThat(run("", "").exitCode()).as("a test").isOne();
     maven(0, 1);
     assertThat(run("", "").exitCode()).as("the build").isOne();
-    stub("mvnw", "exit 0");
+    checkout.stub("mvnw", "exit 0");
     assertThat(run("", "").exitCode()).as("no test").isOne();
   }
 
   @ParameterizedTest
   @ValueSource(strings = {"--seed 7", "--seed=7", "-Dtests.seed=7"})
   void seedReachesMaven(String option) throws Exception {
-    assertThat(run("", option).out().lines()).contains("Seed: 7", "-Dtests.seed=7");
+    assertThat(logged("", option)).contains("Seed: 7", "-Dtests.seed=7");
   }
 
   @ParameterizedTest
@@ -187,6 +251,8 @@ final class TestTiersTest {
         "--scale 0.0",
         "--scale x",
         "--quick --soak",
+        "--share",
+        "--share 3",
         "--install",
         "--no-compile"
       })

@@ -37,7 +37,6 @@ import redis.clients.jedis.util.JedisClusterCRC16;
 
 /** Tests the unmodified Jedis cluster client against node processes. */
 @Tag("cluster")
-@Tag("smoke")
 @ExtendWith(SharedCluster.class)
 final class JedisTest {
   private static final Duration SOCKET_TIMEOUT = Duration.ofSeconds(10);
@@ -77,6 +76,7 @@ final class JedisTest {
   }
 
   @Test
+  @Tag("smoke")
   void stringsHashesAndListsOverAllSlots() {
     for (int i = 0; i < 200; i++) {
       String key = run + i;
@@ -97,6 +97,7 @@ final class JedisTest {
   }
 
   @Test
+  @Tag("smoke")
   void resp2ReturnsSameResults() {
     try (RedisClusterClient resp2 = client(cluster, RedisProtocol.RESP2)) {
       resp2.hset(run + "h", "field", "value");
@@ -107,6 +108,7 @@ final class JedisTest {
   }
 
   @Test
+  @Tag("smoke")
   void transactionIsAtomicAndWatchAbortsIt() {
     String a = "{" + run + "}a";
     String b = "{" + run + "}b";
@@ -131,6 +133,7 @@ final class JedisTest {
   }
 
   @Test
+  @Tag("smoke")
   void crossSlotPipelineRepliesInOrder() {
     List<Response<String>> sets = new ArrayList<>();
     List<Response<String>> gets = new ArrayList<>();
@@ -192,6 +195,7 @@ final class JedisTest {
   }
 
   @Test
+  @Tag("smoke")
   void channelsAndShardChannelsDeliverMessages() throws InterruptedException {
     Inbox inbox = new Inbox();
     JedisPubSub plain =
