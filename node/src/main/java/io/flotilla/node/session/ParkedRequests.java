@@ -12,12 +12,9 @@ import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.ArrayList;
 import java.util.Comparator;
-import java.util.HashMap;
 import java.util.HashSet;
 import java.util.IdentityHashMap;
 import java.util.List;
-import java.util.Map;
-import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
@@ -183,6 +180,7 @@ final class ParkedRequests {
     waiting = new ArrayList<>();
     List<ShardRequest> retries = new ArrayList<>();
     Set<GroupId> waitedFor = new HashSet<>();
+    CompletedRequests completed = new CompletedRequests(session.replyQueue().requests());
     boolean soon = false;
     for (Parked each : previous) {
       ShardRequest request = each.request;
@@ -197,13 +195,14 @@ final class ParkedRequests {
       if (known == null
           && (first == null
               || now - first >= context.settings().parkNanos()
-              || isOvertaken(request, each.cause instanceof Failure.NotOwned))) {
+              || completed.hasOvertaken(request, each.cause instanceof Failure.NotOwned))) {
         context.counters().leaderWaitTimeouts.increment();
         known = ErrorReplies.of(each.cause);
       }
       if (known != null) {
         context.parked().decrementAndGet();
         complete(request, known);
+        completed.addIfComplete(request.clientRequest());
         continue;
       }
       Shard shard = shardOf(request, routes);
@@ -225,7 +224,8 @@ final class ParkedRequests {
         soon |= serves;
       }
     }
-    inOrder(retries).forEach(shards::submit);
+    retries.sort(Comparator.comparingInt(completed::positionOf));
+    retries.forEach(shards::submit);
     if (waiting.isEmpty()) {
       session.waits().end(Reason.PARKED);
     } else {
@@ -236,49 +236,6 @@ final class ParkedRequests {
   /** Whether all earlier requests have completed, so that a reply to this one overtakes none. */
   private boolean isFirstInQueue(ShardRequest request) {
     return session.replyQueue().requests().iterator().next().equals(request.queueEntry());
-  }
-
-  /**
-   * Whether a later request from this connection to the same shard already has a reply that could
-   * have differed had it run after this one. A read of another slot could not have. A leader that
-   * is transferring leadership rejects writes but still serves reads.
-   */
-  private boolean isOvertaken(ShardRequest request, boolean bySlot) {
-    ClientRequest own = request.queueEntry();
-    boolean behind = false;
-    for (ClientRequest each : session.replyQueue().requests()) {
-      if (each.equals(own)) {
-        behind = true;
-      } else if (behind
-          && each.reply() != null
-          && (bySlot ? isOfSameSlot(each, request) : mayDepend(each, request))) {
-        return true;
-      }
-    }
-    return false;
-  }
-
-  /** While a slot is migrating, requests for other slots proceed, as they do after MOVED. */
-  private static boolean isOfSameSlot(ClientRequest later, ShardRequest request) {
-    return later.hasRun()
-        && later.slot() >= 0
-        && later.slot() == request.slot
-        && !ErrorReplies.isRejection(Objects.requireNonNull(later.reply()));
-  }
-
-  private static boolean mayDepend(ClientRequest later, ShardRequest request) {
-    if (!later.hasRun()) {
-      return false;
-    }
-    Route.Local route = later.route();
-    if (route == null) {
-      return later.entry().isExec();
-    }
-    boolean readsOtherSlot =
-        !later.entry().changes()
-            && request.slot != ShardRequest.NO_SLOT
-            && later.slot() != request.slot;
-    return route.shard().id().equals(request.shard.id()) && !readsOtherSlot;
   }
 
   /** The shard that the request belongs to now. */
@@ -315,18 +272,6 @@ final class ParkedRequests {
     if (parked.cause instanceof Failure.NotOwned(int slot) && slots.served().has(slot)) {
       firstRejected.remove(request);
     }
-  }
-
-  private List<ShardRequest> inOrder(List<ShardRequest> requests) {
-    if (requests.size() > 1) {
-      Map<ClientRequest, Integer> positions = new HashMap<>();
-      for (ClientRequest each : session.replyQueue().requests()) {
-        positions.put(each, positions.size());
-      }
-      requests.sort(
-          Comparator.comparingInt(request -> positions.getOrDefault(request.queueEntry(), -1)));
-    }
-    return requests;
   }
 
   @SuppressWarnings("ReferenceEquality") // identity is intended

@@ -4,9 +4,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import com.sun.management.ThreadMXBean;
+import io.flotilla.node.consensus.Failure;
 import io.flotilla.node.pubsub.PubSubPeers;
 import io.flotilla.node.shard.hooks.ConnectionLoop;
 import io.flotilla.statemachine.bytes.Ascii;
+import io.flotilla.testing.TestTimeouts;
 import java.lang.management.ManagementFactory;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -80,6 +82,27 @@ final class EventLoopWorkTest {
       session.connection().loop().schedule(() -> count.complete(published.size()), 1);
     });
     return count;
+  }
+
+  /** With a pass over the reply queue for each parked request, the loop hangs for many minutes. */
+  @Test
+  void longParkedPipelineKeepsLoopResponsiveAndRunsInOrder() {
+    int commands = 50_000;
+    var shard = node.shards.getFirst();
+    shard.hold();
+    shard.failWith(new Failure.NotReady("just elected"));
+    client.pipeline(Collections.nCopies(commands, "INCR a").toArray(String[]::new));
+    await().until(() -> shard.held() == commands);
+    shard.releaseAll();
+    await().until(() -> node.context.parkedNow() == commands);
+
+    IntStream.range(0, 30).forEach(tick -> session.scheduleRecheck());
+    assertThat(CompletableFuture.runAsync(() -> {}, session.connection().loop()::execute))
+        .succeedsWithin(TestTimeouts.WAIT);
+
+    shard.failWith(null);
+    node.nanos.addAndGet(TimeUnit.MILLISECONDS.toNanos(100));
+    IntStream.rangeClosed(1, commands).forEach(i -> client.expectNext(Integer.toString(i)));
   }
 
   @Test
