@@ -213,10 +213,12 @@ final class HeapBudgets implements EntryBudgets {
     MemoryReport report = reports.of(node);
     List<GroupId> held = limit.shardsOn(node);
     long used = 0;
+    long uncommitted = 0;
     long reserved = node.equals(self) ? importBytes.get() : 0;
     long uncounted = report.uncountedBytes();
     for (GroupId shard : held) {
       ShardSize size = sizes.apply(shard);
+      uncommitted += size == null ? 0 : size.reservedBytes();
       long reported = report.shardBytes().getOrDefault(shard, 0L);
       long bytes =
           size != null && (size.isCurrent() || node.equals(self)) ? size.bytes() : reported;
@@ -238,10 +240,10 @@ final class HeapBudgets implements EntryBudgets {
     boolean rejects = report.rejectsWrites() && used + uncounted >= report.thresholdBytes();
     return new Headroom(
         rejects ? -1 : Math.min(belowThreshold, spare),
-        Math.min(belowThreshold + aboveThreshold / 4, Math.min(measured, spare)),
+        Math.min(belowThreshold + aboveThreshold / 4, Math.min(measured, spare)) - uncommitted,
         Math.max(MIN_ITEM_BYTES, perShard / GROWTH_DIVISOR),
         Math.max(minReply, forReplies / REPLY_DIVISOR),
-        spare);
+        spare - uncommitted);
   }
 
   /** The space between the threshold and 95 %. */

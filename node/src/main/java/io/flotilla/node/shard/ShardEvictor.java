@@ -51,6 +51,7 @@ final class ShardEvictor implements ShardSize {
   private final LocalShards node;
 
   private volatile long bytes;
+  private volatile long reservedBytes;
   private volatile long copyBytes;
   private volatile long servedBytes;
   private volatile boolean loading;
@@ -80,6 +81,24 @@ final class ShardEvictor implements ShardSize {
   @Override
   public long bytes() {
     return bytes;
+  }
+
+  @Override
+  public long reservedBytes() {
+    return reservedBytes;
+  }
+
+  /** Publishes a change in the reservations, which evaluations make between and within entries. */
+  void checkReservations() {
+    if (reservedBytes != machine.transactions().reservedBytes()) {
+      measureData();
+    }
+  }
+
+  /** A commit turns a reservation into data. In this order, other threads never miss both. */
+  void measureData() {
+    bytes = machine.bytes();
+    reservedBytes = machine.transactions().reservedBytes();
   }
 
   @Override
@@ -171,7 +190,7 @@ final class ShardEvictor implements ShardSize {
         }
       }
     }
-    bytes = machine.bytes();
+    measureData();
     // A reply or a snapshot can hold one old array while the string moves to yet another.
     // A string that is arriving or leaving needs the same space as soon as it is served.
     copyBytes = 2 * Math.max(machine.largestMutableStringBytes(), moves.largestHiddenStringBytes());

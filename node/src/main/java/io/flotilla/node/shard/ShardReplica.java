@@ -205,6 +205,7 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
     events.onLocalScript = new ScriptReplicator(this, machine)::propose;
     machine.observer(events);
     machine.keptReplies().limit(node.keptReplyBytesMax);
+    machine.transactions().limitGrowth(this::evaluationBudget);
     machine.transactions().limitMemory(MAX_TRANSACTION_BYTES);
     machine
         .transactions()
@@ -571,6 +572,12 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
     return node.budgets.forBatch(group());
   }
 
+  /** An evaluation may run in the middle of an entry, whose growth is not published yet. */
+  private EntryBudget evaluationBudget() {
+    evictor.measureData();
+    return budget();
+  }
+
   /** Selects the requests of a batch for the next entry. Called on the loop. */
   BatchAdmission admit(WriteBatch batch) {
     events.begin(false);
@@ -867,6 +874,7 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
    * client's cache.
    */
   void onReadFinished(Request read, @Nullable Reply reply) {
+    evictor.checkReservations();
     events.onReadFinished(read, reply);
     if (!leading && read.kind == Request.Kind.READ && read.isCached()) {
       events.invalidateCaches(false);

@@ -21,8 +21,12 @@ import org.junit.jupiter.api.Test;
 final class MaxmemoryLimitTest {
   private static final long MAX = 900;
 
-  record Size(long bytes, boolean canEvict, boolean isCurrent, long copyBytes)
+  record Size(long bytes, boolean canEvict, boolean isCurrent, long copyBytes, long reservedBytes)
       implements ShardSize {
+    Size(long bytes, boolean canEvict, boolean isCurrent, long copyBytes) {
+      this(bytes, canEvict, isCurrent, copyBytes, 0);
+    }
+
     Size(long bytes, boolean canEvict, boolean isCurrent) {
       this(bytes, canEvict, isCurrent, 0);
     }

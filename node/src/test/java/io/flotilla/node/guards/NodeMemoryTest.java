@@ -129,6 +129,19 @@ final class NodeMemoryTest {
   }
 
   @Test
+  void reservationOnOneShardIsNotFreeForAnother() {
+    view = MaxmemoryLimitTest.view(3, 0, "noeviction", "abc", "abc");
+    Node a = new Node('a', 4096);
+    var unused = new Node('b', 512);
+    advance(TICK.multipliedBy(2));
+    long free = a.budget().freeBytes();
+
+    sizes.put(shard(1), new Size(0, false, true, 0, 100 * MIB));
+
+    assertThat(a.budget().freeBytes()).isEqualTo(free - 100 * MIB);
+  }
+
+  @Test
   void onlyTheFullHeapIsNamedAndGivesUpLeadership() {
     Node a = new Node('a', 4096);
     Node b = new Node('b', 512);

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.flotilla.node.consensus.Failure;
 import io.flotilla.node.shard.hooks.ConnectionListener;
+import io.flotilla.node.shard.hooks.EntryBudgets;
 import io.flotilla.node.shard.hooks.ReplyCapacity;
 import io.flotilla.proto.log.MoveStep;
 import io.flotilla.proto.nodes.MoveStanding;
@@ -20,6 +21,7 @@ import io.flotilla.statemachine.command.Scope;
 import io.flotilla.statemachine.ids.ShardId;
 import io.flotilla.statemachine.log.BatchItem;
 import io.flotilla.statemachine.log.Dependencies;
+import io.flotilla.statemachine.log.EntryBudget;
 import io.flotilla.statemachine.log.EntryCodec;
 import io.flotilla.statemachine.log.LogEntry;
 import io.flotilla.statemachine.reply.Reply;
@@ -93,6 +95,24 @@ final class LockWaitsTest {
     commit(id, "SET a " + "x".repeat(20 << 20));
 
     assertThat(settle()).containsExactly("COMMIT: OK", "STRLEN a: " + (20 << 20));
+  }
+
+  @Test
+  void evaluationUsesTheCurrentBudgetAndReservesItsGrowthUntilTheCommit() {
+    TransactionId first = lock("a");
+    TransactionId second = lock("b");
+    new Client().evaluate(first, "SETRANGE a 100000 x");
+    assertThat(settle()).containsExactly("EVALUATE: array");
+    assertThat(shard.replica.size().reservedBytes()).isGreaterThan(100_000);
+
+    node.shards.setBudgets(EntryBudgets.fixed(new EntryBudget(1000, 1 << 20, 1 << 20, 1 << 20)));
+    new Client().evaluate(second, "SETRANGE b 100000 x");
+    assertThat(settle()).singleElement().asString().contains("OOM");
+
+    commit(first, "SETRANGE a 100000 x");
+    assertThat(settle()).containsExactly("COMMIT: OK");
+    assertThat(shard.replica.size().reservedBytes()).isZero();
+    assertThat(shard.replica.size().bytes()).isGreaterThan(100_000);
   }
 
   @Test
@@ -446,6 +466,13 @@ final class LockWaitsTest {
       TransactionId id = new TransactionId(HOME, sender, number - 1);
       byte[][] argv = StepCodec.encode(new TransactionStep.Evaluate(id, 1, false, 1000, List.of()));
       return submit(new Labeled("EVALUATE", Request.Kind.READ, StepCodec.UNLOGGED, argv, false));
+    }
+
+    Client evaluate(TransactionId id, String line) {
+      List<Operation> calls = List.of(new Operation.Call(0, 0, false, argv(line), null));
+      byte[][] argv = StepCodec.encode(new TransactionStep.Evaluate(id, 1, false, 1000, calls));
+      return submit(
+          new Labeled("EVALUATE", Request.Kind.STALE_READ, StepCodec.UNLOGGED, argv, false));
     }
 
     Client step(String label, TransactionStep step) {

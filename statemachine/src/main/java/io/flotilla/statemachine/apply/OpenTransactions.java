@@ -1,7 +1,6 @@
 package io.flotilla.statemachine.apply;
 
 import io.flotilla.statemachine.command.DatabaseKey;
-import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.ids.ShardId;
 import io.flotilla.statemachine.keyspace.Databases;
 import io.flotilla.statemachine.transactions.Effects;
@@ -42,7 +41,7 @@ final class OpenTransactions {
     long bytes = OVERHEAD_BYTES;
 
     /** The limits of the entry with its last LOCK; null after a restore. Not replicated. */
-    Meter.@Nullable Limits limits;
+    ReservedGrowth.@Nullable AtLock lastLock;
 
     /** See {@link OpenTransaction#activity}. Not replicated. */
     long activity;

@@ -20,6 +20,7 @@ import io.flotilla.statemachine.datatypes.StringValue;
 import io.flotilla.statemachine.datatypes.Value;
 import io.flotilla.statemachine.keyspace.Databases;
 import io.flotilla.statemachine.keyspace.Keyspace;
+import io.flotilla.statemachine.log.EntryBudget;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.settings.MigrationFence;
 import io.flotilla.statemachine.transactions.Effects;
@@ -51,6 +52,8 @@ final class TransactionEvaluator {
   /** The memory of a copied key, beyond its name and value. */
   private static final int KEY_BYTES = 200;
 
+  private static final EntryBudget WITHOUT_LOCKS = new EntryBudget(0, 0, 0, 0);
+
   private static final Reply.Error EFFECTS_TOO_LARGE =
       new Reply.Error(
           "ERR the writes of a request across shards exceed write.max-command-mebibytes or a sixteenth of the heap on a shard's leader; it was not run");
@@ -73,18 +76,19 @@ final class TransactionEvaluator {
   }
 
   private final CommandExecutor executor;
+  private final ReservedGrowth reserved;
   private final Map<TransactionId, Progress> attempts = new TreeMap<>();
   private ShardState state;
   private @Nullable Databases scratch;
   private long maxBytes = DEFAULT_MAX_BYTES;
   private LongSupplier maxEffectBytes = () -> Long.MAX_VALUE;
   private long totalBytes;
-  private long totalGrownBytes;
 
   /** Distinguishes the versions of this state from those of one that a snapshot has replaced. */
   private long firstIndex;
 
-  TransactionEvaluator(CommandExecutor executor, ShardState state) {
+  TransactionEvaluator(CommandExecutor executor, ReservedGrowth reserved, ShardState state) {
+    this.reserved = reserved;
     this.executor = executor;
     this.state = state;
   }
@@ -96,7 +100,7 @@ final class TransactionEvaluator {
       attempts.clear();
       scratch = null;
       totalBytes = 0;
-      totalGrownBytes = 0;
+      reserved.clear();
     }
   }
 
@@ -124,7 +128,7 @@ final class TransactionEvaluator {
       progress.copied.clear();
     }
     addBytes(progress, -progress.bytes);
-    totalGrownBytes -= progress.grownBytes;
+    reserved.add(-progress.grownBytes, -progress.growthBytes);
     progress.pages = new CopiedPages();
     progress.grownBytes = 0;
     progress.growthBytes = 0;
@@ -152,6 +156,7 @@ final class TransactionEvaluator {
       return evaluateUnlocked(step, Math.max(nowMillis, state.replicatedTimeMillis), maxReplyBytes);
     }
     Holder holder = state.transactions.holder(id);
+    ReservedGrowth.AtLock lock = holder == null ? null : holder.lastLock;
     Progress progress = attempts.get(id);
     int last = progress == null ? 0 : progress.sequence;
     if (progress != null && step.sequence() == last) {
@@ -161,7 +166,7 @@ final class TransactionEvaluator {
       return progress.lastReply;
     }
     if (holder == null
-        || holder.limits == null
+        || lock == null
         || step.sequence() < last
         || (!step.restarts() && step.sequence() != last + 1)) {
       return Refusal.LOCKS_LOST.toReply();
@@ -180,11 +185,26 @@ final class TransactionEvaluator {
     }
     progress.sequence = step.sequence();
     long othersBytes = totalBytes - progress.bytes + state.transactions.bytes() - holder.bytes;
+    if (othersBytes > maxBytes) {
+      return fail(id, Refusal.OVERLOADED.toReply());
+    }
+    EntryBudget budget = reserved.remaining(lock, state.databases().bytes());
+    long growthBefore = progress.growthBytes;
     progress.lastReply =
-        othersBytes > maxBytes
-            ? Refusal.OVERLOADED.toReply()
-            : new Pass(progress, holder, holder.timeMillis, maxReplyBytes).run(step.operations());
+        new Pass(progress, holder, budget, holder.timeMillis, maxReplyBytes).run(step.operations());
+    if (progress.lastReply instanceof Reply.Error) {
+      return fail(id, progress.lastReply);
+    }
+    if (progress.growthBytes > growthBefore && !reserved.admits(progress.growthBytes, budget)) {
+      return fail(id, Refusal.OVERLOADED.toReply());
+    }
     return progress.lastReply;
+  }
+
+  /** Frees the memory of an attempt that its coordinator will abort, without waiting for that. */
+  private Reply fail(TransactionId id, Reply reply) {
+    discard(id);
+    return reply;
   }
 
   private Reply evaluateUnlocked(
@@ -200,7 +220,8 @@ final class TransactionEvaluator {
       }
     }
     Progress progress = new Progress();
-    Reply reply = new Pass(progress, null, nowMillis, maxReplyBytes).run(step.operations());
+    Reply reply =
+        new Pass(progress, null, WITHOUT_LOCKS, nowMillis, maxReplyBytes).run(step.operations());
     dropCopies(progress);
     return reply;
   }
@@ -256,7 +277,8 @@ final class TransactionEvaluator {
   /** The execution of one step's operations. */
   private final class Pass {
     private final Progress progress;
-    private final Meter.@Nullable Limits limits;
+    private final EntryBudget budget;
+    private final long reservedBefore = reserved.bytes();
     private final long timeMillis;
     private final long maxReplyBytes;
     private final long maxSteps = state.settings.at(state.featureLevel).maxSteps();
@@ -267,9 +289,14 @@ final class TransactionEvaluator {
     private long replyBytes;
     private Reply.@Nullable Error exceeded;
 
-    Pass(Progress progress, @Nullable Holder holder, long timeMillis, long maxReplyBytes) {
+    Pass(
+        Progress progress,
+        @Nullable Holder holder,
+        EntryBudget budget,
+        long timeMillis,
+        long maxReplyBytes) {
       this.progress = progress;
-      this.limits = holder == null ? null : holder.limits;
+      this.budget = budget;
       this.timeMillis = timeMillis;
       this.maxReplyBytes = maxReplyBytes;
       this.encodingLimits =
@@ -381,8 +408,8 @@ final class TransactionEvaluator {
       Meter meter = context.meter();
       meter.beginItem(
           new Meter.Limits(
-              limits == null ? 0 : limits.freeBytes() - totalGrownBytes,
-              limits == null ? 0 : limits.growthBytes() - progress.growthBytes,
+              budget.freeBytes() - (reserved.bytes() - reservedBefore),
+              budget.growthBytes() - progress.growthBytes,
               maxReplyBytes - replyBytes,
               maxSteps - progress.steps),
           true);
@@ -418,7 +445,7 @@ final class TransactionEvaluator {
 
     /** Returns whether the copies may grow by this much, and fails the step otherwise. */
     private boolean mayCopy(long bytes) {
-      long maxCopiedBytes = limits == null ? 0 : limits.replyBytes();
+      long maxCopiedBytes = budget.replyBytes();
       if (progress.bytes - progress.grownBytes - progress.pages.reservedBytes() + bytes
           > maxCopiedBytes) {
         exceeded = Meter.replyTooLarge(maxCopiedBytes);
@@ -437,7 +464,7 @@ final class TransactionEvaluator {
       progress.steps += meter.usedSteps();
       progress.grownBytes += grownBytes;
       progress.growthBytes += meter.usedGrowthBytes();
-      totalGrownBytes += grownBytes;
+      reserved.add(grownBytes, meter.usedGrowthBytes());
       addBytes(progress, grownBytes);
       replyBytes += meter.usedReplyBytes();
       if (meter.hasRejected()) {

@@ -13,6 +13,7 @@ import io.flotilla.statemachine.datatypes.DataType;
 import io.flotilla.statemachine.keyspace.Databases;
 import io.flotilla.statemachine.keyspace.Keyspace;
 import io.flotilla.statemachine.log.BatchItem;
+import io.flotilla.statemachine.log.EntryBudget;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.transactions.Effects;
 import io.flotilla.statemachine.transactions.OpenTransaction;
@@ -23,6 +24,7 @@ import io.flotilla.statemachine.transactions.TransactionId;
 import io.flotilla.statemachine.transactions.TransactionStep;
 import java.util.List;
 import java.util.function.LongSupplier;
+import java.util.function.Supplier;
 
 /**
  * A shard's side of transactions across shards: applies their logged steps, and passes the others
@@ -39,6 +41,7 @@ public final class TransactionParticipant {
   private final CommandExecutor executor;
   private final BlockingService blocking;
   private final SlotMoves moves;
+  private final ReservedGrowth reserved = new ReservedGrowth();
   private final TransactionEvaluator evaluator;
   private ShardState state;
 
@@ -47,7 +50,7 @@ public final class TransactionParticipant {
     this.executor = executor;
     this.blocking = blocking;
     this.moves = moves;
-    this.evaluator = new TransactionEvaluator(executor, state);
+    this.evaluator = new TransactionEvaluator(executor, reserved, state);
     this.state = state;
   }
 
@@ -78,6 +81,16 @@ public final class TransactionParticipant {
    */
   public void limitEffects(LongSupplier bytes) {
     evaluator.limitEffects(bytes);
+  }
+
+  /** Sets the source of each evaluation's budget, which must deduct {@link #reservedBytes}. */
+  public void limitGrowth(Supplier<EntryBudget> budgets) {
+    reserved.limit(budgets);
+  }
+
+  /** The data that the transactions evaluated on this replica will add if they commit. */
+  public long reservedBytes() {
+    return reserved.bytes();
   }
 
   /** Runs a step that is not logged. Returns {@link Reply#DEFERRED} if it must wait for a lock. */
@@ -156,7 +169,7 @@ public final class TransactionParticipant {
             lock.keys(),
             lock.wholeShard());
     holder.activity++;
-    holder.limits = executor.meter().limits();
+    holder.lastLock = reserved.atLock(executor.meter().limits(), databases.bytes());
     return new StepResult.Locked(
             holder.timeMillis, overLimit, lock.wholeShard() ? state.ownership.servedCount() : 0)
         .toReply();
@@ -198,13 +211,13 @@ public final class TransactionParticipant {
     if (holder == null) {
       return Reply.OK;
     }
+    evaluator.discard(id); // before the replay allocates the same data again
     if (!effects.isEmpty()) {
       if (moves.isExporting() && !holder.settings.equals(state.settings.values())) {
         moves.rebind(state); // The destination would replay the effects with other encoding limits.
       }
       new EffectReplay(executor, state, holder).run(effects);
     }
-    evaluator.discard(id);
     state.transactions.unlock(holder);
     return Reply.OK;
   }

@@ -5,6 +5,11 @@ public interface ShardSize {
   /** The bytes counted by its state machine, or 0 while it loads a snapshot. */
   long bytes();
 
+  /** The data that open transactions will add. Only the replica that evaluated them knows it. */
+  default long reservedBytes() {
+    return 0;
+  }
+
   /** Whether it is loading a snapshot, whose keys use memory but are not counted yet. */
   default boolean isLoading() {
     return false;
