@@ -1,4 +1,4 @@
-# The results of the parts of CI on this host. Sourced by .ci/run, after bin/lib/plan.sh.
+# The results of the parts of CI on this host. Sourced by .ci/run and .ci/plan, after bin/lib/plan.sh.
 #
 # They are outside the checkout, so that a run in a fresh clone knows them. Each line is "COMMIT PART RESULT SECONDS".
 
@@ -36,12 +36,21 @@ passed_on_this_commit() {
   [[ "$commit" != *-dirty && "$(last_result "$1" "$commit")" == passed* ]]
 }
 
-# failed_shares: prints the shares whose latest run did not pass.
+# failed_shares: prints the shares whose latest run on this host, or on this commit, did not pass.
 failed_shares() {
-  local share
+  local share commit
+  commit="$(git rev-parse HEAD)"
   for share in $(planned_shares); do
-    [[ ! "$(last_result "$share")" =~ ^(failed|unfinished) ]] || echo "$share"
+    [[ ! "$(last_result "$share") $(last_result "$share" "$commit")" =~ failed|unfinished ]] || echo "$share"
   done
+}
+
+require_no_failed_share() {
+  local failed
+  failed="$(failed_shares | xargs)"
+  [ -n "$failed" ] || return 0
+  echo "A failed share must pass first: .ci/run --share $failed" >&2
+  return 1
 }
 
 # print_results PART…: prints the latest result of each part, and succeeds if all have passed on this commit.

@@ -67,7 +67,7 @@ summarise_reports() {
 
 # class_results: prints "MODULE PLUGIN CLASS SECONDS PASSED FAILED SKIPPED" for each report.
 class_results() {
-  report_files | sort | tr '\n' '\0' | xargs -0 grep -m 1 '^ *<testsuite ' /dev/null | awk "$report_attribute"'
+  report_files | sort | tr '\n' '\0' | xargs -0 grep -a '^ *<testsuite ' /dev/null | awk "$report_attribute"'
     {
       seconds = attribute("time"); gsub(/,/, "", seconds)
       failed = attribute("failures") + attribute("errors"); skipped = attribute("skipped") + 0

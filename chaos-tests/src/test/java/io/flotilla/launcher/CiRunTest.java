@@ -103,6 +103,14 @@ final class CiRunTest {
   }
 
   @Test
+  void passOnAnotherCommitDoesNotClearFailure() throws Exception {
+    run(1, COMMIT + " && FAIL=2 .ci/run");
+    run(0, "git checkout -q HEAD~ && .ci/run && git checkout -q -");
+
+    run(1, ".ci/run --advance");
+  }
+
+  @Test
   void allContinuesUntilEveryPartHasPassedOnThisCommit() throws Exception {
     run(0, ".ci/run --share 1");
     assertThat(run(1, "FAIL=2 .ci/run --all")).containsExactly("test", "core", "2", "3");
