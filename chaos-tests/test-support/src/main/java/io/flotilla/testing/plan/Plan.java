@@ -24,11 +24,11 @@ final class Plan {
   static final String TEST = "test";
 
   // Budgets, in seconds on the reference host. One CI run uses each of them once.
-  static final int TEST_SECONDS = 240;
-  static final int LINT_SECONDS = 360;
-  static final int CORE_SECONDS = 480;
-  static final int SHARE_SECONDS = 600;
-  static final int UNRECORDED_SECONDS = 120;
+  static final int TEST_SECONDS = 200;
+  static final int LINT_SECONDS = 500;
+  static final int CORE_SECONDS = 510;
+  static final int SHARE_SECONDS = 500;
+  static final int UNRECORDED_SECONDS = 90;
 
   private static final Comparator<Entry> SHORTEST_FIRST =
       Comparator.comparingDouble(Entry::seconds);
@@ -81,7 +81,8 @@ final class Plan {
       DoubleSummaryStatistics seconds =
           execution.stream().mapToDouble(Entry::seconds).summaryStatistics();
       int forks = execution.getFirst().job().forks();
-      total += (seconds.getSum() - seconds.getMax()) / forks + seconds.getMax();
+      double others = execution.size() <= forks ? 0 : seconds.getSum() - seconds.getMax();
+      total += others / forks + seconds.getMax();
     }
     return total;
   }
@@ -172,9 +173,10 @@ final class Plan {
   private boolean runs(Entry entry) {
     Job job = entry.job();
     return switch (entry.tier()) {
-      case Entry.FIXED -> job.kind() != Kind.INTEGRATION && job.kind() != Kind.FULL;
+      case Entry.FIXED ->
+          job.kind() == Kind.UNIT || job.kind() == Kind.SMOKE || job.name().equals("compilation");
       case Entry.QUICK -> job.kind() == Kind.UNIT;
-      case Entry.LINT -> job.kind() == Kind.STEP;
+      case Entry.LINT -> job.name().equals("linters");
       case Entry.NONE ->
           job.kind() == Kind.UNIT
               && entries.containsKey(new Job(Kind.FULL, job.module(), job.name()));

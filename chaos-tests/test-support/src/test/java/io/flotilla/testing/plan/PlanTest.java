@@ -12,6 +12,7 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 final class PlanTest {
@@ -45,6 +46,7 @@ final class PlanTest {
     Plan plan = plan("1 10 unit m A", "1 10 full m B", "1 30 unit m C", "1 7 unit other D");
 
     assertThat(plan.seconds("1")).isEqualTo(10 + 30 + 7);
+    assertThat(plan("1 10 unit m A", "1 30 unit m B").seconds("1")).isEqualTo(30);
   }
 
   @Test
@@ -84,7 +86,7 @@ final class PlanTest {
 
   @Test
   void overfullShareKeepsItsLongestClass() {
-    Plan plan = plan("1 50 integration m Grown", "1 50 integration m Other");
+    Plan plan = plan("1 50 integration m Grown", "1 50 integration n Other");
     plan.record(new Job(Kind.INTEGRATION, "m", "Grown"), Plan.SHARE_SECONDS);
     plan.rebalance();
 
@@ -93,16 +95,16 @@ final class PlanTest {
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"fixed", "lint", "core", "1"})
-  void jobAboveBudgetIsViolation(String tier) {
-    Plan plan = plan(tier + " 1000 step . long");
+  @CsvSource({"fixed, compilation", "lint, linters", "core, training", "1, conformance"})
+  void jobAboveBudgetIsViolation(String tier, String step) {
+    Plan plan = plan(tier + " 1000 step . " + step);
     plan.rebalance();
 
     assertThat(plan.violations(List.of())).singleElement().asString().contains("takes 1000 s");
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"none 1 unit", "fixed 1 full", "quick 1 integration", "lint 1 unit"})
+  @ValueSource(strings = {"none 1 unit", "fixed 1 full", "quick 1 integration", "lint 1 step"})
   void jobThatNoScriptRunsIsViolation(String start) {
     assertThat(plan(start + " m A").violations(List.of()))
         .singleElement()
