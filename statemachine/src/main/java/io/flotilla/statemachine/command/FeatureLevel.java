@@ -183,8 +183,11 @@ public final class FeatureLevel {
   /** From this level on, logs can be archived, and record their dependencies on each other. */
   public static final int ARCHIVE = 4;
 
+  /** From this level on, a transaction across shards has one time on all of them. */
+  public static final int TRANSACTION_TIME = 5;
+
   /** The newest level that this version supports. */
-  public static final int NEWEST = 4;
+  public static final int NEWEST = 5;
 
   private FeatureLevel() {}
 
