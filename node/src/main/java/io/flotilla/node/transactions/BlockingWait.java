@@ -7,7 +7,6 @@ import io.flotilla.statemachine.transactions.TransactionStep;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BiFunction;
 import java.util.function.BooleanSupplier;
@@ -22,16 +21,19 @@ final class BlockingWait {
   private static final long POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
 
   private final WaitQueues queues;
+  private final CoordinatorRuntime runtime;
 
   /** Released whenever a condition that the thread waits for may have changed. */
-  private final Semaphore changes = new Semaphore(0);
+  private final CoordinatorRuntime.Permits changes;
 
   private WaitQueues.@Nullable Position position;
   private boolean retried;
   private volatile boolean withdrawn;
   private volatile boolean clientLeft;
 
-  BlockingWait(WaitQueues queues) {
+  BlockingWait(WaitQueues queues, CoordinatorRuntime runtime) {
+    this.runtime = runtime;
+    this.changes = runtime.newPermits(0);
     this.queues = queues;
   }
 
@@ -73,7 +75,7 @@ final class BlockingWait {
       BiFunction<ShardId, TransactionStep, @Nullable StepRun> sender)
       throws InterruptedException {
     retries();
-    long startNanos = System.nanoTime();
+    long startNanos = runtime.nanoTime();
     if (consumes && position == null) {
       position = queues.join(WaitQueues.Key.of(steps.values()), changes::release);
     }
@@ -95,7 +97,7 @@ final class BlockingWait {
     }
     runs.forEach(StepRun::withdraw);
     if (refused) {
-      waitUntil(() -> false, System.nanoTime(), POLL_NANOS);
+      waitUntil(() -> false, runtime.nanoTime(), POLL_NANOS);
     }
   }
 
@@ -113,7 +115,7 @@ final class BlockingWait {
   private boolean waitUntil(BooleanSupplier condition, long startNanos, long maxNanos)
       throws InterruptedException {
     while (!withdrawn && !condition.getAsBoolean()) {
-      if (!changes.tryAcquire(maxNanos - (System.nanoTime() - startNanos), TimeUnit.NANOSECONDS)) {
+      if (!changes.tryAcquire(maxNanos - (runtime.nanoTime() - startNanos))) {
         return false;
       }
     }

@@ -1,11 +1,10 @@
 package io.flotilla.node.transactions;
 
+import io.flotilla.node.transactions.CoordinatorRuntime.Permits;
 import io.flotilla.statemachine.apply.Workspace;
 import io.flotilla.statemachine.command.CommandTable;
 import java.util.concurrent.ArrayBlockingQueue;
 import java.util.concurrent.BlockingQueue;
-import java.util.concurrent.Semaphore;
-import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
@@ -30,16 +29,18 @@ final class CoordinatorMemory {
 
   private final CommandTable table;
   private final LongSupplier fullBytes;
-  private final Semaphore small;
-  private final Semaphore full = new Semaphore(1, true);
+  private final Permits small;
+  private final Permits full;
   private final BlockingQueue<Workspace> idle = new ArrayBlockingQueue<>(MAX_IDLE_WORKSPACES);
 
   /** Creates the limit, under which small requests together use an eighth of the heap. */
-  CoordinatorMemory(CommandTable table, long heapBytes, LongSupplier fullBytes) {
+  CoordinatorMemory(CommandTable table, CoordinatorRuntime runtime, LongSupplier fullBytes) {
     this.table = table;
     this.fullBytes = fullBytes;
     this.small =
-        new Semaphore(Math.clamp(heapBytes / 8 / PERMIT_BYTES, MIN_PERMITS, MAX_PERMITS), true);
+        runtime.newPermits(
+            Math.clamp(runtime.heapBytes() / 8 / PERMIT_BYTES, MIN_PERMITS, MAX_PERMITS));
+    this.full = runtime.newPermits(1);
   }
 
   Workspace takeWorkspace() {
@@ -53,7 +54,7 @@ final class CoordinatorMemory {
 
   /** The memory of one request, which starts without any. Used by one thread at a time. */
   final class Lease {
-    private @Nullable Semaphore held;
+    private @Nullable Permits held;
     private long bytes = SMALL_BYTES;
 
     /** Replaces its memory with that of a small request; returns false after the timeout. */
@@ -69,9 +70,9 @@ final class CoordinatorMemory {
       return isFull();
     }
 
-    private boolean acquire(Semaphore permits, long timeoutNanos) throws InterruptedException {
+    private boolean acquire(Permits permits, long timeoutNanos) throws InterruptedException {
       release();
-      held = permits.tryAcquire(timeoutNanos, TimeUnit.NANOSECONDS) ? permits : null;
+      held = permits.tryAcquire(timeoutNanos) ? permits : null;
       return held != null;
     }
 

@@ -22,7 +22,6 @@ import java.util.Map;
 import java.util.SortedMap;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CancellationException;
-import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
@@ -88,14 +87,14 @@ final class ForwardedShards implements Shards, AutoCloseable {
   @Override
   public @Nullable TransactionId begin(ShardId home) {
     ClusterView.Shard shard = node.views.get().shard(home);
-    long untilNanos = System.nanoTime() + Math.min(remainingNanos(), REGISTRATION_NANOS);
+    long untilNanos = node.runtime.nanoTime() + Math.min(remainingNanos(), REGISTRATION_NANOS);
     while (shard != null) {
       long sender = node.forwarder.senderId(shard.group());
       if (sender != 0) {
         attempts.add(node.attempts.begin(home, sender));
         return attempts.getLast();
       }
-      if (System.nanoTime() - untilNanos >= 0) {
+      if (node.runtime.nanoTime() - untilNanos >= 0) {
         break;
       }
       sleep(REGISTRATION_POLL_NANOS);
@@ -151,7 +150,7 @@ final class ForwardedShards implements Shards, AutoCloseable {
   }
 
   private Response receive(ClusterView view, Request request, StepRun run) {
-    StepRun.Result result = block(run.result()::get);
+    StepRun.Result result = block(() -> node.runtime.await(run.result()));
     if (result.index() > 0) {
       indexes.merge(requireNonNull(view.shard(request.shard())).group(), result.index(), Math::max);
     }
@@ -173,7 +172,7 @@ final class ForwardedShards implements Shards, AutoCloseable {
     if (blockingWait != null) {
       blockingWait.retries();
     }
-    long nanos = ThreadLocalRandom.current().nextLong(pauseNanos / 2, pauseNanos);
+    long nanos = node.runtime.random().nextLong(pauseNanos / 2, pauseNanos);
     pauseNanos = Math.min(2 * pauseNanos, MAX_PAUSE_NANOS);
     sleep(Math.min(nanos, remainingNanos()));
     return !isOverdue();
@@ -185,7 +184,7 @@ final class ForwardedShards implements Shards, AutoCloseable {
   }
 
   private long remainingNanos() {
-    return deadlineNanos - System.nanoTime();
+    return deadlineNanos - node.runtime.nanoTime();
   }
 
   @Override
@@ -237,7 +236,7 @@ final class ForwardedShards implements Shards, AutoCloseable {
 
   @Override
   public long randomSeed() {
-    return ThreadLocalRandom.current().nextLong();
+    return node.runtime.random().nextLong();
   }
 
   @Override
@@ -260,9 +259,9 @@ final class ForwardedShards implements Shards, AutoCloseable {
     }
   }
 
-  private static void sleep(long nanos) {
+  private void sleep(long nanos) {
     block(() -> {
-      TimeUnit.NANOSECONDS.sleep(nanos);
+      node.runtime.sleep(nanos);
       return true;
     });
   }

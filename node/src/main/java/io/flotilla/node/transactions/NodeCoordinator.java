@@ -20,13 +20,9 @@ import io.flotilla.statemachine.log.BatchItem;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.transactions.TransactionStep;
 import java.time.Duration;
-import java.time.Instant;
-import java.time.temporal.ChronoUnit;
 import java.util.List;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ExecutorService;
-import java.util.concurrent.Executors;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
@@ -66,6 +62,7 @@ public final class NodeCoordinator implements RequestCoordinator, AutoCloseable 
    */
   public record Limits(Duration deadline, long maxCommandBytes, LongSupplier replyBytes) {}
 
+  final CoordinatorRuntime runtime;
   final Forwarder forwarder;
   final Supplier<ClusterView> views;
   final Limits limits;
@@ -74,14 +71,9 @@ public final class NodeCoordinator implements RequestCoordinator, AutoCloseable 
   private final CommandTable table;
   private final LocalShards shards;
   private final WaitQueues waitQueues = new WaitQueues();
-  private final ScriptLogger scriptLogger = new ScriptLogger(System::nanoTime);
+  private final ScriptLogger scriptLogger;
   private final AtomicLongArray counts = new AtomicLongArray(Shards.Event.values().length);
   private final AtomicLong lastTimeMicros = new AtomicLong();
-  private final ExecutorService threads =
-      Executors.newThreadPerTaskExecutor(Thread.ofVirtual().name("flotilla-coordinator").factory());
-  private final ExecutorService scriptThreads =
-      Executors.newCachedThreadPool(
-          Thread.ofPlatform().daemon().name("flotilla-script-", 1).factory());
 
   /** Creates the coordinator, which resolves nothing until {@link #startResolving}. */
   public NodeCoordinator(
@@ -90,14 +82,25 @@ public final class NodeCoordinator implements RequestCoordinator, AutoCloseable 
       Supplier<ClusterView> views,
       LocalShards shards,
       Limits limits) {
+    this(table, forwarder, views, shards, limits, new SystemRuntime());
+  }
+
+  NodeCoordinator(
+      CommandTable table,
+      Forwarder forwarder,
+      Supplier<ClusterView> views,
+      LocalShards shards,
+      Limits limits,
+      CoordinatorRuntime runtime) {
+    this.runtime = runtime;
+    this.scriptLogger = new ScriptLogger(runtime::nanoTime);
     this.table = table;
     this.forwarder = forwarder;
     this.views = views;
     this.shards = shards;
     this.limits = limits;
     this.attempts = new OpenAttempts(shards.home()::schedule, this::send);
-    this.memory =
-        new CoordinatorMemory(table, Runtime.getRuntime().maxMemory(), limits.replyBytes());
+    this.memory = new CoordinatorMemory(table, runtime, limits.replyBytes());
   }
 
   /**
@@ -128,7 +131,9 @@ public final class NodeCoordinator implements RequestCoordinator, AutoCloseable 
   public Withdrawal start(Job job, Consumer<Result> callback) {
     Call first = job.calls().getFirst();
     BlockingWait wait =
-        job.kind() == CoordinatedRequest.Kind.BLOCKING ? new BlockingWait(waitQueues) : null;
+        job.kind() == CoordinatedRequest.Kind.BLOCKING
+            ? new BlockingWait(waitQueues, runtime)
+            : null;
     StepRun.Caller caller =
         new StepRun.Caller(job.client(), first.usesKeys(), first.cached() && !isOnlyWrite(job));
     if (!execute(() -> run(job, new ForwardedShards(this, caller, wait), callback))) {
@@ -200,7 +205,7 @@ public final class NodeCoordinator implements RequestCoordinator, AutoCloseable 
     }
     // Not interruptible, because the other thread uses the request's state until it ends.
     return CompletableFuture.supplyAsync(
-            () -> Coordinator.run(table, cluster, request), scriptThreads)
+            () -> Coordinator.run(table, cluster, request), runtime.scriptThreads())
         .join();
   }
 
@@ -234,7 +239,7 @@ public final class NodeCoordinator implements RequestCoordinator, AutoCloseable 
   /** Runs a task on a new thread; returns false if the node is stopping. */
   boolean execute(Runnable task) {
     try {
-      threads.execute(task);
+      runtime.threads().execute(task);
       return true;
     } catch (RejectedExecutionException e) {
       return false;
@@ -249,17 +254,17 @@ public final class NodeCoordinator implements RequestCoordinator, AutoCloseable 
     }
     // A keep-alive is not retried, because the next one replaces it.
     long deadlineNanos =
-        step instanceof TransactionStep.KeepAlive ? System.nanoTime() : newDeadlineNanos();
+        step instanceof TransactionStep.KeepAlive ? runtime.nanoTime() : newDeadlineNanos();
     return StepRun.send(
         forwarder, shard.group(), List.of(step), StepRun.Caller.NODE, deadlineNanos);
   }
 
   long newDeadlineNanos() {
-    return System.nanoTime() + limits.deadline().toNanos();
+    return runtime.nanoTime() + limits.deadline().toNanos();
   }
 
   long nextTimeMicros() {
-    long now = ChronoUnit.MICROS.between(Instant.EPOCH, Instant.now());
+    long now = runtime.wallMicros();
     return lastTimeMicros.updateAndGet(last -> Math.max(last + 1, now));
   }
 
@@ -269,13 +274,12 @@ public final class NodeCoordinator implements RequestCoordinator, AutoCloseable 
   }
 
   boolean isClosed() {
-    return threads.isShutdown();
+    return runtime.isClosed();
   }
 
   /** Abandons the running requests. The shards' leaders resolve their transactions. */
   @Override
   public void close() {
-    threads.shutdownNow();
-    scriptThreads.shutdownNow();
+    runtime.close();
   }
 }

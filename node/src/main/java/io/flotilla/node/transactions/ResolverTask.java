@@ -70,7 +70,7 @@ final class ResolverTask {
 
   private void resolveOverdue(GroupId group, Resolver resolver, List<OpenTransaction> open) {
     ClusterView.Shard self = node.views.get().shard(group);
-    long nowMillis = TimeUnit.NANOSECONDS.toMillis(System.nanoTime());
+    long nowMillis = TimeUnit.NANOSECONDS.toMillis(node.runtime.nanoTime());
     for (OpenTransaction each : resolver.overdue(open, nowMillis)) {
       if (self != null && running.add(new Resolution(self.id(), each.id()))) {
         node.execute(() -> resolve(self.id(), each));
