@@ -38,7 +38,7 @@ import org.junit.jupiter.params.provider.CsvSource;
  */
 @Tag("cluster")
 final class RollingUpgradeTest {
-  private static final int RELEASED_LEVEL = 3;
+  private static final int RELEASED_LEVEL = 4;
   private static final int NODES = 3;
 
   /** Frequent snapshots, so that each release loads and installs those of the other. */
@@ -49,12 +49,12 @@ final class RollingUpgradeTest {
   private Path directory = Path.of("");
 
   @Test
-  void level3NodesUpgradeAndDowngradeUntilFinalized() throws Exception {
-    upgradeFrom("eaa9d8c9", RELEASED_LEVEL, false);
+  void level4NodesUpgradeAndDowngradeUntilFinalized() throws Exception {
+    upgradeFrom("7452437d", RELEASED_LEVEL, false);
   }
 
   @ParameterizedTest
-  @CsvSource({"e28f21d, 2", "eaa9d8c9, 3"})
+  @CsvSource({"e28f21d, 2", "eaa9d8c9, 3", "7452437d, 4"})
   @Tag("soak")
   void wholeClusterDowngradesUntilFinalized(String release, int level) throws Exception {
     upgradeFrom(release, level, true);

@@ -41,7 +41,8 @@ import org.junit.jupiter.api.io.TempDir;
  * <p>The script record-level-2.py, in the fixture directory, records the level 2 fixtures from the
  * release. They include blocked clients, and streams that expired while clients were blocked on
  * them, both before and after the snapshot. The script record-level-3.py kills a node with two
- * shards and three databases, whose last writes are only in its journal.
+ * shards and three databases, whose last writes are only in its journal. The script
+ * record-level-4.py logs transactions across shards with TTLs, and scripts with undeclared keys.
  */
 @Tag("cluster")
 class EarlierDataTest {
@@ -164,16 +165,11 @@ class EarlierDataTest {
   @Test
   void level2DataReplaysToRecordedDigestAndSurvivesUpgrade() throws Exception {
     unpack("data-of-level-2.zip", directory.resolve("n1"));
-    String[] recorded = text("digest-of-level-2.txt").strip().split(" ", -1);
-    GroupId shard = new GroupId(UUID.fromString(recorded[0]));
+
     try (NodesInProcess nodes = new NodesInProcess(directory, 1).withStableLeaders()) {
       nodes.startAll();
 
-      // The log ends with a CHECK entry, so replaying it computes a digest.
-      assertThat(nodes.node("n1").checks().of(shard, Long.parseLong(recorded[1])))
-          .succeedsWithin(TestTimeouts.WAIT)
-          .extracting(ConsistencyCheckResult::digest)
-          .isEqualTo(recorded[2]);
+      assertRecordedDigests(nodes, 2);
       assertRepliesBeforeAndAfterUpgrade(nodes, 2);
     }
   }
@@ -189,15 +185,46 @@ class EarlierDataTest {
     try (NodesInProcess nodes =
         new NodesInProcess(directory, 1).withStableLeaders().withPlainPorts()) {
       nodes.startAll();
-      assertReplies(nodes, "plain", replies);
-
-      FinalizeUpgradeResponse upgrade = finalizeUpgrade(nodes);
-      assertThat(upgrade.getPreviousLevel()).isEqualTo(3);
-      assertThat(upgrade.getFeatureLevel()).isEqualTo(FeatureLevel.NEWEST);
-      nodes.stop("n1");
-      nodes.startAll();
-      assertReplies(nodes, "plain", replies);
+      assertPlainRepliesBeforeAndAfterUpgrade(nodes, 3);
     }
+  }
+
+  @Test
+  void level4TransactionsReplayToRecordedDigestsAndSurviveUpgrade() throws Exception {
+    unpack("data-of-level-4.zip", directory.resolve("n1"));
+    assertThat(filesContaining("{c}log-time"))
+        .isNotEmpty()
+        .allMatch(name -> name.startsWith("log_") || name.equals("journal"));
+    try (NodesInProcess nodes =
+        new NodesInProcess(directory, 1).withStableLeaders().withPlainPorts()) {
+      nodes.startAll();
+      assertRecordedDigests(nodes, 4);
+      assertPlainRepliesBeforeAndAfterUpgrade(nodes, 4);
+    }
+  }
+
+  /** Each log ends with a CHECK entry, so replaying it computes a digest. */
+  private static void assertRecordedDigests(NodesInProcess nodes, int level) throws IOException {
+    for (String line : text("digest-of-level-" + level + ".txt").strip().split("\n", -1)) {
+      String[] recorded = line.split(" ", -1);
+      GroupId shard = new GroupId(UUID.fromString(recorded[0]));
+      assertThat(nodes.node("n1").checks().of(shard, Long.parseLong(recorded[1])))
+          .succeedsWithin(TestTimeouts.WAIT)
+          .extracting(ConsistencyCheckResult::digest)
+          .isEqualTo(recorded[2]);
+    }
+  }
+
+  private static void assertPlainRepliesBeforeAndAfterUpgrade(NodesInProcess nodes, int level)
+      throws Exception {
+    assertReplies(nodes, "plain", recordedReplies(level));
+
+    FinalizeUpgradeResponse upgrade = finalizeUpgrade(nodes);
+    assertThat(upgrade.getPreviousLevel()).isEqualTo(level);
+    assertThat(upgrade.getFeatureLevel()).isEqualTo(FeatureLevel.NEWEST);
+    nodes.stop("n1");
+    nodes.startAll();
+    assertReplies(nodes, "plain", recordedReplies(level));
   }
 
   private List<String> filesContaining(String text) throws IOException {

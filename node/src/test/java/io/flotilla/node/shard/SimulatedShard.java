@@ -132,7 +132,8 @@ final class SimulatedShard {
     int size = 3 + random.nextInt(2) * random.nextInt(3);
     this.model = new RaftModel(RaftModel.GROUP, size, 3, random, null);
     this.metadata = new RaftModel(METADATA, size, 3, random, model);
-    int level = Math.max(minLevel, 1 + random.nextInt(FeatureLevel.NEWEST));
+    // Another bound would change the runs of the recorded seeds.
+int level = Math.max(minLevel, 1 + random.nextInt(FeatureLevel.CROSS_SHARD_TRANSACTIONS));
     this.plan = plan(model, automaticWindow ? FeatureLevel.NEWEST : level);
     if (minLevel == FeatureLevel.FIRST
         && plan.getCluster().getFeatureLevel() >= FeatureLevel.CROSS_SHARD_TRANSACTIONS

@@ -3,7 +3,6 @@
 
 Usage: record-level-2.py FLOTILLA PORT, where FLOTILLA is bin/flotilla of a release whose newest feature level is 2.
 """
-import io
 import json
 import pathlib
 import subprocess
@@ -13,6 +12,7 @@ import time
 import zipfile
 
 sys.dont_write_bytecode = True
+from recorded_log import check_id
 from recording_client import Client
 
 FLOTILLA, PORT = sys.argv[1], int(sys.argv[2])
@@ -41,34 +41,6 @@ def expire_under_reader(key):
 def recreate(key):
     client.call(f"XGROUP CREATE {key} group $ MKSTREAM")
     client.call(f"XADD {key} 1-1 job one")
-
-
-def varint(stream):
-    byte = stream.read(1)[0]
-    return byte if byte < 128 else byte - 128 + (varint(stream) << 7)
-
-
-def field(message, number):
-    """A field of a protobuf message."""
-    stream = io.BytesIO(message)
-    while True:
-        tag = varint(stream)
-        if tag & 7 == 1:
-            value = int.from_bytes(stream.read(8), "little")
-        else:
-            value = stream.read(varint(stream)) if tag & 7 == 2 else varint(stream)
-        if tag >> 3 == number:
-            return value
-
-
-def check_id(segment, index):
-    """The id of the CHECK entry at this index of a first log segment."""
-    stream = io.BytesIO(segment.read_bytes()[len("RaftLog1"):])
-    for _ in range(index + 1):
-        raft_entry = stream.read(varint(stream))
-        stream.read(4)  # checksum
-    control = field(field(raft_entry, 3), 1)[1:]
-    return field(field(control, 6), 1)
 
 
 def record():

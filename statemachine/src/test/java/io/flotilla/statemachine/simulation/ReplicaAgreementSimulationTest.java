@@ -81,7 +81,7 @@ final class ReplicaAgreementSimulationTest {
   }
 
   @ParameterizedTest(name = "level {0}, then {1}")
-  @CsvSource({"2, 2", "2, 3", "3, 3", "4, 4"})
+  @CsvSource({"2, 2", "2, 3", "3, 3", "4, 5", "5, 5"})
   void replicasAgreeAfterEveryEntry(int firstLevel, int lastLevel) {
     Set<Event> seen = EnumSet.noneOf(Event.class);
     Set<Event> expected = EnumSet.allOf(Event.class);

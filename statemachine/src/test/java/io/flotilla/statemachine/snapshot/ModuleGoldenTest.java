@@ -74,7 +74,7 @@ final class ModuleGoldenTest {
   }
 
   private static Value build(String commands) throws IOException {
-    BareMachine machine = new BareMachine(TABLE);
+    BareMachine machine = new BareMachine(TABLE, /* featureLevel= */ 4);
     for (String line : commands.split("; ", -1)) {
       byte[][] argv = Arrays.stream(line.split(" ", -1)).map(Ascii::bytes).toArray(byte[][]::new);
       assertThat(machine.execute(argv)).as(line).isNotInstanceOf(Reply.Error.class);
