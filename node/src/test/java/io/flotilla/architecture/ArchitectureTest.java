@@ -14,6 +14,7 @@ import com.tngtech.archunit.core.domain.JavaClass;
 import com.tngtech.archunit.core.domain.JavaClasses;
 import com.tngtech.archunit.core.importer.ClassFileImporter;
 import com.tngtech.archunit.lang.ArchRule;
+import io.flotilla.node.heap.HeapPlan;
 import io.flotilla.node.raft.storage.PinnedSnapshot;
 import io.flotilla.node.raft.transport.RaftLinks;
 import java.io.IOException;
@@ -56,6 +57,7 @@ final class ArchitectureTest {
           "diagnostics",
           "forwarding",
           "guards",
+          "heap",
           "logging",
           "metadata",
           "metrics",
@@ -128,6 +130,7 @@ final class ArchitectureTest {
     return List.of(
         ForbiddenDependencies.of("config", root + ".*..", "io.flotilla.statemachine.."),
         ForbiddenDependencies.of("consensus", root + ".*.."),
+        ForbiddenDependencies.of("heap", root + ".*.."),
         ForbiddenDependencies.of("resp", root + ".raft..", machine + "keyspace.."),
         ForbiddenDependencies.of(
             "session",
@@ -215,6 +218,12 @@ final class ArchitectureTest {
     raftInternalsAreHidden(ROOT).check(NODE);
   }
 
+  @Test
+  void onePlanDividesTheHeap() {
+    onlyPlanReadsHeapSize().check(NODE);
+    planIsPassedIn(ROOT).check(NODE);
+  }
+
   /** Verifies that each rule can fail by running it against a small fixture that violates it. */
   @Test
   void rulesDetectViolations() throws URISyntaxException {
@@ -235,7 +244,9 @@ final class ArchitectureTest {
                 freeOfCycles(root),
                 wiringIsOnTop(root),
                 mainIsOnTop(root),
-                raftInternalsAreHidden(root)))
+                raftInternalsAreHidden(root),
+                onlyPlanReadsHeapSize(),
+                planIsPassedIn(root)))
         .allMatch(rule -> rule.evaluate(fixture).hasViolation());
     assertThat(onlyKnownPackages("io.flotilla.architecture").evaluate(fixture).hasViolation())
         .isTrue();
@@ -324,6 +335,29 @@ final class ArchitectureTest {
                 .and(not(exported)))
         .because("their other classes are public only for raft and the wiring")
         .allowEmptyShould(false);
+  }
+
+  /** The other exceptions report the size, or compare it with a JVM flag. */
+  private static ArchRule onlyPlanReadsHeapSize() {
+    return noClasses()
+        .that()
+        .haveNameNotMatching(
+            ".*[.](HeapPlan|HeapStats|JvmDescription|LocalStatusHandler|StartupLog|G1Collector)")
+        .should()
+        .callMethod(Runtime.class, "maxMemory")
+        .because("a limit that depends on the heap is a HeapShare");
+  }
+
+  /** The exceptions hold none of a node's accounts, apart from a pool that Ratis creates. */
+  private static ArchRule planIsPassedIn(String root) {
+    return noClasses()
+        .that(not(wiring(root)))
+        .and()
+        .haveNameNotMatching(
+            ".*[.](PackedEntryCaches|Prefetcher|ValueLimits|FrameLink|DivergenceDetector)")
+        .should()
+        .callMethod(HeapPlan.class, "ofProcess")
+        .because("tests give components a smaller plan");
   }
 
   private static ArchRule mainIsOnTop(String root) {

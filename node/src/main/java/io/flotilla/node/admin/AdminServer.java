@@ -1,7 +1,8 @@
 package io.flotilla.node.admin;
 
+import io.flotilla.node.heap.HeapPlan;
+import io.flotilla.node.heap.HeapShare;
 import io.flotilla.node.resp.RequestLimits;
-import io.flotilla.node.resp.RequestMemoryLimit;
 import io.flotilla.node.rpc.ClusterClients;
 import io.flotilla.node.rpc.GrpcNodeClient;
 import io.flotilla.node.rpc.LocalNode;
@@ -25,12 +26,6 @@ import java.util.concurrent.TimeUnit;
 
 /** gRPC server that hosts the admin service and the node-to-node RPCs on one port. */
 public final class AdminServer implements AutoCloseable {
-  /** An import message may contain one element of the maximum size that a client can write. */
-  private static final int ELEMENT_BYTES =
-      (int)
-          Math.min(
-              RequestLimits.DEFAULT_MAX_BULK_BYTES,
-              RequestMemoryLimit.forHeap(Runtime.getRuntime().maxMemory()).maxBytes());
 
   private final Server server;
 
@@ -46,11 +41,15 @@ public final class AdminServer implements AutoCloseable {
       AdminService admin,
       List<BindableService> more,
       ExecutorService executor,
-      PortTls tls) {
+      PortTls tls,
+      HeapPlan heap) {
+    // An import message may contain one element of the maximum size that a client can write.
+    int elementBytes =
+        (int) Math.min(RequestLimits.DEFAULT_MAX_BULK_BYTES, heap.bytes(HeapShare.REQUESTS));
     NettyServerBuilder b =
         NettyServerBuilder.forAddress(bind)
             .executor(executor)
-            .maxInboundMessageSize(GrpcNodeClient.MAX_MESSAGE_BYTES + ELEMENT_BYTES)
+            .maxInboundMessageSize(GrpcNodeClient.MAX_MESSAGE_BYTES + elementBytes)
             .addService(admin)
             .addService(new FollowService(admin::cluster, clients, node.imports(), executor))
             .addService(

@@ -5,6 +5,8 @@ import io.flotilla.node.archive.format.ArchiveObjects;
 import io.flotilla.node.archive.store.ArchiveStore;
 import io.flotilla.node.backup.LocalBackupSnapshots;
 import io.flotilla.node.consensus.GroupId;
+import io.flotilla.node.heap.HeapPlan;
+import io.flotilla.node.heap.HeapShare;
 import io.flotilla.node.raft.storage.PinnedSnapshot;
 import io.flotilla.proto.archiving.NodeProgress;
 import io.flotilla.proto.archiving.ProbeRequest;
@@ -51,9 +53,6 @@ public final class NodeArchiver implements AutoCloseable {
   /** Enough to hide the latency of S3. */
   private static final int LOG_THREADS = 4;
 
-  /** Five uploads, each with up to four copies of its object, then take under 8% of the heap. */
-  private static final int OBJECTS_PER_HEAP = 256;
-
   /** This node's replicas and disk. Methods do not block. */
   public interface Host {
     List<ArchivedShard> shards();
@@ -66,6 +65,7 @@ public final class NodeArchiver implements AutoCloseable {
   }
 
   private final ArchiveContext context;
+  private final long maxObjectBytes;
   private final Host host;
   private final RetainedLogs retained;
   private final StoreCalls calls = new StoreCalls();
@@ -86,7 +86,13 @@ public final class NodeArchiver implements AutoCloseable {
   private boolean closed;
 
   public NodeArchiver(
-      ArchiveContext context, Host host, RetainedLogs retained, LocalBackupSnapshots pinned) {
+      ArchiveContext context,
+      Host host,
+      RetainedLogs retained,
+      LocalBackupSnapshots pinned,
+      HeapPlan heap) {
+    this.maxObjectBytes =
+        Math.min(ArchiveObjects.SPLIT_BYTES, heap.bytes(HeapShare.ARCHIVE_OBJECT));
     this.context = context;
     this.host = host;
     this.retained = retained;
@@ -176,8 +182,7 @@ public final class NodeArchiver implements AutoCloseable {
   }
 
   private ArchiveWriter newWriter(ArchiveConfig active) {
-    long maxObjectBytes =
-        Math.min(ArchiveObjects.SPLIT_BYTES, Runtime.getRuntime().maxMemory() / OBJECTS_PER_HEAP);
+
     return new ArchiveWriter(
         new TimedStore(active.getUrl(), ArchiveStore::reopen, calls, STORE_TIMEOUT),
         new ArchiveKeys(active.getClusterId()),

@@ -25,16 +25,16 @@ public final class RetainedLogs {
   private static final Logger log = LoggerFactory.getLogger(RetainedLogs.class);
   private static final long NOTHING = Long.MAX_VALUE;
 
-  /** Ratis indexes each entry on disk with 17 bytes of heap, which this limits to about 5%. */
-  private static final int HEAP_BYTES_PER_ENTRY = 340;
+  /** Ratis indexes each entry on disk with this much heap. */
+  private static final int HEAP_BYTES_PER_ENTRY = 17;
 
   private final LocalLog.Extent limit;
   private volatile long generation;
   private volatile Set<GroupId> released = Set.of();
   private volatile long backlogBytes;
 
-  public RetainedLogs(long maxBacklogBytes, long heapBytes) {
-    this.limit = new LocalLog.Extent(maxBacklogBytes, heapBytes / HEAP_BYTES_PER_ENTRY);
+  public RetainedLogs(long maxBacklogBytes, long maxIndexBytes) {
+    this.limit = new LocalLog.Extent(maxBacklogBytes, maxIndexBytes / HEAP_BYTES_PER_ENTRY);
   }
 
   /** Returns the first index that a replica in this state must not purge. */

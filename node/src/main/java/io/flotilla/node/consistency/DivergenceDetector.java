@@ -5,6 +5,7 @@ import io.flotilla.node.consensus.LogPosition;
 import io.flotilla.node.consensus.ShardLog.Voters;
 import io.flotilla.node.consistency.DigestComparison.Outcome;
 import io.flotilla.node.consistency.DigestComparison.VersionedDigest;
+import io.flotilla.node.heap.HeapPlan;
 import io.flotilla.node.rpc.AdminException;
 import io.flotilla.node.rpc.ClusterContext;
 import io.flotilla.node.rpc.ConsistencyCheckHandler;
@@ -67,7 +68,7 @@ public final class DivergenceDetector {
 
   /** How long a replica may take for a digest: a minute per GiB of heap, and at least five. */
   private static final Duration DIGEST_TIMEOUT =
-      Duration.ofMinutes(Math.max(5, Runtime.getRuntime().maxMemory() >> 30));
+      Duration.ofMinutes(Math.max(5, HeapPlan.ofProcess().heapBytes() >> 30));
 
   /** How long a suspected replica waits for the digests that the others have already computed. */
   private static final Duration SUSPECT_TIMEOUT = Duration.ofSeconds(30);

@@ -4,6 +4,8 @@ import static java.util.Objects.requireNonNull;
 
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.consensus.ShardLog;
+import io.flotilla.node.heap.HeapPlan;
+import io.flotilla.node.heap.HeapShare;
 import io.flotilla.node.metadata.LeaderHints;
 import io.flotilla.node.shard.hooks.ClientTrackingListener;
 import io.flotilla.node.shard.hooks.ConnectionListener;
@@ -34,10 +36,6 @@ import org.jspecify.annotations.Nullable;
 public final class Forwarder implements AutoCloseable {
   private static final long MAX_LOGGED_REPLY_BYTES = 1 << 30;
 
-  /** The largest reply to a forwarded read. Logged commands may always return as much. */
-  static final long MAX_REPLY_BYTES =
-      Math.clamp(Runtime.getRuntime().maxMemory() / 8, 64 << 20, MAX_LOGGED_REPLY_BYTES);
-
   /** Leaders are probed when none has responded for this long. */
   private static final long PROBE_NANOS = TimeUnit.MILLISECONDS.toNanos(250);
 
@@ -60,6 +58,7 @@ public final class Forwarder implements AutoCloseable {
   private final ClientTrackingListener caches;
   private final LongSupplier nanoTime;
   private final LongSupplier replyBytes;
+  private final long maxReadReplyBytes;
   private final long deadlineNanos;
   private final LongAdder calls = new LongAdder();
   private final Map<NodeId, Link> links = new HashMap<>();
@@ -95,7 +94,8 @@ public final class Forwarder implements AutoCloseable {
       ClientTrackingListener caches,
       LongSupplier replyBytes,
       Duration deadline,
-      LongSupplier nanoTime) {
+      LongSupplier nanoTime,
+      HeapPlan heap) {
     this.home = home;
     this.incarnation = incarnation;
     this.groups = groups;
@@ -103,6 +103,7 @@ public final class Forwarder implements AutoCloseable {
     this.caches = caches;
     this.barrier = new InvalidationBarrier(groups, this::requestEcho, this::invalidateCaches);
     this.replyBytes = replyBytes;
+    this.maxReadReplyBytes = heap.bytes(HeapShare.FORWARDED_REPLY);
     this.deadlineNanos = deadline.toNanos();
     this.nanoTime = nanoTime;
     this.contactNanos = nanoTime.getAsLong() - deadlineNanos;
@@ -221,8 +222,8 @@ public final class Forwarder implements AutoCloseable {
       return RunChain.MAX_READ_REPLY_BYTES;
     }
     return run.logged
-        ? Math.clamp(replyBytes.getAsLong(), MAX_REPLY_BYTES, MAX_LOGGED_REPLY_BYTES)
-        : MAX_REPLY_BYTES;
+        ? Math.clamp(replyBytes.getAsLong(), maxReadReplyBytes, MAX_LOGGED_REPLY_BYTES)
+        : maxReadReplyBytes;
   }
 
   /** The term for one attempt of a run of reads. A cached term would confirm stale reads. */

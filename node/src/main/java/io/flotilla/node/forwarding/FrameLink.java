@@ -2,6 +2,8 @@ package io.flotilla.node.forwarding;
 
 import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
+import io.flotilla.node.heap.HeapPlan;
+import io.flotilla.node.heap.HeapShare;
 import io.flotilla.node.peer.FrameKind;
 import io.flotilla.node.peer.MalformedFrameException;
 import io.flotilla.node.peer.PeerConnection;
@@ -55,7 +57,7 @@ final class FrameLink implements Link {
 
   /** Above the largest reply that this node accepts. */
   private static final long MAX_MESSAGE_BYTES =
-      Math.min(Integer.MAX_VALUE - 8, 3 * Forwarder.MAX_REPLY_BYTES);
+      Math.min(Integer.MAX_VALUE - 8, 3 * HeapPlan.ofProcess().bytes(HeapShare.FORWARDED_REPLY));
 
   private final PeerConnection connection;
   private final ConnectionLoop home;

@@ -1,6 +1,7 @@
 package io.flotilla.node.guards;
 
 import io.flotilla.node.consensus.GroupId;
+import io.flotilla.node.heap.HeapPlan;
 import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.node.shard.hooks.EntryBudgets;
 import io.flotilla.node.shard.hooks.MemoryReport;
@@ -48,10 +49,10 @@ public final class NodeMemory {
    */
   public record Heap(long maxBytes, LongSupplier usedBytes, CollectorControl collector) {
     /** The heap of this JVM. */
-    public static Heap ofProcess() {
+    public static Heap ofProcess(HeapPlan plan) {
       Runtime runtime = Runtime.getRuntime();
       return new Heap(
-          runtime.maxMemory(),
+          plan.heapBytes(),
           () -> runtime.totalMemory() - runtime.freeMemory(),
           CollectorControl.ofProcess());
     }

@@ -1,5 +1,7 @@
 package io.flotilla.node.pubsub;
 
+import io.flotilla.node.heap.HeapPlan;
+import io.flotilla.node.heap.HeapShare;
 import io.flotilla.node.peer.AckWaiters;
 import io.flotilla.node.peer.FrameKind;
 import io.flotilla.node.peer.LinkStatus;
@@ -35,9 +37,6 @@ import org.jspecify.annotations.Nullable;
  * Older versions ignore the frames; they have no subscribers.
  */
 public final class MessageSender implements PubSubPeers {
-  /** Size of the resend buffer: seconds of heavy traffic, but a small part of the heap. */
-  private static final long LOG_BYTES =
-      Math.min(32L << 20, Math.max(4L << 20, Runtime.getRuntime().maxMemory() / 32));
 
   /** Enough to saturate a link with a few milliseconds of latency. */
   private static final int MAX_FRAMES_IN_FLIGHT = 16;
@@ -53,8 +52,8 @@ public final class MessageSender implements PubSubPeers {
   private volatile @Nullable Links links;
 
   /** Creates a sender that buffers messages until it is connected. */
-  public MessageSender() {
-    this(LOG_BYTES);
+  public MessageSender(HeapPlan heap) {
+    this(heap.bytes(HeapShare.RESENT_MESSAGES));
   }
 
   /**

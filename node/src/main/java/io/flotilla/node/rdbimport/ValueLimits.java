@@ -1,5 +1,7 @@
 package io.flotilla.node.rdbimport;
 
+import io.flotilla.node.heap.HeapPlan;
+import io.flotilla.node.heap.HeapShare;
 import io.flotilla.statemachine.datatypes.StreamId;
 import io.flotilla.statemachine.datatypes.StreamValue;
 import io.flotilla.statemachine.datatypes.StringValue;
@@ -29,8 +31,6 @@ public record ValueLimits(int maxCommandBytes, int maxElementBytes) {
   /** Elements are less than this many times as long as their packed form. */
   private static final int MAX_UNPACKED_RATIO = 4;
 
-  private static final int STRING_HEAP_FRACTION = 4;
-
   /** Returns the payload for one RESTORE, or null if the value must be sent in chunks. */
   byte @Nullable [] wholePayload(Value value) {
     int payloadMax =
@@ -42,9 +42,9 @@ public record ValueLimits(int maxCommandBytes, int maxElementBytes) {
     return payload == null || payload.length + COMMAND_OVERHEAD_BYTES > payloadMax ? null : payload;
   }
 
-  /** The longest string to read from a file. The importing node holds it beside the stored one. */
+  /** The longest string to read from a file. */
   int maxStringBytes() {
-    long heapShare = Runtime.getRuntime().maxMemory() / STRING_HEAP_FRACTION;
+    long heapShare = HeapPlan.ofProcess().bytes(HeapShare.IMPORTED_STRING);
     return Math.max(maxElementBytes, (int) Math.min(StringValue.MAX_LENGTH, heapShare));
   }
 

@@ -1,5 +1,7 @@
 package io.flotilla.node.resp;
 
+import io.flotilla.node.heap.HeapPlan;
+import io.flotilla.node.heap.HeapShare;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.LongAdder;
 
@@ -45,13 +47,9 @@ public final class RequestMemoryLimit {
     this.maxBytes = maxBytes;
   }
 
-  /**
-   * Limits for this heap size: an eighth of it for all connections together, since requests are
-   * transient and the data needs the rest.
-   */
-  public static RequestMemoryLimit forHeap(long maxHeapBytes) {
-    return new RequestMemoryLimit(
-        DEFAULT_MAX_PER_CONNECTION_BYTES, Math.max(64L << 20, maxHeapBytes / 8));
+  /** The limits for this heap. */
+  public static RequestMemoryLimit of(HeapPlan heap) {
+    return new RequestMemoryLimit(DEFAULT_MAX_PER_CONNECTION_BYTES, heap.bytes(HeapShare.REQUESTS));
   }
 
   /** The bytes currently held. */

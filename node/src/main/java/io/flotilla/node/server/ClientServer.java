@@ -27,6 +27,7 @@ import io.flotilla.node.forwarding.TrackingRelay;
 import io.flotilla.node.guards.DiskAdmission;
 import io.flotilla.node.guards.FaultReport;
 import io.flotilla.node.guards.NodeMemory;
+import io.flotilla.node.heap.HeapPlan;
 import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.node.metadata.ClusterViews;
 import io.flotilla.node.metadata.DataDirectory;
@@ -122,7 +123,8 @@ final class ClientServer {
       CommandTable table,
       ClientRegistry connections,
       SlotLoad slotLoad,
-      ClusterClients rpc)
+      ClusterClients rpc,
+      HeapPlan heap)
       throws ConfigException {
     this.config = config;
     this.nodeInfo = nodeInfo;
@@ -139,10 +141,10 @@ final class ClientServer {
             config.of(ConfigKeys.NODE_DIRECTORY).toString(),
             SettingsMapping.valueBytesMax(config));
     parameters.report(config);
-    RequestMemoryLimit requestMemory = RequestMemoryLimit.forHeap(Runtime.getRuntime().maxMemory());
+    RequestMemoryLimit requestMemory = RequestMemoryLimit.of(heap);
     limits = SettingsMapping.requestLimits(config, requestMemory.maxBytes());
     broker = new PubSubBroker(bytes(config, ConfigKeys.CLIENT_SUBSCRIPTION_MEBIBYTES));
-    messages = new MessageSender();
+    messages = new MessageSender(heap);
     plainRelay = new PlainRelay(messages, () -> views.get().hasPlainPorts());
     plainPubSub =
         new PlainPubSub(
@@ -193,7 +195,8 @@ final class ClientServer {
                 .withParkMillis(config.of(ConfigKeys.CLIENT_LEADER_WAIT_MILLIS))
                 .withMaxTransactionBytes(limits.maxRequestBytes()),
             System::nanoTime,
-            System::currentTimeMillis);
+            System::currentTimeMillis,
+            heap);
     parameters.subscribe("latency-monitor-threshold", sessionContext.latency()::thresholdMillis);
   }
 

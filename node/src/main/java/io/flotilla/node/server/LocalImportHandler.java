@@ -5,10 +5,11 @@ import static io.flotilla.node.server.MemberAccess.shard;
 import io.flotilla.node.config.NodeConfig;
 import io.flotilla.node.guards.DiskAdmission;
 import io.flotilla.node.guards.NodeMemory;
+import io.flotilla.node.heap.HeapPlan;
+import io.flotilla.node.heap.HeapShare;
 import io.flotilla.node.metadata.ClusterViews;
 import io.flotilla.node.rdbimport.LocalImportExecutor;
 import io.flotilla.node.replicas.ReplicaRegistry;
-import io.flotilla.node.resp.RequestMemoryLimit;
 import io.flotilla.node.rpc.AdminException;
 import io.flotilla.node.rpc.AdminException.Kind;
 import io.flotilla.node.rpc.ImportHandler;
@@ -22,6 +23,7 @@ import java.time.Duration;
 /** Executes imports and forwarded commands on the running node. */
 final class LocalImportHandler implements ImportHandler {
   private final NodeConfig config;
+  private final HeapPlan heap;
   private final Node self;
   private final MemberAccess access;
   private final ClusterViews views;
@@ -37,8 +39,10 @@ final class LocalImportHandler implements ImportHandler {
       ClusterViews views,
       NodeMemory memory,
       DiskAdmission disk,
-      CommandTable table) {
+      CommandTable table,
+      HeapPlan heap) {
     this.config = config;
+    this.heap = heap;
     this.self = self;
     this.access = access;
     this.views = views;
@@ -92,10 +96,7 @@ final class LocalImportHandler implements ImportHandler {
   public int elementBytesMax() {
     boolean chunked = views.get().featureLevel() >= FeatureLevel.CHUNKED_COMMANDS;
     return chunked
-        ? (int)
-            Math.min(
-                SettingsMapping.commandBytesMax(config),
-                RequestMemoryLimit.forHeap(Runtime.getRuntime().maxMemory()).maxBytes())
+        ? (int) Math.min(SettingsMapping.commandBytesMax(config), heap.bytes(HeapShare.REQUESTS))
         : commandBytesMax();
   }
 

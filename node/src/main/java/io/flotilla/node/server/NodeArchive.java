@@ -15,6 +15,8 @@ import io.flotilla.node.config.ConfigKeys;
 import io.flotilla.node.config.NodeConfig;
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.guards.DiskGuard;
+import io.flotilla.node.heap.HeapPlan;
+import io.flotilla.node.heap.HeapShare;
 import io.flotilla.node.metrics.NodeMetrics;
 import io.flotilla.node.shard.LocalShards;
 import io.flotilla.node.shard.ShardReplica;
@@ -40,7 +42,8 @@ final class NodeArchive implements NodeArchiver.Host {
       NodeRuntimeState state,
       DiskGuard disk,
       ArchiveCluster cluster,
-      LocalBackupSnapshots snapshots) {
+      LocalBackupSnapshots snapshots,
+      HeapPlan heap) {
     this.config = config;
     this.state = state;
     this.disk = disk;
@@ -50,8 +53,8 @@ final class NodeArchive implements NodeArchiver.Host {
     this.retained =
         new RetainedLogs(
             (long) config.of(ConfigKeys.ARCHIVE_MAX_BACKLOG_MEBIBYTES) << 20,
-            Runtime.getRuntime().maxMemory());
-    this.archiver = new NodeArchiver(context, this, retained, snapshots);
+            heap.bytes(HeapShare.ARCHIVE_INDEX));
+    this.archiver = new NodeArchiver(context, this, retained, snapshots, heap);
   }
 
   ArchiveService service(AdminService admin) {

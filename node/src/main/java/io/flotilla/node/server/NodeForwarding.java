@@ -7,6 +7,8 @@ import io.flotilla.node.consensus.ShardLog;
 import io.flotilla.node.forwarding.Forwarder;
 import io.flotilla.node.forwarding.ForwardingLinks;
 import io.flotilla.node.forwarding.Receiver;
+import io.flotilla.node.heap.HeapPlan;
+import io.flotilla.node.heap.HeapShare;
 import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.node.metadata.ClusterViews;
 import io.flotilla.node.metadata.LeaderHints;
@@ -14,7 +16,6 @@ import io.flotilla.node.metadata.MetadataUnavailableException;
 import io.flotilla.node.migration.SlotOperations;
 import io.flotilla.node.peer.PeerMesh;
 import io.flotilla.node.shard.LocalShards;
-import io.flotilla.node.shard.ShardReplica;
 import io.flotilla.node.transactions.NodeCoordinator;
 import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.ids.NodeId;
@@ -38,6 +39,7 @@ final class NodeForwarding implements AutoCloseable {
   private final ClientServer clients;
   private final ClusterViews views;
   private final LeaderHints hints;
+  private final HeapPlan heap;
   private final boolean hasPlainPort;
   private final Forwarder forwarder;
   private final NodeCoordinator coordinator;
@@ -52,6 +54,7 @@ final class NodeForwarding implements AutoCloseable {
     this.clients = clients;
     this.views = views;
     this.hints = hints;
+    this.heap = shards.heap();
     this.hasPlainPort = !config.of(ConfigKeys.LISTEN_PLAIN).isEmpty();
     Duration deadline = Duration.ofMillis(config.of(ConfigKeys.WRITE_DEADLINE_MILLIS));
     forwarder =
@@ -63,7 +66,8 @@ final class NodeForwarding implements AutoCloseable {
             clients.plainTracked(),
             this::replyBytes,
             deadline,
-            System::nanoTime);
+            System::nanoTime,
+            heap);
     coordinator =
         new NodeCoordinator(
             clients.sessionContext().registry().table(),
@@ -72,7 +76,7 @@ final class NodeForwarding implements AutoCloseable {
             shards,
             new NodeCoordinator.Limits(
                 deadline,
-                Math.min(SettingsMapping.valueBytesMax(config), ShardReplica.MAX_EFFECT_BYTES),
+                Math.min(SettingsMapping.valueBytesMax(config), heap.bytes(HeapShare.EFFECTS)),
                 clients::replyBytes));
     forwarder.coordinateWith(coordinator);
   }
@@ -136,7 +140,7 @@ final class NodeForwarding implements AutoCloseable {
   private long replyBytes() {
     return views.get().featureLevel() >= FeatureLevel.REPLY_COPIES
         ? clients.replyBytes()
-        : Runtime.getRuntime().maxMemory() / 4;
+        : heap.bytes(HeapShare.UNSENT_REPLIES);
   }
 
   @Override

@@ -25,6 +25,8 @@ import io.flotilla.node.guards.LiveHeap;
 import io.flotilla.node.guards.MaxmemoryLimit;
 import io.flotilla.node.guards.NodeMemory;
 import io.flotilla.node.guards.ReplicaReadiness;
+import io.flotilla.node.heap.HeapPlan;
+import io.flotilla.node.heap.HeapShare;
 import io.flotilla.node.metadata.ClusterJoin;
 import io.flotilla.node.metadata.ClusterViews;
 import io.flotilla.node.metadata.DataDirectory;
@@ -125,6 +127,7 @@ public final class RunningNode implements AutoCloseable {
 
   private final NodeConfig config;
   private final Halt halt;
+  private final HeapPlan heap = HeapPlan.ofProcess();
   private final ClusterViews views = new ClusterViews();
   private final LeaderHints hints = new LeaderHints();
   private final DigestResults checks = new DigestResults();
@@ -244,7 +247,7 @@ public final class RunningNode implements AutoCloseable {
       memory =
           new NodeMemory(
               directory.nodeId(),
-              NodeMemory.Heap.ofProcess(),
+              NodeMemory.Heap.ofProcess(heap),
               config.of(ConfigKeys.MEMORY_REFUSE_WRITES_PERCENT),
               SettingsMapping.replicaReserveBytes(config),
               views,
@@ -301,14 +304,14 @@ public final class RunningNode implements AutoCloseable {
               history,
               connections);
       LocalImportHandler imports =
-          new LocalImportHandler(config, self, member, views, memory, diskAdmission, table);
+          new LocalImportHandler(config, self, member, views, memory, diskAdmission, table, heap);
       LocalMigrationHandler migration =
           new LocalMigrationHandler(self, state, member, memory, disk, slotLoad);
       rpc = new ClusterClients(status, imports, migration, nodeClient, calls);
       movers = new SlotMovers(rpc.migration(), calls);
       archive =
           new NodeArchive(
-              config, self, state, disk, new ArchiveRpcClient(rpc, calls), backupSnapshots);
+              config, self, state, disk, new ArchiveRpcClient(rpc, calls), backupSnapshots, heap);
       clientServer =
           newClientServer(diskAdmission, NodePersistence.open(config, member, rpc, calls));
       LocalConsistencyCheckHandler localChecks = new LocalConsistencyCheckHandler(member, checks);
@@ -377,7 +380,8 @@ public final class RunningNode implements AutoCloseable {
               admin,
               List.of(archive.service(admin)),
               calls,
-              tls.admin());
+              tls.admin(),
+              heap);
       console = new NodeConsole(config, sources, history, admin.consoleSource());
       periodicTasks =
           new PeriodicTasks(
@@ -422,7 +426,8 @@ public final class RunningNode implements AutoCloseable {
                 table,
                 connections,
                 slotLoad,
-                rpc));
+                rpc,
+                heap));
   }
 
   /** The Sentinel port is protected even in a cluster that is older than protected mode. */
@@ -632,15 +637,16 @@ public final class RunningNode implements AutoCloseable {
                 clientServer.loops().home(),
                 frames,
                 proposals,
-                Clocks.SYSTEM));
+                Clocks.SYSTEM,
+                heap));
     frames.serve(shards);
     ProgressFrames.serve(peerMesh, shards.progress(), peer -> views.get().runsFirstLevel(peer));
     startForwarding(peerMesh, shards);
-    // No budget counts kept replies, so they must stay a small part of the heap.
+
     shards.setMaxKeptReplyBytes(
         Math.min(
             (long) config.of(ConfigKeys.PLAIN_KEPT_REPLY_MEBIBYTES) << 20,
-            Runtime.getRuntime().maxMemory() / 16));
+            heap.bytes(HeapShare.KEPT_REPLIES)));
     memory.reportTo(new MemoryReportFrames(peerMesh, memory::received)::broadcast);
     shards.setMemoryQuotas(memory.dataLimit());
     shards.setBudgets(memory.budgets());

@@ -3,6 +3,8 @@ package io.flotilla.node.server;
 import io.flotilla.node.config.ConfigKeys;
 import io.flotilla.node.config.HostPort;
 import io.flotilla.node.config.NodeConfig;
+import io.flotilla.node.heap.HeapPlan;
+import io.flotilla.node.heap.HeapShare;
 import io.flotilla.node.metadata.ClusterJoin;
 import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.node.raft.RaftSettings;
@@ -31,9 +33,6 @@ public final class SettingsMapping {
 
   private static final int WHOLE_VALUE_DEFAULT_BYTES = 8 << 20;
   private static final int WHOLE_VALUE_MAX_BYTES = 60 << 20;
-
-  /** A log segment is at most this fraction of the heap. */
-  private static final int SEGMENT_HEAP_FRACTION = 64;
 
   /** Returns the maximum size of a command or transaction. */
   static int commandBytesMax(NodeConfig config) {
@@ -96,7 +95,7 @@ public final class SettingsMapping {
         defaults.firstElectionTimeoutMax(),
         Duration.ofMillis(config.of(ConfigKeys.RAFT_FOLLOWER_BATCH_MILLIS)),
         entryBytes,
-        segmentBytes(entryBytes, Runtime.getRuntime().maxMemory()),
+        segmentBytes(entryBytes, HeapPlan.ofProcess().heapBytes()),
         Math.max(defaults.logCacheBytesMax(), 2L * entryBytes),
         (long) config.of(ConfigKeys.SNAPSHOT_LOG_MEBIBYTES) << 20,
         config.of(ConfigKeys.SNAPSHOT_EVERY_ENTRIES),
@@ -110,7 +109,9 @@ public final class SettingsMapping {
    */
   static long segmentBytes(int entryBytes, long heapBytes) {
     long fitting =
-        Math.min(RaftSettings.defaults().segmentBytes(), heapBytes / SEGMENT_HEAP_FRACTION);
+        Math.min(
+            RaftSettings.defaults().segmentBytes(),
+            new HeapPlan(heapBytes).bytes(HeapShare.LOG_SEGMENT));
     return Math.max(fitting, 2L * entryBytes);
   }
 

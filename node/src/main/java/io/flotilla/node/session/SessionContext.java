@@ -1,6 +1,8 @@
 package io.flotilla.node.session;
 
 import io.flotilla.node.forwarding.Forwarder;
+import io.flotilla.node.heap.HeapPlan;
+import io.flotilla.node.heap.HeapShare;
 import io.flotilla.node.metadata.LeaderHints;
 import io.flotilla.node.metrics.LatencyEvents;
 import io.flotilla.node.resp.Connection;
@@ -28,11 +30,8 @@ import org.jspecify.annotations.Nullable;
  * <p>Thread-safe. Its parts are interfaces or counters; nothing here blocks.
  */
 public final class SessionContext implements RespServer.Sessions {
-  /** Upper bound of the limit on all clients' unsent replies: a quarter of the heap. */
-  private static final long MAX_OUTPUT_BYTES = Runtime.getRuntime().maxMemory() / 4;
-
-  /** Lower bound of that limit, however full the heap is. */
-  private static final long MIN_OUTPUT_BYTES = MAX_OUTPUT_BYTES / 4;
+  /** However full the heap is, unsent replies may use this fraction of their share. */
+  private static final int MIN_OUTPUT_FRACTION = 4;
 
   /**
    * Provides specific errors for commands that Flotilla does not support, instead of "unknown
@@ -63,10 +62,11 @@ public final class SessionContext implements RespServer.Sessions {
   private final LatencyEvents latency;
   private final CrossProtocolGuard crossProtocolGuard = new CrossProtocolGuard();
   private final RateMeter commandRate = new RateMeter();
-  private final ReplyMemoryLimit replyMemory = new ReplyMemoryLimit(MAX_OUTPUT_BYTES);
-  private final PendingReplies pendingReplies = new PendingReplies(replyMemory);
+  private final ReplyMemoryLimit replyMemory;
+  private final long maxOutputBytes;
+  private final PendingReplies pendingReplies;
   private final AtomicInteger parked = new AtomicInteger();
-  private volatile LongSupplier readBytes = () -> MAX_OUTPUT_BYTES;
+  private volatile LongSupplier readBytes = () -> Long.MAX_VALUE;
   private volatile SessionSettings settings;
   private volatile @Nullable Forwarder forwarder;
 
@@ -88,7 +88,8 @@ public final class SessionContext implements RespServer.Sessions {
       RequestMemoryLimit requestMemory,
       SessionSettings settings,
       LongSupplier nanoTime,
-      LongSupplier wallMillis) {
+      LongSupplier wallMillis,
+      HeapPlan heap) {
     this.clients = clients;
     this.slotLoad = slotLoad;
     this.registry = registry;
@@ -102,7 +103,10 @@ public final class SessionContext implements RespServer.Sessions {
     this.nanoTime = nanoTime;
     this.wallMillis = wallMillis;
     this.latency = new LatencyEvents(wallMillis);
-    replyMemory.limit(MAX_OUTPUT_BYTES, 2 * MAX_OUTPUT_BYTES);
+    this.maxOutputBytes = heap.bytes(HeapShare.UNSENT_REPLIES);
+    this.replyMemory = new ReplyMemoryLimit(maxOutputBytes);
+    this.pendingReplies = new PendingReplies(replyMemory);
+    replyMemory.limit(maxOutputBytes, 2 * maxOutputBytes);
   }
 
   @Override
@@ -182,10 +186,10 @@ public final class SessionContext implements RespServer.Sessions {
     // Buffered replies have reduced the free memory, and must not lower their own limit.
     long limit =
         Math.clamp(
-            Math.min(readBytes.getAsLong(), MAX_OUTPUT_BYTES) + replyMemory.bytes() / 4,
-            MIN_OUTPUT_BYTES,
-            MAX_OUTPUT_BYTES);
-    replyMemory.limit(limit, Math.max(2 * limit, MAX_OUTPUT_BYTES));
+            Math.min(readBytes.getAsLong(), maxOutputBytes) + replyMemory.bytes() / 4,
+            maxOutputBytes / MIN_OUTPUT_FRACTION,
+            maxOutputBytes);
+    replyMemory.limit(limit, Math.max(2 * limit, maxOutputBytes));
   }
 
   /** Ties the limit on unsent replies to the total memory that one read on each shard may use. */

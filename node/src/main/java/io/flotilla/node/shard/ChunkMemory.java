@@ -1,6 +1,8 @@
 package io.flotilla.node.shard;
 
 import io.flotilla.node.consensus.GroupId;
+import io.flotilla.node.heap.HeapPlan;
+import io.flotilla.node.heap.HeapShare;
 import java.util.Comparator;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
@@ -16,8 +18,6 @@ import java.util.concurrent.TimeUnit;
  * <p>Thread-safe.
  */
 final class ChunkMemory {
-  /** Shards take turns when their chunks exceed this fraction of the heap. */
-  private static final int HEAP_FRACTION = 32;
 
   /** A shard with fewer chunks never waits, so moderately large commands are not delayed. */
   private static final long GUARANTEED_BYTES = 4 << 20;
@@ -34,8 +34,8 @@ final class ChunkMemory {
   private final long limitBytes;
   private final Map<GroupId, Held> shards = new ConcurrentHashMap<>();
 
-  ChunkMemory(long maxHeapBytes) {
-    limitBytes = maxHeapBytes / HEAP_FRACTION;
+  ChunkMemory(HeapPlan heap) {
+    limitBytes = heap.bytes(HeapShare.COMMAND_CHUNKS);
   }
 
   /** Records the new size of a replica's chunks. */

@@ -6,6 +6,8 @@ import io.flotilla.node.consensus.GroupTerm;
 import io.flotilla.node.consensus.ProposalException;
 import io.flotilla.node.consensus.ShardLog;
 import io.flotilla.node.consensus.ShardLoop;
+import io.flotilla.node.heap.HeapPlan;
+import io.flotilla.node.heap.HeapShare;
 import io.flotilla.node.shard.hooks.ClientTrackingListener;
 import io.flotilla.node.shard.hooks.Clocks;
 import io.flotilla.node.shard.hooks.ConnectionLoop;
@@ -70,7 +72,8 @@ public final class LocalShards implements AutoCloseable {
   final Clocks clocks;
   final CheckPacer checkPacer;
   final WriteGate gate;
-  final ChunkMemory chunks = new ChunkMemory(Runtime.getRuntime().maxMemory());
+  final ChunkMemory chunks;
+  private final HeapPlan heap;
   final ProposalCounters counters = new ProposalCounters();
   volatile PubSubListener subscribers = NoListeners.INSTANCE;
   volatile ClientTrackingListener caches = NoListeners.INSTANCE;
@@ -115,13 +118,16 @@ public final class LocalShards implements AutoCloseable {
       ConnectionLoop home,
       ReadIndexTransport peers,
       ProposalSettings settings,
-      Clocks clocks) {
+      Clocks clocks,
+      HeapPlan heap) {
     this.self = self;
     this.incarnation = incarnation;
     this.home = home;
     this.peers = peers;
     this.settings = settings;
     this.clocks = clocks;
+    this.heap = heap;
+    this.chunks = new ChunkMemory(heap);
     this.checkPacer = new CheckPacer(clocks.nanoTime().getAsLong());
     this.gate = new WriteGate(home, settings, clocks.nanoTime());
     this.progress = new ReplicaProgress(clocks.nanoTime());
@@ -131,6 +137,10 @@ public final class LocalShards implements AutoCloseable {
 
   public ConnectionLoop home() {
     return home;
+  }
+
+  public HeapPlan heap() {
+    return heap;
   }
 
   // ------------------------------------------------------------------------------ groups
@@ -174,10 +184,10 @@ public final class LocalShards implements AutoCloseable {
     spillDirectory = directory;
   }
 
-  /** Creates a queue that may use one shard's share of 1/32 of the heap. */
+  /** Creates a queue that may use one shard's part of the memory for all queues. */
   SpillingChunkQueue newChunkQueue() {
     return new SpillingChunkQueue(
-        spillDirectory, Runtime.getRuntime().maxMemory() / 32 / Math.max(1, shards.size()));
+        spillDirectory, heap.bytes(HeapShare.SNAPSHOT_QUEUES) / Math.max(1, shards.size()));
   }
 
   /** Sets the event listeners for shards opened from now on. */

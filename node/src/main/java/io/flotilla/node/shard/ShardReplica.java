@@ -10,6 +10,7 @@ import io.flotilla.node.consensus.ReplicatedStateMachine.PendingSnapshot;
 import io.flotilla.node.consensus.ShardLog;
 import io.flotilla.node.consensus.ShardLog.LeaderHint;
 import io.flotilla.node.consensus.ShardLoop;
+import io.flotilla.node.heap.HeapShare;
 import io.flotilla.node.metrics.DurationHistogram;
 import io.flotilla.node.shard.hooks.ConnectionListener;
 import io.flotilla.node.shard.hooks.ConnectionLoop;
@@ -77,17 +78,8 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
    */
   private static final long AFTER_FLUSH_MILLIS = 1000;
 
-  /** The memory for locks, copies and commit records at which no further lock is granted. */
-  private static final long MAX_TRANSACTION_BYTES = Runtime.getRuntime().maxMemory() / 8;
-
   /** How often the replies kept for forwarded commands are aged. */
   private static final Duration AGING_INTERVAL = Duration.ofSeconds(1);
-
-  /**
-   * A transaction's effects exist several times over: as calls, encoded, in the log and in a commit
-   * record.
-   */
-  public static final long MAX_EFFECT_BYTES = Runtime.getRuntime().maxMemory() / 16;
 
   final ConnectionLoop home;
   final LeaderClock clock;
@@ -206,10 +198,11 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
     machine.observer(events);
     machine.keptReplies().limit(node.keptReplyBytesMax);
     machine.transactions().limitGrowth(this::evaluationBudget);
-    machine.transactions().limitMemory(MAX_TRANSACTION_BYTES);
+    machine.transactions().limitMemory(node.heap().bytes(HeapShare.TRANSACTIONS));
     machine
         .transactions()
-        .limitEffects(() -> Math.min(chunkSender.commandBytesMax(), MAX_EFFECT_BYTES));
+        .limitEffects(
+            () -> Math.min(chunkSender.commandBytesMax(), node.heap().bytes(HeapShare.EFFECTS)));
     this.agedNanos = node.clocks.nanoTime().getAsLong();
     this.reader = new ShardReader(this, loop, machine, node);
     this.queue = new ReadIndexCoordinator.Queue(log, reader, settings);

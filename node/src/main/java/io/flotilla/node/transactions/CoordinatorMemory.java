@@ -1,5 +1,7 @@
 package io.flotilla.node.transactions;
 
+import io.flotilla.node.heap.HeapPlan;
+import io.flotilla.node.heap.HeapShare;
 import io.flotilla.node.transactions.CoordinatorRuntime.Permits;
 import io.flotilla.statemachine.apply.Workspace;
 import io.flotilla.statemachine.command.CommandTable;
@@ -34,12 +36,16 @@ final class CoordinatorMemory {
   private final BlockingQueue<Workspace> idle = new ArrayBlockingQueue<>(MAX_IDLE_WORKSPACES);
 
   /** Creates the limit, under which small requests together use an eighth of the heap. */
-  CoordinatorMemory(CommandTable table, CoordinatorRuntime runtime, LongSupplier fullBytes) {
+  CoordinatorMemory(
+      CommandTable table, CoordinatorRuntime runtime, LongSupplier fullBytes, HeapPlan heap) {
     this.table = table;
     this.fullBytes = fullBytes;
     this.small =
         runtime.newPermits(
-            Math.clamp(runtime.heapBytes() / 8 / PERMIT_BYTES, MIN_PERMITS, MAX_PERMITS));
+            Math.clamp(
+                heap.bytes(HeapShare.COORDINATED_REQUESTS) / PERMIT_BYTES,
+                MIN_PERMITS,
+                MAX_PERMITS));
     this.full = runtime.newPermits(1);
   }
 

@@ -28,8 +28,6 @@ interface CoordinatorRuntime {
   /** A generator for the calling thread. */
   RandomGenerator random();
 
-  long heapBytes();
-
   /** Runs each task on a new thread. Throws {@link RejectedExecutionException} once closed. */
   Executor threads();
 

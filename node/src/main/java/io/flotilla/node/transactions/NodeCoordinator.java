@@ -100,7 +100,7 @@ public final class NodeCoordinator implements RequestCoordinator, AutoCloseable 
     this.shards = shards;
     this.limits = limits;
     this.attempts = new OpenAttempts(shards.home()::schedule, this::send);
-    this.memory = new CoordinatorMemory(table, runtime, limits.replyBytes());
+    this.memory = new CoordinatorMemory(table, runtime, limits.replyBytes(), shards.heap());
   }
 
   /**

@@ -36,11 +36,6 @@ final class SystemRuntime implements CoordinatorRuntime {
   }
 
   @Override
-  public long heapBytes() {
-    return Runtime.getRuntime().maxMemory();
-  }
-
-  @Override
   public Executor threads() {
     return threads;
   }

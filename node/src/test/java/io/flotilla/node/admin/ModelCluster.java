@@ -4,6 +4,7 @@ import io.flotilla.node.backup.LocalBackupSnapshots;
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.consensus.LogPosition;
 import io.flotilla.node.consistency.ConsistencyCheckStats;
+import io.flotilla.node.heap.HeapPlan;
 import io.flotilla.node.metadata.ClusterView.Endpoint;
 import io.flotilla.node.metadata.LeaderHints;
 import io.flotilla.node.rpc.AdminException;
@@ -299,7 +300,8 @@ final class ModelCluster implements AutoCloseable {
               service,
               List.of(),
               executor,
-              PortTls.PLAIN);
+              PortTls.PLAIN,
+              HeapPlan.ofProcess());
       server.start();
     }
 

@@ -14,7 +14,7 @@ final class RetainedLogsTest {
   private static final long NOTHING = Long.MAX_VALUE;
 
   private final FakeArchive cluster = new FakeArchive();
-  private final RetainedLogs retained = new RetainedLogs(1000, 1 << 20);
+  private final RetainedLogs retained = new RetainedLogs(1000, (1 << 20) / 20);
   private final FakeShard small = archiving(1, 300);
   private final FakeShard large = archiving(2, 700);
 

@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.flotilla.node.consensus.Failure;
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.forwarding.ForwardedRequest.Kind;
+import io.flotilla.node.heap.HeapPlan;
 import io.flotilla.node.resp.RequestMemoryLimit;
 import io.flotilla.node.shard.hooks.ConnectionListener;
 import io.flotilla.node.shard.hooks.ConnectionLoop;
@@ -209,7 +210,7 @@ final class ForwardingSimulationTest {
     History history = new History(1, message -> message);
     history.writeWithoutFaults("SET a b");
     History.Client client = history.new Client(history.origins.anyNode());
-    RequestMemoryLimit memory = RequestMemoryLimit.forHeap(0);
+    RequestMemoryLimit memory = RequestMemoryLimit.of(new HeapPlan(0));
     client.loop.execute(() -> {
       client.submit(history.new Operation(client, Kind.WRITE, "SET a " + "v".repeat(1000)));
       client.strand.closed(memory);

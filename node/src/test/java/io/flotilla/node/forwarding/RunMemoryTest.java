@@ -2,6 +2,7 @@ package io.flotilla.node.forwarding;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.flotilla.node.heap.HeapPlan;
 import io.flotilla.node.resp.RequestMemoryLimit;
 import java.time.Duration;
 import org.junit.jupiter.api.Test;
@@ -10,7 +11,7 @@ import org.junit.jupiter.api.Test;
 final class RunMemoryTest {
   private static final long MIB = 1 << 20;
 
-  private final RequestMemoryLimit requests = RequestMemoryLimit.forHeap(512 * MIB);
+  private final RequestMemoryLimit requests = RequestMemoryLimit.of(new HeapPlan(512 * MIB));
   private long freeHeapBytes = 300 * MIB;
   private final RunMemory memory =
       new RunMemory(requests, () -> freeHeapBytes, new ManualLoop(), Duration.ofSeconds(5));

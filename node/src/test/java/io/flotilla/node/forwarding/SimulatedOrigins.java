@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.consensus.ShardLog;
+import io.flotilla.node.heap.HeapPlan;
 import io.flotilla.node.metadata.LeaderHints;
 import io.flotilla.node.resp.RequestMemoryLimit;
 import io.flotilla.node.shard.SimulatedReplicas;
@@ -95,7 +96,8 @@ final class SimulatedOrigins {
               NoListeners.INSTANCE,
               () -> 0,
               deadline,
-              replicas::nanos);
+              replicas::nanos,
+              HeapPlan.ofProcess());
       forwarder.setNetworkDelays(group -> seed % 4 == 0 ? 0 : 1_000_000);
       forwarder.start(host.id(), receiver, () -> false, true);
       nodes.add(new Node(host, hints, forwarder, receiver));

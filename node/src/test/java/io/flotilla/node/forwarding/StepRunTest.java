@@ -7,6 +7,7 @@ import io.flotilla.node.consensus.Failure;
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.consensus.ShardLog.LeaderHint;
 import io.flotilla.node.forwarding.Message.End;
+import io.flotilla.node.heap.HeapPlan;
 import io.flotilla.node.metadata.LeaderHints;
 import io.flotilla.node.shard.hooks.NoListeners;
 import io.flotilla.statemachine.ids.NodeId;
@@ -51,7 +52,8 @@ final class StepRunTest {
             NoListeners.INSTANCE,
             () -> 0,
             DEADLINE,
-            () -> nanos);
+            () -> nanos,
+            HeapPlan.ofProcess());
     forwarder.linkUp(LEADER, link);
   }
 

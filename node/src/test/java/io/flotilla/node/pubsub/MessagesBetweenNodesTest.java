@@ -3,6 +3,7 @@ package io.flotilla.node.pubsub;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import io.flotilla.node.heap.HeapPlan;
 import io.flotilla.node.peer.HistoryCheck;
 import io.flotilla.node.peer.LinkStatus;
 import io.flotilla.node.peer.PeerMesh;
@@ -80,7 +81,7 @@ final class MessagesBetweenNodesTest {
   }
 
   private void connect() {
-    MessageSender sender = new MessageSender();
+    MessageSender sender = new MessageSender(HeapPlan.ofProcess());
     here.others = sender;
     sender.connect(loops.home(), links, 7);
   }

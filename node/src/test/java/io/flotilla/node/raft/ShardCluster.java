@@ -6,6 +6,7 @@ import io.flotilla.node.commands.NodeCommands;
 import io.flotilla.node.consensus.Failure;
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.consensus.ShardLog;
+import io.flotilla.node.heap.HeapPlan;
 import io.flotilla.node.shard.LocalShards;
 import io.flotilla.node.shard.ProposalSettings;
 import io.flotilla.node.shard.Request;
@@ -94,7 +95,8 @@ final class ShardCluster implements AutoCloseable {
                   home,
                   new Frames(self),
                   ProposalSettings.defaults(),
-                  Clocks.SYSTEM);
+                  Clocks.SYSTEM,
+                  HeapPlan.ofProcess());
           created.start();
           return created;
         });

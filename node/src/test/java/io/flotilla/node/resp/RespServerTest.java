@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
 import io.flotilla.node.config.NodeConfig;
+import io.flotilla.node.heap.HeapPlan;
 import io.flotilla.node.tls.Authority;
 import io.flotilla.node.tls.NodeTls;
 import io.flotilla.node.tls.PortTls;
@@ -144,7 +145,7 @@ class RespServerTest {
 
   @Test
   void pipelinedRepliesAreInOrder() throws IOException {
-    try (Socket client = connect(RequestMemoryLimit.forHeap(1L << 30))) {
+    try (Socket client = connect(RequestMemoryLimit.of(new HeapPlan(1L << 30)))) {
       send(client, "*2\r\n$4\r\nECHO\r\n$1\r\na\r\nECHO b\r\nECHO \"c d\"\r\n");
       expect(client, "$1\r\na\r\n$1\r\nb\r\n$3\r\nc d\r\n");
     }
@@ -153,7 +154,7 @@ class RespServerTest {
   @Test
   void largeValuesGoBothWays() throws IOException {
     String value = "0123456789abcdef".repeat(200_000);
-    try (Socket client = connect(RequestMemoryLimit.forHeap(1L << 30))) {
+    try (Socket client = connect(RequestMemoryLimit.of(new HeapPlan(1L << 30)))) {
       Thread writer =
           Thread.ofVirtual()
               .start(() -> {
@@ -172,7 +173,7 @@ class RespServerTest {
 
   @Test
   void protocolErrorFollowsEarlierRepliesAndClosesConnection() throws IOException {
-    try (Socket client = connect(RequestMemoryLimit.forHeap(1L << 30))) {
+    try (Socket client = connect(RequestMemoryLimit.of(new HeapPlan(1L << 30)))) {
       send(client, "ECHO a\r\n*1\r\n:9\r\nECHO never\r\n");
       expect(client, "$1\r\na\r\n-ERR Protocol error: expected '$', got ':'\r\n");
       assertThat(client.getInputStream().read()).isEqualTo(-1);
@@ -183,7 +184,7 @@ class RespServerTest {
 
   @Test
   void lastReplyArrivesWhileClientKeepsSending() throws IOException {
-    try (Socket client = connect(RequestMemoryLimit.forHeap(1L << 30))) {
+    try (Socket client = connect(RequestMemoryLimit.of(new HeapPlan(1L << 30)))) {
       send(client, "QUIT bye\r\n" + "ECHO x\r\n".repeat(20_000));
       expect(client, "$3\r\nbye\r\n");
       assertThat(client.getInputStream().read()).isEqualTo(-1);
@@ -193,7 +194,7 @@ class RespServerTest {
 
   @Test
   void stalledConnectionIsNotDecodedUntilResumed() throws IOException {
-    try (Socket client = connect(RequestMemoryLimit.forHeap(1L << 30))) {
+    try (Socket client = connect(RequestMemoryLimit.of(new HeapPlan(1L << 30)))) {
       send(client, "STALL a\r\nECHO b\r\n");
       expect(client, "$1\r\na\r\n");
       send(client, "ECHO c\r\n");
@@ -256,7 +257,7 @@ class RespServerTest {
   @Test
   void clientThatStopsReadingGetsBackpressure() throws Exception {
     String value = "v".repeat(1 << 20);
-    try (Socket client = connect(RequestMemoryLimit.forHeap(4L << 30))) {
+    try (Socket client = connect(RequestMemoryLimit.of(new HeapPlan(4L << 30)))) {
       Thread writer =
           Thread.ofVirtual()
               .start(() -> {
@@ -291,7 +292,7 @@ class RespServerTest {
   @ParameterizedTest
   @ValueSource(strings = {"BLOCK", "STALL"})
   void pipelineBehindAWaitingCommandCanBeWritten(String command) throws IOException {
-    try (Socket client = connect(RequestMemoryLimit.forHeap(0))) {
+    try (Socket client = connect(RequestMemoryLimit.of(new HeapPlan(0)))) {
       tickUntil(writePipeline(client, command + " a\r\n")::isDone);
       only().connection.loop().execute(only().connection::resume);
 
@@ -309,7 +310,7 @@ class RespServerTest {
       replies.addBuffered(replies.limitBytes());
       sockets.setQueryBufferBytes(1 << 20);
     }
-    RequestMemoryLimit memory = RequestMemoryLimit.forHeap(0);
+    RequestMemoryLimit memory = RequestMemoryLimit.of(new HeapPlan(0));
     try (Socket client = connect(memory)) {
       var unused = writePipeline(client, first + " a\r\n");
       tickUntil(() -> {
@@ -324,7 +325,7 @@ class RespServerTest {
   @Test
   void writerThatWaitsOnlyForTheNodeIsNotDisconnected() throws IOException {
     replies.limit(1 << 20, Long.MAX_VALUE);
-    RequestMemoryLimit memory = RequestMemoryLimit.forHeap(0);
+    RequestMemoryLimit memory = RequestMemoryLimit.of(new HeapPlan(0));
     try (Socket client = connect(memory)) {
       var unused = writePipeline(client, "STALL a\r\n");
       tickUntil(() -> memory.readAheadHeldBytes() >= 1 << 18);
@@ -408,7 +409,7 @@ class RespServerTest {
                 authority.file("ca.crt"));
     tls = new NodeTls(NodeConfig.parse("n1.yaml", yaml)).clients();
     SSLSocketFactory sockets = authority.client("node", authority).getSocketFactory();
-    try (Socket plain = connect(RequestMemoryLimit.forHeap(1L << 30));
+    try (Socket plain = connect(RequestMemoryLimit.of(new HeapPlan(1L << 30)));
         Socket client = sockets.createSocket(plain, "localhost", port(), true)) {
       send(client, "BLOCK a\r\n");
       expect(client, "$1\r\na\r\n");
@@ -421,7 +422,7 @@ class RespServerTest {
   /** Keepalive is how the node notices a blocked client whose host has died. */
   @Test
   void keepaliveStartsAfterTheConfiguredIdleTime() throws IOException {
-    try (Socket client = connect(RequestMemoryLimit.forHeap(1L << 30))) {
+    try (Socket client = connect(RequestMemoryLimit.of(new HeapPlan(1L << 30)))) {
       send(client, "ECHO a\r\n");
       expect(client, "$1\r\na\r\n");
       ChannelOption<Integer> idleSeconds =
@@ -436,7 +437,7 @@ class RespServerTest {
   @Test
   void keepaliveCanBeDisabledForNewConnections() throws IOException {
     sockets.setKeepAliveSeconds(0);
-    try (Socket client = connect(RequestMemoryLimit.forHeap(1L << 30))) {
+    try (Socket client = connect(RequestMemoryLimit.of(new HeapPlan(1L << 30)))) {
       send(client, "ECHO a\r\n");
       expect(client, "$1\r\na\r\n");
       NettyConnection connection = (NettyConnection) only().connection;
@@ -446,12 +447,14 @@ class RespServerTest {
 
   @Test
   void portInUseIsReported() throws IOException {
-    try (Socket client = connect(RequestMemoryLimit.forHeap(1L << 30))) {
+    try (Socket client = connect(RequestMemoryLimit.of(new HeapPlan(1L << 30)))) {
       assertThat(client.isConnected()).isTrue();
       InetSocketAddress taken = new InetSocketAddress(InetAddress.getLoopbackAddress(), port());
       assertThatThrownBy(() ->
               RespServer.start(
-                  options(taken, RequestMemoryLimit.forHeap(1 << 20)), transport, Echo::new))
+                  options(taken, RequestMemoryLimit.of(new HeapPlan(1 << 20))),
+                  transport,
+                  Echo::new))
           .isInstanceOf(IOException.class)
           .hasMessageContaining("cannot listen for clients on")
           .hasMessageContaining(String.valueOf(port()));

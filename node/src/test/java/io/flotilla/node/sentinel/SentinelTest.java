@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatIOException;
 import static org.awaitility.Awaitility.await;
 
 import io.flotilla.node.commands.SentinelSupport;
+import io.flotilla.node.heap.HeapPlan;
 import io.flotilla.node.resp.ReplyMemoryLimit;
 import io.flotilla.node.resp.RequestMemoryLimit;
 import io.flotilla.node.resp.RespServer;
@@ -50,7 +51,7 @@ final class SentinelTest {
                 new InetSocketAddress(InetAddress.getLoopbackAddress(), 0),
                 1,
                 Sentinel.REQUEST_LIMITS,
-                RequestMemoryLimit.forHeap(0),
+                RequestMemoryLimit.of(new HeapPlan(0)),
                 new ReplyMemoryLimit(64 << 20),
                 password == null,
                 new SocketSettings(),

@@ -24,6 +24,7 @@ import io.flotilla.node.commands.SlotMoveCommands;
 import io.flotilla.node.commands.UnsupportedCommands;
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.consensus.ShardLog.LeaderHint;
+import io.flotilla.node.heap.HeapPlan;
 import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.node.metadata.ClusterView.Endpoint;
 import io.flotilla.node.metadata.ClusterView.Node;
@@ -126,7 +127,7 @@ public final class TestNode implements AutoCloseable, NodeInfo {
   private final TrackingTable tracked = new TrackingTable(1 << 20);
 
   /** Sends what the node relays for plain clients, while {@link #hasPlainPorts} is set. */
-  public final MessageSender relayed = new MessageSender();
+  public final MessageSender relayed = new MessageSender(HeapPlan.ofProcess());
 
   public volatile boolean hasPlainPorts;
   private final PlainRelay relay = new PlainRelay(relayed, () -> hasPlainPorts);
@@ -295,7 +296,8 @@ public final class TestNode implements AutoCloseable, NodeInfo {
             requestMemory,
             initial,
             this::nanoTime,
-            wallMillis::get);
+            wallMillis::get,
+            HeapPlan.ofProcess());
     parameters.subscribe("latency-monitor-threshold", context.latency()::thresholdMillis);
     shards.forEach(shard -> shard.setScriptCallListener(context.scriptCalls()));
     options =

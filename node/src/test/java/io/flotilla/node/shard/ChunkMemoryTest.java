@@ -3,6 +3,7 @@ package io.flotilla.node.shard;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.flotilla.node.consensus.GroupId;
+import io.flotilla.node.heap.HeapPlan;
 import java.util.List;
 import java.util.UUID;
 import java.util.stream.IntStream;
@@ -12,7 +13,7 @@ import org.junit.jupiter.api.Test;
 final class ChunkMemoryTest {
   private static final long MIB = 1 << 20;
 
-  private final ChunkMemory memory = new ChunkMemory(512 * MIB);
+  private final ChunkMemory memory = new ChunkMemory(new HeapPlan(512 * MIB));
   private final List<GroupId> shards =
       IntStream.range(0, 5).mapToObj(i -> new GroupId(new UUID(0, i))).toList();
 

@@ -6,6 +6,7 @@ import io.flotilla.node.consensus.Failure;
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.consensus.LogPosition;
 import io.flotilla.node.consensus.Proposal;
+import io.flotilla.node.heap.HeapPlan;
 import io.flotilla.node.shard.hooks.Clocks;
 import io.flotilla.node.shard.hooks.ConnectionListener;
 import io.flotilla.node.shard.readindex.ReadIndexRequest;
@@ -58,7 +59,7 @@ final class ScriptedNode {
           }
         };
     Clocks clocks = new Clocks(() -> nanos, () -> 1_700_000_000_000L + nanos / 1_000_000);
-    shards = new LocalShards(SELF, 1, home, peers, settings, clocks);
+    shards = new LocalShards(SELF, 1, home, peers, settings, clocks, HeapPlan.ofProcess());
   }
 
   /** Advances the clock, then runs the home loop's timers and tasks. */

@@ -14,6 +14,7 @@ import io.flotilla.node.consensus.ReplicatedStateMachine.PendingSnapshot;
 import io.flotilla.node.consensus.ShardLog.LeaderHint;
 import io.flotilla.node.consensus.ShardLog.Voters;
 import io.flotilla.node.consensus.SnapshotSupersededException;
+import io.flotilla.node.heap.HeapPlan;
 import io.flotilla.node.shard.hooks.Clocks;
 import io.flotilla.node.shard.hooks.ConnectionListener;
 import io.flotilla.node.shard.hooks.EntryBudgets;
@@ -106,7 +107,8 @@ final class ShardReplicaTest {
           public void flush() {}
         },
         settings,
-        new Clocks(this::readClock, () -> wallMillis));
+        new Clocks(this::readClock, () -> wallMillis),
+        HeapPlan.ofProcess());
   }
 
   private long readClock() {

@@ -8,6 +8,7 @@ import io.flotilla.node.consensus.LogPosition;
 import io.flotilla.node.consensus.Proposal;
 import io.flotilla.node.consensus.ReplicatedStateMachine;
 import io.flotilla.node.consensus.ShardLog;
+import io.flotilla.node.heap.HeapPlan;
 import io.flotilla.node.metadata.ClusterViews;
 import io.flotilla.node.metadata.LeaderHints;
 import io.flotilla.node.metadata.MetadataGroup;
@@ -133,7 +134,7 @@ final class SimulatedShard {
     this.model = new RaftModel(RaftModel.GROUP, size, 3, random, null);
     this.metadata = new RaftModel(METADATA, size, 3, random, model);
     // Another bound would change the runs of the recorded seeds.
-int level = Math.max(minLevel, 1 + random.nextInt(FeatureLevel.CROSS_SHARD_TRANSACTIONS));
+    int level = Math.max(minLevel, 1 + random.nextInt(FeatureLevel.CROSS_SHARD_TRANSACTIONS));
     this.plan = plan(model, automaticWindow ? FeatureLevel.NEWEST : level);
     if (minLevel == FeatureLevel.FIRST
         && plan.getCluster().getFeatureLevel() >= FeatureLevel.CROSS_SHARD_TRANSACTIONS
@@ -415,7 +416,8 @@ int level = Math.max(minLevel, 1 + random.nextInt(FeatureLevel.CROSS_SHARD_TRANS
               settings,
               new Clocks(
                   () -> world.nanos,
-                  () -> 1_700_000_000_000L + skewMillis + world.nanos / 1_000_000));
+                  () -> 1_700_000_000_000L + skewMillis + world.nanos / 1_000_000),
+              HeapPlan.ofProcess());
       shards.setBudgets(world.budgets);
       shards.setNetworkDelays(peer -> world.distant ? 3_000_000 : 1_000_000);
       member.driven = this;

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.flotilla.node.forwarding.Call;
 import io.flotilla.node.forwarding.Forwarder;
 import io.flotilla.node.forwarding.RequestCoordinator;
+import io.flotilla.node.heap.HeapPlan;
 import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.node.metadata.LeaderHints;
 import io.flotilla.node.shard.LocalShards;
@@ -58,7 +59,13 @@ final class NodeCoordinatorTest {
     Idle idle = new Idle();
     LocalShards shards =
         new LocalShards(
-            new NodeId("a".repeat(40)), 1, idle, idle, ProposalSettings.defaults(), Clocks.SYSTEM);
+            new NodeId("a".repeat(40)),
+            1,
+            idle,
+            idle,
+            ProposalSettings.defaults(),
+            Clocks.SYSTEM,
+            HeapPlan.ofProcess());
     shards.setScriptCallListener(idle);
     return new NodeCoordinator(
         new CommandTable(CommandGroups.ALL),
@@ -70,7 +77,8 @@ final class NodeCoordinatorTest {
             NoListeners.INSTANCE,
             () -> 0,
             DEADLINE,
-            System::nanoTime),
+            System::nanoTime,
+            HeapPlan.ofProcess()),
         () -> ClusterView.EMPTY,
         shards,
         new NodeCoordinator.Limits(DEADLINE, 1 << 20, () -> 1 << 20));

@@ -1,6 +1,8 @@
 package io.flotilla.node.archive.recovery;
 
 import io.flotilla.node.archive.format.ArchiveObjects;
+import io.flotilla.node.heap.HeapPlan;
+import io.flotilla.node.heap.HeapShare;
 import io.flotilla.proto.recovery.RecoveryFailure.Kind;
 import java.util.ArrayDeque;
 import java.util.Iterator;
@@ -17,9 +19,9 @@ final class Prefetcher<K, V> implements AutoCloseable {
   /** An object exists about three times while it is loaded: stored, inflated and parsed. */
   private static final long BYTES_PER_LOAD = 3L * ArchiveObjects.SPLIT_BYTES;
 
-  /** Enough concurrent requests to hide an object store's latency, in a tenth of the heap. */
+  /** Enough concurrent requests to hide an object store's latency. */
   private static final int DEPTH =
-      Math.clamp(Runtime.getRuntime().maxMemory() / 10 / BYTES_PER_LOAD, 1, 16);
+      Math.clamp(HeapPlan.ofProcess().bytes(HeapShare.RECOVERY_PREFETCH) / BYTES_PER_LOAD, 1, 16);
 
   /** Large objects need no more than two requests at a time. */
   private static final long MAX_STORED_BYTES = 4 << 20;
