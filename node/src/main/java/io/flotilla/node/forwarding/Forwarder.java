@@ -49,6 +49,7 @@ public final class Forwarder implements AutoCloseable {
   private record Position(GroupId group, long index) {}
 
   final ConnectionLoop home;
+  final CrossShardScripts crossShardScripts = new CrossShardScripts();
   final SharedScripts scripts = new SharedScripts(this);
   final long incarnation;
   final InvalidationBarrier barrier;

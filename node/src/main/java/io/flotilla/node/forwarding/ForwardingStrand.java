@@ -59,6 +59,10 @@ public final class ForwardingStrand extends RunOwner {
     Call call;
     boolean withdrawn;
     boolean attempted;
+
+    /** Whether its shard has undone it, because a script needs other shards. */
+    boolean redirected;
+
     @Nullable ScriptFollowUp followUp;
 
     /** Set once a blocking command has waited without effect. */
@@ -246,7 +250,7 @@ public final class ForwardingStrand extends RunOwner {
         && (last.logged || !ScriptFollowUp.isEvalRo(next.call))
         && !Run.isLarge(next.call.bytes())
         && last.group.equals(next.request.route())
-        && !next.request.needsCoordinator()
+        && !needsCoordinator(next)
         && next.replyWithoutRunning() == null
         && next.request.replyCapacity() == ReplyCapacity.ANY) {
       send(next, last.group, last);
@@ -282,7 +286,7 @@ public final class ForwardingStrand extends RunOwner {
               || (kind == Kind.WRITE && unlogged)
               || (!logged && predecessor != null && ScriptFollowUp.isEvalRo(next.call))
               || !group.equals(next.request.route())
-              || next.request.needsCoordinator()
+              || needsCoordinator(next)
               || next.replyWithoutRunning() != null)) {
         break;
       }
@@ -332,6 +336,12 @@ public final class ForwardingStrand extends RunOwner {
 
   // ------------------------------------------------------------------------------ coordination
 
+  private boolean needsCoordinator(Pending pending) {
+    return pending.redirected
+        || pending.request.needsCoordinator()
+        || forwarder.crossShardScripts.contains(pending.call);
+  }
+
   /** Returns whether the first requests have gone to the coordinator, or wait for capacity. */
   private boolean startsCoordinator(Pending first) {
     if (queue.size() > 1
@@ -340,7 +350,7 @@ public final class ForwardingStrand extends RunOwner {
             queue.stream().map(each -> each.request).iterator(), this::onCoordinated)) {
       return true;
     }
-    if (!first.request.needsCoordinator()) {
+    if (!needsCoordinator(first)) {
       return false;
     }
     if (coordination.lacksCapacity(first.request)) {
@@ -361,6 +371,7 @@ public final class ForwardingStrand extends RunOwner {
       replied.indexes().forEach((group, index) -> lastIndexes.merge(group, index, Math::max));
       long nanos = replied.executionNanos() / count;
       for (Reply reply : replied.replies()) {
+        forwarder.crossShardScripts.completed(queue.element().call, replied.spansShards());
         queue.remove().request.onReply(reply, nanos, replied.denials(), replied.scriptCalls());
       }
     } else if (result instanceof RequestCoordinator.Failed failed) {
@@ -389,6 +400,10 @@ public final class ForwardingStrand extends RunOwner {
       lastIndexes.merge(run.group, run.index, Math::max);
     }
     for (Outcome outcome : run.outcomes) {
+      if (outcome.reply() == Reply.NoReply.NEEDS_COORDINATOR) {
+        redirect();
+        return;
+      }
       if (startsFollowUp(run, outcome)) {
         listener.onRequestsCompleted();
         return;
@@ -414,6 +429,17 @@ public final class ForwardingStrand extends RunOwner {
       }
     }
     continueAfter(delayNanos);
+  }
+
+  /** Passes the first request to the coordinator. The rest of its run is sent again. */
+  private void redirect() {
+    Pending first = queue.element();
+    first.redirected = true;
+    first.call = first.request.call(); // without the changes of a follow-up
+    forwarder.crossShardScripts.add(first.call);
+    window.endChain();
+    progressNanos = forwarder.nanoTime();
+    continueAfter(0);
   }
 
   /** Returns whether the first request needs a follow-up. The rest of its run is sent again. */

@@ -79,7 +79,7 @@ final class ReceivedRun implements ConnectionListener {
   private volatile long readBytes;
 
   /** Set on the shard loop by a read whose origin will resend the reads after it. */
-  private volatile boolean lacksScript;
+  private volatile boolean resendsRest;
 
   /** Set on the shard loop if it has published messages, whose delivery its result awaits. */
   private volatile @Nullable PubSubListener publishedTo;
@@ -295,6 +295,10 @@ final class ReceivedRun implements ConnectionListener {
             outcomes.add(Outcome.of(reason));
             yield result(outcomes, End.SKIPPED, "a script is not cached");
           }
+          case NEEDS_COORDINATOR -> {
+            outcomes.add(Outcome.of(reason));
+            yield result(outcomes, End.SKIPPED, "a script needs other shards");
+          }
           case UNKNOWN_SENDER ->
               result(outcomes, End.UNKNOWN_SENDER, "this node is not registered");
           case OUT_OF_ORDER, LOST ->
@@ -302,7 +306,7 @@ final class ReceivedRun implements ConnectionListener {
         };
       }
       outcomes.add(part.outcome(reply));
-      if (lacksScript && ScriptFollowUp.readLacksScript(part.call, reply)) {
+      if (resendsRest && ScriptFollowUp.readLacksScript(part.call, reply)) {
         return result(outcomes, End.SKIPPED, "a script is not cached");
       }
       bytes += part.replyBytes;
@@ -450,7 +454,7 @@ final class ReceivedRun implements ConnectionListener {
      */
     @Override
     protected ReplyCapacity replyCapacity() {
-      if (!origin.link.isOpen() || readBytes > MAX_READ_REPLY_BYTES || lacksScript) {
+      if (!origin.link.isOpen() || readBytes > MAX_READ_REPLY_BYTES || resendsRest) {
         return ReplyCapacity.CLOSED;
       }
       if (stepClass != StepClass.NONE) {
@@ -477,8 +481,10 @@ final class ReceivedRun implements ConnectionListener {
     protected void onReplyBuilt(Reply value, long bytes) {
       replyBytes = bytes;
       readBytes += bytes;
-      if (!needsLog() && ScriptFollowUp.readLacksScript(call, value)) {
-        lacksScript = true;
+      if (!needsLog()
+          && (value == Reply.NoReply.NEEDS_COORDINATOR
+              || ScriptFollowUp.readLacksScript(call, value))) {
+        resendsRest = true;
       }
     }
 

@@ -28,13 +28,15 @@ public interface RequestCoordinator {
    *
    * @param replies one for each call
    * @param indexes for each shard that has logged a step, the index of the last one
+   * @param spansShards whether no single shard could have run it
    */
   record Replied(
       List<Reply> replies,
       long executionNanos,
       List<Denial> denials,
       ScriptCallReport scriptCalls,
-      Map<GroupId, Long> indexes)
+      Map<GroupId, Long> indexes,
+      boolean spansShards)
       implements Result {}
 
   /** None of its calls has a reply. */

@@ -49,7 +49,9 @@ final class RunChain {
   /** Whether all commands of a run that has ended have their final replies. */
   static boolean allowsSuccessor(Run run) {
     for (int i = 0; i < run.outcomes.size(); i++) {
-      if (ScriptFollowUp.isNeeded(run, run.calls.get(i), run.outcomes.get(i).reply())) {
+      Reply reply = run.outcomes.get(i).reply();
+      if (reply == Reply.NoReply.NEEDS_COORDINATOR
+          || ScriptFollowUp.isNeeded(run, run.calls.get(i), reply)) {
         return false;
       }
     }

@@ -457,6 +457,12 @@ final class ShardEventPublisher implements StateMachineObserver {
   }
 
   @Override
+  public void undone() {
+    callError = null;
+    reset();
+  }
+
+  @Override
   public void itemEnded(int position, Reply reply) {
     reportCaughtError(reply);
     running = null;

@@ -12,7 +12,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Bounds the memory of a node's coordinated requests. Many may run with a small limit, and one at a
- * time with the node's whole budget for a reply. Requests wait for either in arrival order.
+ * time with the node's whole budget for a reply. Requests wait for either in arrival order. One
+ * that waits for a lock holds neither, but only what it needs meanwhile, from a separate account.
  *
  * <p>Thread-safe.
  */
@@ -29,10 +30,15 @@ final class CoordinatorMemory {
 
   private static final int MAX_IDLE_WORKSPACES = 8;
 
+  /** Up to this size, the key lists of a waiting request count as part of its connection. */
+  private static final long UNCOUNTED_BYTES = 4 << 10;
+
   private final CommandTable table;
   private final LongSupplier fullBytes;
   private final Permits small;
   private final Permits full;
+  private final long maxWaitingBytes;
+  private long waitingBytes;
   private final BlockingQueue<Workspace> idle = new ArrayBlockingQueue<>(MAX_IDLE_WORKSPACES);
 
   /** Creates the limit, under which small requests together use an eighth of the heap. */
@@ -47,6 +53,18 @@ final class CoordinatorMemory {
                 MIN_PERMITS,
                 MAX_PERMITS));
     this.full = runtime.newPermits(1);
+    this.maxWaitingBytes = heap.bytes(HeapShare.WAITING_KEYS);
+  }
+
+  /** A request gets at most half of what is left, so that large ones leave room for small ones. */
+  private synchronized boolean reserveForWaiting(long bytes) {
+    boolean fits = 2 * bytes <= maxWaitingBytes - waitingBytes;
+    waitingBytes += fits ? bytes : 0;
+    return fits;
+  }
+
+  private synchronized void releaseForWaiting(long bytes) {
+    waitingBytes -= bytes;
   }
 
   Workspace takeWorkspace() {
@@ -62,10 +80,11 @@ final class CoordinatorMemory {
   final class Lease {
     private @Nullable Permits held;
     private long bytes = SMALL_BYTES;
+    private long keptBytes;
 
     /** Replaces its memory with that of a small request; returns false after the timeout. */
     boolean acquireSmall(long timeoutNanos) throws InterruptedException {
-      return acquire(small, timeoutNanos);
+      return small.equals(held) || acquire(small, timeoutNanos);
     }
 
     /** Replaces its memory with the node's whole budget; returns false after the timeout. */
@@ -77,9 +96,21 @@ final class CoordinatorMemory {
     }
 
     private boolean acquire(Permits permits, long timeoutNanos) throws InterruptedException {
-      release();
+      releasePermit();
       held = permits.tryAcquire(timeoutNanos) ? permits : null;
+      releaseKept();
       return held != null;
+    }
+
+    /** Replaces its memory with this much for a wait; returns false if there is too little. */
+    boolean keepForWaiting(long neededBytes) {
+      long counted = neededBytes <= UNCOUNTED_BYTES ? 0 : neededBytes;
+      if (!reserveForWaiting(counted)) {
+        return false;
+      }
+      release();
+      keptBytes = counted;
+      return true;
     }
 
     boolean isFull() {
@@ -91,6 +122,18 @@ final class CoordinatorMemory {
     }
 
     void release() {
+      releasePermit();
+      releaseKept();
+    }
+
+    private void releaseKept() {
+      if (keptBytes > 0) {
+        releaseForWaiting(keptBytes);
+        keptBytes = 0;
+      }
+    }
+
+    private void releasePermit() {
       if (held != null) {
         held.release();
         held = null;

@@ -22,7 +22,10 @@ import java.util.Map;
 import java.util.SortedMap;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CancellationException;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -169,6 +172,7 @@ final class ForwardedShards implements Shards, AutoCloseable {
   /** The pauses are random, so that requests that have conflicted do not meet again. */
   @Override
   public boolean pause() {
+    memory.release();
     if (blockingWait != null) {
       blockingWait.retries();
     }
@@ -210,8 +214,23 @@ final class ForwardedShards implements Shards, AutoCloseable {
   }
 
   @Override
-  public boolean growMemory() {
-    return block(() -> memory.acquireFull(remainingNanos()));
+  public boolean takeMemory(boolean full) {
+    return full ? block(() -> memory.acquireFull(remainingNanos())) : admit(Long.MAX_VALUE);
+  }
+
+  @Override
+  public boolean keepForWaiting(long bytes) {
+    return memory.keepForWaiting(bytes);
+  }
+
+  /** Not interruptible, because the other thread uses the request's state until it ends. */
+  @Override
+  public <T> T compute(Supplier<T> task) {
+    try {
+      return CompletableFuture.supplyAsync(task, node.runtime.scriptThreads()).join();
+    } catch (CompletionException e) {
+      throw e.getCause() instanceof RuntimeException cause ? cause : e;
+    }
   }
 
   @Override

@@ -8,7 +8,6 @@ import io.flotilla.node.forwarding.StepRun;
 import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.node.shard.LocalShards;
 import io.flotilla.node.shard.ScriptLogger;
-import io.flotilla.statemachine.apply.ReplyRecorder;
 import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.command.CommandFlag;
 import io.flotilla.statemachine.command.CommandTable;
@@ -22,7 +21,6 @@ import io.flotilla.statemachine.transactions.TransactionStep;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CancellationException;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
@@ -174,7 +172,8 @@ public final class NodeCoordinator implements RequestCoordinator, AutoCloseable 
                 replied.steps() * STEP_NANOS,
                 observer.denials(),
                 observer.report(),
-                cluster.indexes()));
+                cluster.indexes(),
+                replied.spansShards()));
       }
     }
   }
@@ -195,18 +194,13 @@ public final class NodeCoordinator implements RequestCoordinator, AutoCloseable 
             .toList();
     CoordinatedRequest request =
         new CoordinatedRequest(job.kind(), items, job.watchedShards(), observer);
-    if (!runsScript(items.getFirst().item())) {
-      Coordinator.Outcome outcome = Coordinator.run(table, cluster, request);
-      return cluster.isAbandoned()
-              && outcome instanceof Coordinator.Outcome.Failed failed
-              && failed.failure() != Shards.Failure.UNKNOWN
-          ? new Coordinator.Outcome.Replied(List.of(Reply.NIL_ARRAY), 0)
-          : outcome;
-    }
-    // Not interruptible, because the other thread uses the request's state until it ends.
-    return CompletableFuture.supplyAsync(
-            () -> Coordinator.run(table, cluster, request), runtime.scriptThreads())
-        .join();
+
+    Coordinator.Outcome outcome = Coordinator.run(table, cluster, request);
+    return cluster.isAbandoned()
+            && outcome instanceof Coordinator.Outcome.Failed failed
+            && failed.failure() != Shards.Failure.UNKNOWN
+        ? new Coordinator.Outcome.Replied(List.of(Reply.NIL_ARRAY), 0, true)
+        : outcome;
   }
 
   /** The reads that the coordinator makes for a write must not be tracked for its client. */
@@ -216,15 +210,6 @@ public final class NodeCoordinator implements RequestCoordinator, AutoCloseable 
             ? table.find(single.argv())
             : null;
     return command != null && command.has(CommandFlag.WRITE);
-  }
-
-  private boolean runsScript(BatchItem item) {
-    return ReplyRecorder.commandsOf(item).stream().anyMatch(this::isScript);
-  }
-
-  private boolean isScript(byte[][] argv) {
-    Command command = table.find(argv);
-    return command != null && command.runsScript();
   }
 
   private static Failure failureOf(Coordinator.Outcome.Failed failed) {

@@ -25,6 +25,11 @@ public record ViewPlacement(ClusterView view) implements Placement {
   }
 
   @Override
+  public int featureLevel() {
+    return view.featureLevel();
+  }
+
+  @Override
   public int assignedSlots() {
     return view.slotsAssigned();
   }

@@ -63,6 +63,7 @@ final class CommandExecutor {
   private final DeterministicRandom random = new DeterministicRandom(0);
   private final ScriptService scripts;
   private final LockChecks locks;
+  private final ScriptRedirection redirection;
   private final ReplicaLocalValues localValues = new ReplicaLocalValues(this);
   private Runnable settingsListener = () -> {};
   private ShardState state;
@@ -111,6 +112,7 @@ final class CommandExecutor {
     this.databases = state.databases();
     this.requiredSlots = new RequiredSlots(state);
     this.locks = new LockChecks(table, state);
+    this.redirection = new ScriptRedirection(this, state);
     this.fence = MigrationFence.in(state.settings.values());
     this.scripts = new ScriptService(this, state);
     this.context = contextOf(state);
@@ -129,6 +131,7 @@ final class CommandExecutor {
     scope = Scope.CLUSTER; // as in the new contexts
     scripts.rebind(state);
     locks.rebind(state);
+    redirection.rebind(state);
     context = contextOf(state);
     readContext = readContextOf(state);
   }
@@ -153,6 +156,10 @@ final class CommandExecutor {
 
   LockChecks locks() {
     return locks;
+  }
+
+  ScriptRedirection redirection() {
+    return redirection;
   }
 
   /** Sets the listener for write calls. */
@@ -334,6 +341,10 @@ final class CommandExecutor {
     return time;
   }
 
+  boolean hasReadTime() {
+    return time != null;
+  }
+
   /** Whether the proposer of the current item was over its memory limit. */
   boolean isOverLimit() {
     return overLimit;
@@ -386,8 +397,16 @@ final class CommandExecutor {
     if (storedArgumentBytes(transaction) > Math.max(0, context.meter().limits().freeBytes())) {
       return RedisErrors.execAbort(Meter.OUT_OF_MEMORY);
     }
-    List<Reply> replies = new ArrayList<>(commands.size());
     TransactionCalls nodeCommands = nodeCommands();
+    try {
+      return callAll(commands, nodeCommands);
+    } finally {
+      nodeCommands.end();
+    }
+  }
+
+  private Reply callAll(List<byte[][]> commands, TransactionCalls nodeCommands) {
+    List<Reply> replies = new ArrayList<>(commands.size());
     for (byte[][] argv : commands) {
       Command command = find(argv);
       Reply reply = isSelect(argv) ? select(argv) : nodeCommands.call(command, argv);
@@ -399,7 +418,6 @@ final class CommandExecutor {
       }
       replies.add(buildsReply ? reply : Reply.NIL);
     }
-    nodeCommands.end();
     return Reply.array(replies);
   }
 
@@ -706,6 +724,7 @@ final class CommandExecutor {
   /** Returns null if this shard serves all that the command needs, and otherwise its reply. */
   private @Nullable Reply ownershipRejection(Command command, byte[][] argv) {
     if (withinScript && locks.mustWait(scope, command, argv)) {
+      redirection.redirect();
       // A script cannot pause, so it sees a locked key like one in a cutover. The slot is not used.
       return new Reply.Elsewhere(Databases.anchorSlot(scope.database()));
     }
@@ -717,7 +736,11 @@ final class CommandExecutor {
     }
     requiredSlots.clear();
     requiredSlots.addCommand(scope, command, argv, withinScript);
-    return requiredSlots.rejection(scope, !fromMigration && !withinScript);
+    Reply rejection = requiredSlots.rejection(scope, !fromMigration && !withinScript);
+    if (rejection != null && withinScript) {
+      redirection.redirect();
+    }
+    return rejection;
   }
 
   // ---------------------------------------------------------------- local reads
@@ -758,7 +781,10 @@ final class CommandExecutor {
     }
     Meter meter = readContext.meter();
     meter.beginItem(readLimits, true);
-    Reply reply = executeMeteredRead(command, read, readContext, argv);
+    Reply reply =
+        command.runsScript() && redirection.isPossible()
+            ? redirection.run(() -> executeMeteredRead(command, read, readContext, argv))
+            : executeMeteredRead(command, read, readContext, argv);
     lastRead.replyBytes = meter.usedReplyBytes();
     lastRead.copiedBytes = meter.copiedReplyBytes();
     lastRead.steps = meter.usedSteps();

@@ -69,7 +69,7 @@ public final class CommitReplay {
     CommitReplay replay = new CommitReplay(table.get(), committed);
     replay.state.restore(relevant.build().toByteArray());
     for (OpenTransactions.Holder holder : replay.state.transactions.holders()) {
-      if (holder.wholeShard) {
+      if (holder.databases != 0) {
         replay.effectsOf(holder).forEach(replay::addFlush);
       }
     }
@@ -102,7 +102,8 @@ public final class CommitReplay {
 
   /** Whether this key must be passed to {@link #add}, even if it has expired. */
   public boolean holds(int database, byte[] key) {
-    return flushed.isEmpty() && state.transactions.holderOf(new DatabaseKey(database, key)) != null;
+    return !flushed.get(database)
+        && state.transactions.holderOf(new DatabaseKey(database, key)) != null;
   }
 
   /** Takes a key of the snapshot. */

@@ -25,6 +25,7 @@ import org.jspecify.annotations.Nullable;
  *   the previous command of the run is missing      OUT_OF_ORDER; a later copy may run
  *   the previous command was skipped or ended it    SKIPPED, which is final
  *   it needs a script that is not cached            MISSING_SCRIPT, and later copies are SKIPPED
+ *   its script is undone                            NEEDS_COORDINATOR, and later copies are SKIPPED
  *   otherwise                                       it runs; SKIPPED if its slot is not served
  * </pre>
  *
@@ -145,6 +146,10 @@ final class Deduplicator {
     if (reply instanceof Reply.Elsewhere) {
       window.set(item.number(), Outcome.SKIPPED);
       return Reply.NoReply.SKIPPED;
+    }
+    if (reply == Reply.NoReply.NEEDS_COORDINATOR) {
+      window.set(item.number(), Outcome.SKIPPED);
+      return reply;
     }
     boolean blocked = reply instanceof Reply.Waits;
     boolean continues = item.continuesRun() && runIndex == state.index;

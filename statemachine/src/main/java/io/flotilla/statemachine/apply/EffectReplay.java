@@ -2,9 +2,12 @@ package io.flotilla.statemachine.apply;
 
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.command.Command;
+import io.flotilla.statemachine.command.DatabaseKey;
 import io.flotilla.statemachine.command.Meter;
+import io.flotilla.statemachine.command.Scope;
 import io.flotilla.statemachine.command.WriteContext;
 import io.flotilla.statemachine.keyspace.Databases;
+import io.flotilla.statemachine.keyspace.Keyspace;
 import io.flotilla.statemachine.keyspace.KeyspaceEventListener;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.scripting.compiler.Compiler;
@@ -13,7 +16,7 @@ import io.flotilla.statemachine.transactions.Operation;
 import java.util.List;
 
 /**
- * Applies a committed transaction's writes to its locked keys, with the time and the settings of
+ * Applies a committed transaction's writes to its locked keys, at its time and with the settings of
  * its LOCK. They are charged to the current item, but cannot fail: the leader enforced the limits
  * when it evaluated them on copies.
  */
@@ -37,11 +40,28 @@ final class EffectReplay {
 
   void run(Effects effects) {
     Databases databases = state.databases();
-    databases.beginWrite(holder.timeMillis, state.version());
+    databases.beginWrite(Math.max(effects.timeMillis(), holder.timeMillis), state.version());
+    if (effects.timeMillis() > holder.timeMillis) {
+      holder.keys.forEach(this::removeIfDue);
+    }
     context.meter().beginItem(Meter.Limits.NONE, false);
     effects.forEach(this::replay);
     executor.charge(context.meter());
     databases.beginWrite(state.replicatedTimeMillis, state.version());
+  }
+
+  /**
+   * What the transaction has seen expire must stay expired, even if this shard's clock is behind.
+   */
+  private void removeIfDue(DatabaseKey key) {
+    Keyspace keyspace = state.databases().at(key.database());
+    if (keyspace.isRemovalDue(key.key())) {
+      keyspace.removeIfDue(key.key());
+      // The destination of a slot move repeats this lookup.
+      byte[][] lookup = {Ascii.bytes("RENAMENX"), key.key(), key.key()};
+      executor.replayed(
+          Scope.plain(key.database(), false), context.nowMillis(), 0, lookup, Reply.ONE);
+    }
   }
 
   private void replay(Operation.Call call) {
@@ -66,6 +86,6 @@ final class EffectReplay {
       events.forEach(each ->
           databases.at(call.database()).notifyEvent(each.eventClass(), each.name(), argv[1]));
     }
-    executor.replayed(context.scope(), holder.timeMillis, call.randomSeed(), argv, reply);
+    executor.replayed(context.scope(), context.nowMillis(), call.randomSeed(), argv, reply);
   }
 }

@@ -69,6 +69,12 @@ public final class LockChecks {
     return state.transactions.holder(id) != null;
   }
 
+  /** Whether a LOCK {@linkplain TransactionStep.Lock#yields yields} to one that is held now. */
+  public boolean mustYield(TransactionStep.Lock lock) {
+    long sinceMillis = state.replicatedTimeMillis - TransactionStep.Lock.LONG_HELD_MILLIS;
+    return lock.yields() && state.transactions.conflict(lock, sinceMillis) != null;
+  }
+
   boolean isLocked(DatabaseKey key) {
     return !isEmpty() && state.transactions.holderOf(key) != null;
   }
@@ -103,7 +109,7 @@ public final class LockChecks {
     }
     if (StepCodec.kindOf(argv) == TransactionStep.Kind.LOCK) {
       TransactionStep.Lock lock = (TransactionStep.Lock) StepCodec.decode(argv);
-      return lock.waits() && state.transactions.conflict(lock) != null;
+      return lock.waits() && state.transactions.conflict(lock) != null && !mustYield(lock);
     }
     if (command != null && usesOneKey(command) && command.acceptsCount(argv.length)) {
       return isLocked(new DatabaseKey(scope.database(), argv[command.singleKeyIndex()]));
@@ -198,7 +204,7 @@ public final class LockChecks {
   private void addStep(LockFootprint footprint, TransactionStep step) {
     switch (step) {
       case TransactionStep.Lock lock -> footprint.addAll(LockFootprint.of(lock));
-      case TransactionStep.Evaluate read when read.id() == null ->
+      case TransactionStep.Evaluate read when read.id() == null && read.waits() ->
           read.operations().forEach(operation -> addOperation(footprint, operation));
       default -> {}
     }

@@ -30,9 +30,8 @@ public final class LockFootprint {
   public static LockFootprint of(TransactionStep.Lock lock) {
     LockFootprint footprint = new LockFootprint();
     lock.keys().forEach(footprint::addKey);
-    if (lock.wholeShard()) {
-      footprint.addAllDatabases();
-    }
+    footprint.wholeDatabases |= lock.databases();
+    footprint.usedDatabases |= lock.databases();
     return footprint;
   }
 

@@ -8,11 +8,13 @@ import io.flotilla.statemachine.transactions.OpenTransaction;
 import io.flotilla.statemachine.transactions.TransactionId;
 import io.flotilla.statemachine.transactions.TransactionStep;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.Collection;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
+import java.util.Objects;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
@@ -31,13 +33,16 @@ final class OpenTransactions {
   static final class Holder {
     final TransactionId id;
 
-    /** The replicated time and the settings at its first LOCK, with which its calls run. */
+    /** The replicated time at its first LOCK, and the settings with which its calls run. */
     final long timeMillis;
 
     final Map<String, String> settings;
 
     final List<DatabaseKey> keys = new ArrayList<>();
-    boolean wholeShard;
+
+    /** One bit for each database that it has locked whole. */
+    int databases;
+
     long bytes = OVERHEAD_BYTES;
 
     /** The limits of the entry with its last LOCK; null after a restore. Not replicated. */
@@ -50,6 +55,15 @@ final class OpenTransactions {
       this.id = id;
       this.timeMillis = timeMillis;
       this.settings = settings;
+    }
+
+    boolean hasWholeShard() {
+      return databases == TransactionStep.Lock.ALL_DATABASES;
+    }
+
+    private boolean hasLocksIn(int someDatabases) {
+      return (databases & someDatabases) != 0
+          || keys.stream().anyMatch(key -> (someDatabases >> key.database() & 1) != 0);
     }
   }
 
@@ -76,7 +90,7 @@ final class OpenTransactions {
   private final NavigableMap<TransactionId, Holder> holders = new TreeMap<>();
   private final NavigableMap<TransactionId, CommitRecord> records = new TreeMap<>();
   private final NavigableMap<DatabaseKey, Holder> byKey = new TreeMap<>();
-  private @Nullable Holder ofWholeShard;
+  private final @Nullable Holder[] ofDatabase = new Holder[Databases.COUNT];
   private long bytes;
 
   /** The number of locked keys in each slot of database 0 that has any. */
@@ -90,23 +104,24 @@ final class OpenTransactions {
     return holders.isEmpty();
   }
 
-  /** The transaction that has locked this key or the whole shard; null if there is none. */
+  /** The transaction that has locked this key or its database; null if there is none. */
   @Nullable Holder holderOf(DatabaseKey key) {
-    return ofWholeShard != null ? ofWholeShard : byKey.get(key);
+    Holder ofAllKeys = ofDatabase[key.database()];
+    return ofAllKeys != null ? ofAllKeys : byKey.get(key);
   }
 
   /** Whether a key of database 0 in this slot is locked. */
   boolean hasLocksInSlot(int slot) {
-    return isWholeShardLocked() || keysInSlot.containsKey(slot);
+    return ofDatabase[Databases.FIRST] != null || keysInSlot.containsKey(slot);
   }
 
   boolean hasLocksInDatabase(int database) {
     DatabaseKey first = byKey.ceilingKey(new DatabaseKey(database, new byte[0]));
-    return isWholeShardLocked() || (first != null && first.database() == database);
+    return ofDatabase[database] != null || (first != null && first.database() == database);
   }
 
-  boolean isWholeShardLocked() {
-    return ofWholeShard != null;
+  boolean isAnyDatabaseLocked() {
+    return !isEmpty() && Arrays.stream(ofDatabase).anyMatch(Objects::nonNull);
   }
 
   /** The number of keys that are locked by name. */
@@ -127,19 +142,33 @@ final class OpenTransactions {
 
   /** A transaction whose locks prevent this one from being granted; null if there is none. */
   @Nullable Holder conflict(TransactionStep.Lock lock) {
-    if (lock.wholeShard()) {
-      return holders.values().stream()
-          .filter(each -> !each.id.equals(lock.id()))
-          .findFirst()
-          .orElse(null);
+    return conflict(lock, Long.MAX_VALUE);
+  }
+
+  /** The same among the transactions whose first LOCK is not later than this time. */
+  @Nullable Holder conflict(TransactionStep.Lock lock, long sinceMillis) {
+    if (lock.databases() != 0) {
+      for (Holder each : holders.values()) {
+        if (isOther(each, lock, sinceMillis)
+            && (lock.wholeShard() || each.hasLocksIn(lock.databases()))) {
+          return each;
+        }
+      }
     }
     for (DatabaseKey key : lock.keys()) {
-      Holder holder = byKey.get(key);
-      if (holder != null && !holder.id.equals(lock.id())) {
+      Holder holder = holderOf(key);
+      if (holder != null && isOther(holder, lock, sinceMillis)) {
         return holder;
       }
     }
-    return ofWholeShard == null || ofWholeShard.id.equals(lock.id()) ? null : ofWholeShard;
+    Holder first = ofDatabase[Databases.FIRST];
+    return first != null && first.hasWholeShard() && isOther(first, lock, sinceMillis)
+        ? first
+        : null;
+  }
+
+  private static boolean isOther(Holder holder, TransactionStep.Lock lock, long sinceMillis) {
+    return holder.timeMillis <= sinceMillis && !holder.id.equals(lock.id());
   }
 
   @Nullable Holder holder(TransactionId id) {
@@ -159,7 +188,7 @@ final class OpenTransactions {
       long timeMillis,
       Map<String, String> settings,
       List<DatabaseKey> keys,
-      boolean wholeShard) {
+      int databases) {
     Holder holder = holders.get(id);
     if (holder == null) {
       holder = new Holder(id, timeMillis, settings);
@@ -174,11 +203,15 @@ final class OpenTransactions {
         bytes += OVERHEAD_BYTES + key.key().length;
       }
     }
-    if (wholeShard) {
-      holder.wholeShard = true;
-      ofWholeShard = holder;
-    }
+    holder.databases |= databases;
+    setHolder(databases, holder);
     return holder;
+  }
+
+  private void setHolder(int databases, @Nullable Holder holder) {
+    for (int rest = databases; rest != 0; rest &= rest - 1) {
+      ofDatabase[Integer.numberOfTrailingZeros(rest)] = holder;
+    }
   }
 
   void unlock(Holder holder) {
@@ -189,9 +222,7 @@ final class OpenTransactions {
       countInSlot(key, -1);
     }
     bytes -= holder.bytes;
-    if (holder.wholeShard) {
-      ofWholeShard = null;
-    }
+    setHolder(holder.databases, null);
   }
 
   @Nullable CommitRecord record(TransactionId id) {
@@ -225,7 +256,7 @@ final class OpenTransactions {
                 id,
                 each.timeMillis,
                 each.keys.size(),
-                each.wholeShard,
+                each.databases != 0,
                 null,
                 each.activity,
                 appliedIndex)));

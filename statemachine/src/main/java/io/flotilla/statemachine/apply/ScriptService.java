@@ -205,6 +205,8 @@ final class ScriptService implements ScriptRunner {
           scriptBudget.budget(), new ScriptCalls(executor, call, scriptBudget, mayWrite, mayAdd));
     } catch (LuaError error) {
       return failure(name, error);
+    } catch (ScriptRedirection.ScriptAborted aborted) {
+      return new Reply.Error(aborted.getMessage() + " script: " + name);
     } catch (BudgetExceeded overrun) {
       return new Reply.Error(scriptBudget.error(overrun) + " script: " + name);
     } finally {

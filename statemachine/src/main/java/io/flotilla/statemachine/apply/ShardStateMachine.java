@@ -35,6 +35,7 @@ import java.util.Arrays;
 import java.util.Comparator;
 import java.util.List;
 import java.util.function.Consumer;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -389,7 +390,10 @@ public final class ShardStateMachine {
     if (item instanceof BatchItem.Transaction transaction) {
       executor.begin(
           item.caller(), scope, keepsReply, maxReplyBytes, /* transaction= */ true, randomSeed);
-      Reply reply = executor.call(transaction);
+      Reply reply =
+          executor.redirection().isPossible() && hasScript(transaction)
+              ? runUndoably(() -> executor.call(transaction))
+              : executor.call(transaction);
       executor.end();
       return reply;
     }
@@ -398,10 +402,32 @@ public final class ShardStateMachine {
     }
     executor.begin(
         item.caller(), scope, keepsReply, maxReplyBytes, /* transaction= */ false, randomSeed);
-    Reply reply = executor.call(command, single);
+    Reply reply =
+        command != null && command.runsScript() && executor.redirection().isPossible()
+            ? runUndoably(() -> executor.call(command, single))
+            : executor.call(command, single);
     executor.end();
     if (reply instanceof Reply.Waits) {
       blocking.add(new Waiter.Name(state.index, position), executor.blockingCondition(), scope);
+    }
+    return reply;
+  }
+
+  private boolean hasScript(BatchItem.Transaction transaction) {
+    for (byte[][] argv : transaction.commands()) {
+      Command command = executor.find(argv);
+      if (command != null && command.runsScript()) {
+        return true;
+      }
+    }
+    return false;
+  }
+
+  private Reply runUndoably(Supplier<Reply> item) {
+    int exportedWrites = moves.pendingWrites();
+    Reply reply = executor.redirection().run(item);
+    if (reply == Reply.NoReply.NEEDS_COORDINATOR) {
+      moves.discardWritesAfter(exportedWrites);
     }
     return reply;
   }
@@ -846,7 +872,7 @@ public final class ShardStateMachine {
     if (locks.isEmpty()) {
       return dueKeys(nowMillis, limit);
     }
-    if (state.transactions.isWholeShardLocked()) {
+    if (state.transactions.isAnyDatabaseLocked()) {
       return List.of();
     }
     return dueKeys(nowMillis, limit + state.transactions.lockedKeys()).stream()
@@ -909,7 +935,7 @@ public final class ShardStateMachine {
     List<BatchItem.Watched> keys = new ArrayList<>();
     DeterministicRandom random =
         new DeterministicRandom(DeterministicRandom.seed(seed, state.index, nowMillis));
-    if (state.transactions.isWholeShardLocked()) {
+    if (state.transactions.isAnyDatabaseLocked()) {
       return keys;
     }
     EvictionSampler sampler = new EvictionSampler(databases, nowMillis, random::next);

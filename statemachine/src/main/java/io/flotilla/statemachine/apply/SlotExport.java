@@ -22,8 +22,8 @@ import io.flotilla.statemachine.snapshot.MoveRecords;
 import io.flotilla.statemachine.snapshot.MoveRecords.Call;
 import java.io.IOException;
 import java.util.ArrayDeque;
+import java.util.Deque;
 import java.util.List;
-import java.util.Queue;
 import java.util.SortedSet;
 import java.util.TreeSet;
 import java.util.function.Supplier;
@@ -57,7 +57,7 @@ public final class SlotExport {
   private final ShardState state;
   private final MoveRecordBuffer keys;
   private final DatabasesWalk walk;
-  private final Queue<Call> tail = new ArrayDeque<>();
+  private final Deque<Call> tail = new ArrayDeque<>();
   private final SortedSet<String> destinationScripts = new TreeSet<>();
   private ByteString unsent = ByteString.EMPTY;
   private boolean keysLeft = true;
@@ -220,6 +220,16 @@ public final class SlotExport {
       fail("SORT may have read keys of non-migrating slots");
     } else if (tailBytes > TAIL_BYTES) {
       fail("the slots are written faster than they are copied");
+    }
+  }
+
+  int pendingWrites() {
+    return tail.size();
+  }
+
+  void discardWritesAfter(int kept) {
+    while (tail.size() > kept) {
+      tailBytes -= bytesOf(tail.removeLast());
     }
   }
 

@@ -285,6 +285,18 @@ public final class SlotMoves {
     exportQueues = queues;
   }
 
+  /** The number of writes that the export has yet to send. */
+  int pendingWrites() {
+    return export == null ? 0 : export.pendingWrites();
+  }
+
+  /** Keeps only the first of those, because the others have been undone. */
+  void discardWritesAfter(int kept) {
+    if (export != null) {
+      export.discardWritesAfter(kept);
+    }
+  }
+
   /** Whether an export is in progress, so that a write may have to copy keys first. */
   public boolean isExporting() {
     return export != null;

@@ -76,6 +76,9 @@ public interface StateMachineObserver extends KeyspaceEventListener {
   /** Called after that command, with its position in the transaction. */
   default void timedCommandEnded(int position) {}
 
+  /** Called when the current item or read has been undone. Its events so far did not happen. */
+  default void undone() {}
+
   /** Called after the item at this position in the batch has run. */
   default void itemEnded(int position, Reply reply) {}
 

@@ -182,6 +182,7 @@ final class TransactionEvaluator {
       attempts.put(id, progress);
     } else if (step.restarts()) {
       dropCopies(progress);
+      progress.steps = 0;
     }
     progress.sequence = step.sequence();
     long othersBytes = totalBytes - progress.bytes + state.transactions.bytes() - holder.bytes;
@@ -191,7 +192,13 @@ final class TransactionEvaluator {
     EntryBudget budget = reserved.remaining(lock, state.databases().bytes());
     long growthBefore = progress.growthBytes;
     progress.lastReply =
-        new Pass(progress, holder, budget, holder.timeMillis, maxReplyBytes).run(step.operations());
+        new Pass(
+                progress,
+                holder,
+                budget,
+                Math.max(step.timeMillis(), holder.timeMillis),
+                maxReplyBytes)
+            .run(step.operations());
     if (progress.lastReply instanceof Reply.Error) {
       return fail(id, progress.lastReply);
     }
@@ -216,12 +223,17 @@ final class TransactionEvaluator {
     }
     for (DatabaseKey key : keys) {
       if (state.transactions.holderOf(key) != null) {
-        return Reply.DEFERRED;
+        return step.waits() ? Reply.DEFERRED : Refusal.CONFLICT.toReply();
       }
     }
+    boolean readsVersion = step.operations().stream().anyMatch(Operation.Version.class::isInstance);
+    long timeMillis =
+        readsVersion || step.timeMillis() == 0
+            ? Math.max(step.timeMillis(), nowMillis)
+            : step.timeMillis();
     Progress progress = new Progress();
     Reply reply =
-        new Pass(progress, null, WITHOUT_LOCKS, nowMillis, maxReplyBytes).run(step.operations());
+        new Pass(progress, null, WITHOUT_LOCKS, timeMillis, maxReplyBytes).run(step.operations());
     dropCopies(progress);
     return reply;
   }
@@ -287,6 +299,7 @@ final class TransactionEvaluator {
     private final MigrationFence fence = executor.fence();
     private @Nullable WriteContext onCopies;
     private long replyBytes;
+    private boolean usedClock;
     private Reply.@Nullable Error exceeded;
 
     Pass(
@@ -333,7 +346,7 @@ final class TransactionEvaluator {
       cost.steps = progress.steps - stepsBefore;
       return exceeded != null
           ? exceeded
-          : new StepResult.Evaluated(timeMillis, cost.steps, replies).toReply();
+          : new StepResult.Evaluated(timeMillis, cost.steps, replies, usedClock).toReply();
     }
 
     private Reply run(Operation operation) {
@@ -416,10 +429,12 @@ final class TransactionEvaluator {
       if (reads) {
         executor.observer().readStarted(command, call.argv());
       }
+      long clockReads = context.databases().clockReads();
       state.databases().stats().inReadCommand(reads);
       Reply reply =
           reads ? DirectCalls.run(context, command, call) : write(context, command, call, keys);
       state.databases().stats().inReadCommand(false);
+      usedClock |= context.databases().clockReads() != clockReads;
       if (reads) {
         executor.observer().readEnded();
       }

@@ -6,6 +6,7 @@ import io.flotilla.statemachine.blocking.Waiter;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.command.BlockingCondition;
 import io.flotilla.statemachine.command.DatabaseKey;
+import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.command.RedisErrors;
 import io.flotilla.statemachine.command.Scope;
@@ -16,6 +17,7 @@ import io.flotilla.statemachine.log.BatchItem;
 import io.flotilla.statemachine.log.EntryBudget;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.transactions.Effects;
+import io.flotilla.statemachine.transactions.KeyTimes;
 import io.flotilla.statemachine.transactions.OpenTransaction;
 import io.flotilla.statemachine.transactions.StepCodec;
 import io.flotilla.statemachine.transactions.StepResult;
@@ -142,11 +144,13 @@ public final class TransactionParticipant {
 
   private Reply lock(TransactionStep.Lock lock, boolean overLimit) {
     executor.meter().worked((long) KEY_STEPS * lock.keys().size());
-    if (!serves(lock.keys()) || (lock.wholeShard() && !state.moving.inCutOver().isEmpty())) {
+    if (!serves(lock.keys()) || (lock.databases() != 0 && !state.moving.inCutOver().isEmpty())) {
       return Refusal.NOT_SERVED.toReply();
     }
     if (state.transactions.conflict(lock) != null) {
-      return lock.waits() ? Reply.DEFERRED : Refusal.CONFLICT.toReply();
+      return lock.waits() && !executor.locks().mustYield(lock)
+          ? Reply.DEFERRED
+          : Refusal.CONFLICT.toReply();
     }
     if (lock.avoidsBlockedClients()
         && lock.keys().stream().anyMatch(state.blocked.waiters::isAwaited)) {
@@ -167,12 +171,33 @@ public final class TransactionParticipant {
             state.replicatedTimeMillis,
             state.settings.values(),
             lock.keys(),
-            lock.wholeShard());
+            lock.databases());
     holder.activity++;
     holder.lastLock = reserved.atLock(executor.meter().limits(), databases.bytes());
     return new StepResult.Locked(
-            holder.timeMillis, overLimit, lock.wholeShard() ? state.ownership.servedCount() : 0)
+            holder.timeMillis,
+            overLimit,
+            lock.databases() != 0 ? state.ownership.servedCount() : 0,
+            state.featureLevel >= FeatureLevel.TRANSACTION_TIME ? timesOf(lock) : null)
         .toReply();
+  }
+
+  private KeyTimes timesOf(TransactionStep.Lock lock) {
+    Databases databases = state.databases();
+    long lastChange = lock.databases() != 0 ? state.version() : 0;
+    long expiresAt = Long.MAX_VALUE;
+    long watchedExpiresAt = Long.MAX_VALUE;
+    for (DatabaseKey each : lock.keys()) {
+      Keyspace keyspace = databases.at(each.database());
+      lastChange = Math.max(lastChange, keyspace.lastPossibleChange(each.key()));
+      expiresAt = Math.min(expiresAt, keyspace.dueMillis(each.key()));
+    }
+    for (BatchItem.Watched each : lock.watched()) {
+      watchedExpiresAt =
+          Math.min(watchedExpiresAt, databases.at(each.database()).dueMillis(each.key()));
+    }
+    return new KeyTimes(
+        state.replicatedTimeMillis, state.version(), lastChange, expiresAt, watchedExpiresAt);
   }
 
   private void removeIfDue(DatabaseKey key, TransactionId id) {

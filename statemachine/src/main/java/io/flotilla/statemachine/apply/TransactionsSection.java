@@ -14,6 +14,7 @@ import io.flotilla.statemachine.ids.ShardId;
 import io.flotilla.statemachine.log.EntryCodec;
 import io.flotilla.statemachine.transactions.Effects;
 import io.flotilla.statemachine.transactions.TransactionId;
+import io.flotilla.statemachine.transactions.TransactionStep;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.SortedMap;
@@ -50,7 +51,8 @@ final class TransactionsSection implements SnapshotHeaderSection {
               .setId(encode(holder.id))
               .setTimeMillis(holder.timeMillis)
               .addAllSettings(EntryCodec.settings(holder.settings))
-              .setWholeShard(holder.wholeShard);
+              .setWholeShard(holder.hasWholeShard())
+              .setDatabases(holder.hasWholeShard() ? 0 : holder.databases);
       for (DatabaseKey each : holder.keys) {
         saved.addKeys(
             LockedKey.newBuilder()
@@ -116,19 +118,15 @@ final class TransactionsSection implements SnapshotHeaderSection {
                 new DatabaseKey(
                     ShardState.database(each.getDatabase()), each.getKey().toByteArray()))
             .toList();
-    boolean shardIsLocked = transactions.holders().stream().limit(1).anyMatch(h -> h.wholeShard);
-    if (transactions.holder(id) != null
-        || shardIsLocked
-        || (saved.getWholeShard() && !transactions.isEmpty())
-        || keys.stream().anyMatch(key -> transactions.holderOf(key) != null)) {
+    int all = TransactionStep.Lock.ALL_DATABASES;
+    int databases = saved.getWholeShard() ? all : saved.getDatabases() & all;
+    TransactionStep.Lock lock =
+        new TransactionStep.Lock(id, keys, List.of(), databases, false, false, false, false);
+    if (transactions.holder(id) != null || transactions.conflict(lock) != null) {
       throw new CorruptException("snapshot header contains conflicting locks");
     }
     transactions.lock(
-        id,
-        saved.getTimeMillis(),
-        EntryCodec.settings(saved.getSettingsList()),
-        keys,
-        saved.getWholeShard());
+        id, saved.getTimeMillis(), EntryCodec.settings(saved.getSettingsList()), keys, databases);
   }
 
   /** Whether the snapshot's next chunk belongs to a commit record. */

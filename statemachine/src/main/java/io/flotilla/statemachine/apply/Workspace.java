@@ -225,6 +225,11 @@ public final class Workspace {
         : requireNonNull(nodeCommands).call(executor.find(argv), argv);
   }
 
+  /** Whether the item has called TIME. */
+  public boolean hasReadTime() {
+    return executor.hasReadTime();
+  }
+
   /** Whether the item has exceeded a limit on memory or work. */
   public boolean exceedsLimit() {
     return executor.meter().hasRejected();

@@ -186,6 +186,12 @@ public final class FeatureLevel {
   /** From this level on, a transaction across shards has one time on all of them. */
   public static final int TRANSACTION_TIME = 5;
 
+  /** From this level on, a plain client's script that needs another shard is undone and rerun. */
+  public static final int UNDECLARED_KEYS = 5;
+
+  /** From this level on, a LOCK can take single databases or yield, and a read need not wait. */
+  public static final int ISOLATED_WAITS = 5;
+
   /** The newest level that this version supports. */
   public static final int NEWEST = 5;
 

@@ -70,6 +70,8 @@ public final class Meter {
   private long scriptHeapBytes;
   private long discardedBytes;
   private boolean rejected;
+  private long thresholdSteps = Long.MAX_VALUE;
+  private Runnable thresholdListener = () -> {};
 
   // Per command.
   private long reservedBytes;
@@ -90,6 +92,7 @@ public final class Meter {
     long wanted = reservedBytes + Math.min(bytes, MAX_AMOUNT);
     checkGrowth(wanted);
     reservedBytes = wanted;
+    checkThreshold(steps + wanted / BYTES_PER_STEP);
   }
 
   /** Reserves all or part of a reply, with this many elements and total bytes. */
@@ -163,6 +166,20 @@ public final class Meter {
    */
   public void worked(long count) {
     steps = Math.min(steps + Math.clamp(count, 0, MAX_AMOUNT), MAX_AMOUNT);
+    checkThreshold(steps);
+  }
+
+  /** Runs the listener once, when the item announces more than this much work in all. */
+  public void onStepsAbove(long threshold, Runnable listener) {
+    thresholdSteps = threshold;
+    thresholdListener = listener;
+  }
+
+  private void checkThreshold(long announcedSteps) {
+    if (announcedSteps > thresholdSteps) {
+      thresholdSteps = Long.MAX_VALUE;
+      thresholdListener.run();
+    }
   }
 
   /**
@@ -205,6 +222,7 @@ public final class Meter {
     scriptDepth = 0;
     discardedBytes = 0;
     rejected = false;
+    thresholdSteps = Long.MAX_VALUE;
     scriptHeapBytes = 0;
     resetCommand();
   }

@@ -3,6 +3,7 @@ package io.flotilla.statemachine.coordinator;
 import static java.util.Objects.requireNonNull;
 
 import io.flotilla.statemachine.command.DatabaseKey;
+import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.coordinator.AttemptFailed.Cause;
 import io.flotilla.statemachine.coordinator.Participant.Queued;
@@ -39,10 +40,16 @@ final class Attempt implements AutoCloseable {
   enum Mode {
     /** Reads without locks, and validates the keys' versions afterward. */
     READ,
+    /** The same, but it waits for the locks of others. */
+    WAITING_READ,
     /** Locks all shards at once, and does not wait. */
     PARALLEL,
     /** Locks one shard after another in the order of their IDs, and waits. */
-    ORDERED
+    ORDERED;
+
+    boolean locks() {
+      return this == PARALLEL || this == ORDERED;
+    }
   }
 
   static final String TOO_LARGE =
@@ -53,6 +60,11 @@ final class Attempt implements AutoCloseable {
 
   /** The memory of an operation, apart from its arguments and its reply. */
   private static final int OPERATION_BYTES = 128;
+
+  final TransactionTime time;
+
+  /** For TIME. All executions get the same, so that they name the same keys. */
+  final long microsOfMilli;
 
   private final Shards shards;
   private final CoordinatedRequest request;
@@ -70,7 +82,6 @@ final class Attempt implements AutoCloseable {
   /** The applied COMMITs, once the commit record can be dropped. */
   private @Nullable Dependencies commits;
 
-  private boolean locksShards;
   private boolean overLimit;
   private int rounds;
   private int evaluations;
@@ -86,15 +97,18 @@ final class Attempt implements AutoCloseable {
     this.footprint = footprint;
     this.mode = mode;
     this.placement = shards.placement();
+    this.time = new TransactionTime(placement.featureLevel());
+    this.microsOfMilli = shards.timeMicros() % 1000;
     CoordinatedRequest.Item first = request.items().getFirst();
     this.home =
         ownerOf(
             footprint.keys.isEmpty()
                 ? Databases.anchorSlot(first.scope().database())
                 : footprint.keys.getFirst().owningSlot());
-    if (mode != Mode.READ) {
+    if (mode.locks()) {
       home.needsLock = true;
       footprint.keys.forEach(this::use);
+      lockDatabases();
     }
     List<BatchItem.Watched> watched = Footprint.watchedBy(first.item());
     for (int i = 0; i < watched.size(); i++) {
@@ -122,14 +136,29 @@ final class Attempt implements AutoCloseable {
     return overLimit;
   }
 
-  /** The time on the home. Needs an earlier round. */
-  long timeMillis() {
-    return home.timeMillis;
+  /** The memory of its key lists, which is all that it holds before the first call. */
+  long retainedBytes() {
+    return retainedBytes;
   }
 
-  /** The time on a key's shard. Needs an earlier round. */
-  long timeMillis(DatabaseKey key) {
-    return ownerOf(key.owningSlot()).timeMillis;
+  /** Whether it has used several shards. */
+  boolean spansShards() {
+    return participants.size() > 1;
+  }
+
+  /** Whether all nodes know the steps with which a request waits without harming others. */
+  boolean waitsInIsolation() {
+    return placement.featureLevel() >= FeatureLevel.ISOLATED_WAITS;
+  }
+
+  /** Discards the calls of an execution, so that another can run under the same locks. */
+  void restart() {
+    participants.values().forEach(Participant::restart);
+    homeEffects.clear();
+    time.restart();
+    steps = 0;
+    replyBytes = 0;
+    writtenBytes = 0;
   }
 
   private Participant ownerOf(int slot) {
@@ -148,7 +177,7 @@ final class Attempt implements AutoCloseable {
     if (!owner.keys.add(key)) {
       return owner;
     }
-    if (mode == Mode.READ) {
+    if (!mode.locks()) {
       owner.versions.add(new Queued(new Operation.Version(key), false));
       owner.queue.add(owner.versions.getLast());
     } else {
@@ -181,12 +210,21 @@ final class Attempt implements AutoCloseable {
     homeEffects.add(call);
   }
 
-  /** Locks every shard whole, and runs a flush on each. Must be the first operation. */
-  void flushShards(Operation.Call flush) {
-    locksShards = true;
+  private void lockDatabases() {
+    if (footprint.databases == 0) {
+      return;
+    }
     for (ShardId shard : placement.shards()) {
       Participant each = participants.computeIfAbsent(shard, Participant::new);
       each.needsLock = true;
+      each.unlockedDatabases =
+          waitsInIsolation() ? footprint.databases : TransactionStep.Lock.ALL_DATABASES;
+    }
+  }
+
+  /** Runs a flush of the footprint's databases on every shard. */
+  void flushShards(Operation.Call flush) {
+    for (Participant each : participants.values()) {
       each.writes.add(flush);
       each.queue.add(new Queued(flush, true));
     }
@@ -205,7 +243,7 @@ final class Attempt implements AutoCloseable {
   }
 
   private void addWrite(Operation.Call call) {
-    if (mode == Mode.READ) {
+    if (!mode.locks()) {
       throw new AttemptFailed(new Cause.NeedsLocks());
     }
     writtenBytes += Effects.sizeOf(call);
@@ -289,7 +327,7 @@ final class Attempt implements AutoCloseable {
       throw AttemptFailed.step(
           Shards.Failure.OVERLOADED, "the request did not finish within write.deadline-millis");
     }
-    if (id == null && mode != Mode.READ) {
+    if (id == null && mode.locks()) {
       id = shards.begin(home.shard);
       if (id == null) {
         throw AttemptFailed.step(Shards.Failure.UNAVAILABLE, "a shard has no leader");
@@ -339,10 +377,11 @@ final class Attempt implements AutoCloseable {
                 requireNonNull(id),
                 List.copyOf(to.unlocked),
                 List.copyOf(to.watched),
-                locksShards,
+                to.unlockedDatabases,
                 waits,
                 request.kind() == CoordinatedRequest.Kind.PIPELINE,
-                footprint.deniesOom || footprint.hasWritingScript);
+                footprint.deniesOom || footprint.hasWritingScript,
+                footprint.databases != 0 && waitsInIsolation());
     TransactionStep.Evaluate evaluation =
         to.queue.isEmpty()
             ? null
@@ -351,8 +390,14 @@ final class Attempt implements AutoCloseable {
                 ++to.sequence,
                 to.restarts,
                 maxReplyBytes,
-                to.queue.stream().map(each -> each.operation).toList());
+                to.queue.stream().map(each -> each.operation).toList(),
+                time.forSteps(),
+                readsWait());
     return new Shards.Request(to.shard, lock, evaluation);
+  }
+
+  private boolean readsWait() {
+    return mode != Mode.READ || !waitsInIsolation();
   }
 
   private void receive(Participant from, Shards.Response response, boolean waits) {
@@ -363,15 +408,19 @@ final class Attempt implements AutoCloseable {
           && !waits) {
         throw new AttemptFailed(new Cause.Conflict());
       }
+      if (waits && response.replies().contains(StepResult.Refusal.CONFLICT.toReply())) {
+        throw new AttemptFailed(new Cause.CannotWait());
+      }
       StepResult.Locked locked = (StepResult.Locked) resultOf(response, position++);
       from.holdsLocks = true;
       from.needsLock = false;
-      from.timeMillis = locked.timeMillis();
+      from.unlockedDatabases = 0;
       from.lockIndex = response.index();
       from.unlocked.clear();
       from.watched.clear();
       overLimit |= locked.overLimit();
       lockedSlots += locked.servedSlots();
+      time.locked(from, locked);
     }
     if (!from.queue.isEmpty()) {
       from.holdsLocks &= response.failure() != Shards.Failure.UNAVAILABLE;
@@ -382,7 +431,7 @@ final class Attempt implements AutoCloseable {
   private void receive(Participant from, StepResult.Evaluated evaluated) {
     evaluations++;
     steps += evaluated.steps();
-    from.timeMillis = evaluated.timeMillis();
+    time.evaluated(evaluated);
     from.restarts = false;
     for (int i = 0; i < from.queue.size(); i++) {
       Queued queued = from.queue.get(i);
@@ -456,8 +505,7 @@ final class Attempt implements AutoCloseable {
    * @return false if its outcome is unknown
    */
   boolean commit() {
-    runRound();
-    if (mode == Mode.READ) {
+    if (!mode.locks()) {
       validate();
       shards.count(Shards.Event.VALIDATED_READ);
       return true;
@@ -485,13 +533,14 @@ final class Attempt implements AutoCloseable {
       if (!each.equals(home) && each.holdsLocks) {
         locks.put(each.shard, each.lockIndex);
       }
-      if (!each.equals(home) && !each.writes.isEmpty()) {
-        others.put(each.shard, Effects.of(each.writes));
+      Effects effects = each.equals(home) ? Effects.NONE : time.effectsOn(each);
+      if (!effects.isEmpty()) {
+        others.put(each.shard, effects);
       }
     }
     home.writes.addAll(homeEffects);
     return new TransactionStep.Decide(
-        requireNonNull(id), Effects.of(home.writes), others, new Dependencies(locks));
+        requireNonNull(id), time.effectsOn(home), others, new Dependencies(locks));
   }
 
   /** Returns the entry that committed the attempt, or null if the outcome is unknown. */
@@ -538,7 +587,9 @@ final class Attempt implements AutoCloseable {
                             0,
                             true,
                             0,
-                            each.versions.stream().map(version -> version.operation).toList())))
+                            each.versions.stream().map(version -> version.operation).toList(),
+                            time.forSteps(),
+                            readsWait())))
                 .toList());
     for (int i = 0; i < read.size(); i++) {
       if (!evaluated(responses.get(i), 0)

@@ -11,11 +11,14 @@ final class AttemptFailed extends RuntimeException {
     /** A read without locks has met a write, or a key that it cannot validate. */
     record NeedsLocks() implements Cause {}
 
-    /** A key that it read without a lock has changed. */
+    /** A key that it read without a lock has changed, or its time keeps advancing. */
     record Changed() implements Cause {}
 
     /** It must lock its shards in order: others have or await its keys, or a shard is full. */
     record Conflict() implements Cause {}
+
+    /** It must neither wait for a lock nor hold any until that is released. */
+    record CannotWait() implements Cause {}
 
     /** It needs more than the memory of a small request. */
     record NeedsMemory() implements Cause {}

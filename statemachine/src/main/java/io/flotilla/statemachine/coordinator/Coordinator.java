@@ -15,11 +15,18 @@ import org.jspecify.annotations.Nullable;
  *   READ ── writes, or fails validation twice ─▶ PARALLEL ── conflict ─▶ ORDERED
  * </pre>
  *
- * <p>Only an ORDERED attempt waits for locks, and only while it holds none of a later shard, so
- * attempts cannot deadlock.
+ * <p>Only an ORDERED attempt waits for locks while it has any, and only while it holds none of a
+ * later shard, so attempts cannot deadlock. No attempt waits for a lock with the memory of a
+ * running request.
  */
 public final class Coordinator {
   private static final int MAX_UNLOCKED_ATTEMPTS = 2;
+
+  /** Each further one means that the time has advanced again. */
+  private static final int MAX_EXECUTIONS = 8;
+
+  private static final Outcome KEYS_HELD =
+      new Outcome.Failed(Shards.Failure.OVERLOADED, "other transactions hold its keys");
 
   /** The outcome of a request. */
   public sealed interface Outcome {
@@ -28,7 +35,7 @@ public final class Coordinator {
      *
      * @param steps the work of the last attempt, in steps of about 10 ns
      */
-    record Replied(List<Reply> replies, long steps) implements Outcome {}
+    record Replied(List<Reply> replies, long steps, boolean spansShards) implements Outcome {}
 
     /** It has no reply. Only {@link Shards.Failure#UNKNOWN} means that it may have run. */
     record Failed(Shards.Failure failure, String reason) implements Outcome {}
@@ -42,11 +49,15 @@ public final class Coordinator {
   private final CoordinatedRequest request;
   private final boolean hasWaited;
 
+  /** The same for all executions, so that a script names the same keys again. */
+  private final long randomSeed;
+
   /** Grows by the keys that scripts use without declaring them. */
   private final Footprint footprint = new Footprint();
 
   private Attempt.Mode mode;
   private int unlockedAttempts;
+  private boolean needsFullMemory;
 
   /** What the last attempt of a blocking command waits for if it found nothing. */
   private @Nullable Wait wait;
@@ -55,6 +66,7 @@ public final class Coordinator {
       CommandTable table, Shards shards, CoordinatedRequest request, boolean hasWaited) {
     this.hasWaited = hasWaited;
     this.table = table;
+    this.randomSeed = shards.randomSeed();
     this.shards = shards;
     this.request = request;
     request.items().forEach(each -> footprint.add(table, each.scope().database(), each.item()));
@@ -79,7 +91,7 @@ public final class Coordinator {
         return outcome;
       }
       if (!shards.await(wait.steps(shards.placement()), wait.consumes(), wait.maxMillis())) {
-        return new Outcome.Replied(List.of(Reply.NIL_ARRAY), 0);
+        return new Outcome.Replied(List.of(Reply.NIL_ARRAY), 0, true);
       }
       CoordinatedRequest.Item item = current.items().getFirst();
       BatchItem retry = new BatchItem.Single(wait.retryArgv(), false, item.item().caller());
@@ -107,21 +119,64 @@ public final class Coordinator {
   }
 
   private Outcome runAttempt() {
-    request.observer().attemptStarted();
-    try (Attempt attempt = new Attempt(shards, request, footprint, mode);
-        Execution execution = new Execution(table, shards, request, attempt, hasWaited)) {
-      List<Reply> replies = execution.run();
-      wait = execution.waitAfter(replies);
+    takeMemory();
+    if (mode == Attempt.Mode.WAITING_READ
+        && (needsFullMemory || !shards.keepForWaiting(shards.memoryBytes()))) {
+      mode = Attempt.Mode.ORDERED;
+    }
+    try (Attempt attempt = new Attempt(shards, request, footprint, mode)) {
+      if (mode == Attempt.Mode.ORDERED && attempt.waitsInIsolation()) {
+        awaitLocks(attempt);
+      }
+      Outcome replied =
+          footprint.hasScript ? shards.compute(() -> execute(attempt)) : execute(attempt);
       return attempt.commit()
-          ? new Outcome.Replied(replies, attempt.steps() + execution.steps())
+          ? replied
           : new Outcome.Failed(
               Shards.Failure.UNKNOWN, "the transaction's home shard did not reply in time");
     }
   }
 
+  private void takeMemory() {
+    if (!shards.takeMemory(needsFullMemory)) {
+      throw AttemptFailed.step(
+          Shards.Failure.OVERLOADED,
+          needsFullMemory
+              ? "other large requests across shards hold the memory that it needs"
+              : "too many requests across shards are in progress");
+    }
+  }
+
+  private void awaitLocks(Attempt attempt) {
+    if (!shards.keepForWaiting(attempt.retainedBytes())) {
+      mode = Attempt.Mode.PARALLEL;
+      throw new AttemptFailed(new Cause.CannotWait());
+    }
+    attempt.runRound();
+    takeMemory();
+  }
+
+  /** Runs the request's commands until their results hold at the attempt's time. */
+  private Outcome execute(Attempt attempt) {
+    for (int i = 0; i < (mode.locks() ? MAX_EXECUTIONS : MAX_UNLOCKED_ATTEMPTS); i++) {
+      request.observer().attemptStarted();
+      try (Execution execution =
+          new Execution(table, shards, request, attempt, hasWaited, randomSeed)) {
+        List<Reply> replies = execution.run();
+        if (!attempt.time.isOutdated()) {
+          wait = execution.waitAfter(replies);
+          return new Outcome.Replied(
+              replies, attempt.steps() + execution.steps(), attempt.spansShards());
+        }
+      }
+      attempt.restart();
+    }
+    throw new AttemptFailed(new Cause.Changed());
+  }
+
   /** Returns null if another attempt follows. */
   private @Nullable Outcome prepareRetry(Cause cause) {
-    boolean unlocked = mode == Attempt.Mode.READ;
+    boolean unlocked = !mode.locks();
     if (request.kind() == CoordinatedRequest.Kind.PIPELINE) {
       return new Outcome.Declined();
     }
@@ -131,7 +186,7 @@ public final class Coordinator {
       }
       case Cause.Rejected rejected -> {
         // Without locks, a script may have failed because it read an inconsistent state.
-        if (!unlocked || !footprint.hasScriptInDatabase0) {
+        if (!unlocked || !footprint.hasScript) {
           boolean isExec = request.items().getFirst().item() instanceof BatchItem.Transaction;
           return replied(isExec ? RedisErrors.execAbort(rejected.error()) : rejected.error());
         }
@@ -141,20 +196,19 @@ public final class Coordinator {
         mode = Attempt.Mode.PARALLEL;
         return null;
       }
-      case Cause.NeedsMemory memory -> {
-        if (!shards.growMemory()) {
-          return new Outcome.Failed(
-              Shards.Failure.OVERLOADED,
-              "other large requests across shards hold the memory that it needs");
-        }
-      }
+      case Cause.NeedsMemory memory -> needsFullMemory = true;
       case Cause.Changed changed ->
           mode = ++unlockedAttempts < MAX_UNLOCKED_ATTEMPTS ? mode : Attempt.Mode.ORDERED;
       case Cause.Conflict conflict -> {
         if (shards.isOverdue()) {
-          return new Outcome.Failed(Shards.Failure.OVERLOADED, "other transactions hold its keys");
+          return KEYS_HELD;
         }
-        mode = Attempt.Mode.ORDERED;
+        mode = unlocked && !footprint.hasScript ? Attempt.Mode.WAITING_READ : Attempt.Mode.ORDERED;
+      }
+      case Cause.CannotWait cannotWait -> {
+        if (!shards.pause()) {
+          return KEYS_HELD;
+        }
       }
       case Cause.StepFailed failed -> {
         if (failed.failure() == Shards.Failure.TOO_LARGE || !shards.pause()) {
@@ -172,6 +226,6 @@ public final class Coordinator {
   }
 
   private static Outcome replied(Reply reply) {
-    return new Outcome.Replied(List.of(reply), 0);
+    return new Outcome.Replied(List.of(reply), 0, true);
   }
 }

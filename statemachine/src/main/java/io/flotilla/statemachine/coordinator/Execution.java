@@ -54,6 +54,7 @@ final class Execution implements AutoCloseable {
   private boolean hasEnvironment;
   private boolean itemBegun;
   private boolean inScript;
+  private long itemMillis;
   private Scope scope;
 
   Execution(
@@ -61,13 +62,14 @@ final class Execution implements AutoCloseable {
       Shards shards,
       CoordinatedRequest request,
       Attempt attempt,
-      boolean hasWaited) {
+      boolean hasWaited,
+      long randomSeed) {
     this.table = table;
     this.shards = shards;
     this.request = request;
     this.attempt = attempt;
     this.hasWaited = hasWaited;
-    this.seeds = new DeterministicRandom(shards.randomSeed());
+    this.seeds = new DeterministicRandom(randomSeed);
     this.sources = new ScriptSources(attempt, this::workspace);
     this.scope = request.items().getFirst().scope();
   }
@@ -85,7 +87,12 @@ final class Execution implements AutoCloseable {
               ? () -> Reply.array(await(ofItem))
               : ofItem.getFirst());
     }
-    return await(replies);
+    List<Reply> results = await(replies);
+    attempt.runRound();
+    if (itemBegun && workspace().hasReadTime()) {
+      attempt.time.usedClock(itemMillis);
+    }
+    return results;
   }
 
   static List<Reply> await(List<Supplier<Reply>> replies) {
@@ -248,9 +255,10 @@ final class Execution implements AutoCloseable {
     Workspace ready = workspaceWithEnvironment();
     if (!itemBegun) {
       itemBegun = true;
+      itemMillis = attempt.time.millis();
       ready.begin(
           item,
-          attempt.timeMillis() * 1000 + shards.timeMicros() % 1000,
+          itemMillis * 1000 + attempt.microsOfMilli,
           seeds.next(),
           shards.memoryBytes(),
           new ScriptObserver(
@@ -353,8 +361,7 @@ final class Execution implements AutoCloseable {
         > shards.maxCommandBytes()) {
       throw AttemptFailed.step(Shards.Failure.TOO_LARGE, Attempt.TOO_LARGE);
     }
-    // No value has expired by the slowest of the clocks.
-    long timeMillis = fetches.keySet().stream().mapToLong(attempt::timeMillis).min().orElseThrow();
+    long timeMillis = attempt.time.earliestMillis();
     Workspace.Result result =
         workspaceWithEnvironment()
             .run(newCall(database, argv), values, timeMillis, shards.memoryBytes());

@@ -5,10 +5,12 @@ import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.command.CommandFlag;
 import io.flotilla.statemachine.command.CommandKeys;
 import io.flotilla.statemachine.command.CommandTable;
+import io.flotilla.statemachine.command.Coverage;
 import io.flotilla.statemachine.command.DatabaseArguments;
 import io.flotilla.statemachine.command.DatabaseKey;
 import io.flotilla.statemachine.keyspace.Databases;
 import io.flotilla.statemachine.log.BatchItem;
+import io.flotilla.statemachine.transactions.TransactionStep;
 import java.util.ArrayList;
 import java.util.List;
 
@@ -17,11 +19,15 @@ final class Footprint {
   /** In the order of the commands, followed by the watched keys. May contain duplicates. */
   final List<DatabaseKey> keys = new ArrayList<>();
 
+  /** One bit for each database that it needs whole on every shard. */
+  int databases;
+
   boolean writes;
 
   /** Whether a command is rejected above the memory limit. */
   boolean deniesOom;
 
+  boolean hasScript;
   boolean hasWritingScript;
   boolean hasScriptInDatabase0;
   boolean hasScriptAcrossSlots;
@@ -38,6 +44,12 @@ final class Footprint {
           && command.acceptsCount(argv.length)
           && !(command.body() instanceof Command.Body.Node)) {
         add(selected, command, argv);
+        if (item instanceof BatchItem.Single && Routing.flushesShards(command, selected)) {
+          databases |=
+              command.coverage() == Coverage.ALL_DATABASES
+                  ? TransactionStep.Lock.ALL_DATABASES
+                  : 1 << Databases.FIRST;
+        }
       }
     }
     watchedBy(item).forEach(each -> keys.add(new DatabaseKey(each.database(), each.key())));
@@ -49,6 +61,7 @@ final class Footprint {
     writes |= command.writes();
     deniesOom |= command.has(CommandFlag.DENYOOM);
     if (command.runsScript()) {
+      hasScript = true;
       hasWritingScript |= command.writes();
       hasScriptInDatabase0 |= database == Databases.FIRST;
       hasScriptAcrossSlots |=

@@ -56,7 +56,15 @@ final class Participant {
 
   int sequence;
   boolean restarts = true;
-  long timeMillis;
+
+  /** The databases that it locks whole in the next round. */
+  int unlockedDatabases;
+
+  /** The shard had this version no later than the transaction's time. */
+  long versionAtTime;
+
+  /** The first expiration among its locked keys. */
+  long expiresAtMillis = Long.MAX_VALUE;
 
   /** The log index of its last LOCK. */
   long lockIndex;
@@ -76,5 +84,12 @@ final class Participant {
       writes.forEach(each -> queue.add(new Queued(each, false)));
       restarts = true;
     }
+  }
+
+  /** Discards all calls, and keeps the locks or versions. */
+  void restart() {
+    queue.removeIf(each -> !(each.operation instanceof Operation.Version));
+    writes.clear();
+    restarts = true;
   }
 }

@@ -15,6 +15,9 @@ public interface Placement {
   /** All shards, including those without slots. */
   List<ShardId> allShards();
 
+  /** The cluster's feature level. */
+  int featureLevel();
+
   /** The number of slots that have an owner. */
   int assignedSlots();
 

@@ -8,6 +8,7 @@ import io.flotilla.statemachine.transactions.TransactionId;
 import io.flotilla.statemachine.transactions.TransactionStep;
 import java.util.List;
 import java.util.SortedMap;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -78,7 +79,8 @@ public interface Shards {
   List<Response> exchange(List<Request> requests);
 
   /**
-   * Pauses before a retry, for longer with each call. Returns false once the deadline has passed.
+   * Releases the request's memory, and pauses before a retry, for longer with each call. Returns
+   * false once the deadline has passed.
    */
   boolean pause();
 
@@ -87,7 +89,7 @@ public interface Shards {
 
   /**
    * Waits until a step has any outcome, and then withdraws the others. It first releases the
-   * request's memory, and returns with the memory for a small request again.
+   * request's memory.
    *
    * @param consumes whether only the oldest client that waits for the same keys should wake
    * @param maxMillis the time after which it returns anyway; {@link Long#MAX_VALUE} for none
@@ -99,13 +101,24 @@ public interface Shards {
   long memoryBytes();
 
   /**
-   * Waits until the request may use all the memory that the node has for one. Called without locks.
+   * Waits for the memory of a running request, unless it has that already.
    *
+   * @param full whether it needs all that the node has for one request
    * @return false if the deadline passed first
    */
-  boolean growMemory();
+  boolean takeMemory(boolean full);
 
-  /** Whether {@link #growMemory} has succeeded. */
+  /**
+   * Exchanges the request's memory for this much of that for requests that wait for locks.
+   *
+   * @return false if there is too little of that, in which case nothing changes
+   */
+  boolean keepForWaiting(long bytes);
+
+  /** Runs a task that may compute for long, and waits for it. */
+  <T> T compute(Supplier<T> task);
+
+  /** Whether it has the full memory. */
   boolean hasFullMemory();
 
   /** The limit on the size of the gathered values, and on that of the effects. */

@@ -113,6 +113,11 @@ public final class Databases {
     return shared.tombstones;
   }
 
+  /** How often commands have asked for the time. Differs between replicas. */
+  public long clockReads() {
+    return shared.clockReads;
+  }
+
   /** See {@link Keyspace#needsClockAdvance}. */
   public boolean needsClockAdvance() {
     return shared.needsClockAdvance;
@@ -148,12 +153,30 @@ public final class Databases {
     if (one == other) {
       return 0;
     }
+    shared.undo.drop();
     Collections.swap(Arrays.asList(keyspaces), one, other);
     keyspaces[one].replaceDatabase(one);
     keyspaces[other].replaceDatabase(other);
     shared.events.cleared();
     KeyChangeListener listener = shared.changeListener;
     return listener == null ? 0 : listener.replaced(one) + listener.replaced(other);
+  }
+
+  /** The record for {@link #undo}. A flush or a swap drops it. */
+  public UndoRecord undoRecord() {
+    return shared.undo;
+  }
+
+  /** Reverts the recorded changes without events, and without aborting a WATCH. */
+  public void undo() {
+    KeyspaceEventListener events = shared.events;
+    boolean exactWatch = shared.exactWatch;
+    endCommand();
+    shared.events = KeyspaceEventListener.NO_OP;
+    shared.exactWatch = false; // no tombstones
+    shared.undo.restore();
+    shared.events = events;
+    shared.exactWatch = exactWatch;
   }
 
   /** Releases all keys without events. The databases must not be used afterwards. */

@@ -143,6 +143,7 @@ public final class Keyspace {
 
   /** The time of the current command, in Unix milliseconds. */
   public long nowMillis() {
+    shared.clockReads++;
     return shared.now;
   }
 
@@ -261,6 +262,18 @@ public final class Keyspace {
     return Math.max(lastReplacement, entry == null ? lastDeletions[slotOf(key)] : entry.version());
   }
 
+  /**
+   * A version after which the stored key has not changed. Unlike {@link #versionOf}, it removes
+   * nothing, and covers the consumer groups of a stream.
+   */
+  public long lastPossibleChange(byte[] key) {
+    KeyEntry entry = find(key);
+    if (entry == null) {
+      return Math.max(lastReplacement, lastDeletions[slotOf(key)]);
+    }
+    return entry.type().equals(DataType.STREAM) ? shared.version : versionOf(entry);
+  }
+
   long versionOf(KeyEntry entry) {
     return Math.max(lastReplacement, entry.version());
   }
@@ -275,6 +288,14 @@ public final class Keyspace {
   public boolean isRemovalDue(byte[] key) {
     KeyEntry entry = find(key);
     return entry != null && isDue(entry);
+  }
+
+  /** When a stored key or the first of its fields expires; {@link Long#MAX_VALUE} if never. */
+  public long dueMillis(byte[] key) {
+    KeyEntry entry = find(key);
+    return entry == null || entry.dueMillis() == Expirable.NEVER
+        ? Long.MAX_VALUE
+        : entry.dueMillis();
   }
 
   /** During a write, removes the key if it has expired, or otherwise all of its expired fields. */
@@ -418,7 +439,7 @@ public final class Keyspace {
     }
     T value = typed(entry, type);
     accessStats.maybeRecordAccess(entry, key);
-    beforeWrite(key, entry);
+    beforeModifying(key, entry);
     // An unpacked value of this size must be counted like a packed one. A string that was never
     // modified in place is always a copy, and nothing of it takes effect unless it is stored.
     if ((entry.isPacked() || entry.savedBytes() > 0)
@@ -589,7 +610,7 @@ public final class Keyspace {
       return null;
     }
     Value value = entry.value(hash);
-    beforeWrite(key, entry);
+    beforeModifying(key, entry);
     unlink(key, entry);
     return value;
   }
@@ -615,6 +636,7 @@ public final class Keyspace {
    * Removes all keys in the slots that match the predicate. Running walks retain what they need.
    */
   public void clear(java.util.function.IntPredicate slots) {
+    shared.undo.drop();
     boolean addsTombstones = shared.exactWatch && keys <= Tombstones.MAX_FLUSHED_KEYS;
     if (shared.exactWatch && !addsTombstones) {
       shared.tombstones.markIncomplete(database, shared.version);
@@ -877,6 +899,21 @@ public final class Keyspace {
     insert(key, value, expiresAtMillis);
   }
 
+  /** Returns a key to its saved state. */
+  void restore(UndoRecord.Saved saved) {
+    KeyEntry current = find(saved.key);
+    if (current != null) {
+      beforeWrite(saved.key, current);
+      unlink(saved.key, current);
+    }
+    if (saved.value != null) {
+      insert(saved.key, saved.value, saved.expiresAtMillis);
+      KeyEntry restored = existing(saved.key);
+      restored.version(saved.version);
+      restored.accessBits(saved.accessBits);
+    }
+  }
+
   /** The version of the last deletion in a slot. */
   public long lastDeletion(int slot) {
     return lastDeletions[slot];
@@ -1026,7 +1063,7 @@ public final class Keyspace {
   }
 
   private int removeDueFields(byte[] key, KeyEntry entry, long limit) {
-    beforeWrite(key, entry);
+    beforeModifying(key, entry);
     HashValue hash = (HashValue) entry.value(this.hash);
     List<byte[]> removed = hash.removeExpired(shared.now, limit);
     stats.countExpiredFields(removed.size());
@@ -1050,6 +1087,7 @@ public final class Keyspace {
   }
 
   private void insert(byte[] key, Value value, long expiresAtMillis) {
+    shared.undo.beforeWrite(this, key, null);
     locate(key);
     SlotTable table = tables[locatedSlot];
     if (table == null) {
@@ -1095,7 +1133,7 @@ public final class Keyspace {
     locate(key);
     SlotTable table = table(locatedSlot);
     KeyRange range = entry.range;
-    if (shared.exactWatch) {
+    if (shared.exactWatch && !shared.undo.defersTombstone(this, key, versionOf(entry))) {
       shared.tombstones.add(database, locatedHash, versionOf(entry));
     }
     shared.copies.superseded(this, key);
@@ -1142,7 +1180,13 @@ public final class Keyspace {
     table.keysWithTtl += more;
   }
 
+  private void beforeModifying(byte[] key, KeyEntry entry) {
+    beforeWrite(key, entry);
+    shared.undo.beforeModifying(this, key);
+  }
+
   private void beforeWrite(byte[] key, KeyEntry entry) {
+    shared.undo.beforeWrite(this, key, entry);
     if (walks.anyRunning()) {
       walks.beforeWrite(slotOf(key), entry);
       shared.limitWalkMemory();

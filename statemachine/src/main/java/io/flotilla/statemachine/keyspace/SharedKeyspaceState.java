@@ -18,6 +18,7 @@ final class SharedKeyspaceState {
   final PagePool pagePool = new PagePool();
   final ValueCopies copies = new ValueCopies();
   final Tombstones tombstones = new Tombstones();
+  final UndoRecord undo = new UndoRecord(tombstones);
 
   /**
    * The keyspaces that have allocated their per-slot arrays; all others are empty. Its content and
@@ -40,6 +41,7 @@ final class SharedKeyspaceState {
   long replicatedTime;
   long version;
   boolean needsClockAdvance;
+  long clockReads;
 
   void addAllocated(Keyspace keyspace) {
     allocated = Arrays.copyOf(allocated, allocated.length + 1);

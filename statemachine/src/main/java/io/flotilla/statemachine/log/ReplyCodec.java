@@ -43,6 +43,7 @@ public final class ReplyCodec {
   private static final int LOST = 18;
   private static final int UNBLOCKED = 19;
   private static final int MISSING_SCRIPT = 20;
+  private static final int NEEDS_COORDINATOR = 21;
   private static final int BY_PROTOCOL = 30;
 
   private ReplyCodec() {}
@@ -90,6 +91,8 @@ public final class ReplyCodec {
       case Reply.NoReply reason when reason == Reply.NoReply.LOST -> sink.u8(LOST);
       case Reply.NoReply reason when reason == Reply.NoReply.MISSING_SCRIPT ->
           sink.u8(MISSING_SCRIPT);
+      case Reply.NoReply reason when reason == Reply.NoReply.NEEDS_COORDINATOR ->
+          sink.u8(NEEDS_COORDINATOR);
       case Reply.NoReply reason -> throw notForOrigin(reply);
       case Reply.Elsewhere elsewhere -> throw notForOrigin(reply);
       case Reply.Waits waits -> throw notForOrigin(reply);
@@ -119,6 +122,7 @@ public final class ReplyCodec {
     return switch (tag) {
       case LOST -> Reply.NoReply.LOST;
       case MISSING_SCRIPT -> Reply.NoReply.MISSING_SCRIPT;
+      case NEEDS_COORDINATOR -> Reply.NoReply.NEEDS_COORDINATOR;
       case UNBLOCKED -> {
         Reply timeoutReply = source.u8() == 0 ? Reply.NIL : Reply.NIL_ARRAY;
         byte[][] argv = new byte[source.count(1)][];

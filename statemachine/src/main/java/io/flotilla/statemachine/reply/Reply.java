@@ -176,6 +176,8 @@ public sealed interface Reply {
     SKIPPED,
     /** Like {@link #SKIPPED}, because the shard lacks a script that another shard may have. */
     MISSING_SCRIPT,
+    /** Like {@link #SKIPPED}, because a script needs a key that is locked or on another shard. */
+    NEEDS_COORDINATOR,
     /** This copy did not run, because the previous command of its run has not been applied. */
     OUT_OF_ORDER,
     /** This copy did not run, because its sender is not registered. */

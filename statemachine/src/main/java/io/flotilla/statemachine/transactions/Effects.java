@@ -11,7 +11,7 @@ import java.util.function.Consumer;
  * The writes that a transaction makes on one shard, in encoded form. Only that shard decodes them.
  *
  * <pre>
- *   effects := call*
+ *   effects := [4:u8 time:u64] call*
  *   call    := flags:u8 database:u8 seed:u64 argc:varint argument:block* [count:varint (class:block name:block)*]
  *              flags: 1 called by a script, 2 has events
  * </pre>
@@ -26,11 +26,21 @@ public record Effects(byte[] bytes) {
 
   private static final int IN_SCRIPT = 1;
   private static final int HAS_EVENTS = 2;
+  private static final int TIME = 4;
 
-  /** Encodes these calls. */
+  /** Encodes calls that run at the time of the shard's first LOCK, as at feature level 4. */
   public static Effects of(List<Operation.Call> calls) {
+    return at(0, calls);
+  }
+
+  /** Encodes calls that run at this time, after the locked keys that are due have been removed. */
+  public static Effects at(long timeMillis, List<Operation.Call> calls) {
     ByteSink sink =
-        new ByteSink(Math.toIntExact(calls.stream().mapToLong(Effects::sizeOf).sum()) + 1);
+        new ByteSink(
+            Math.toIntExact(calls.stream().mapToLong(Effects::sizeOf).sum()) + 1 + Long.BYTES);
+    if (timeMillis != 0) {
+      sink.u8(TIME).u64(timeMillis);
+    }
     calls.forEach(call -> write(call, sink));
     return new Effects(sink.toByteArray());
   }
@@ -48,9 +58,24 @@ public record Effects(byte[] bytes) {
     return bytes.length == 0;
   }
 
+  /** The time of the transaction; 0 if it is that of the shard's first LOCK. */
+  public long timeMillis() {
+    return readTime(new ByteSource(bytes));
+  }
+
+  private long readTime(ByteSource source) {
+    if (isEmpty() || bytes[0] != TIME) {
+      return 0;
+    }
+    source.u8();
+    return source.u64();
+  }
+
   /** Decodes the calls one at a time. */
   public void forEach(Consumer<Operation.Call> action) {
-    for (ByteSource source = new ByteSource(bytes); source.remaining() > 0; ) {
+    ByteSource source = new ByteSource(bytes);
+    readTime(source);
+    while (source.remaining() > 0) {
       action.accept(read(source));
     }
   }

@@ -35,8 +35,8 @@ import org.jspecify.annotations.Nullable;
  * <pre>
  *   argv     := name fields effects*
  *   fields   := kind:u8, and then for
- *     LOCK        id flags:u8 count key* count (key token:signed)*
- *                 flags: 1 whole shard, 2 waits, 4 avoids blocked clients, 8 may grow
+ *     LOCK        id flags:u8 count key* count (key token:signed)* [databases]
+ *                 flags: 1 whole shard, 2 waits, 4 avoids blocked clients, 8 may grow, 16 yields
  *     DECIDE      id count shard* [after]  effects: the home's, then those of each shard
  *     COMMIT      id [after]               effects: one
  *     ABORT       id
@@ -44,6 +44,7 @@ import org.jspecify.annotations.Nullable;
  *     FORGET      count id* [after]
  *     AWAIT       type:block count key* count position:u64*
  *     EVALUATE    hasId:u8 [id] sequence restarts:u8 maxReplyBytes count operation*
+ *                 [time waits:u8]
  *     KEEP_ALIVE  count id*
  *   id := shard sender counter      shard := byte[20]      key := database:u8 block
  *   after := (shard index)+
@@ -67,6 +68,7 @@ public final class StepCodec {
   private static final int WAITS = 2;
   private static final int AVOIDS_BLOCKED_CLIENTS = 4;
   private static final int MAY_GROW = 8;
+  private static final int YIELDS = 16;
 
   private static final int CALL = 0;
   private static final int VERSION = 1;
@@ -118,12 +120,16 @@ public final class StepCodec {
                 (lock.wholeShard() ? WHOLE_SHARD : 0)
                     | (lock.waits() ? WAITS : 0)
                     | (lock.avoidsBlockedClients() ? AVOIDS_BLOCKED_CLIENTS : 0)
-                    | (lock.mayGrow() ? MAY_GROW : 0));
+                    | (lock.mayGrow() ? MAY_GROW : 0)
+                    | (lock.yields() ? YIELDS : 0));
         writeAll(lock.keys(), sink, key -> write(key, sink));
         writeAll(
             lock.watched(),
             sink,
             each -> sink.u8(each.database()).block(each.key()).signed(each.version()));
+        if (lock.databases() != 0 && !lock.wholeShard()) {
+          sink.varint(lock.databases());
+        }
       }
       case TransactionStep.Decide decide -> {
         writeAll(decide.others().keySet(), write(decide.id(), sink), shard -> write(shard, sink));
@@ -154,6 +160,9 @@ public final class StepCodec {
             .u8(evaluate.restarts() ? 1 : 0)
             .varint(evaluate.maxReplyBytes());
         writeAll(evaluate.operations(), sink, operation -> write(operation, sink));
+        if (evaluate.timeMillis() != 0 || !evaluate.waits()) {
+          sink.varint(evaluate.timeMillis()).u8(evaluate.waits() ? 1 : 0);
+        }
       }
     }
     step.after().indexes().forEach((shard, index) -> write(shard, sink).varint(index));
@@ -189,7 +198,9 @@ public final class StepCodec {
               (int) source.varint(),
               source.u8() != 0,
               source.varint(),
-              list(source, () -> operation(source)));
+              list(source, () -> operation(source)),
+              source.remaining() == 0 ? 0 : source.varint(),
+              source.remaining() == 0 || source.u8() != 0);
     };
   }
 
@@ -212,14 +223,16 @@ public final class StepCodec {
               DatabaseKey key = key(source);
               return new BatchItem.Watched(key.key(), source.signed(), key.database());
             });
+    int databases = source.remaining() == 0 ? 0 : (int) source.varint();
     return new TransactionStep.Lock(
         id,
         keys,
         watched,
-        (flags & WHOLE_SHARD) != 0,
+        (flags & WHOLE_SHARD) != 0 ? TransactionStep.Lock.ALL_DATABASES : databases,
         (flags & WAITS) != 0,
         (flags & AVOIDS_BLOCKED_CLIENTS) != 0,
-        (flags & MAY_GROW) != 0);
+        (flags & MAY_GROW) != 0,
+        (flags & YIELDS) != 0);
   }
 
   private static void write(Operation operation, ByteSink sink) {

@@ -1,7 +1,9 @@
 package io.flotilla.statemachine.transactions;
 
 import io.flotilla.statemachine.reply.Reply;
+import java.util.ArrayList;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /** The result of a LOCK, DECIDE or EVALUATE step, which travels as a reply. */
 public sealed interface StepResult {
@@ -27,24 +29,40 @@ public sealed interface StepResult {
   /**
    * The locks are held.
    *
-   * @param timeMillis the time at which the transaction runs on this shard
+   * @param timeMillis the time of the attempt's first LOCK on this shard
    * @param overLimit whether the leader was over its memory limit
-   * @param servedSlots the number of slots that a lock on the whole shard covers
+   * @param servedSlots the number of slots that a lock on whole databases covers
+   * @param times null below feature level 5
    */
-  record Locked(long timeMillis, boolean overLimit, int servedSlots) implements StepResult {
-    @Override
-    public Reply toReply() {
-      return Reply.array(
-          Reply.integer(timeMillis), Reply.yesNo(overLimit), Reply.integer(servedSlots));
-    }
-  }
-
-  /** The replies to the operations, with the time that they saw and the work that they took. */
-  record Evaluated(long timeMillis, long steps, List<? extends Reply> replies)
+  record Locked(long timeMillis, boolean overLimit, int servedSlots, @Nullable KeyTimes times)
       implements StepResult {
     @Override
     public Reply toReply() {
-      return Reply.array(Reply.integer(timeMillis), Reply.integer(steps), Reply.array(replies));
+      List<Reply> fields =
+          new ArrayList<>(
+              List.of(
+                  Reply.integer(timeMillis), Reply.yesNo(overLimit), Reply.integer(servedSlots)));
+      if (times != null) {
+        fields.add(times.toReply());
+      }
+      return Reply.array(fields);
+    }
+  }
+
+  /**
+   * The replies to the operations, with the time that they saw and the work that they took.
+   *
+   * @param usedClock whether a call depended on that time, other than through expirations
+   */
+  record Evaluated(long timeMillis, long steps, List<? extends Reply> replies, boolean usedClock)
+      implements StepResult {
+    @Override
+    public Reply toReply() {
+      return Reply.array(
+          Reply.integer(timeMillis),
+          Reply.integer(steps),
+          Reply.array(replies),
+          Reply.yesNo(usedClock));
     }
   }
 
@@ -69,8 +87,13 @@ public sealed interface StepResult {
     List<? extends Reply> fields = ((Reply.Array) reply).elements();
     long timeMillis = ((Reply.Int) fields.get(0)).value();
     long second = ((Reply.Int) fields.get(1)).value();
+    Reply optional = fields.size() > 3 ? fields.get(3) : null;
     return fields.get(2) instanceof Reply.Array replies
-        ? new Evaluated(timeMillis, second, replies.elements())
-        : new Locked(timeMillis, second != 0, (int) ((Reply.Int) fields.get(2)).value());
+        ? new Evaluated(timeMillis, second, replies.elements(), Reply.ONE.equals(optional))
+        : new Locked(
+            timeMillis,
+            second != 0,
+            (int) ((Reply.Int) fields.get(2)).value(),
+            optional == null ? null : KeyTimes.of(optional));
   }
 }

@@ -3,6 +3,7 @@ package io.flotilla.statemachine.transactions;
 import io.flotilla.statemachine.command.DatabaseKey;
 import io.flotilla.statemachine.datatypes.DataType;
 import io.flotilla.statemachine.ids.ShardId;
+import io.flotilla.statemachine.keyspace.Databases;
 import io.flotilla.statemachine.log.BatchItem;
 import io.flotilla.statemachine.log.Dependencies;
 import java.util.List;
@@ -61,20 +62,55 @@ public sealed interface TransactionStep {
    * keys later. Replies with {@link StepResult.Locked} or a {@link StepResult.Refusal}.
    *
    * @param watched the conditions of WATCH, whose keys are among the keys
-   * @param wholeShard whether it locks every key of the shard instead
+   * @param databases one bit for each database in which it locks all of the shard's keys
    * @param waits whether a conflict defers it instead of refusing it
    * @param avoidsBlockedClients whether it is refused if a client is blocked on one of the keys
    * @param mayGrow whether the transaction may add data
+   * @param yields whether it is refused instead of waiting for a lock older than {@link
+   *     #LONG_HELD_MILLIS}
    */
   record Lock(
       TransactionId id,
       List<DatabaseKey> keys,
       List<BatchItem.Watched> watched,
-      boolean wholeShard,
+      int databases,
       boolean waits,
       boolean avoidsBlockedClients,
-      boolean mayGrow)
+      boolean mayGrow,
+      boolean yields)
       implements TransactionStep {
+    /**
+     * The {@code databases} of a lock on the whole shard, which excludes all other transactions.
+     */
+    public static final int ALL_DATABASES = (1 << Databases.COUNT) - 1;
+
+    /** Far longer than the rounds of a transaction that neither computes nor waits. */
+    public static final long LONG_HELD_MILLIS = 500;
+
+    /** A step of feature level 4. */
+    public Lock(
+        TransactionId id,
+        List<DatabaseKey> keys,
+        List<BatchItem.Watched> watched,
+        boolean wholeShard,
+        boolean waits,
+        boolean avoidsBlockedClients,
+        boolean mayGrow) {
+      this(
+          id,
+          keys,
+          watched,
+          wholeShard ? ALL_DATABASES : 0,
+          waits,
+          avoidsBlockedClients,
+          mayGrow,
+          false);
+    }
+
+    public boolean wholeShard() {
+      return databases == ALL_DATABASES;
+    }
+
     @Override
     public Kind kind() {
       return Kind.LOCK;
@@ -175,14 +211,29 @@ public sealed interface TransactionStep {
    * @param id null for reads without locks
    * @param sequence numbers the attempt's evaluations on this shard
    * @param restarts whether it discards the writes of earlier evaluations
+   * @param timeMillis the transaction's time so far, or 0. The step runs no earlier than the first
+   *     LOCK, nor, if it reads a version, than the leader's clock
+   * @param waits whether a read without locks is deferred by a lock, instead of being refused
    */
   record Evaluate(
       @Nullable TransactionId id,
       int sequence,
       boolean restarts,
       long maxReplyBytes,
-      List<Operation> operations)
+      List<Operation> operations,
+      long timeMillis,
+      boolean waits)
       implements TransactionStep {
+    /** A step at the shard's own time, which waits for locks. */
+    public Evaluate(
+        @Nullable TransactionId id,
+        int sequence,
+        boolean restarts,
+        long maxReplyBytes,
+        List<Operation> operations) {
+      this(id, sequence, restarts, maxReplyBytes, operations, 0, true);
+    }
+
     @Override
     public Kind kind() {
       return Kind.EVALUATE;

@@ -208,10 +208,12 @@ final class LockChecksTest {
   void scriptCannotUseLockedKeyOutsideItsSlot() {
     shard.run(0, "SET a v");
     TransactionId id = lock("a");
-    assertThat(shard.run(0, "EVAL return(redis.call('DEL','a')) 1 b")).startsWith("-");
-    assertThat(shard.run(0, "EVAL return(redis.call('FLUSHALL')) 1 b")).startsWith("-");
+    assertThat(shard.run(0, "EVAL return(redis.call('DEL','a')) 1 b"))
+        .isEqualTo("NEEDS_COORDINATOR");
+    assertThat(shard.run(0, "EVAL return(redis.call('FLUSHALL')) 1 b"))
+        .isEqualTo("NEEDS_COORDINATOR");
     assertThat(shard.read(0, "EVAL_RO return(redis.call('GET','a')) 1 b"))
-        .isInstanceOf(Reply.Error.class);
+        .isEqualTo(Reply.NoReply.NEEDS_COORDINATOR);
     shard.batch(commit(id));
     assertThat(shard.run(0, "EVAL return(redis.call('DEL','a')) 1 b")).isEqualTo("1");
   }

@@ -17,6 +17,7 @@ import io.flotilla.statemachine.ids.ShardId;
 import io.flotilla.statemachine.snapshot.ChunkWriter;
 import io.flotilla.statemachine.transactions.Effects;
 import io.flotilla.statemachine.transactions.TransactionId;
+import io.flotilla.statemachine.transactions.TransactionStep;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -57,7 +58,7 @@ final class TransactionsSectionTest {
   private static void lock(ShardState state, long counter, int database, String key) {
     List<DatabaseKey> keys = List.of(new DatabaseKey(database, Ascii.bytes(key)));
     state.transactions.lock(
-        id(counter), 1000 + counter, Map.of("hash-max-listpack-entries", "7"), keys, false);
+        id(counter), 1000 + counter, Map.of("hash-max-listpack-entries", "7"), keys, 0);
   }
 
   private static void record(ShardState state, long counter, byte[] effects) {
@@ -129,7 +130,7 @@ final class TransactionsSectionTest {
   @Test
   void lockOnTheWholeShardIsRestored() throws IOException {
     ShardState state = empty();
-    state.transactions.lock(id(1), 1000, Map.of(), List.of(), true);
+    state.transactions.lock(id(1), 1000, Map.of(), List.of(), TransactionStep.Lock.ALL_DATABASES);
 
     assertThat(ShardHead.parseFrom(state.header()).getLocks(0).getWholeShard()).isTrue();
     assertThat(restoreAndSave(snapshot(state))).isEqualTo(snapshot(state));

@@ -11,7 +11,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
 import io.flotilla.statemachine.acl.Permissions;
-import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.command.DeterministicRandom;
 import io.flotilla.statemachine.coordinator.CoordinatedRequest.Kind;
 import io.flotilla.statemachine.log.BatchItem;
@@ -30,54 +29,12 @@ import java.util.function.BooleanSupplier;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
-import java.util.stream.Stream;
-import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /** Scenarios with the keys b, c and a, which are on the first, second and third shard. */
-final class CoordinatorTest {
-  private final SimulatedCluster cluster = new SimulatedCluster();
-
-  @AfterEach
-  void stopClients() {
-    cluster.close();
-  }
-
-  private String run(String line) {
-    return shown(cluster.run(new BatchItem.Single(Notation.arguments(line))));
-  }
-
-  private String exec(String... lines) {
-    return shown(cluster.run(transaction(lines)));
-  }
-
-  private static BatchItem transaction(String... lines) {
-    return new BatchItem.Transaction(List.of(), Stream.of(lines).map(Notation::arguments).toList());
-  }
-
-  private SimulatedClient block(String line) {
-    SimulatedClient client =
-        cluster.start(Kind.BLOCKING, List.of(), new BatchItem.Single(Notation.arguments(line)));
-    cluster.deliverAll();
-    assertThat(client.blocked).isTrue();
-    return client;
-  }
-
-  /** The reply's leaves, separated by spaces. */
-  private static String shown(Reply reply) {
-    return switch (Notation.resp2(reply)) {
-      case Reply.Array array ->
-          array.elements().stream().map(CoordinatorTest::shown).collect(Collectors.joining(" "));
-      case Reply.Bulk bulk -> Ascii.text(bulk.bytes());
-      case Reply.Int number -> Long.toString(number.value());
-      case Reply.Simple simple -> simple.text();
-      case Reply.Error error -> "-" + error.text();
-      default -> "nil";
-    };
-  }
-
+final class CoordinatorTest extends ClusterScenarios {
   private boolean needsCoordinator(String... lines) {
     BatchItem item =
         lines.length == 1 ? new BatchItem.Single(Notation.arguments(lines[0])) : transaction(lines);
@@ -190,7 +147,7 @@ final class CoordinatorTest {
   void renamedKeyKeepsItsExpirationTimeAcrossSkewedClocks() {
     cluster.ownerOf("a").nowMillis += 60_000;
     run("SET a v PX 1000");
-    assertThat(exec("RENAME a b", "PEXPIRETIME b", "PTTL b")).isEqualTo("OK 1700000061000 61000");
+    assertThat(exec("RENAME a b", "PEXPIRETIME b", "PTTL b")).isEqualTo("OK 1700000061000 1000");
   }
 
   @Test

@@ -14,6 +14,7 @@ import java.util.List;
 import java.util.SortedMap;
 import java.util.concurrent.Semaphore;
 import java.util.function.Consumer;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /** One coordinator or resolver of a {@link SimulatedCluster}. */
@@ -28,6 +29,7 @@ final class SimulatedClient implements Shards {
   Coordinator.@Nullable Outcome outcome;
   boolean ended;
   boolean blocked;
+  boolean hasMemory;
   int retries;
 
   private @Nullable Throwable failure;
@@ -166,9 +168,21 @@ final class SimulatedClient implements Shards {
   }
 
   @Override
-  public boolean growMemory() {
-    fullMemory = true;
+  public boolean takeMemory(boolean full) {
+    fullMemory = full;
+    hasMemory = true;
     return true;
+  }
+
+  @Override
+  public boolean keepForWaiting(long bytes) {
+    hasMemory = false;
+    return true;
+  }
+
+  @Override
+  public <T> T compute(Supplier<T> task) {
+    return task.get();
   }
 
   @Override

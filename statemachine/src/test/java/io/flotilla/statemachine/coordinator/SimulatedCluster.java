@@ -10,6 +10,7 @@ import io.flotilla.statemachine.apply.Workspace;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.HashSlot;
 import io.flotilla.statemachine.bytes.SlotSet;
+import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.command.Scope;
 import io.flotilla.statemachine.ids.ShardId;
 import io.flotilla.statemachine.log.BatchItem;
@@ -92,6 +93,7 @@ public final class SimulatedCluster implements Placement, AutoCloseable {
   Consumer<SimulatedClient> onCommit = client -> {};
 
   long counter;
+  int featureLevel = FeatureLevel.NEWEST;
   long smallMemoryBytes = 1 << 20;
   long maxCommandBytes = 64 << 20;
   boolean separatesSlots;
@@ -129,6 +131,11 @@ public final class SimulatedCluster implements Placement, AutoCloseable {
   @Override
   public List<ShardId> allShards() {
     return shards().stream().filter(each -> !removed.contains(each)).toList();
+  }
+
+  @Override
+  public int featureLevel() {
+    return featureLevel;
   }
 
   @Override
@@ -182,6 +189,23 @@ public final class SimulatedCluster implements Placement, AutoCloseable {
     SimulatedClient client = start(CoordinatedRequest.Kind.ORDINARY, List.of(), item);
     deliverAll();
     return client.reply();
+  }
+
+  /** Runs a request as a plain port does: on one shard, unless it turns out to need more. */
+  public Reply route(BatchItem item) {
+    if (Routing.needsCoordinator(SimulatedShard.TABLE, this, 0, item)) {
+      return run(item);
+    }
+    Footprint footprint = new Footprint();
+    footprint.add(SimulatedShard.TABLE, 0, item);
+    Reply reply =
+        owners[footprint.keys.isEmpty() ? 0 : footprint.keys.getFirst().owningSlot()].run(0, item);
+    return reply == Reply.NoReply.NEEDS_COORDINATOR ? run(item) : reply;
+  }
+
+  /** Advances the clocks of all shards. */
+  void advance(long millis) {
+    members.forEach(each -> each.nowMillis += millis);
   }
 
   /** Starts a resolver for each transaction that is open on a shard. */

@@ -95,6 +95,23 @@ public final class SimulatedShard {
     follower.effects().setListener(effect -> {});
     leader.observer(
         new StateMachineObserver() {
+          private int firstOfItem;
+
+          @Override
+          public void itemStarted(int position) {
+            firstOfItem = events.size();
+          }
+
+          @Override
+          public void itemEnded(int position, Reply reply) {
+            firstOfItem = Integer.MAX_VALUE;
+          }
+
+          @Override
+          public void undone() {
+            events.subList(Math.min(firstOfItem, events.size()), events.size()).clear();
+          }
+
           @Override
           public void onEvent(
               int database, NotificationClass eventClass, String event, byte[] key) {

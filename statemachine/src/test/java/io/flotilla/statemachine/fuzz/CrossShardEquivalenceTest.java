@@ -23,7 +23,8 @@ import java.util.Map;
 import java.util.TreeMap;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
-import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * Runs the fuzzer's commands, without their hash tags, through the coordinator on three shards and
@@ -35,8 +36,20 @@ final class CrossShardEquivalenceTest {
   private static final CommandTable TABLE = new CommandTable(CommandGroups.ALL);
   private static final int MAX_STEPS = 1200;
 
-  @Test
-  void threeShardsReplyAndNotifyLikeOne() {
+  /** Calls the commands in its arguments, each of which follows its length. */
+  private static final String CALL_ALL =
+      """
+      local replies, i = {}, 1
+      while ARGV[i] do
+        replies[#replies + 1] = redis.pcall(unpack(ARGV, i + 1, i + ARGV[i]))
+        i = i + ARGV[i] + 1
+      end
+      return replies
+      """;
+
+  @ParameterizedTest(name = "in a script with undeclared keys: {0}")
+  @ValueSource(booleans = {false, true})
+  void threeShardsReplyAndNotifyLikeOne(boolean inScript) {
     Grammar grammar = Grammar.read(ServerVersion.TARGET);
     Generator generator =
         new Generator(grammar, grammar.names(), new CommandFilter(TABLE, ServerVersion.TARGET));
@@ -47,22 +60,24 @@ final class CrossShardEquivalenceTest {
         generator.of(seed).steps().stream()
             .filter(Step::isPipelined)
             .limit(MAX_STEPS)
-            .forEach(step -> compare(seed, step, cluster, reference));
+            .forEach(step -> compare(seed, step, inScript, cluster, reference));
       }
     }
   }
 
   private static void compare(
-      long seed, Step step, SimulatedCluster cluster, SimulatedShard reference) {
+      long seed, Step step, boolean inScript, SimulatedCluster cluster, SimulatedShard reference) {
     List<FuzzCommand> lines =
         step.lines().stream()
             .map(CrossShardEquivalenceTest::withoutTags)
             .filter(CrossShardEquivalenceTest::isComparable)
             .toList();
     BatchItem item =
-        new BatchItem.Transaction(List.of(), lines.stream().map(FuzzCommand::argv).toList());
+        inScript
+            ? script(lines)
+            : new BatchItem.Transaction(List.of(), lines.stream().map(FuzzCommand::argv).toList());
     List<? extends Reply> expected = ((Reply.Array) reference.run(0, item)).elements();
-    Reply actual = cluster.run(item);
+    Reply actual = inScript ? cluster.route(item) : cluster.run(item);
     assertThat(actual).as("seed %d: %s", seed, lines).isInstanceOf(Reply.Array.class);
     for (int i = 0; i < lines.size(); i++) {
       assertThat(Notation.inline(((Reply.Array) actual).elements().get(i)))
@@ -72,6 +87,16 @@ final class CrossShardEquivalenceTest {
     assertThat(takeEvents(cluster.members()))
         .as("events, seed %d: %s", seed, lines)
         .isEqualTo(takeEvents(List.of(reference)));
+  }
+
+  private static BatchItem script(List<FuzzCommand> lines) {
+    List<byte[]> argv =
+        new ArrayList<>(Stream.of("EVAL", CALL_ALL, "0").map(Ascii::bytes).toList());
+    for (FuzzCommand line : lines) {
+      argv.add(Ascii.bytes("" + line.size()));
+      argv.addAll(List.of(line.argv()));
+    }
+    return new BatchItem.Single(argv.toArray(byte[][]::new));
   }
 
   private static FuzzCommand withoutTags(FuzzCommand line) {
