@@ -73,9 +73,8 @@
     <re2j.version>1.8</re2j.version>
     <record-builder.version>52</record-builder.version>
 
-    <!-- The static-analysis profile enables these. -->
-    <enforcer.skip>true</enforcer.skip>
-    <mdep.analyze.skip>true</mdep.analyze.skip>
+    <!-- The phase of the dependency checks, which the static-analysis profile sets. Maven loads a skipped plugin, but not an unbound one. -->
+    <lint.phase>none</lint.phase>
     <errorprone.checks>-XepExcludedPaths:.*/target/lint/generated-.* -Xep:AvoidCommonTypeNames:OFF</errorprone.checks>
     <errorprone.nullness>-Xep:NullAway:ERROR -XepOpt:NullAway:OnlyNullMarked=true -XepOpt:NullAway:JSpecifyMode=true</errorprone.nullness>
 
@@ -512,6 +511,7 @@
         <executions>
           <execution>
             <id>the-build-itself</id>
+            <phase>${lint.phase}</phase>
             <goals>
               <goal>enforce</goal>
             </goals>
@@ -549,7 +549,7 @@
         <executions>
           <execution>
             <id>no-dead-dependencies</id>
-            <phase>process-test-classes</phase>
+            <phase>${lint.phase}</phase>
             <goals>
               <goal>analyze-only</goal>
             </goals>
@@ -652,8 +652,7 @@
         </property>
       </activation>
       <properties>
-        <enforcer.skip>false</enforcer.skip>
-        <mdep.analyze.skip>false</mdep.analyze.skip>
+        <lint.phase>process-test-classes</lint.phase>
       </properties>
       <build>
         <directory>${project.basedir}/target/lint</directory>
@@ -708,6 +707,42 @@
       </build>
     </profile>
 
+    <!-- bin/flotilla, bin/bench and bin/package compile no tests, so Maven need not load the plugins that run them. -->
+    <profile>
+      <id>no-tests</id>
+      <activation>
+        <property>
+          <name>maven.test.skip</name>
+          <value>true</value>
+        </property>
+      </activation>
+      <build>
+        <pluginManagement>
+          <plugins>
+            <plugin>
+              <groupId>org.apache.maven.plugins</groupId>
+              <artifactId>maven-surefire-plugin</artifactId>
+              <executions>
+                <execution>
+                  <id>default-test</id>
+                  <phase>none</phase>
+                </execution>
+              </executions>
+            </plugin>
+            <plugin>
+              <groupId>org.apache.maven.plugins</groupId>
+              <artifactId>maven-failsafe-plugin</artifactId>
+              <executions>
+                <execution>
+                  <id>default</id>
+                  <phase>none</phase>
+                </execution>
+              </executions>
+            </plugin>
+          </plugins>
+        </pluginManagement>
+      </build>
+    </profile>
     <!-- bin/test, after its first phase: runs the classes and the assembly of the previous build. -->
     <profile>
       <id>no-compile</id>

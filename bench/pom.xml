@@ -99,6 +99,7 @@
         <executions>
           <execution>
             <id>the-edges-of-this-module</id>
+            <phase>${lint.phase}</phase>
             <goals>
               <goal>enforce</goal>
             </goals>

@@ -47,11 +47,6 @@
       <artifactId>grpc-inprocess</artifactId>
       <scope>test</scope>
     </dependency>
-    <dependency>
-      <groupId>io.flotilla</groupId>
-      <artifactId>test-support</artifactId>
-      <scope>test</scope>
-    </dependency>
   </dependencies>
 
   <build>
@@ -83,6 +78,7 @@
         <executions>
           <execution>
             <id>the-edges-of-this-module</id>
+            <phase>${lint.phase}</phase>
             <goals>
               <goal>enforce</goal>
             </goals>
@@ -103,4 +99,23 @@
       </plugin>
     </plugins>
   </build>
+
+  <profiles>
+    <!-- Keeps test-support out of the builds that compile no tests. -->
+    <profile>
+      <id>test-modules</id>
+      <activation>
+        <property>
+          <name>!maven.test.skip</name>
+        </property>
+      </activation>
+      <dependencies>
+        <dependency>
+          <groupId>io.flotilla</groupId>
+          <artifactId>test-support</artifactId>
+          <scope>test</scope>
+        </dependency>
+      </dependencies>
+    </profile>
+  </profiles>
 </project>

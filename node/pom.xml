@@ -164,11 +164,6 @@
       <artifactId>record-builder-core</artifactId>
       <scope>provided</scope>
     </dependency>
-    <dependency>
-      <groupId>io.flotilla</groupId>
-      <artifactId>test-support</artifactId>
-      <scope>test</scope>
-    </dependency>
   </dependencies>
 
   <build>
@@ -220,6 +215,7 @@
         <executions>
           <execution>
             <id>the-edges-of-this-module</id>
+            <phase>${lint.phase}</phase>
             <goals>
               <goal>enforce</goal>
             </goals>
@@ -250,13 +246,18 @@
   <profiles>
     <!-- Inactive when tests are not compiled (bin/flotilla, bin/bench), because there is then no test jar to depend on. -->
     <profile>
-      <id>the-machines-transcripts</id>
+      <id>test-modules</id>
       <activation>
         <property>
           <name>!maven.test.skip</name>
         </property>
       </activation>
       <dependencies>
+        <dependency>
+          <groupId>io.flotilla</groupId>
+          <artifactId>test-support</artifactId>
+          <scope>test</scope>
+        </dependency>
         <dependency>
           <groupId>io.flotilla</groupId>
           <artifactId>statemachine</artifactId>

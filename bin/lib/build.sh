@@ -4,6 +4,10 @@
 # all javac on one thread, so C2 and the collector can use another core. The higher thresholds limit C2 to javac's hottest methods.
 compiler_jvm_flags='-XX:-UseSerialGC -XX:+UseParallelGC -XX:InitialRAMPercentage=5 -XX:TieredStopAtLevel=4'
 compiler_jvm_flags+=' -XX:Tier4InvocationThreshold=15000 -XX:Tier4MinInvocationThreshold=2000 -XX:Tier4CompileThreshold=40000'
+# With the default optimizations, C2 is busy for the whole build while javac runs slow profiling code. These halve its work.
+compiler_jvm_flags+=' -XX:MaxInlineLevel=3 -XX:FreqInlineSize=50 -XX:InlineSmallCode=500 -XX:-DoEscapeAnalysis -XX:LoopOptsCount=5'
+# Reuse a small young generation to avoid page faults, copy syntax trees only once, and load the plugins without full collections.
+compiler_jvm_flags+=' -XX:MaxNewSize=256m -XX:MaxTenuringThreshold=0 -XX:MetaspaceSize=128m'
 ! grep -qs '\[madvise\]' /sys/kernel/mm/transparent_hugepage/enabled || compiler_jvm_flags+=' -XX:+UseTransparentHugePages'
 
 # project_version ROOT: prints the version in the parent POM, without starting Maven.
