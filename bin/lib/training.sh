@@ -2,6 +2,11 @@
 #
 #   target/dist/.training    the process group of the background training
 
+# JVM flags for the nodes that `up` starts before the caches exist. With the default thresholds, a tenth of these, they spend a
+# quarter of their startup CPU time in C2, mostly on the JDK's class loading code. Code that serves load still reaches C2.
+untrained_node_flags='-XX:Tier4InvocationThreshold=50000 -XX:Tier4MinInvocationThreshold=6000'
+untrained_node_flags+=' -XX:Tier4CompileThreshold=150000 -XX:Tier4BackEdgeThreshold=400000'
+
 # needs_training DIST JAVA_HOME: succeeds if the distribution has no caches and could have them. A failed run leaves its log in the
 # cache directory, and only `flotilla train` repeats it.
 needs_training() {

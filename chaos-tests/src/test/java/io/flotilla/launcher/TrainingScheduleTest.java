@@ -37,6 +37,7 @@ final class TrainingScheduleTest {
     checkout.stub(
         "jdk/bin/java",
         """
+        echo "${FLOTILLA_NODE_OPTS-}" >"$CALLS.options"
         case "$*" in
           *AotTrainingRun*)
             echo $$ >"$CALLS.pid"
@@ -89,6 +90,17 @@ final class TrainingScheduleTest {
     run("bin/flotilla up");
 
     assertThat(calls()).containsExactly("uncached", "training", "cached");
+  }
+
+  @Test
+  void onlyUntrainedNodesDelayOptimization() throws Exception {
+    Path options = root.resolve("calls.options");
+
+    run("EXIT=9 FLOTILLA_NODE_OPTS=-Xmx1g bin/flotilla up; test $? = 9");
+    assertThat(options).content().startsWith("-XX:Tier4").endsWith(" -Xmx1g\n");
+
+    run("bin/flotilla train && FLOTILLA_NODE_OPTS=-Xmx1g bin/flotilla up");
+    assertThat(options).hasContent("-Xmx1g");
   }
 
   @Test
