@@ -39,7 +39,7 @@ record Plan(
 
   static final int ARCHIVE_POINTS = 10;
 
-  private static final List<String> ONLY_ACROSS_SHARDS = List.of("multi-key", "persist");
+  private static final List<String> ONLY_ACROSS_SHARDS = List.of("multi-key", "persist", "lease");
 
   Plan {
     if (!livenessLimit.isPositive()) {

@@ -25,6 +25,7 @@ public final class Workloads {
     all.put("bank", BankWorkload::new);
     all.put("multi-key", MultiKeyWorkload::new);
     all.put("persist", PersistWorkload::new);
+    all.put("lease", LeaseWorkload::new);
     all.put("ttl", ExpiryWorkload::new);
     all.put("script", RegisterWorkload::scripts);
     all.put("function", RegisterWorkload::functions);
