@@ -296,7 +296,7 @@ final class CompatibilityCheck {
     }
     if (!source.isCluster()
         && status.getShardsCount() > 1
-        && status.getFeatureLevel() >= CROSS_SHARD_LEVEL
+        && status.getFeatureLevel() == CROSS_SHARD_LEVEL
         && Stream.of("eval", "evalsha", "fcall").anyMatch(used::contains)) {
       report.addFindings(
           "On several shards, scripts in database 0 must declare their keys, unless flotilla-undeclared-keys is yes. Check the scripts, or use another database.");

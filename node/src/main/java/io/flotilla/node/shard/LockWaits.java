@@ -17,6 +17,7 @@ import java.util.Map;
 import java.util.NavigableMap;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -48,6 +49,8 @@ final class LockWaits {
    */
   private static final int MAX_LATER_COMMANDS = ShardStateMachine.SENDER_WINDOW / 2;
 
+  private static final long RECHECK_NANOS = TimeUnit.MILLISECONDS.toNanos(250);
+
   private final Backpressure backpressure;
   private final long maxWaitNanos;
   private final NavigableMap<Long, Wait> byTicket = new TreeMap<>();
@@ -78,6 +81,11 @@ final class LockWaits {
 
     /** Whether it is a LOCK that has returned to the write queue. */
     boolean returned;
+
+    /** When a LOCK that yields is logged again, and whether that time has come. */
+    long recheckNanos;
+
+    boolean isRecheckDue;
 
     Wait(long ticket, LockFootprint footprint) {
       this.ticket = ticket;
@@ -171,6 +179,7 @@ final class LockWaits {
     }
     Wait wait = add(request.lockTicket, footprint);
     wait.lock = request.step == TransactionStep.Kind.LOCK ? lockOf(request) : null;
+    wait.recheckNanos = nowNanos + RECHECK_NANOS;
     append(wait, request);
   }
 
@@ -279,6 +288,13 @@ final class LockWaits {
     } else if (wait.requests.getFirst().replyCapacity() == ReplyCapacity.CLOSED) {
       refuse(take(wait), returning); // Its keys would stay locked until it is resolved.
       return false;
+    } else if (locks.mustYield(lock)) {
+      refuse(take(wait), returning);
+      return false;
+    } else if (wait.isRecheckDue
+        && !aboutToBeLocked.overlaps(wait.footprint)
+        && locks.blocks(wait.footprint)) {
+      wait.isRecheckDue = false; // Its entry advances the clock by which locks age.
     } else if (!lock.waits()) {
       if (earlier.overlaps(wait.footprint) && !locks.isHolder(lock.id())) {
         refuse(take(wait), returning);
@@ -333,6 +349,9 @@ final class LockWaits {
         expired.addAll(take(wait));
         remove(wait.ticket);
       } else if (first.withdrawn) {
+        changed = true;
+      } else if (wait.lock != null && wait.lock.yields() && nowNanos - wait.recheckNanos >= 0) {
+        wait.isRecheckDue = true;
         changed = true;
       }
     }

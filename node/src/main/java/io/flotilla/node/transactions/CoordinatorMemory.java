@@ -39,6 +39,7 @@ final class CoordinatorMemory {
   private final Permits full;
   private final long maxWaitingBytes;
   private long waitingBytes;
+  private boolean hasOversizedWaiter;
   private final BlockingQueue<Workspace> idle = new ArrayBlockingQueue<>(MAX_IDLE_WORKSPACES);
 
   /** Creates the limit, under which small requests together use an eighth of the heap. */
@@ -56,15 +57,31 @@ final class CoordinatorMemory {
     this.maxWaitingBytes = heap.bytes(HeapShare.WAITING_KEYS);
   }
 
-  /** A request gets at most half of what is left, so that large ones leave room for small ones. */
+  /**
+   * A request gets at most half of what is left, so that large ones leave room for small ones. One
+   * at a time may be too large for that.
+   */
   private synchronized boolean reserveForWaiting(long bytes) {
+    if (isOversized(bytes)) {
+      boolean isFree = !hasOversizedWaiter;
+      hasOversizedWaiter = true;
+      return isFree;
+    }
     boolean fits = 2 * bytes <= maxWaitingBytes - waitingBytes;
     waitingBytes += fits ? bytes : 0;
     return fits;
   }
 
   private synchronized void releaseForWaiting(long bytes) {
-    waitingBytes -= bytes;
+    if (isOversized(bytes)) {
+      hasOversizedWaiter = false;
+    } else {
+      waitingBytes -= bytes;
+    }
+  }
+
+  private boolean isOversized(long bytes) {
+    return bytes > maxWaitingBytes / 4;
   }
 
   Workspace takeWorkspace() {

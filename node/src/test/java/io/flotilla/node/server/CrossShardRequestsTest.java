@@ -139,13 +139,14 @@ final class CrossShardRequestsTest {
   }
 
   @Test
-  void settingLetsScriptsUseUndeclaredKeys() {
-    String script = "EVAL redis.call('incr','b')return(redis.call('incr','c')) 1 a";
-    assertThat(client.call(script)).startsWith("(error)");
+  void scriptsUseUndeclaredKeys() {
+    String script = "EVAL redis.call('incr','a')return(redis.call('incr','c')) 1 a";
+    client.expect(script, "1").expect(script, "2").expect("GET a", "\"2\"");
+    other.expect("EVAL_RO return(redis.pcall('exists','c')) 1 a", "1");
 
     client.expect("CONFIG SET flotilla-undeclared-keys yes", "OK");
     try {
-      client.expect(script, "1").expect("GET b", "\"1\"");
+      client.expect(script, "3").expect("GET a", "\"3\"");
     } finally {
       client.expect("CONFIG SET flotilla-undeclared-keys no", "OK");
     }

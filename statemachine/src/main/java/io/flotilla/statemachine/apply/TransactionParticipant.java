@@ -185,11 +185,14 @@ public final class TransactionParticipant {
   private KeyTimes timesOf(TransactionStep.Lock lock) {
     Databases databases = state.databases();
     long lastChange = lock.databases() != 0 ? state.version() : 0;
+    long lastDeletion = 0;
     long expiresAt = Long.MAX_VALUE;
     long watchedExpiresAt = Long.MAX_VALUE;
     for (DatabaseKey each : lock.keys()) {
       Keyspace keyspace = databases.at(each.database());
-      lastChange = Math.max(lastChange, keyspace.lastPossibleChange(each.key()));
+      long change = keyspace.lastPossibleChange(each.key());
+      lastChange = Math.max(lastChange, change);
+      lastDeletion = Math.max(lastDeletion, change < 0 ? keyspace.versionOf(each.key()) : 0);
       expiresAt = Math.min(expiresAt, keyspace.dueMillis(each.key()));
     }
     for (BatchItem.Watched each : lock.watched()) {
@@ -197,7 +200,12 @@ public final class TransactionParticipant {
           Math.min(watchedExpiresAt, databases.at(each.database()).dueMillis(each.key()));
     }
     return new KeyTimes(
-        state.replicatedTimeMillis, state.version(), lastChange, expiresAt, watchedExpiresAt);
+        state.replicatedTimeMillis,
+        state.version(),
+        lastChange,
+        lastDeletion,
+        expiresAt,
+        watchedExpiresAt);
   }
 
   private void removeIfDue(DatabaseKey key, TransactionId id) {

@@ -70,6 +70,10 @@ final class Attempt implements AutoCloseable {
   private final CoordinatedRequest request;
   private final Footprint footprint;
   private final Mode mode;
+
+  /** See {@link TransactionStep.Lock#yields}. */
+  private final boolean yields;
+
   private final Placement placement;
   private final SortedMap<ShardId, Participant> participants = new TreeMap<>();
   private final Participant home;
@@ -91,7 +95,9 @@ final class Attempt implements AutoCloseable {
   private long writtenBytes;
   private long retainedBytes;
 
-  Attempt(Shards shards, CoordinatedRequest request, Footprint footprint, Mode mode) {
+  Attempt(
+      Shards shards, CoordinatedRequest request, Footprint footprint, Mode mode, boolean yields) {
+    this.yields = yields;
     this.shards = shards;
     this.request = request;
     this.footprint = footprint;
@@ -381,7 +387,7 @@ final class Attempt implements AutoCloseable {
                 waits,
                 request.kind() == CoordinatedRequest.Kind.PIPELINE,
                 footprint.deniesOom || footprint.hasWritingScript,
-                footprint.databases != 0 && waitsInIsolation());
+                yields && waitsInIsolation());
     TransactionStep.Evaluate evaluation =
         to.queue.isEmpty()
             ? null

@@ -25,6 +25,9 @@ public final class Coordinator {
   /** Each further one means that the time has advanced again. */
   private static final int MAX_EXECUTIONS = 8;
 
+  /** After about three seconds of pauses, a flush keeps its place, so that it cannot starve. */
+  private static final int MAX_TIMES_YIELDED = 40;
+
   private static final Outcome KEYS_HELD =
       new Outcome.Failed(Shards.Failure.OVERLOADED, "other transactions hold its keys");
 
@@ -57,6 +60,7 @@ public final class Coordinator {
 
   private Attempt.Mode mode;
   private int unlockedAttempts;
+  private int timesYielded;
   private boolean needsFullMemory;
 
   /** What the last attempt of a blocking command waits for if it found nothing. */
@@ -124,7 +128,8 @@ public final class Coordinator {
         && (needsFullMemory || !shards.keepForWaiting(shards.memoryBytes()))) {
       mode = Attempt.Mode.ORDERED;
     }
-    try (Attempt attempt = new Attempt(shards, request, footprint, mode)) {
+    boolean yields = footprint.databases != 0 && timesYielded < MAX_TIMES_YIELDED;
+    try (Attempt attempt = new Attempt(shards, request, footprint, mode, yields)) {
       if (mode == Attempt.Mode.ORDERED && attempt.waitsInIsolation()) {
         awaitLocks(attempt);
       }
@@ -206,6 +211,7 @@ public final class Coordinator {
         mode = unlocked && !footprint.hasScript ? Attempt.Mode.WAITING_READ : Attempt.Mode.ORDERED;
       }
       case Cause.CannotWait cannotWait -> {
+        timesYielded++;
         if (!shards.pause()) {
           return KEYS_HELD;
         }

@@ -16,11 +16,15 @@ import io.flotilla.statemachine.transactions.StepResult;
  * request runs again under the same locks.
  */
 final class TransactionTime {
+  /** How often the time advances for a deletion or expiration that may concern another key. */
+  private static final int MAX_PRECAUTIONS = 2;
+
   /** Below feature level 5, each shard uses its own time. */
   private final boolean isShared;
 
   private long millis;
   private long lastLockMillis;
+  private int precautions;
   private long expiresAtMillis = Long.MAX_VALUE;
   private long watchedExpiresAtMillis = Long.MAX_VALUE;
 
@@ -60,7 +64,12 @@ final class TransactionTime {
     shard.expiresAtMillis = Math.min(shard.expiresAtMillis, times.expiresAtMillis());
     expiresAtMillis = Math.min(expiresAtMillis, times.expiresAtMillis());
     watchedExpiresAtMillis = Math.min(watchedExpiresAtMillis, times.watchedExpiresAtMillis());
-    if (times.lastChange() > shard.versionAtTime || expiresAtMillis <= lastLockMillis) {
+    boolean hasExpired = expiresAtMillis <= lastLockMillis;
+    boolean isNeeded =
+        times.lastChange() > shard.versionAtTime || (hasExpired && expiresAtMillis > millis);
+    boolean mayBeNeeded = times.lastDeletion() > shard.versionAtTime || hasExpired;
+    if (millis < lastLockMillis
+        && (isNeeded || (mayBeNeeded && ++precautions <= MAX_PRECAUTIONS))) {
       millis = lastLockMillis;
     }
     if (times.nowMillis() <= millis) {

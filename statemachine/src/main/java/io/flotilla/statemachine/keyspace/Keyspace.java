@@ -263,13 +263,13 @@ public final class Keyspace {
   }
 
   /**
-   * A version after which the stored key has not changed. Unlike {@link #versionOf}, it removes
-   * nothing, and covers the consumer groups of a stream.
+   * A version after which the key has not changed; -1 if it is not stored. Unlike {@link
+   * #versionOf}, it removes nothing, and covers the consumer groups of a stream.
    */
   public long lastPossibleChange(byte[] key) {
     KeyEntry entry = find(key);
     if (entry == null) {
-      return Math.max(lastReplacement, lastDeletions[slotOf(key)]);
+      return -1;
     }
     return entry.type().equals(DataType.STREAM) ? shared.version : versionOf(entry);
   }

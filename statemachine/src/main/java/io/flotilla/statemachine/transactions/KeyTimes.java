@@ -7,7 +7,8 @@ import io.flotilla.statemachine.reply.Reply;
  *
  * @param nowMillis the shard's clock
  * @param version the shard's version
- * @param lastChange no key of the step has changed after this version
+ * @param lastChange no existing key of the step has changed after this version
+ * @param lastDeletion the same for its absent keys, for which any deletion in their slots counts
  * @param expiresAtMillis when the first of its keys or their fields expires; {@link Long#MAX_VALUE}
  *     if none does
  * @param watchedExpiresAtMillis the same for its watched keys
@@ -16,6 +17,7 @@ public record KeyTimes(
     long nowMillis,
     long version,
     long lastChange,
+    long lastDeletion,
     long expiresAtMillis,
     long watchedExpiresAtMillis) {
   Reply toReply() {
@@ -23,12 +25,14 @@ public record KeyTimes(
         Reply.integer(nowMillis),
         Reply.integer(version),
         Reply.integer(lastChange),
+        Reply.integer(lastDeletion),
         Reply.integer(expiresAtMillis),
         Reply.integer(watchedExpiresAtMillis));
   }
 
   static KeyTimes of(Reply reply) {
-    return new KeyTimes(at(reply, 0), at(reply, 1), at(reply, 2), at(reply, 3), at(reply, 4));
+    return new KeyTimes(
+        at(reply, 0), at(reply, 1), at(reply, 2), at(reply, 3), at(reply, 4), at(reply, 5));
   }
 
   private static long at(Reply reply, int index) {

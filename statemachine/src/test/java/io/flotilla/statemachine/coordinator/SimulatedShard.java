@@ -65,12 +65,14 @@ public final class SimulatedShard {
 
   private final List<String> digests = new ArrayList<>();
   private ShardStateMachine follower;
+  private final boolean isSplit;
   private long term = 1;
   private long index;
   private long number;
 
   SimulatedShard(int shardNumber, int firstSlot, int lastSlot) {
     id = new ShardId(Integer.toString(shardNumber).repeat(40));
+    isSplit = lastSlot - firstSlot + 1 < HashSlot.COUNT;
     leader = newReplica();
     follower = newReplica();
     observeLeader();
@@ -148,7 +150,7 @@ public final class SimulatedShard {
   /** Gives an item the next number of the simulation's only sender. */
   BatchItem.Forwarded numbered(int database, BatchItem item) {
     return new BatchItem.Forwarded(
-        sender, ++number, 1, false, 0, Scope.plain(database, false), item);
+        sender, ++number, 1, false, 0, Scope.plain(database, isSplit), item);
   }
 
   Reply[] batch(List<BatchItem> items) {
@@ -181,7 +183,7 @@ public final class SimulatedShard {
 
   Reply read(int database, Command command, byte[][] argv) {
     Reply reply =
-        leader.read(command, argv, Permissions.ALL, Scope.plain(database, false), nowMillis, 0);
+        leader.read(command, argv, Permissions.ALL, Scope.plain(database, isSplit), nowMillis, 0);
     if (reply == null) {
       apply(new LogEntry.Advance(nowMillis));
       return read(database, command, argv);

@@ -95,13 +95,14 @@ final class TransactionTimeTest extends ClusterScenarios {
   void aScriptThatNamesAKeyAfterTheTimeFinishesWhileTheClocksRun() {
     SimulatedClient client =
         cluster.start(
-            "EVAL \"local id = redis.call('XADD', KEYS[1], '*', 'f', 1) redis.call('SET', id, 1) return id\" 1 b");
-    while (!client.ended) {
+            "EVAL \"local id = redis.call('XADD', KEYS[1], '*', 'f', 1) redis.call('SET', '{b}' .. id, 1) return id\" 1 b");
+    for (int i = 0; i < 100 && !client.ended; i++) {
       cluster.advance(3);
+      cluster.ownerOf("b").run(0, transaction("SET {b}other 1", "DEL {b}other"));
       cluster.deliver(cluster.inFlight.getFirst(), SimulatedCluster.Fate.DELIVERED);
     }
     assertThat(client.retries).isZero();
-    assertThat(run("GET " + shown(client.reply()))).isEqualTo("1");
+    assertThat(run("GET {b}" + shown(client.reply()))).isEqualTo("1");
   }
 
   @Test
