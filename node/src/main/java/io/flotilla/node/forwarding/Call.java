@@ -43,7 +43,7 @@ public record Call(
   }
 
   /** Its approximate heap size. */
-  long bytes() {
+  public long bytes() {
     long bytes = item.caller().allowsAll() ? 0 : item.caller().text().length();
     if (item instanceof BatchItem.Single single) {
       bytes += bytesOf(single.argv());

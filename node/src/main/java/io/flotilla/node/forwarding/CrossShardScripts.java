@@ -51,11 +51,15 @@ final class CrossShardScripts {
   private static int idOf(Call call) {
     int id = 0;
     for (byte[][] argv : ReplyRecorder.commandsOf(call.item())) {
-      if (argv.length > 2 && (startsWith(argv[0], "EVAL") || startsWith(argv[0], "FCALL"))) {
+      if (isScript(argv)) {
         id = 31 * (31 * id + Arrays.hashCode(argv[1])) + call.scope().database();
       }
     }
     return id;
+  }
+
+  static boolean isScript(byte[][] argv) {
+    return argv.length > 2 && (startsWith(argv[0], "EVAL") || startsWith(argv[0], "FCALL"));
   }
 
   private static boolean startsWith(byte[] name, String prefix) {

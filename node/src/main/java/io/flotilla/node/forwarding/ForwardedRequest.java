@@ -50,6 +50,11 @@ public interface ForwardedRequest {
     return false;
   }
 
+  /** Whether its client uses client-side caching. */
+  default boolean isTracked() {
+    return call().cached();
+  }
+
   /** Its reply if it can no longer run, as when a watched key has moved; otherwise null. */
   @Nullable Reply replyWithoutRunning();
 

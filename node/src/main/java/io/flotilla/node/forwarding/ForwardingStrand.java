@@ -63,6 +63,9 @@ public final class ForwardingStrand extends RunOwner {
     /** Whether its shard has undone it, because a script needs other shards. */
     boolean redirected;
 
+    /** Whether the coordinator has declined it alone, so that it must try its shard. */
+    boolean declined;
+
     @Nullable ScriptFollowUp followUp;
 
     /** Set once a blocking command has waited without effect. */
@@ -339,7 +342,9 @@ public final class ForwardingStrand extends RunOwner {
   private boolean needsCoordinator(Pending pending) {
     return pending.redirected
         || pending.request.needsCoordinator()
-        || forwarder.crossShardScripts.contains(pending.call);
+        || (!pending.declined
+            && pending.request.watchedShards().isEmpty()
+            && forwarder.crossShardScripts.contains(pending.call));
   }
 
   /** Returns whether the first requests have gone to the coordinator, or wait for capacity. */
@@ -358,7 +363,11 @@ public final class ForwardingStrand extends RunOwner {
       return true;
     }
     first.attempted = true;
-    coordination.start(first.request, first.call, this::onCoordinated);
+    boolean mayDecline =
+        !first.redirected
+            && !first.request.needsCoordinator()
+            && first.request.watchedShards().isEmpty();
+    coordination.start(first.request, first.call, mayDecline, this::onCoordinated);
     if (first.withdrawn) {
       coordination.withdraw(first.request.hasClientLeft());
     }
@@ -369,13 +378,17 @@ public final class ForwardingStrand extends RunOwner {
     if (result instanceof RequestCoordinator.Replied replied) {
       progressNanos = forwarder.nanoTime();
       replied.indexes().forEach((group, index) -> lastIndexes.merge(group, index, Math::max));
-      long nanos = replied.executionNanos() / count;
-      for (Reply reply : replied.replies()) {
-        forwarder.crossShardScripts.completed(queue.element().call, replied.spansShards());
-        queue.remove().request.onReply(reply, nanos, replied.denials(), replied.scriptCalls());
+      for (RequestCoordinator.CallResult each : replied.calls()) {
+        Pending done = queue.remove();
+        forwarder.crossShardScripts.completed(done.call, each.spansShards());
+        done.request.onReply(
+            each.reply(), each.executionNanos(), each.denials(), each.scriptCalls());
       }
     } else if (result instanceof RequestCoordinator.Failed failed) {
       fail(count, failed.failure());
+    } else if (count == 1) {
+      queue.element().declined = true;
+      forwarder.crossShardScripts.completed(queue.element().call, false);
     }
     continueAfter(0);
   }

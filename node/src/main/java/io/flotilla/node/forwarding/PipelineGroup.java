@@ -1,6 +1,7 @@
 package io.flotilla.node.forwarding;
 
 import io.flotilla.node.consensus.GroupId;
+import io.flotilla.statemachine.log.BatchItem;
 import java.util.ArrayList;
 import java.util.Iterator;
 import java.util.List;
@@ -20,7 +21,8 @@ final class PipelineGroup {
   private PipelineGroup() {}
 
   /** Returns the first requests if they should run as a group; otherwise an empty list. */
-  static List<ForwardedRequest> select(Iterator<ForwardedRequest> queued) {
+  static List<ForwardedRequest> select(
+      Iterator<ForwardedRequest> queued, CrossShardScripts scripts) {
     List<ForwardedRequest> group = new ArrayList<>();
     Call first = null;
     GroupId previous = null;
@@ -38,12 +40,18 @@ final class PipelineGroup {
       if (bytes > ForwardingStrand.MAX_RUN_BYTES || !haveSameAttributes(first, call)) {
         break;
       }
-      boolean coordinated = next.needsCoordinator();
+      boolean coordinated = next.needsCoordinator() || scripts.contains(call);
       rounds += coordinated ? TRANSACTION_ROUNDS : shard.equals(previous) ? 0 : 1;
       previous = coordinated ? null : shard;
       group.add(next);
     }
     return rounds > MAX_SEPARATE_RUNS ? group : List.of();
+  }
+
+  /** Whether it is a script or a transaction, whose keys are often hot and so worth waiting for. */
+  static boolean isAtomicUnit(Call call) {
+    return !(call.item() instanceof BatchItem.Single single)
+        || CrossShardScripts.isScript(single.argv());
   }
 
   private static boolean haveSameAttributes(Call one, Call other) {

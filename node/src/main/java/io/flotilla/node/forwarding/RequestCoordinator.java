@@ -17,32 +17,38 @@ public interface RequestCoordinator {
    *
    * @param calls one command or transaction, or the commands of a pipeline
    * @param watchedShards for each watched key of a transaction, the shard that issued its version
+   * @param isTracked whether its client uses client-side caching, for which the shards must know
+   *     whose calls they run
    */
-  record Job(Kind kind, List<Call> calls, List<ShardId> watchedShards, long client) {}
+  record Job(
+      Kind kind, List<Call> calls, List<ShardId> watchedShards, long client, boolean isTracked) {}
 
   /** The result of a job. */
   sealed interface Result {}
 
   /**
-   * The job has run.
+   * The result of one call.
    *
-   * @param replies one for each call
-   * @param indexes for each shard that has logged a step, the index of the last one
    * @param spansShards whether no single shard could have run it
    */
-  record Replied(
-      List<Reply> replies,
+  record CallResult(
+      Reply reply,
       long executionNanos,
       List<Denial> denials,
       ScriptCallReport scriptCalls,
-      Map<GroupId, Long> indexes,
-      boolean spansShards)
-      implements Result {}
+      boolean spansShards) {}
+
+  /**
+   * The job has run.
+   *
+   * @param indexes for each shard that has logged a step, the index of the last one
+   */
+  record Replied(List<CallResult> calls, Map<GroupId, Long> indexes) implements Result {}
 
   /** None of its calls has a reply. */
   record Failed(Failure failure) implements Result {}
 
-  /** A pipeline has not run, and its commands must run one by one. */
+  /** A pipeline or group has not run, and its calls must run one by one. */
   record Declined() implements Result {}
 
   /** Ends the wait of a blocking job, which then gets its timeout reply unless it was served. */

@@ -61,24 +61,31 @@ final class StrandCoordination {
 
   /** Starts the first requests as a group, if they form one; returns whether they do. */
   boolean startGroup(Iterator<ForwardedRequest> queued, Callback callback) {
-    List<ForwardedRequest> group = PipelineGroup.select(queued);
+    List<ForwardedRequest> group = PipelineGroup.select(queued, forwarder.crossShardScripts);
     if (group.isEmpty()) {
       return false;
     }
     group.forEach(ForwardedRequest::orderPushesAfterReply);
     List<Call> calls = group.stream().map(ForwardedRequest::call).toList();
-    start(new Job(Kind.PIPELINE, calls, List.of(), strand.client), callback);
+    Kind kind = calls.stream().anyMatch(PipelineGroup::isAtomicUnit) ? Kind.GROUP : Kind.PIPELINE;
+    start(new Job(kind, calls, List.of(), strand.client, group.getFirst().isTracked()), callback);
     return true;
   }
 
-  /** Starts a request, whose call has other arguments once it has waited at a shard. */
-  void start(ForwardedRequest request, Call call, Callback callback) {
+  /**
+   * Starts a request, whose call has other arguments once it has waited at a shard.
+   *
+   * @param mayDecline whether its own shard may be able to run it instead
+   */
+  void start(ForwardedRequest request, Call call, boolean mayDecline, Callback callback) {
     boolean blocking = request.kind() == ForwardedRequest.Kind.BLOCKING;
     if (!blocking) {
       request.orderPushesAfterReply();
     }
-    Kind kind = blocking ? Kind.BLOCKING : Kind.ORDINARY;
-    start(new Job(kind, List.of(call), request.watchedShards(), strand.client), callback);
+    Kind kind = blocking ? Kind.BLOCKING : mayDecline ? Kind.GROUP : Kind.ORDINARY;
+    start(
+        new Job(kind, List.of(call), request.watchedShards(), strand.client, request.isTracked()),
+        callback);
   }
 
   private void start(Job job, Callback callback) {
@@ -90,9 +97,9 @@ final class StrandCoordination {
   private void finished(Job job, Result result, Callback callback) {
     withdrawal = null;
     if (result instanceof RequestCoordinator.Replied replied) {
-      hadLargeReply = ReplySize.of(replied.replies().getLast()) > LARGE_REPLY_BYTES;
-      backoffNanos = job.kind() == Kind.PIPELINE ? 0 : backoffNanos;
-    } else if (result instanceof RequestCoordinator.Declined) {
+      hadLargeReply = ReplySize.of(replied.calls().getLast().reply()) > LARGE_REPLY_BYTES;
+      backoffNanos = job.calls().size() > 1 ? 0 : backoffNanos;
+    } else if (result instanceof RequestCoordinator.Declined && job.calls().size() > 1) {
       backoffNanos = Math.clamp(2 * backoffNanos, MIN_BACKOFF_NANOS, MAX_BACKOFF_NANOS);
       declinedNanos = forwarder.nanoTime();
     }

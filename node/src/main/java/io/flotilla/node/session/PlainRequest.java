@@ -12,6 +12,7 @@ import io.flotilla.node.shard.hooks.ReplyCapacity;
 import io.flotilla.node.transactions.ViewPlacement;
 import io.flotilla.statemachine.acl.Denial;
 import io.flotilla.statemachine.command.CommandTrait;
+import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.command.Scope;
 import io.flotilla.statemachine.coordinator.Routing;
 import io.flotilla.statemachine.ids.ShardId;
@@ -106,6 +107,14 @@ final class PlainRequest implements ForwardedRequest {
     ClientRequest client = request.clientRequest();
     BoundCommand entry = client.entry();
     Kind kind = kind();
+    if (entry.command().runsScript() || request.itemToForward() instanceof BatchItem.Transaction) {
+      return kind == Kind.WRITE
+          && client.database() == 0
+          && view.featureLevel() >= FeatureLevel.SHARED_ROUNDS
+          && request.slot != ShardRequest.NO_SLOT
+          && Routing.mayJoinGroup(
+              request.session.context().registry().table(), request.itemToForward());
+    }
     return (kind == Kind.READ || kind == Kind.WRITE)
         && client.database() == 0
         && entry.target() == CommandRunner.Target.KEYS
@@ -117,6 +126,12 @@ final class PlainRequest implements ForwardedRequest {
   private static boolean hasKeys(BoundCommand entry, byte[][] argv) {
     int[] indexes = entry.command().keyIndexes(argv);
     return indexes != null && indexes.length > 0;
+  }
+
+  /** At the cluster port, the session does not know, so it counts as tracked. */
+  @Override
+  public boolean isTracked() {
+    return !request.session.isPlain() || request.session.hasTracked();
   }
 
   @Override

@@ -60,6 +60,7 @@ public final class Session implements ConnectionHandler, ConnectionListener {
   private boolean inputEnded;
   private boolean blockedInShard;
   private boolean closed;
+  private boolean hasTracked;
   private @Nullable CompletableFuture<Boolean> drained;
 
   /** Arrival time of the requests in the current pass over the socket; 0 until it is needed. */
@@ -591,8 +592,14 @@ public final class Session implements ConnectionHandler, ConnectionListener {
     return shards.replicasApplied();
   }
 
+  /** Whether it has ever called {@link #trackAtLeaders}. */
+  boolean hasTracked() {
+    return hasTracked;
+  }
+
   /** Asks the shards' leaders to report changed keys, because this plain client tracks keys. */
   public void trackAtLeaders() {
+    hasTracked = true;
     requireNonNull(context.forwarder(), "the node does not forward commands").startTracking();
   }
 

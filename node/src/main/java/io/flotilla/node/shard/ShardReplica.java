@@ -102,6 +102,7 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
   private final ReadIndexCoordinator rounds;
   private final ReadIndexCoordinator.Queue queue;
   private final ReplicaReads replicaReads;
+  private final ReplicaCopies copies;
   private final BlockedRequests blocked;
   private final Backpressure backpressure;
   private final ReplicaProgress.Local progress;
@@ -206,6 +207,7 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
     this.agedNanos = node.clocks.nanoTime().getAsLong();
     this.reader = new ShardReader(this, loop, machine, node);
     this.queue = new ReadIndexCoordinator.Queue(log, reader, settings);
+    this.copies = new ReplicaCopies(loop, machine, progress);
     this.replicaReads =
         new ReplicaReads(
             log,
@@ -405,6 +407,11 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
   @Override
   public long blockedBytes() {
     return blocked.bytes();
+  }
+
+  /** The source of copies of its keys. */
+  public ReplicaCopies copies() {
+    return copies;
   }
 
   /** See {@link Strand#withdraw}. */
@@ -716,6 +723,7 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
       proposer.propose();
     }
     reader.applied();
+    copies.applied();
   }
 
   /**
@@ -827,6 +835,7 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
     machine.skip(term, index);
     machine.effects().release();
     reader.applied();
+    copies.applied();
   }
 
   @Override
@@ -901,6 +910,7 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
     publishLocks();
     reader.resumeUnlocked(true);
     reader.applied();
+    copies.applied();
   }
 
   // ------------------------------------------------------------------------------ lifecycle

@@ -8,7 +8,11 @@ import io.flotilla.node.consensus.Failure.Unknown;
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.forwarding.StepRun;
 import io.flotilla.node.metadata.ClusterView;
+import io.flotilla.node.shard.ReplicaCopies;
+import io.flotilla.node.shard.ShardReplica;
+import io.flotilla.statemachine.apply.KeyCopy;
 import io.flotilla.statemachine.apply.Workspace;
+import io.flotilla.statemachine.command.DatabaseKey;
 import io.flotilla.statemachine.coordinator.Placement;
 import io.flotilla.statemachine.coordinator.Shards;
 import io.flotilla.statemachine.ids.ShardId;
@@ -17,8 +21,10 @@ import io.flotilla.statemachine.transactions.TransactionId;
 import io.flotilla.statemachine.transactions.TransactionStep;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.SortedMap;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CancellationException;
@@ -46,22 +52,39 @@ final class ForwardedShards implements Shards, AutoCloseable {
 
   private static final long REGISTRATION_POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(2);
 
+  /** A replica that takes longer to apply a committed entry is left alone. */
+  private static final long MAX_REPLICA_LAG_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
+
   private final NodeCoordinator node;
   private final StepRun.Caller caller;
   private final @Nullable BlockingWait blockingWait;
   private final CoordinatorMemory.Lease memory;
   private final List<TransactionId> attempts = new ArrayList<>(1);
   private final Map<GroupId, Long> indexes = new HashMap<>(4);
+  private final Runnable releaseQueue;
+  private final Set<ShardId> laggingReplicas = new HashSet<>(0);
+  private boolean hasLocked;
   private long deadlineNanos;
   private long pauseNanos = MIN_PAUSE_NANOS;
 
   /** Starts the deadline. The wait is null unless the request may block. */
   ForwardedShards(NodeCoordinator node, StepRun.Caller caller, @Nullable BlockingWait wait) {
+    this(node, caller, wait, node.newDeadlineNanos(), () -> {});
+  }
+
+  /** The same with this deadline, and a task for when others should no longer queue behind it. */
+  ForwardedShards(
+      NodeCoordinator node,
+      StepRun.Caller caller,
+      @Nullable BlockingWait wait,
+      long deadlineNanos,
+      Runnable releaseQueue) {
+    this.releaseQueue = releaseQueue;
     this.node = node;
     this.caller = caller;
     this.blockingWait = wait;
     this.memory = node.memory.new Lease();
-    this.deadlineNanos = node.newDeadlineNanos();
+    this.deadlineNanos = deadlineNanos;
   }
 
   /**
@@ -75,6 +98,11 @@ final class ForwardedShards implements Shards, AutoCloseable {
   /** Whether it is a blocking command whose client has left. It then counts as overdue. */
   boolean isAbandoned() {
     return blockingWait != null && blockingWait.isAbandoned();
+  }
+
+  /** Whether it has sent a LOCK. */
+  boolean hasLocked() {
+    return hasLocked;
   }
 
   /** For each shard, the log index of the last step. */
@@ -121,6 +149,9 @@ final class ForwardedShards implements Shards, AutoCloseable {
     for (Request request : requests) {
       runs.add(send(view, request));
     }
+    if (requests.getFirst().logged() instanceof TransactionStep.Commit) {
+      releaseQueue.run(); // The next LOCKs follow these steps, often in the same entries.
+    }
     List<Response> responses = new ArrayList<>(requests.size());
     for (int i = 0; i < requests.size(); i++) {
       Request request = requests.get(i);
@@ -145,6 +176,7 @@ final class ForwardedShards implements Shards, AutoCloseable {
       steps.add(request.evaluation());
     }
     if (logged instanceof TransactionStep.Lock lock) {
+      hasLocked = true;
       node.attempts.locks(lock.id(), request.shard());
     }
     boolean prepares = logged == null || logged instanceof TransactionStep.Lock;
@@ -172,6 +204,7 @@ final class ForwardedShards implements Shards, AutoCloseable {
   /** The pauses are random, so that requests that have conflicted do not meet again. */
   @Override
   public boolean pause() {
+    releaseQueue.run();
     memory.release();
     if (blockingWait != null) {
       blockingWait.retries();
@@ -221,6 +254,26 @@ final class ForwardedShards implements Shards, AutoCloseable {
   @Override
   public boolean keepForWaiting(long bytes) {
     return memory.keepForWaiting(bytes);
+  }
+
+  @Override
+  public @Nullable KeyCopy copyFromReplica(ShardId id, long index, DatabaseKey key) {
+    ClusterView.Shard shard = node.views.get().shard(id);
+    ShardReplica replica = shard == null ? null : node.shards.shard(shard.group());
+    if (replica == null || laggingReplicas.contains(id)) {
+      return null;
+    }
+    CompletableFuture<ReplicaCopies.Result> copying = replica.copies().copy(key, index);
+    if (!copying.isDone()) {
+      node.shards
+          .home()
+          .schedule(() -> copying.complete(ReplicaCopies.UNAVAILABLE), MAX_REPLICA_LAG_NANOS);
+    }
+    ReplicaCopies.Result result = block(() -> node.runtime.await(copying));
+    if (!result.isAvailable()) {
+      laggingReplicas.add(id);
+    }
+    return result.copy();
   }
 
   /** Not interruptible, because the other thread uses the request's state until it ends. */

@@ -1,6 +1,5 @@
 package io.flotilla.node.transactions;
 
-import io.flotilla.node.consensus.Failure;
 import io.flotilla.node.forwarding.Call;
 import io.flotilla.node.forwarding.Forwarder;
 import io.flotilla.node.forwarding.RequestCoordinator;
@@ -8,19 +7,21 @@ import io.flotilla.node.forwarding.StepRun;
 import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.node.shard.LocalShards;
 import io.flotilla.node.shard.ScriptLogger;
-import io.flotilla.statemachine.command.Command;
-import io.flotilla.statemachine.command.CommandFlag;
 import io.flotilla.statemachine.command.CommandTable;
+import io.flotilla.statemachine.command.DatabaseKey;
+import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.coordinator.CoordinatedRequest;
-import io.flotilla.statemachine.coordinator.Coordinator;
+import io.flotilla.statemachine.coordinator.Footprint;
+import io.flotilla.statemachine.coordinator.Routing;
 import io.flotilla.statemachine.coordinator.Shards;
 import io.flotilla.statemachine.ids.ShardId;
-import io.flotilla.statemachine.log.BatchItem;
-import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.transactions.TransactionStep;
 import java.time.Duration;
+import java.util.Arrays;
+import java.util.Comparator;
 import java.util.List;
-import java.util.concurrent.CancellationException;
+import java.util.Set;
+import java.util.TreeSet;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
@@ -30,8 +31,6 @@ import java.util.function.LongSupplier;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /**
  * Coordinates the requests of this node's clients across shards, and resolves the abandoned
@@ -43,15 +42,14 @@ import org.slf4j.LoggerFactory;
  * <p>Thread-safe.
  */
 public final class NodeCoordinator implements RequestCoordinator, AutoCloseable {
-  private static final Logger log = LoggerFactory.getLogger(NodeCoordinator.class);
+  /** Several times the rounds of a transaction, after which its queue competes at the shards. */
+  private static final long MAX_WRITE_QUEUING_NANOS = TimeUnit.MILLISECONDS.toNanos(250);
 
-  /** The approximate time of one of the steps that a meter counts. */
-  private static final long STEP_NANOS = 10;
+  /** Reads do not conflict, so they wait only for about one that stays within a zone. */
+  private static final long MAX_READ_QUEUING_NANOS = TimeUnit.MILLISECONDS.toNanos(2);
 
-  /** A pipeline that gets no memory in this time runs without the coordinator. */
-  private static final long PIPELINE_ADMISSION_NANOS = TimeUnit.MILLISECONDS.toNanos(250);
-
-  private static final Failure STOPPING = new Failure.Unknown("the node is stopping");
+  /** A call of this size has twice the weight of an empty one in a group. */
+  private static final int BYTES_PER_WEIGHT = 512;
 
   /**
    * The node's limits for a request.
@@ -66,8 +64,18 @@ public final class NodeCoordinator implements RequestCoordinator, AutoCloseable 
   final Limits limits;
   final OpenAttempts attempts;
   final CoordinatorMemory memory;
-  private final CommandTable table;
-  private final LocalShards shards;
+  final CommandTable table;
+  final LocalShards shards;
+
+  /**
+   * Writes queue by key, and reads by their set of shards, so that no other shard can delay them.
+   */
+  private final JobQueues<DatabaseKey, JobRun.Submitted> writes =
+      newQueues(DatabaseKey::compareTo, MAX_WRITE_QUEUING_NANOS);
+
+  private final JobQueues<ShardId[], JobRun.Submitted> reads =
+      newQueues(Arrays::compare, MAX_READ_QUEUING_NANOS);
+
   private final WaitQueues waitQueues = new WaitQueues();
   private final ScriptLogger scriptLogger;
   private final AtomicLongArray counts = new AtomicLongArray(Shards.Event.values().length);
@@ -127,98 +135,67 @@ public final class NodeCoordinator implements RequestCoordinator, AutoCloseable 
 
   @Override
   public Withdrawal start(Job job, Consumer<Result> callback) {
-    Call first = job.calls().getFirst();
+    JobRun.Submitted submitted = new JobRun.Submitted(job, newDeadlineNanos(), callback);
     BlockingWait wait =
         job.kind() == CoordinatedRequest.Kind.BLOCKING
             ? new BlockingWait(waitQueues, runtime)
             : null;
-    StepRun.Caller caller =
-        new StepRun.Caller(job.client(), first.usesKeys(), first.cached() && !isOnlyWrite(job));
-    if (!execute(() -> run(job, new ForwardedShards(this, caller, wait), callback))) {
-      callback.accept(new Failed(new Failure.NotLeader(null)));
+    if (wait != null || !joinsGroup(submitted)) {
+      new JobRun(this, List.of(submitted), wait, () -> {}).start();
     }
     return wait == null ? clientLeft -> {} : wait::withdraw;
   }
 
-  private void run(Job job, ForwardedShards cluster, Consumer<Result> callback) {
-    ScriptEvents observer =
-        new ScriptEvents(
-            shards.subscribers(),
-            shards.scriptCallListener(),
-            scriptLogger,
-            job.calls().getFirst().monitored());
-    Coordinator.Outcome outcome;
-    try (cluster) {
-      outcome = coordinate(job, cluster, observer);
-    } catch (CancellationException | RejectedExecutionException e) {
-      callback.accept(new Failed(STOPPING));
-      return;
-    } catch (RuntimeException | Error e) {
-      if (!isClosed()) {
-        log.error("the coordinator of a transaction has failed", e);
-      }
-      callback.accept(
-          new Failed(new Failure.Unknown("its coordinator failed; see the node's log")));
-      return;
+  /** Returns false if the job must run alone. */
+  private boolean joinsGroup(JobRun.Submitted submitted) {
+    Job job = submitted.job();
+    ClusterView view = views.get();
+    if (job.isTracked()
+        || job.kind() == CoordinatedRequest.Kind.PIPELINE
+        || view.featureLevel() < FeatureLevel.SHARED_ROUNDS) {
+      return false;
     }
-    switch (outcome) {
-      case Coordinator.Outcome.Declined declined -> callback.accept(new Declined());
-      case Coordinator.Outcome.Failed failed -> callback.accept(new Failed(failureOf(failed)));
-      case Coordinator.Outcome.Replied replied -> {
-        observer.commit(replied.replies().getLast());
-        callback.accept(
-            new Replied(
-                replied.replies(),
-                replied.steps() * STEP_NANOS,
-                observer.denials(),
-                observer.report(),
-                cluster.indexes(),
-                replied.spansShards()));
+    Footprint footprint = new Footprint();
+    long bytes = 0;
+    for (Call call : job.calls()) {
+      bytes += call.bytes();
+      if (bytes > JobQueues.MAX_WEIGHT * BYTES_PER_WEIGHT
+          || !call.usesKeys()
+          || !Routing.mayJoinGroup(table, call.item())) {
+        return false;
       }
+      footprint.add(table, call.scope().database(), call.item());
     }
+    int weight = job.calls().size() + (int) (bytes / BYTES_PER_WEIGHT);
+    if (footprint.writes()) {
+      writes.submit(submitted, footprint.keys(), weight);
+    } else if (!footprint.hasScript()) {
+      reads.submit(submitted, List.<ShardId[]>of(ownersOf(view, footprint.keys())), weight);
+    }
+    return footprint.writes() || !footprint.hasScript();
   }
 
-  private Coordinator.Outcome coordinate(Job job, ForwardedShards cluster, ScriptEvents observer) {
-    boolean isPipeline = job.kind() == CoordinatedRequest.Kind.PIPELINE;
-    if (!cluster.admit(isPipeline ? PIPELINE_ADMISSION_NANOS : Long.MAX_VALUE)) {
-      if (isPipeline) {
-        return new Coordinator.Outcome.Declined();
+  private static ShardId[] ownersOf(ClusterView view, List<DatabaseKey> keys) {
+    Set<ShardId> owners = new TreeSet<>();
+    for (DatabaseKey key : keys) {
+      ClusterView.Shard owner = view.shardOf(key.owningSlot());
+      if (owner != null) {
+        owners.add(owner.id());
       }
-      increment(Shards.Event.FAILURE);
-      return new Coordinator.Outcome.Failed(
-          Shards.Failure.OVERLOADED, "too many requests across shards are in progress");
     }
-    List<CoordinatedRequest.Item> items =
-        job.calls().stream()
-            .map(call -> new CoordinatedRequest.Item(call.scope(), call.item()))
-            .toList();
-    CoordinatedRequest request =
-        new CoordinatedRequest(job.kind(), items, job.watchedShards(), observer);
-
-    Coordinator.Outcome outcome = Coordinator.run(table, cluster, request);
-    return cluster.isAbandoned()
-            && outcome instanceof Coordinator.Outcome.Failed failed
-            && failed.failure() != Shards.Failure.UNKNOWN
-        ? new Coordinator.Outcome.Replied(List.of(Reply.NIL_ARRAY), 0, true)
-        : outcome;
+    return owners.toArray(ShardId[]::new);
   }
 
-  /** The reads that the coordinator makes for a write must not be tracked for its client. */
-  private boolean isOnlyWrite(Job job) {
-    Command command =
-        job.calls().size() == 1 && job.calls().getFirst().item() instanceof BatchItem.Single single
-            ? table.find(single.argv())
-            : null;
-    return command != null && command.has(CommandFlag.WRITE);
+  private <R> JobQueues<R, JobRun.Submitted> newQueues(Comparator<R> order, long maxWaitNanos) {
+    return new JobQueues<>(
+        order,
+        task -> shards.home().schedule(task, maxWaitNanos),
+        (group, release) -> new JobRun(this, group, null, release).start());
   }
 
-  private static Failure failureOf(Coordinator.Outcome.Failed failed) {
-    return switch (failed.failure()) {
-      case UNAVAILABLE -> new Failure.NotReady(failed.reason());
-      case OVERLOADED -> new Failure.Overloaded(failed.reason());
-      case TOO_LARGE -> new Failure.TooLarge(failed.reason());
-      case UNKNOWN -> new Failure.Unknown(failed.reason());
-    };
+  ScriptEvents newScriptEvents(boolean monitored) {
+    return new ScriptEvents(
+        shards.subscribers(), shards.scriptCallListener(), scriptLogger, monitored);
   }
 
   /** Runs a task on a new thread; returns false if the node is stopping. */

@@ -10,8 +10,8 @@ import io.flotilla.node.shard.hooks.ScriptCallListener;
 import io.flotilla.node.shard.hooks.Subscriptions;
 import io.flotilla.statemachine.acl.Denial;
 import io.flotilla.statemachine.apply.ShardStats;
+import io.flotilla.statemachine.apply.StateMachineObserver;
 import io.flotilla.statemachine.command.Command;
-import io.flotilla.statemachine.coordinator.CoordinatedRequest;
 import io.flotilla.statemachine.keyspace.NotificationClass;
 import io.flotilla.statemachine.log.SubscriberCounts;
 import io.flotilla.statemachine.reply.Reply;
@@ -30,7 +30,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Used by one thread at a time.
  */
-final class ScriptEvents implements CoordinatedRequest.Observer {
+final class ScriptEvents implements StateMachineObserver {
   /** A script may catch denials in a loop. Equals the default length of ACL LOG. */
   private static final int MAX_DENIALS = 128;
 
@@ -70,14 +70,6 @@ final class ScriptEvents implements CoordinatedRequest.Observer {
 
   ScriptCallReport report() {
     return calls == null ? ScriptCallReport.EMPTY : calls.report();
-  }
-
-  @Override
-  public void attemptStarted() {
-    denials.clear();
-    nodeCommands.clear();
-    calls = null;
-    callError = null;
   }
 
   /** The shards emit the keyspace events when they replay the writes. */

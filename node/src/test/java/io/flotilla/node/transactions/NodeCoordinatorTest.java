@@ -46,7 +46,7 @@ final class NodeCoordinatorTest {
       CompletableFuture<RequestCoordinator.Result> result = new CompletableFuture<>();
 
       coordinator.start(
-          new RequestCoordinator.Job(Kind.PIPELINE, List.of(call, call), List.of(), 1),
+          new RequestCoordinator.Job(Kind.PIPELINE, List.of(call, call), List.of(), 1, false),
           result::complete);
 
       assertThat(result)

@@ -217,6 +217,7 @@ public final class LockChecks {
       case Operation.Version version -> footprint.addKey(version.key());
       case Operation.StreamPosition position -> footprint.addKey(position.key());
       case Operation.Source source -> {}
+      case Operation.Peek peek -> {}
       case Operation.Environment environment -> {}
     }
   }

@@ -247,6 +247,7 @@ final class TransactionEvaluator {
         case Operation.Version version -> keys.add(version.key());
         case Operation.StreamPosition position -> keys.add(position.key());
         case Operation.Source source -> {}
+        case Operation.Peek peek -> {}
         case Operation.Environment environment -> {}
       }
     }
@@ -356,6 +357,7 @@ final class TransactionEvaluator {
             case Operation.Version version -> version(version.key());
             case Operation.StreamPosition position -> position(position.key());
             case Operation.Source source -> source(source);
+            case Operation.Peek peek -> KeyCopy.peek(state.databases(), peek);
             case Operation.Environment known -> Workspace.environment(state, known);
           };
       if (!(operation instanceof Operation.Call)) {

@@ -27,6 +27,7 @@ import io.flotilla.statemachine.transactions.TransactionStep;
 import java.util.List;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A shard's side of transactions across shards: applies their logged steps, and passes the others
@@ -93,6 +94,12 @@ public final class TransactionParticipant {
   /** The data that the transactions evaluated on this replica will add if they commit. */
   public long reservedBytes() {
     return reserved.bytes();
+  }
+
+  /** Copies a key of this replica for a prediction; returns null if that would be expensive. */
+  public @Nullable KeyCopy copy(DatabaseKey key) {
+    state.databases().beginRead(state.replicatedTimeMillis, state.replicatedTimeMillis);
+    return KeyCopy.of(state.databases(), key);
   }
 
   /** Runs a step that is not logged. Returns {@link Reply#DEFERRED} if it must wait for a lock. */

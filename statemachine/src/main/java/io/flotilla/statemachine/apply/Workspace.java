@@ -76,6 +76,7 @@ public final class Workspace {
   private final CommandExecutor executor;
   private @Nullable TransactionCalls nodeCommands;
   private long gatheredSteps;
+  private @Nullable Databases predicted;
 
   /** Creates a workspace with the default settings. */
   public Workspace(CommandTable table) {
@@ -147,6 +148,7 @@ public final class Workspace {
     SipHash current = state.databases().at(Databases.FIRST).hash();
     if (hash.k0() != current.k0() || hash.k1() != current.k1()) {
       state.initialize(hash);
+      predicted = null;
       state.databases().countPackedSizes(true);
     }
     executor.rebind(state);
@@ -167,6 +169,20 @@ public final class Workspace {
   }
 
   // ---------------------------------------------------------------- one request
+
+  /** Returns an empty keyspace with the current environment, which the caller must close. */
+  public PredictedKeys beginPredictions() {
+    if (predicted == null) {
+      predicted = new Databases(state.databases().at(Databases.FIRST).hash());
+      predicted.countPackedSizes(true);
+    }
+    return new PredictedKeys(
+        DirectCalls.writeContext(
+            predicted,
+            state.settings.at(state.featureLevel).limits(),
+            state.featureLevel,
+            executor.scripts()));
+  }
 
   /** Starts an item, whose scripts and node commands share one set of limits. */
   public void begin(
@@ -192,7 +208,7 @@ public final class Workspace {
     nodeCommands = executor.nodeCommands();
   }
 
-  /** Ends the request, whether or not an item has begun or completed. */
+  /** Ends an item, whether or not it has begun or completed. */
   public void end() {
     if (nodeCommands != null) {
       nodeCommands.end();

@@ -192,6 +192,11 @@ public final class FeatureLevel {
   /** From this level on, a LOCK can take single databases or yield, and a read need not wait. */
   public static final int ISOLATED_WAITS = 5;
 
+  /**
+   * From this level on, coordinators predict the replies of scripts, and run requests in groups.
+   */
+  public static final int SHARED_ROUNDS = 5;
+
   /** The newest level that this version supports. */
   public static final int NEWEST = 5;
 

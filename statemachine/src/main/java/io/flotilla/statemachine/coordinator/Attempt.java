@@ -20,12 +20,15 @@ import io.flotilla.statemachine.transactions.StepResult;
 import io.flotilla.statemachine.transactions.TransactionId;
 import io.flotilla.statemachine.transactions.TransactionStep;
 import java.util.ArrayList;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.function.Function;
 import java.util.function.Supplier;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -83,10 +86,29 @@ final class Attempt implements AutoCloseable {
 
   private @Nullable TransactionId id;
 
+  /** Set during an execution that predicts replies. */
+  @Nullable Predictor predictor;
+
+  /** The shard that a read without locks visits last, so that it need not validate it. */
+  @Nullable ShardId busyShard;
+
+  /** The shard of the last exchange, if it was alone in that and had no earlier evaluation. */
+  private @Nullable Participant readLast;
+
+  /** The shards whose keys the current item has used. */
+  private final Set<Participant> usedByItem = new LinkedHashSet<>();
+
+  /** The memory of the queued operations with predicted replies. */
+  private long unverifiedBytes;
+
+  /** Whether a queued call has a reply that is yet to be counted. */
+  private boolean awaitsReply;
+
   /** The applied COMMITs, once the commit record can be dropped. */
   private @Nullable Dependencies commits;
 
   private boolean overLimit;
+  private boolean mispredicted;
   private int rounds;
   private int evaluations;
   private int lockedSlots;
@@ -147,9 +169,23 @@ final class Attempt implements AutoCloseable {
     return retainedBytes;
   }
 
-  /** Whether it has used several shards. */
+  /** The keys that it has locked, or locks in the next round. */
+  Stream<DatabaseKey> keys() {
+    return participants.values().stream().flatMap(each -> each.keys.stream());
+  }
+
+  void beginItem() {
+    usedByItem.clear();
+  }
+
+  /** Whether the current item has used keys of several shards. */
   boolean spansShards() {
-    return participants.size() > 1;
+    return usedByItem.size() > 1;
+  }
+
+  /** Counts the shard on which a script would start as used by the current item. */
+  void declare(int slot) {
+    usedByItem.add(ownerOf(slot));
   }
 
   /** Whether all nodes know the steps with which a request waits without harming others. */
@@ -161,6 +197,8 @@ final class Attempt implements AutoCloseable {
   void restart() {
     participants.values().forEach(Participant::restart);
     homeEffects.clear();
+    unverifiedBytes = 0;
+    awaitsReply = false;
     time.restart();
     steps = 0;
     replyBytes = 0;
@@ -199,7 +237,7 @@ final class Attempt implements AutoCloseable {
 
   /** Queues a read of these keys, which one shard owns; of the home if there are none. */
   Supplier<Reply> read(List<DatabaseKey> keys, Operation operation) {
-    return queue(useAll(keys), operation, false);
+    return queue(useAll(keys), keys, operation, false);
   }
 
   /** Queues a write to these keys, which one shard owns. */
@@ -207,7 +245,7 @@ final class Attempt implements AutoCloseable {
     addWrite(call);
     Participant owner = useAll(keys);
     owner.writes.add(call);
-    return queue(owner, call, mustSucceed);
+    return queue(owner, keys, call, mustSucceed);
   }
 
   /** Adds an effect that uses no key. */
@@ -244,6 +282,7 @@ final class Attempt implements AutoCloseable {
     Participant owner = home;
     for (DatabaseKey key : keys) {
       owner = use(key);
+      usedByItem.add(owner);
     }
     return owner;
   }
@@ -268,16 +307,36 @@ final class Attempt implements AutoCloseable {
     }
   }
 
-  private Supplier<Reply> queue(Participant owner, Operation operation, boolean mustSucceed) {
+  private Supplier<Reply> queue(
+      Participant owner, List<DatabaseKey> keys, Operation operation, boolean mustSucceed) {
     retain(OPERATION_BYTES);
     Queued queued = new Queued(operation, mustSucceed);
     owner.queue.add(queued);
+    Reply predicted =
+        predictor != null && operation instanceof Operation.Call call
+            ? predictor.predict(owner, keys, call)
+            : null;
+    if (predicted != null) {
+      queued.reply = predicted;
+      addPrediction(owner, ReplySize.of(predicted), Effects.sizeOf((Operation.Call) operation));
+    } else {
+      awaitsReply |= !mustSucceed;
+    }
     return () -> {
       if (queued.reply == null) {
         runRound();
       }
       return requireNonNull(queued.reply);
     };
+  }
+
+  private void addPrediction(Participant owner, long bytes, long callBytes) {
+    owner.predictedBytes += bytes;
+    replyBytes += bytes;
+    unverifiedBytes += OPERATION_BYTES + callBytes + bytes;
+    if (unverifiedBytes > shards.memoryBytes() / 2) {
+      runRound();
+    }
   }
 
   /** Runs the writes that the task queues, and discards them all if it returns an error. */
@@ -287,6 +346,7 @@ final class Attempt implements AutoCloseable {
     Reply reply = task.get();
     if (reply instanceof Reply.Error) {
       runRound();
+      predictor = null; // Its copies keep the writes.
       participants.forEach((shard, each) -> each.rewind(before.getOrDefault(shard, 0)));
     }
     return reply;
@@ -298,9 +358,7 @@ final class Attempt implements AutoCloseable {
    * @param inScript whether its own reply is temporary too
    */
   Reply withTemporaryReplies(boolean inScript, Supplier<Reply> task) {
-    if (participants.values().stream()
-        .flatMap(each -> each.queue.stream())
-        .anyMatch(each -> !each.mustSucceed)) {
+    if (awaitsReply) {
       runRound(); // These replies are retained.
     }
     long before = replyBytes;
@@ -314,6 +372,7 @@ final class Attempt implements AutoCloseable {
 
   /** Runs an operation without keys on any shard, outside the transaction. */
   Reply ask(ShardId shard, Operation operation) {
+    checkDeadline();
     TransactionStep.Evaluate step =
         new TransactionStep.Evaluate(null, 0, true, shards.memoryBytes(), List.of(operation));
     return evaluated(shards.exchange(List.of(new Shards.Request(shard, null, step))).getFirst(), 0)
@@ -329,10 +388,7 @@ final class Attempt implements AutoCloseable {
     if (all.isEmpty()) {
       return;
     }
-    if (rounds > 0 && shards.isOverdue()) {
-      throw AttemptFailed.step(
-          Shards.Failure.OVERLOADED, "the request did not finish within write.deadline-millis");
-    }
+    checkDeadline();
     if (id == null && mode.locks()) {
       id = shards.begin(home.shard);
       if (id == null) {
@@ -342,9 +398,16 @@ final class Attempt implements AutoCloseable {
     boolean waits = mode == Mode.ORDERED && rounds == 0;
     boolean wasOverLimit = overLimit;
     rounds++;
+    unverifiedBytes = 0;
+    awaitsReply = false;
+    mispredicted = false;
+    Participant busy = busyShard == null || mode.locks() ? null : participants.get(busyShard);
     // A large request may need nearly all of its memory for one shard's replies.
     if (waits || shards.hasFullMemory()) {
       all.forEach(each -> exchange(List.of(each), waits));
+    } else if (busy != null && all.size() > 1 && all.contains(busy)) {
+      exchange(all.stream().filter(each -> !each.equals(busy)).toList(), false);
+      exchange(List.of(busy), false);
     } else {
       exchange(all, false);
     }
@@ -355,9 +418,20 @@ final class Attempt implements AutoCloseable {
       // A script must know of a full shard when it starts. The next attempt locks that one first.
       throw new AttemptFailed(new Cause.Conflict());
     }
+    if (mispredicted) {
+      throw new AttemptFailed(new Cause.Mispredicted());
+    }
+  }
+
+  private void checkDeadline() {
+    if (rounds > 0 && shards.isOverdue()) {
+      throw AttemptFailed.step(
+          Shards.Failure.OVERLOADED, "the request did not finish within write.deadline-millis");
+    }
   }
 
   private void exchange(List<Participant> round, boolean waits) {
+    readLast = round.size() == 1 && round.getFirst().sequence == 0 ? round.getFirst() : null;
     long maxReplyBytes = Math.max(0, shards.memoryBytes() - replyBytes) / round.size();
     List<Shards.Response> responses =
         shards.exchange(
@@ -395,7 +469,7 @@ final class Attempt implements AutoCloseable {
                 id,
                 ++to.sequence,
                 to.restarts,
-                maxReplyBytes,
+                maxReplyBytes + to.predictedBytes,
                 to.queue.stream().map(each -> each.operation).toList(),
                 time.forSteps(),
                 readsWait());
@@ -449,11 +523,16 @@ final class Attempt implements AutoCloseable {
       if (queued.operation instanceof Operation.Version && reply.equals(Operation.UNSTABLE)) {
         throw new AttemptFailed(new Cause.NeedsLocks());
       }
+      if (queued.reply != null) {
+        mispredicted |= !Predictor.matches(queued.reply, reply);
+      } else if (queued.operation instanceof Operation.Call) {
+        replyBytes += ReplySize.of(reply);
+      }
       queued.reply = reply;
       retainedBytes -= queued.operation instanceof Operation.Version ? 0 : OPERATION_BYTES;
-      replyBytes += queued.operation instanceof Operation.Call ? ReplySize.of(reply) : 0;
     }
     from.queue.clear();
+    from.predictedBytes = 0;
   }
 
   private StepResult.Evaluated evaluated(Shards.Response response, int position) {
@@ -573,11 +652,14 @@ final class Attempt implements AutoCloseable {
   }
 
   /**
-   * Every key was unchanged and unlocked between its read and this round, so all were at its start.
+   * Every key was unchanged and unlocked between its read and this round, so all were at its start,
+   * and at the last read.
    */
   private void validate() {
     List<Participant> read =
-        participants.values().stream().filter(each -> !each.versions.isEmpty()).toList();
+        participants.values().stream()
+            .filter(each -> !each.versions.isEmpty() && !each.equals(readLast))
+            .toList();
     if (evaluations < 2 || read.isEmpty()) {
       return;
     }
@@ -601,7 +683,7 @@ final class Attempt implements AutoCloseable {
       if (!evaluated(responses.get(i), 0)
           .replies()
           .equals(read.get(i).versions.stream().map(each -> each.reply).toList())) {
-        throw new AttemptFailed(new Cause.Changed());
+        throw new AttemptFailed(new Cause.Changed(read.get(i).shard));
       }
     }
   }

@@ -1,6 +1,8 @@
 package io.flotilla.statemachine.coordinator;
 
+import io.flotilla.statemachine.ids.ShardId;
 import io.flotilla.statemachine.reply.Reply;
+import org.jspecify.annotations.Nullable;
 
 /** Ends an attempt that has had no effect. It passes through scripts, even within {@code pcall}. */
 final class AttemptFailed extends RuntimeException {
@@ -12,7 +14,7 @@ final class AttemptFailed extends RuntimeException {
     record NeedsLocks() implements Cause {}
 
     /** A key that it read without a lock has changed, or its time keeps advancing. */
-    record Changed() implements Cause {}
+    record Changed(@Nullable ShardId shard) implements Cause {}
 
     /** It must lock its shards in order: others have or await its keys, or a shard is full. */
     record Conflict() implements Cause {}
@@ -22,6 +24,9 @@ final class AttemptFailed extends RuntimeException {
 
     /** It needs more than the memory of a small request. */
     record NeedsMemory() implements Cause {}
+
+    /** A predicted reply was wrong. The attempt goes on with another execution. */
+    record Mispredicted() implements Cause {}
 
     record WatchFailed() implements Cause {}
 

@@ -23,7 +23,9 @@ public record CoordinatedRequest(
     /** One command that blocks if it finds nothing. */
     BLOCKING,
     /** Commands with keys that neither block nor run scripts, and may run one by one instead. */
-    PIPELINE
+    PIPELINE,
+    /** Requests without WATCH that do not block, of any clients. They too may run one by one. */
+    GROUP
   }
 
   /**
@@ -35,5 +37,10 @@ public record CoordinatedRequest(
   public interface Observer extends StateMachineObserver {
     /** Called before each attempt. The calls reported since the previous one had no effect. */
     default void attemptStarted() {}
+
+    /** The observer of the item at this position. */
+    default StateMachineObserver ofItem(int position) {
+      return this;
+    }
   }
 }

@@ -1,10 +1,13 @@
 package io.flotilla.statemachine.coordinator;
 
 import io.flotilla.statemachine.command.CommandTable;
+import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.command.RedisErrors;
 import io.flotilla.statemachine.coordinator.AttemptFailed.Cause;
+import io.flotilla.statemachine.ids.ShardId;
 import io.flotilla.statemachine.log.BatchItem;
 import io.flotilla.statemachine.reply.Reply;
+import java.util.BitSet;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -22,7 +25,9 @@ import org.jspecify.annotations.Nullable;
 public final class Coordinator {
   private static final int MAX_UNLOCKED_ATTEMPTS = 2;
 
-  /** Each further one means that the time has advanced again. */
+  private static final int MAX_PREDICTING_EXECUTIONS = 4;
+
+  /** Each further one means that a prediction was wrong, or that the time has advanced again. */
   private static final int MAX_EXECUTIONS = 8;
 
   /** After about three seconds of pauses, a flush keeps its place, so that it cannot starve. */
@@ -37,13 +42,14 @@ public final class Coordinator {
      * The replies, one for each item.
      *
      * @param steps the work of the last attempt, in steps of about 10 ns
+     * @param spanningItems the positions of the items that no single shard could have run
      */
-    record Replied(List<Reply> replies, long steps, boolean spansShards) implements Outcome {}
+    record Replied(List<Reply> replies, long steps, BitSet spanningItems) implements Outcome {}
 
     /** It has no reply. Only {@link Shards.Failure#UNKNOWN} means that it may have run. */
     record Failed(Shards.Failure failure, String reason) implements Outcome {}
 
-    /** The commands of a pipeline did not run, and must run one by one. */
+    /** The items of a pipeline or group did not run, and must run separately. */
     record Declined() implements Outcome {}
   }
 
@@ -61,6 +67,12 @@ public final class Coordinator {
   private Attempt.Mode mode;
   private int unlockedAttempts;
   private int timesYielded;
+  private @Nullable ShardId busyShard;
+  private boolean mayPredict;
+
+  /** Whether the last execution may have acted on wrong predictions. */
+  private boolean predicted;
+
   private boolean needsFullMemory;
 
   /** What the last attempt of a blocking command waits for if it found nothing. */
@@ -74,6 +86,8 @@ public final class Coordinator {
     this.shards = shards;
     this.request = request;
     request.items().forEach(each -> footprint.add(table, each.scope().database(), each.item()));
+    mayPredict =
+        footprint.hasScript && shards.placement().featureLevel() >= FeatureLevel.SHARED_ROUNDS;
     // A blocking command often finds nothing, which needs no locks.
     boolean readsFirst =
         request.kind() == CoordinatedRequest.Kind.BLOCKING
@@ -95,7 +109,7 @@ public final class Coordinator {
         return outcome;
       }
       if (!shards.await(wait.steps(shards.placement()), wait.consumes(), wait.maxMillis())) {
-        return new Outcome.Replied(List.of(Reply.NIL_ARRAY), 0, true);
+        return new Outcome.Replied(List.of(Reply.NIL_ARRAY), 0, new BitSet());
       }
       CoordinatedRequest.Item item = current.items().getFirst();
       BatchItem retry = new BatchItem.Single(wait.retryArgv(), false, item.item().caller());
@@ -128,8 +142,11 @@ public final class Coordinator {
         && (needsFullMemory || !shards.keepForWaiting(shards.memoryBytes()))) {
       mode = Attempt.Mode.ORDERED;
     }
-    boolean yields = footprint.databases != 0 && timesYielded < MAX_TIMES_YIELDED;
+    boolean yields =
+        request.items().size() > 1
+            || (footprint.databases != 0 && timesYielded < MAX_TIMES_YIELDED);
     try (Attempt attempt = new Attempt(shards, request, footprint, mode, yields)) {
+      attempt.busyShard = busyShard;
       if (mode == Attempt.Mode.ORDERED && attempt.waitsInIsolation()) {
         awaitLocks(attempt);
       }
@@ -167,27 +184,40 @@ public final class Coordinator {
       request.observer().attemptStarted();
       try (Execution execution =
           new Execution(table, shards, request, attempt, hasWaited, randomSeed)) {
+        predicted = mayPredict && mode.locks() && i < MAX_PREDICTING_EXECUTIONS;
+        if (predicted) {
+          execution.predict();
+        }
         List<Reply> replies = execution.run();
         if (!attempt.time.isOutdated()) {
           wait = execution.waitAfter(replies);
           return new Outcome.Replied(
-              replies, attempt.steps() + execution.steps(), attempt.spansShards());
+              replies, attempt.steps() + execution.steps(), execution.spanningItems);
+        }
+      } catch (AttemptFailed failed) {
+        if (!(failed.reason instanceof Cause.Mispredicted)) {
+          throw failed;
         }
       }
       attempt.restart();
     }
-    throw new AttemptFailed(new Cause.Changed());
+    throw new AttemptFailed(new Cause.Changed(null));
   }
 
   /** Returns null if another attempt follows. */
   private @Nullable Outcome prepareRetry(Cause cause) {
     boolean unlocked = !mode.locks();
-    if (request.kind() == CoordinatedRequest.Kind.PIPELINE) {
+    if (declines(cause)) {
       return new Outcome.Declined();
     }
     switch (cause) {
       case Cause.WatchFailed watch -> {
         return replied(Reply.NIL_ARRAY);
+      }
+      case Cause.Mispredicted wrong -> mayPredict = false;
+      case Cause.Rejected rejected when predicted -> {
+        mayPredict = false;
+        predicted = false;
       }
       case Cause.Rejected rejected -> {
         // Without locks, a script may have failed because it read an inconsistent state.
@@ -202,8 +232,10 @@ public final class Coordinator {
         return null;
       }
       case Cause.NeedsMemory memory -> needsFullMemory = true;
-      case Cause.Changed changed ->
-          mode = ++unlockedAttempts < MAX_UNLOCKED_ATTEMPTS ? mode : Attempt.Mode.ORDERED;
+      case Cause.Changed changed -> {
+        busyShard = changed.shard();
+        mode = ++unlockedAttempts < MAX_UNLOCKED_ATTEMPTS ? mode : Attempt.Mode.ORDERED;
+      }
       case Cause.Conflict conflict -> {
         if (shards.isOverdue()) {
           return KEYS_HELD;
@@ -231,7 +263,18 @@ public final class Coordinator {
     return null;
   }
 
+  /**
+   * A group waits for its turn on a hot key. Any other obstacle may concern only one of its items.
+   */
+  private boolean declines(Cause cause) {
+    return switch (request.kind()) {
+      case ORDINARY, BLOCKING -> false;
+      case PIPELINE -> true;
+      case GROUP -> !(cause instanceof Cause.Conflict && mode.locks()) || shards.isOverdue();
+    };
+  }
+
   private static Outcome replied(Reply reply) {
-    return new Outcome.Replied(List.of(reply), 0, true);
+    return new Outcome.Replied(List.of(reply), 0, new BitSet());
   }
 }

@@ -26,6 +26,7 @@ import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.transactions.Operation;
 import io.flotilla.statemachine.transactions.ValueTransfer;
 import java.util.ArrayList;
+import java.util.BitSet;
 import java.util.List;
 import java.util.SortedMap;
 import java.util.TreeMap;
@@ -43,6 +44,9 @@ final class Execution implements AutoCloseable {
   /** Whether it repeats a blocking command. Then only data of the awaited type ends the wait. */
   final boolean hasWaited;
 
+  /** The positions of the items that no single shard could have run. */
+  final BitSet spanningItems = new BitSet();
+
   private final CommandTable table;
   private final Shards shards;
   private final CoordinatedRequest request;
@@ -55,6 +59,9 @@ final class Execution implements AutoCloseable {
   private boolean itemBegun;
   private boolean inScript;
   private long itemMillis;
+  private int position;
+  private long earlierSteps;
+  private @Nullable Predictor predictor;
   private Scope scope;
 
   Execution(
@@ -74,11 +81,22 @@ final class Execution implements AutoCloseable {
     this.scope = request.items().getFirst().scope();
   }
 
+  /** Makes the calls return predicted replies. Must precede {@link #run}. */
+  void predict() {
+    requestEnvironment();
+    for (CoordinatedRequest.Item each : request.items()) {
+      ReplyRecorder.commandsOf(each.item()).forEach(sources::prefetch);
+    }
+    predictor = new Predictor(table, shards, attempt, this::workspaceWithEnvironment);
+    attempt.predictor = predictor;
+  }
+
   /** Returns the reply to each item. They are valid only if the attempt commits. */
   List<Reply> run() {
     List<Supplier<Reply>> replies = new ArrayList<>();
     for (CoordinatedRequest.Item each : request.items()) {
       scope = each.scope();
+      attempt.beginItem();
       List<Supplier<Reply>> ofItem = new ArrayList<>();
       ReplyRecorder.commandsOf(each.item())
           .forEach(argv -> ofItem.add(runCommand(each.item(), argv)));
@@ -86,13 +104,23 @@ final class Execution implements AutoCloseable {
           each.item() instanceof BatchItem.Transaction
               ? () -> Reply.array(await(ofItem))
               : ofItem.getFirst());
+      endItem();
     }
     List<Reply> results = await(replies);
     attempt.runRound();
-    if (itemBegun && workspace().hasReadTime()) {
-      attempt.time.usedClock(itemMillis);
-    }
     return results;
+  }
+
+  private void endItem() {
+    spanningItems.set(position++, attempt.spansShards());
+    if (itemBegun) {
+      if (workspace().hasReadTime()) {
+        attempt.time.usedClock(itemMillis);
+      }
+      earlierSteps += workspace().steps();
+      workspace().end();
+      itemBegun = false;
+    }
   }
 
   static List<Reply> await(List<Supplier<Reply>> replies) {
@@ -111,7 +139,7 @@ final class Execution implements AutoCloseable {
   }
 
   long steps() {
-    return workspace == null ? 0 : workspace.steps();
+    return earlierSteps + (workspace == null ? 0 : workspace.steps());
   }
 
   private Supplier<Reply> runCommand(BatchItem item, byte[][] argv) {
@@ -129,6 +157,11 @@ final class Execution implements AutoCloseable {
                       command == null ? Ascii.text(argv[0]) : command.fullName())));
     }
     if (command.runsScript()) {
+      List<DatabaseKey> declared = CommandKeys.of(scope.database(), command, argv);
+      attempt.declare(
+          declared.isEmpty()
+              ? Databases.anchorSlot(scope.database())
+              : declared.getFirst().owningSlot());
       return known(runScript(item, argv));
     }
     if (command.coverage() == Coverage.ANY_SHARD || command.coverage() == Coverage.ALL_SHARDS) {
@@ -206,6 +239,9 @@ final class Execution implements AutoCloseable {
 
   private Reply callFromScript(int database, Command command, byte[][] argv) {
     Reply.Error rejection = rejection(command, argv);
+    if (rejection != null && request.kind() == CoordinatedRequest.Kind.GROUP) {
+      throw AttemptFailed.rejected(rejection); // Its own shard may be able to run it.
+    }
     if (rejection != null) {
       return rejection;
     }
@@ -258,11 +294,14 @@ final class Execution implements AutoCloseable {
       itemMillis = attempt.time.millis();
       ready.begin(
           item,
-          itemMillis * 1000 + attempt.microsOfMilli,
+          itemMillis * 1000
+              + Math.min(attempt.microsOfMilli, 1000L - request.items().size())
+              + position,
           seeds.next(),
           shards.memoryBytes(),
           new ScriptObserver(
-              request.observer(), argv -> attempt.writeToHome(newCall(Databases.FIRST, argv))),
+              request.observer().ofItem(position),
+              argv -> attempt.writeToHome(newCall(Databases.FIRST, argv))),
           this::callFromScript);
     }
     return ready;
@@ -386,6 +425,10 @@ final class Execution implements AutoCloseable {
 
   @Override
   public void close() {
+    attempt.predictor = null;
+    if (predictor != null) {
+      predictor.close();
+    }
     if (workspace != null) {
       workspace.end();
       shards.release(workspace);

@@ -12,10 +12,11 @@ import io.flotilla.statemachine.keyspace.Databases;
 import io.flotilla.statemachine.log.BatchItem;
 import io.flotilla.statemachine.transactions.TransactionStep;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 
 /** The keys that a request names, and the kinds of its commands. */
-final class Footprint {
+public final class Footprint {
   /** In the order of the commands, followed by the watched keys. May contain duplicates. */
   final List<DatabaseKey> keys = new ArrayList<>();
 
@@ -32,8 +33,21 @@ final class Footprint {
   boolean hasScriptInDatabase0;
   boolean hasScriptAcrossSlots;
 
+  /** The keys that its commands name or watch. May contain duplicates. */
+  public List<DatabaseKey> keys() {
+    return Collections.unmodifiableList(keys);
+  }
+
+  public boolean writes() {
+    return writes;
+  }
+
+  public boolean hasScript() {
+    return hasScript;
+  }
+
   /** Adds a command or a transaction that starts in this database. */
-  void add(CommandTable table, int database, BatchItem item) {
+  public void add(CommandTable table, int database, BatchItem item) {
     int selected = database;
     for (byte[][] argv : ReplyRecorder.commandsOf(item)) {
       Command command = table.find(argv);

@@ -20,6 +20,7 @@ final class Participant {
     /** Whether an error reply fails the whole request. */
     final boolean mustSucceed;
 
+    /** Before the round, the predicted reply if there is one. */
     @Nullable Reply reply;
 
     Queued(Operation operation, boolean mustSucceed) {
@@ -53,6 +54,9 @@ final class Participant {
    * resolver.
    */
   boolean holdsLocks;
+
+  /** The size of the predicted replies in its queue. */
+  long predictedBytes;
 
   int sequence;
   boolean restarts = true;
@@ -90,6 +94,7 @@ final class Participant {
   void restart() {
     queue.removeIf(each -> !(each.operation instanceof Operation.Version));
     writes.clear();
+    predictedBytes = 0;
     restarts = true;
   }
 }

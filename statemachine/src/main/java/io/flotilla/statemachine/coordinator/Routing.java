@@ -1,7 +1,10 @@
 package io.flotilla.statemachine.coordinator;
 
+import io.flotilla.statemachine.apply.ReplyRecorder;
+import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.command.CommandTable;
+import io.flotilla.statemachine.command.Coverage;
 import io.flotilla.statemachine.command.DatabaseKey;
 import io.flotilla.statemachine.log.BatchItem;
 import java.util.List;
@@ -31,6 +34,22 @@ public final class Routing {
     return footprint.hasScriptAcrossSlots
         || (footprint.hasScriptInDatabase0 && placement.allowsUndeclaredKeys())
         || !fitOneShard(placement, footprint.keys, placement.separatesSlots());
+  }
+
+  /** Whether an item has no WATCH, and only scripts, messages and commands on named keys. */
+  public static boolean mayJoinGroup(CommandTable table, BatchItem item) {
+    for (byte[][] argv : ReplyRecorder.commandsOf(item)) {
+      Command command = table.find(argv);
+      boolean usesKeys =
+          command != null
+              && (command.runsScript()
+                  || (command.coverage() == Coverage.NAMED_KEYS
+                      && !(command.body() instanceof Command.Body.Node)));
+      if (!usesKeys && !Ascii.equalsIgnoreCase(argv[0], "PUBLISH")) {
+        return false;
+      }
+    }
+    return Footprint.watchedBy(item).isEmpty();
   }
 
   /** Whether it is FLUSHALL, or FLUSHDB in database 0. */

@@ -10,7 +10,9 @@ import io.flotilla.statemachine.transactions.Operation;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -27,6 +29,9 @@ final class ScriptSources {
 
   /** The scripts that the attempt's own effects add to the home. */
   private final Set<String> added = new TreeSet<>();
+
+  /** The home's reply for each digest. */
+  private final Map<String, Supplier<Reply>> atHome = new TreeMap<>();
 
   private boolean flushed;
 
@@ -49,21 +54,37 @@ final class ScriptSources {
       return argv;
     }
     boolean byDigest = name.startsWith("EVALSHA");
-    String sha1 = byDigest ? Ascii.text(argv[1]).toLowerCase(Locale.ROOT) : Sha1.hex(argv[1]);
-    Operation.Source query =
-        new Operation.Source(sha1, byDigest && workspace.get().source(sha1) == null);
+    Operation.Source query = queryOf(argv, byDigest);
+    String sha1 = query.sha1();
     Reply found = findAtHome(query);
     if (found instanceof Reply.Nil) {
       missingAtHome = sha1;
       found = byDigest ? findElsewhere(query) : Reply.ONE;
     }
-    if (found instanceof Reply.Bulk source) {
+    if (found instanceof Reply.Bulk source && query.wantsText()) {
       byte[][] eval = argv.clone();
       eval[0] = Ascii.bytes(name.replace("SHA", ""));
       eval[1] = source.bytes();
       return eval;
     }
     return found instanceof Reply.Nil ? null : argv;
+  }
+
+  private Operation.Source queryOf(byte[][] argv, boolean byDigest) {
+    String sha1 = byDigest ? Ascii.text(argv[1]).toLowerCase(Locale.ROOT) : Sha1.hex(argv[1]);
+    return new Operation.Source(sha1, byDigest && workspace.get().source(sha1) == null);
+  }
+
+  /** Queues the lookup that {@link #resolve} will need for a command, if it has a script. */
+  void prefetch(byte[][] argv) {
+    String name = Ascii.text(argv[0]).toUpperCase(Locale.ROOT);
+    if (name.startsWith("EVAL")) {
+      var unused = askHome(queryOf(argv, name.startsWith("EVALSHA")));
+    }
+  }
+
+  private Supplier<Reply> askHome(Operation.Source query) {
+    return atHome.computeIfAbsent(query.sha1(), sha1 -> attempt.read(List.of(), query));
   }
 
   /** Called after the resolved command has run. A script that does not compile is not cached. */
@@ -101,9 +122,13 @@ final class ScriptSources {
   }
 
   private Reply findAtHome(Operation.Source query) {
-    return added.contains(query.sha1())
-        ? Reply.ONE
-        : flushed ? Reply.NIL : attempt.read(List.of(), query).get();
+    if (added.contains(query.sha1())) {
+      return Reply.ONE;
+    }
+    Reply found = flushed ? Reply.NIL : askHome(query).get();
+    return query.wantsText() && found instanceof Reply.Int
+        ? attempt.read(List.of(), query).get()
+        : found;
   }
 
   private Reply findElsewhere(Operation.Source query) {

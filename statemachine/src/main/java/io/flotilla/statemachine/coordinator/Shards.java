@@ -1,6 +1,8 @@
 package io.flotilla.statemachine.coordinator;
 
+import io.flotilla.statemachine.apply.KeyCopy;
 import io.flotilla.statemachine.apply.Workspace;
+import io.flotilla.statemachine.command.DatabaseKey;
 import io.flotilla.statemachine.ids.ShardId;
 import io.flotilla.statemachine.log.Dependencies;
 import io.flotilla.statemachine.reply.Reply;
@@ -114,6 +116,13 @@ public interface Shards {
    * @return false if there is too little of that, in which case nothing changes
    */
   boolean keepForWaiting(long bytes);
+
+  /**
+   * Copies a key from this node's replica of a shard, once that has applied this index.
+   *
+   * @return null if there is no replica, it lags, or the copy would be expensive
+   */
+  @Nullable KeyCopy copyFromReplica(ShardId shard, long index, DatabaseKey key);
 
   /** Runs a task that may compute for long, and waits for it. */
   <T> T compute(Supplier<T> task);

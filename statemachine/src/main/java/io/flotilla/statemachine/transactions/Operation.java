@@ -45,4 +45,11 @@ public sealed interface Operation {
    * and the settings and function libraries if their versions are newer than these.
    */
   record Environment(long settingsVersion, long librariesVersion) implements Operation {}
+
+  /**
+   * Returns a key's stored value as {@link ValueTransfer} carries it, nil if it is absent, or 1 if
+   * it is larger than this. It ignores locks and the attempt's writes, so it serves only
+   * predictions.
+   */
+  record Peek(DatabaseKey key, int maxBytes) implements Operation {}
 }

@@ -75,6 +75,7 @@ public final class StepCodec {
   private static final int STREAM_POSITION = 2;
   private static final int SOURCE = 3;
   private static final int ENVIRONMENT = 4;
+  private static final int PEEK = 5;
 
   private StepCodec() {}
 
@@ -240,6 +241,10 @@ public final class StepCodec {
       case Operation.Call call -> Effects.write(call, sink.u8(CALL));
       case Operation.Version version -> write(version.key(), sink.u8(VERSION));
       case Operation.StreamPosition position -> write(position.key(), sink.u8(STREAM_POSITION));
+      case Operation.Peek peek -> {
+        write(peek.key(), sink.u8(PEEK));
+        sink.varint(peek.maxBytes());
+      }
       case Operation.Source script ->
           sink.u8(SOURCE).block(Ascii.bytes(script.sha1())).u8(script.wantsText() ? 1 : 0);
       case Operation.Environment known ->
@@ -253,6 +258,7 @@ public final class StepCodec {
       case CALL -> Effects.read(source);
       case VERSION -> new Operation.Version(key(source));
       case STREAM_POSITION -> new Operation.StreamPosition(key(source));
+      case PEEK -> new Operation.Peek(key(source), (int) source.varint());
       case SOURCE -> new Operation.Source(Ascii.text(source.block()), source.u8() != 0);
       case ENVIRONMENT -> new Operation.Environment(source.varint(), source.varint());
       default -> throw new CorruptException("transaction step has unknown operation " + kind);

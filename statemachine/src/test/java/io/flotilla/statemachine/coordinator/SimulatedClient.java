@@ -3,7 +3,9 @@ package io.flotilla.statemachine.coordinator;
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.flotilla.statemachine.apply.KeyCopy;
 import io.flotilla.statemachine.apply.Workspace;
+import io.flotilla.statemachine.command.DatabaseKey;
 import io.flotilla.statemachine.ids.ShardId;
 import io.flotilla.statemachine.log.Dependencies;
 import io.flotilla.statemachine.reply.Reply;
@@ -178,6 +180,11 @@ final class SimulatedClient implements Shards {
   public boolean keepForWaiting(long bytes) {
     hasMemory = false;
     return true;
+  }
+
+  @Override
+  public @Nullable KeyCopy copyFromReplica(ShardId shard, long index, DatabaseKey key) {
+    return cluster.replicas.apply(cluster.shard(shard), key);
   }
 
   @Override

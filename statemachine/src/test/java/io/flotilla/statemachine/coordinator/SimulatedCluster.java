@@ -4,12 +4,14 @@ import static java.util.Objects.requireNonNull;
 
 import io.flotilla.proto.log.MoveStep;
 import io.flotilla.statemachine.acl.Permissions;
+import io.flotilla.statemachine.apply.KeyCopy;
 import io.flotilla.statemachine.apply.ShardStateMachine;
 import io.flotilla.statemachine.apply.SlotExport;
 import io.flotilla.statemachine.apply.Workspace;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.HashSlot;
 import io.flotilla.statemachine.bytes.SlotSet;
+import io.flotilla.statemachine.command.DatabaseKey;
 import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.command.Scope;
 import io.flotilla.statemachine.ids.ShardId;
@@ -30,6 +32,7 @@ import java.util.Deque;
 import java.util.List;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.function.BiFunction;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
@@ -91,6 +94,10 @@ public final class SimulatedCluster implements Placement, AutoCloseable {
 
   /** Called when a DECIDE commits a client's attempt. */
   Consumer<SimulatedClient> onCommit = client -> {};
+
+  /** Stands for the replicas on the coordinators' node. */
+  BiFunction<SimulatedShard, DatabaseKey, @Nullable KeyCopy> replicas =
+      (shard, key) -> shard.leader.transactions().copy(key);
 
   long counter;
   int featureLevel = FeatureLevel.NEWEST;

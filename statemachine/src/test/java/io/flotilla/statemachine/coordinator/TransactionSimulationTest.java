@@ -80,6 +80,15 @@ final class TransactionSimulationTest {
       this.random = new Random(seed);
       this.cluster = cluster;
       cluster.onCommit = this::committed;
+      // A copy may be missing, or come from the wrong shard and so be wrong.
+      cluster.replicas =
+          (shard, key) ->
+              random.nextInt(4) == 0
+                  ? null
+                  : (random.nextBoolean() ? shard : pick(cluster.members))
+                      .leader
+                      .transactions()
+                      .copy(key);
     }
 
     void run() {
@@ -164,7 +173,7 @@ final class TransactionSimulationTest {
     void startRequest() {
       String one = pick(STRINGS);
       String two = pick(STRINGS);
-      switch (random.nextInt(24) / 2) {
+      switch (random.nextInt(13)) {
         case 0 ->
             start(Kind.ORDINARY, false, "MSET " + one + " " + value() + " " + two + " " + value());
         case 1, 2 -> start(Kind.ORDINARY, true, "MGET a b c d");
@@ -196,6 +205,13 @@ final class TransactionSimulationTest {
                 Kind.ORDINARY,
                 false,
                 random.nextInt(4) == 0 ? "FLUSHALL" : "DEL " + one + " " + two);
+        case 10 ->
+            start(
+                Kind.GROUP,
+                false,
+                String.join(" ", "EVAL", SCRIPT, "2", one, two, value(), pick(STRINGS)),
+                "RENAME " + two + " " + pick(STRINGS),
+                String.join(" ", "EVAL", SCRIPT, "2", two, one, value(), pick(STRINGS)));
         default ->
             start(
                 Kind.ORDINARY,

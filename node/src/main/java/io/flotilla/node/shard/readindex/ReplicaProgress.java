@@ -169,11 +169,12 @@ public final class ReplicaProgress {
     private volatile boolean caughtUp;
     private volatile boolean readSinceRefresh;
     private volatile boolean recentlyRead;
+    private volatile long briefReadNanos = nanoTime.getAsLong() - RECENT_WAIT_NANOS;
     private volatile long requestedNanos = nanoTime.getAsLong() - MIN_REQUEST_INTERVAL_NANOS;
 
     // Accessed only on the home loop.
     private long catchUpIndex = UNKNOWN;
-    private long readNanos;
+    private long readNanos = nanoTime.getAsLong() - RECENT_READ_NANOS;
     private long awaitedNanos = nanoTime.getAsLong() - RECENT_WAIT_NANOS;
     private @Nullable LeaderHint knownLeader;
 
@@ -188,6 +189,16 @@ public final class ReplicaProgress {
     /** Records that a client is reading from this replica, or is about to. */
     public void read() {
       readSinceRefresh = true;
+      beginEagerCommits();
+    }
+
+    /** The same for a reader that can bear some lag, so that batching resumes within seconds. */
+    public void readBriefly() {
+      briefReadNanos = nanoTime.getAsLong();
+      beginEagerCommits();
+    }
+
+    private void beginEagerCommits() {
       if (!recentlyRead) {
         synchronized (this) { // Otherwise a concurrent tick could turn batching back on.
           recentlyRead = true;
@@ -265,7 +276,8 @@ public final class ReplicaProgress {
       if (readSinceRefresh) {
         readSinceRefresh = false;
         readNanos = nowNanos;
-      } else if (nowNanos - readNanos >= RECENT_READ_NANOS) {
+      } else if (nowNanos - readNanos >= RECENT_READ_NANOS
+          && nowNanos - briefReadNanos >= RECENT_WAIT_NANOS) {
         recentlyRead = false;
       }
       LeaderHint leader = log.leader();

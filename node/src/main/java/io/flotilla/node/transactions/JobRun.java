@@ -1,0 +1,207 @@
+package io.flotilla.node.transactions;
+
+import io.flotilla.node.consensus.Failure;
+import io.flotilla.node.forwarding.Call;
+import io.flotilla.node.forwarding.RequestCoordinator.CallResult;
+import io.flotilla.node.forwarding.RequestCoordinator.Declined;
+import io.flotilla.node.forwarding.RequestCoordinator.Failed;
+import io.flotilla.node.forwarding.RequestCoordinator.Job;
+import io.flotilla.node.forwarding.RequestCoordinator.Replied;
+import io.flotilla.node.forwarding.RequestCoordinator.Result;
+import io.flotilla.node.forwarding.ScriptCallReport;
+import io.flotilla.node.forwarding.StepRun;
+import io.flotilla.statemachine.apply.StateMachineObserver;
+import io.flotilla.statemachine.command.Command;
+import io.flotilla.statemachine.command.CommandFlag;
+import io.flotilla.statemachine.coordinator.CoordinatedRequest;
+import io.flotilla.statemachine.coordinator.Coordinator;
+import io.flotilla.statemachine.coordinator.Shards;
+import io.flotilla.statemachine.keyspace.NotificationClass;
+import io.flotilla.statemachine.log.BatchItem;
+import io.flotilla.statemachine.reply.Reply;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.BitSet;
+import java.util.List;
+import java.util.concurrent.CancellationException;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Runs one job, or several as one transaction, and passes each its result. Jobs that cannot run
+ * together are split up.
+ *
+ * <p>Used by one thread at a time.
+ */
+final class JobRun implements CoordinatedRequest.Observer {
+  private static final Logger log = LoggerFactory.getLogger(JobRun.class);
+
+  /** The approximate time of one of the steps that a meter counts. */
+  private static final long STEP_NANOS = 10;
+
+  /** A pipeline that gets no memory in this time runs without the coordinator. */
+  private static final long PIPELINE_ADMISSION_NANOS = TimeUnit.MILLISECONDS.toNanos(250);
+
+  private static final Failure STOPPING = new Failure.Unknown("the node is stopping");
+
+  /** A job that has not ended. */
+  record Submitted(Job job, long deadlineNanos, Consumer<Result> callback) {}
+
+  private final NodeCoordinator node;
+  private final List<Submitted> jobs;
+  private final List<Call> calls = new ArrayList<>();
+  private final @Nullable ScriptEvents[] events;
+  private final Runnable release;
+  private final ForwardedShards cluster;
+
+  /**
+   * Prepares jobs, the oldest first.
+   *
+   * @param release lets the jobs start that have queued behind these
+   */
+  JobRun(
+      NodeCoordinator node, List<Submitted> jobs, @Nullable BlockingWait wait, Runnable release) {
+    this.node = node;
+    this.jobs = jobs;
+    this.release = release;
+    jobs.forEach(each -> calls.addAll(each.job.calls()));
+    this.events = new ScriptEvents[calls.size()];
+    Job job = jobs.getFirst().job;
+    Call first = calls.getFirst();
+    StepRun.Caller caller =
+        jobs.size() > 1
+            ? StepRun.Caller.NODE
+            : new StepRun.Caller(
+                job.client(), first.usesKeys(), first.cached() && !isOnlyWrite(job));
+    this.cluster = new ForwardedShards(node, caller, wait, jobs.getFirst().deadlineNanos, release);
+  }
+
+  /** Runs the jobs on a new thread. */
+  void start() {
+    if (!node.execute(this::run)) {
+      release.run();
+      failAll(new Failure.NotLeader(null));
+    }
+  }
+
+  private void run() {
+    Coordinator.Outcome outcome;
+    try (cluster) {
+      outcome = coordinate();
+    } catch (CancellationException | RejectedExecutionException e) {
+      failAll(STOPPING);
+      return;
+    } catch (RuntimeException | Error e) {
+      if (!node.isClosed()) {
+        log.error("the coordinator of a transaction has failed", e);
+      }
+      failAll(new Failure.Unknown("its coordinator failed; see the node's log"));
+      return;
+    } finally {
+      release.run();
+    }
+    switch (outcome) {
+      case Coordinator.Outcome.Declined declined -> split();
+      case Coordinator.Outcome.Failed failed -> failAll(failureOf(failed));
+      case Coordinator.Outcome.Replied replied -> reply(replied);
+    }
+  }
+
+  private Coordinator.Outcome coordinate() {
+    Job first = jobs.getFirst().job;
+    CoordinatedRequest.Kind kind = jobs.size() > 1 ? CoordinatedRequest.Kind.GROUP : first.kind();
+    if (jobs.size() == 1 && calls.size() > 1 && !cluster.admit(PIPELINE_ADMISSION_NANOS)) {
+      return new Coordinator.Outcome.Declined();
+    }
+    List<CoordinatedRequest.Item> items =
+        calls.stream().map(call -> new CoordinatedRequest.Item(call.scope(), call.item())).toList();
+    Coordinator.Outcome outcome =
+        Coordinator.run(
+            node.table, cluster, new CoordinatedRequest(kind, items, first.watchedShards(), this));
+    return cluster.isAbandoned()
+            && outcome instanceof Coordinator.Outcome.Failed failed
+            && failed.failure() != Shards.Failure.UNKNOWN
+        ? new Coordinator.Outcome.Replied(List.of(Reply.NIL_ARRAY), 0, new BitSet())
+        : outcome;
+  }
+
+  /** Writes to a hot key would take turns, so they stay in halves. Reads do not conflict. */
+  private void split() {
+    if (jobs.size() == 1) {
+      jobs.getFirst().callback.accept(new Declined());
+      return;
+    }
+    int size = cluster.hasLocked() ? Math.ceilDiv(jobs.size(), 2) : 1;
+    for (int from = 0; from < jobs.size(); from += size) {
+      new JobRun(node, jobs.subList(from, Math.min(from + size, jobs.size())), null, () -> {})
+          .start();
+    }
+  }
+
+  private void failAll(Failure failure) {
+    jobs.forEach(each -> each.callback.accept(new Failed(failure)));
+  }
+
+  private void reply(Coordinator.Outcome.Replied replied) {
+    long nanos = replied.steps() * STEP_NANOS / calls.size();
+    List<CallResult> results = new ArrayList<>(calls.size());
+    for (int i = 0; i < calls.size(); i++) {
+      Reply reply = replied.replies().get(i);
+      ScriptEvents ofCall = events[i];
+      if (ofCall != null) {
+        ofCall.commit(reply);
+      }
+      results.add(
+          new CallResult(
+              reply,
+              nanos,
+              ofCall == null ? List.of() : ofCall.denials(),
+              ofCall == null ? ScriptCallReport.EMPTY : ofCall.report(),
+              replied.spanningItems().get(i)));
+    }
+    int from = 0;
+    for (Submitted each : jobs) {
+      int to = from + each.job.calls().size();
+      each.callback.accept(new Replied(results.subList(from, to), cluster.indexes()));
+      from = to;
+    }
+  }
+
+  @Override
+  public void attemptStarted() {
+    Arrays.fill(events, null);
+  }
+
+  @Override
+  public StateMachineObserver ofItem(int position) {
+    ScriptEvents ofCall = node.newScriptEvents(calls.get(position).monitored());
+    events[position] = ofCall;
+    return ofCall;
+  }
+
+  /** The shards emit the keyspace events when they replay the writes. */
+  @Override
+  public void onEvent(int database, NotificationClass eventClass, String event, byte[] key) {}
+
+  /** The reads that the coordinator makes for a write must not be tracked for its client. */
+  private boolean isOnlyWrite(Job job) {
+    Command command =
+        job.calls().size() == 1 && job.calls().getFirst().item() instanceof BatchItem.Single single
+            ? node.table.find(single.argv())
+            : null;
+    return command != null && command.has(CommandFlag.WRITE);
+  }
+
+  private static Failure failureOf(Coordinator.Outcome.Failed failed) {
+    return switch (failed.failure()) {
+      case UNAVAILABLE -> new Failure.NotReady(failed.reason());
+      case OVERLOADED -> new Failure.Overloaded(failed.reason());
+      case TOO_LARGE -> new Failure.TooLarge(failed.reason());
+      case UNKNOWN -> new Failure.Unknown(failed.reason());
+    };
+  }
+}

@@ -1,0 +1,87 @@
+package io.flotilla.statemachine.apply;
+
+import io.flotilla.statemachine.command.Command;
+import io.flotilla.statemachine.command.DatabaseKey;
+import io.flotilla.statemachine.command.Meter;
+import io.flotilla.statemachine.command.WriteContext;
+import io.flotilla.statemachine.datatypes.Value;
+import io.flotilla.statemachine.keyspace.Databases;
+import io.flotilla.statemachine.reply.Reply;
+import io.flotilla.statemachine.transactions.Operation;
+import java.util.ArrayList;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Runs a coordinator's calls on {@linkplain KeyCopy copies}, as their leaders will evaluate them.
+ *
+ * <p>Used by one execution, on one thread at a time.
+ */
+public final class PredictedKeys implements AutoCloseable {
+  /** The memory of a copied key, beyond its name and value. */
+  private static final int KEY_BYTES = 200;
+
+  /** What a write to a large value copies for each step of its work, roughly. */
+  private static final int COPIED_BYTES_PER_STEP = 32;
+
+  /** A call of more than about a millisecond is not worth running twice. */
+  private static final long MAX_STEPS = 100_000;
+
+  private final Databases databases;
+  private final WriteContext context;
+  private final List<DatabaseKey> keys = new ArrayList<>();
+  private long bytes;
+
+  /** The part of the large values that is still shared with their originals. */
+  private long sharedBytes;
+
+  PredictedKeys(WriteContext context) {
+    this.databases = context.databases();
+    this.context = context;
+  }
+
+  /** See {@link Operation.Peek}. Returns null if the value was too large. */
+  public @Nullable KeyCopy decode(Reply peeked) {
+    return KeyCopy.decode(peeked, context.hash());
+  }
+
+  /** Adds a key, once. */
+  public void add(DatabaseKey key, KeyCopy copy) {
+    keys.add(key);
+    bytes += KEY_BYTES + key.key().length;
+    Value value = copy.value();
+    if (value != null) {
+      long copiedBytes = DryRun.bytesOfCopy(value);
+      bytes += copiedBytes;
+      sharedBytes += Math.max(0, value.footprint() - copiedBytes);
+      databases.at(key.database()).restore(key.key(), value, copy.expiresAtMillis(), 0);
+    }
+  }
+
+  /** The approximate memory of the copies. */
+  public long bytes() {
+    return bytes;
+  }
+
+  /**
+   * Runs a call on keys that were added. Returns null if it exceeds a limit, which may leave them
+   * changed.
+   */
+  public @Nullable Reply run(Command command, Operation.Call call, long timeMillis, long maxBytes) {
+    Meter meter = context.meter();
+    meter.beginItem(new Meter.Limits(maxBytes, maxBytes, maxBytes, MAX_STEPS), true);
+    databases.beginWrite(timeMillis, 0);
+    Reply reply = DirectCalls.run(context, command, call);
+    long unshared =
+        command.writes() ? Math.min(sharedBytes, meter.usedSteps() * COPIED_BYTES_PER_STEP) : 0;
+    sharedBytes -= unshared;
+    bytes += unshared + Math.max(0, meter.grownBytes());
+    return meter.hasRejected() || meter.stepsLeft() <= 0 ? null : reply;
+  }
+
+  @Override
+  public void close() {
+    databases.beginWrite(0, 0); // before all expiration times
+    keys.forEach(key -> databases.at(key.database()).take(key.key()));
+  }
+}

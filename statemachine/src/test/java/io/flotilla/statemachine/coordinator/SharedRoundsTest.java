@@ -1,0 +1,116 @@
+package io.flotilla.statemachine.coordinator;
+
+import static java.util.Objects.requireNonNull;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.flotilla.statemachine.apply.KeyCopy;
+import io.flotilla.statemachine.bytes.Ascii;
+import io.flotilla.statemachine.datatypes.StringValue;
+import io.flotilla.statemachine.expiry.Expirable;
+import io.flotilla.statemachine.log.BatchItem;
+import io.flotilla.statemachine.transactions.TransactionStep;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+/** The steps that scripts, groups and reads of busy keys take. */
+final class SharedRoundsTest extends ClusterScenarios {
+  private long loggedSteps() {
+    return cluster.sent.stream().filter(TransactionStep.Kind::isLogged).count();
+  }
+
+  private Coordinator.@Nullable Outcome runGroup(BatchItem... items) {
+    SimulatedClient client = cluster.start(CoordinatedRequest.Kind.GROUP, List.of(), items);
+    cluster.deliverAll();
+    return client.outcome;
+  }
+
+  private List<String> repliesOfGroup(BatchItem... items) {
+    return ((Coordinator.Outcome.Replied) requireNonNull(runGroup(items)))
+        .replies().stream().map(ClusterScenarios::shown).toList();
+  }
+
+  @ParameterizedTest(name = "{0} keys, with local replicas: {1}")
+  @CsvSource({"30, true", "1000, true", "1000, false"})
+  void undeclaredKeysTakeNoEntriesOfTheirOwn(int keys, boolean hasReplicas) {
+    if (!hasReplicas) {
+      cluster.replicas = (shard, key) -> null;
+    }
+    run("MSET job:3 1 job:20 1");
+    cluster.sent.clear();
+    assertThat(
+            run(
+                "EVAL \"local n = 0 for i = 1, ARGV[1] do n = n + redis.call('DEL', 'job:' .. i) end return n\" 2 a b "
+                    + keys))
+        .isEqualTo("2");
+    assertThat(loggedSteps()).isLessThanOrEqualTo(9);
+  }
+
+  @Test
+  void aReplicaThatIsAlwaysWrongChangesNoResult() {
+    run("SETRANGE large 20000 x");
+    cluster.replicas =
+        (shard, key) -> new KeyCopy(StringValue.of(Ascii.bytes("7")), Expirable.NEVER);
+    assertThat(
+            run("EVAL \"return redis.call('INCRBY', 'c', redis.call('STRLEN', 'large'))\" 2 a b"))
+        .isEqualTo("20001");
+    assertThat(
+            run(
+                "EVAL \"if redis.call('GET', 'none') then return string.rep('x', 2e8) end return 1\" 2 a b"))
+        .as("a limit that only a wrong prediction exceeds")
+        .isEqualTo("1");
+  }
+
+  @Test
+  void aKeyThatChangesBeforeItIsLockedIsReadAgain() {
+    SimulatedClient client =
+        cluster.start("EVAL \"return redis.call('INCRBY', 'b', redis.call('GET', 'c') or 0)\" 1 b");
+    cluster.deliverUnless(message -> message.request.shard().equals(cluster.ownerOf("c").id));
+    cluster.ownerOf("c").run("SET c 5");
+    cluster.deliverAll();
+    assertThat(shown(client.reply())).isEqualTo("5");
+    assertThat(run("GET b")).isEqualTo("5");
+  }
+
+  @Test
+  void aGroupRunsInOrderAndEachItemKeepsItsErrors() {
+    BatchItem increment = single("EVAL \"return redis.call('INCR', KEYS[1])\" 1 a");
+    assertThat(
+            repliesOfGroup(
+                increment,
+                transaction("INCR a", "LPOP a", "SET b 1"),
+                single("EVAL \"redis.call('INCR', 'a') error('stop')\" 1 c"),
+                single("EVALSHA " + "0".repeat(40) + " 1 a"),
+                increment))
+        .zipSatisfy(
+            List.of("1", "2 -WRONGTYPE.* OK", "-ERR.*stop.*", "-NOSCRIPT.*", "4"),
+            (reply, pattern) -> assertThat(reply).matches(pattern));
+    assertThat(loggedSteps()).isEqualTo(7);
+  }
+
+  @Test
+  void theScriptsOfAGroupGetDistinctTimes() {
+    BatchItem time = single("EVAL \"return redis.call('TIME')\" 1 a");
+    assertThat(repliesOfGroup(time, time, time)).doesNotHaveDuplicates();
+  }
+
+  @Test
+  void aGroupWithAnItemAboveALimitHasNoEffect() {
+    assertThat(runGroup(single("MSET a 1 b 1"), single("EVAL \"return string.rep('x', 2e6)\" 1 a")))
+        .isEqualTo(new Coordinator.Outcome.Declined());
+    assertThat(run("EXISTS a b")).isEqualTo("0");
+  }
+
+  @Test
+  void aReadOfAKeyThatChangesAllTheTimeTakesNoLock() {
+    SimulatedClient reader = cluster.start("MGET a b c");
+    while (!reader.ended) {
+      cluster.ownerOf("c").run("INCR c");
+      cluster.deliver(cluster.inFlight.getFirst(), SimulatedCluster.Fate.DELIVERED);
+    }
+    assertThat(shown(reader.reply())).matches("nil nil \\d+");
+    assertThat(loggedSteps()).isZero();
+  }
+}
