@@ -131,7 +131,7 @@ public final class ClusterSettings {
       flag("flotilla-undeclared-keys")
           .level(on -> on ? FeatureLevel.CROSS_SHARD_TRANSACTIONS : FeatureLevel.FIRST)
           .describedAs(
-              "Whether every plain client's script in database 0 may use keys on any shard; slower.");
+              "Whether every plain client's script in database 0 starts across shards; slower.");
 
   public static final ClusterSetting<Long> REBUILD_AFTER =
       number("flotilla-rebuild-after", new Numeric(Unit.SECONDS, 0, Integer.MAX_VALUE), 0)
