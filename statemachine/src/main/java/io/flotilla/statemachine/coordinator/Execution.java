@@ -28,8 +28,6 @@ import io.flotilla.statemachine.transactions.ValueTransfer;
 import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.List;
-import java.util.SortedMap;
-import java.util.TreeMap;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -272,13 +270,13 @@ final class Execution implements AutoCloseable {
     return workspace;
   }
 
-  private void requestEnvironment() {
+  void requestEnvironment() {
     if (environment == null) {
       environment = attempt.read(List.of(), workspace().environmentQuery());
     }
   }
 
-  private Workspace workspaceWithEnvironment() {
+  Workspace workspaceWithEnvironment() {
     requestEnvironment();
     if (!hasEnvironment) {
       workspace().setEnvironment(requireNonNull(environment).get());
@@ -334,7 +332,8 @@ final class Execution implements AutoCloseable {
     return fits
         ? send(command, keys, newCall(database, argv), false)
         : known(
-            attempt.withTemporaryReplies(inScript, () -> gather(database, command, argv, keys)));
+            attempt.withTemporaryReplies(
+                inScript, () -> new Gathering(this, shards).run(database, command, argv, keys)));
   }
 
   /** A slot export cannot replay a write that also uses other slots. */
@@ -374,7 +373,7 @@ final class Execution implements AutoCloseable {
     return replyOf(result);
   }
 
-  private Reply replyOf(Workspace.Result result) {
+  Reply replyOf(Workspace.Result result) {
     if (result.exceedsLimit()) {
       throw attempt.overLimit(
           result.reply() instanceof Reply.Error error
@@ -382,41 +381,6 @@ final class Execution implements AutoCloseable {
               : Meter.replyTooLarge(shards.memoryBytes()));
     }
     return result.reply();
-  }
-
-  private Reply gather(int database, Command command, byte[][] argv, List<DatabaseKey> keys) {
-    requestEnvironment();
-    SortedMap<DatabaseKey, Supplier<Reply>> fetches = new TreeMap<>();
-    for (DatabaseKey key : command.writes() ? CommandKeys.sources(database, command, argv) : keys) {
-      fetches.computeIfAbsent(key, each -> send(each.database(), ValueTransfer.fetch(each.key())));
-    }
-    for (DatabaseKey key : keys) {
-      fetches.computeIfAbsent(
-          key, each -> send(each.database(), ValueTransfer.fetchUncounted(each.key())));
-    }
-    List<Workspace.Stored> values = new ArrayList<>();
-    fetches.forEach((key, reply) -> values.add(Workspace.Stored.of(key, reply.get())));
-    if (values.stream().mapToLong(each -> each.payload() == null ? 0 : each.payload().length).sum()
-        > shards.maxCommandBytes()) {
-      throw AttemptFailed.step(Shards.Failure.TOO_LARGE, Attempt.TOO_LARGE);
-    }
-    long timeMillis = attempt.time.earliestMillis();
-    Workspace.Result result =
-        workspaceWithEnvironment()
-            .run(newCall(database, argv), values, timeMillis, shards.memoryBytes());
-    Reply reply = replyOf(result);
-    for (Workspace.Change change : result.changes()) {
-      var unused =
-          send(
-              new Operation.Call(
-                  change.stored().key().database(),
-                  0,
-                  false,
-                  change.stored().toCommand(),
-                  change.events()),
-              true);
-    }
-    return reply;
   }
 
   static Supplier<Reply> known(Reply reply) {
