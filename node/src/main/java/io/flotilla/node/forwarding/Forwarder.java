@@ -309,6 +309,7 @@ public final class Forwarder implements AutoCloseable {
     switch (message) {
       case Message.Result result -> senderOf(result.group()).onResult(result);
       case Message.Blocked blocked -> senderOf(blocked.group()).onBlocked(blocked.attempt(), from);
+      case Message.WaitsForLock waits -> senderOf(waits.group()).onWaitsForLock(waits.attempt());
       case Message.Served served -> senderOf(served.group()).onServed(served.attempt());
       case Message.SenderOpened opened -> senderOf(opened.group()).onOpened(opened.sender());
       case Message.ReplicasCounted counted -> onCounted(counted);

@@ -108,6 +108,9 @@ sealed interface Message {
   /** Reports that an attempt's command has blocked; its {@link Result} follows later. */
   record Blocked(GroupId group, long attempt) implements ToOrigin {}
 
+  /** Reports that an attempt waits for a lock. Sent from feature level 5 on. */
+  record WaitsForLock(GroupId group, long attempt) implements ToOrigin {}
+
   /** Reports that a blocking command has its reply, ahead of the invalidations that it caused. */
   record Served(GroupId group, long attempt) implements ToOrigin {}
 

@@ -66,6 +66,7 @@ final class MessageCodec {
   private static final int INVALIDATE_ALL = 11;
   private static final int SERVED = 12;
   private static final int TIMED_RESULT = 13;
+  private static final int WAITS_FOR_LOCK = 14;
 
   private static final int LOGGED = 1;
   private static final int RESENT = 2;
@@ -139,6 +140,7 @@ final class MessageCodec {
       case Message.Execute execute -> encodeExecute(execute, sink, blocks);
       case Message.Result result -> encodeResult(result, sink, blocks);
       case Message.Blocked m -> begin(BLOCKED, m.group(), sink).varint(m.attempt());
+      case Message.WaitsForLock m -> begin(WAITS_FOR_LOCK, m.group(), sink).varint(m.attempt());
       case Message.Served m -> begin(SERVED, m.group(), sink).varint(m.attempt());
       case Message.Withdraw m -> begin(WITHDRAW, m.group(), sink).varint(m.attempt());
       case Message.OpenSender m -> begin(OPEN_SENDER, m.group(), sink).u64(m.incarnation());
@@ -259,6 +261,7 @@ final class MessageCodec {
       case EXECUTE -> decodeExecute(source);
       case RESULT, TIMED_RESULT -> decodeResult(source, type == TIMED_RESULT);
       case BLOCKED -> new Message.Blocked(group(source), source.varint());
+      case WAITS_FOR_LOCK -> new Message.WaitsForLock(group(source), source.varint());
       case SERVED -> new Message.Served(group(source), source.varint());
       case WITHDRAW -> new Message.Withdraw(group(source), source.varint());
       case OPEN_SENDER -> new Message.OpenSender(group(source), source.u64());

@@ -21,6 +21,7 @@ import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.command.RedisErrors;
 import io.flotilla.statemachine.command.Scope;
 import io.flotilla.statemachine.commands.keys.ScanCommand;
+import io.flotilla.statemachine.coordinator.Resolver;
 import io.flotilla.statemachine.log.BatchItem;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.reply.ReplySize;
@@ -51,6 +52,13 @@ final class ReceivedRun implements ConnectionListener {
   /** How often work that waits for a congested link checks it. */
   private static final long CONGESTION_POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(5);
 
+  /**
+   * The silence after which a coordinator's waiting LOCKs are refused. It spans several
+   * keep-alives, and ends before a resolver releases the locks that the coordinator has.
+   */
+  private static final long MAX_SILENCE_NANOS =
+      TimeUnit.MILLISECONDS.toNanos(Resolver.SILENCE_MILLIS * 3 / 4);
+
   private static final Reply NOT_A_READ = Reply.error("ERR the leader does not know this command");
 
   private final Receiver receiver;
@@ -66,7 +74,10 @@ final class ReceivedRun implements ConnectionListener {
   private List<Outcome> rejections = List.of();
 
   /** Its reservation in {@link RunMemory}; 0 once it is released. */
-  private long reservedBytes;
+  private volatile long reservedBytes;
+
+  /** Whether the origin has been sent {@link Message.WaitsForLock}. A second report is harmless. */
+  private volatile boolean reportedLockWait;
 
   /** Whether its logged commands carry the reply limit of their origin. */
   private boolean logsReplyLimit;
@@ -96,6 +107,9 @@ final class ReceivedRun implements ConnectionListener {
     this.execute = execute;
     this.stepClass = StepClass.of(execute.calls().getFirst());
     this.reservedBytes = reservedBytes;
+    if (stepClass != StepClass.NONE) {
+      origin.lastStepNanos = shard.nanoTime();
+    }
     OriginTerm originTerm =
         execute.originTerm() == OriginTerm.NONE || origin.link.isLocal()
             ? null
@@ -424,6 +438,26 @@ final class ReceivedRun implements ConnectionListener {
     protected void failed(Failure cause) {
       failure = cause;
       missing--;
+    }
+
+    @Override
+    protected void onLockWait() {
+      if (!reportedLockWait && shard.reportsLockWaits()) {
+        reportedLockWait = true;
+        receiver.home.execute(
+            () -> origin.link.send(new Message.WaitsForLock(execute.group(), execute.attempt())));
+      }
+    }
+
+    /** The whole run stays in memory until its last command completes. */
+    @Override
+    protected long retainedBytes() {
+      return equals(parts.getLast()) ? reservedBytes : 0;
+    }
+
+    @Override
+    protected boolean hasSilentCoordinator() {
+      return shard.nanoTime() - origin.lastStepNanos > MAX_SILENCE_NANOS;
     }
 
     @Override

@@ -67,6 +67,9 @@ public final class Receiver {
     final Link link;
     final RunMemory.Account memory;
 
+    /** When the last step from its coordinator arrived. Also read on the shard loops. */
+    volatile long lastStepNanos;
+
     /** The blocking runs without a result. */
     private final Map<Attempt, ReceivedRun> blocking = new HashMap<>();
 

@@ -56,6 +56,9 @@ final class Run implements Runnable {
 
   boolean blocked;
 
+  /** Whether its attempt counts toward its sender's window. */
+  boolean inWindow;
+
   /** Whether the state machine has skipped its remaining commands. */
   boolean skipped;
 

@@ -10,8 +10,10 @@ import io.flotilla.statemachine.apply.ShardStateMachine;
 import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.command.RedisErrors;
 import io.flotilla.statemachine.log.BatchItem;
+import io.flotilla.statemachine.reply.Reply;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -41,7 +43,8 @@ import org.jspecify.annotations.Nullable;
  * returns, because the state machine needs its outcome.
  *
  * <p>The steps that end a transaction overtake the other runs and are outside the windows, because
- * those runs may be waiting for its locks.
+ * those runs may be waiting for its locks. A run that waits for a lock leaves its window, and the
+ * leader bounds the memory of such runs.
  *
  * <p>A sent run has no deadline here: a link either delivers or closes, and a leader responds
  * within its own deadlines.
@@ -69,6 +72,14 @@ final class Sender {
 
   /** The numbers of an idempotent step, which the state machine ignores. */
   private static final Message.Numbers UNNUMBERED = new Message.Numbers(0, 1, 0, 0, true);
+
+  /** Such commands are not retried, because they would keep this node's request memory. */
+  private static final Message.Outcome LOCK_WAITERS_FULL =
+      Message.Outcome.of(
+          Reply.error(
+              "TRYAGAIN overloaded: "
+                  + ShardReplica.LOCK_WAITERS_FULL
+                  + "; the command was not run"));
 
   private final Forwarder forwarder;
   private final GroupId group;
@@ -183,11 +194,10 @@ final class Sender {
         run.deadlineNanos = now + forwarder.deadlineNanos();
       }
       run.mayHaveRun = run.logged;
+      setInWindow(run, false);
       putBack(run, now, now);
     }
     sent.clear();
-    sentBytes = 0;
-    sentLargeRuns = 0;
     sendWaiting(now);
   }
 
@@ -210,7 +220,7 @@ final class Sender {
       }
       run.attempt = ++lastAttempt;
       sent.put(run.attempt, run);
-      addToWindow(run, 1);
+      setInWindow(run, !run.stepClass.isUrgent());
       send(
           new Message.Execute(
               group,
@@ -263,10 +273,12 @@ final class Sender {
         : waiting.stream().filter(run -> !run.isLarge()).findFirst().orElse(null);
   }
 
-  private void addToWindow(Run run, int sign) {
-    if (run.stepClass.isUrgent()) {
+  private void setInWindow(Run run, boolean inWindow) {
+    if (run.inWindow == inWindow) {
       return;
     }
+    run.inWindow = inWindow;
+    int sign = inWindow ? 1 : -1;
     if (run.isLarge()) {
       sentLargeRuns += sign;
     } else {
@@ -317,8 +329,16 @@ final class Sender {
     }
     if (run != null && !run.blocked) {
       run.blocked = true;
-      addToWindow(run, -1);
+      setInWindow(run, false);
       numbered.remove(run);
+      sendWaiting(forwarder.nanoTime());
+    }
+  }
+
+  void onWaitsForLock(long attempt) {
+    Run run = sent.get(attempt);
+    if (run != null) {
+      setInWindow(run, false);
       sendWaiting(forwarder.nanoTime());
     }
   }
@@ -340,7 +360,7 @@ final class Sender {
       throw new MalformedFrameException("a result has more outcomes than its run has commands");
     }
     sent.remove(run.attempt);
-    addToWindow(run, run.blocked ? 0 : -1);
+    setInWindow(run, false);
     run.addOutcomes(result.outcomes(), result.index());
     run.skipped = result.end() == End.SKIPPED;
     run.mayHaveRun |= run.blocked || result.end() == End.UNKNOWN;
@@ -349,6 +369,11 @@ final class Sender {
     }
     if (!run.mayHaveRun && MemoryRejection.OUT_OF_MEMORY.matches(result)) {
       run.addOutcomes(List.of(outOfMemory(run.calls.getFirst())), 0);
+    }
+    if (!run.mayHaveRun
+        && run.stepClass == StepClass.NONE
+        && result.reason().equals(ShardReplica.LOCK_WAITERS_FULL)) {
+      run.addOutcomes(Collections.nCopies(run.calls.size(), LOCK_WAITERS_FULL), 0);
     }
     if (run.isComplete()) {
       finish(run, null);
@@ -396,6 +421,7 @@ final class Sender {
     return MemoryRejection.OVERLOADED.matches(result)
             || MemoryRejection.SEND_AGAIN.matches(result)
             || result.reason().equals(ShardReplica.LOCK_WAIT_TIMED_OUT)
+            || result.reason().equals(ShardReplica.LOCK_WAITERS_FULL)
         ? new Failure.Overloaded(result.reason())
         : new Failure.NotReady(result.reason());
   }
@@ -471,7 +497,7 @@ final class Sender {
     if (sent.remove(run.attempt) == null) {
       waiting.remove(run);
     } else {
-      addToWindow(run, -1);
+      setInWindow(run, false);
       run.mayHaveRun = run.logged;
     }
   }

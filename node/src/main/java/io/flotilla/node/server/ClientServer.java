@@ -325,6 +325,7 @@ final class ClientServer {
         () -> sessionContext.clients().pause().isActive(sessionContext.wallMillis()));
     shards.setScriptCallListener(sessionContext.scriptCalls());
     sessionContext.limitRepliesBy(shards::readBytes);
+    shards.setMaxRequestBytes(sessionContext.requestMemory().maxBytes());
     RunMemory runs =
         new RunMemory(
             sessionContext.requestMemory(),

@@ -73,6 +73,7 @@ public final class LocalShards implements AutoCloseable {
   final CheckPacer checkPacer;
   final WriteGate gate;
   final ChunkMemory chunks;
+  final LockWaitMemory lockWaitMemory = new LockWaitMemory();
   private final HeapPlan heap;
   final ProposalCounters counters = new ProposalCounters();
   volatile PubSubListener subscribers = NoListeners.INSTANCE;
@@ -234,6 +235,11 @@ public final class LocalShards implements AutoCloseable {
   /** Sets the memory for the kept replies of each shard that is opened from now on. */
   public void setMaxKeptReplyBytes(long bytes) {
     keptReplyBytesMax = bytes;
+  }
+
+  /** Sets the node's memory for requests, of which those that wait for locks may keep a part. */
+  public void setMaxRequestBytes(long bytes) {
+    lockWaitMemory.limit(bytes);
   }
 
   /** Sets the maximum command size. Commands too large for one entry are chunked. */

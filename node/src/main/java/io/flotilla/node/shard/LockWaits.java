@@ -17,7 +17,7 @@ import java.util.Map;
 import java.util.NavigableMap;
 import java.util.Set;
 import java.util.TreeMap;
-import java.util.concurrent.TimeUnit;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -34,7 +34,8 @@ import org.jspecify.annotations.Nullable;
  * which waits only at later shards and passes this queue.
  *
  * <p>Invariants: the later requests of a waiter's connection wait behind it, and no earlier one is
- * in a batch. Waiting requests do not count toward the shard's {@link Backpressure}.
+ * in a batch. Waiting requests do not count toward the shard's {@link Backpressure}, but toward the
+ * node's {@link LockWaitMemory}.
  *
  * <p>Guarded by the proposer's lock. Methods that take the {@link LockChecks} run on the shard
  * loop.
@@ -49,9 +50,8 @@ final class LockWaits {
    */
   private static final int MAX_LATER_COMMANDS = ShardStateMachine.SENDER_WINDOW / 2;
 
-  private static final long RECHECK_NANOS = TimeUnit.MILLISECONDS.toNanos(250);
-
   private final Backpressure backpressure;
+  private final LockWaitMemory memory;
   private final long maxWaitNanos;
   private final NavigableMap<Long, Wait> byTicket = new TreeMap<>();
   private final Map<ShardStrand, Wait> byStrand = new HashMap<>();
@@ -73,19 +73,18 @@ final class LockWaits {
   private record CommandId(long sender, long number) {}
 
   /** A request with those that must follow it, or a claim, which has none. */
-  private static final class Wait {
+  private final class Wait {
     final long ticket;
     final LockFootprint footprint;
     final List<Request> requests = new ArrayList<>(2);
+    final LockWaitMemory.Reservation reservation = memory.new Reservation();
     TransactionStep.@Nullable Lock lock;
 
     /** Whether it is a LOCK that has returned to the write queue. */
     boolean returned;
 
-    /** When a LOCK that yields is logged again, and whether that time has come. */
-    long recheckNanos;
-
-    boolean isRecheckDue;
+    /** Whether the last review found it waiting for a lock that has been held for long. */
+    boolean isStalled;
 
     Wait(long ticket, LockFootprint footprint) {
       this.ticket = ticket;
@@ -93,7 +92,8 @@ final class LockWaits {
     }
   }
 
-  LockWaits(Backpressure backpressure, long maxWaitNanos) {
+  LockWaits(Backpressure backpressure, LockWaitMemory memory, long maxWaitNanos) {
+    this.memory = memory;
     this.backpressure = backpressure;
     this.maxWaitNanos = maxWaitNanos;
   }
@@ -179,7 +179,6 @@ final class LockWaits {
     }
     Wait wait = add(request.lockTicket, footprint);
     wait.lock = request.step == TransactionStep.Kind.LOCK ? lockOf(request) : null;
-    wait.recheckNanos = nowNanos + RECHECK_NANOS;
     append(wait, request);
   }
 
@@ -199,6 +198,7 @@ final class LockWaits {
       byCommand.put(new CommandId(item.sender(), item.number()), wait);
     }
     backpressure.release(request.bytes);
+    request.onLockWait();
   }
 
   private static TransactionStep.Lock lockOf(Request request) {
@@ -243,40 +243,55 @@ final class LockWaits {
   /**
    * Ends the waits that may end now, and refuses the LOCKs that may neither wait nor overtake.
    *
+   * @param nowMillis the time of the leader
    * @return the requests that return to the write queue, which count toward backpressure again
    */
-  List<Request> review(LockChecks locks) {
+  List<Request> review(LockChecks locks, long nowMillis) {
     if (!changed && reviewedReleases == locks.releases()) {
       return List.of();
     }
     reviewedReleases = locks.releases();
     List<Request> returning = new ArrayList<>();
+    long longAgoMillis = nowMillis - TransactionStep.Lock.LONG_HELD_MILLIS;
+    boolean hasOldLocks = locks.hasLocksSince(longAgoMillis);
+    LockFootprint stalled = new LockFootprint();
     LockFootprint earlier = new LockFootprint();
     LockFootprint aboutToBeLocked = new LockFootprint();
     for (Wait wait : List.copyOf(byTicket.values())) {
+      // An old lock may last much longer, so its waiters hold back no LOCKs on other keys.
+      wait.isStalled =
+          hasOldLocks && wait.ticket > 0 && locks.blocksSince(wait.footprint, longAgoMillis);
       boolean stays =
           wait.requests.isEmpty()
               || wait.returned
-              || reviewWaiter(wait, locks, earlier, aboutToBeLocked, returning);
+              || reviewWaiter(wait, locks, earlier, stalled, aboutToBeLocked, returning);
       if (!stays) {
         remove(wait.ticket);
         continue;
       }
-      earlier.addAll(wait.footprint);
+
+      (wait.isStalled ? stalled : earlier).addAll(wait.footprint);
       if (wait.returned) {
         aboutToBeLocked.addAll(wait.footprint);
       }
     }
     awaited = earlier;
+    awaited.addAll(stalled);
     changed = false;
     return returning;
   }
 
-  /** Returns whether it keeps its position. */
+  /**
+   * Returns whether it keeps its position.
+   *
+   * @param earlier the keys of the earlier waits, apart from the stalled ones
+   * @param stalled the keys of the earlier waits for a lock that has been held for long
+   */
   private boolean reviewWaiter(
       Wait wait,
       LockChecks locks,
       LockFootprint earlier,
+      LockFootprint stalled,
       LockFootprint aboutToBeLocked,
       List<Request> returning) {
     TransactionStep.Lock lock = wait.lock;
@@ -285,18 +300,18 @@ final class LockWaits {
           && (locks.blocks(wait.footprint) || aboutToBeLocked.overlaps(wait.footprint))) {
         return true;
       }
-    } else if (wait.requests.getFirst().replyCapacity() == ReplyCapacity.CLOSED) {
+    } else if (wait.requests.getFirst().replyCapacity() == ReplyCapacity.CLOSED
+        || wait.requests.getFirst().hasSilentCoordinator()) {
       refuse(take(wait), returning); // Its keys would stay locked until it is resolved.
       return false;
-    } else if (locks.mustYield(lock)) {
+    } else if (lock.yields() && wait.isStalled) {
       refuse(take(wait), returning);
       return false;
-    } else if (wait.isRecheckDue
-        && !aboutToBeLocked.overlaps(wait.footprint)
-        && locks.blocks(wait.footprint)) {
-      wait.isRecheckDue = false; // Its entry advances the clock by which locks age.
     } else if (!lock.waits()) {
-      if (earlier.overlaps(wait.footprint) && !locks.isHolder(lock.id())) {
+      boolean overtakes =
+          earlier.overlaps(wait.footprint)
+              || (stalled.overlaps(wait.footprint) && locks.blocks(wait.footprint));
+      if (overtakes && !locks.isHolder(lock.id())) {
         refuse(take(wait), returning);
         return false;
       }
@@ -323,6 +338,7 @@ final class LockWaits {
   }
 
   private List<Request> take(Wait wait) {
+    wait.reservation.release();
     for (Request request : wait.requests) {
       backpressure.reserve(request.bytes);
       byStrand.remove(request.strand());
@@ -336,27 +352,35 @@ final class LockWaits {
 
   /** Removes the requests that have waited too long. They count toward backpressure again. */
   List<Request> removeExpired(long nowNanos) {
+    List<Request> expired =
+        removeIf(wait -> {
+          Request first = wait.requests.getFirst();
+          changed |= first.withdrawn || wait.lock != null; // A LOCK's review depends on time.
+          return nowNanos - first.lockDeadlineNanos >= 0 || holdsBackSender(first);
+        });
+    minNumbers.clear();
+    return expired;
+  }
+
+  /** Like {@link #removeExpired}, for the requests that exceed the {@link LockWaitMemory}. */
+  List<Request> removeExcess(long nowNanos) {
+    return removeIf(wait ->
+        !wait.reservation.update(
+            wait.requests, maxWaitNanos + nowNanos - wait.requests.getFirst().lockDeadlineNanos));
+  }
+
+  private List<Request> removeIf(Predicate<Wait> condition) {
     if (empty) {
       return List.of();
     }
-    List<Request> expired = new ArrayList<>();
+    List<Request> removed = new ArrayList<>();
     for (Wait wait : List.copyOf(byTicket.values())) {
-      if (wait.requests.isEmpty() || wait.returned) {
-        continue;
-      }
-      Request first = wait.requests.getFirst();
-      if (nowNanos - first.lockDeadlineNanos >= 0 || holdsBackSender(first)) {
-        expired.addAll(take(wait));
+      if (!wait.requests.isEmpty() && !wait.returned && condition.test(wait)) {
+        removed.addAll(take(wait));
         remove(wait.ticket);
-      } else if (first.withdrawn) {
-        changed = true;
-      } else if (wait.lock != null && wait.lock.yields() && nowNanos - wait.recheckNanos >= 0) {
-        wait.isRecheckDue = true;
-        changed = true;
       }
     }
-    minNumbers.clear();
-    return expired;
+    return removed;
   }
 
   private boolean holdsBackSender(Request request) {

@@ -29,7 +29,12 @@ final class LockedReads {
   private long reviewedReleases;
   private volatile boolean empty = true;
 
-  private record Wait(LockFootprint footprint, long deadlineNanos, long claim) {}
+  private record Wait(
+      Iterable<Request> reads,
+      LockFootprint footprint,
+      long deadlineNanos,
+      long claim,
+      LockWaitMemory.Reservation reservation) {}
 
   LockedReads(ShardReplica shard, LockChecks locks, LongSupplier nanoTime, long maxWaitNanos) {
     this.shard = shard;
@@ -81,7 +86,15 @@ final class LockedReads {
       first.lockDeadlineNanos = nanoTime.getAsLong() + maxWaitNanos;
     }
     long claim = shard.leadsOnLoop() ? shard.claimKeys(footprint, false) : NO_CLAIM;
-    waits.put(reads, new Wait(footprint, first.lockDeadlineNanos, claim));
+    waits.put(
+        reads,
+        new Wait(
+            reads.reads,
+            footprint,
+            first.lockDeadlineNanos,
+            claim,
+            shard.lockWaitMemory().new Reservation()));
+    first.onLockWait();
     empty = false;
     return true;
   }
@@ -103,6 +116,12 @@ final class LockedReads {
     return remove(wait -> nowNanos - wait.deadlineNanos >= 0);
   }
 
+  /** Removes the reads that exceed the {@link LockWaitMemory}. */
+  List<PausedReads> removeExcess(long nowNanos) {
+    return remove(
+        wait -> !wait.reservation.update(wait.reads, maxWaitNanos + nowNanos - wait.deadlineNanos));
+  }
+
   void clear() {
     remove(wait -> true);
   }
@@ -112,6 +131,7 @@ final class LockedReads {
     waits.forEach((reads, wait) -> {
       if (condition.test(wait)) {
         removed.add(reads);
+        wait.reservation.release();
         shard.releaseClaim(wait.claim);
       }
     });

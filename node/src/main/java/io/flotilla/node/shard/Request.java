@@ -54,6 +54,9 @@ public abstract class Request {
 
   private static final int ARGUMENT_BYTES = 5;
 
+  /** What an argument needs in the heap beyond its encoding. */
+  private static final int ARGUMENT_HEAP_BYTES = 20;
+
   /** Maximum size of the sender and the numbers that precede a forwarded item. */
   private static final int FORWARDED_BYTES = 54;
 
@@ -420,6 +423,21 @@ public abstract class Request {
 
   /** Whether an earlier copy may have run, so that its sender cannot give it a new number. */
   protected boolean isResent() {
+    return false;
+  }
+
+  /** Called on any thread when it starts to wait for a lock. Must not block or use the shard. */
+  protected void onLockWait() {}
+
+  /** The request memory that stays in use while it waits. May be called from any thread. */
+  protected long retainedBytes() {
+    return Math.max(bytes, logBytes) + (long) ARGUMENT_HEAP_BYTES * argv.length;
+  }
+
+  /**
+   * Whether it is a step whose coordinator seems to have stopped. May be called from any thread.
+   */
+  protected boolean hasSilentCoordinator() {
     return false;
   }
 

@@ -115,7 +115,8 @@ final class ShardProposer {
     this.window = new WriteWindow(settings.entriesInFlight());
     this.backpressure = backpressure;
     this.chain = new BatchChain(pending, settings.entryBytes());
-    this.lockWaits = new LockWaits(backpressure, settings.outcomeDeadlineNanos());
+    this.lockWaits =
+        new LockWaits(backpressure, shard.lockWaitMemory(), settings.outcomeDeadlineNanos());
     this.queue = new WriteQueue(this, settings, backpressure, linger, lockWaits, shard::hasLocks);
     this.gate = gate.newMember(this::propose);
   }
@@ -273,7 +274,7 @@ final class ShardProposer {
       return;
     }
     synchronized (lock) {
-      List<Request> returning = lockWaits.review(shard.locks());
+      List<Request> returning = lockWaits.review(shard.locks(), shard.clock.nowMillis());
       if (returning.isEmpty()) {
         return;
       }
@@ -713,6 +714,7 @@ final class ShardProposer {
     List<WriteBatch> unknown = new ArrayList<>();
     List<WriteBatch> waitedTooLong;
     List<Request> lockedTooLong;
+    List<Request> excessWaiters;
     synchronized (lock) {
       for (Iterator<WriteBatch> it = pending.values().iterator(); it.hasNext(); ) {
         WriteBatch batch = it.next();
@@ -725,13 +727,13 @@ final class ShardProposer {
       }
       waitedTooLong = queue.removeCreatedBy(nowNanos - settings.waitDeadlineNanos(), nowNanos);
       lockedTooLong = lockWaits.removeExpired(nowNanos);
+      excessWaiters = lockWaits.removeExcess(nowNanos);
       if (!checkingAdmission && pending.values().stream().noneMatch(WriteBatch::hasSteps)) {
         queue.stopExpectingLocks();
       }
     }
-    counters.overloaded(lockedTooLong.size());
-    lockedTooLong.forEach(shard.chunkSender::discard);
-    fail(lockedTooLong, LockWaits.TIMED_OUT);
+    failLockWaiters(lockedTooLong, LockWaits.TIMED_OUT);
+    failLockWaiters(excessWaiters, LockWaitMemory.FULL);
     maybePostLockReview();
     for (WriteBatch batch : unknown) {
       counters.unknown(batch.count);
@@ -740,6 +742,12 @@ final class ShardProposer {
     for (WriteBatch batch : waitedTooLong) {
       batch.fail(new Failure.NotReady("timed out waiting for the shard's log"));
     }
+  }
+
+  private void failLockWaiters(List<Request> requests, Failure cause) {
+    counters.overloaded(requests.size());
+    requests.forEach(shard.chunkSender::discard);
+    fail(requests, cause);
   }
 
   /** Adds a batch to those with an unknown outcome, at most once. Requires the lock. */

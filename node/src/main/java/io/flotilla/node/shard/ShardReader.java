@@ -430,7 +430,10 @@ final class ShardReader {
   /** Fails the batches that are past their deadline. Called periodically on the home loop. */
   void tick(long nowNanos) {
     if (!locked.isEmpty()) {
-      onLoop(() -> fail(locked.removeExpired(nowNanos), LockWaits.TIMED_OUT));
+      onLoop(() -> {
+        fail(locked.removeExpired(nowNanos), LockWaits.TIMED_OUT);
+        fail(locked.removeExcess(nowNanos), LockWaitMemory.FULL);
+      });
     }
     if (hasAwaitingClock) {
       onLoop(() -> {

@@ -69,6 +69,10 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
   public static final String LOCK_WAIT_TIMED_OUT =
       "timed out waiting for a key that a transaction has locked";
 
+  /** The reason for ending a wait that exceeds the {@link LockWaitMemory}. Origins compare it. */
+  public static final String LOCK_WAITERS_FULL =
+      "requests that wait for locked keys hold too much memory";
+
   /** Bytes that a CHECK digests per task on the loop: about 100 µs. */
   private static final int CHECK_STEP_BYTES = 64 * 1024;
 
@@ -129,6 +133,7 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
   private volatile boolean hasBudgets;
   private volatile boolean hasMicros;
   private volatile boolean supportsChains;
+  private volatile boolean reportsLockWaits;
   private volatile boolean limitsForwardedReplies;
 
   ShardReplica(
@@ -289,6 +294,16 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
     return supportsChains;
   }
 
+  /** Whether all origins understand the report that a run waits for a lock. Thread-safe. */
+  public boolean reportsLockWaits() {
+    return reportsLockWaits;
+  }
+
+  /** The node's monotonic clock. Thread-safe. */
+  public long nanoTime() {
+    return node.clocks.nanoTime().getAsLong();
+  }
+
   /** Whether the state machine enforces an origin's limit on the reply to a logged command. */
   public boolean limitsForwardedReplies() {
     return limitsForwardedReplies;
@@ -329,6 +344,7 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
     supportsChunking = machine.featureLevel() >= FeatureLevel.CHUNKED_COMMANDS;
     limitsForwardedReplies = machine.featureLevel() >= FeatureLevel.REPLY_COPIES;
     supportsChains = machine.featureLevel() >= FeatureLevel.CHAINED_WRITES;
+    reportsLockWaits = machine.featureLevel() >= FeatureLevel.LOCK_WAIT_REPORTS;
     hasMicros = machine.featureLevel() >= FeatureLevel.MICROSECOND_TIME;
     hasBudgets = machine.featureLevel() >= FeatureLevel.ENTRY_BUDGET;
     archiveState = machine.archiveState();
@@ -533,6 +549,10 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
   /** Called on the loop. */
   LockChecks locks() {
     return machine.locks();
+  }
+
+  LockWaitMemory lockWaitMemory() {
+    return node.lockWaitMemory;
   }
 
   /** See {@link LockWaits#claim}. Thread-safe. */

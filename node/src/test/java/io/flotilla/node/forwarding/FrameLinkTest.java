@@ -315,6 +315,7 @@ final class FrameLinkTest {
         result(new Reply.Unblocked(new byte[][] {Ascii.bytes("BLPOP")}, Reply.NIL_ARRAY)),
         new Message.Blocked(GROUP, 1),
         new Message.Served(GROUP, 1),
+        new Message.WaitsForLock(GROUP, 1),
         new Message.Withdraw(GROUP, 1),
         new Message.OpenSender(GROUP, Long.MAX_VALUE),
         new Message.SenderOpened(GROUP, 8),

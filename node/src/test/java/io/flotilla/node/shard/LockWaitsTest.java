@@ -287,6 +287,45 @@ final class LockWaitsTest {
   }
 
   @Test
+  void longWaitsKeepOnlyPartOfTheRequestMemory() {
+    node.shards.setMaxRequestBytes(400_000);
+    String large = "x".repeat(60_000);
+    for (int round = 0; round < 2; round++) {
+      TransactionId id = lock("a");
+      new Client().write("SET a " + large);
+      new Client().write("APPEND a " + large);
+      new Client().read("EXISTS a {a}" + large);
+      new Client().write("DEL a");
+      settle();
+
+      assertThat(tick(100 * MILLI)).isEmpty();
+      assertThat(tick(200 * MILLI))
+          .containsExactly("APPEND a xxxxxxxxxxx: Overloaded", "EXISTS a {a}xxxxxxxx: Overloaded");
+
+      commit(id);
+      assertThat(settle()).containsExactly("COMMIT: OK", "SET a xxxxxxxxxxxxxx: OK", "DEL a: 1");
+    }
+  }
+
+  @Test
+  void waiterForAnOldLockHoldsBackNoLockOnAnotherKey() {
+    TransactionId id = lock("a");
+    new Client().write("FLUSHDB");
+    new Client().write("EVAL return 1 a");
+    new Client().read("MGET a {a}b");
+    settle();
+    new Client().lock(true, "{a}b");
+    assertThat(settle()).isEmpty();
+    assertThat(tick(100 * MILLI)).isEmpty();
+
+    assertThat(tick(500 * MILLI)).containsExactly("LOCK {a}b: array");
+
+    commit(id);
+    new Client().lock(false, "a");
+    assertThat(settle()).containsExactlyInAnyOrder("COMMIT: OK", "LOCK a: CONFLICT");
+  }
+
+  @Test
   void waitEndsWithTheLeadership() {
     lock("a");
     new Client().write("INCR a");

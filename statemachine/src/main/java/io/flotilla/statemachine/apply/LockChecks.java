@@ -84,6 +84,16 @@ public final class LockChecks {
     return !isEmpty() && footprint.meets(state.transactions);
   }
 
+  /** Whether a transaction has held locks since this time. */
+  public boolean hasLocksSince(long millis) {
+    return state.transactions.holders().stream().anyMatch(each -> each.timeMillis <= millis);
+  }
+
+  /** Whether such a transaction has locked one of these keys. */
+  public boolean blocksSince(LockFootprint footprint, long millis) {
+    return footprint.meetsSince(state.transactions, millis);
+  }
+
   /** Whether an item, which is not a reference to chunks, would be deferred now. */
   public boolean mustWait(BatchItem item) {
     if (isEmpty()) {

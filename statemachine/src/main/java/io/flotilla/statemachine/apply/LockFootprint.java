@@ -95,6 +95,24 @@ public final class LockFootprint {
         : intersect(other, one);
   }
 
+  /** Whether one of its keys is locked by a transaction whose first LOCK is not after this time. */
+  boolean meetsSince(OpenTransactions locks, long millis) {
+    if (keys.stream()
+        .map(locks::holderOf)
+        .anyMatch(holder -> holder != null && holder.timeMillis <= millis)) {
+      return true;
+    }
+    return (wholeDatabases != 0 || !wholeSlots.isEmpty())
+        && locks.holders().stream()
+            .filter(holder -> holder.timeMillis <= millis)
+            .anyMatch(holder -> (holder.databases & usedDatabases) != 0 || holder.keys.stream().anyMatch(this::coversWithoutName));
+  }
+
+  private boolean coversWithoutName(DatabaseKey key) {
+    return (wholeDatabases >> key.database() & 1) != 0
+        || (key.database() == Databases.FIRST && wholeSlots.contains(key.owningSlot()));
+  }
+
   /** Whether one of its keys is locked. */
   boolean meets(OpenTransactions locks) {
     for (int database = 0; database < Databases.COUNT; database++) {

@@ -197,6 +197,9 @@ public final class FeatureLevel {
    */
   public static final int SHARED_ROUNDS = 5;
 
+  /** From this level on, a leader reports to an origin that its run waits for a lock. */
+  public static final int LOCK_WAIT_REPORTS = 5;
+
   /** The newest level that this version supports. */
   public static final int NEWEST = 5;
 
