@@ -2,6 +2,7 @@ package io.flotilla.statemachine.apply;
 
 import io.flotilla.statemachine.command.DatabaseKey;
 import io.flotilla.statemachine.datatypes.ModuleValue;
+import io.flotilla.statemachine.datatypes.StringValue;
 import io.flotilla.statemachine.datatypes.Value;
 import io.flotilla.statemachine.keyspace.Databases;
 import io.flotilla.statemachine.reply.Reply;
@@ -11,18 +12,20 @@ import java.util.TreeSet;
 import java.util.function.Supplier;
 
 /**
- * Counts the pages that one request's writes to a scratch keyspace have copied from real filters
- * and sketches. Adding one short item can copy hundreds of KB, without growing the value.
+ * Counts the pages that one request's writes to a scratch keyspace have copied from real filters,
+ * sketches and long strings. Adding one short item can copy hundreds of KB, without growing the
+ * value.
  */
 final class CopiedPages {
   private boolean hasPagedValues;
   private long bytes;
   private long largestBytes;
 
-  /** Returns a copy of a real value, for the scratch keyspace. */
+  /** Returns a {@link Value#draft} of a real value, for the scratch keyspace. */
   Value copyOf(Value value) {
     hasPagedValues |= value instanceof ModuleValue module && module.pagedBytes() > 0;
-    return value.copy();
+    hasPagedValues |= value instanceof StringValue string && string.isChangedInPlace();
+    return value.draft();
   }
 
   /** Runs a call on these keys of the scratch keyspace. */
@@ -40,9 +43,10 @@ final class CopiedPages {
   private long copiedBy(Databases scratch, Set<DatabaseKey> keys) {
     long sum = 0;
     for (DatabaseKey key : keys) {
-      if (scratch.at(key.database()).inspect(key.key()) instanceof ModuleValue module) {
-        sum += module.copiedPageBytes();
-        largestBytes = Math.max(largestBytes, module.copiedPageBytes());
+      Value value = scratch.at(key.database()).inspect(key.key());
+      if (value != null) {
+        sum += value.copiedPageBytes();
+        largestBytes = Math.max(largestBytes, value.copiedPageBytes());
       }
     }
     return sum;

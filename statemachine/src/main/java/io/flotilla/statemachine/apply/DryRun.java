@@ -11,7 +11,7 @@ import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.command.ReadContext;
 import io.flotilla.statemachine.command.Scope;
 import io.flotilla.statemachine.command.WriteContext;
-import io.flotilla.statemachine.datatypes.StreamValue;
+import io.flotilla.statemachine.datatypes.CopyCosts;
 import io.flotilla.statemachine.datatypes.StringValue;
 import io.flotilla.statemachine.datatypes.Value;
 import io.flotilla.statemachine.keyspace.Databases;
@@ -38,14 +38,6 @@ import org.jspecify.annotations.Nullable;
 final class DryRun {
   /** The memory of a copied key, beyond its name and value. */
   private static final int KEY_BYTES = 200;
-
-  /** A larger collection shares its leaves, and the copy has only their index. */
-  private static final int UNSHARED_BYTES = 16 << 10;
-
-  private static final int INDEX_FRACTION = 64;
-
-  /** The memory of a stream's pending entry or consumer, which are not shared. */
-  private static final int STREAM_RECORD_BYTES = 140;
 
   /** These may use keys that are not copied, because their arguments do not name them in full. */
   private static final List<String> INDIRECT = List.of("move", "copy", "sort", "sort_ro");
@@ -289,7 +281,7 @@ final class DryRun {
     KeyOverlay overlay = overlay(key.database());
     boolean exists = !overlay.isFlushed && from.exists(name) && !to.exists(name);
     Value value = exists && withValue ? from.inspect(name) : null;
-    copiedBytes += KEY_BYTES + name.length + (value == null ? 0 : bytesOfCopy(value));
+    copiedBytes += KEY_BYTES + name.length + (value == null ? 0 : CopyCosts.initialBytes(value));
     stopIfCopiesAreTooLarge();
     if (exists) {
       overlay.replaced.add(key.key());
@@ -305,17 +297,6 @@ final class DryRun {
     real.stats().rollBackRead();
     real.beginRead(recorder.nowMillis, recorder.state.replicatedTimeMillis);
     return exists;
-  }
-
-  static long bytesOfCopy(Value value) {
-    long bytes = value.footprint();
-    if (value instanceof StringValue string && string.isChangedInPlace()) {
-      return bytes;
-    }
-    long streamRecords = value instanceof StreamValue stream ? stream.weight() - stream.size() : 0;
-    return Math.min(bytes, UNSHARED_BYTES)
-        + bytes / INDEX_FRACTION
-        + streamRecords * STREAM_RECORD_BYTES;
   }
 
   private Reply list(WriteContext context, Command command, byte[][] argv) {

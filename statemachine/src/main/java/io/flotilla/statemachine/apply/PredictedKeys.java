@@ -4,6 +4,7 @@ import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.command.DatabaseKey;
 import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.command.WriteContext;
+import io.flotilla.statemachine.datatypes.CopyCosts;
 import io.flotilla.statemachine.datatypes.Value;
 import io.flotilla.statemachine.keyspace.Databases;
 import io.flotilla.statemachine.reply.Reply;
@@ -51,7 +52,7 @@ public final class PredictedKeys implements AutoCloseable {
     bytes += KEY_BYTES + key.key().length;
     Value value = copy.value();
     if (value != null) {
-      long copiedBytes = DryRun.bytesOfCopy(value);
+      long copiedBytes = CopyCosts.initialBytes(value);
       bytes += copiedBytes;
       sharedBytes += Math.max(0, value.footprint() - copiedBytes);
       databases.at(key.database()).restore(key.key(), value, copy.expiresAtMillis(), 0);

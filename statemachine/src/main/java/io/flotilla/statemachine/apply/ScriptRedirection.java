@@ -15,8 +15,11 @@ import java.util.function.Supplier;
  * <p>Confined to the shard loop.
  */
 final class ScriptRedirection {
-  /** A change to one element, which takes {@link Meter#ELEMENT_STEPS}, copies a leaf of 2 KiB. */
-  private static final int COPIED_BYTES_PER_STEP = 256;
+  /**
+   * Commands announce their steps before they write. For example, 40 steps of ZREM copy two leaves
+   * of 2 KiB and two branches of 8 KiB, 48 of LSET copy 16 KiB, and 2 of a sketch save one block.
+   */
+  private static final int COPIED_BYTES_PER_STEP = 512;
 
   private static final String NOT_UNDONE =
       "ERR Script attempted to access a key on another shard after more changes than the free"
@@ -83,7 +86,7 @@ final class ScriptRedirection {
     }
     long maxSteps = leftBytes / COPIED_BYTES_PER_STEP;
     meter.onStepsAbove(maxSteps, state.databases().undoRecord()::drop);
-    return meter.usedSteps() <= maxSteps;
+    return leftBytes >= 0 && meter.usedSteps() <= maxSteps;
   }
 
   /** Ends the script, whose call this shard cannot run. Does nothing outside {@link #run}. */

@@ -11,6 +11,7 @@ import io.flotilla.statemachine.command.DeterministicRandom;
 import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.command.ReadContext;
 import io.flotilla.statemachine.command.WriteContext;
+import io.flotilla.statemachine.datatypes.CopyCosts;
 import io.flotilla.statemachine.datatypes.DataType;
 import io.flotilla.statemachine.datatypes.EncodingLimits;
 import io.flotilla.statemachine.datatypes.StreamGroup;
@@ -524,7 +525,7 @@ final class TransactionEvaluator {
       long bytes =
           KEY_BYTES
               + key.key().length
-              + (value == null || ignoresValues ? 0 : DryRun.bytesOfCopy(value));
+              + (value == null || ignoresValues ? 0 : CopyCosts.initialBytes(value));
       progress.steps += bytes / Meter.BYTES_PER_STEP;
       if (!mayCopy(bytes)) {
         return;

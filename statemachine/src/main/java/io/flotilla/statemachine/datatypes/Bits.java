@@ -19,28 +19,47 @@ public final class Bits {
   private static final VarHandle LONG =
       MethodHandles.byteArrayViewVarHandle(long[].class, ByteOrder.BIG_ENDIAN);
 
+  /** A draft is scanned in copied parts of this many bits. */
+  private static final int PART_BITS = 8 * 4096;
+
   private Bits() {}
 
   /** Returns the bit at the given offset: 0 or 1. */
-  public static int get(byte[] array, int length, long bit) {
+  public static int get(StringValue string, long bit) {
     long at = bit >>> 3;
-    return at < length ? (array[(int) at] >>> (7 - (bit & 7))) & 1 : 0;
+    return at < string.length() ? (string.at((int) at) >>> (7 - (bit & 7))) & 1 : 0;
+  }
+
+  private static int get(byte[] array, long bit) {
+    return (array[(int) (bit >>> 3)] >>> (7 - (bit & 7))) & 1;
   }
 
   /**
-   * Counts the 1 bits from {@code from} to {@code to}, exclusive. Both must be within the array.
+   * Counts the 1 bits from {@code from} to {@code to}, exclusive. Both must be within the string.
    */
-  public static long count(byte[] array, long from, long to) {
+  public static long count(StringValue string, long from, long to) {
+    if (!string.isDraft()) {
+      return count(string.array(), from, to);
+    }
+    long count = 0;
+    for (long start = from & -Byte.SIZE; start < to; start += PART_BITS) {
+      long bits = Math.min(PART_BITS, to - start);
+      count += count(part(string, start, bits), Math.max(0, from - start), bits);
+    }
+    return count;
+  }
+
+  private static long count(byte[] array, long from, long to) {
     long count = 0;
     long at = from;
     while (at < to && (at & 7) != 0) {
-      count += get(array, array.length, at++);
+      count += get(array, at++);
     }
     for (; to - at >= Long.SIZE; at += Long.SIZE) {
       count += Long.bitCount((long) LONG.get(array, (int) (at >>> 3)));
     }
     while (at < to) {
-      count += get(array, array.length, at++);
+      count += get(array, at++);
     }
     return count;
   }
@@ -49,7 +68,21 @@ public final class Bits {
    * Returns the first offset from {@code from} to {@code to}, exclusive, that holds the given bit,
    * or −1.
    */
-  public static long find(byte[] array, int bit, long from, long to) {
+  public static long find(StringValue string, int bit, long from, long to) {
+    if (!string.isDraft()) {
+      return find(string.array(), bit, from, to);
+    }
+    for (long start = from & -Byte.SIZE; start < to; start += PART_BITS) {
+      long bits = Math.min(PART_BITS, to - start);
+      long found = find(part(string, start, bits), bit, Math.max(0, from - start), bits);
+      if (found >= 0) {
+        return start + found;
+      }
+    }
+    return -1;
+  }
+
+  private static long find(byte[] array, int bit, long from, long to) {
     long skipped = bit == 1 ? 0 : -1;
     long at = from;
     while (at < to) {
@@ -57,7 +90,7 @@ public final class Bits {
           && to - at >= Long.SIZE
           && (long) LONG.get(array, (int) (at >>> 3)) == skipped) {
         at += Long.SIZE;
-      } else if (get(array, array.length, at) == bit) {
+      } else if (get(array, at) == bit) {
         return at;
       } else {
         at++;
@@ -66,19 +99,23 @@ public final class Bits {
     return -1;
   }
 
+  private static byte[] part(StringValue string, long start, long bits) {
+    return string.range((int) (start / Byte.SIZE), (int) Math.ceilDiv(start + bits, Byte.SIZE));
+  }
+
   /** Reads an unsigned integer of 1 to 64 bits at the given bit offset. */
-  public static long unsigned(byte[] array, int length, long bit, int bits) {
+  public static long unsigned(StringValue string, long bit, int bits) {
     long value = 0;
     for (int i = 0; i < bits; i++) {
-      value = value << 1 | get(array, length, bit + i);
+      value = value << 1 | get(string, bit + i);
     }
     return value;
   }
 
   /** Reads a two's complement integer of 1 to 64 bits at the given bit offset. */
-  public static long signed(byte[] array, int length, long bit, int bits) {
+  public static long signed(StringValue string, long bit, int bits) {
     int free = Long.SIZE - bits;
-    return unsigned(array, length, bit, bits) << free >> free;
+    return unsigned(string, bit, bits) << free >> free;
   }
 
   /** Writes the low bits of a value at the given bit offset, zero-padding the string if needed. */

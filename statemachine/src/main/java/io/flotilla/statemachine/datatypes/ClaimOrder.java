@@ -1,6 +1,5 @@
 package io.flotilla.statemachine.datatypes;
 
-import java.util.TreeSet;
 import java.util.function.Predicate;
 
 /**
@@ -33,14 +32,21 @@ public final class ClaimOrder {
   /** Greater than the keys of released entries, and not greater than any other. */
   private static final Key FIRST_OWNED = new Key(false, Long.MIN_VALUE, 0, 0);
 
-  private final TreeSet<Key> keys = new TreeSet<>();
+  private final CopyOnWriteTree<Key, Key> keys;
   private long releasedCount;
 
-  ClaimOrder() {}
+  ClaimOrder() {
+    keys = new CopyOnWriteTree<>(Key::compareTo);
+  }
+
+  private ClaimOrder(ClaimOrder original) {
+    keys = original.keys.copy();
+    releasedCount = original.releasedCount;
+  }
 
   /** Visits the IDs in order until the visitor returns false. It must not change the group. */
   public void visit(Predicate<StreamId> visitor) {
-    for (Key key : keys) {
+    for (Key key : keys.keys()) {
       if (!visitor.test(new StreamId(key.ms, key.seq))) {
         return;
       }
@@ -57,12 +63,12 @@ public final class ClaimOrder {
 
   /** The release number that sorts after all released entries. */
   long nextReleaseNumber() {
-    Key last = keys.lower(FIRST_OWNED);
+    Key last = keys.lowerKey(FIRST_OWNED);
     return last == null ? 0 : last.rank + 1;
   }
 
   void add(Key key) {
-    keys.add(key);
+    keys.put(key, key);
     releasedCount += key.released ? 1 : 0;
   }
 
@@ -72,9 +78,6 @@ public final class ClaimOrder {
   }
 
   ClaimOrder copy() {
-    ClaimOrder copy = new ClaimOrder();
-    copy.keys.addAll(keys);
-    copy.releasedCount = releasedCount;
-    return copy;
+    return new ClaimOrder(this);
   }
 }

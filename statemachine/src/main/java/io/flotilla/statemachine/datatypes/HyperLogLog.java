@@ -103,7 +103,7 @@ public final class HyperLogLog {
 
   /** Whether a string has a HyperLogLog header and, if dense, the right length. */
   public static boolean isHyperLogLog(StringValue string) {
-    byte[] array = string.array();
+    byte[] array = string.range(0, Math.min(HEADER, string.length()));
     if (string.length() < HEADER
         || array[0] != 'H'
         || array[1] != 'Y'

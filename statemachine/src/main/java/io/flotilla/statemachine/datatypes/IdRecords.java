@@ -212,6 +212,11 @@ final class IdRecords {
     return new IdRecords(width, leaves.copy());
   }
 
+  /** Copies records that are never modified again, without writing to them. */
+  IdRecords copyOfShared() {
+    return new IdRecords(width, new LeafSequence(leaves));
+  }
+
   /** The leaves. */
   LeafSequence leaves() {
     return leaves;

@@ -26,8 +26,8 @@ import org.jspecify.annotations.Nullable;
  * only ranks and records, in the order that the value defines.
  *
  * <p><b>Sharing.</b> {@link #copy} and {@link #capture} share leaves instead of copying records.
- * Each leaf has an owner, and a sequence modifies only its own leaves in place ({@link #writable}).
- * After sharing it owns none and copies each leaf on first write: at most a few KB per command.
+ * Each leaf and branch has an owner, and a sequence modifies only its own in place ({@link
+ * #writable}). After sharing it owns none and copies each on first write: a few KB per command.
  *
  * <p>A <i>position</i> packs a leaf's branch index and leaf index into one {@code int}. It is valid
  * until leaves are added or removed.
@@ -70,11 +70,9 @@ final class LeafSequence {
     branchRecords = new long[0];
   }
 
-  private LeafSequence(LeafSequence other) {
-    branches = new Branch[other.size];
-    for (int i = 0; i < other.size; i++) {
-      branches[i] = other.branches[i].copy();
-    }
+  /** Copies a sequence that is never modified again, without writing to it. */
+  LeafSequence(LeafSequence other) {
+    branches = Arrays.copyOf(other.branches, other.size);
     branchKeys = Arrays.copyOf(other.branchKeys, other.size);
     branchRecords = Arrays.copyOf(other.branchRecords, other.size);
     size = other.size;
@@ -83,11 +81,28 @@ final class LeafSequence {
   }
 
   private static final class Branch {
-    @Nullable Leaf[] leaves = new Leaf[4];
-    int[] counts = new int[4];
-    long[] keys = new long[4];
+    final Object owner;
+    @Nullable Leaf[] leaves;
+    int[] counts;
+    long[] keys;
     int size;
     long records;
+
+    Branch(Object owner) {
+      this.owner = owner;
+      leaves = new Leaf[4];
+      counts = new int[4];
+      keys = new long[4];
+    }
+
+    Branch(Object owner, Branch other) {
+      this.owner = owner;
+      size = other.size;
+      records = other.records;
+      leaves = Arrays.copyOf(other.leaves, size);
+      counts = Arrays.copyOf(other.counts, size);
+      keys = Arrays.copyOf(other.keys, size);
+    }
 
     Leaf at(int position) {
       Leaf leaf = leaves[position];
@@ -125,7 +140,7 @@ final class LeafSequence {
     }
 
     Branch splitInHalf() {
-      Branch right = new Branch();
+      Branch right = new Branch(owner);
       int middle = size / 2;
       right.leaves = Arrays.copyOfRange(leaves, middle, size);
       right.counts = Arrays.copyOfRange(counts, middle, size);
@@ -144,16 +159,6 @@ final class LeafSequence {
       for (int i = 0; i < right.size; i++) {
         insert(size, right.at(i), right.keys[i]);
       }
-    }
-
-    Branch copy() {
-      Branch copy = new Branch();
-      copy.leaves = Arrays.copyOf(leaves, size);
-      copy.counts = Arrays.copyOf(counts, size);
-      copy.keys = Arrays.copyOf(keys, size);
-      copy.size = size;
-      copy.records = records;
-      return copy;
     }
 
     private void resize(int capacity) {
@@ -332,7 +337,7 @@ final class LeafSequence {
   /** Returns the leaf at this position for modification. Call {@link #changed} afterward. */
   @SuppressWarnings("ReferenceEquality") // owners are identity tokens
   Leaf writable(int position) {
-    Branch branch = branches[position >>> LEAF_BITS];
+    Branch branch = writableBranch(position >>> LEAF_BITS);
     Leaf leaf = branch.at(position & LEAF_MASK);
     if (leaf.owner != owner) {
       unsharedBytes += leaf.footprint();
@@ -342,9 +347,25 @@ final class LeafSequence {
     return leaf;
   }
 
+  @SuppressWarnings("ReferenceEquality") // owners are identity tokens
+  private Branch writableBranch(int index) {
+    if (branches[index].owner != owner) {
+      branches[index] = new Branch(owner, branches[index]);
+    }
+    return branches[index];
+  }
+
+  /** Releases a leaf's free space, unless that would duplicate a shared element of any size. */
+  @SuppressWarnings("ReferenceEquality") // owners are identity tokens
+  void trim(int position) {
+    if (leaf(position).owner == owner || leaf(position).count > 1) {
+      writable(position).trim();
+    }
+  }
+
   /** Records a modified leaf's count and the sort key of its first record. */
   void changed(int position, long key) {
-    Branch branch = branches[position >>> LEAF_BITS];
+    Branch branch = writableBranch(position >>> LEAF_BITS);
     int leaf = position & LEAF_MASK;
     int growth = branch.at(leaf).count - branch.counts[leaf];
     branch.counts[leaf] += growth;
@@ -378,10 +399,10 @@ final class LeafSequence {
     leaf.countedBytes = leaf.length();
     recordBytes += leaf.length();
     if (size == 0) {
-      insertBranch(0, new Branch());
+      insertBranch(0, new Branch(owner));
     }
     int inBranch = position == NONE ? 0 : position >>> LEAF_BITS;
-    Branch branch = branches[inBranch];
+    Branch branch = writableBranch(inBranch);
     branch.insert(position == NONE ? 0 : (position & LEAF_MASK) + 1, leaf, key);
     if (branch.size > BRANCH_LEAVES) {
       Branch right = branch.splitInHalf();
@@ -415,7 +436,7 @@ final class LeafSequence {
       unsharedBytes += leaf(position).footprint();
     }
     int inBranch = position >>> LEAF_BITS;
-    Branch branch = branches[inBranch];
+    Branch branch = writableBranch(inBranch);
     records -= branch.counts[position & LEAF_MASK];
     recordBytes -= branch.at(position & LEAF_MASK).countedBytes;
     branch.remove(position & LEAF_MASK);
@@ -431,7 +452,7 @@ final class LeafSequence {
 
   private void maybeJoinBranches(int left) {
     if (left + 1 < size && branches[left].size + branches[left + 1].size <= BRANCH_LEAVES / 2) {
-      branches[left].append(branches[left + 1]);
+      writableBranch(left).append(branches[left + 1]);
       updateRoot(left);
       removeBranch(left + 1);
     }
@@ -474,7 +495,7 @@ final class LeafSequence {
 
   // ---------------------------------------------------------------- sharing
 
-  /** Returns an independent copy. Leaves are shared and copied on write. */
+  /** Returns an independent copy. Branches and leaves are shared and copied on write. */
   LeafSequence copy() {
     owner = new Object();
     return new LeafSequence(this);

@@ -275,7 +275,7 @@ public final class ListValue implements Value {
   /** Releases the free space of a full end leaf, which is unlikely to grow again. */
   private static void trimLeaf(LeafSequence leaves, int position) {
     if (position != LeafSequence.NONE) {
-      leaves.writable(position).trim();
+      leaves.trim(position);
     }
   }
 

@@ -30,11 +30,6 @@ public non-sealed interface ModuleValue extends Value {
     return 0;
   }
 
-  /** The bytes of such pages that this object has copied. It differs between replicas. */
-  default long copiedPageBytes() {
-    return 0;
-  }
-
   @Override
   default DataType<?> type() {
     return moduleType().dataType();

@@ -77,7 +77,10 @@ public final class PackedValue {
     };
   }
 
-  private static PackedValue ofString(StringValue string) {
+  private static @Nullable PackedValue ofString(StringValue string) {
+    if (string.isDraft()) {
+      return null;
+    }
     Format format = string.isChangedInPlace() ? Format.STRING_CHANGED_IN_PLACE : Format.STRING;
     return new PackedValue(format, string.array(), 0, string.length(), 0);
   }

@@ -61,8 +61,9 @@ public final class StreamConsumer {
     return location == IdRecords.NO_LOCATION ? null : pending.id(location);
   }
 
-  StreamConsumer copy() {
-    StreamConsumer copy = new StreamConsumer(name, number, pending.copy());
+  /** Copies a consumer that is never modified again, without writing to it. */
+  StreamConsumer copyOfShared() {
+    StreamConsumer copy = new StreamConsumer(name, number, pending.copyOfShared());
     copy.seenMillis = seenMillis;
     copy.activeMillis = activeMillis;
     return copy;

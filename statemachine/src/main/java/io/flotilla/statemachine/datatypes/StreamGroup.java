@@ -4,13 +4,11 @@ import io.flotilla.statemachine.bytes.Ascii;
 import java.lang.invoke.MethodHandles;
 import java.lang.invoke.VarHandle;
 import java.nio.ByteOrder;
-import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collection;
 import java.util.List;
 import java.util.Objects;
-import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -62,35 +60,44 @@ public final class StreamGroup {
   private final byte[] name;
   private final IdRecords pending;
   private final ConsumerGroupTotals totals;
-  private final TreeMap<byte[], StreamConsumer> consumers = new TreeMap<>(Arrays::compareUnsigned);
 
-  /** Consumers by number; null for a deleted consumer. */
-  private final List<@Nullable StreamConsumer> byNumber = new ArrayList<>();
+  /** The consumers' numbers by name. */
+  private final CopyOnWriteTree<byte[], Integer> consumers;
 
-  /** Numbers of deleted consumers, available for reuse. */
-  private final ArrayDeque<Integer> free = new ArrayDeque<>();
+  private final CopyOnWriteTree<Integer, StreamConsumer> byNumber;
 
+  /** Immutable stack of the numbers of deleted consumers, available for reuse. */
+  private record FreeNumber(int number, @Nullable FreeNumber next) {}
+
+  private @Nullable FreeNumber free;
   private @Nullable ClaimOrder claimOrder;
   private StreamId lastId;
   private long entriesRead;
   private long consumerNameBytes;
 
   StreamGroup(byte[] name, StreamId lastId, long entriesRead, ConsumerGroupTotals totals) {
-    this(name, lastId, entriesRead, new IdRecords(PAYLOAD_BYTES), totals);
-    addToTotals(1);
-  }
-
-  private StreamGroup(
-      byte[] name,
-      StreamId lastId,
-      long entriesRead,
-      IdRecords pending,
-      ConsumerGroupTotals totals) {
     this.name = name;
     this.lastId = lastId;
     this.entriesRead = entriesRead;
-    this.pending = pending;
     this.totals = totals;
+    pending = new IdRecords(PAYLOAD_BYTES);
+    consumers = new CopyOnWriteTree<>(Arrays::compareUnsigned);
+    byNumber = new CopyOnWriteTree<>(Integer::compare);
+    addToTotals(1);
+  }
+
+  private StreamGroup(StreamGroup original, ConsumerGroupTotals totals) {
+    this.totals = totals;
+    name = original.name;
+    lastId = original.lastId;
+    entriesRead = original.entriesRead;
+    pending = original.pending.copy();
+    consumers = original.consumers.copy();
+    byNumber = original.byNumber.copy();
+    free = original.free;
+    claimOrder = original.claimOrder == null ? null : original.claimOrder.copy();
+    consumerNameBytes = original.consumerNameBytes;
+    addToTotals(1);
   }
 
   /**
@@ -129,28 +136,26 @@ public final class StreamGroup {
 
   // ---------------------------------------------------------------- consumers
 
-  /** The consumers, ordered by name. */
+  /** The consumers, ordered by name. Copies may share them, so they must not be modified. */
   public Collection<StreamConsumer> consumers() {
-    return consumers.values();
+    return consumers.view((consumerName, number) -> numbered(number));
   }
 
-  /** The consumer of this name, or null. */
+  /** The consumer of this name, or null. It may be modified until the stream is next copied. */
   public @Nullable StreamConsumer consumer(byte[] consumerName) {
-    return consumers.get(consumerName);
+    Integer number = consumers.get(consumerName);
+    return number == null ? null : writable(number);
   }
 
   /** Adds a consumer. The name must not be in use. */
   public StreamConsumer addConsumer(byte[] consumerName, long nowMillis) {
-    Integer reused = free.poll();
-    int number = reused == null ? byNumber.size() : reused;
-    if (reused == null) {
-      byNumber.add(null);
-    }
+    int number = free == null ? byNumber.size() : free.number;
+    free = free == null ? null : free.next;
     StreamConsumer consumer = new StreamConsumer(consumerName, number, new IdRecords(0));
     consumer.markSeen(nowMillis);
-    byNumber.set(number, consumer);
+    byNumber.put(number, consumer);
     addToTotals(-1);
-    consumers.put(consumerName, consumer);
+    consumers.put(consumerName, number);
     consumerNameBytes += consumerName.length;
     addToTotals(1);
     return consumer;
@@ -168,10 +173,14 @@ public final class StreamGroup {
       pending.remove(id);
     }
     consumers.remove(consumer.name);
-    byNumber.set(consumer.number, null);
-    free.add(consumer.number);
+    byNumber.remove(consumer.number);
+    free = new FreeNumber(consumer.number, free);
     consumerNameBytes -= consumer.name.length;
     addToTotals(1);
+  }
+
+  private StreamConsumer writable(int number) {
+    return byNumber.writable(number, StreamConsumer::copyOfShared);
   }
 
   private StreamConsumer numbered(int number) {
@@ -238,10 +247,10 @@ public final class StreamGroup {
     long before = pending.find(id);
     int numberBefore = before == IdRecords.NO_LOCATION ? RELEASED : numberAt(before);
     if (numberBefore != number && numberBefore != RELEASED) {
-      numbered(numberBefore).pending.remove(id);
+      writable(numberBefore).pending.remove(id);
     }
     if (numberBefore != number && number != RELEASED) {
-      numbered(number).pending.put(id, NO_PAYLOAD);
+      writable(number).pending.put(id, NO_PAYLOAD);
     }
     if (claimOrder != null) {
       if (before != IdRecords.NO_LOCATION) {
@@ -266,7 +275,7 @@ public final class StreamGroup {
     addToTotals(-1);
     int number = numberAt(location);
     if (number != RELEASED) {
-      numbered(number).pending.remove(id);
+      writable(number).pending.remove(id);
     }
     if (claimOrder != null) {
       claimOrder.remove(claimKey(location));
@@ -341,7 +350,7 @@ public final class StreamGroup {
   public StreamConsumer fallbackOwner() {
     return consumers.isEmpty()
         ? addConsumer(Ascii.bytes("released"), 0)
-        : consumers.firstEntry().getValue();
+        : Objects.requireNonNull(consumer(consumers.firstKey()));
   }
 
   // ---------------------------------------------------------------- as part of a stream
@@ -353,9 +362,9 @@ public final class StreamGroup {
 
   /** The rank of each consumer, by its number. */
   int[] ranks() {
-    int[] ranks = new int[byNumber.size()];
+    int[] ranks = new int[byNumber.isEmpty() ? 0 : byNumber.lastKey() + 1];
     int rank = 0;
-    for (StreamConsumer consumer : consumers.values()) {
+    for (StreamConsumer consumer : consumers()) {
       ranks[consumer.number] = rank++;
     }
     return ranks;
@@ -367,26 +376,14 @@ public final class StreamGroup {
   }
 
   StreamGroup copy(ConsumerGroupTotals copyTotals) {
-    StreamGroup copy = new StreamGroup(name, lastId, entriesRead, pending.copy(), copyTotals);
-    for (StreamConsumer consumer : byNumber) {
-      StreamConsumer copied = consumer == null ? null : consumer.copy();
-      copy.byNumber.add(copied);
-      if (copied != null) {
-        copy.consumers.put(copied.name, copied);
-      }
-    }
-    copy.free.addAll(free);
-    copy.claimOrder = claimOrder == null ? null : claimOrder.copy();
-    copy.consumerNameBytes = consumerNameBytes;
-    copy.addToTotals(1);
-    return copy;
+    return new StreamGroup(this, copyTotals);
   }
 
   /** Checks the invariants; for tests. */
   void validate() {
     pending.validate();
     long owned = 0;
-    for (StreamConsumer consumer : consumers.values()) {
+    for (StreamConsumer consumer : consumers()) {
       IdRecords ids = consumer.pending;
       ids.validate();
       owned += ids.size();

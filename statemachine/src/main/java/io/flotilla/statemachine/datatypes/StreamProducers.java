@@ -6,7 +6,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.TreeMap;
-import java.util.TreeSet;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -68,29 +67,35 @@ public final class StreamProducers {
 
   private static final class Producer {
     /** Unique in the stream, and cheaper to compare than the name. */
-    final long number;
+    final Long number;
 
     final byte[] name;
-    final TreeMap<byte[], Message> byIid;
-    final TreeSet<Message> oldestFirst;
+    final CopyOnWriteTree<byte[], Message> byIid;
+    final CopyOnWriteTree<Message, Message> oldestFirst;
 
     Producer(long number, byte[] name) {
       this.number = number;
       this.name = name;
-      byIid = new TreeMap<>(BY_BYTES);
-      oldestFirst = new TreeSet<>(FIRST_RECORDED);
+      byIid = new CopyOnWriteTree<>(BY_BYTES);
+      oldestFirst = new CopyOnWriteTree<>(FIRST_RECORDED);
     }
 
     Producer(Producer original) {
       number = original.number;
       name = original.name;
-      byIid = new TreeMap<>(original.byIid);
-      oldestFirst = new TreeSet<>(original.oldestFirst);
+      byIid = original.byIid.copyOfShared();
+      oldestFirst = original.oldestFirst.copyOfShared();
     }
   }
 
-  private final TreeMap<byte[], Producer> producers = new TreeMap<>(BY_BYTES);
-  private final TreeMap<Message, Producer> all = new TreeMap<>(OLDEST_FIRST);
+  /** The producers' numbers by name. */
+  private final CopyOnWriteTree<byte[], Long> producers;
+
+  private final CopyOnWriteTree<Long, Producer> byNumber;
+
+  /** Each message with the number of its producer. */
+  private final CopyOnWriteTree<Message, Long> all;
+
   private int durationSeconds;
   private int maxSize;
   private long added;
@@ -102,6 +107,21 @@ public final class StreamProducers {
   public StreamProducers(long durationSeconds, long maxSize) {
     this.durationSeconds = Math.clamp(durationSeconds, 1, MAX_DURATION_SECONDS);
     this.maxSize = Math.clamp(maxSize, 1, MAX_SIZE);
+    producers = new CopyOnWriteTree<>(BY_BYTES);
+    byNumber = new CopyOnWriteTree<>(Long::compare);
+    all = new CopyOnWriteTree<>(OLDEST_FIRST);
+  }
+
+  private StreamProducers(StreamProducers original) {
+    producers = original.producers.copy();
+    byNumber = original.byNumber.copy();
+    all = original.all.copy();
+    durationSeconds = original.durationSeconds;
+    maxSize = original.maxSize;
+    added = original.added;
+    duplicates = original.duplicates;
+    nameBytes = original.nameBytes;
+    nextProducerNumber = original.nextProducerNumber;
   }
 
   /** How long a message is remembered. */
@@ -118,6 +138,7 @@ public final class StreamProducers {
   public void configure(int newDurationSeconds, int newMaxSize) {
     if (newDurationSeconds != durationSeconds || newMaxSize != maxSize) {
       producers.clear();
+      byNumber.clear();
       all.clear();
       nameBytes = 0;
     }
@@ -148,8 +169,8 @@ public final class StreamProducers {
 
   /** The entry ID of this message, or null if it is unknown or has expired. */
   public @Nullable StreamId find(byte[] producerName, byte[] iid, long nowMillis) {
-    Producer producer = producers.get(producerName);
-    Message message = producer == null ? null : producer.byIid.get(iid);
+    Long number = producers.get(producerName);
+    Message message = number == null ? null : numbered(number).byIid.get(iid);
     return message == null || isExpired(message, nowMillis) ? null : message.id;
   }
 
@@ -163,11 +184,11 @@ public final class StreamProducers {
     if (replaced != null) {
       remove(producer, replaced);
     } else if (producer.byIid.size() >= maxSize) {
-      remove(producer, producer.oldestFirst.first());
+      remove(producer, producer.oldestFirst.firstKey());
     }
     long run = 0;
     if (order == Order.AS_RECORDED && !producer.oldestFirst.isEmpty()) {
-      Message last = producer.oldestFirst.last();
+      Message last = producer.oldestFirst.lastKey();
       run =
           id.isAfter(last.id) || (id.equals(last.id) && BY_BYTES.compare(iid, last.iid) > 0)
               ? last.run
@@ -175,8 +196,8 @@ public final class StreamProducers {
     }
     Message message = new Message(producer.name, iid, id, run);
     producer.byIid.put(iid, message);
-    producer.oldestFirst.add(message);
-    all.put(message, producer);
+    producer.oldestFirst.put(message, message);
+    all.put(message, producer.number);
     nameBytes += iid.length;
     added++;
   }
@@ -190,13 +211,19 @@ public final class StreamProducers {
   }
 
   private Producer findOrCreate(byte[] name) {
-    Producer producer = producers.get(name);
-    if (producer == null) {
-      producer = new Producer(nextProducerNumber++, name);
-      producers.put(name, producer);
-      nameBytes += name.length;
+    Long number = producers.get(name);
+    if (number != null) {
+      return byNumber.writable(number, Producer::new);
     }
+    Producer producer = new Producer(nextProducerNumber++, name);
+    producers.put(name, producer.number);
+    byNumber.put(producer.number, producer);
+    nameBytes += name.length;
     return producer;
+  }
+
+  private Producer numbered(Long number) {
+    return Objects.requireNonNull(byNumber.get(number));
   }
 
   private void remove(Producer producer, Message message) {
@@ -215,13 +242,12 @@ public final class StreamProducers {
   public int removeExpired(long nowMillis, int limit) {
     int removed = 0;
     for (; removed < limit && !all.isEmpty() && isExpired(all.firstKey(), nowMillis); removed++) {
-      Map.Entry<Message, Producer> oldest = all.pollFirstEntry();
-      Producer producer = oldest.getValue();
-      producer.oldestFirst.remove(oldest.getKey());
-      producer.byIid.remove(oldest.getKey().iid);
-      nameBytes -= oldest.getKey().iid.length;
+      Message oldest = all.firstKey();
+      Producer producer = byNumber.writable(Objects.requireNonNull(all.get(oldest)), Producer::new);
+      remove(producer, oldest);
       if (producer.byIid.isEmpty()) {
         producers.remove(producer.name);
+        byNumber.remove(producer.number);
         nameBytes -= producer.name.length;
       }
     }
@@ -238,13 +264,13 @@ public final class StreamProducers {
     long liveProducers = producers.size();
     long liveMessages = all.size();
     TreeMap<Long, Integer> expired = new TreeMap<>();
-    for (Map.Entry<Message, Producer> entry : all.entrySet()) {
+    for (Map.Entry<Message, Long> entry : all.view(Map::entry)) {
       Message message = entry.getKey();
       if (!isExpired(message, nowMillis)) {
         break;
       }
       liveMessages--;
-      Producer producer = entry.getValue();
+      Producer producer = numbered(entry.getValue());
       if (expired.merge(producer.number, 1, Integer::sum) == producer.byIid.size()) {
         liveProducers--;
       }
@@ -256,7 +282,9 @@ public final class StreamProducers {
    * Visits the producers in name order, each as a new list of its messages from oldest to newest.
    */
   public void forEachProducer(Consumer<List<Message>> visitor) {
-    producers.values().forEach(producer -> visitor.accept(List.copyOf(producer.oldestFirst)));
+    producers
+        .view((name, number) -> List.copyOf(numbered(number).oldestFirst.keys()))
+        .forEach(visitor);
   }
 
   /** Adds the messages of another state, and takes over its limits and counters. */
@@ -266,19 +294,8 @@ public final class StreamProducers {
     setCounters(other.added, other.duplicates);
   }
 
-  /** Compares no names: an empty sorted collection takes over a sorted one in linear time. */
   StreamProducers copy() {
-    StreamProducers copy = new StreamProducers(durationSeconds, maxSize);
-    copy.producers.putAll(producers);
-    copy.producers.replaceAll((name, producer) -> new Producer(producer));
-    TreeMap<Long, Producer> copies = new TreeMap<>();
-    copy.producers.values().forEach(producer -> copies.put(producer.number, producer));
-    copy.all.putAll(all);
-    copy.all.replaceAll((message, producer) -> Objects.requireNonNull(copies.get(producer.number)));
-    copy.nextProducerNumber = nextProducerNumber;
-    copy.nameBytes = nameBytes;
-    copy.setCounters(added, duplicates);
-    return copy;
+    return new StreamProducers(this);
   }
 
   /** Its part of {@link Value#footprint}. */

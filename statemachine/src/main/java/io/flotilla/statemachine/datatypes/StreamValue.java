@@ -252,7 +252,7 @@ public final class StreamValue implements Value {
         bytes += PackedElement.unpackedLength(element, 0);
       }
       if (StreamBlock.isFull(blocks.leaf(last), id, bytes, limits)) {
-        blocks.writable(last).trim();
+        blocks.trim(last);
         addBlock(last, id, packed);
       } else {
         Leaf block = blocks.writable(last);
@@ -273,7 +273,7 @@ public final class StreamValue implements Value {
    */
   public void addAll(StreamValue other) {
     if (!blocks.isEmpty()) {
-      blocks.writable(blocks.last()).trim();
+      blocks.trim(blocks.last());
     }
     for (Leaf block : other.blocks.all()) {
       restore(block);

@@ -15,6 +15,9 @@ import org.jspecify.annotations.Nullable;
  * <p>The capture of a bare string is the array itself. A string modified in place is captured by a
  * {@link StringSnapshot}, which is notified before bytes are overwritten.
  *
+ * <p>A {@link #draft} of a long string reads the original's array and writes to {@link
+ * CopiedBlocks}. A {@link #checkpoint} does the opposite: it copies blocks before they change.
+ *
  * <p>Invariant: bytes from {@link #length} to the end of {@link #array} are zero, so that growing
  * by SETRANGE or SETBIT exposes zeros.
  */
@@ -42,6 +45,9 @@ public final class StringValue implements Value {
   /** The longest string that Redis embeds in its object header, encoding {@code embstr}. */
   static final int EMBEDDED_LENGTH = 44;
 
+  /** A draft of a string up to this length is a full copy. */
+  private static final int COPIED_DRAFT_LENGTH = 16 * 1024;
+
   private byte[] array;
   private int length;
   private boolean changedInPlace;
@@ -51,6 +57,11 @@ public final class StringValue implements Value {
 
   /** Open captures that must be notified of overwrites, newest first. */
   private @Nullable StringSnapshot captures;
+
+  /** In a draft, the changed blocks. The array is then read-only, and may end before the string. */
+  private @Nullable CopiedBlocks drafted;
+
+  private @Nullable SavedBlocks checkpoint;
 
   private StringValue(byte[] array, int length, boolean changedInPlace) {
     this.array = array;
@@ -75,12 +86,20 @@ public final class StringValue implements Value {
 
   /** The byte at the given index, 0 to {@link #length} − 1. */
   public byte at(int index) {
-    return array[index];
+    return drafted == null ? array[index] : range(index, index + 1)[0];
   }
 
-  /** The backing array, valid from 0 to {@link #length}. The caller must not modify it. */
+  /**
+   * The backing array, valid from 0 to {@link #length}. The caller must not modify it. A draft
+   * builds it on every call, so use {@link #at} or {@link #range} to read a part.
+   */
   public byte[] array() {
-    return array;
+    return drafted == null ? array : range(0, length);
+  }
+
+  /** Whether it is a draft without an array of its own. */
+  boolean isDraft() {
+    return drafted != null;
   }
 
   /**
@@ -92,8 +111,8 @@ public final class StringValue implements Value {
     if (!changedInPlace) {
       return array;
     }
-    if (length < SHARED_LENGTH) {
-      return Arrays.copyOf(array, length);
+    if (length < SHARED_LENGTH || drafted != null) {
+      return range(0, length);
     }
     if (array.length > length) {
       reallocate(length);
@@ -104,7 +123,25 @@ public final class StringValue implements Value {
 
   /** The bytes from {@code from} to {@code to}, exclusive, copied. */
   public byte[] range(int from, int to) {
-    return Arrays.copyOfRange(array, from, to);
+    byte[] range = arrayRange(from, to);
+    if (drafted != null) {
+      drafted.applyTo(range, from);
+    }
+    return range;
+  }
+
+  /** Copies this many bytes at an offset to the start of a buffer. */
+  public void read(int from, byte[] buffer, int count) {
+    if (drafted == null) {
+      System.arraycopy(array, from, buffer, 0, count);
+    } else {
+      System.arraycopy(range(from, from + count), 0, buffer, 0, count);
+    }
+  }
+
+  /** Bytes beyond the array are zero. */
+  private byte[] arrayRange(int from, int to) {
+    return from < array.length ? Arrays.copyOfRange(array, from, to) : new byte[to - from];
   }
 
   /** Whether it was ever modified in place, and so reports the encoding {@code raw}. */
@@ -120,18 +157,29 @@ public final class StringValue implements Value {
   /** Writes bytes at an offset, with zeros between the old end and the offset. */
   public void write(int offset, byte[] bytes) {
     ensureLength(offset + bytes.length);
+    if (drafted != null) {
+      drafted.write(offset, bytes);
+      return;
+    }
     beforeOverwriting(offset, offset + bytes.length);
     System.arraycopy(bytes, 0, array, offset, bytes.length);
   }
 
   /** Sets one byte, growing with zeros where needed. */
   public void set(int index, byte value) {
+    if (drafted != null) {
+      write(index, new byte[] {value});
+      return;
+    }
     ensureLength(index + 1);
     beforeOverwriting(index, index + 1);
     array[index] = value;
   }
 
   private void beforeOverwriting(int from, int to) {
+    if (checkpoint != null) {
+      checkpoint.blocks.copy(from, Math.min(to, checkpoint.savedLength));
+    }
     if (captures != null) {
       captures = captures.pruneFinished();
       for (StringSnapshot capture = captures; capture != null; capture = capture.next()) {
@@ -142,7 +190,7 @@ public final class StringValue implements Value {
 
   /** Grows with zeros to at least this length, and marks the string as changed in place. */
   public void ensureLength(int minLength) {
-    if (minLength > array.length) {
+    if (minLength > array.length && drafted == null) {
       reallocate((int) Math.min(capacityFor(minLength), Integer.MAX_VALUE - 8));
     } else if (shared || !changedInPlace) { // a bare array may be in a reply too
       reallocate(array.length);
@@ -181,7 +229,7 @@ public final class StringValue implements Value {
     if (captures != null) {
       captures = captures.pruneFinished();
     }
-    StringSnapshot capture = new StringSnapshot(array, length, changedInPlace ? captures : null);
+    StringSnapshot capture = new StringSnapshot(array(), length, changedInPlace ? captures : null);
     if (changedInPlace) {
       captures = capture;
     }
@@ -190,7 +238,7 @@ public final class StringValue implements Value {
 
   @Override
   public void emit(ElementVisitor visitor) {
-    visitor.element(array, 0, length);
+    visitor.element(array(), 0, length);
   }
 
   @Override
@@ -215,7 +263,62 @@ public final class StringValue implements Value {
 
   @Override
   public StringValue copy() {
-    return changedInPlace ? changedInPlace(Arrays.copyOf(array, length)) : of(array);
+    return changedInPlace ? changedInPlace(range(0, length)) : of(array);
+  }
+
+  @Override
+  public StringValue draft() {
+    if (!changedInPlace || length <= COPIED_DRAFT_LENGTH || drafted != null) {
+      return copy();
+    }
+    StringValue draft = new StringValue(array, length, true);
+    draft.drafted = new CopiedBlocks(at -> draft.arrayRange(at, at + CopiedBlocks.BLOCK_BYTES));
+    return draft;
+  }
+
+  @Override
+  public long copiedPageBytes() {
+    return drafted == null ? 0 : drafted.footprint();
+  }
+
+  @Override
+  public Checkpoint checkpoint() {
+    if (!changedInPlace || length <= CopiedBlocks.BLOCK_BYTES || drafted != null) {
+      return Value.super.checkpoint();
+    }
+    checkpoint = new SavedBlocks();
+    return checkpoint;
+  }
+
+  private final class SavedBlocks implements Checkpoint {
+    final int savedLength = length;
+    final CopiedBlocks blocks =
+        new CopiedBlocks(at -> range(at, Math.min(at + CopiedBlocks.BLOCK_BYTES, savedLength)));
+
+    @Override
+    public Value rollBack() {
+      release();
+      if (length > savedLength) {
+        truncate(savedLength);
+      }
+      blocks.forEach((block, offset) -> write(offset, block));
+      return StringValue.this;
+    }
+
+    @Override
+    public void release() {
+      checkpoint = null;
+    }
+  }
+
+  private void truncate(int newLength) {
+    if (shared || array.length > capacityFor(newLength)) {
+      reallocate((int) capacityFor(newLength));
+    }
+    int end = Math.min(length, array.length);
+    beforeOverwriting(newLength, end);
+    Arrays.fill(array, newLength, end, (byte) 0);
+    length = newLength;
   }
 
   @Override

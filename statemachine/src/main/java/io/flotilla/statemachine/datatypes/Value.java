@@ -16,8 +16,33 @@ public sealed interface Value
   /** Whether it is empty, so that the key must be deleted. Never true for a string or a stream. */
   boolean isEmpty();
 
-  /** A deep copy that shares nothing mutable. */
+  /**
+   * An independent copy, which may be handed to another thread. What the two values share is never
+   * modified again. See {@link CopyCosts}.
+   */
   Value copy();
+
+  /**
+   * A copy for trying out writes, which is cheap even for a long string. It may be used only on
+   * this value's thread, and only until this value changes.
+   */
+  default Value draft() {
+    return copy();
+  }
+
+  /** Saves the current content. A value has at most one checkpoint at a time. */
+  default Checkpoint checkpoint() {
+    Value saved = copy();
+    return () -> saved;
+  }
+
+  /**
+   * The bytes that writes to this object have copied from the shared pages of a filter or sketch,
+   * or from the original of a string's draft. It differs between replicas.
+   */
+  default long copiedPageBytes() {
+    return 0;
+  }
 
   /** The Redis encoding name that {@code OBJECT ENCODING} returns. */
   String encoding();

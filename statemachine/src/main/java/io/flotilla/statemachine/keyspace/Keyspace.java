@@ -1065,6 +1065,7 @@ public final class Keyspace {
   private int removeDueFields(byte[] key, KeyEntry entry, long limit) {
     beforeModifying(key, entry);
     HashValue hash = (HashValue) entry.value(this.hash);
+    shared.undo.beforeExpiringFields(hash, shared.now);
     List<byte[]> removed = hash.removeExpired(shared.now, limit);
     stats.countExpiredFields(removed.size());
     notifyEvent(NotificationClass.HASH, "hexpired", key, removed);

@@ -1,5 +1,8 @@
 package io.flotilla.statemachine.keyspace;
 
+import io.flotilla.statemachine.datatypes.Checkpoint;
+import io.flotilla.statemachine.datatypes.CopyCosts;
+import io.flotilla.statemachine.datatypes.HashValue;
 import io.flotilla.statemachine.datatypes.Value;
 import java.util.Arrays;
 import java.util.Map;
@@ -10,8 +13,8 @@ import org.jspecify.annotations.Nullable;
  * The earlier state of the keys that one item has changed, from which {@link Databases#undo}
  * restores them.
  *
- * <p>Saving a large value is cheap, because its copy shares the unchanged parts. The sizes that the
- * record reports depend only on replicated state.
+ * <p>Saving a large value is cheap, because its {@link Checkpoint} holds only what changes. The
+ * sizes that the record reports depend only on replicated state.
  *
  * <p>Confined to the shard loop.
  */
@@ -19,8 +22,8 @@ public final class UndoRecord {
   /** The memory of a saved key, beyond its name and value. */
   private static final int KEY_BYTES = 160;
 
-  /** A value of up to this size may share nothing with its copy. */
-  private static final int SMALL_VALUE_BYTES = 4096;
+  /** Removing a field with a TTL copies a leaf of the hash and two of its expiration times. */
+  private static final int EXPIRED_FIELD_BYTES = 8192;
 
   /** Limits the memory of a record. */
   @FunctionalInterface
@@ -28,7 +31,7 @@ public final class UndoRecord {
     /**
      * Whether the record may grow to this size. Otherwise it is dropped.
      *
-     * @param sharedBytes the size of the large values, which it holds alone only where they change
+     * @param sharedBytes the most that changes to the saved values can add
      */
     boolean allows(long ownBytes, long sharedBytes);
   }
@@ -44,6 +47,9 @@ public final class UndoRecord {
     /** Whether the value is the object that the keyspace had, and may still have. */
     boolean isOriginal;
 
+    /** Set once the original may be modified in place. */
+    private @Nullable Checkpoint checkpoint;
+
     long expiresAtMillis;
     long version;
     int accessBits;
@@ -54,13 +60,6 @@ public final class UndoRecord {
     private Saved(Keyspace keyspace, byte[] key) {
       this.keyspace = keyspace;
       this.key = key;
-    }
-
-    private void detach() {
-      if (isOriginal && value != null) {
-        value = value.copy();
-        isOriginal = false;
-      }
     }
   }
 
@@ -90,6 +89,9 @@ public final class UndoRecord {
   public void drop() {
     limit = null;
     for (Saved each : saved.values()) {
+      if (each.checkpoint != null) {
+        each.checkpoint.release();
+      }
       if (each.deletedVersion >= 0) {
         Keyspace keyspace = each.keyspace;
         tombstones.add(keyspace.database(), keyspace.hash().hash(each.key), each.deletedVersion);
@@ -112,13 +114,14 @@ public final class UndoRecord {
     if (saved.putIfAbsent(state, state) != null) {
       return;
     }
-    long valueBytes = entry == null ? 0 : entry.bytes();
-    ownBytes += KEY_BYTES + key.length + Math.min(valueBytes, SMALL_VALUE_BYTES);
-    sharedBytes += Math.max(0, valueBytes - SMALL_VALUE_BYTES);
+    Value value = entry == null ? null : entry.value(keyspace.hash());
+    long initialBytes = value == null ? 0 : CopyCosts.initialBytes(value);
+    ownBytes += KEY_BYTES + key.length + initialBytes;
+    sharedBytes += value == null ? 0 : Math.max(0, CopyCosts.maxBytes(value) - initialBytes);
     if (!limit.allows(ownBytes, sharedBytes)) {
       drop();
     } else if (entry != null) {
-      state.value = entry.value(keyspace.hash());
+      state.value = value;
       state.isOriginal = !entry.isPacked();
       state.expiresAtMillis = entry.keyExpiresAtMillis();
       state.version = entry.version();
@@ -129,8 +132,18 @@ public final class UndoRecord {
   /** Called after {@link #beforeWrite} if the stored value may then be modified in place. */
   void beforeModifying(Keyspace keyspace, byte[] key) {
     Saved state = limit == null ? null : saved.get(new Saved(keyspace, key));
-    if (state != null) {
-      state.detach();
+    if (state != null && state.isOriginal && state.value != null && state.checkpoint == null) {
+      state.checkpoint = state.value.checkpoint();
+    }
+  }
+
+  /** Called before the expired fields of a saved hash are removed, which takes no steps. */
+  void beforeExpiringFields(HashValue hash, long nowMillis) {
+    if (limit != null) {
+      ownBytes += Math.min(hash.footprint(), hash.expiredCount(nowMillis) * EXPIRED_FIELD_BYTES);
+      if (!limit.allows(ownBytes, sharedBytes)) {
+        drop();
+      }
     }
   }
 
@@ -149,7 +162,9 @@ public final class UndoRecord {
   void restore() {
     limit = null;
     for (Saved each : saved.values()) {
-      each.detach(); // A walk may have taken over a removed value.
+      if (each.checkpoint != null) {
+        each.value = each.checkpoint.rollBack();
+      }
       each.keyspace.restore(each);
     }
     saved.clear();

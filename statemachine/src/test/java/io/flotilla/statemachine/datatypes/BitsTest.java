@@ -25,13 +25,15 @@ class BitsTest {
     int from = random.nextInt(model.length() + 1);
     int to = from + random.nextInt(model.length() - from + 1);
     String part = model.substring(from, to);
-    assertThat(Bits.count(bytes, from, to)).isEqualTo(part.chars().filter(c -> c == '1').count());
+    assertThat(Bits.count(StringValue.of(bytes), from, to))
+        .isEqualTo(part.chars().filter(c -> c == '1').count());
     for (int bit = 0; bit <= 1; bit++) {
       int found = part.indexOf('0' + bit);
-      assertThat(Bits.find(bytes, bit, from, to)).isEqualTo(found < 0 ? -1 : from + found);
+      assertThat(Bits.find(StringValue.of(bytes), bit, from, to))
+          .isEqualTo(found < 0 ? -1 : from + found);
     }
     int at = random.nextInt(600);
-    assertThat(Bits.get(bytes, bytes.length, at))
+    assertThat(Bits.get(StringValue.of(bytes), at))
         .isEqualTo(at < model.length() ? model.charAt(at) - '0' : 0);
   }
 
@@ -56,14 +58,12 @@ class BitsTest {
       int width = 1 + random.nextInt(64);
       String padded = model + "0".repeat(64);
       BigInteger unsigned = new BigInteger(padded.substring(from, from + width), 2);
-      assertThat(Bits.unsigned(string.array(), string.length(), from, width))
-          .isEqualTo(unsigned.longValue());
+      assertThat(Bits.unsigned(string, from, width)).isEqualTo(unsigned.longValue());
       BigInteger signed =
           unsigned.testBit(width - 1)
               ? unsigned.subtract(BigInteger.ONE.shiftLeft(width))
               : unsigned;
-      assertThat(Bits.signed(string.array(), string.length(), from, width))
-          .isEqualTo(signed.longValue());
+      assertThat(Bits.signed(string, from, width)).isEqualTo(signed.longValue());
     }
   }
 

@@ -84,9 +84,7 @@ final class BitFieldCommands {
     }
 
     long read(StringValue value) {
-      return signed
-          ? Bits.signed(value.array(), value.length(), offset, bits)
-          : Bits.unsigned(value.array(), value.length(), offset, bits);
+      return signed ? Bits.signed(value, offset, bits) : Bits.unsigned(value, offset, bits);
     }
 
     /** Returns the new value, or null if it overflows and must not be written. */

@@ -163,16 +163,17 @@ final class BitOpCommand {
   private static byte[] bitsOfExactlyOne(List<StringValue> sources, int length) {
     byte[] result = new byte[length];
     byte[] seen = new byte[Math.min(length, BLOCK_BYTES)];
+    byte[] bytes = new byte[seen.length];
     List<StringValue> unfinished = new ArrayList<>(sources);
     for (int block = 0; block < length; block += BLOCK_BYTES) {
       int from = block;
       unfinished.removeIf(source -> source.length() <= from);
       Arrays.fill(seen, (byte) 0);
       for (StringValue source : unfinished) {
-        byte[] bytes = source.array();
         int count = Math.min(BLOCK_BYTES, source.length() - from);
+        source.read(from, bytes, count);
         for (int i = 0; i < count; i++) {
-          byte bits = bytes[from + i];
+          byte bits = bytes[i];
           result[from + i] = (byte) ((result[from + i] & ~bits) | (bits & ~seen[i]));
           seen[i] |= bits;
         }

@@ -84,7 +84,7 @@ final class BitSearchCommands {
 
   private static Reply count(ReadContext context, StringValue value, Range range) {
     chargeScan(context, range.to - range.from);
-    return Reply.integer(Bits.count(value.array(), range.from, range.to));
+    return Reply.integer(Bits.count(value, range.from, range.to));
   }
 
   private static void chargeScan(ReadContext context, long bits) {
@@ -127,7 +127,7 @@ final class BitSearchCommands {
     if (range.isEmpty()) {
       return Reply.integer(-1);
     }
-    long found = Bits.find(value.array(), (int) bit, range.from, range.to);
+    long found = Bits.find(value, (int) bit, range.from, range.to);
     chargeScan(context, (found < 0 ? range.to : found) - range.from);
     // without an explicit end, the first clear bit is the one just past the string
     return Reply.integer(found < 0 && bit == 0 && !endGiven ? range.to : found);

@@ -47,7 +47,7 @@ final class SingleBitCommands {
     byte[] key = arguments.at(1);
     StringValue value = context.modify(key, DataType.STRING);
     StringValue string = value == null ? StringValue.changedInPlace(new byte[0]) : value;
-    int before = Bits.get(string.array(), string.length(), offset);
+    int before = Bits.get(string, offset);
     int length = BitmapCommands.growToBit(context, string, offset);
     if (string.length() > length || before != bit) {
       Bits.write(string, offset, 1, bit);
@@ -61,8 +61,6 @@ final class SingleBitCommands {
   private static Reply getbit(ReadContext context, Arguments arguments) {
     long offset = BitmapCommands.offset(arguments, 2);
     StringValue value = context.read(arguments.at(1), DataType.STRING);
-    return value == null
-        ? Reply.ZERO
-        : Reply.integer(Bits.get(value.array(), value.length(), offset));
+    return value == null ? Reply.ZERO : Reply.integer(Bits.get(value, offset));
   }
 }

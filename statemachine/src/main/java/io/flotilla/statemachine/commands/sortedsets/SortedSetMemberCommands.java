@@ -132,11 +132,12 @@ final class SortedSetMemberCommands {
       return Reply.ZERO;
     }
     final long lookupSteps = SortedSetCosts.lookupSteps(set);
+    context.meter().worked((arguments.count() - 2) * lookupSteps);
     int removed = 0;
     for (int i = 2; i < arguments.count(); i++) {
       removed += set.remove(arguments.at(i)) ? 1 : 0;
     }
-    long lookups = arguments.count() - 2 + (SortedSetCosts.LOOKUPS_PER_UPDATE - 1L) * removed;
+    long lookups = (SortedSetCosts.LOOKUPS_PER_UPDATE - 1L) * removed;
     context.meter().worked(lookups * lookupSteps);
     if (removed > 0) {
       context.changed(key, set, NotificationClass.SORTED_SET, "zrem");

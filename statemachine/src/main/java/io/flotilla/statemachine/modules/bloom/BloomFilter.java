@@ -10,6 +10,7 @@ import io.flotilla.statemachine.modules.sketch.Sketch;
 import io.flotilla.statemachine.modules.sketch.SketchType;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.UnaryOperator;
 
 /**
  * Scalable Bloom filter (Almeida, Baquero, Preguiça and Hutchison, 2007), with Redis's hashes and
@@ -132,9 +133,9 @@ public final class BloomFilter extends Sketch {
   }
 
   @Override
-  public BloomFilter copy() {
+  protected BloomFilter withTables(UnaryOperator<PagedTable> mapping) {
     return new BloomFilter(
-        scaling, expansion, items, layers.stream().map(BloomLayer::copy).toList());
+        scaling, expansion, items, layers.stream().map(layer -> layer.withTable(mapping)).toList());
   }
 
   @Override

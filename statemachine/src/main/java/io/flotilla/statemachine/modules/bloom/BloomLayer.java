@@ -1,6 +1,7 @@
 package io.flotilla.statemachine.modules.bloom;
 
 import io.flotilla.statemachine.modules.sketch.PagedTable;
+import java.util.function.UnaryOperator;
 
 /** One plain Bloom filter. Probe i of an item is bit (a + i·b) mod bits, with unsigned numbers. */
 final class BloomLayer {
@@ -19,8 +20,8 @@ final class BloomLayer {
     this(shape, items, new PagedTable((int) shape.bytes()));
   }
 
-  BloomLayer copy() {
-    return new BloomLayer(shape, items, bitmap.copy());
+  BloomLayer withTable(UnaryOperator<PagedTable> mapping) {
+    return new BloomLayer(shape, items, mapping.apply(bitmap));
   }
 
   /** How many more items fit. */

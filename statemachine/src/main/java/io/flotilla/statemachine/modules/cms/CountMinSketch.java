@@ -8,6 +8,7 @@ import io.flotilla.statemachine.datatypes.ModuleWriter;
 import io.flotilla.statemachine.modules.sketch.PagedTable;
 import io.flotilla.statemachine.modules.sketch.Sketch;
 import java.util.List;
+import java.util.function.UnaryOperator;
 
 /**
  * Count-min sketch (Cormode and Muthukrishnan, 2005), with Redis's hashes: rows of unsigned 32-bit
@@ -119,8 +120,8 @@ public final class CountMinSketch extends Sketch {
   }
 
   @Override
-  public CountMinSketch copy() {
-    return new CountMinSketch(width, depth, total, counters.copy());
+  protected CountMinSketch withTables(UnaryOperator<PagedTable> mapping) {
+    return new CountMinSketch(width, depth, total, mapping.apply(counters));
   }
 
   @Override

@@ -10,6 +10,7 @@ import io.flotilla.statemachine.modules.sketch.Sketch;
 import io.flotilla.statemachine.modules.sketch.SketchType;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.UnaryOperator;
 
 /**
  * Cuckoo filter (Fan, Andersen, Kaminsky and Mitzenmacher, 2014) that grows by adding layers, with
@@ -195,9 +196,8 @@ public final class CuckooFilter extends Sketch {
   }
 
   @Override
-  public CuckooFilter copy() {
-    return new CuckooFilter(
-        shape, items, deletions, layers.stream().map(PagedTable::copy).toList());
+  protected CuckooFilter withTables(UnaryOperator<PagedTable> mapping) {
+    return new CuckooFilter(shape, items, deletions, layers.stream().map(mapping).toList());
   }
 
   @Override

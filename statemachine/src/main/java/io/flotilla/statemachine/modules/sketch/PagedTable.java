@@ -3,6 +3,7 @@ package io.flotilla.statemachine.modules.sketch;
 import static io.flotilla.statemachine.modules.sketch.SketchType.require;
 
 import io.flotilla.statemachine.bytes.ByteSource;
+import io.flotilla.statemachine.datatypes.CopiedBlocks;
 import io.flotilla.statemachine.datatypes.ElementChunks;
 import io.flotilla.statemachine.datatypes.ElementVisitor;
 import io.flotilla.statemachine.datatypes.ModuleReader;
@@ -11,6 +12,8 @@ import java.lang.invoke.MethodHandles;
 import java.lang.invoke.VarHandle;
 import java.nio.ByteOrder;
 import java.util.Arrays;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Byte array of a fixed length, stored in copy-on-write pages. Numbers are little-endian, as in
@@ -45,6 +48,9 @@ public final class PagedTable {
   private final boolean[] owned;
 
   private long copiedBytes;
+
+  /** During a checkpoint, the earlier content of the blocks that were written. */
+  private @Nullable CopiedBlocks saved;
 
   /** Creates a table of zeros. */
   public PagedTable(int length) {
@@ -109,6 +115,20 @@ public final class PagedTable {
     return new PagedTable(length, pages.clone());
   }
 
+  void beginCheckpoint() {
+    saved = new CopiedBlocks(at -> getBytes(at, Math.min(CopiedBlocks.BLOCK_BYTES, length - at)));
+  }
+
+  void releaseCheckpoint() {
+    saved = null;
+  }
+
+  void rollBack() {
+    CopiedBlocks blocks = Objects.requireNonNull(saved);
+    saved = null;
+    blocks.forEach((block, offset) -> setBytes(offset, block));
+  }
+
   /** The byte at this offset, from 0 to 255. */
   public int getByte(int at) {
     return pages[at >>> PAGE_SHIFT][at & OFFSET_MASK] & 0xff;
@@ -116,7 +136,7 @@ public final class PagedTable {
 
   /** Sets the byte at this offset. */
   public void setByte(int at, int value) {
-    writablePage(at)[at & OFFSET_MASK] = (byte) value;
+    writablePage(at, 1)[at & OFFSET_MASK] = (byte) value;
   }
 
   /** The unsigned 32-bit number at this offset. */
@@ -126,7 +146,7 @@ public final class PagedTable {
 
   /** Sets the unsigned 32-bit number at this offset. */
   public void setUnsignedInt(int at, long value) {
-    INTS.set(writablePage(at), at & OFFSET_MASK, (int) value);
+    INTS.set(writablePage(at, Integer.BYTES), at & OFFSET_MASK, (int) value);
   }
 
   /** The 64-bit number at this offset. */
@@ -136,7 +156,7 @@ public final class PagedTable {
 
   /** Sets the 64-bit number at this offset. */
   public void setLong(int at, long value) {
-    LONGS.set(writablePage(at), at & OFFSET_MASK, value);
+    LONGS.set(writablePage(at, Long.BYTES), at & OFFSET_MASK, value);
   }
 
   /** Returns a copy of this range. */
@@ -158,7 +178,7 @@ public final class PagedTable {
     while (done < bytes.length) {
       int at = from + done;
       int part = Math.min(bytes.length - done, PAGE_BYTES - (at & OFFSET_MASK));
-      System.arraycopy(bytes, done, writablePage(at), at & OFFSET_MASK, part);
+      System.arraycopy(bytes, done, writablePage(at, part), at & OFFSET_MASK, part);
       done += part;
     }
   }
@@ -195,7 +215,10 @@ public final class PagedTable {
     return new Capture(count);
   }
 
-  private byte[] writablePage(int at) {
+  private byte[] writablePage(int at, int count) {
+    if (saved != null) {
+      saved.copy(at, at + count);
+    }
     int page = at >>> PAGE_SHIFT;
     if (!owned[page]) {
       pages[page] = pages[page].clone();

@@ -1,10 +1,12 @@
 package io.flotilla.statemachine.modules.sketch;
 
+import io.flotilla.statemachine.datatypes.Checkpoint;
 import io.flotilla.statemachine.datatypes.ElementChunks;
 import io.flotilla.statemachine.datatypes.ElementVisitor;
 import io.flotilla.statemachine.datatypes.ModuleValue;
 import io.flotilla.statemachine.datatypes.ModuleWriter;
 import java.util.List;
+import java.util.function.UnaryOperator;
 
 /**
  * Value of a probabilistic type: a short header and one or more tables. Its snapshot encoding is
@@ -33,6 +35,34 @@ public abstract class Sketch implements ModuleValue {
 
   /** The tables, oldest first. */
   public abstract List<PagedTable> tables();
+
+  /** Returns a copy of everything but the tables, for which it has the function's results. */
+  protected abstract Sketch withTables(UnaryOperator<PagedTable> mapping);
+
+  @Override
+  public final Sketch copy() {
+    return withTables(PagedTable::copy);
+  }
+
+  /** Saves blocks instead of sharing pages, because adding one item writes to many pages. */
+  @Override
+  public final Checkpoint checkpoint() {
+    Sketch saved = withTables(UnaryOperator.identity());
+    List<PagedTable> tables = saved.tables();
+    tables.forEach(PagedTable::beginCheckpoint);
+    return new Checkpoint() {
+      @Override
+      public Sketch rollBack() {
+        tables.forEach(PagedTable::rollBack);
+        return saved;
+      }
+
+      @Override
+      public void release() {
+        tables.forEach(PagedTable::releaseCheckpoint);
+      }
+    };
+  }
 
   /** How many of a table's first bytes are content. */
   protected int usedBytes(PagedTable table) {

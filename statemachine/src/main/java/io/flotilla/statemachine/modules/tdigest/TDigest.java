@@ -8,6 +8,7 @@ import io.flotilla.statemachine.modules.sketch.Sketch;
 import io.flotilla.statemachine.modules.sketch.SketchType;
 import java.util.Arrays;
 import java.util.List;
+import java.util.function.UnaryOperator;
 
 /**
  * Merging t-digest (Dunning and Ertl, 2019), which estimates the quantiles of a stream of numbers.
@@ -136,8 +137,8 @@ public final class TDigest extends Sketch {
   }
 
   @Override
-  public TDigest copy() {
-    TDigest copy = new TDigest(compression, table.copy());
+  protected TDigest withTables(UnaryOperator<PagedTable> mapping) {
+    TDigest copy = new TDigest(compression, mapping.apply(table));
     copy.min = min;
     copy.max = max;
     copy.merged = merged;

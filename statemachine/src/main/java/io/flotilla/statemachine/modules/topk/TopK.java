@@ -11,6 +11,7 @@ import io.flotilla.statemachine.datatypes.ModuleWriter;
 import io.flotilla.statemachine.modules.sketch.PagedTable;
 import io.flotilla.statemachine.modules.sketch.Sketch;
 import java.util.List;
+import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -136,8 +137,8 @@ public final class TopK extends Sketch {
   }
 
   @Override
-  public TopK copy() {
-    return new TopK(width, depth, decay, buckets.copy(), heap.copy());
+  protected TopK withTables(UnaryOperator<PagedTable> mapping) {
+    return new TopK(width, depth, decay, mapping.apply(buckets), heap.copy());
   }
 
   @Override
