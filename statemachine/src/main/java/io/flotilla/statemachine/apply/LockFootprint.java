@@ -105,7 +105,9 @@ public final class LockFootprint {
     return (wholeDatabases != 0 || !wholeSlots.isEmpty())
         && locks.holders().stream()
             .filter(holder -> holder.timeMillis <= millis)
-            .anyMatch(holder -> (holder.databases & usedDatabases) != 0 || holder.keys.stream().anyMatch(this::coversWithoutName));
+            .anyMatch(holder ->
+                (holder.databases & usedDatabases) != 0
+                    || holder.keys.stream().anyMatch(this::coversWithoutName));
   }
 
   private boolean coversWithoutName(DatabaseKey key) {

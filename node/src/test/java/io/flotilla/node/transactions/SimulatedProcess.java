@@ -1,0 +1,73 @@
+package io.flotilla.node.transactions;
+
+import io.flotilla.node.consensus.ShardLoop;
+import io.flotilla.node.shard.hooks.ConnectionLoop;
+import java.util.ArrayDeque;
+import java.util.Queue;
+import java.util.concurrent.Executor;
+
+/** The loops of a simulated node, which can be frozen together as by SIGSTOP. */
+final class SimulatedProcess implements Executor {
+  private static final long MAX_DISPATCH_NANOS = 30_000;
+
+  private final EventQueue events;
+  private final Queue<Runnable> delayed = new ArrayDeque<>();
+  private boolean frozen;
+
+  SimulatedProcess(EventQueue events) {
+    this.events = events;
+  }
+
+  /** Runs the task now, or when the process resumes. */
+  @Override
+  public void execute(Runnable task) {
+    if (frozen) {
+      delayed.add(task);
+    } else {
+      task.run();
+    }
+  }
+
+  boolean isFrozen() {
+    return frozen;
+  }
+
+  void freeze() {
+    frozen = true;
+  }
+
+  void resume() {
+    frozen = false;
+    while (!delayed.isEmpty()) {
+      delayed.remove().run();
+    }
+  }
+
+  /** An event loop or a shard loop. */
+  final class Loop implements ConnectionLoop, ShardLoop, Executor {
+    private final Executor tasks = events.channel(MAX_DISPATCH_NANOS, SimulatedProcess.this);
+    private boolean running;
+
+    @Override
+    public void execute(Runnable task) {
+      tasks.execute(() -> {
+        running = true;
+        task.run();
+        running = false;
+      });
+    }
+
+    @Override
+    public void schedule(Runnable task, long delayNanos) {
+      events.after(delayNanos, () -> execute(task));
+    }
+
+    @Override
+    public boolean isOnLoop() {
+      return running;
+    }
+
+    @Override
+    public void close() {}
+  }
+}
