@@ -32,7 +32,8 @@ import org.jspecify.annotations.Nullable;
  * misses some memory: G1 rounds large arrays up to whole regions, and clients and scripts are not
  * counted. The budget is therefore also capped by the node's measured ceiling.
  *
- * <p>Data must also leave space below 95 % for {@link ShardSize#copyBytes} and for imports.
+ * <p>Data must also leave space below 95 % for {@link ShardSize#copyBytes}, for imports, and for
+ * the transactions that other leaders may have evaluated.
  *
  * <p>A shard has the same size on all replicas. The leader therefore uses its own, current counts
  * for the shards that it holds, and another node's report only for the rest. Thread-safe.
@@ -214,11 +215,13 @@ final class HeapBudgets implements EntryBudgets {
     List<GroupId> held = limit.shardsOn(node);
     long used = 0;
     long uncommitted = 0;
+    long locked = 0;
     long reserved = node.equals(self) ? importBytes.get() : 0;
     long uncounted = report.uncountedBytes();
     for (GroupId shard : held) {
       ShardSize size = sizes.apply(shard);
       uncommitted += size == null ? 0 : size.reservedBytes();
+      locked += size == null ? 0 : Math.max(0, lockedBytes(size) - size.reservedBytes());
       long reported = report.shardBytes().getOrDefault(shard, 0L);
       long bytes =
           size != null && (size.isCurrent() || node.equals(self)) ? size.bytes() : reported;
@@ -233,17 +236,24 @@ final class HeapBudgets implements EntryBudgets {
     long measured = report.ceilingBytes() - uncounted - unmeasuredBytes - used;
     int shards = Math.max(1, held.size()); // all of them may apply an entry at the same time
     long spare = belowThreshold + marginBytes(report) - reserved;
-    long perShard = Math.min(belowThreshold + marginBytes(report), measured) / shards;
+    long available = Math.min(belowThreshold + marginBytes(report), measured);
+    long perShard = available / shards;
     long forReplies = perShard - (unsentBytes + maxOverheadBytes(unsentBytes)) / shards;
     long minReply = Math.max(MIN_ITEM_BYTES, report.heapBytes() / MIN_REPLY_FRACTION / shards);
     // A report that predates a delete must not delay the next write.
     boolean rejects = report.rejectsWrites() && used + uncounted >= report.thresholdBytes();
     return new Headroom(
         rejects ? -1 : Math.min(belowThreshold, spare),
-        Math.min(belowThreshold + aboveThreshold / 4, Math.min(measured, spare)) - uncommitted,
+        Math.min(belowThreshold + aboveThreshold / 4, Math.min(available - locked, spare))
+            - uncommitted,
         Math.max(MIN_ITEM_BYTES, perShard / GROWTH_DIVISOR),
         Math.max(minReply, forReplies / REPLY_DIVISOR),
         spare - uncommitted);
+  }
+
+  /** Omits the growth that a full heap still allows, or any lock would then stop all writes. */
+  private static long lockedBytes(@Nullable ShardSize size) {
+    return size == null ? 0 : Math.max(0, size.lockedGrowthBytes() - 2 * MIN_ITEM_BYTES);
   }
 
   /** The space between the threshold and 95 %. */
@@ -265,14 +275,24 @@ final class HeapBudgets implements EntryBudgets {
   }
 
   /**
-   * Adds the space for copies to the sizes of the shards, if it exceeds the margin. A leader knows
-   * no more than that about the shards that it does not hold.
+   * Adds the space for copies to the sizes of the shards, if it exceeds the margin, and that for
+   * open transactions once the data leaves little more. A leader knows no more than that about the
+   * shards that it does not hold.
    */
   MemoryReport forPeers(MemoryReport own) {
+    long locked =
+        own.shardBytes().keySet().stream()
+            .mapToLong(shard -> lockedBytes(sizes.apply(shard)))
+            .sum();
+    long belowThreshold =
+        limit.admissibleBytes(own.thresholdBytes(), own.shardBytes().size()) - own.countedBytes();
+    boolean addsLocked = locked > Math.max(0, belowThreshold) + marginBytes(own) / 2;
     Map<GroupId, Long> shardBytes = new HashMap<>(own.shardBytes());
     shardBytes.replaceAll((shard, bytes) -> {
       ShardSize size = sizes.apply(shard);
-      return bytes + (size == null || size.isLoading() ? 0 : size.copyBytes());
+      return bytes
+          + (size == null || size.isLoading() ? 0 : size.copyBytes())
+          + (addsLocked ? lockedBytes(size) : 0);
     });
     MemoryReport padded =
         new MemoryReport(
@@ -282,6 +302,8 @@ final class HeapBudgets implements EntryBudgets {
             own.uncountedBytes(),
             own.rejectsWrites(),
             shardBytes);
-    return padded.countedBytes() - own.countedBytes() > marginBytes(own) ? padded : own;
+    return addsLocked || padded.countedBytes() - own.countedBytes() > marginBytes(own)
+        ? padded
+        : own;
   }
 }

@@ -174,10 +174,7 @@ public final class MaxmemoryLimit implements ShardMemoryQuotas {
     return used;
   }
 
-  /**
-   * Whether writes must be rejected: the node exceeds the limit and eviction cannot bring it back
-   * under.
-   */
+  @Override
   public boolean isFull() {
     Layout layout = layout();
     long max = layout.settings().maxBytes();

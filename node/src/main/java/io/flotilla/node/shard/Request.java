@@ -246,6 +246,25 @@ public abstract class Request {
     logged = new BatchItem.Single(argv, true, caller);
   }
 
+  /** Like {@link #overLimit}, for a LOCK whose wait has ended. Does nothing for other requests. */
+  final void markLockOverLimit() {
+    if (step == TransactionStep.Kind.LOCK
+        && chunkedId == 0
+        && logged instanceof BatchItem.Forwarded lock) {
+      logged =
+          new BatchItem.Forwarded(
+              lock.sender(),
+              lock.number(),
+              lock.floor(),
+              lock.continuesRun(),
+              lock.released(),
+              lock.scope(),
+              new BatchItem.Single(argv, true, caller),
+              lock.maxReplyBytes(),
+              lock.predecessor());
+    }
+  }
+
   /** Marks a write as part of this run of a live migration. Call before submitting. */
   public final void setMigrationRun(int run) {
     if (logged != null && run != 0) {

@@ -7,6 +7,7 @@ import io.flotilla.statemachine.apply.ShardStateMachine;
 import io.flotilla.statemachine.apply.SlotMoves;
 import io.flotilla.statemachine.bytes.SlotSet;
 import io.flotilla.statemachine.log.BatchItem;
+import io.flotilla.statemachine.log.EntryBudget;
 import io.flotilla.statemachine.log.LogEntry;
 import java.util.List;
 import java.util.Map;
@@ -49,6 +50,7 @@ final class ShardEvictor implements ShardSize {
   private final ShardStateMachine machine;
   private final ShardProposer proposer;
   private final LocalShards node;
+  private final LockedGrowth lockedGrowth;
 
   private volatile long bytes;
   private volatile long reservedBytes;
@@ -76,6 +78,7 @@ final class ShardEvictor implements ShardSize {
     this.machine = machine;
     this.proposer = proposer;
     this.node = node;
+    this.lockedGrowth = new LockedGrowth(() -> machine.transactions().open());
   }
 
   @Override
@@ -86,6 +89,20 @@ final class ShardEvictor implements ShardSize {
   @Override
   public long reservedBytes() {
     return reservedBytes;
+  }
+
+  @Override
+  public long lockedGrowthBytes() {
+    return lockedGrowth.bytes();
+  }
+
+  /** Called after each entry, with its budget if it has one. */
+  void checkLocks(@Nullable EntryBudget budget) {
+    if (machine.locks().isEmpty()) {
+      lockedGrowth.unlocked();
+    } else if (budget != null) {
+      lockedGrowth.locked(budget);
+    }
   }
 
   /** Publishes a change in the reservations, which evaluations make between and within entries. */
@@ -146,6 +163,8 @@ final class ShardEvictor implements ShardSize {
   void endRestore() {
     checkMemory();
     loading = false;
+    // A snapshot does not record the budgets of its locks.
+    checkLocks(machine.locks().isEmpty() ? null : shard.budget());
   }
 
   @Override

@@ -278,6 +278,9 @@ final class ShardProposer {
       if (returning.isEmpty()) {
         return;
       }
+      if (shard.isOverMaxmemory()) {
+        returning.forEach(Request::markLockOverLimit);
+      }
       queue.putBack(returning, Set.of(), nanoTime.getAsLong());
     }
     maybePostLockReview();

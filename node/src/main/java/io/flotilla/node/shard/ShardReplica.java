@@ -592,6 +592,10 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
     return node.budgets.forBatch(group());
   }
 
+  boolean isOverMaxmemory() {
+    return node.memoryQuotas.isFull();
+  }
+
   /** An evaluation may run in the middle of an entry, whose growth is not published yet. */
   private EntryBudget evaluationBudget() {
     evictor.measureData();
@@ -777,6 +781,7 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
     publishLocks();
     chunkSender.onApplied(machine.chunkBytes());
     evictor.checkMemory(); // before the replies and the next batch are sent
+    evictor.checkLocks(batch.budget);
     boolean repliesDelivered = proposer.applied(batch, result);
     if (result.newWaiters() > 0) {
       blocked.add(batch, result.replies(), !repliesDelivered);
@@ -796,6 +801,7 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
     publishLocks();
     chunkSender.onApplied(machine.chunkBytes());
     evictor.checkMemory();
+    evictor.checkLocks(entry instanceof LogEntry.Batch batch ? batch.budget() : null);
     if (entry instanceof LogEntry.Move
         || entry instanceof LogEntry.Own
         || entry instanceof LogEntry.Libraries

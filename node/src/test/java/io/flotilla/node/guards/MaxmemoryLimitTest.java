@@ -21,10 +21,16 @@ import org.junit.jupiter.api.Test;
 final class MaxmemoryLimitTest {
   private static final long MAX = 900;
 
-  record Size(long bytes, boolean canEvict, boolean isCurrent, long copyBytes, long reservedBytes)
+  record Size(
+      long bytes,
+      boolean canEvict,
+      boolean isCurrent,
+      long copyBytes,
+      long reservedBytes,
+      long lockedGrowthBytes)
       implements ShardSize {
     Size(long bytes, boolean canEvict, boolean isCurrent, long copyBytes) {
-      this(bytes, canEvict, isCurrent, copyBytes, 0);
+      this(bytes, canEvict, isCurrent, copyBytes, 0, 0);
     }
 
     Size(long bytes, boolean canEvict, boolean isCurrent) {

@@ -22,6 +22,8 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Nodes with simulated heaps that exchange reports. Node a leads shard 0. */
 final class NodeMemoryTest {
@@ -136,9 +138,33 @@ final class NodeMemoryTest {
     advance(TICK.multipliedBy(2));
     long free = a.budget().freeBytes();
 
-    sizes.put(shard(1), new Size(0, false, true, 0, 100 * MIB));
+    sizes.put(shard(1), new Size(0, false, true, 0, 100 * MIB, 0));
 
     assertThat(a.budget().freeBytes()).isEqualTo(free - 100 * MIB);
+  }
+
+  /** Node a leads shard 0, and may or may not follow the other shards. */
+  @ParameterizedTest
+  @ValueSource(strings = {"abc", "bcd"})
+  void writesLeaveSpaceForTransactionsThatOtherLeadersEvaluated(String replicas) {
+    view = MaxmemoryLimitTest.view(3, 0, "noeviction", "abc", replicas, replicas);
+    Node a = new Node('a', 8192);
+    var unused = new Node('b', 8192);
+    advance(TICK.multipliedBy(2));
+    long growth = a.budget().growthBytes();
+    sizes.put(shard(1), new Size(0, false, true, 0, 0, growth));
+    sizes.put(shard(2), new Size(0, false, true, 0, 0, growth));
+    advance(Duration.ofSeconds(1));
+    assertThat(a.budget().growthBytes()).isEqualTo(growth);
+
+    long stored = 0;
+    while (a.budget().freeBytes() > 100 * MIB) {
+      stored += 100;
+      store(0, stored);
+      advance(TICK);
+    }
+
+    assertThat(stored + 2 * growth / MIB).isBetween(8192L * 80 / 100, 8192L * 95 / 100);
   }
 
   @Test

@@ -4,9 +4,11 @@ import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.flotilla.node.consensus.Failure;
+import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.shard.hooks.ConnectionListener;
 import io.flotilla.node.shard.hooks.EntryBudgets;
 import io.flotilla.node.shard.hooks.ReplyCapacity;
+import io.flotilla.node.shard.hooks.ShardMemoryQuotas;
 import io.flotilla.proto.log.MoveStep;
 import io.flotilla.proto.nodes.MoveStanding;
 import io.flotilla.statemachine.apply.ShardStateMachine;
@@ -28,6 +30,7 @@ import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.transactions.Effects;
 import io.flotilla.statemachine.transactions.Operation;
 import io.flotilla.statemachine.transactions.StepCodec;
+import io.flotilla.statemachine.transactions.StepResult;
 import io.flotilla.statemachine.transactions.TransactionId;
 import io.flotilla.statemachine.transactions.TransactionStep;
 import java.util.ArrayList;
@@ -58,6 +61,7 @@ final class LockWaitsTest {
   private long sender;
   private long number;
   private int loggedItems;
+  private Reply lastReply = Reply.NIL;
   private Dependencies loggedDependencies = Dependencies.NONE;
   private ReplyCapacity capacity = ReplyCapacity.ANY;
 
@@ -113,6 +117,52 @@ final class LockWaitsTest {
     assertThat(settle()).containsExactly("COMMIT: OK");
     assertThat(shard.replica.size().reservedBytes()).isZero();
     assertThat(shard.replica.size().bytes()).isGreaterThan(100_000);
+  }
+
+  @Test
+  void lockThatWaitedLearnsThatTheHolderExceededMaxmemory() {
+    node.shards.setMemoryQuotas(
+        new ShardMemoryQuotas() {
+          @Override
+          public long quotaBytes(GroupId group, long maxBytes) {
+            return maxBytes;
+          }
+
+          @Override
+          public boolean isFull() {
+            return shard.replica.size().bytes() > 1_000_000;
+          }
+        });
+    TransactionId first = lock("a");
+    TransactionId second = nextId();
+    new Client().step("LOCK", lockStep(second, true, "a"));
+    new Client().lock(true, "a");
+    assertThat(settle()).isEmpty();
+
+    commit(first, "SETRANGE a 10 x");
+    settle();
+    assertThat(((StepResult.Locked) StepResult.of(lastReply)).overLimit()).isFalse();
+    commit(second, "SETRANGE a 1000000 x");
+    settle();
+    assertThat(((StepResult.Locked) StepResult.of(lastReply)).overLimit()).isTrue();
+  }
+
+  @Test
+  void locksKeepTheGrowthOfTheirEntryWithoutAnEvaluationOnThisReplica() {
+    node.shards.setBudgets(EntryBudgets.fixed(new EntryBudget(1 << 20, 8000, 1 << 20, 1 << 20)));
+    TransactionId early = lock("a");
+    node.shards.setBudgets(EntryBudgets.fixed(new EntryBudget(1 << 20, 800, 1 << 20, 1 << 20)));
+    new Client().write("INCR c");
+    settle();
+    TransactionId late = lock("b");
+    assertThat(shard.replica.size().lockedGrowthBytes()).isEqualTo(9000);
+
+    commit(early);
+    settle();
+    assertThat(shard.replica.size().lockedGrowthBytes()).isEqualTo(900);
+    commit(late);
+    settle();
+    assertThat(shard.replica.size().lockedGrowthBytes()).isZero();
   }
 
   @Test
@@ -572,6 +622,7 @@ final class LockWaitsTest {
 
     @Override
     protected void onReply(Reply reply) {
+      lastReply = reply;
       outcomes.add(
           label
               + ": "

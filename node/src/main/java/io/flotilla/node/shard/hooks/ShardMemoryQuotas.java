@@ -10,4 +10,9 @@ public interface ShardMemoryQuotas {
 
   /** The bytes that the shard may currently use, given a per-node limit of {@code maxBytes}. */
   long quotaBytes(GroupId shard, long maxBytes);
+
+  /** Whether the node exceeds its limit, and eviction cannot bring it back under. */
+  default boolean isFull() {
+    return false;
+  }
 }

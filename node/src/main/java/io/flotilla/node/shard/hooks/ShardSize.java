@@ -10,6 +10,13 @@ public interface ShardSize {
     return 0;
   }
 
+  /**
+   * The most that the holders of its locks may add beyond their arguments. All replicas know it.
+   */
+  default long lockedGrowthBytes() {
+    return 0;
+  }
+
   /** Whether it is loading a snapshot, whose keys use memory but are not counted yet. */
   default boolean isLoading() {
     return false;
