@@ -11,6 +11,9 @@ import io.flotilla.proto.admin.ShardVerification;
 import io.flotilla.proto.admin.VerifyRequest;
 import io.flotilla.proto.admin.VerifyResponse;
 import io.flotilla.proto.admin.VerifyVerdict;
+import io.flotilla.proto.transactions.ListTransactionsRequest;
+import io.flotilla.proto.transactions.ShardTransactions;
+import io.flotilla.proto.transactions.TransactionsGrpc;
 import io.flotilla.testing.TestTimeouts;
 import io.flotilla.testing.launch.LaunchedCluster;
 import java.io.IOException;
@@ -125,6 +128,21 @@ final class SmallHeapCluster implements Entrance, AutoCloseable {
           }
         });
     return leader;
+  }
+
+  /** The transactions that hold locks, counted once on each of their shards. */
+  long openTransactions() {
+    return nodes
+        .tryCall(
+            TestTimeouts.WAIT,
+            admin ->
+                TransactionsGrpc.newBlockingStub(admin.getChannel())
+                    .withDeadlineAfter(TestTimeouts.WAIT)
+                    .list(ListTransactionsRequest.getDefaultInstance()))
+        .stream()
+        .flatMap(report -> report.getShardsList().stream())
+        .mapToLong(ShardTransactions::getOpen)
+        .sum();
   }
 
   /** Sends one command to the leader. */
