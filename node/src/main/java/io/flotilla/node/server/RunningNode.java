@@ -26,7 +26,6 @@ import io.flotilla.node.guards.MaxmemoryLimit;
 import io.flotilla.node.guards.NodeMemory;
 import io.flotilla.node.guards.ReplicaReadiness;
 import io.flotilla.node.heap.HeapPlan;
-import io.flotilla.node.heap.HeapShare;
 import io.flotilla.node.metadata.ClusterJoin;
 import io.flotilla.node.metadata.ClusterViews;
 import io.flotilla.node.metadata.DataDirectory;
@@ -643,10 +642,7 @@ public final class RunningNode implements AutoCloseable {
     ProgressFrames.serve(peerMesh, shards.progress(), peer -> views.get().runsFirstLevel(peer));
     startForwarding(peerMesh, shards);
 
-    shards.setMaxKeptReplyBytes(
-        Math.min(
-            (long) config.of(ConfigKeys.PLAIN_KEPT_REPLY_MEBIBYTES) << 20,
-            heap.bytes(HeapShare.KEPT_REPLIES)));
+    shards.setMaxKeptReplyBytes((long) config.of(ConfigKeys.PLAIN_KEPT_REPLY_MEBIBYTES) << 20);
     memory.reportTo(new MemoryReportFrames(peerMesh, memory::received)::broadcast);
     shards.setMemoryQuotas(memory.dataLimit());
     shards.setBudgets(memory.budgets());

@@ -144,6 +144,10 @@ public final class LocalShards implements AutoCloseable {
     return heap;
   }
 
+  int replicaCount() {
+    return shards.size();
+  }
+
   // ------------------------------------------------------------------------------ groups
 
   /**
@@ -232,7 +236,7 @@ public final class LocalShards implements AutoCloseable {
     return Objects.requireNonNull(scriptCallListener);
   }
 
-  /** Sets the memory for the kept replies of each shard that is opened from now on. */
+  /** Sets the memory for the kept replies of each shard, which the heap plan may lower. */
   public void setMaxKeptReplyBytes(long bytes) {
     keptReplyBytesMax = bytes;
   }

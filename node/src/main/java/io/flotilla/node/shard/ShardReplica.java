@@ -202,9 +202,9 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
     events.setScriptCallListener(node.scriptCallListener);
     events.onLocalScript = new ScriptReplicator(this, machine)::propose;
     machine.observer(events);
-    machine.keptReplies().limit(node.keptReplyBytesMax);
+
     machine.transactions().limitGrowth(this::evaluationBudget);
-    machine.transactions().limitMemory(node.heap().bytes(HeapShare.TRANSACTIONS));
+
     machine
         .transactions()
         .limitEffects(
@@ -775,6 +775,7 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
     BatchItemListener timer = CommandTimer.of(node.clocks.nanoTime(), batch.slices);
     events.begin(batch::request);
     machine.countLoggedReads(true);
+    limitMemory(batch.budget);
     EntryResult result = machine.apply(term, index, batch.batch(), timer);
     machine.countLoggedReads(false);
     batch.index = index;
@@ -788,7 +789,21 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
     }
   }
 
+  /** These limits are not replicated. They follow the node's replicas and its free heap. */
+  private void limitMemory(@Nullable EntryBudget budget) {
+    int replicas = node.replicaCount();
+    long keptBytes = node.heap().replicaBytes(HeapShare.KEPT_REPLIES, replicas);
+    machine.keptReplies().limit(Math.min(node.keptReplyBytesMax, keptBytes));
+    if (budget != null) {
+      machine
+          .transactions()
+          .limitMemory(node.heap().transactionBytes(replicas, budget.growthBytes()));
+    }
+  }
+
   private void applyControl(long term, long index, LogEntry entry) {
+    EntryBudget budget = entry instanceof LogEntry.Batch batch ? batch.budget() : null;
+    limitMemory(budget);
     switch (entry) {
       case LogEntry.Sweep sweep -> applyTimed(term, index, sweep, counters.sweeps());
       case LogEntry.Evict evict -> {
@@ -801,7 +816,7 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
     publishLocks();
     chunkSender.onApplied(machine.chunkBytes());
     evictor.checkMemory();
-    evictor.checkLocks(entry instanceof LogEntry.Batch batch ? batch.budget() : null);
+    evictor.checkLocks(budget);
     if (entry instanceof LogEntry.Move
         || entry instanceof LogEntry.Own
         || entry instanceof LogEntry.Libraries

@@ -18,7 +18,7 @@ final class HeapPlanTest {
 
   /** The limits overcommit the heap. Run AllAccountsTest before you raise these sums. */
   @ParameterizedTest
-  @CsvSource({"512, 3, 150", "512, 16, 394", "8192, 3, 146", "8192, 16, 390"})
+  @CsvSource({"512, 3, 150", "512, 16, 150", "8192, 3, 146", "8192, 16, 146"})
   void worstCaseSum(long heapMebibytes, int replicas, long percent) {
     HeapPlan plan = new HeapPlan(heapMebibytes << 20);
     long sum = 2 * plan.bytes(HeapShare.REQUESTS); // RunMemory's limits follow that on requests.
@@ -26,7 +26,7 @@ final class HeapPlanTest {
       sum +=
           switch (share.scope) {
             case NODE -> plan.bytes(share);
-            case REPLICA -> replicas * plan.bytes(share);
+            case REPLICA -> replicas * plan.replicaBytes(share, replicas);
             case ITEM -> 0;
           };
     }

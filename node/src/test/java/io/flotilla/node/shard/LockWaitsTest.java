@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.flotilla.node.consensus.Failure;
 import io.flotilla.node.consensus.GroupId;
+import io.flotilla.node.heap.HeapPlan;
 import io.flotilla.node.shard.hooks.ConnectionListener;
 import io.flotilla.node.shard.hooks.EntryBudgets;
 import io.flotilla.node.shard.hooks.ReplyCapacity;
@@ -41,6 +42,8 @@ import java.util.concurrent.CompletableFuture;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** How a leader makes requests wait for the locks of transactions across shards. */
 final class LockWaitsTest {
@@ -52,7 +55,7 @@ final class LockWaitsTest {
   private static final String RESENT = "resent";
 
   private final ProposalSettings settings = ProposalSettings.defaults();
-  private final ScriptedNode node = new ScriptedNode(settings);
+  private final ScriptedNode node = new ScriptedNode(settings, new HeapPlan(512 << 20));
   private final ScriptedNode.Shard shard = node.lead();
 
   /** The outcomes of all clients, in order. */
@@ -163,6 +166,38 @@ final class LockWaitsTest {
     commit(late);
     settle();
     assertThat(shard.replica.size().lockedGrowthBytes()).isZero();
+  }
+
+  /** A waiter keeps its sender's floor from rising, so no later reply is released. */
+  @Test
+  void sixteenReplicasKeepNoMoreRepliesThanThree() {
+    IntStream.range(1, 16).forEach(i -> node.lead());
+    new Client().write("SETRANGE a 1000000 x");
+    for (int i = 0; i < 40; i++) {
+      new Client().forward("GETEX", argv("GETEX a"), 0);
+      settle();
+    }
+
+    CompletableFuture<Long> kept = shard.replica.onLoop(machine -> machine.keptReplies().bytes());
+    settle();
+    assertThat(16 * kept.join()).isBetween(64L << 20, 96L << 20);
+  }
+
+  @ParameterizedTest
+  @CsvSource({"40, false", "1, true"})
+  void copiesOfOpenTransactionsGetLessMemoryOnAFullHeap(long growthMebibytes, boolean refused) {
+    IntStream.range(0, 8).forEach(i -> new Client().write("SETRANGE k" + i + " 4000000 x"));
+    settle();
+    node.shards.setBudgets(
+        EntryBudgets.fixed(new EntryBudget(1 << 30, growthMebibytes << 20, 16 << 20, 1 << 20)));
+
+    for (int i = 0; i < 8; i++) {
+      new Client().evaluate(lock("k" + i), "SETRANGE k" + i + " 0 y");
+      settle();
+    }
+
+    assertThat(StepResult.of(lastReply))
+        .isInstanceOf(refused ? StepResult.Refusal.class : StepResult.Evaluated.class);
   }
 
   @Test

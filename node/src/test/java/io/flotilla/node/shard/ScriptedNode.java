@@ -43,6 +43,10 @@ final class ScriptedNode {
   int flushedChecks;
 
   ScriptedNode(ProposalSettings settings) {
+    this(settings, HeapPlan.ofProcess());
+  }
+
+  ScriptedNode(ProposalSettings settings, HeapPlan heap) {
     ReadIndexTransport peers =
         new ReadIndexTransport() {
           @Override
@@ -59,7 +63,7 @@ final class ScriptedNode {
           }
         };
     Clocks clocks = new Clocks(() -> nanos, () -> 1_700_000_000_000L + nanos / 1_000_000);
-    shards = new LocalShards(SELF, 1, home, peers, settings, clocks, HeapPlan.ofProcess());
+    shards = new LocalShards(SELF, 1, home, peers, settings, clocks, heap);
   }
 
   /** Advances the clock, then runs the home loop's timers and tasks. */
