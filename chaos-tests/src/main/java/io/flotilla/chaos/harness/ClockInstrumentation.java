@@ -59,7 +59,7 @@ final class ClockInstrumentation {
                 .formatted(NodeProcesses.CLOCK)),
         new SeededFault.Edit(
             CLIENT_SERVER,
-            "            System::currentTimeMillis);",
-            "            io.flotilla.node.shard.hooks.Clocks.SYSTEM.wallMillis());"));
+            "            System::currentTimeMillis,",
+            "            io.flotilla.node.shard.hooks.Clocks.SYSTEM.wallMillis(),"));
   }
 }
