@@ -186,13 +186,13 @@ final class LockWaitsTest {
   @ParameterizedTest
   @CsvSource({"40, false", "1, true"})
   void copiesOfOpenTransactionsGetLessMemoryOnAFullHeap(long growthMebibytes, boolean refused) {
-    IntStream.range(0, 8).forEach(i -> new Client().write("SETRANGE k" + i + " 4000000 x"));
-    settle();
+    node.shards.setMaxCommandBytes(8 << 20);
+
     node.shards.setBudgets(
         EntryBudgets.fixed(new EntryBudget(1 << 30, growthMebibytes << 20, 16 << 20, 1 << 20)));
 
     for (int i = 0; i < 8; i++) {
-      new Client().evaluate(lock("k" + i), "SETRANGE k" + i + " 0 y");
+      new Client().evaluate(lock("k" + i), "SET k" + i + " " + "x".repeat(4_000_000));
       settle();
     }
 
