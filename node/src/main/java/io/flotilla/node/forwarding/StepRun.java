@@ -24,7 +24,9 @@ public final class StepRun extends RunOwner {
   private static final long MIN_RETRY_NANOS = TimeUnit.MILLISECONDS.toNanos(5);
   private static final long MAX_RETRY_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
 
-  /** How long a LOCK looks for a leader. Its transaction holds other shards' locks meanwhile. */
+  /**
+   * How long a LOCK or EVALUATE looks for a leader. Its request holds locks and memory meanwhile.
+   */
   private static final long LOCK_WITHOUT_LEADER_NANOS = TimeUnit.MILLISECONDS.toNanos(250);
 
   private static final Scope SCOPE = Scope.plain(0, true);
@@ -146,13 +148,13 @@ public final class StepRun extends RunOwner {
         && !run.isUnknown()
         && !(run.failure instanceof Failure.TooLarge)
         && !(usesKeys && (run.skipped || !forwarder.groups().contains(group)))
-        && !isLockWithoutLeader(run)
+        && !preparesWithoutLeader(run)
         && forwarder.nanoTime() - deadlineNanos < 0;
   }
 
   /** Its coordinator then aborts before it retries, which lets other clients use the keys. */
-  private boolean isLockWithoutLeader(Run run) {
-    return kind == TransactionStep.Kind.LOCK
+  private boolean preparesWithoutLeader(Run run) {
+    return (kind == TransactionStep.Kind.LOCK || kind == TransactionStep.Kind.EVALUATE)
         && !(run.failure instanceof Failure.Overloaded)
         && forwarder.nanoTime() - startNanos >= LOCK_WITHOUT_LEADER_NANOS;
   }

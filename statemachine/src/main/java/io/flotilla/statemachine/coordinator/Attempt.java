@@ -135,7 +135,7 @@ final class Attempt implements AutoCloseable {
                 : footprint.keys.getFirst().owningSlot());
     if (mode.locks()) {
       home.needsLock = true;
-      footprint.keys.forEach(this::use);
+      useKnownKeys();
       lockDatabases();
     }
     List<BatchItem.Watched> watched = Footprint.watchedBy(first.item());
@@ -164,9 +164,12 @@ final class Attempt implements AutoCloseable {
     return overLimit;
   }
 
-  /** The memory of its key lists, which is all that it holds before the first call. */
+  /**
+   * The memory that it holds between executions: key lists, replies, and writes with their
+   * encoding.
+   */
   long retainedBytes() {
-    return retainedBytes;
+    return retainedBytes + replyBytes + 2 * writtenBytes;
   }
 
   /** The keys that it has locked, or locks in the next round. */
@@ -215,6 +218,11 @@ final class Attempt implements AutoCloseable {
 
   // ---------------------------------------------------------------- queuing
 
+  /** Includes the keys of the footprint in the next round. */
+  void useKnownKeys() {
+    footprint.keys.forEach(this::use);
+  }
+
   /** Ensures that the key is locked, or its version is read, before the next operation on it. */
   private Participant use(DatabaseKey key) {
     Participant owner = ownerOf(key.owningSlot());
@@ -227,9 +235,9 @@ final class Attempt implements AutoCloseable {
     } else {
       owner.unlocked.add(key);
       owner.needsLock = true;
-      if (rounds > 0) {
-        footprint.keys.add(key); // The next attempt locks it from the start, and can wait for it.
-      }
+    }
+    if (rounds > 0) {
+      footprint.keys.add(key); // The next attempt knows it from the start, and can wait for it.
     }
     retain(KEY_BYTES + 2L * key.key().length);
     return owner;

@@ -67,6 +67,7 @@ public final class Coordinator {
   private Attempt.Mode mode;
   private int unlockedAttempts;
   private int timesYielded;
+  private int conflicts;
   private @Nullable ShardId busyShard;
   private boolean mayPredict;
 
@@ -139,8 +140,14 @@ public final class Coordinator {
   private Outcome runAttempt() {
     takeMemory();
     if (mode == Attempt.Mode.WAITING_READ
-        && (needsFullMemory || !shards.keepForWaiting(shards.memoryBytes()))) {
-      mode = Attempt.Mode.ORDERED;
+        && (needsFullMemory
+            || footprint.hasScript
+            || !shards.keepForWaiting(shards.memoryBytes()))) {
+      try (Attempt probe = new Attempt(shards, request, footprint, mode, false)) {
+        probe.useKnownKeys();
+        awaitLocks(probe);
+      }
+      mode = Attempt.Mode.READ;
     }
     boolean yields =
         request.items().size() > 1
@@ -152,6 +159,10 @@ public final class Coordinator {
       }
       Outcome replied =
           footprint.hasScript ? shards.compute(() -> execute(attempt)) : execute(attempt);
+      if (mode.locks() && !needsFullMemory) {
+        // The home may have no quorum. If there is no memory for waiting, it keeps its own.
+        var unused = shards.keepForWaiting(attempt.retainedBytes());
+      }
       return attempt.commit()
           ? replied
           : new Outcome.Failed(
@@ -169,9 +180,10 @@ public final class Coordinator {
     }
   }
 
+  /** Runs a round without calls, which takes locks or waits until the keys have none. */
   private void awaitLocks(Attempt attempt) {
     if (!shards.keepForWaiting(attempt.retainedBytes())) {
-      mode = Attempt.Mode.PARALLEL;
+      mode = mode.locks() ? Attempt.Mode.PARALLEL : Attempt.Mode.READ;
       throw new AttemptFailed(new Cause.CannotWait());
     }
     attempt.runRound();
@@ -240,7 +252,7 @@ public final class Coordinator {
         if (shards.isOverdue()) {
           return KEYS_HELD;
         }
-        mode = unlocked && !footprint.hasScript ? Attempt.Mode.WAITING_READ : Attempt.Mode.ORDERED;
+        mode = ++conflicts > MAX_UNLOCKED_ATTEMPTS ? Attempt.Mode.ORDERED : waitingMode();
       }
       case Cause.CannotWait cannotWait -> {
         timesYielded++;
@@ -257,6 +269,7 @@ public final class Coordinator {
                   : failed.failure(),
               failed.reason());
         }
+        mode = failed.failure() == Shards.Failure.OVERLOADED ? mode : waitingMode();
       }
     }
     shards.count(Shards.Event.RETRY);
@@ -272,6 +285,11 @@ public final class Coordinator {
       case PIPELINE -> true;
       case GROUP -> !(cause instanceof Cause.Conflict && mode.locks()) || shards.isOverdue();
     };
+  }
+
+  /** The mode in which it waits for a lock or a leader without the memory of a running request. */
+  private Attempt.Mode waitingMode() {
+    return mode.locks() ? Attempt.Mode.ORDERED : Attempt.Mode.WAITING_READ;
   }
 
   private static Outcome replied(Reply reply) {

@@ -178,8 +178,9 @@ final class SimulatedClient implements Shards {
 
   @Override
   public boolean keepForWaiting(long bytes) {
-    hasMemory = false;
-    return true;
+    boolean fits = bytes <= cluster.waitingMemoryBytes;
+    hasMemory &= !fits;
+    return fits;
   }
 
   @Override

@@ -100,6 +100,7 @@ public final class SimulatedCluster implements Placement, AutoCloseable {
       (shard, key) -> shard.leader.transactions().copy(key);
 
   long counter;
+  long waitingMemoryBytes = Long.MAX_VALUE;
   int featureLevel = FeatureLevel.NEWEST;
   long smallMemoryBytes = 1 << 20;
   long maxCommandBytes = 64 << 20;

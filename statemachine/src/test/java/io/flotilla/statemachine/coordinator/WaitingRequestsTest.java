@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.flotilla.statemachine.keyspace.Databases;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.transactions.TransactionStep;
+import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -49,5 +50,32 @@ final class WaitingRequestsTest extends ClusterScenarios {
     cluster.advance(TransactionStep.Lock.LONG_HELD_MILLIS);
     deliverUntilDecision(holder);
     assertThat(cluster.ownerOf("b").run("SET b 1")).isEqualTo(Reply.OK);
+  }
+
+  @Test
+  void noMemoryOfRunningRequestsWhileTheHomeDoesNotDecide() {
+    assertThat(hold("MSET a 1 c 1").hasMemory).isFalse();
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"MSET a 2 b 2", "MGET a b"})
+  void noMemoryOfRunningRequestsWhileAShardHasNoLeader(String line) {
+    SimulatedClient client = cluster.start(line);
+    List.copyOf(cluster.inFlight)
+        .forEach(each -> cluster.deliver(each, SimulatedCluster.Fate.REJECTED));
+    assertThat(client.ended).isFalse();
+    assertThat(client.hasMemory).isFalse();
+  }
+
+  @Test
+  void aReadHoldsNoLockEvenIfItsRepliesDoNotFitTheMemoryForWaiting() {
+    cluster.waitingMemoryBytes = 4096;
+    SimulatedClient holder = hold("MSET a 1 c 1");
+    SimulatedClient reader = cluster.start("MGET b a");
+    deliverUntilDecision(holder);
+    assertThat(reader.hasMemory).isFalse();
+    assertThat(cluster.ownerOf("b").run("SET b 2")).isEqualTo(Reply.OK);
+    cluster.deliverAll();
+    assertThat(shown(reader.reply())).isEqualTo("2 1");
   }
 }
