@@ -59,7 +59,9 @@ public final class ByteSink {
 
   /** Writes an unsigned varint: one to ten bytes, seven bits per byte, low bits first. */
   public ByteSink varint(long value) {
-    ensureCapacity(10);
+    if (bytes.length - size < 10) {
+      ensureCapacity(varintBytes(value)); // A sink of the exact size must not grow.
+    }
     long rest = value;
     while ((rest & ~0x7fL) != 0) {
       bytes[size++] = (byte) (rest | 0x80);
@@ -67,6 +69,11 @@ public final class ByteSink {
     }
     bytes[size++] = (byte) rest;
     return this;
+  }
+
+  /** The bytes that {@link #varint} writes. */
+  public static int varintBytes(long value) {
+    return Math.ceilDiv(Long.SIZE - Long.numberOfLeadingZeros(value | 1), 7);
   }
 
   /** Writes a signed number as a zigzag varint, so that small magnitudes are short. */

@@ -133,6 +133,11 @@ public interface Shards {
   /** The limit on the size of the gathered values, and on that of the effects. */
   long maxCommandBytes();
 
+  /** The size up to which fetching a whole value is cheaper than another round for a part of it. */
+  default long smallValueBytes() {
+    return 4 << 10;
+  }
+
   /** Returns an idle workspace, or a new one. */
   Workspace takeWorkspace();
 

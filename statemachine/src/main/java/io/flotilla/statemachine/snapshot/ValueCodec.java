@@ -199,6 +199,20 @@ final class ValueCodec {
     };
   }
 
+  /** Visits the members of an encoded set or sorted set, and nothing of any other value. */
+  static void forEachMember(ByteSource source, Consumer<byte[]> visitor) {
+    int code = source.u8();
+    if (code < Tag.SET_INTEGERS.code || code > Tag.SORTED_SET_LARGE.code) {
+      return;
+    }
+    for (long left = source.varint(); left > 0; left--) {
+      visitor.accept(source.block());
+      if (code >= Tag.SORTED_SET_SMALL.code) {
+        source.u64();
+      }
+    }
+  }
+
   /** Reads all elements of a small value, whose array would otherwise grow again and again. */
   private static PackedElements elements(ByteSource source, long count) {
     PackedElements elements = new PackedElements(256);

@@ -13,6 +13,7 @@ import io.flotilla.statemachine.transactions.TransactionId;
 import io.flotilla.statemachine.transactions.TransactionStep;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Objects;
 import java.util.SortedMap;
 import java.util.concurrent.Semaphore;
 import java.util.function.Consumer;
@@ -196,6 +197,11 @@ final class SimulatedClient implements Shards {
   @Override
   public boolean hasFullMemory() {
     return fullMemory;
+  }
+
+  @Override
+  public long smallValueBytes() {
+    return Objects.requireNonNullElse(cluster.smallValueBytes, Shards.super.smallValueBytes());
   }
 
   @Override

@@ -99,6 +99,9 @@ public final class SimulatedCluster implements Placement, AutoCloseable {
   BiFunction<SimulatedShard, DatabaseKey, @Nullable KeyCopy> replicas =
       (shard, key) -> shard.leader.transactions().copy(key);
 
+  /** See {@link Shards#smallValueBytes}; null for its default. */
+  public @Nullable Long smallValueBytes;
+
   long counter;
   long waitingMemoryBytes = Long.MAX_VALUE;
   int featureLevel = FeatureLevel.NEWEST;

@@ -56,6 +56,7 @@ final class CrossShardEquivalenceTest {
     for (int i = 0; i < TestScale.of(40); i++) {
       long seed = TestSeed.get() * 1_000_000 + i;
       try (SimulatedCluster cluster = new SimulatedCluster()) {
+        cluster.smallValueBytes = i % 4 == 0 ? null : Long.valueOf(i % 4 == 1 ? 100 : 0);
         SimulatedShard reference = SimulatedShard.standalone();
         generator.of(seed).steps().stream()
             .filter(Step::isPipelined)
