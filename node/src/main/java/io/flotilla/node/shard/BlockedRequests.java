@@ -1,12 +1,10 @@
 package io.flotilla.node.shard;
 
 import io.flotilla.node.consensus.Failure;
-import io.flotilla.node.consensus.LogPosition;
 import io.flotilla.statemachine.apply.BlockedClientEffects.Effect;
 import io.flotilla.statemachine.apply.ShardStateMachine;
 import io.flotilla.statemachine.blocking.Waiter;
 import io.flotilla.statemachine.log.BatchItem;
-import io.flotilla.statemachine.log.LogEntry;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -34,17 +32,14 @@ import org.jspecify.annotations.Nullable;
  * <p>Confined to the shard loop, except for {@link #bytes}.
  */
 final class BlockedRequests {
-  private final Consumer<ControlProposal> proposer;
+  private final Withdrawals withdrawals;
   private final Map<Waiter.Name, Request> blocked = new HashMap<>();
-
-  /** Waiters whose withdrawal did not reach the log. */
-  private final List<Waiter.Name> lostWithdrawals = new ArrayList<>();
 
   private final List<Request> deferred = new ArrayList<>();
   private final AtomicLong bytes = new AtomicLong();
 
-  BlockedRequests(Consumer<ControlProposal> proposer) {
-    this.proposer = proposer;
+  BlockedRequests(Withdrawals withdrawals) {
+    this.withdrawals = withdrawals;
   }
 
   /** Approximate bytes that the blocked clients use on each replica. Thread-safe. */
@@ -112,58 +107,21 @@ final class BlockedRequests {
   }
 
   private void withdraw(Waiter.Name name) {
-    proposer.accept(new Withdrawal(name));
-  }
-
-  private final class Withdrawal extends ControlProposal {
-    private final Waiter.Name name;
-
-    Withdrawal(Waiter.Name name) {
-      this.name = name;
-    }
-
-    @Override
-    LogEntry createEntry(long timestampMillis) {
-      return new LogEntry.Withdraw(timestampMillis, name);
-    }
-
-    /** The result arrives as an effect. */
-    @Override
-    void applied(LogPosition position) {}
-
-    /**
-     * A new term drops all waiters; if the current term continues, the withdrawal must be retried.
-     */
-    @Override
-    void failed(Failure reason) {
-      synchronized (lostWithdrawals) {
-        lostWithdrawals.add(name);
-      }
-    }
+    Request request = blocked.get(name);
+    withdrawals.add(name, request != null && request.step != null);
   }
 
   /** Whether {@link #retryWithdrawals} has work to do. Thread-safe. */
-  boolean hasLostWithdrawals() {
-    synchronized (lostWithdrawals) {
-      return !lostWithdrawals.isEmpty();
-    }
+  boolean hasQueuedWithdrawals() {
+    return withdrawals.hasQueued();
   }
 
   /**
-   * Proposes the lost withdrawals again. The state machine determines which waiters are still
-   * blocked, because a waiter whose client got {@code -TIMEOUT} has no request here.
+   * Proposes the lost and the waiting withdrawals. The state machine determines which waiters are
+   * still blocked, because a waiter whose client got {@code -TIMEOUT} has no request here.
    */
   void retryWithdrawals(ShardStateMachine machine) {
-    List<Waiter.Name> lost;
-    synchronized (lostWithdrawals) {
-      lost = List.copyOf(lostWithdrawals);
-      lostWithdrawals.clear();
-    }
-    for (Waiter.Name name : lost) {
-      if (machine.isBlocked(name)) {
-        withdraw(name);
-      }
-    }
+    withdrawals.flush(machine::isBlocked);
   }
 
   /** Handles an effect from the state machine. */

@@ -195,7 +195,7 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
     this.evictor = new ShardEvictor(this, machine, proposer, node);
     this.sweeper = new ShardSweeper(this, machine, node);
     this.freezer = new SlotFreezer(this, loop, machine, node.clocks.nanoTime());
-    this.blocked = new BlockedRequests(proposer::propose);
+    this.blocked = new BlockedRequests(new Withdrawals(proposer::propose, machine::featureLevel));
     machine.effects().setListener(blocked::onEffect);
     this.events =
         new ShardEventPublisher(log.group(), machine, node.subscribers, node.caches, blocked::find);
@@ -996,7 +996,7 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
       executeIfOpen(
           evictor::checkMemory); // other shards may need the memory that this one borrowed
     }
-    if (blocked.hasLostWithdrawals() && log.isLeader()) {
+    if (blocked.hasQueuedWithdrawals() && log.isLeader()) {
       executeIfOpen(() -> blocked.retryWithdrawals(machine));
     }
     if (blocked.bytes() > 0 && !log.isLeader()) {

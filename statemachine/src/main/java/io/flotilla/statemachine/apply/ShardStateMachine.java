@@ -233,7 +233,7 @@ public final class ShardStateMachine {
           state.senders.open(open.node(), open.incarnation(), state.index);
       case LogEntry.Archived archived -> state.archive.apply(archived, state.index);
       case LogEntry.Raise raise -> raise(raise.featureLevel());
-      case LogEntry.Withdraw withdraw -> blocking.withdraw(withdraw.waiter());
+      case LogEntry.Withdraw withdraw -> withdraw.waiters().forEach(blocking::withdraw);
     }
     return EntryResult.NONE;
   }

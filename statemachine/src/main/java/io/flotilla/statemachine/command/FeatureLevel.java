@@ -192,6 +192,9 @@ public final class FeatureLevel {
   /** From this level on, a coordinator fetches only the parts of values that a command reads. */
   public static final int PARTIAL_VALUES = 5;
 
+  /** From this level on, one entry can withdraw several blocked clients. */
+  public static final int SHARED_WITHDRAWALS = 5;
+
   /** From this level on, a LOCK can take single databases or yield, and a read need not wait. */
   public static final int ISOLATED_WAITS = 5;
 

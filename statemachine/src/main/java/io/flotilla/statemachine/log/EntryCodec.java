@@ -41,6 +41,7 @@ import java.util.Map;
 import java.util.TreeMap;
 import java.util.function.Consumer;
 import java.util.function.ToIntFunction;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -488,11 +489,7 @@ public final class EntryCodec {
               Settle.newBuilder()
                   .setVersion(settle.version())
                   .addAllSettings(settings(settle.settings())));
-      case LogEntry.Withdraw withdraw ->
-          control.setWithdraw(
-              Withdraw.newBuilder()
-                  .setIndex(withdraw.waiter().index())
-                  .setPlace(withdraw.waiter().position()));
+      case LogEntry.Withdraw withdraw -> control.setWithdraw(withdrawal(withdraw.waiters()));
       case LogEntry.Libraries all ->
           control.setLibraries(
               Libraries.newBuilder().setVersion(all.version()).addAllTexts(all.texts()));
@@ -553,10 +550,7 @@ public final class EntryCodec {
               timestamp,
               control.getSettle().getVersion(),
               settings(control.getSettle().getSettingsList()));
-      case WITHDRAW ->
-          new LogEntry.Withdraw(
-              timestamp,
-              new Waiter.Name(control.getWithdraw().getIndex(), control.getWithdraw().getPlace()));
+      case WITHDRAW -> new LogEntry.Withdraw(timestamp, waiters(control.getWithdraw()));
       case LIBRARIES ->
           new LogEntry.Libraries(
               timestamp,
@@ -681,5 +675,18 @@ public final class EntryCodec {
     Map<String, String> settings = new TreeMap<>();
     list.forEach(setting -> settings.put(setting.getName(), setting.getValue()));
     return settings;
+  }
+
+  private static Withdraw.Builder withdrawal(List<Waiter.Name> waiters) {
+    Waiter.Name first = waiters.getFirst();
+    Withdraw.Builder all = Withdraw.newBuilder().setIndex(first.index()).setPlace(first.position());
+    waiters.stream().skip(1).forEach(each -> all.addOthers(withdrawal(List.of(each))));
+    return all;
+  }
+
+  private static List<Waiter.Name> waiters(Withdraw first) {
+    return Stream.concat(Stream.of(first), first.getOthersList().stream())
+        .map(each -> new Waiter.Name(each.getIndex(), each.getPlace()))
+        .toList();
   }
 }

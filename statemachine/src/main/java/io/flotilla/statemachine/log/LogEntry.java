@@ -117,8 +117,13 @@ public sealed interface LogEntry {
   record Settle(long timestampMillis, long version, Map<String, String> settings)
       implements LogEntry {}
 
-  /** Unblocks a client that timed out, disconnected, or was explicitly unblocked. */
-  record Withdraw(long timestampMillis, Waiter.Name waiter) implements LogEntry {}
+  /** Unblocks clients that timed out, disconnected, or were explicitly unblocked; at least one. */
+  record Withdraw(long timestampMillis, List<Waiter.Name> waiters) implements LogEntry {
+    /** The only form below feature level 5. */
+    public Withdraw(long timestampMillis, Waiter.Name waiter) {
+      this(timestampMillis, List.of(waiter));
+    }
+  }
 
   /** Replaces all function libraries, versioned by the metadata group. From feature level 2 on. */
   record Libraries(long timestampMillis, long version, List<ByteString> texts)
