@@ -1,6 +1,8 @@
 package io.flotilla.node.forwarding;
 
 import io.flotilla.node.consensus.GroupId;
+import io.flotilla.statemachine.apply.ReplyRecorder;
+import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.log.BatchItem;
 import java.util.ArrayList;
 import java.util.Iterator;
@@ -50,8 +52,12 @@ final class PipelineGroup {
 
   /** Whether it is a script or a transaction, whose keys are often hot and so worth waiting for. */
   static boolean isAtomicUnit(Call call) {
-    return !(call.item() instanceof BatchItem.Single single)
-        || CrossShardScripts.isScript(single.argv());
+    if (call.item() instanceof BatchItem.Single single) {
+      return CrossShardScripts.isScript(single.argv());
+    }
+    // A pipelined PUBLISH has the form of a transaction.
+    return !ReplyRecorder.commandsOf(call.item()).stream()
+        .allMatch(argv -> Ascii.equalsIgnoreCase(argv[0], "PUBLISH"));
   }
 
   private static boolean haveSameAttributes(Call one, Call other) {

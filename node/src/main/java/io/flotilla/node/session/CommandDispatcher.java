@@ -163,7 +163,9 @@ final class CommandDispatcher {
     } else if (transactions.isOpen() && entry.isQueued()) {
       transactions.queue(request);
     } else if (!replyQueue.isEmpty() && waitsForEarlierReplies(entry)) {
-      hold(request, Reason.IN_ORDER);
+      if (!PipelinedPublish.trySubmit(session, request)) {
+        hold(request, Reason.IN_ORDER);
+      }
     } else {
       if (!entry.isExec()) { // EXEC does both itself, once it knows what it runs
         Monitor.feed(session, request);

@@ -78,6 +78,10 @@ final class ReplyQueue {
     return queue;
   }
 
+  Iterator<ClientRequest> newestFirst() {
+    return queue.descendingIterator();
+  }
+
   void withhold(int moreDelays) {
     delays += moreDelays;
     if (moreDelays > 0 && !queue.isEmpty()) {
