@@ -34,6 +34,7 @@ import picocli.CommandLine.Mixin;
       ValuesBenchmark.class,
       PlainBenchmark.class,
       TransactionsBenchmark.class,
+      ApplicationsBenchmark.class,
       JmhBenchmark.class
     })
 public final class Main implements Callable<Integer> {

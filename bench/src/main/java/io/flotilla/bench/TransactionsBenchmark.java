@@ -174,9 +174,9 @@ final class TransactionsBenchmark implements Callable<Integer> {
     long referenceErrors = 0;
     double entries = 0;
     for (int i = 0; i < rounds; i++) {
-      entries -= entries(cluster, processes);
+      entries -= NodeCounts.entries(cluster, processes);
       LoadStats sample = run(row.load, cluster, round);
-      entries += entries(cluster, processes);
+      entries += NodeCounts.entries(cluster, processes);
       samples.add(sample);
       figures.add("per_second", sample.perSecond());
       figures.add("p50_millis", sample.percentileMillis(50));
@@ -207,13 +207,6 @@ final class TransactionsBenchmark implements Callable<Integer> {
                   Locale.ROOT, "%.2f to %.2f", rates.lowerQuartile(), rates.upperQuartile()))
           .put("latency_ratio", latencies.median());
     }
-  }
-
-  private static double entries(FlotillaTarget cluster, List<ProcessHandle> processes) {
-    return IntStream.range(0, processes.size())
-        .mapToDouble(node ->
-            NodeCounts.read(cluster, node, processes.get(node)).get(NodeCounts.Count.ENTRIES))
-        .sum();
   }
 
   /**

@@ -5,6 +5,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
@@ -19,9 +20,12 @@ public final class PublishCommand implements Callable<Integer> {
   /** The published run, relative to the repository's root. */
   static final String PUBLISHED = "bench/performance.json";
 
+  static final String APPLICATIONS = "bench/applications.json";
+
   @Parameters(
       paramLabel = "FILE",
-      description = "The JSON file of `bin/bench all`, relative to the repository's root.")
+      description =
+          "The JSON file of `bin/bench all` or `applications`, relative to the repository's root.")
   private Path file = Path.of(PUBLISHED);
 
   PublishCommand() {}
@@ -30,7 +34,7 @@ public final class PublishCommand implements Callable<Integer> {
   @Override
   public Integer call() {
     publish(file, Path.of(""));
-    System.out.println("Updated " + PUBLISHED + " and the pages generated from it.");
+    System.out.println("Published " + file + " and updated the pages generated from it.");
     return 0;
   }
 
@@ -38,8 +42,9 @@ public final class PublishCommand implements Callable<Integer> {
   static void publish(Path file, Path root) {
     try {
       String json = Files.readString(file);
-      Map<String, String> files = render(Run.parse(json), root);
-      files.put(PUBLISHED, json);
+      Run run = Run.parse(json);
+      Map<String, String> files = render(run, root);
+      files.put(run.isOnly("applications") ? APPLICATIONS : PUBLISHED, json);
       for (Map.Entry<String, String> each : files.entrySet()) {
         Path path = root.resolve(each.getKey()).toAbsolutePath();
         Files.createDirectories(path.resolveSibling(""));
@@ -53,8 +58,12 @@ public final class PublishCommand implements Callable<Integer> {
   /** Returns the text of each page and chart, by its path from the repository's root. */
   static Map<String, String> render(Run run, Path root) throws IOException {
     Map<String, String> files = new LinkedHashMap<>();
-    for (Page page : Tables.PAGES) {
+    boolean isApplications = run.isOnly("applications");
+    for (Page page : isApplications ? List.of(Tables.APPLICATIONS) : Tables.PAGES) {
       files.put(page.path(), page.render(Files.readString(root.resolve(page.path())), run));
+    }
+    if (isApplications) {
+      return files;
     }
     files.put("docs/charts/latency.svg", Charts.latency(run).toSvg());
     files.put("docs/charts/dataset.svg", Charts.dataset(run).toSvg());

@@ -16,6 +16,11 @@ record Run(JsonNode root) {
     return new Run(JsonMapper.shared().readTree(json));
   }
 
+  /** Whether it is instead the file that this benchmark writes when it runs alone. */
+  boolean isOnly(String benchmark) {
+    return root.path("benchmark").asString("").equals(benchmark);
+  }
+
   /** Returns a property of the machine or the build. */
   String machine(String property) {
     return text(root.path("machine"), property, "the machine description");
@@ -79,7 +84,7 @@ record Run(JsonNode root) {
   }
 
   private JsonNode entry(String benchmark) {
-    JsonNode entry = root.path("benchmarks").path(benchmark);
+    JsonNode entry = isOnly(benchmark) ? root : root.path("benchmarks").path(benchmark);
     if (!entry.isObject() || entry.has("error")) {
       throw new BenchException(
           "benchmark %s %s; run it with: bin/bench all --file FILE %s"

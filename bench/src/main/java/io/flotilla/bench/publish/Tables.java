@@ -20,6 +20,10 @@ final class Tables {
                   new Block("failover", Tables::failover),
                   new Block("startup", Tables::startup))));
 
+  /** Generated from the result of {@code bin/bench applications}, which is published separately. */
+  static final Page APPLICATIONS =
+      new Page("docs/performance.md", List.of(new Block("applications", Tables::applications)));
+
   static final String FLOTILLA = "flotilla";
   static final String REDIS = "redis";
   static final String RATE = "per_second";
@@ -198,6 +202,40 @@ final class Tables {
     return table.below(
         run.caption(
             "transactions", "At least " + METHOD + " Errors: " + all.total("errors") + "."));
+  }
+
+  private static String applications(Run run) {
+    Table table =
+        Table.ofNumbers(
+            "Application",
+            "Shards",
+            "Operations per second",
+            "Ratio to Redis",
+            "Ratio to one shard",
+            "Log entries per operation",
+            "Errors");
+    Rows all = run.rows("applications");
+    for (String load : all.values("load")) {
+      Rows rows = all.where("load", load);
+      for (String shards : List.of("1", DEFAULT_SHARDS)) {
+        Rows ours = rows.of("flotilla-" + shards);
+        table.row(
+            load,
+            shards,
+            ours.rounds(RATE).format(0),
+            ratio(ours, rows.of(SERVER)),
+            shards.equals("1") ? NOT_MEASURED : ratio(ours, rows.of("flotilla-1")),
+            ours.rounds("entries_per_operation").format(2),
+            Long.toString(ours.total("errors")));
+      }
+    }
+    return table.below(
+        "`bin/bench applications` on %s: Flotilla %s and %s on %s."
+            .formatted(run.date(), run.version(), run.peer(), run.host()),
+        run.withFlags("applications", METHOD)
+            + " [applications.json](../"
+            + PublishCommand.APPLICATIONS
+            + ") has every round.\n");
   }
 
   private static String failover(Run run) {

@@ -9,9 +9,11 @@ import java.net.URI;
 import java.net.URLConnection;
 import java.nio.charset.StandardCharsets;
 import java.util.EnumMap;
+import java.util.List;
 import java.util.Map;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import java.util.stream.IntStream;
 
 /** The work that a node has done, from its metrics and Linux's /proc. */
 public record NodeCounts(Map<Count, Double> values) {
@@ -78,6 +80,13 @@ public record NodeCounts(Map<Count, Double> values) {
     } catch (IOException e) {
       throw new BenchException("cannot read the counters of n" + (node + 1) + ": " + e, e);
     }
+  }
+
+  /** The log entries that the nodes with these processes have proposed for clients. */
+  public static double entries(FlotillaTarget cluster, List<ProcessHandle> processes) {
+    return IntStream.range(0, processes.size())
+        .mapToDouble(node -> read(cluster, node, processes.get(node)).get(Count.ENTRIES))
+        .sum();
   }
 
   private static String metrics(int port) throws IOException {

@@ -52,6 +52,41 @@ final class PublishTest {
   }
 
   @Test
+  void committedApplicationsTableMatchesItsResult() throws IOException {
+    Path result = ROOT.resolve(PublishCommand.APPLICATIONS);
+    String page = Files.readString(ROOT.resolve(PAGE));
+
+    if (Files.exists(result)) {
+      assertThat(page)
+          .isEqualTo(Tables.APPLICATIONS.render(page, Run.parse(Files.readString(result))));
+    } else {
+      assertThat(page).doesNotContain("| BullMQ |");
+    }
+  }
+
+  @Test
+  void applicationsArePublishedAlone(@TempDir Path root) throws IOException {
+    ObjectNode report = ((ObjectNode) json).put("benchmark", "applications");
+    report.set("flags", report.remove("benchmarks").at("/shards/flags"));
+    int rate = 800;
+    for (String target : List.of("redis-aof", "flotilla-1", "flotilla-3")) {
+      ObjectNode row = report.withArray("/rows").addObject().put("target", target);
+      ObjectNode rounds = row.put("load", "BullMQ").put("errors", 7).putObject("rounds");
+      rounds.putArray("per_second").add(rate).add(rate).add(rate);
+      rounds.putArray("entries_per_operation").add(1).add(2).add(3);
+      rate /= 2;
+    }
+
+    publish(root);
+
+    assertThat(Files.readString(root.resolve(PAGE)))
+        .contains(
+            "| 3 | 200 (200–200) | 0.25 (0.25–0.25) | 0.50 (0.50–0.50) | 2.00 (1.00–3.00) | 7 |");
+    assertThat(root.resolve(PublishCommand.APPLICATIONS)).exists();
+    assertThat(root.resolve(PublishCommand.PUBLISHED)).doesNotExist();
+  }
+
+  @Test
   void errorsOfAllRowsArePublished(@TempDir Path root) throws IOException {
     json.at("/benchmarks/dataset/rows").forEach(row -> ((ObjectNode) row).put("errors", 2));
     publish(root);
