@@ -36,6 +36,10 @@ final class CoordinatorMemory {
   private final CommandTable table;
   private final LongSupplier fullBytes;
   private final Permits small;
+
+  /** For small requests that have just got their locks, and must not queue behind new ones. */
+  private final Permits afterWait;
+
   private final Permits full;
   private final long maxWaitingBytes;
   private long waitingBytes;
@@ -47,12 +51,11 @@ final class CoordinatorMemory {
       CommandTable table, CoordinatorRuntime runtime, LongSupplier fullBytes, HeapPlan heap) {
     this.table = table;
     this.fullBytes = fullBytes;
-    this.small =
-        runtime.newPermits(
-            Math.clamp(
-                heap.bytes(HeapShare.COORDINATED_REQUESTS) / PERMIT_BYTES,
-                MIN_PERMITS,
-                MAX_PERMITS));
+    int permits =
+        Math.clamp(
+            heap.bytes(HeapShare.COORDINATED_REQUESTS) / PERMIT_BYTES, MIN_PERMITS, MAX_PERMITS);
+    this.small = runtime.newPermits(permits - permits / 8);
+    this.afterWait = runtime.newPermits(permits / 8);
     this.full = runtime.newPermits(1);
     this.maxWaitingBytes = heap.bytes(HeapShare.WAITING_KEYS);
   }
@@ -98,10 +101,16 @@ final class CoordinatorMemory {
     private @Nullable Permits held;
     private long bytes = SMALL_BYTES;
     private long keptBytes;
+    private boolean hasWaited;
 
     /** Replaces its memory with that of a small request; returns false after the timeout. */
     boolean acquireSmall(long timeoutNanos) throws InterruptedException {
-      return small.equals(held) || acquire(small, timeoutNanos);
+      if (held != null && !isFull()) {
+        return true;
+      }
+      return hasWaited
+          ? acquire(small, 0) || acquire(afterWait, timeoutNanos)
+          : acquire(small, timeoutNanos);
     }
 
     /** Replaces its memory with the node's whole budget; returns false after the timeout. */
@@ -127,6 +136,7 @@ final class CoordinatorMemory {
       }
       release();
       keptBytes = counted;
+      hasWaited = true;
       return true;
     }
 
@@ -139,6 +149,7 @@ final class CoordinatorMemory {
     }
 
     void release() {
+      hasWaited = false;
       releasePermit();
       releaseKept();
     }

@@ -105,7 +105,7 @@ final class JobRun implements CoordinatedRequest.Observer {
       release.run();
     }
     switch (outcome) {
-      case Coordinator.Outcome.Declined declined -> split();
+      case Coordinator.Outcome.Declined declined -> split(declined.delayed());
       case Coordinator.Outcome.Failed failed -> failAll(failureOf(failed));
       case Coordinator.Outcome.Replied replied -> reply(replied);
     }
@@ -115,7 +115,7 @@ final class JobRun implements CoordinatedRequest.Observer {
     Job first = jobs.getFirst().job;
     CoordinatedRequest.Kind kind = jobs.size() > 1 ? CoordinatedRequest.Kind.GROUP : first.kind();
     if (jobs.size() == 1 && calls.size() > 1 && !cluster.admit(PIPELINE_ADMISSION_NANOS)) {
-      return new Coordinator.Outcome.Declined();
+      return new Coordinator.Outcome.Declined(new BitSet());
     }
     List<CoordinatedRequest.Item> items =
         calls.stream().map(call -> new CoordinatedRequest.Item(call.scope(), call.item())).toList();
@@ -129,15 +129,34 @@ final class JobRun implements CoordinatedRequest.Observer {
         : outcome;
   }
 
-  /** Writes to a hot key would take turns, so they stay in halves. Reads do not conflict. */
-  private void split() {
+  /** Writes to a hot key would take turns, so they stay in two parts. Reads do not conflict. */
+  private void split(BitSet delayedCalls) {
     if (jobs.size() == 1) {
       jobs.getFirst().callback.accept(new Declined());
       return;
     }
-    int size = cluster.hasLocked() ? Math.ceilDiv(jobs.size(), 2) : 1;
-    for (int from = 0; from < jobs.size(); from += size) {
-      new JobRun(node, jobs.subList(from, Math.min(from + size, jobs.size())), null, () -> {})
+    List<Submitted> delayed = new ArrayList<>();
+    List<Submitted> others = new ArrayList<>();
+    int from = 0;
+    for (Submitted each : jobs) {
+      int to = from + each.job.calls().size();
+      if (node.runtime.nanoTime() - each.deadlineNanos >= 0) {
+        each.callback.accept(
+            new Failed(new Failure.Overloaded("other transactions hold its keys")));
+      } else {
+        (delayedCalls.get(from, to).isEmpty() ? others : delayed).add(each);
+      }
+      from = to;
+    }
+    int parts = delayed.isEmpty() || others.isEmpty() ? 2 : 1;
+    startInParts(others, cluster.hasLocked() ? parts : jobs.size());
+    startInParts(delayed, parts);
+  }
+
+  private void startInParts(List<Submitted> some, int parts) {
+    int size = Math.ceilDiv(some.size(), parts);
+    for (int from = 0; from < some.size(); from += size) {
+      new JobRun(node, some.subList(from, Math.min(from + size, some.size())), null, () -> {})
           .start();
     }
   }

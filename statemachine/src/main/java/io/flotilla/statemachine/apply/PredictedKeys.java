@@ -23,10 +23,10 @@ public final class PredictedKeys implements AutoCloseable {
   private static final int KEY_BYTES = 200;
 
   /** What a write to a large value copies for each step of its work, roughly. */
-  private static final int COPIED_BYTES_PER_STEP = 32;
+  private static final int COPIED_BYTES_PER_STEP = 64;
 
-  /** A call of more than about a millisecond is not worth running twice. */
-  private static final long MAX_STEPS = 100_000;
+  /** A call that takes longer than a round trip is not worth running twice. */
+  private static final long MAX_STEPS = 20_000;
 
   private final Databases databases;
   private final WriteContext context;

@@ -27,6 +27,7 @@ import io.flotilla.statemachine.transactions.TransactionStep;
 import java.util.List;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -185,8 +186,18 @@ public final class TransactionParticipant {
             holder.timeMillis,
             overLimit,
             lock.databases() != 0 ? state.ownership.servedCount() : 0,
-            state.featureLevel >= FeatureLevel.TRANSACTION_TIME ? timesOf(lock) : null)
+            state.featureLevel >= FeatureLevel.TRANSACTION_TIME ? timesOf(lock) : null,
+            awaitedAmong(lock.keys()))
         .toReply();
+  }
+
+  private List<Integer> awaitedAmong(List<DatabaseKey> keys) {
+    return state.blocked.waiters.isEmpty()
+        ? List.of()
+        : IntStream.range(0, keys.size())
+            .filter(i -> state.blocked.waiters.isAwaited(keys.get(i)))
+            .boxed()
+            .toList();
   }
 
   private KeyTimes timesOf(TransactionStep.Lock lock) {

@@ -65,6 +65,7 @@ final class Attempt implements AutoCloseable {
   private static final int OPERATION_BYTES = 128;
 
   final TransactionTime time;
+  final AwaitedKeys awaited = new AwaitedKeys();
 
   /** For TIME. All executions get the same, so that they name the same keys. */
   final long microsOfMilli;
@@ -179,6 +180,7 @@ final class Attempt implements AutoCloseable {
 
   void beginItem() {
     usedByItem.clear();
+    awaited.beginItem();
   }
 
   /** Whether the current item has used keys of several shards. */
@@ -203,6 +205,7 @@ final class Attempt implements AutoCloseable {
     unverifiedBytes = 0;
     awaitsReply = false;
     time.restart();
+    awaited.restart();
     steps = 0;
     replyBytes = 0;
     writtenBytes = 0;
@@ -318,6 +321,10 @@ final class Attempt implements AutoCloseable {
   private Supplier<Reply> queue(
       Participant owner, List<DatabaseKey> keys, Operation operation, boolean mustSucceed) {
     retain(OPERATION_BYTES);
+    if (request.isGroup() && mode.locks() && operation instanceof Operation.Call call) {
+      retain((long) OPERATION_BYTES / 2 * keys.size());
+      awaited.called(keys, call, !owner.writes.isEmpty() && owner.writes.getLast().equals(call));
+    }
     Queued queued = new Queued(operation, mustSucceed);
     owner.queue.add(queued);
     Reply predicted =
@@ -400,7 +407,8 @@ final class Attempt implements AutoCloseable {
     if (id == null && mode.locks()) {
       id = shards.begin(home.shard);
       if (id == null) {
-        throw AttemptFailed.step(Shards.Failure.UNAVAILABLE, "a shard has no leader");
+        throw AttemptFailed.step(Shards.Failure.UNAVAILABLE, "a shard has no leader")
+            .at(home.shard);
       }
     }
     boolean waits = mode == Mode.ORDERED && rounds == 0;
@@ -419,7 +427,8 @@ final class Attempt implements AutoCloseable {
     } else {
       exchange(all, false);
     }
-    if (overLimit && footprint.deniesOom) {
+    // In a group, the full shard may be that of another item.
+    if (overLimit && (footprint.deniesOom || (footprint.hasWritingScript && request.isGroup()))) {
       throw AttemptFailed.rejected(Meter.OUT_OF_MEMORY);
     }
     if (overLimit && !wasOverLimit && rounds > 1 && footprint.hasWritingScript) {
@@ -449,7 +458,10 @@ final class Attempt implements AutoCloseable {
       try {
         receive(round.get(i), responses.get(i), waits);
       } catch (AttemptFailed failed) {
-        first = first == null ? failed : first; // The other responses may have granted locks.
+        first =
+            first == null
+                ? failed.at(round.get(i).shard)
+                : first; // The other responses may have granted locks.
       }
     }
     if (first != null) {
@@ -504,6 +516,7 @@ final class Attempt implements AutoCloseable {
       from.needsLock = false;
       from.unlockedDatabases = 0;
       from.lockIndex = response.index();
+      locked.awaited().forEach(each -> awaited.add(from.unlocked.get(each)));
       from.unlocked.clear();
       from.watched.clear();
       overLimit |= locked.overLimit();

@@ -39,9 +39,17 @@ final class AttemptFailed extends RuntimeException {
 
   final transient Cause reason;
 
+  /** The shard whose step failed; null if there is none. */
+  transient @Nullable ShardId shard;
+
   AttemptFailed(Cause reason) {
     super(null, null, false, false);
     this.reason = reason;
+  }
+
+  AttemptFailed at(ShardId failedShard) {
+    shard = failedShard;
+    return this;
   }
 
   static AttemptFailed rejected(Reply.Error error) {

@@ -16,6 +16,11 @@ import java.util.List;
  */
 public record CoordinatedRequest(
     Kind kind, List<Item> items, List<ShardId> watchShards, Observer observer) {
+  /** Whether it is a group of several items. */
+  boolean isGroup() {
+    return kind == Kind.GROUP && items.size() > 1;
+  }
+
   /** How the items run. */
   public enum Kind {
     /** One command or transaction that does not block. */

@@ -49,8 +49,13 @@ public final class Coordinator {
     /** It has no reply. Only {@link Shards.Failure#UNKNOWN} means that it may have run. */
     record Failed(Shards.Failure failure, String reason) implements Outcome {}
 
-    /** The items of a pipeline or group did not run, and must run separately. */
-    record Declined() implements Outcome {}
+    /**
+     * The items of a pipeline or group did not run, and must run separately.
+     *
+     * @param delayed the positions of those that need a shard which is delayed, if that is the
+     *     reason
+     */
+    record Declined(BitSet delayed) implements Outcome {}
   }
 
   private final CommandTable table;
@@ -129,7 +134,8 @@ public final class Coordinator {
         return runAttempt();
       } catch (AttemptFailed failed) {
         wait = null;
-        Outcome outcome = prepareRetry(failed.reason);
+        Outcome declined = decline(failed);
+        Outcome outcome = declined != null ? declined : prepareRetry(failed.reason);
         if (outcome != null) {
           return outcome;
         }
@@ -150,7 +156,7 @@ public final class Coordinator {
       mode = Attempt.Mode.READ;
     }
     boolean yields =
-        request.items().size() > 1
+        (request.isGroup() && timesYielded == 0)
             || (footprint.databases != 0 && timesYielded < MAX_TIMES_YIELDED);
     try (Attempt attempt = new Attempt(shards, request, footprint, mode, yields)) {
       attempt.busyShard = busyShard;
@@ -192,7 +198,8 @@ public final class Coordinator {
 
   /** Runs the request's commands until their results hold at the attempt's time. */
   private Outcome execute(Attempt attempt) {
-    for (int i = 0; i < (mode.locks() ? MAX_EXECUTIONS : MAX_UNLOCKED_ATTEMPTS); i++) {
+    int withLocks = request.isGroup() ? MAX_PREDICTING_EXECUTIONS : MAX_EXECUTIONS;
+    for (int i = 0; i < (mode.locks() ? withLocks : MAX_UNLOCKED_ATTEMPTS); i++) {
       request.observer().attemptStarted();
       try (Execution execution =
           new Execution(table, shards, request, attempt, hasWaited, randomSeed)) {
@@ -202,6 +209,9 @@ public final class Coordinator {
         }
         List<Reply> replies = execution.run();
         if (!attempt.time.isOutdated()) {
+          if (attempt.awaited.isOvertaken()) {
+            break;
+          }
           wait = execution.waitAfter(replies);
           return new Outcome.Replied(
               replies, attempt.steps() + execution.steps(), execution.spanningItems);
@@ -219,18 +229,15 @@ public final class Coordinator {
   /** Returns null if another attempt follows. */
   private @Nullable Outcome prepareRetry(Cause cause) {
     boolean unlocked = !mode.locks();
-    if (declines(cause)) {
-      return new Outcome.Declined();
-    }
+
     switch (cause) {
       case Cause.WatchFailed watch -> {
         return replied(Reply.NIL_ARRAY);
       }
-      case Cause.Mispredicted wrong -> mayPredict = false;
-      case Cause.Rejected rejected when predicted -> {
-        mayPredict = false;
-        predicted = false;
-      }
+      case Cause.Mispredicted wrong -> stopPredicting();
+      case Cause.Rejected rejected when predicted -> stopPredicting();
+      case Cause.StepFailed failed when predicted && failed.failure() == Shards.Failure.TOO_LARGE ->
+          stopPredicting();
       case Cause.Rejected rejected -> {
         // Without locks, a script may have failed because it read an inconsistent state.
         if (!unlocked || !footprint.hasScript) {
@@ -277,19 +284,46 @@ public final class Coordinator {
   }
 
   /**
-   * A group waits for its turn on a hot key. Any other obstacle may concern only one of its items.
+   * Returns null unless the items must run separately. A group waits for its turn on a hot key, and
+   * for a shard that all of its items need. Any other obstacle may concern only some of them.
    */
-  private boolean declines(Cause cause) {
-    return switch (request.kind()) {
-      case ORDINARY, BLOCKING -> false;
-      case PIPELINE -> true;
-      case GROUP -> !(cause instanceof Cause.Conflict && mode.locks()) || shards.isOverdue();
-    };
+  private @Nullable Outcome decline(AttemptFailed failed) {
+    BitSet delayed = new BitSet();
+    if (request.kind() != CoordinatedRequest.Kind.GROUP) {
+      return request.kind() == CoordinatedRequest.Kind.PIPELINE
+          ? new Outcome.Declined(delayed)
+          : null;
+    }
+    boolean mayWait = mode.locks() && !shards.isOverdue();
+    boolean isDelay =
+        failed.reason instanceof Cause.CannotWait
+            || (failed.reason instanceof Cause.StepFailed step
+                && step.failure() != Shards.Failure.TOO_LARGE);
+    for (int i = 0; mayWait && isDelay && i < request.items().size(); i++) {
+      delayed.set(i, failed.shard == null || needs(request.items().get(i), failed.shard));
+    }
+    boolean waits =
+        mayWait
+            && (failed.reason instanceof Cause.Conflict
+                || delayed.cardinality() == request.items().size());
+    return waits ? null : new Outcome.Declined(delayed);
+  }
+
+  private boolean needs(CoordinatedRequest.Item item, ShardId shard) {
+    Footprint own = new Footprint();
+    own.add(table, item.scope().database(), item.item());
+    Placement placement = shards.placement();
+    return own.keys.stream().anyMatch(key -> shard.equals(placement.owner(key.owningSlot())));
   }
 
   /** The mode in which it waits for a lock or a leader without the memory of a running request. */
   private Attempt.Mode waitingMode() {
     return mode.locks() ? Attempt.Mode.ORDERED : Attempt.Mode.WAITING_READ;
+  }
+
+  private void stopPredicting() {
+    mayPredict = false;
+    predicted = false;
   }
 
   private static Outcome replied(Reply reply) {

@@ -59,7 +59,7 @@ final class Predictor implements AutoCloseable {
   @Nullable Reply predict(Participant owner, List<DatabaseKey> keys, Operation.Call call) {
     Command command = requireNonNull(ValueTransfer.find(table, call.argv()));
     boolean canRun =
-        !keys.isEmpty() && !command.has(CommandTrait.DIFFERS_WHEN_LOGGED) && hasMemory();
+        !keys.isEmpty() && !command.has(CommandTrait.DIFFERS_WHEN_LOGGED) && hasMemory(owner);
     for (DatabaseKey key : keys) {
       canRun = canRun && isCurrent.computeIfAbsent(key, unused -> load(owner, key));
     }
@@ -71,11 +71,13 @@ final class Predictor implements AutoCloseable {
     return reply;
   }
 
-  private boolean hasMemory() {
-    if (!shards.hasFullMemory() && copies.bytes() > shards.memoryBytes()) {
+  /** Only the log entries of undeclared keys are worth the wait for the full memory. */
+  private boolean hasMemory(Participant owner) {
+    boolean fits = copies.bytes() <= shards.memoryBytes() / (shards.hasFullMemory() ? 2 : 1);
+    if (!fits && owner.needsLock && !shards.hasFullMemory()) {
       throw new AttemptFailed(new AttemptFailed.Cause.NeedsMemory());
     }
-    return !shards.hasFullMemory() || copies.bytes() <= shards.memoryBytes() / 2;
+    return fits;
   }
 
   private boolean load(Participant owner, DatabaseKey key) {

@@ -33,8 +33,14 @@ public sealed interface StepResult {
    * @param overLimit whether the leader was over its memory limit
    * @param servedSlots the number of slots that a lock on whole databases covers
    * @param times null below feature level 5
+   * @param awaited the positions of its keys on which clients are blocked; empty below that level
    */
-  record Locked(long timeMillis, boolean overLimit, int servedSlots, @Nullable KeyTimes times)
+  record Locked(
+      long timeMillis,
+      boolean overLimit,
+      int servedSlots,
+      @Nullable KeyTimes times,
+      List<Integer> awaited)
       implements StepResult {
     @Override
     public Reply toReply() {
@@ -44,6 +50,7 @@ public sealed interface StepResult {
                   Reply.integer(timeMillis), Reply.yesNo(overLimit), Reply.integer(servedSlots)));
       if (times != null) {
         fields.add(times.toReply());
+        awaited.forEach(position -> fields.add(Reply.integer(position)));
       }
       return Reply.array(fields);
     }
@@ -94,6 +101,7 @@ public sealed interface StepResult {
             timeMillis,
             second != 0,
             (int) ((Reply.Int) fields.get(2)).value(),
-            optional == null ? null : KeyTimes.of(optional));
+            optional == null ? null : KeyTimes.of(optional),
+            fields.stream().skip(4).map(each -> (int) ((Reply.Int) each).value()).toList());
   }
 }

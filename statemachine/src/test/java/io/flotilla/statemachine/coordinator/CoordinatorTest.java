@@ -482,7 +482,7 @@ final class CoordinatorTest extends ClusterScenarios {
             new BatchItem.Single(Notation.arguments("SET a 1")),
             new BatchItem.Single(Notation.arguments("RPUSH b 1")));
     cluster.deliverAll();
-    assertThat(client.outcome).isEqualTo(new Coordinator.Outcome.Declined());
+    assertThat(client.outcome).isInstanceOf(Coordinator.Outcome.Declined.class);
     assertThat(run("EXISTS a b")).isEqualTo("0");
   }
 

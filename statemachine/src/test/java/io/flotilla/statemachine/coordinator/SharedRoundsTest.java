@@ -8,7 +8,9 @@ import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.datatypes.StringValue;
 import io.flotilla.statemachine.expiry.Expirable;
 import io.flotilla.statemachine.log.BatchItem;
+import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.transactions.TransactionStep;
+import java.util.BitSet;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
@@ -99,7 +101,7 @@ final class SharedRoundsTest extends ClusterScenarios {
   @Test
   void aGroupWithAnItemAboveALimitHasNoEffect() {
     assertThat(runGroup(single("MSET a 1 b 1"), single("EVAL \"return string.rep('x', 2e6)\" 1 a")))
-        .isEqualTo(new Coordinator.Outcome.Declined());
+        .isInstanceOf(Coordinator.Outcome.Declined.class);
     assertThat(run("EXISTS a b")).isEqualTo("0");
   }
 
@@ -112,5 +114,37 @@ final class SharedRoundsTest extends ClusterScenarios {
     }
     assertThat(shown(reader.reply())).matches("nil nil \\d+");
     assertThat(loggedSteps()).isZero();
+  }
+
+  @Test
+  void aGroupAddsForABlockedClientButTakesNothingFromIt() {
+    cluster.ownerOf("b").run("BLPOP b 0");
+    assertThat(runGroup(transaction("RPUSH b x", "INCR a"), single("LPOP b")))
+        .isInstanceOf(Coordinator.Outcome.Declined.class);
+    assertThat(repliesOfGroup(transaction("RPUSH b x", "INCR a"), single("RPUSH b y"))).hasSize(2);
+    assertThat(run("LRANGE b 0 -1")).isEqualTo("y");
+  }
+
+  @Test
+  void aScriptGetsNoErrorForTheFullShardOfAnotherItem() {
+    cluster.ownerOf("c").overLimit = true;
+    assertThat(runGroup(single("EVAL \"return redis.call('INCR', 'a')\" 2 a b"), single("DEL a c")))
+        .isInstanceOf(Coordinator.Outcome.Declined.class);
+  }
+
+  @Test
+  void aGroupWaitsWholeForAShardOnlyIfAllItemsNeedIt() {
+    SimulatedClient holder = hold("SET c 1");
+    cluster.advance(TransactionStep.Lock.LONG_HELD_MILLIS);
+    SimulatedClient some =
+        cluster.start(CoordinatedRequest.Kind.GROUP, List.of(), single("DEL c d"), single("DEL d"));
+    SimulatedClient all =
+        cluster.start(
+            CoordinatedRequest.Kind.GROUP, List.of(), single("DEL c a"), single("DEL c b"));
+    deliverUntilDecision(holder);
+    assertThat(some.outcome)
+        .isEqualTo(new Coordinator.Outcome.Declined(BitSet.valueOf(new long[] {1})));
+    cluster.deliverAll();
+    assertThat(all.reply()).isEqualTo(Reply.ONE);
   }
 }
