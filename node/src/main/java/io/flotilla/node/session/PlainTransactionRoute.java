@@ -3,6 +3,7 @@ package io.flotilla.node.session;
 import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.statemachine.command.Coverage;
 import io.flotilla.statemachine.command.DatabaseArguments;
+import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.command.RedisErrors;
 import io.flotilla.statemachine.keyspace.Databases;
 import io.flotilla.statemachine.log.BatchItem;
@@ -22,7 +23,7 @@ final class PlainTransactionRoute {
   private boolean needsShard;
   private boolean spansShards;
 
-  /** Whether a command covers a whole database, which a coordinator cannot lock. */
+  /** Whether a command covers a whole database, and no coordinator can run it. */
   private boolean coversDatabase;
 
   private Reply.@Nullable Error rejection;
@@ -58,7 +59,12 @@ final class PlainTransactionRoute {
       database = allowed && selected >= 0 ? selected : database;
     } else if (entry.coversShards()) {
       int keyless = PlainRouting.slotOfKeyless(view, database, entry, argv);
-      if (keyless == ShardRequest.NO_SLOT) {
+      if (view.coordinatesRequests()
+          && view.featureLevel() >= FeatureLevel.UNNAMED_KEYS
+          && (coverage == Coverage.DATABASE || coverage == Coverage.ALL_DATABASES)) {
+        spansShards |= keyless == ShardRequest.NO_SLOT;
+        addSlot(Databases.anchorSlot(database));
+      } else if (keyless == ShardRequest.NO_SLOT) {
         rejection =
             RedisErrors.execAbort(
                 new Reply.Error(

@@ -330,14 +330,16 @@ final class CrossShardRequestsTest {
   }
 
   @Test
-  void commandsOverWholeDatabasesStayOnOneShard() {
-    client.pipeline("MULTI", "INCR a", "INCR b", "DBSIZE", "EXEC");
-    assertThat(skip(client, 4).reply()).contains("'dbsize' spans several shards");
-    client.pipeline("MULTI", "INCR a", "INCR b", "SELECT 1", "FLUSHDB", "EXEC");
-    assertThat(skip(client, 5).reply()).contains("CROSSSLOT");
-    client.expect("RPUSH c 1", "1");
-    assertThat(client.call("SORT c BY w* STORE a")).startsWith("(error)");
+  void requestsUseKeysThatTheyDoNotName() {
+    client.pipeline("MULTI", "INCR c", "FLUSHDB", "INCR a", "DECR b", "DBSIZE", "KEYS a", "EXEC");
+    skip(client, 7).expectNext("[1, OK, 1, -1, 2, [\"a\"]]");
+    client.pipeline("MULTI", "DBSIZE", "SCAN 0 MATCH a", "EXEC");
+    skip(client, 3).expectNext("[2, [\"0\", [\"a\"]]]");
+    client.expect("RPUSH c a b", "2").expect("SORT c BY *", "[\"b\", \"a\"]");
+    client.expect("SORT_RO c BY * GET *", "[\"-1\", \"1\"]").expect("SORT c BY * STORE d", "2");
+    client.expect("EVAL_RO return(redis.call('dbsize')) 0", "4");
     assertThat(client.call("SWAPDB 0 1")).startsWith("(error)");
+    client.expect("EVAL return(redis.call('del',unpack(redis.call('keys','*')))) 0", "4");
     client.expect("EXISTS a b", "0");
   }
 

@@ -74,7 +74,7 @@ final class PlainPortTest {
 
     client.expect("CONFIG SET flotilla-plain-split yes", "OK");
     client.expect("MULTI", "OK").expect("DBSIZE", "QUEUED");
-    assertThat(client.call("EXEC")).contains("'dbsize' spans several shards");
+    client.expect("EXEC", "[2]").expect("EVAL return(#redis.call('keys','*')) 0", "2");
     assertThat(client.call("SWAPDB 0 2")).contains("flotilla-plain-split");
     client.expect("DBSIZE", "2").expect("CONFIG SET flotilla-plain-split no", "OK");
 

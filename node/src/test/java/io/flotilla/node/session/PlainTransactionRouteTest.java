@@ -35,7 +35,17 @@ final class PlainTransactionRouteTest {
   }
 
   @Test
-  void onlyCommandsOverADatabaseAreLimitedToOneShard() {
+  void onlySwapdbIsLimitedToOneShard() {
+    assertThat(rejection("GET a", "KEYS *", "SELECT 1", "DBSIZE", "FLUSHALL")).isNull();
+    assertThat(rejection("SWAPDB 2 4", "SELECT 2", "FLUSHDB")).isNull();
+    assertThat(rejection("SWAPDB 2 4", "DBSIZE")).isEqualTo(PlainRouting.CROSS_SHARD);
+  }
+
+  @Test
+  void commandsOverADatabaseAreLimitedToOneShardAtLevel4() {
+    node.featureLevel = FeatureLevel.UNNAMED_KEYS - 1;
+    node.publish(3);
+
     assertThat(rejection("MGET a b", "GET b", "SELECT 1", "GET a")).isNull();
     assertThat(rejection("SELECT 1", "GET a", "DBSIZE")).isNull();
     assertThat(rejection("GET a", "GET b", "SELECT 1", "DBSIZE"))

@@ -2,6 +2,8 @@ package io.flotilla.statemachine.acl;
 
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.command.Command;
+import io.flotilla.statemachine.command.CommandException;
+import io.flotilla.statemachine.command.SortPatterns;
 import java.util.Arrays;
 import java.util.List;
 import java.util.stream.Collectors;
@@ -88,6 +90,16 @@ public final class Permissions {
     AclCheckBudget budget = AclCheckBudget.unlimited();
     return selectors.stream()
         .anyMatch(each -> each.readsAllKeys() && each.denial(user, command, argv, budget) == null);
+  }
+
+  /** Fails a SORT with patterns unless the user may read every key. */
+  public void checkSortPatterns(Command command, byte[][] argv) {
+    if (!allowsAll() && !allowsWithAnyKeyRead(command, argv)) {
+      throw new CommandException(
+          "ERR "
+              + SortPatterns.firstOption(command, argv)
+              + " option of SORT denied due to insufficient ACL permissions.");
+    }
   }
 
   private @Nullable Denial check(Command command, byte[][] argv, AclCheckBudget budget) {

@@ -352,6 +352,7 @@ final class CommandExecutor {
 
   /** Runs an item that consists of this command. */
   Reply call(@Nullable Command command, BatchItem.Single single) {
+    redirection.itemStarted(single);
     overLimit = single.overLimit();
     return admit(single.migrationRun()) ? call(command, single.argv()) : MigrationFence.STALE_RUN;
   }
@@ -368,6 +369,7 @@ final class CommandExecutor {
 
   /** Runs a transaction: all of its commands, or none. */
   Reply call(BatchItem.Transaction transaction) {
+    redirection.itemStarted(transaction);
     if (!admit(transaction.migrationRun())) {
       return MigrationFence.STALE_RUN;
     }
@@ -514,10 +516,7 @@ final class CommandExecutor {
     String option = checksPatterns ? SortPatterns.firstOption(command, argv) : null;
     if (option != null) {
       meter.work(Meter.product(argv.length + bytes / Meter.BYTES_PER_STEP, caller.text().length()));
-      if (!caller.allowsWithAnyKeyRead(command, argv)) {
-        throw new CommandException(
-            "ERR " + option + " option of SORT denied due to insufficient ACL permissions.");
-      }
+      caller.checkSortPatterns(command, argv);
     }
   }
 
@@ -739,6 +738,8 @@ final class CommandExecutor {
     Reply rejection = requiredSlots.rejection(scope, !fromMigration && !withinScript);
     if (rejection != null && withinScript) {
       redirection.redirect();
+    } else if (rejection == null) {
+      redirection.beforeCommand(command);
     }
     return rejection;
   }

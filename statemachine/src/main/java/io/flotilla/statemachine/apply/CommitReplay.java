@@ -23,7 +23,8 @@ import org.jspecify.annotations.Nullable;
  * Completes the committed transactions that still hold locks in a snapshot, for a reader that sees
  * one key at a time. It holds only their keys, and gives them the values that COMMIT would.
  *
- * <p>A transaction that locks the whole shard is a flush, which needs no keys.
+ * <p>A transaction that locks whole databases also locks each key that it uses by name. Only a
+ * flush changes their other keys.
  */
 public final class CommitReplay {
   /** Receives the resulting keys. */
@@ -85,8 +86,6 @@ public final class CommitReplay {
       flushed.set(0, Databases.COUNT);
     } else if (Ascii.equalsIgnoreCase(call.argv()[0], "FLUSHDB")) {
       flushed.set(call.database());
-    } else {
-      throw new IllegalStateException("a transaction that locks a whole shard is not a flush");
     }
   }
 
@@ -95,15 +94,14 @@ public final class CommitReplay {
     return state.databases().at(Databases.FIRST).hash();
   }
 
-  /** Whether all keys of this database are gone. */
+  /** Whether the keys of this database are gone, apart from those that it {@link #holds}. */
   public boolean flushes(int database) {
     return flushed.get(database);
   }
 
   /** Whether this key must be passed to {@link #add}, even if it has expired. */
   public boolean holds(int database, byte[] key) {
-    return !flushed.get(database)
-        && state.transactions.holderOf(new DatabaseKey(database, key)) != null;
+    return state.transactions.isLockedByName(new DatabaseKey(database, key));
   }
 
   /** Takes a key of the snapshot. */

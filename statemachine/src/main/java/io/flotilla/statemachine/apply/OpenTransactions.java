@@ -110,6 +110,10 @@ final class OpenTransactions {
     return ofAllKeys != null ? ofAllKeys : byKey.get(key);
   }
 
+  boolean isLockedByName(DatabaseKey key) {
+    return byKey.containsKey(key);
+  }
+
   /** Whether a key of database 0 in this slot is locked. */
   boolean hasLocksInSlot(int slot) {
     return ofDatabase[Databases.FIRST] != null || keysInSlot.containsKey(slot);
@@ -118,6 +122,10 @@ final class OpenTransactions {
   boolean hasLocksInDatabase(int database) {
     DatabaseKey first = byKey.ceilingKey(new DatabaseKey(database, new byte[0]));
     return ofDatabase[database] != null || (first != null && first.database() == database);
+  }
+
+  boolean isLockedWhole(int database) {
+    return ofDatabase[database] != null;
   }
 
   boolean isAnyDatabaseLocked() {

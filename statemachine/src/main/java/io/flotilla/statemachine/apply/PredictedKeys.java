@@ -11,6 +11,7 @@ import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.transactions.Operation;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -57,6 +58,14 @@ public final class PredictedKeys implements AutoCloseable {
       sharedBytes += Math.max(0, value.footprint() - copiedBytes);
       databases.at(key.database()).restore(key.key(), value, copy.expiresAtMillis(), 0);
     }
+  }
+
+  /** Removes the keys of these databases, which have one bit each. */
+  public void flush(int flushed) {
+    databases.beginWrite(0, 0); // before all expiration times
+    Predicate<DatabaseKey> isFlushed = key -> (flushed >> key.database() & 1) != 0;
+    keys.stream().filter(isFlushed).forEach(key -> databases.at(key.database()).take(key.key()));
+    keys.removeIf(isFlushed);
   }
 
   /** The approximate memory of the copies. */

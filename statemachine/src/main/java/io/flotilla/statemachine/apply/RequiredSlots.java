@@ -8,6 +8,7 @@ import io.flotilla.statemachine.command.DatabaseArguments;
 import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.command.Scope;
 import io.flotilla.statemachine.command.SortPatterns;
+import io.flotilla.statemachine.commands.keys.SortByLookups;
 import io.flotilla.statemachine.keyspace.Databases;
 import io.flotilla.statemachine.reply.Reply;
 import org.jspecify.annotations.Nullable;
@@ -104,7 +105,7 @@ final class RequiredSlots {
   /** Adds what a command with a valid number of arguments needs. */
   void addCommand(Scope scope, Command command, byte[][] argv, boolean withinScript) {
     int database = scope.database();
-    if (withinScript && scope.isPlain() && addScriptCall(scope, command)) {
+    if (withinScript && scope.isPlain() && addScriptCall(scope, command, argv)) {
       return;
     }
     if (scope.isPlain() && addUnnamedKeys(scope, command, argv)) {
@@ -139,9 +140,15 @@ final class RequiredSlots {
   /**
    * Adds what a call needs because a plain client's script makes it. Returns whether that is all.
    */
-  private boolean addScriptCall(Scope scope, Command command) {
+  private boolean addScriptCall(Scope scope, Command command, byte[][] argv) {
     if (rehearsedSlot == NONE) {
       rehearsedSlot = Databases.anchorSlot(Databases.FIRST); // where scripts without keys run
+    }
+    if (state.featureLevel >= FeatureLevel.UNNAMED_KEYS
+        && !scope.allowsAnyKeys()
+        && SortByLookups.leavesSlot(command, argv)) {
+      splitError = PARTIAL_IN_SCRIPT;
+      return true;
     }
     if (state.featureLevel < FeatureLevel.SPLIT_CHECKS
         || !command.coverage().includesDatabase0(scope.database())) {

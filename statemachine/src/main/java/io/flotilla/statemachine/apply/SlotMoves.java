@@ -10,6 +10,7 @@ import io.flotilla.statemachine.bytes.SlotSet;
 import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.command.Coverage;
 import io.flotilla.statemachine.command.DatabaseKey;
+import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.command.Scope;
 import io.flotilla.statemachine.datatypes.EncodingLimits;
 import io.flotilla.statemachine.keyspace.Databases;
@@ -106,7 +107,14 @@ public final class SlotMoves {
     boolean sameFence =
         MigrationFence.in(EntryCodec.settings(open.getSettingsList()))
             .equals(MigrationFence.in(state.settings.values()));
-    if (mayBegin(number) && sameFence && slots.stream().noneMatch(state.ownership::owns)) {
+    // A flush that the source has already committed would remove the keys written since.
+    boolean mayBeFlushed =
+        state.featureLevel >= FeatureLevel.UNNAMED_KEYS
+            && state.transactions.isLockedWhole(Databases.FIRST);
+    if (mayBegin(number)
+        && sameFence
+        && !mayBeFlushed
+        && slots.stream().noneMatch(state.ownership::owns)) {
       end(number);
       state.moving.set(
           MoveState.newBuilder()

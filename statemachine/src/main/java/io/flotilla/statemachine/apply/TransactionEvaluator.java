@@ -4,8 +4,10 @@ import static java.util.Objects.requireNonNull;
 
 import io.flotilla.statemachine.apply.OpenTransactions.Holder;
 import io.flotilla.statemachine.command.Command;
+import io.flotilla.statemachine.command.CommandException;
 import io.flotilla.statemachine.command.CommandKeys;
 import io.flotilla.statemachine.command.CommandTrait;
+import io.flotilla.statemachine.command.Coverage;
 import io.flotilla.statemachine.command.DatabaseKey;
 import io.flotilla.statemachine.command.DeterministicRandom;
 import io.flotilla.statemachine.command.Meter;
@@ -74,6 +76,18 @@ final class TransactionEvaluator {
     long bytes;
 
     long replyBytes;
+
+    /** One bit for each database that it has flushed. */
+    int flushed;
+
+    boolean hasFlushed(int database) {
+      return (flushed >> database & 1) != 0;
+    }
+
+    /** Whether the real key may differ from what the attempt must see. */
+    boolean hasReplaced(DatabaseKey key) {
+      return hasFlushed(key.database()) || copied.contains(key);
+    }
   }
 
   private final CommandExecutor executor;
@@ -131,6 +145,7 @@ final class TransactionEvaluator {
     addBytes(progress, -progress.bytes);
     reserved.add(-progress.grownBytes, -progress.growthBytes);
     progress.pages = new CopiedPages();
+    progress.flushed = 0;
     progress.grownBytes = 0;
     progress.growthBytes = 0;
     progress.effectBytes = 0;
@@ -177,6 +192,10 @@ final class TransactionEvaluator {
         return Refusal.LOCKS_LOST.toReply();
       }
     }
+    Refusal refusal = refusalOfDatabases(step, holder);
+    if (refusal != null) {
+      return refusal.toReply();
+    }
     holder.activity++;
     if (progress == null) {
       progress = new Progress();
@@ -207,6 +226,23 @@ final class TransactionEvaluator {
       return fail(id, Refusal.OVERLOADED.toReply());
     }
     return progress.lastReply;
+  }
+
+  /** Returns null if the step's calls on whole databases can run. */
+  private @Nullable Refusal refusalOfDatabases(TransactionStep.Evaluate step, Holder holder) {
+    for (Operation operation : step.operations()) {
+      if (operation instanceof Operation.Call call && commandOf(call).coverage().hasUnnamedKeys()) {
+        Command command = commandOf(call);
+        if ((command.coverage().databases(call.database()) & ~holder.databases) != 0) {
+          return Refusal.LOCKS_LOST;
+        }
+        if (command.coverage() == Coverage.DATABASE
+            && !TransactionListing.isServed(state, command, call)) {
+          return Refusal.NOT_SERVED;
+        }
+      }
+    }
+    return null;
   }
 
   /** Frees the memory of an attempt that its coordinator will abort, without waiting for that. */
@@ -405,7 +441,10 @@ final class TransactionEvaluator {
         return MigrationFence.READ_ONLY;
       }
       if (command.coverage().hasUnnamedKeys()) {
-        return Reply.OK; // a flush, which the coordinator has validated
+        // The coordinator has validated the arguments.
+        return command.writes()
+            ? flush(command.coverage().databases(call.database()))
+            : list(command, call);
       }
       List<DatabaseKey> keys = CommandKeys.of(call.database(), command, call.argv());
       boolean reads = !command.writes();
@@ -415,12 +454,60 @@ final class TransactionEvaluator {
         return exceeded;
       }
       ReadContext context =
-          reads && keys.stream().noneMatch(progress.copied::contains)
+          reads && keys.stream().noneMatch(progress::hasReplaced)
               ? onReal
               : withCopies(command, keys);
-      if (exceeded != null) {
-        return exceeded;
+      return exceeded != null ? exceeded : runMetered(context, command, call, keys);
+    }
+
+    private Reply flush(int databases) {
+      progress.flushed |= databases;
+      progress.steps += (long) Meter.ELEMENT_STEPS * progress.copied.size();
+      for (DatabaseKey key : List.copyOf(progress.copied)) {
+        if ((databases >> key.database() & 1) != 0) {
+          scratch().beginWrite(0, 0); // before all expiration times
+          scratch().at(key.database()).take(key.key());
+          progress.copied.remove(key);
+        }
       }
+      return withinSteps(Reply.OK);
+    }
+
+    private Reply list(Command command, Operation.Call call) {
+      scratch().beginRead(timeMillis, timeMillis);
+      TransactionListing listing =
+          new TransactionListing(
+              call,
+              onReal,
+              readContext(scratch()),
+              progress.copied,
+              progress.hasFlushed(call.database()),
+              this::readOrThrow);
+      Reply reply = listing.run(command, state.ownership.served());
+      progress.steps += listing.steps;
+      usedClock |= listing.dependsOnTime();
+      return withinSteps(reply);
+    }
+
+    private Reply readOrThrow(ReadContext context, Command command, Operation.Call call) {
+      Reply reply = runMetered(context, command, call, List.of());
+      if (reply instanceof Reply.Error error) {
+        exceeded = exceeded == null ? error : exceeded;
+        throw new CommandException(error);
+      }
+      return reply;
+    }
+
+    private Reply withinSteps(Reply reply) {
+      if (exceeded == null && progress.steps > maxSteps) {
+        exceeded = Meter.tooMuchWork(maxSteps);
+      }
+      return reply;
+    }
+
+    private Reply runMetered(
+        ReadContext context, Command command, Operation.Call call, List<DatabaseKey> keys) {
+      boolean reads = !command.writes();
       Meter meter = context.meter();
       meter.beginItem(
           new Meter.Limits(
@@ -521,7 +608,7 @@ final class TransactionEvaluator {
     /** A key that is about to be replaced or deleted needs no value. */
     private void copy(DatabaseKey key, Databases copies, boolean ignoresValues) {
       Keyspace real = state.databases().at(key.database());
-      Value value = real.inspect(key.key());
+      Value value = progress.hasFlushed(key.database()) ? null : real.inspect(key.key());
       long bytes =
           KEY_BYTES
               + key.key().length

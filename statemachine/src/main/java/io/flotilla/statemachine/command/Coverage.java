@@ -1,5 +1,7 @@
 package io.flotilla.statemachine.command;
 
+import io.flotilla.statemachine.keyspace.Databases;
+
 /** The state that a shard command uses, which determines the shards that must run it. */
 public enum Coverage {
   /** The keys in its arguments. Every command without keys must declare another coverage. */
@@ -20,6 +22,11 @@ public enum Coverage {
   /** Whether it uses all keys of database 0 when this database is selected. */
   public boolean includesDatabase0(int selected) {
     return this == ALL_DATABASES || (this == DATABASE && selected == 0);
+  }
+
+  /** One bit for each database whose unnamed keys it uses when this database is selected. */
+  public int databases(int selected) {
+    return this == ALL_DATABASES ? (1 << Databases.COUNT) - 1 : 1 << selected;
   }
 
   /** Whether it uses whichever keys the shard owns, and so depends on the shard's slots. */

@@ -206,6 +206,9 @@ public final class FeatureLevel {
   /** From this level on, a leader reports to an origin that its run waits for a lock. */
   public static final int LOCK_WAIT_REPORTS = 5;
 
+  /** From this level on, a request across shards can list and flush keys, and sort by patterns. */
+  public static final int UNNAMED_KEYS = 5;
+
   /** The newest level that this version supports. */
   public static final int NEWEST = 5;
 

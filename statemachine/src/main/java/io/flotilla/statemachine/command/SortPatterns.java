@@ -6,7 +6,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * Recognizes a SORT whose BY or GET pattern reads keys that it does not name. Such a command needs
  * a caller who may read every key and, unless its scope restricts it to one slot, its whole
- * database on one shard.
+ * database on one shard, or a coordinator.
  */
 public final class SortPatterns {
   private SortPatterns() {}

@@ -99,6 +99,9 @@ final class Attempt implements AutoCloseable {
   /** The shards whose keys the current item has used. */
   private final Set<Participant> usedByItem = new LinkedHashSet<>();
 
+  /** Whether the current item has made a call that a shard would have redirected. */
+  private boolean itemNeedsCoordinator;
+
   /** The memory of the queued operations with predicted replies. */
   private long unverifiedBytes;
 
@@ -112,7 +115,6 @@ final class Attempt implements AutoCloseable {
   private boolean mispredicted;
   private int rounds;
   private int evaluations;
-  private int lockedSlots;
   private long steps;
   private long replyBytes;
   private long writtenBytes;
@@ -181,11 +183,12 @@ final class Attempt implements AutoCloseable {
   void beginItem() {
     usedByItem.clear();
     awaited.beginItem();
+    itemNeedsCoordinator = false;
   }
 
   /** Whether the current item has used keys of several shards. */
   boolean spansShards() {
-    return usedByItem.size() > 1;
+    return usedByItem.size() > 1 || itemNeedsCoordinator;
   }
 
   /** Counts the shard on which a script would start as used by the current item. */
@@ -237,7 +240,7 @@ final class Attempt implements AutoCloseable {
       owner.queue.add(owner.versions.getLast());
     } else {
       owner.unlocked.add(key);
-      owner.needsLock = true;
+      owner.needsLock |= (owner.lockedDatabases >> key.database() & 1) == 0;
     }
     if (rounds > 0) {
       footprint.keys.add(key); // The next attempt knows it from the start, and can wait for it.
@@ -249,6 +252,16 @@ final class Attempt implements AutoCloseable {
   /** Queues a read of these keys, which one shard owns; of the home if there are none. */
   Supplier<Reply> read(List<DatabaseKey> keys, Operation operation) {
     return queue(useAll(keys), keys, operation, false);
+  }
+
+  /** Queues a read without a prediction, which could take a round trip for each key. */
+  Supplier<Reply> readAtLeader(DatabaseKey key, Operation.Call call) {
+    return readUnnamed(useAll(List.of(key)), call);
+  }
+
+  /** Queues a read of keys that the attempt has already isolated. */
+  Supplier<Reply> readUnnamed(Participant owner, Operation.Call call) {
+    return queue(owner, List.of(), call, false);
   }
 
   /** Queues a write to these keys, which one shard owns. */
@@ -266,25 +279,66 @@ final class Attempt implements AutoCloseable {
   }
 
   private void lockDatabases() {
-    if (footprint.databases == 0) {
-      return;
-    }
-    for (ShardId shard : placement.shards()) {
-      Participant each = participants.computeIfAbsent(shard, Participant::new);
-      each.needsLock = true;
-      each.unlockedDatabases =
-          waitsInIsolation() ? footprint.databases : TransactionStep.Lock.ALL_DATABASES;
+    footprint.databasesAtSlot.forEach((slot, databases) -> ownerOf(slot).lock(databases));
+    if (footprint.databases != 0) {
+      int databases = waitsInIsolation() ? footprint.databases : TransactionStep.Lock.ALL_DATABASES;
+      allOwners().forEach(each -> each.lock(databases));
     }
   }
 
-  /** Runs a flush of the footprint's databases on every shard. */
-  void flushShards(Operation.Call flush) {
-    for (Participant each : participants.values()) {
-      each.writes.add(flush);
-      each.queue.add(new Queued(flush, true));
+  private List<Participant> allOwners() {
+    return placement.shards().stream()
+        .map(shard -> participants.computeIfAbsent(shard, Participant::new))
+        .toList();
+  }
+
+  /** Locks these databases, which include database 0, on all shards in the next round. */
+  List<Participant> lockEverywhere(int databases) {
+    footprint.databases |= databases;
+    requireLocks();
+    lockDatabases();
+    itemNeedsCoordinator = true;
+    return allOwners();
+  }
+
+  /** Locks a database on the owner of this slot in the next round. */
+  Participant lockAt(int slot, int database) {
+    Participant owner = ownerOf(slot);
+    if ((owner.lockedDatabases >> database & 1) == 0) {
+      footprint.databasesAtSlot.merge(slot, 1 << database, (old, added) -> old | added);
     }
-    runRound();
-    if (lockedSlots != placement.assignedSlots()) {
+    requireLocks();
+    owner.lock(1 << database);
+    usedByItem.add(owner);
+    itemNeedsCoordinator |= database == Databases.FIRST;
+    return owner;
+  }
+
+  /**
+   * Makes the next round lock the keys that only their database's lock has covered so far.
+   * Expirations and backups need their names.
+   */
+  void lockKeysByName() {
+    participants.values().forEach(each -> each.needsLock |= !each.unlocked.isEmpty());
+  }
+
+  /** Queues a flush of these databases on the shards that lock them. */
+  void flush(List<Participant> owners, int databases, Operation.Call flush) {
+    for (Participant each : owners) {
+      addWrite(flush);
+      each.writes.add(flush);
+      var unused = queue(each, List.of(), flush, true);
+    }
+    if (predictor != null) {
+      predictor.flush(databases);
+    }
+  }
+
+  /** With a stale placement, the locks on all shards can miss some slots. */
+  private void checkLockedSlots() {
+    if (footprint.databases != 0
+        && participants.values().stream().mapToInt(each -> each.lockedSlots).sum()
+            != placement.assignedSlots()) {
       throw AttemptFailed.notServed();
     }
   }
@@ -298,10 +352,14 @@ final class Attempt implements AutoCloseable {
     return owner;
   }
 
-  private void addWrite(Operation.Call call) {
+  private void requireLocks() {
     if (!mode.locks()) {
       throw new AttemptFailed(new Cause.NeedsLocks());
     }
+  }
+
+  private void addWrite(Operation.Call call) {
+    requireLocks();
     writtenBytes += Effects.sizeOf(call);
     if (writtenBytes > shards.maxCommandBytes()) {
       throw AttemptFailed.step(Shards.Failure.TOO_LARGE, TOO_LARGE);
@@ -427,6 +485,7 @@ final class Attempt implements AutoCloseable {
     } else {
       exchange(all, false);
     }
+    checkLockedSlots();
     // In a group, the full shard may be that of another item.
     if (overLimit && (footprint.deniesOom || (footprint.hasWritingScript && request.isGroup()))) {
       throw AttemptFailed.rejected(Meter.OUT_OF_MEMORY);
@@ -514,13 +573,16 @@ final class Attempt implements AutoCloseable {
       StepResult.Locked locked = (StepResult.Locked) resultOf(response, position++);
       from.holdsLocks = true;
       from.needsLock = false;
+      if ((from.unlockedDatabases >> Databases.FIRST & 1) != 0) {
+        from.lockedSlots = locked.servedSlots();
+      }
+      from.lockedDatabases |= from.unlockedDatabases;
       from.unlockedDatabases = 0;
       from.lockIndex = response.index();
       locked.awaited().forEach(each -> awaited.add(from.unlocked.get(each)));
       from.unlocked.clear();
       from.watched.clear();
       overLimit |= locked.overLimit();
-      lockedSlots += locked.servedSlots();
       time.locked(from, locked);
     }
     if (!from.queue.isEmpty()) {

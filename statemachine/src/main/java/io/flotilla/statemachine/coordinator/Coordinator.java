@@ -30,7 +30,10 @@ public final class Coordinator {
   /** Each further one means that a prediction was wrong, or that the time has advanced again. */
   private static final int MAX_EXECUTIONS = 8;
 
-  /** After about three seconds of pauses, a flush keeps its place, so that it cannot starve. */
+  /**
+   * After about three seconds of pauses, a lock on a database keeps its place, so that it cannot
+   * starve.
+   */
   private static final int MAX_TIMES_YIELDED = 40;
 
   private static final Outcome KEYS_HELD =
@@ -157,7 +160,7 @@ public final class Coordinator {
     }
     boolean yields =
         (request.isGroup() && timesYielded == 0)
-            || (footprint.databases != 0 && timesYielded < MAX_TIMES_YIELDED);
+            || (footprint.hasDatabases() && timesYielded < MAX_TIMES_YIELDED);
     try (Attempt attempt = new Attempt(shards, request, footprint, mode, yields)) {
       attempt.busyShard = busyShard;
       if (mode == Attempt.Mode.ORDERED && attempt.waitsInIsolation()) {

@@ -2,6 +2,7 @@ package io.flotilla.statemachine.coordinator;
 
 import static java.util.Objects.requireNonNull;
 
+import io.flotilla.statemachine.acl.Permissions;
 import io.flotilla.statemachine.apply.ReplyRecorder;
 import io.flotilla.statemachine.apply.Workspace;
 import io.flotilla.statemachine.bytes.Ascii;
@@ -15,6 +16,7 @@ import io.flotilla.statemachine.command.Coverage;
 import io.flotilla.statemachine.command.DatabaseArguments;
 import io.flotilla.statemachine.command.DatabaseKey;
 import io.flotilla.statemachine.command.DeterministicRandom;
+import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.command.RedisErrors;
 import io.flotilla.statemachine.command.Scope;
@@ -37,7 +39,12 @@ import org.jspecify.annotations.Nullable;
  * that it changes returns to its owner. Scripts run here, and their calls follow the same rules.
  */
 final class Execution implements AutoCloseable {
+  private static final Reply.Error SWAP_ACROSS_SHARDS =
+      new Reply.Error(
+          "CROSSSLOT SWAPDB cannot be part of a request across shards. The request was not run");
+
   final Attempt attempt;
+  final DeterministicRandom seeds;
 
   /** Whether it repeats a blocking command. Then only data of the awaited type ends the wait. */
   final boolean hasWaited;
@@ -48,7 +55,6 @@ final class Execution implements AutoCloseable {
   private final CommandTable table;
   private final Shards shards;
   private final CoordinatedRequest request;
-  private final DeterministicRandom seeds;
   private final Rewrites rewrites = new Rewrites(this);
   private final ScriptSources sources;
   private @Nullable Workspace workspace;
@@ -104,7 +110,9 @@ final class Execution implements AutoCloseable {
               : ofItem.getFirst());
       endItem();
     }
+    attempt.lockKeysByName();
     List<Reply> results = await(replies);
+    attempt.lockKeysByName(); // A reply may have needed further calls.
     attempt.runRound();
     return results;
   }
@@ -166,11 +174,7 @@ final class Execution implements AutoCloseable {
       return runKeyless(item, command, argv);
     }
     if (item instanceof BatchItem.Single && Routing.flushesShards(command, scope.database())) {
-      Reply reply = runWithoutKeys(scope.database(), argv);
-      if (!(reply instanceof Reply.Error)) {
-        attempt.flushShards(newCall(scope.database(), argv));
-      }
-      return known(reply);
+      return call(scope.database(), command, argv);
     }
     Reply.Error rejection = rejection(command, argv);
     if (rejection != null) {
@@ -188,8 +192,22 @@ final class Execution implements AutoCloseable {
     }
   }
 
-  /** Keys that a command does not name cannot be locked. */
-  private static Reply.@Nullable Error rejection(Command command, byte[][] argv) {
+  private boolean allowsUnnamedKeys() {
+    return scope.isPlain() && attempt.placement().featureLevel() >= FeatureLevel.UNNAMED_KEYS;
+  }
+
+  /** Returns null if the command can be part of this request. */
+  private Reply.@Nullable Error rejection(Command command, byte[][] argv) {
+    if (allowsUnnamedKeys()) {
+      if (command.coverage() == Coverage.NAMED_DATABASES) {
+        return SWAP_ACROSS_SHARDS;
+      }
+      // A group would hold a database for the duration of all its items.
+      if (SortPatterns.isSort(command)
+          || (DatabaseCalls.handles(command) && request.kind() != CoordinatedRequest.Kind.GROUP)) {
+        return null;
+      }
+    }
     String option = SortPatterns.firstOption(command, argv);
     if (option == null
         && !command.coverage().hasUnnamedKeys()
@@ -237,8 +255,10 @@ final class Execution implements AutoCloseable {
 
   private Reply callFromScript(int database, Command command, byte[][] argv) {
     Reply.Error rejection = rejection(command, argv);
-    if (rejection != null && request.kind() == CoordinatedRequest.Kind.GROUP) {
-      throw AttemptFailed.rejected(rejection); // Its own shard may be able to run it.
+    if (rejection != null
+        && (request.kind() == CoordinatedRequest.Kind.GROUP || allowsUnnamedKeys())) {
+      // This discards the script's writes. The items of a group then run separately.
+      throw AttemptFailed.rejected(rejection);
     }
     if (rejection != null) {
       return rejection;
@@ -307,8 +327,19 @@ final class Execution implements AutoCloseable {
 
   // ---------------------------------------------------------------- calls
 
-  /** Runs a command that uses only the keys that it names. */
   private Supplier<Reply> call(int database, Command command, byte[][] argv) {
+    if (DatabaseCalls.handles(command)) {
+      return known(new DatabaseCalls(this, database).run(command, argv));
+    }
+    if (SortPatterns.firstOption(command, argv) == null) {
+      return callOnNamedKeys(database, command, argv);
+    }
+    Permissions caller = request.items().get(position).item().caller();
+    PatternSort sort = new PatternSort(this, database, shards.memoryBytes());
+    return known(attempt.withTemporaryReplies(inScript, () -> sort.run(caller, command, argv)));
+  }
+
+  private Supplier<Reply> callOnNamedKeys(int database, Command command, byte[][] argv) {
     List<DatabaseKey> keys = CommandKeys.of(database, command, argv);
     if (keys.isEmpty()) {
       return known(runWithoutKeys(database, argv));
@@ -381,6 +412,21 @@ final class Execution implements AutoCloseable {
               : Meter.replyTooLarge(shards.memoryBytes()));
     }
     return result.reply();
+  }
+
+  /** Runs a command here on these values. It can only fail by exceeding a limit. */
+  Workspace.Result runOn(List<Workspace.Stored> values, int database, byte[][] argv) {
+    Workspace.Result result =
+        workspaceWithEnvironment()
+            .run(
+                newCall(database, argv),
+                values,
+                attempt.time.earliestMillis(),
+                shards.memoryBytes());
+    if (replyOf(result) instanceof Reply.Error error) {
+      throw AttemptFailed.rejected(error);
+    }
+    return result;
   }
 
   static Supplier<Reply> known(Reply reply) {

@@ -8,20 +8,37 @@ import io.flotilla.statemachine.command.CommandTable;
 import io.flotilla.statemachine.command.Coverage;
 import io.flotilla.statemachine.command.DatabaseArguments;
 import io.flotilla.statemachine.command.DatabaseKey;
+import io.flotilla.statemachine.command.SortPatterns;
+import io.flotilla.statemachine.commands.keys.SortByLookups;
 import io.flotilla.statemachine.keyspace.Databases;
 import io.flotilla.statemachine.log.BatchItem;
-import io.flotilla.statemachine.transactions.TransactionStep;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
+import java.util.SortedMap;
+import java.util.TreeMap;
 
 /** The keys that a request names, and the kinds of its commands. */
 public final class Footprint {
   /** In the order of the commands, followed by the watched keys. May contain duplicates. */
   final List<DatabaseKey> keys = new ArrayList<>();
 
-  /** One bit for each database that it needs whole on every shard. */
+  /** One bit for each database that an attempt has needed whole on every shard. */
   int databases;
+
+  /** The same for the databases that it has needed only on the owner of a slot. */
+  final SortedMap<Integer, Integer> databasesAtSlot = new TreeMap<>();
+
+  /** An arbitrary key of each numbered database that a command lists or flushes. */
+  final List<DatabaseKey> coveredDatabases = new ArrayList<>();
+
+  /** Whether a command lists or flushes database 0. */
+  boolean coversDatabase0;
+
+  /** Whether a pattern of SORT may form keys in other slots of database 0. */
+  boolean sortsAcrossSlots;
+
+  boolean swapsDatabases;
 
   boolean writes;
 
@@ -46,6 +63,10 @@ public final class Footprint {
     return hasScript;
   }
 
+  boolean hasDatabases() {
+    return databases != 0 || !databasesAtSlot.isEmpty();
+  }
+
   /** Adds a command or a transaction that starts in this database. */
   public void add(CommandTable table, int database, BatchItem item) {
     int selected = database;
@@ -58,12 +79,6 @@ public final class Footprint {
           && command.acceptsCount(argv.length)
           && !(command.body() instanceof Command.Body.Node)) {
         add(selected, command, argv);
-        if (item instanceof BatchItem.Single && Routing.flushesShards(command, selected)) {
-          databases |=
-              command.coverage() == Coverage.ALL_DATABASES
-                  ? TransactionStep.Lock.ALL_DATABASES
-                  : 1 << Databases.FIRST;
-        }
       }
     }
     watchedBy(item).forEach(each -> keys.add(new DatabaseKey(each.database(), each.key())));
@@ -72,7 +87,16 @@ public final class Footprint {
   private void add(int database, Command command, byte[][] argv) {
     List<DatabaseKey> named = CommandKeys.of(database, command, argv);
     keys.addAll(named);
-    writes |= command.writes();
+    boolean sortsWithoutStore =
+        named.size() == 1 && SortPatterns.firstOption(command, argv) != null;
+    writes |= command.writes() && !sortsWithoutStore;
+    sortsAcrossSlots |= database == Databases.FIRST && SortByLookups.leavesSlot(command, argv);
+    swapsDatabases |= command.coverage() == Coverage.NAMED_DATABASES;
+    if (command.coverage().includesDatabase0(database)) {
+      coversDatabase0 = true;
+    } else if (command.coverage() == Coverage.DATABASE) {
+      coveredDatabases.add(new DatabaseKey(database, new byte[0]));
+    }
     deniesOom |= command.has(CommandFlag.DENYOOM);
     if (command.runsScript()) {
       hasScript = true;

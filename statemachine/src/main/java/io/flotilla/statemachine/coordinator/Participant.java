@@ -64,6 +64,12 @@ final class Participant {
   /** The databases that it locks whole in the next round. */
   int unlockedDatabases;
 
+  /** The databases that it has locked whole. */
+  int lockedDatabases;
+
+  /** The number of slots that its lock on database 0 covers. */
+  int lockedSlots;
+
   /** The shard had this version no later than the transaction's time. */
   long versionAtTime;
 
@@ -75,6 +81,14 @@ final class Participant {
 
   Participant(ShardId shard) {
     this.shard = shard;
+  }
+
+  /** Locks these databases in the next round, unless it has them. */
+  void lock(int databases) {
+    if ((databases & ~lockedDatabases) != 0) {
+      unlockedDatabases |= databases;
+      needsLock = true;
+    }
   }
 
   boolean hasWork() {

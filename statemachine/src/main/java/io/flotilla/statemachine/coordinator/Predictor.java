@@ -42,6 +42,9 @@ final class Predictor implements AutoCloseable {
 
   private final PredictedKeys copies;
 
+  /** One bit for each database that the execution has flushed. */
+  private int flushed;
+
   /** Takes a round, which it shares with the operations that are queued. */
   Predictor(CommandTable table, Shards shards, Attempt attempt, Supplier<Workspace> workspace) {
     this.table = table;
@@ -71,17 +74,25 @@ final class Predictor implements AutoCloseable {
     return reply;
   }
 
+  /** Makes all keys of these databases absent. */
+  void flush(int databases) {
+    flushed |= databases;
+    copies.flush(databases);
+    isCurrent.keySet().removeIf(key -> (databases >> key.database() & 1) != 0);
+  }
+
   /** Only the log entries of undeclared keys are worth the wait for the full memory. */
   private boolean hasMemory(Participant owner) {
     boolean fits = copies.bytes() <= shards.memoryBytes() / (shards.hasFullMemory() ? 2 : 1);
-    if (!fits && owner.needsLock && !shards.hasFullMemory()) {
+    if (!fits && !owner.unlocked.isEmpty() && !shards.hasFullMemory()) {
       throw new AttemptFailed(new AttemptFailed.Cause.NeedsMemory());
     }
     return fits;
   }
 
   private boolean load(Participant owner, DatabaseKey key) {
-    Supplier<Reply> peeked = prefetched.remove(key);
+    Supplier<Reply> peeked =
+        (flushed >> key.database() & 1) != 0 ? Execution.known(Reply.NIL) : prefetched.remove(key);
     KeyCopy copy = peeked == null ? null : copies.decode(peeked.get());
     if (copy == null) {
       copy = shards.copyFromReplica(owner.shard, owner.lockIndex, key);

@@ -6,6 +6,7 @@ import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.command.CommandTable;
 import io.flotilla.statemachine.command.Coverage;
 import io.flotilla.statemachine.command.DatabaseKey;
+import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.log.BatchItem;
 import java.util.List;
 import java.util.Objects;
@@ -31,6 +32,13 @@ public final class Routing {
     }
     Footprint footprint = new Footprint();
     footprint.add(table, database, item);
+    if (placement.featureLevel() >= FeatureLevel.UNNAMED_KEYS && !footprint.swapsDatabases) {
+      if (footprint.sortsAcrossSlots
+          || (footprint.coversDatabase0 && item instanceof BatchItem.Transaction)) {
+        return true;
+      }
+      footprint.keys.addAll(footprint.coveredDatabases);
+    }
     return footprint.hasScriptAcrossSlots
         || (footprint.hasScriptInDatabase0 && placement.allowsUndeclaredKeys())
         || !fitOneShard(placement, footprint.keys, placement.separatesSlots());

@@ -12,6 +12,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.google.protobuf.ByteString;
 import io.flotilla.statemachine.acl.Permissions;
 import io.flotilla.statemachine.command.DeterministicRandom;
+import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.coordinator.CoordinatedRequest.Kind;
 import io.flotilla.statemachine.log.BatchItem;
 import io.flotilla.statemachine.log.Dependencies;
@@ -385,7 +386,8 @@ final class CoordinatorTest extends ClusterScenarios {
   }
 
   @Test
-  void commandsWithUnnamedKeysAreRejected() {
+  void commandsWithUnnamedKeysAreRejectedAtLevel4() {
+    cluster.featureLevel = FeatureLevel.UNNAMED_KEYS - 1;
     assertThat(exec("SET a 1", "SET b 1", "DBSIZE")).startsWith("-EXECABORT").contains("CROSSSLOT");
     assertThat(run("SORT a BY w_* STORE b")).startsWith("-CROSSSLOT");
     assertThat(run("EXISTS a b")).isEqualTo("0");

@@ -42,6 +42,9 @@ final class TransactionSimulationTest {
   private static final String SCRIPT =
       "\"return {redis.call('APPEND', KEYS[1], ARGV[1]), redis.call('GET', KEYS[2]), redis.call('APPEND', ARGV[2], ARGV[1])}\"";
 
+  private static final String APPEND_TO_ALL =
+      "\"local n = 0 for _, k in ipairs(redis.call('KEYS', '?')) do n = n + redis.call('APPEND', k, ARGV[1]) end return n\"";
+
   /** A request, with the replies that it may get. */
   private static final class Tracked {
     final Kind kind;
@@ -173,7 +176,7 @@ final class TransactionSimulationTest {
     void startRequest() {
       String one = pick(STRINGS);
       String two = pick(STRINGS);
-      switch (random.nextInt(13)) {
+      switch (random.nextInt(16)) {
         case 0 ->
             start(Kind.ORDINARY, false, "MSET " + one + " " + value() + " " + two + " " + value());
         case 1, 2 -> start(Kind.ORDINARY, true, "MGET a b c d");
@@ -212,6 +215,21 @@ final class TransactionSimulationTest {
                 String.join(" ", "EVAL", SCRIPT, "2", one, two, value(), pick(STRINGS)),
                 "RENAME " + two + " " + pick(STRINGS),
                 String.join(" ", "EVAL", SCRIPT, "2", two, one, value(), pick(STRINGS)));
+        case 13 ->
+            start(
+                Kind.ORDINARY,
+                false,
+                "GETDEL " + one,
+                pick(List.of("FLUSHDB", "FLUSHALL", "KEYS " + two, "SCAN 0 COUNT 99 MATCH " + two)),
+                "APPEND " + two + " " + value(),
+                "DBSIZE");
+        case 14 -> start(Kind.ORDINARY, false, "EVAL " + APPEND_TO_ALL + " 0 " + value());
+        case 15 ->
+            start(
+                Kind.ORDINARY,
+                false,
+                "RPUSH {a}l " + one,
+                "SORT {a}l BY * ALPHA LIMIT 0 3 DESC GET * STORE " + pick(LISTS));
         default ->
             start(
                 Kind.ORDINARY,

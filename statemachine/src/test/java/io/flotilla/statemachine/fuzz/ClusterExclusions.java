@@ -44,9 +44,9 @@ final class ClusterExclusions {
     };
   }
 
-  /** On several shards, a transaction or script can use only the keys that it names. */
   boolean excludesWhenAtomic(FuzzCommand line) {
-    return (severalShards && WHOLE_DATABASE.contains(line.name()))
+    // Each shard sends its own invalidations, and events are ordered only within a shard.
+    return ((tracking || notifications) && severalShards && WHOLE_DATABASE.contains(line.name()))
         // A client that the transaction unblocks is served before the setting is stored.
         || (blocking && line.name().equals("CONFIG"))
         // Across shards, keymiss events precede the commit and omit the keys that were written.
@@ -55,9 +55,9 @@ final class ClusterExclusions {
         || line.name().equals("SSUBSCRIBE");
   }
 
-  /** The generated scripts declare one slot, so they run on one shard. */
+  /** Across shards, each shard sends its own invalidations. */
   boolean excludesInScript(FuzzCommand line) {
-    return excludesWhenAtomic(line) || spansShards(line);
+    return excludesWhenAtomic(line) || (tracking && spansShards(line));
   }
 
   private boolean spansShards(FuzzCommand line) {

@@ -7,7 +7,6 @@ import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.command.CommandTable;
 import io.flotilla.statemachine.command.Coverage;
-import io.flotilla.statemachine.command.SortPatterns;
 import io.flotilla.statemachine.commands.CommandGroups;
 import io.flotilla.statemachine.coordinator.SimulatedCluster;
 import io.flotilla.statemachine.coordinator.SimulatedShard;
@@ -20,6 +19,7 @@ import io.flotilla.testing.TestSeed;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
@@ -81,13 +81,19 @@ final class CrossShardEquivalenceTest {
     Reply actual = inScript ? cluster.route(item) : cluster.run(item);
     assertThat(actual).as("seed %d: %s", seed, lines).isInstanceOf(Reply.Array.class);
     for (int i = 0; i < lines.size(); i++) {
-      assertThat(Notation.inline(((Reply.Array) actual).elements().get(i)))
+      assertThat(shown(lines.get(i), ((Reply.Array) actual).elements().get(i)))
           .as("seed %d: %s in %s", seed, lines.get(i), lines)
-          .isEqualTo(Notation.inline(expected.get(i)));
+          .isEqualTo(shown(lines.get(i), expected.get(i)));
     }
     assertThat(takeEvents(cluster.members()))
         .as("events, seed %d: %s", seed, lines)
         .isEqualTo(takeEvents(List.of(reference)));
+  }
+
+  private static String shown(FuzzCommand line, Reply reply) {
+    return line.name().equals("KEYS") && reply instanceof Reply.Array keys
+        ? keys.elements().stream().map(Notation::inline).sorted().toList().toString()
+        : Notation.inline(reply);
   }
 
   private static BatchItem script(List<FuzzCommand> lines) {
@@ -110,9 +116,9 @@ final class CrossShardEquivalenceTest {
   private static boolean isComparable(FuzzCommand line) {
     Command command = requireNonNull(TABLE.find(line.argv()));
     return command.acceptsCount(line.size())
-        && command.coverage() == Coverage.NAMED_KEYS
-        && !line.name().equals("WATCH")
-        && SortPatterns.firstOption(command, line.argv()) == null;
+        && (command.coverage() == Coverage.NAMED_KEYS
+            || Set.of("KEYS", "DBSIZE", "FLUSHDB", "FLUSHALL").contains(line.name()))
+        && !line.name().equals("WATCH");
   }
 
   /** Events have an order only for each key. */

@@ -84,6 +84,11 @@ public final class ScanCommand {
     return scan(context, arguments, 0, HashSlot.COUNT - 1);
   }
 
+  /** The COUNT of a call with valid options. */
+  public static long count(ReadContext context, Arguments arguments) {
+    return options(context, arguments).count;
+  }
+
   /** The parsed options of one call. */
   private record Query(long count, @Nullable Glob pattern, @Nullable String type) {
     boolean matches(byte[] key, DataType<?> keyType, Meter meter) {

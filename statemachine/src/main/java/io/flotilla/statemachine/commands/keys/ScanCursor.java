@@ -32,6 +32,11 @@ public record ScanCursor(int slot, long prefix) {
     return slot >= HashSlot.COUNT ? END : new ScanCursor(slot, 0);
   }
 
+  /** Returns the last cursor from which a key with this slot and hash is still returned. */
+  public static ScanCursor before(int slot, long hash) {
+    return new ScanCursor(slot, hash >>> (Long.SIZE - PREFIX_BITS));
+  }
+
   /** Returns the cursor after all keys whose hash has the same prefix as this one. */
   static ScanCursor after(int slot, long hash) {
     long next = (hash >>> (Long.SIZE - PREFIX_BITS)) + 1;

@@ -33,6 +33,7 @@ import java.util.Arrays;
 import java.util.Collections;
 import java.util.Comparator;
 import java.util.List;
+import java.util.function.BiConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -107,7 +108,7 @@ final class SortCommand {
    * @param by finds the weights; null if the elements are their own weights
    * @param gets each of them outputs one value per element
    */
-  private record Query(
+  record Query(
       boolean ordered,
       boolean alpha,
       boolean descending,
@@ -116,6 +117,20 @@ final class SortCommand {
       @Nullable SortPattern by,
       List<SortPattern> gets,
       int store) {
+    boolean stores() {
+      return store != NO_INDEX;
+    }
+
+    /** The position of the first result among this many sorted elements. */
+    long from(long size) {
+      return Math.min(Math.max(offset, 0), size);
+    }
+
+    /** The position after the last result. */
+    long to(long size) {
+      return count < 0 ? size : Math.min(size, from(size) + Math.min(count, size));
+    }
+
     boolean getsOtherValues() {
       return !gets.stream().allMatch(SortPattern::isElement);
     }
@@ -192,6 +207,20 @@ final class SortCommand {
   }
 
   private static Query options(ReadContext context, Arguments arguments, boolean mayStore) {
+    return options(
+        arguments,
+        mayStore,
+        (option, pattern) -> {
+          if (!context.scope().allowsAnyKeys()
+              && (!pattern.isElement() || context.featureLevel() < FeatureLevel.REDIS_8)) {
+            requireSameSlot(context, option, pattern, arguments.at(1));
+          }
+        });
+  }
+
+  /** Parses the options, and reports each GET pattern and each BY pattern with a wildcard. */
+  static Query options(
+      Arguments arguments, boolean mayStore, BiConsumer<String, SortPattern> onPattern) {
     boolean ordered = true;
     boolean alpha = false;
     boolean descending = false;
@@ -199,7 +228,6 @@ final class SortCommand {
     long count = -1;
     SortPattern by = null;
     List<SortPattern> gets = new ArrayList<>();
-    boolean anyKeys = context.scope().allowsAnyKeys();
     int store = NO_INDEX;
     for (int i = 2; i < arguments.count(); i++) {
       int remaining = arguments.count() - i - 1;
@@ -216,15 +244,13 @@ final class SortCommand {
         store = ++i;
       } else if (arguments.is(i, "BY") && remaining >= 1) {
         by = new SortPattern(arguments.at(++i));
-        if (by.hasWildcard() && !anyKeys) {
-          requireSameSlot(context, "BY", by, arguments.at(1));
+        if (by.hasWildcard()) {
+          onPattern.accept("BY", by);
         }
         ordered &= by.hasWildcard();
       } else if (arguments.is(i, "GET") && remaining >= 1) {
         SortPattern get = new SortPattern(arguments.at(++i));
-        if (!anyKeys && (!get.isElement() || context.featureLevel() < FeatureLevel.REDIS_8)) {
-          requireSameSlot(context, "GET", get, arguments.at(1));
-        }
+        onPattern.accept("GET", get);
         gets.add(get);
       } else {
         throw arguments.syntaxError();
@@ -268,8 +294,8 @@ final class SortCommand {
     context.countLookup(arguments.at(1));
     SortSource source = SortSource.of(context.readAny(arguments.at(1)));
     long size = source.size();
-    long from = Math.min(Math.max(query.offset, 0), size);
-    long to = query.count < 0 ? size : Math.min(size, from + Math.min(query.count, size));
+    long from = query.from(size);
+    long to = query.to(size);
     Meter meter = context.meter();
     boolean replies = query.store == NO_INDEX;
     boolean alpha = query.alpha;
@@ -328,11 +354,27 @@ final class SortCommand {
   private static void orderBy(
       ReadContext context, SortPattern by, List<byte[]> elements, Query query, int depth) {
     context.meter().scratch((long) elements.size() * ReplySize.ELEMENT_BYTES);
+    orderBy(
+        elements,
+        query,
+        element -> {
+          byte[] found = by.find(context, element);
+          long length = found == null ? 0 : found.length;
+          context.meter().work(query.alpha ? depth * length / Meter.BYTES_PER_STEP : length);
+          return found;
+        });
+  }
+
+  /** Finds the value by which an element is ordered. Called once for each element, in order. */
+  @FunctionalInterface
+  interface Weights {
+    byte @Nullable [] find(byte[] element);
+  }
+
+  static void orderBy(List<byte[]> elements, Query query, Weights weights) {
     List<Ranked> ranked = new ArrayList<>(elements.size());
     for (byte[] element : elements) {
-      byte[] found = by.find(context, element);
-      long length = found == null ? 0 : found.length;
-      context.meter().work(query.alpha ? depth * length / Meter.BYTES_PER_STEP : length);
+      byte[] found = weights.find(element);
       double weight = query.alpha || found == null ? 0 : weight(found);
       ranked.add(new Ranked(query.alpha ? found : null, new Weighted(weight, element)));
     }

@@ -1,5 +1,6 @@
 package io.flotilla.statemachine.commands.keys;
 
+import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.HashSlot;
 import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.command.ReadContext;
@@ -96,6 +97,17 @@ final class SortPattern {
     byte[] found = field != null && value instanceof HashValue hash ? hash.get(field) : null;
     reserve(meter, found == null ? 0 : found.length);
     return found;
+  }
+
+  /** The command that reads an element's value. The pattern must have a wildcard. */
+  byte[][] lookup(byte[] element) {
+    return field == null
+        ? new byte[][] {Ascii.bytes("GET"), key(element)}
+        : new byte[][] {Ascii.bytes("HGET"), key(element), field};
+  }
+
+  int length() {
+    return pattern.length;
   }
 
   private static void reserve(Meter meter, long bytes) {
