@@ -24,51 +24,51 @@ class Round {
   }
 
   // Calls the operation from concurrent loops until the time is up, and returns the result line.
-  async repeat(loops, operation) {
+  async repeat(loops, operation, isDrained = () => true) {
     const start = performance.now();
     const loop = async () => {
       while (performance.now() - start < this.millis) await operation().catch((error) => this.fail(error));
     };
     await Promise.all(Array.from({ length: loops }, loop));
+    while (!isDrained()) await delay(1);
     return `${this.operations} ${Math.round(performance.now() - start)} ${this.errors}`;
   }
 }
 
+// Each returns a function that runs one round. Connections stay open, because a new one sends the source of every script again.
 const loads = {
-  async jobs(connection, round) {
+  jobs(connection) {
     const queue = new Queue('jobs', { connection });
-    let added = await queue.getWaitingCount(); // left by the previous round
     const worker = new Worker('jobs', async (job) => job.data, { connection, concurrency: CONCURRENT_JOBS });
+    let round;
+    let waiting = 0;
     worker.on('completed', () => round.operations++);
     worker.on('failed', (job, error) => round.fail(error));
     worker.on('error', (error) => round.fail(error));
-    await worker.waitUntilReady();
-    const result = await round.repeat(PRODUCERS, () =>
-      added - round.operations < MAX_WAITING_JOBS ? queue.add('job', { number: added++ }) : delay(5),
-    );
-    await worker.close();
-    await queue.close();
-    return result;
+    for (const event of ['completed', 'failed']) worker.on(event, () => waiting--);
+    const produce = () => (waiting < MAX_WAITING_JOBS ? queue.add('job', { waiting }).then(() => waiting++) : delay(5));
+    return (next) => {
+      round = next;
+      // After an error, the number of waiting jobs is unknown.
+      return round.repeat(PRODUCERS, produce, () => waiting <= 0 || round.errors > 0);
+    };
   },
 
-  async limits(connection, round) {
-    const storeClient = new Redis(connection);
-    const limiter = new RateLimiterRedis({ storeClient, points: 1e9, duration: 600 });
-    await storeClient.ping();
-    const result = await round.repeat(CALLERS, async () => {
-      await limiter.consume(`user:${Math.floor(Math.random() * USERS)}`);
-      round.operations++;
-    });
-    await storeClient.quit();
-    return result;
+  limits(connection) {
+    const limiter = new RateLimiterRedis({ storeClient: new Redis(connection), points: 1e9, duration: 600 });
+    const consume = () => limiter.consume(`user:${Math.floor(Math.random() * USERS)}`);
+    return (round) => round.repeat(CALLERS, () => consume().then(() => round.operations++));
   },
 };
 
 async function main() {
+  const byPort = {};
   for await (const line of createInterface({ input: process.stdin })) {
     const [port, millis] = line.split(' ').map(Number);
-    console.log(await loads[process.argv[2]]({ host: '127.0.0.1', port }, new Round(millis)));
+    byPort[port] ??= loads[process.argv[2]]({ host: '127.0.0.1', port });
+    console.log(await byPort[port](new Round(millis)));
   }
+  process.exit();
 }
 
 main();

@@ -92,7 +92,7 @@ final class ApplicationsBenchmark implements Callable<Integer> {
         new ApplicationProcess(application.name(), application.command())) {
       for (Series each : all) {
         if (each.target instanceof FlotillaTarget) {
-          each.errors += process.run(each.port(), warmUp()).errors();
+          each.errors += process.run(each.port, warmUp()).errors();
         }
       }
       for (int round = 0; round < options.rounds(); round++) {
@@ -106,23 +106,22 @@ final class ApplicationsBenchmark implements Callable<Integer> {
   /** The rounds of one application on one server. */
   private static final class Series {
     private final Target target;
+    private final int port;
     private final Rounds figures = new Rounds();
     private final List<Double> rates = new ArrayList<>();
     private long errors;
 
     Series(Target target) {
       this.target = target;
-    }
-
-    int port() {
-      return target instanceof FlotillaTarget cluster
-          ? cluster.plainPort(cluster.leaderOf(0))
-          : target.port();
+      this.port =
+          target instanceof FlotillaTarget cluster
+              ? cluster.plainPort(cluster.leaderOf(0))
+              : target.port();
     }
 
     void measure(ApplicationProcess process, Duration duration) throws IOException {
       double before = entries();
-      ApplicationProcess.Result result = process.run(port(), duration);
+      ApplicationProcess.Result result = process.run(port, duration);
       errors += result.errors();
       rates.add(result.perSecond());
       figures.add("per_second", result.perSecond());
