@@ -105,11 +105,12 @@ public final class ForwardingStrand extends RunOwner {
 
   private final RunWindow window = new RunWindow();
   private final StrandCoordination coordination;
+  private final GroupLinger linger = new GroupLinger();
 
   /** Whether a {@link ScriptFollowUp} is in progress, during which nothing is sent. */
   private boolean followingUp;
 
-  /** Whether a timer will send the next overlapping run. */
+  /** Whether a timer will send the next overlapping run, or end a {@link GroupLinger}. */
   private boolean pacing;
 
   /** Whether {@link #sendTask} is posted, or waits for a timer or for capacity. */
@@ -220,7 +221,7 @@ public final class ForwardingStrand extends RunOwner {
       continueAfter(0);
     } else if (group == null) {
       continueAfter(retryOrFail(1, new Failure.NotOwned(-1)));
-    } else if (!startsCoordinator(first)) {
+    } else if (!lingers(first) && !startsCoordinator(first)) {
       send(first, group, null);
     }
   }
@@ -232,13 +233,7 @@ public final class ForwardingStrand extends RunOwner {
     }
     long waitNanos = window.waitNanos(forwarder.nanoTime());
     if (waitNanos > 0) {
-      pacing = true;
-      loop.schedule(
-          () -> {
-            pacing = false;
-            sendNext();
-          },
-          waitNanos);
+      sendLater(waitNanos);
       return;
     }
     Pending next = unsent().next();
@@ -258,6 +253,16 @@ public final class ForwardingStrand extends RunOwner {
         && next.request.replyCapacity() == ReplyCapacity.ANY) {
       send(next, last.group, last);
     }
+  }
+
+  private void sendLater(long waitNanos) {
+    pacing = true;
+    loop.schedule(
+        () -> {
+          pacing = false;
+          sendNext();
+        },
+        waitNanos);
   }
 
   private Iterator<Pending> unsent() {
@@ -339,6 +344,18 @@ public final class ForwardingStrand extends RunOwner {
 
   // ------------------------------------------------------------------------------ coordination
 
+  private boolean lingers(Pending first) {
+    long waitNanos =
+        linger.isActive() ? linger.remainingNanos(queue.size(), forwarder.nanoTime()) : 0;
+    if (waitNanos == 0 || !coordination.mayGroup(first.request)) {
+      return false;
+    }
+    if (!pacing) {
+      sendLater(waitNanos);
+    }
+    return true;
+  }
+
   private boolean needsCoordinator(Pending pending) {
     return pending.redirected
         || pending.request.needsCoordinator()
@@ -353,6 +370,7 @@ public final class ForwardingStrand extends RunOwner {
         && coordination.mayGroup(first.request)
         && coordination.startGroup(
             queue.stream().map(each -> each.request).iterator(), this::onCoordinated)) {
+      linger.started(queue.size(), forwarder.nanoTime());
       return true;
     }
     if (!needsCoordinator(first)) {
@@ -367,6 +385,7 @@ public final class ForwardingStrand extends RunOwner {
         !first.redirected
             && !first.request.needsCoordinator()
             && first.request.watchedShards().isEmpty();
+    linger.started(queue.size(), forwarder.nanoTime());
     coordination.start(first.request, first.call, mayDecline, this::onCoordinated);
     if (first.withdrawn) {
       coordination.withdraw(first.request.hasClientLeft());
@@ -377,6 +396,7 @@ public final class ForwardingStrand extends RunOwner {
   private void onCoordinated(int count, RequestCoordinator.Result result) {
     if (result instanceof RequestCoordinator.Replied replied) {
       progressNanos = forwarder.nanoTime();
+      linger.replied(queue.size(), progressNanos);
       replied.indexes().forEach((group, index) -> lastIndexes.merge(group, index, Math::max));
       for (RequestCoordinator.CallResult each : replied.calls()) {
         Pending done = queue.remove();
