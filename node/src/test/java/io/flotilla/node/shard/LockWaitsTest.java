@@ -94,6 +94,16 @@ final class LockWaitsTest {
   }
 
   @Test
+  void lockThatFollowsACommitComesAfterTheWaitersInsteadOfBeingRefused() {
+    TransactionId id = lock("a");
+    new Client().write("INCR a");
+    settle();
+    commit(id, "SET a 10");
+    new Client().lock(false, "a");
+    assertThat(settle()).containsExactly("COMMIT: OK", "INCR a: 11", "LOCK: array");
+  }
+
+  @Test
   void commitAboveTheLeadersCommandLimitUnlocksItsKeys() {
     node.shards.setMaxCommandBytes(1 << 20);
     TransactionId id = lock("a");
