@@ -1,8 +1,6 @@
 package io.flotilla.node.forwarding;
 
 import io.flotilla.node.consensus.GroupId;
-import io.flotilla.statemachine.apply.ReplyRecorder;
-import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.log.BatchItem;
 import java.util.ArrayList;
 import java.util.Iterator;
@@ -52,12 +50,8 @@ final class PipelineGroup {
 
   /** Whether it is a script or a transaction, whose keys are often hot and so worth waiting for. */
   static boolean isAtomicUnit(Call call) {
-    if (call.item() instanceof BatchItem.Single single) {
-      return CrossShardScripts.isScript(single.argv());
-    }
-    // A pipelined PUBLISH has the form of a transaction.
-    return !ReplyRecorder.commandsOf(call.item()).stream()
-        .allMatch(argv -> Ascii.equalsIgnoreCase(argv[0], "PUBLISH"));
+    return !(call.item() instanceof BatchItem.Single single)
+        || CrossShardScripts.isScript(single.argv());
   }
 
   private static boolean haveSameAttributes(Call one, Call other) {

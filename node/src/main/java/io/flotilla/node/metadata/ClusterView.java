@@ -225,6 +225,11 @@ public final class ClusterView {
         .sum();
   }
 
+  /** Whether {@code notify-keyspace-events} is set. */
+  public boolean notifiesKeyspaceEvents() {
+    return !settings.values().getOrDefault(ClusterSettings.NOTIFICATIONS.name(), "").isEmpty();
+  }
+
   /** The cluster's settings. */
   public Settings settings() {
     return settings;

@@ -147,7 +147,7 @@ public final class ClientRequest implements ReplyCallback {
     return local == null ? null : local.shard().group();
   }
 
-  /** Sets the slot of EXEC or a pipelined PUBLISH, which has no keys of its own. */
+  /** Sets the slot of EXEC, which has no keys of its own. */
   void setSlot(int newSlot) {
     slot = newSlot;
   }

@@ -163,7 +163,7 @@ final class CommandDispatcher {
     } else if (transactions.isOpen() && entry.isQueued()) {
       transactions.queue(request);
     } else if (!replyQueue.isEmpty() && waitsForEarlierReplies(entry)) {
-      if (!PipelinedPublish.trySubmit(session, request)) {
+      if (!session.pipelinedPublish().tryDefer(request)) {
         hold(request, Reason.IN_ORDER);
       }
     } else {
@@ -228,6 +228,9 @@ final class CommandDispatcher {
   }
 
   private boolean waitsForEarlierReplies(BoundCommand entry) {
+    if (session.pipelinedPublish().delays(entry)) {
+      return true;
+    }
     if (replyQueue.isWithheld()) {
       return !session.withheldReplies().admits(entry);
     }

@@ -1,84 +1,119 @@
 package io.flotilla.node.session;
 
-import static java.util.Objects.requireNonNull;
-
-import io.flotilla.node.metadata.ClusterView;
-import io.flotilla.statemachine.command.FeatureLevel;
-import io.flotilla.statemachine.log.BatchItem;
-import io.flotilla.statemachine.reply.Reply;
+import io.flotilla.statemachine.command.CommandFlag;
+import java.util.ArrayDeque;
 import java.util.Iterator;
-import java.util.List;
 
 /**
- * Sends a plain client's PUBLISH after its pending write, as a transaction of that one command. The
- * log then keeps their order, so the PUBLISH need not stop the pipeline until the write has its
- * reply. Any other PUBLISH bypasses the log.
+ * Runs a plain client's PUBLISH once its earlier requests have their replies, without stopping the
+ * later commands on keys, which can then share log entries with the earlier ones.
+ *
+ * <p>Confined to the connection's loop.
  */
 final class PipelinedPublish {
-  /** Bounds the search, and the messages that one write brings into the log. */
-  private static final int MAX_DISTANCE = 32;
+  /** A PUBLISH, and the pending requests from the previous one on, oldest first. */
+  private record Deferred(ClientRequest request, ArrayDeque<ClientRequest> earlier) {
+    boolean isReady() {
+      while (!earlier.isEmpty() && earlier.element().reply() != null) {
+        earlier.remove();
+      }
+      return earlier.isEmpty();
+    }
+  }
 
-  /** Replicating a larger message costs more than the wait. */
-  private static final int MAX_BYTES = 16 << 10;
+  private final Session session;
+  private final ArrayDeque<Deferred> queue = new ArrayDeque<>(1);
+  private boolean running;
+  private boolean scheduled;
 
-  private PipelinedPublish() {}
+  /** The request memory that it holds for a closed connection. */
+  private long heldBytes;
 
-  /** Submits a request that would wait for earlier replies, or returns false if it has to. */
-  static boolean trySubmit(Session session, ClientRequest request) {
+  PipelinedPublish(Session session) {
+    this.session = session;
+  }
+
+  /** Takes a request that waits for earlier replies; returns false if it must stop the pipeline. */
+  boolean tryDefer(ClientRequest request) {
     if (!request.entry().command().fullName().equals("publish")
         || !session.isPlain()
         || session.client().type() == ClientType.PUBSUB
         || session.replyQueue().isWithheld()
-        || request.cost() > MAX_BYTES) {
+        || notifiesKeyspaceEvents()) {
       return false;
     }
-    ClusterView view = session.context().router().table().view();
-    int slot = slotOfPendingWrite(session.replyQueue());
-    ClusterView.Shard shard = slot < 0 ? null : view.shardOf(slot);
-    if (shard == null || view.featureLevel() < FeatureLevel.SHARED_ROUNDS) {
-      return false;
+    ArrayDeque<ClientRequest> earlier = new ArrayDeque<>(2);
+    for (Iterator<ClientRequest> all = session.replyQueue().newestFirst(); all.hasNext(); ) {
+      ClientRequest each = all.next();
+      if (!queue.isEmpty() && each.equals(queue.getLast().request())) {
+        earlier.addFirst(each);
+        break;
+      }
+      if (each.reply() == null) {
+        if (each.slot() < 0) {
+          return false; // It may change the session or the settings.
+        }
+        earlier.addFirst(each);
+      }
     }
-    EntryCommand publish =
-        requireNonNull(session.context().registry().entryCommand(request.entry()));
     Monitor.feed(session, request);
-    request.setSlot(slot);
     session.replyQueue().add(request);
-    List<byte[][]> commands =
-        List.<byte[][]>of(requireNonNull(publish.argv(session, request.arguments())));
-    session
-        .shards()
-        .submit(
-            new SubRequest(
-                session,
-                shard,
-                slot,
-                new BatchItem.Transaction(List.of(), commands),
-                request,
-                (reply, times) -> publish.finish(session, request, onlyElement(reply), request)));
+    queue.add(new Deferred(request, earlier));
     return true;
   }
 
-  /** A transaction that has failed has an error instead of an array. */
-  private static Reply onlyElement(Reply reply) {
-    return reply instanceof Reply.Array array ? array.elements().getFirst() : reply;
+  /** Whether this command must not overtake a deferred message. */
+  boolean delays(BoundCommand entry) {
+    return !queue.isEmpty()
+        && (entry.target() != CommandRunner.Target.KEYS
+            || !entry.isShardCommand()
+            || entry.command().runsScript()
+            || entry.command().has(CommandFlag.BLOCKING)
+            || notifiesKeyspaceEvents());
   }
 
-  /** Negative if there is none, or if a command that no shard orders is still running. */
-  private static int slotOfPendingWrite(ReplyQueue queue) {
-    if (queue.requests().iterator().next().slot() < 0) {
-      return KeySlot.NO_KEYS;
-    }
-    Iterator<ClientRequest> earlier = queue.newestFirst();
-    for (int i = 0; i < MAX_DISTANCE && earlier.hasNext(); i++) {
-      ClientRequest each = earlier.next();
-      if (each.reply() == null && (each.slot() < 0 || isWrite(each.entry()))) {
-        return each.slot();
+  private boolean notifiesKeyspaceEvents() {
+    return session.context().router().table().view().notifiesKeyspaceEvents();
+  }
+
+  boolean isRunning() {
+    return running;
+  }
+
+  /** Publishes the messages that are next in order; returns whether there were any. */
+  boolean runReady() {
+    boolean ran = false;
+    while (!queue.isEmpty() && !running && !scheduled && queue.element().isReady()) {
+      if (session.isYielding()) {
+        scheduled = true;
+        session.connection().loop().schedule(this::resume, 1);
+        break;
       }
+      ClientRequest request = queue.remove().request();
+      running = true;
+      request.entry().runner().run(session, request);
+      running = false;
+      session.withheldReplies().admit(null); // A new PUBLISH would overtake pending requests.
+      ran = true;
     }
-    return KeySlot.NO_KEYS;
+    if (heldBytes > 0 && queue.isEmpty()) {
+      session.context().requestMemory().add(-heldBytes);
+      heldBytes = 0;
+    }
+    return ran;
   }
 
-  private static boolean isWrite(BoundCommand entry) {
-    return entry.isExec() || entry.command().writes();
+  private void resume() {
+    scheduled = false;
+    session.flushCompleted();
+  }
+
+  /** The messages outlive the connection, as the writes around them do. */
+  void closed() {
+    if (!queue.isEmpty()) {
+      heldBytes = queue.stream().mapToLong(each -> each.request().cost()).sum();
+      session.context().requestMemory().add(heldBytes);
+      session.connection().loop().execute(session::flushCompleted);
+    }
   }
 }

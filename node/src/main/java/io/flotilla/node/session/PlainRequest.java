@@ -11,6 +11,8 @@ import io.flotilla.node.shard.CommandTime;
 import io.flotilla.node.shard.hooks.ReplyCapacity;
 import io.flotilla.node.transactions.ViewPlacement;
 import io.flotilla.statemachine.acl.Denial;
+import io.flotilla.statemachine.apply.ReplyRecorder;
+import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.command.CommandTrait;
 import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.command.Scope;
@@ -112,6 +114,7 @@ final class PlainRequest implements ForwardedRequest {
           && client.database() == 0
           && view.featureLevel() >= FeatureLevel.SHARED_ROUNDS
           && request.slot != ShardRequest.NO_SLOT
+          && !(view.notifiesKeyspaceEvents() && mayPublish())
           && Routing.mayJoinGroup(
               request.session.context().registry().table(), request.itemToForward());
     }
@@ -121,6 +124,17 @@ final class PlainRequest implements ForwardedRequest {
         && !entry.isWatch()
         && !request.session.shards().needsPermissions(entry.command())
         && (entry.onlyKeyIndex() > 0 || hasKeys(entry, client.arguments()));
+  }
+
+  /** In a group, a message could overtake the notifications of earlier writes on other shards. */
+  private boolean mayPublish() {
+    for (byte[][] argv : ReplyRecorder.commandsOf(request.itemToForward())) {
+      Command command = request.session.context().registry().table().find(argv);
+      if (command == null || command.runsScript() || command.has(CommandTrait.PUBLISHES)) {
+        return true;
+      }
+    }
+    return false;
   }
 
   private static boolean hasKeys(BoundCommand entry, byte[][] argv) {

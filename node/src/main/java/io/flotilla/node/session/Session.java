@@ -52,6 +52,7 @@ public final class Session implements ConnectionHandler, ConnectionListener {
   private final CommandDispatcher dispatcher;
   private final FeatureStates features = new FeatureStates();
   private final WithheldReplies withheldReplies = new WithheldReplies(this);
+  private final PipelinedPublish pipelinedPublish = new PipelinedPublish(this);
 
   private volatile @Nullable PushSource pushSource;
   private boolean authenticated;
@@ -242,6 +243,7 @@ public final class Session implements ConnectionHandler, ConnectionListener {
     waits.begin(Reason.CLOSING);
     dispatcher.close();
     replyQueue.clear();
+    pipelinedPublish.closed();
     transactions.close();
     features.forEach(SessionFeature::closed);
     context.clients().unregister(this);
@@ -264,7 +266,9 @@ public final class Session implements ConnectionHandler, ConnectionListener {
 
   @Override
   public void onRequestsCompleted() {
-    if (!closed) {
+    if (closed) {
+      pipelinedPublish.runReady();
+    } else {
       replyQueue.inRun(true);
       drain();
       replyQueue.inRun(false);
@@ -287,7 +291,9 @@ public final class Session implements ConnectionHandler, ConnectionListener {
    * Writes the ready replies after a request has completed outside a shard's run of completions.
    */
   void flushCompleted() {
-    if (!dispatcher.isBusy() && !closed) {
+    if (closed) {
+      pipelinedPublish.runReady();
+    } else if (!dispatcher.isBusy() && !pipelinedPublish.isRunning()) {
       drain();
       connection.flush();
     }
@@ -298,6 +304,9 @@ public final class Session implements ConnectionHandler, ConnectionListener {
     queuePendingPushes();
     do {
       replyQueue.drain();
+      if (pipelinedPublish.runReady()) {
+        replyQueue.drain();
+      }
     } while (replyQueue.isEmpty() && continueAfterDrain());
   }
 
@@ -333,6 +342,10 @@ public final class Session implements ConnectionHandler, ConnectionListener {
 
   @Nullable PushSource pushSource() {
     return pushSource;
+  }
+
+  PipelinedPublish pipelinedPublish() {
+    return pipelinedPublish;
   }
 
   ReplyFlowControl flow() {

@@ -91,7 +91,7 @@ final class SharedEntriesTest {
     client.expect("SELECT " + database, "OK");
 
     send(300, List.of("SET k# 1", "PUBLISH " + channel + " #"));
-    send(100, List.of("PUBLISH " + channel + " #")); // Most of these bypass the log.
+    send(100, List.of("PUBLISH " + channel + " #"));
 
     for (int i = 0; i < 400; i++) {
       subscriber.expectNext("[\"message\", \"%s\", \"%s\"]".formatted(channel, i % 300));
@@ -100,6 +100,55 @@ final class SharedEntriesTest {
     for (int i = 0; i < 400; i++) {
       (i < 300 ? client.expectNext("OK") : client).expectNext("1");
     }
+  }
+
+  @Test
+  void aScriptDoesNotOvertakeAMessage() {
+    RespClient subscriber = connect("n2");
+    subscriber.call("SUBSCRIBE mixed");
+
+    send(
+        20,
+        List.of("SET k# 1", "PUBLISH mixed a#", "EVAL redis.call('PUBLISH','mixed','b#') 1 k#"));
+
+    for (int i = 0; i < 20; i++) {
+      subscriber.expectNext(message("mixed", "a" + i)).expectNext(message("mixed", "b" + i));
+    }
+  }
+
+  @Test
+  void messagesOutliveTheirConnection() {
+    RespClient subscriber = connect("n2");
+    subscriber.call("SUBSCRIBE left");
+
+    send(20, List.of("SET k# 1", "PUBLISH left #"));
+    client.close();
+
+    for (int i = 0; i < 20; i++) {
+      subscriber.expectNext(message("left", Integer.toString(i)));
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"PUBLISH @ m#", "EVAL redis.call('PUBLISH','@','m#') 1 other#"})
+  void messagesKeepTheirOrderWithNotifications(String publish) {
+    String channel = "__keyevent@0__:set";
+    RespClient subscriber = connect("n2");
+    subscriber.call("SUBSCRIBE " + channel);
+    client.expect("CONFIG SET notify-keyspace-events E$", "OK");
+    try {
+      send(20, List.of("SET k# 1", publish.replace("@", channel)));
+
+      for (int i = 0; i < 20; i++) {
+        subscriber.expectNext(message(channel, "k" + i)).expectNext(message(channel, "m" + i));
+      }
+    } finally {
+      connect("n1").expect("CONFIG SET notify-keyspace-events ", "OK");
+    }
+  }
+
+  private static String message(String channel, String text) {
+    return "[\"message\", \"%s\", \"%s\"]".formatted(channel, text);
   }
 
   /**
