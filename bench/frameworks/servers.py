@@ -40,14 +40,10 @@ class Flotilla(compare.Flotilla):
 
 
 class FlotillaAcrossShards(Flotilla):
-    """Database 0 is split over three shards. BullMQ's scripts use keys that they do not declare, which needs a setting."""
+    """Database 0 is split over three shards."""
 
     def __init__(self, directory, port):
         super().__init__(directory, port, shards=3, database=0)
-
-    def start(self):
-        super().start()
-        wait_until("the setting is stored", lambda: ask(self.backends[0], "CONFIG", "SET", "flotilla-undeclared-keys", "yes") == "OK")
 
 
 class FlotillaAtSurvivor(Flotilla):

@@ -88,6 +88,9 @@ final class SlotMover {
 
   private static final Duration RETRY_DELAY = Duration.ofMillis(50);
 
+  private static final int OPEN_RETRIES = 100;
+  private static final Duration OPEN_RETRY_DELAY = Duration.ofMillis(5);
+
   /** The last stage that a batch has completed. */
   enum Point {
     BEGUN,
@@ -244,8 +247,7 @@ final class SlotMover {
   private void move(Migration batch, boolean freezeFirst) {
     SlotSet slots = SlotRanges.slots(batch.getSlotsList());
     SlotExport live = source.read(moves -> moves.beginExport(batch.getNumber(), slots));
-    List<String> scripts =
-        send(batch, source.read(moves -> live.openStep()), STEP_TIMEOUT).getScriptsList();
+    List<String> scripts = open(batch, source.read(moves -> live.openStep())).getScriptsList();
     reached(Point.OPENED, batch);
     if (!freezeFirst) {
       catchUp(batch, source.read(moves -> live.without(scripts)));
@@ -269,6 +271,20 @@ final class SlotMover {
               copy.getKeys() == frozen.getKeys()
                   && (freezeFirst || copy.getBytes() == frozen.getBytes()));
     });
+  }
+
+  /** The destination refuses while a transaction has locked database 0, even to list its keys. */
+  private MoveStanding open(Migration batch, MoveStep step) {
+    int retries = rpc.metadata().getFeatureLevel() >= FeatureLevel.UNNAMED_KEYS ? OPEN_RETRIES : 0;
+    for (int i = 0; i < retries; i++) {
+      checkUndecided(batch);
+      MoveStanding destination = rpc.step(shard(batch.getToShard()), step, STEP_TIMEOUT);
+      if (destination.getTakesPart()) {
+        return destination;
+      }
+      source.sleep(OPEN_RETRY_DELAY);
+    }
+    return send(batch, step, STEP_TIMEOUT);
   }
 
   /**

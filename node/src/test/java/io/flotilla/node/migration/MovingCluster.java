@@ -58,6 +58,9 @@ public final class MovingCluster implements MigrationRpc {
   /** The steps that were applied, by their index, which is unique across both logs. */
   final SortedMap<Long, MoveStep> steps = new TreeMap<>();
 
+  /** How many more OPEN steps have no effect, as when database 0 is locked. */
+  int refusedOpens;
+
   long freeBytes = Long.MAX_VALUE;
   long spareBytes = Long.MAX_VALUE;
 
@@ -137,6 +140,10 @@ public final class MovingCluster implements MigrationRpc {
 
   @Override
   public MoveStanding step(Shard shard, MoveStep step, Duration timeout) {
+    if (step.hasOpen() && refusedOpens > 0) {
+      refusedOpens--;
+      return machines.get(shard.getNumber()).moves().status(step.getNumber());
+    }
     Runnable applyStep =
         () -> apply(shard.getNumber(), timestamp -> new LogEntry.Move(timestamp, step));
     replays.add(applyStep);

@@ -95,6 +95,14 @@ final class SlotMoverTest {
   }
 
   @Test
+  void aRefusedOpenIsRepeatedInTheSameBatch() {
+    cluster.refusedOpens = 10;
+    beginWith(-1, () -> {});
+    assertEndsAt(1);
+    assertThat(passed).isEqualTo(POINTS);
+  }
+
+  @Test
   void nothingRecordsDependenciesBelowTheirLevel() {
     MovingCluster older = new MovingCluster(FeatureLevel.ARCHIVE - 1);
     older.between =

@@ -8,13 +8,11 @@ import io.flotilla.statemachine.transactions.OpenTransaction;
 import io.flotilla.statemachine.transactions.TransactionId;
 import io.flotilla.statemachine.transactions.TransactionStep;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.Collection;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
-import java.util.Objects;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
@@ -126,10 +124,6 @@ final class OpenTransactions {
 
   boolean isLockedWhole(int database) {
     return ofDatabase[database] != null;
-  }
-
-  boolean isAnyDatabaseLocked() {
-    return !isEmpty() && Arrays.stream(ofDatabase).anyMatch(Objects::nonNull);
   }
 
   /** The number of keys that are locked by name. */

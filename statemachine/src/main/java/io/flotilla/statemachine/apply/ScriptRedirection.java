@@ -10,6 +10,7 @@ import io.flotilla.statemachine.command.Scope;
 import io.flotilla.statemachine.keyspace.UndoRecord;
 import io.flotilla.statemachine.log.BatchItem;
 import io.flotilla.statemachine.reply.Reply;
+import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
 import java.util.function.Supplier;
@@ -37,6 +38,10 @@ final class ScriptRedirection {
       "ERR Script attempted to access a key that is on another shard or locked, but a request with"
           + " SWAPDB is limited to one shard. Send SWAPDB separately";
 
+  private static final String AFTER_FLUSH =
+      "ERR Script attempted to access a key that is on another shard or locked, after a flush that"
+          + " cannot be undone. Send the flush separately";
+
   /** Ends the item. It passes through scripts, even within {@code pcall}. */
   private static final class Redirected extends RuntimeException {
     private static final long serialVersionUID = 1;
@@ -51,8 +56,8 @@ final class ScriptRedirection {
   private boolean active;
   private @Nullable BatchItem current;
 
-  /** Whether a flush or SWAPDB, rather than the memory limit, has ended the undo record. */
-  private boolean replacedDatabase;
+  /** The error for an item whose undo record has ended. */
+  private String whyNotUndone = NOT_UNDONE;
 
   ScriptRedirection(CommandExecutor executor, ShardState state) {
     this.executor = executor;
@@ -90,7 +95,7 @@ final class ScriptRedirection {
     } finally {
       active = false;
       current = null;
-      replacedDatabase = false;
+      whyNotUndone = NOT_UNDONE;
       record.drop();
     }
   }
@@ -116,7 +121,7 @@ final class ScriptRedirection {
 
   /**
    * Redirects the item before a flush, which cannot be undone. An item that may call SWAPDB stays,
-   * because no coordinator runs that.
+   * because no coordinator runs that. So does one that uses only a numbered database.
    */
   void beforeCommand(Command command) {
     BatchItem item = current;
@@ -124,29 +129,50 @@ final class ScriptRedirection {
       return;
     }
     boolean flushes = command.coverage().hasUnnamedKeys();
-    if (flushes && ReplyRecorder.commandsOf(item).stream().noneMatch(this::maySwap)) {
+    if (flushes && !staysInDatabase(item, command) && !mayCall(item, List.of("swapdb"))) {
       throw new Redirected();
     }
-    replacedDatabase |= flushes || command.coverage() == Coverage.NAMED_DATABASES;
+    if (flushes || command.coverage() == Coverage.NAMED_DATABASES) {
+      whyNotUndone = flushes ? AFTER_FLUSH : AFTER_SWAP;
+    }
   }
 
-  private boolean maySwap(byte[][] argv) {
+  private boolean staysInDatabase(BatchItem item, Command flush) {
+    return !flush.coverage().includesDatabase0(executor.scope().database())
+        && !mayCall(item, List.of("select", "move", "copy", "flushall"));
+  }
+
+  private boolean mayCall(BatchItem item, List<String> names) {
+    return ReplyRecorder.commandsOf(item).stream()
+        .flatMap(argv -> textsWithCommandNames(argv).stream())
+        .anyMatch(text -> mentions(text, names));
+  }
+
+  private List<byte[]> textsWithCommandNames(byte[][] argv) {
     Command command = executor.find(argv);
     if (command == null || !command.runsScript() || !command.acceptsCount(argv.length)) {
-      return Ascii.equalsIgnoreCase(argv[0], "SWAPDB");
+      return List.of(argv[0]);
     }
-    Stream<byte[]> sources =
+    Optional<byte[]> source =
         command.fullName().startsWith("fcall")
-            ? state.libraries.texts().stream().map(text -> text.toByteArray())
-            : Optional.ofNullable(state.scripts.find(lowercase(argv[1])))
-                .map(Script::text)
-                .stream();
-    return Stream.concat(Stream.of(argv), sources).anyMatch(this::mentionsSwap);
+            ? Optional.ofNullable(state.libraries.set().function(argv[1]))
+                .map(found -> found.library().text().toByteArray())
+            : Optional.ofNullable(state.scripts.find(lowercase(argv[1]))).map(Script::text);
+    return Stream.concat(Stream.of(argv), source.stream()).toList();
   }
 
-  private boolean mentionsSwap(byte[] text) {
-    executor.meter().worked(text.length / Meter.BYTES_PER_STEP);
-    return lowercase(text).contains("swapdb");
+  /** Ignores the end of a longer word, as in LMOVE or {@code table.remove}. */
+  private boolean mentions(byte[] bytes, List<String> names) {
+    executor.meter().worked((long) names.size() * bytes.length / Meter.BYTES_PER_STEP);
+    String text = lowercase(bytes);
+    for (String name : names) {
+      for (int at = text.indexOf(name); at >= 0; at = text.indexOf(name, at + 1)) {
+        if (at == 0 || text.charAt(at - 1) < 'a' || text.charAt(at - 1) > 'z') {
+          return true;
+        }
+      }
+    }
+    return false;
   }
 
   private static String lowercase(byte[] text) {
@@ -158,7 +184,7 @@ final class ScriptRedirection {
     if (active) {
       throw state.databases().undoRecord().isRecording()
           ? new Redirected()
-          : new ScriptAborted(replacedDatabase ? AFTER_SWAP : NOT_UNDONE);
+          : new ScriptAborted(whyNotUndone);
     }
   }
 

@@ -872,9 +872,6 @@ public final class ShardStateMachine {
     if (locks.isEmpty()) {
       return dueKeys(nowMillis, limit);
     }
-    if (state.transactions.isAnyDatabaseLocked()) {
-      return List.of();
-    }
     return dueKeys(nowMillis, limit + state.transactions.lockedKeys()).stream()
         .filter(key -> !locks.isLocked(key))
         .limit(limit)
@@ -883,6 +880,7 @@ public final class ShardStateMachine {
 
   private List<DatabaseKey> dueKeys(long nowMillis, int limit) {
     List<Keyspace> longestOverdueFirst = new ArrayList<>(databases.all());
+    longestOverdueFirst.removeIf(each -> state.transactions.isLockedWhole(each.database()));
     longestOverdueFirst.sort(Comparator.comparingLong(Keyspace::firstExpiresAtMillis));
     List<DatabaseKey> keys = new ArrayList<>();
     for (Keyspace each : longestOverdueFirst) {
@@ -935,11 +933,9 @@ public final class ShardStateMachine {
     List<BatchItem.Watched> keys = new ArrayList<>();
     DeterministicRandom random =
         new DeterministicRandom(DeterministicRandom.seed(seed, state.index, nowMillis));
-    if (state.transactions.isAnyDatabaseLocked()) {
-      return keys;
-    }
     EvictionSampler sampler = new EvictionSampler(databases, nowMillis, random::next);
     if (!locks.isEmpty()) {
+      sampler.skipDatabases(state.transactions::isLockedWhole);
       sampler.exempt((database, key) -> locks.isLocked(new DatabaseKey(database, key)));
     }
     sampler.choose(

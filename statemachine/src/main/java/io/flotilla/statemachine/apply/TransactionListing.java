@@ -166,12 +166,7 @@ final class TransactionListing {
   private Reply scan(SlotSet served) {
     Arguments arguments = new Arguments(call.argv());
     int first = ScanCursor.at(arguments, 1).slot();
-    int end = call.database() == Databases.FIRST ? first : HashSlot.COUNT;
-    long keysInRange = 0;
-    for (; end < HashSlot.COUNT && served.has(end); end++) {
-      keysInRange += Math.max(copies.sizeOfSlot(end), isFlushed ? 0 : real.sizeOfSlot(end));
-      steps++;
-    }
+    int end = call.database() == Databases.FIRST ? served.nextAbsent(first) : HashSlot.COUNT;
     Command scan = ScanCommand.within(first, end - 1);
     List<? extends Reply> ofCopies = elements(reader.read(onCopies, scan, call));
     List<? extends Reply> ofReal =
@@ -188,8 +183,17 @@ final class TransactionListing {
                 .toList()),
         Reply.integer(
             isComplete && end < HashSlot.COUNT
-                ? ScanCommand.count(onReal, arguments) - keysInRange
+                ? ScanCommand.count(onReal, arguments) - keysInRange(first, end)
                 : 0));
+  }
+
+  private long keysInRange(int first, int end) {
+    long keys = 0;
+    for (int slot = first; slot < end; slot++) {
+      keys += Math.max(copies.sizeOfSlot(slot), isFlushed ? 0 : real.sizeOfSlot(slot));
+    }
+    steps += end - first;
+    return keys;
   }
 
   private long positionOf(byte[] key) {

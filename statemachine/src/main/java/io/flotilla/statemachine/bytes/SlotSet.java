@@ -48,6 +48,11 @@ public final class SlotSet {
     return slot >= 0 && bits.get(slot);
   }
 
+  /** The first slot from this one on that the set lacks, or the number of slots. */
+  public int nextAbsent(int slot) {
+    return bits.nextClearBit(slot);
+  }
+
   /** Whether the set is empty. */
   public boolean isEmpty() {
     return bits.isEmpty();

@@ -21,6 +21,12 @@ final class DatabaseCalls {
   /** Limits the round trips of one SCAN if the shards' slots are interleaved. */
   private static final int MAX_SCANNED_RANGES = 256;
 
+  /** Half of the second page of an iteration. */
+  private static final long INITIAL_SCAN_COUNT = 10;
+
+  /** Lua can still unpack a page of this many stored keys and as many new ones. */
+  private static final long MAX_GROWN_SCAN_COUNT = 2000;
+
   private final Execution execution;
   private final Attempt attempt;
   private final int database;
@@ -87,7 +93,7 @@ final class DatabaseCalls {
   /** Visits the shards in slot order until they have examined COUNT keys. */
   private Reply scan(byte[][] argv) {
     List<Reply> keys = new ArrayList<>();
-    byte[][] next = argv;
+    byte[][] next = withGrownCount(argv);
     for (int ranges = 1; ; ranges++) {
       int slot = database == Databases.FIRST ? slotOfCursor(next) : Databases.anchorSlot(database);
       List<? extends Reply> page =
@@ -97,11 +103,29 @@ final class DatabaseCalls {
       if (countLeft <= 0 || ranges == MAX_SCANNED_RANGES) {
         return Reply.array(page.getFirst(), Reply.array(keys));
       }
-      next = Arrays.copyOf(argv, argv.length + 2);
+      next = withCount(argv, countLeft);
       next[1] = ((Reply.Bulk) page.getFirst()).bytes();
-      next[argv.length] = Ascii.bytes("COUNT"); // The last COUNT applies.
-      next[argv.length + 1] = Ascii.bytes(Long.toString(countLeft));
     }
+  }
+
+  /** Doubles the pages of a loop, because each takes a round trip while the database is locked. */
+  private byte[][] withGrownCount(byte[][] argv) {
+    Arguments arguments = new Arguments(argv);
+    long minCount = execution.minScanCount;
+    execution.minScanCount =
+        Math.min(2 * Math.max(minCount, INITIAL_SCAN_COUNT), MAX_GROWN_SCAN_COUNT);
+    long count = 0;
+    for (int i = 2; i < argv.length; i += 2) {
+      count = arguments.is(i, "COUNT") ? arguments.integer(i + 1) : count;
+    }
+    return count >= minCount || arguments.is(1, "0") ? argv : withCount(argv, minCount);
+  }
+
+  private static byte[][] withCount(byte[][] argv, long count) {
+    byte[][] result = Arrays.copyOf(argv, argv.length + 2);
+    result[argv.length] = Ascii.bytes("COUNT"); // The last COUNT applies.
+    result[argv.length + 1] = Ascii.bytes(Long.toString(count));
+    return result;
   }
 
   private static int slotOfCursor(byte[][] argv) {

@@ -52,6 +52,9 @@ final class Execution implements AutoCloseable {
   /** The positions of the items that no single shard could have run. */
   final BitSet spanningItems = new BitSet();
 
+  /** The smallest COUNT of the next SCAN that continues an iteration. */
+  long minScanCount;
+
   private final CommandTable table;
   private final Shards shards;
   private final CoordinatedRequest request;

@@ -76,10 +76,12 @@ final class PatternSort implements SortByLookups.KeyReader {
               .getFirst()
               .stored();
     }
+    DatabaseKey key = new DatabaseKey(database, destination);
+    ValueTransfer.Description description =
+        ValueTransfer.Description.of(read(ValueTransfer.describe(destination, 0, false)).get());
     Workspace.Stored old =
-        Workspace.Stored.of(
-            new DatabaseKey(database, destination),
-            read(ValueTransfer.fetchUncounted(destination)).get());
+        new Workspace.Stored(
+            key, description == null ? null : new Operand(execution, key, description).payload());
     byte[][] sort = {
       Ascii.bytes("SORT"),
       temporary,

@@ -6,6 +6,7 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.function.BiPredicate;
+import java.util.function.IntPredicate;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
@@ -49,7 +50,9 @@ public final class EvictionSampler {
   private @Nullable BiPredicate<Integer, byte[]> isExempt;
 
   /** The number of keys to sample from. */
-  private final long population;
+  private long population;
+
+  private final List<Keyspace> sampled;
 
   /**
    * Creates a sampler over the keys at this time, in Unix milliseconds; {@code random} supplies
@@ -60,12 +63,19 @@ public final class EvictionSampler {
     this.settings = databases.accessStats().settings();
     this.nowMillis = nowMillis;
     this.random = random;
-    this.population = databases.all().stream().mapToLong(this::populationOf).sum();
+    this.sampled = new ArrayList<>(databases.all());
+    this.population = sampled.stream().mapToLong(this::populationOf).sum();
   }
 
   /** Never selects the keys that this accepts, given their database and name. */
   public void exempt(BiPredicate<Integer, byte[]> keys) {
     isExempt = keys;
+  }
+
+  /** Leaves these databases out of the sample. */
+  public void skipDatabases(IntPredicate skipped) {
+    sampled.removeIf(each -> skipped.test(each.database()));
+    population = sampled.stream().mapToLong(this::populationOf).sum();
   }
 
   private long populationOf(Keyspace keyspace) {
@@ -77,7 +87,7 @@ public final class EvictionSampler {
    * one step.
    */
   public void choose(long bytes, Selection chosen) {
-    if (!databases.canEvict()) {
+    if (!databases.canEvict() || population == 0) {
       return;
     }
     databases.accessStats().setTime(nowMillis);
@@ -143,7 +153,7 @@ public final class EvictionSampler {
 
     List<Candidate> fromAllDatabases() {
       long firstRank = 0;
-      for (Keyspace keyspace : databases.all()) {
+      for (Keyspace keyspace : sampled) {
         if (settings.policy().evictsAnyKey()) {
           fromAllKeys(keyspace, firstRank);
         } else {

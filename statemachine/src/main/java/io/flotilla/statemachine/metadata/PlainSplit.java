@@ -28,12 +28,20 @@ public final class PlainSplit {
           + " yes' first, which"
           + " applies that rule without moving data, and check that your applications still work";
 
-  /** The same from feature level 4 on, where requests may span shards. */
+  /** The same at feature level 4, where requests may span shards. */
   public static final String REHEARSAL_REQUIRED =
       "this would spread database 0 over several shards, where scripts must declare their keys, and"
           + " SWAPDB, SORT patterns and KEYS in scripts are restricted. Run 'flotilla config set "
           + ClusterSettings.PLAIN_SPLIT.name()
           + " yes' first, which applies those rules without moving data, and check that your"
+          + " applications still work";
+
+  /** The same from feature level 5 on, where scripts may use any key. */
+  public static final String REHEARSAL_OF_COSTS_REQUIRED =
+      "this would spread database 0 over several shards, where requests across shards are slower"
+          + " and SWAPDB is restricted. Run 'flotilla config set "
+          + ClusterSettings.PLAIN_SPLIT.name()
+          + " yes' first, which has those effects without moving data, and check that your"
           + " applications still work";
 
   private PlainSplit() {}
@@ -73,6 +81,9 @@ public final class PlainSplit {
             .anyMatch(move -> move.getSlotsCount() > 0 && !move.getToShard().equals(owner));
     if (!splits) {
       return null;
+    }
+    if (state.getFeatureLevel() >= FeatureLevel.UNNAMED_KEYS) {
+      return REHEARSAL_OF_COSTS_REQUIRED;
     }
     return state.getFeatureLevel() >= FeatureLevel.CROSS_SHARD_TRANSACTIONS
         ? REHEARSAL_REQUIRED

@@ -2,12 +2,18 @@ package io.flotilla.statemachine.coordinator;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.google.protobuf.ByteString;
 import io.flotilla.statemachine.acl.Permissions;
+import io.flotilla.statemachine.command.DatabaseKey;
 import io.flotilla.statemachine.ids.ShardId;
+import io.flotilla.statemachine.keyspace.Databases;
 import io.flotilla.statemachine.log.BatchItem;
+import io.flotilla.statemachine.log.LogEntry;
+import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.transactions.TransactionStep;
 import java.util.Collections;
 import java.util.List;
+import java.util.Map;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import org.junit.jupiter.api.Test;
@@ -44,6 +50,76 @@ final class UnnamedKeysTest extends ClusterScenarios {
         .isEqualTo("OK OK OK nil nil 1 0 b");
     assertThat(exec(select, "DEL b", "SADD b x", "SCAN 0 TYPE set", "SCAN x", "DBSIZE"))
         .isEqualTo("OK 1 1 0 b -ERR invalid cursor 1");
+  }
+
+  @Test
+  void thePagesOfAScanLoopGrow() {
+    fill(7000);
+    String[] result =
+        eval("local pages, keys, most, r = 0, 0, 0, {0} repeat r = redis.call('SCAN', r[1], 'MATCH', 'p*') pages = pages + 1 keys = keys + #r[2] most = math.max(most, #r[2]) until r[1] == '0' return {pages, keys, most}")
+            .split(" ", -1);
+    assertThat(Integer.parseInt(result[0])).isLessThan(15);
+    assertThat(result[1]).isEqualTo("7000");
+    assertThat(Integer.parseInt(result[2])).isBetween(1000, 2100);
+  }
+
+  @ParameterizedTest
+  @CsvSource({"remove, true", "SELECT, false", "move, false", "copy, false", "flushall, false"})
+  void aFlushStaysOnItsShardUnlessTheScriptMayLeaveTheDatabase(String argument, boolean stays) {
+    assertThat(
+            ownerOfDatabase(2)
+                .run(2, single("EVAL \"return redis.call('FLUSHDB')\" 0 " + argument)))
+        .isEqualTo(stays ? Reply.OK : Reply.NoReply.NEEDS_COORDINATOR);
+  }
+
+  @Test
+  void onlyTheCalledLibraryDecidesWhereAFlushRuns() {
+    SimulatedShard owner = ownerOfDatabase(2);
+    owner.apply(
+        new LogEntry.Libraries(
+            0, 1, List.of(library("f", ""), library("g", "select"), library("h", "swapdb"))));
+    assertThat(owner.run(2, single("FCALL f 0"))).isEqualTo(Reply.OK);
+    assertThat(owner.run(2, single("FCALL g 0"))).isEqualTo(Reply.NoReply.NEEDS_COORDINATOR);
+  }
+
+  private static ByteString library(String name, String comment) {
+    return ByteString.copyFromUtf8(
+        "#!lua name=%s\nredis.register_function('%s', function() return redis.call('FLUSHDB') end) -- %s"
+            .formatted(name, name, comment));
+  }
+
+  private SimulatedShard ownerOfDatabase(int database) {
+    return cluster.shard(cluster.owner(Databases.anchorSlot(database)));
+  }
+
+  @Test
+  void aLockedDatabaseDoesNotStopExpiryOrEvictionInOthers() {
+    Map<String, String> settings =
+        Map.of("maxmemory", "1000000000", "maxmemory-policy", "allkeys-lru");
+    cluster.members.forEach(each -> each.apply(new LogEntry.Settle(0, 9, settings)));
+    exec("SET a 1 PX 50", "SET b 1 PX 50", "SET c 1 PX 50", "SELECT 2", "SET k 1 PX 60");
+    hold(CALL + "DBSIZE");
+    SimulatedShard owner = ownerOfDatabase(2);
+    assertThat(owner.leader.transactions().hasOpen()).isTrue();
+    assertThat(owner.leader.due(owner.nowMillis + 1000, 1))
+        .extracting(DatabaseKey::database)
+        .containsExactly(2);
+    assertThat(owner.leader.evictionCandidates(1000, owner.nowMillis))
+        .extracting(BatchItem.Watched::database)
+        .containsExactly(2);
+  }
+
+  @Test
+  void sortDoesNotFetchItsDestination() {
+    exec("RPUSH b 1", "SET w1 x", "RPUSH a y z");
+    cluster.sent.clear();
+    route("SORT b GET w* STORE a");
+    List<TransactionStep.Kind> withSmallValue = List.copyOf(cluster.sent);
+    cluster.ownerOf("a").run("RPUSH a " + "y".repeat(2 << 20));
+    cluster.sent.clear();
+    assertThat(route("SORT b GET w* STORE a")).isEqualTo("1");
+    assertThat(cluster.sent).isEqualTo(withSmallValue);
+    assertThat(route("LRANGE a 0 -1")).isEqualTo("x");
   }
 
   @Test

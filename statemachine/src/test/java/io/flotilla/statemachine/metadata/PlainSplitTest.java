@@ -55,6 +55,14 @@ final class PlainSplitTest {
   }
 
   @Test
+  void theRejectionNamesOnlyTheRestrictionsOfItsLevel() {
+    applyOrFail(Clusters.formPlain(5).toBuilder());
+
+    assertThat(apply(move(MOVE)))
+        .isEqualTo(new ApplyResult.Conflict(1, PlainSplit.REHEARSAL_OF_COSTS_REQUIRED));
+  }
+
+  @Test
   void movesAndPlansAreRejectedUntilTheSettingIsOn() {
     applyOrFail(Clusters.formPlain(3).toBuilder());
 
