@@ -100,7 +100,7 @@ final class LockWaitsTest {
     settle();
     commit(id, "SET a 10");
     new Client().lock(false, "a");
-    assertThat(settle()).containsExactly("COMMIT: OK", "INCR a: 11", "LOCK: array");
+    assertThat(settle()).containsExactly("COMMIT: OK", "INCR a: 11", "LOCK a: array");
   }
 
   @Test
@@ -247,8 +247,8 @@ final class LockWaitsTest {
     TransactionId id = lock("a");
     new Client().write("INCR a");
     settle();
-    commit(id);
     new Client().lock(false, "a").evaluate();
+    commit(id);
     new Client().lock(true, "a");
     new Client().lock(false, "b");
     assertThat(settle())
