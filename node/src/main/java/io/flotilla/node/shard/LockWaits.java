@@ -17,7 +17,6 @@ import java.util.Map;
 import java.util.NavigableMap;
 import java.util.Set;
 import java.util.TreeMap;
-import java.util.concurrent.TimeUnit;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
@@ -51,9 +50,6 @@ final class LockWaits {
    */
   private static final int MAX_LATER_COMMANDS = ShardStateMachine.SENDER_WINDOW / 2;
 
-  /** No LOCK counts on a COMMIT that takes longer, because it may have been rejected. */
-  private static final long MAX_COMMIT_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
-
   private final Backpressure backpressure;
   private final LockWaitMemory memory;
   private final long maxWaitNanos;
@@ -68,9 +64,6 @@ final class LockWaits {
 
   /** Includes the keys of all waits. */
   private LockFootprint awaited = new LockFootprint();
-
-  /** The last COMMIT that has passed the waiters, until its batch completes. */
-  private @Nullable Request pendingCommit;
 
   private long lastTicket;
   private long reviewedReleases;
@@ -89,11 +82,6 @@ final class LockWaits {
 
     /** Whether it is a LOCK that has returned to the write queue. */
     boolean returned;
-
-    /**
-     * The COMMIT in flight when it arrived. That ends soon, so even a LOCK that may not wait does.
-     */
-    @Nullable Request afterCommit;
 
     /** Whether the last review found it waiting for a lock that has been held for long. */
     boolean isStalled;
@@ -129,9 +117,6 @@ final class LockWaits {
   boolean intercept(Request request, long nowNanos) {
     if (empty) {
       return false;
-    }
-    if (request.step == TransactionStep.Kind.COMMIT) {
-      pendingCommit = request;
     }
     BatchItem.Forwarded item = request.forwarded();
     if (item != null && item.number() - MAX_LATER_COMMANDS > item.floor()) {
@@ -194,7 +179,6 @@ final class LockWaits {
     }
     Wait wait = add(request.lockTicket, footprint);
     wait.lock = request.step == TransactionStep.Kind.LOCK ? lockOf(request) : null;
-    wait.afterCommit = pendingCommit;
     append(wait, request);
   }
 
@@ -239,7 +223,6 @@ final class LockWaits {
     if (byTicket.remove(ticket) != null) {
       empty = byTicket.isEmpty();
       changed = !empty;
-      pendingCommit = empty ? null : pendingCommit;
       awaited = empty ? new LockFootprint() : awaited;
     }
   }
@@ -250,10 +233,6 @@ final class LockWaits {
       return;
     }
     for (Request request : batch.requests()) {
-      if (request.equals(pendingCommit)) {
-        pendingCommit = null;
-        changed = true;
-      }
       Wait wait = request.lockTicket == 0 ? null : byTicket.get(request.lockTicket);
       if (wait != null && wait.returned) {
         remove(wait.ticket);
@@ -333,9 +312,6 @@ final class LockWaits {
           earlier.overlaps(wait.footprint)
               || (stalled.overlaps(wait.footprint) && locks.blocks(wait.footprint));
       if (overtakes && !locks.isHolder(lock.id())) {
-        if (pendingCommit != null && pendingCommit.equals(wait.afterCommit)) {
-          return true;
-        }
         refuse(take(wait), returning);
         return false;
       }
@@ -376,10 +352,6 @@ final class LockWaits {
 
   /** Removes the requests that have waited too long. They count toward backpressure again. */
   List<Request> removeExpired(long nowNanos) {
-    if (pendingCommit != null && nowNanos - pendingCommit.queuedNanos > MAX_COMMIT_NANOS) {
-      pendingCommit = null;
-      changed = true;
-    }
     List<Request> expired =
         removeIf(wait -> {
           Request first = wait.requests.getFirst();

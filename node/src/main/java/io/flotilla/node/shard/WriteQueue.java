@@ -93,7 +93,9 @@ final class WriteQueue {
     }
     request.queuedNanos = nowNanos;
     batch.add(strand.batcher(), request);
-    linger.join(strand.inWrites);
+    if (request.step != TransactionStep.Kind.FORGET) { // No further request follows its reply.
+      linger.join(strand.inWrites);
+    }
   }
 
   /**

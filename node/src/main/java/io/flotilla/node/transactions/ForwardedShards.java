@@ -149,9 +149,6 @@ final class ForwardedShards implements Shards, AutoCloseable {
     for (Request request : requests) {
       runs.add(send(view, request));
     }
-    if (requests.getFirst().logged() instanceof TransactionStep.Commit) {
-      releaseQueue.run(); // The next LOCKs follow these steps, often in the same entries.
-    }
     List<Response> responses = new ArrayList<>(requests.size());
     for (int i = 0; i < requests.size(); i++) {
       Request request = requests.get(i);

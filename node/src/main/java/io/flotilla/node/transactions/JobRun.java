@@ -46,6 +46,9 @@ final class JobRun implements CoordinatedRequest.Observer {
   /** A pipeline that gets no memory in this time runs without the coordinator. */
   private static final long PIPELINE_ADMISSION_NANOS = TimeUnit.MILLISECONDS.toNanos(250);
 
+  /** The next group waits for the clients of this one for half of its duration, up to this. */
+  private static final long MAX_LINGER_NANOS = TimeUnit.MILLISECONDS.toNanos(20);
+
   private static final Failure STOPPING = new Failure.Unknown("the node is stopping");
 
   /** A job that has not ended. */
@@ -55,7 +58,7 @@ final class JobRun implements CoordinatedRequest.Observer {
   private final List<Submitted> jobs;
   private final List<Call> calls = new ArrayList<>();
   private final @Nullable ScriptEvents[] events;
-  private final Runnable release;
+  private final JobQueues.Release release;
   private final ForwardedShards cluster;
 
   /**
@@ -64,7 +67,10 @@ final class JobRun implements CoordinatedRequest.Observer {
    * @param release lets the jobs start that have queued behind these
    */
   JobRun(
-      NodeCoordinator node, List<Submitted> jobs, @Nullable BlockingWait wait, Runnable release) {
+      NodeCoordinator node,
+      List<Submitted> jobs,
+      @Nullable BlockingWait wait,
+      JobQueues.Release release) {
     this.node = node;
     this.jobs = jobs;
     this.release = release;
@@ -77,18 +83,21 @@ final class JobRun implements CoordinatedRequest.Observer {
             ? StepRun.Caller.NODE
             : new StepRun.Caller(
                 job.client(), first.usesKeys(), first.cached() && !isOnlyWrite(job));
-    this.cluster = new ForwardedShards(node, caller, wait, jobs.getFirst().deadlineNanos, release);
+    this.cluster =
+        new ForwardedShards(
+            node, caller, wait, jobs.getFirst().deadlineNanos, () -> release.after(0));
   }
 
   /** Runs the jobs on a new thread. */
   void start() {
     if (!node.execute(this::run)) {
-      release.run();
+      release.after(0);
       failAll(new Failure.NotLeader(null));
     }
   }
 
   private void run() {
+    long startNanos = node.runtime.nanoTime();
     Coordinator.Outcome outcome;
     try (cluster) {
       outcome = coordinate();
@@ -102,7 +111,8 @@ final class JobRun implements CoordinatedRequest.Observer {
       failAll(new Failure.Unknown("its coordinator failed; see the node's log"));
       return;
     } finally {
-      release.run();
+      long lingerNanos = Math.min((node.runtime.nanoTime() - startNanos) / 2, MAX_LINGER_NANOS);
+      release.after(cluster.hasLocked() ? lingerNanos : 0);
     }
     switch (outcome) {
       case Coordinator.Outcome.Declined declined -> split(declined.delayed());
@@ -156,7 +166,11 @@ final class JobRun implements CoordinatedRequest.Observer {
   private void startInParts(List<Submitted> some, int parts) {
     int size = Math.ceilDiv(some.size(), parts);
     for (int from = 0; from < some.size(); from += size) {
-      new JobRun(node, some.subList(from, Math.min(from + size, some.size())), null, () -> {})
+      new JobRun(
+              node,
+              some.subList(from, Math.min(from + size, some.size())),
+              null,
+              JobQueues.Release.NONE)
           .start();
     }
   }

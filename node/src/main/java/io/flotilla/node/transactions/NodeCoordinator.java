@@ -141,7 +141,7 @@ public final class NodeCoordinator implements RequestCoordinator, AutoCloseable 
             ? new BlockingWait(waitQueues, runtime)
             : null;
     if (wait != null || !joinsGroup(submitted)) {
-      new JobRun(this, List.of(submitted), wait, () -> {}).start();
+      new JobRun(this, List.of(submitted), wait, JobQueues.Release.NONE).start();
     }
     return wait == null ? clientLeft -> {} : wait::withdraw;
   }
@@ -189,7 +189,8 @@ public final class NodeCoordinator implements RequestCoordinator, AutoCloseable 
   private <R> JobQueues<R, JobRun.Submitted> newQueues(Comparator<R> order, long maxWaitNanos) {
     return new JobQueues<>(
         order,
-        task -> shards.home().schedule(task, maxWaitNanos),
+        (task, nanos) -> shards.home().schedule(task, nanos),
+        maxWaitNanos,
         (group, release) -> new JobRun(this, group, null, release).start());
   }
 

@@ -94,16 +94,6 @@ final class LockWaitsTest {
   }
 
   @Test
-  void lockThatFollowsACommitComesAfterTheWaitersInsteadOfBeingRefused() {
-    TransactionId id = lock("a");
-    new Client().write("INCR a");
-    settle();
-    commit(id, "SET a 10");
-    new Client().lock(false, "a");
-    assertThat(settle()).containsExactly("COMMIT: OK", "INCR a: 11", "LOCK a: array");
-  }
-
-  @Test
   void commitAboveTheLeadersCommandLimitUnlocksItsKeys() {
     node.shards.setMaxCommandBytes(1 << 20);
     TransactionId id = lock("a");
@@ -247,8 +237,8 @@ final class LockWaitsTest {
     TransactionId id = lock("a");
     new Client().write("INCR a");
     settle();
-    new Client().lock(false, "a").evaluate();
     commit(id);
+    new Client().lock(false, "a").evaluate();
     new Client().lock(true, "a");
     new Client().lock(false, "b");
     assertThat(settle())

@@ -8,12 +8,13 @@ import org.junit.jupiter.api.Test;
 
 final class JobQueuesTest {
   private final List<String> groups = new ArrayList<>();
-  private final List<Runnable> releases = new ArrayList<>();
+  private final List<JobQueues.Release> releases = new ArrayList<>();
   private final List<Runnable> timers = new ArrayList<>();
   private final JobQueues<String, String> queues =
       new JobQueues<>(
           String::compareTo,
-          timers::add,
+          (task, nanos) -> timers.add(task),
+          100,
           (group, release) -> {
             groups.add(String.join(" ", group));
             releases.add(release);
@@ -30,10 +31,10 @@ final class JobQueuesTest {
   void onlyJobsWithAKeyOfARunningGroupWaitAndThenRunTogether() {
     submit(1, "ab", "ac", "db", "cd");
     assertThat(groups).containsExactly("ab", "cd");
-    releases.getFirst().run();
-    releases.getFirst().run();
+    releases.getFirst().after(0);
+    releases.getFirst().after(0);
     assertThat(groups).containsExactly("ab", "cd", "ac db");
-    List.copyOf(releases).forEach(Runnable::run);
+    List.copyOf(releases).forEach(each -> each.after(0));
     submit(1, "abcd");
     assertThat(groups).endsWith("abcd");
   }
@@ -44,5 +45,21 @@ final class JobQueuesTest {
     timers.removeFirst().run();
     timers.removeFirst().run();
     assertThat(groups).containsExactly("a", "ab ac", "ad");
+  }
+
+  @Test
+  void theNextGroupWaitsForTheLastOnesClientsUnlessThereIsOnlyOne() {
+    submit(1, "a");
+    releases.removeFirst().after(10);
+    submit(1, "ab", "ac");
+    releases.removeFirst().after(10);
+    assertThat(groups).containsExactly("a", "ab");
+    submit(1, "ad");
+    assertThat(groups).endsWith("ac ad");
+    releases.removeFirst().after(10);
+    Runnable lingerEnds = timers.getLast();
+    submit(1, "ae");
+    lingerEnds.run();
+    assertThat(groups).endsWith("ac ad", "ae");
   }
 }
