@@ -15,6 +15,7 @@ import io.flotilla.chaos.workload.BackupWorkload;
 import io.flotilla.chaos.workload.ClientWorker;
 import io.flotilla.chaos.workload.CrossShardWorkload;
 import io.flotilla.chaos.workload.ExpiryWorkload;
+import io.flotilla.chaos.workload.LeaseWorkload;
 import io.flotilla.chaos.workload.LockCheck;
 import io.flotilla.chaos.workload.PinnedWorkload;
 import io.flotilla.chaos.workload.ProbeWorkload;
@@ -257,6 +258,11 @@ final class ChaosRun {
       if (workload instanceof ExpiryWorkload expiry
           && Faults.extras(plan.faults()).contains(NodeProcesses.Extra.CLOCKS)) {
         expiry.allowClockJumps();
+      }
+      if (workload instanceof LeaseWorkload lease
+          && Faults.extras(plan.faults()).contains(NodeProcesses.Extra.CLOCKS)
+          && (plan.workloads().contains("slots") || plan.faults().contains("reshape"))) {
+        lease.allowEarlyExpiration();
       }
       if (plan.spansShards() && workload instanceof CrossShardWorkload crossShard) {
         crossShard.spanShards();

@@ -32,6 +32,8 @@ public final class LeaseWorkload implements CrossShardWorkload {
   private final String run;
   private final History<String, List<RespValue>> history;
 
+  private boolean partsMayExpireEarly;
+
   public LeaseWorkload(String run, AtomicInteger processes) {
     this.run = run;
     this.history = new History<>(processes);
@@ -44,6 +46,14 @@ public final class LeaseWorkload implements CrossShardWorkload {
 
   @Override
   public void spanShards() {}
+
+  /**
+   * For runs with wrong clocks and slot moves. A part can then expire on a shard whose clock is
+   * ahead, and leave that shard before the next read.
+   */
+  public void allowEarlyExpiration() {
+    partsMayExpireEarly = true;
+  }
 
   @Override
   public Collection<String> keys() {
@@ -91,8 +101,14 @@ public final class LeaseWorkload implements CrossShardWorkload {
     return violations;
   }
 
-  private static boolean isWhole(List<RespValue> replies) {
-    return replies.get(0).equals(replies.get(1)) && replies.stream().skip(2).distinct().count() < 2;
+  private boolean isWhole(List<RespValue> replies) {
+    return replies.get(0).equals(replies.get(1))
+        && replies.stream()
+                .skip(2)
+                .filter(each -> !partsMayExpireEarly || RespValue.number(each) > 0)
+                .distinct()
+                .count()
+            < 2;
   }
 
   @Override

@@ -114,4 +114,13 @@ final class TransactionTimeTest extends ClusterScenarios {
     cluster.deliverAll();
     assertThat(shown(client.reply())).isEqualTo("100");
   }
+
+  /** A move that passed on its source's clock would expire the destination's other keys too. */
+  @Test
+  void aKeyThatLeavesAShardWithAFastClockStaysExpiredAlone() {
+    run("MSETEX 2 b 1 a 2 PX 3000");
+    cluster.ownerOf("a").nowMillis += 4000;
+    assertThat(cluster.beginMove("a", cluster.ownerOf("c")).getAsBoolean()).isTrue();
+    assertThat(run("MGET a b")).isEqualTo("nil 1");
+  }
 }
