@@ -144,6 +144,7 @@ final class ScriptRedirection {
 
   private boolean mayCall(BatchItem item, List<String> names) {
     return ReplyRecorder.commandsOf(item).stream()
+        .takeWhile(argv -> executor.meter().stepsLeft() > 0)
         .flatMap(argv -> textsWithCommandNames(argv).stream())
         .anyMatch(text -> mentions(text, names));
   }
