@@ -150,9 +150,12 @@ final class OpenTransactions {
   /** The same among the transactions whose first LOCK is not later than this time. */
   @Nullable Holder conflict(TransactionStep.Lock lock, long sinceMillis) {
     if (lock.databases() != 0) {
+      Holder own = holders.get(lock.id());
+      boolean wholeShard =
+          (lock.databases() | (own == null ? 0 : own.databases))
+              == TransactionStep.Lock.ALL_DATABASES;
       for (Holder each : holders.values()) {
-        if (isOther(each, lock, sinceMillis)
-            && (lock.wholeShard() || each.hasLocksIn(lock.databases()))) {
+        if (isOther(each, lock, sinceMillis) && (wholeShard || each.hasLocksIn(lock.databases()))) {
           return each;
         }
       }

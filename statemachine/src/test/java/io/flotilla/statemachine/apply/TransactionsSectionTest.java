@@ -219,4 +219,15 @@ final class TransactionsSectionTest {
         .isInstanceOf(CorruptException.class)
         .hasMessageContaining(reason);
   }
+
+  /** A snapshot with a holder of the whole shard and any other could not be restored. */
+  @Test
+  void lastOfAllDatabasesConflictsWithAHolderWithoutKeys() {
+    OpenTransactions locks = new OpenTransactions();
+    locks.lock(id(1), 1000, Map.of(), List.of(), TransactionStep.Lock.ALL_DATABASES - 1);
+    OpenTransactions.Holder other = locks.lock(id(2), 1000, Map.of(), List.of(), 0);
+    TransactionStep.Lock last =
+        new TransactionStep.Lock(id(1), List.of(), List.of(), 1, false, false, false, false);
+    assertThat(locks.conflict(last)).isSameAs(other);
+  }
 }
