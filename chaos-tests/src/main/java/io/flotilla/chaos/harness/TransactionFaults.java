@@ -12,6 +12,7 @@ import java.util.List;
 /** The seeded faults in transactions across shards. */
 final class TransactionFaults {
   private static final String ATTEMPT = STATE_MACHINE + "coordinator/Attempt.java";
+  private static final String COMMIT = STATE_MACHINE + "coordinator/CommitProtocol.java";
   private static final String SHARD = STATE_MACHINE + "apply/ShardStateMachine.java";
   private static final int SECONDS = 30;
 
@@ -56,7 +57,7 @@ final class TransactionFaults {
             IMPATIENT_RESOLVER,
             // The delay stands for a coordinator that stalls at this point, and is no bug.
             new Edit(
-                ATTEMPT,
+                COMMIT,
                 "shards.count(Shards.Event.COMMIT);",
                 """
                 var forget = new TransactionStep.Forget(List.of(id));
@@ -90,7 +91,7 @@ final class TransactionFaults {
             new Edit(NODE + "backup/ClusterSnapshot.java", "forEachPart(this::relayEffects);", ""),
             // Few backups fall between a DECIDE and its COMMITs otherwise. The delay is no bug.
             new Edit(
-                ATTEMPT,
+                COMMIT,
                 "shards.count(Shards.Event.COMMIT);",
                 "java.util.concurrent.locks.LockSupport.parkNanos(50_000_000L);")),
         fault(

@@ -10,7 +10,6 @@ import io.flotilla.statemachine.coordinator.Participant.Queued;
 import io.flotilla.statemachine.ids.ShardId;
 import io.flotilla.statemachine.keyspace.Databases;
 import io.flotilla.statemachine.log.BatchItem;
-import io.flotilla.statemachine.log.Dependencies;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.reply.ReplySize;
 import io.flotilla.statemachine.settings.MigrationFence;
@@ -26,7 +25,6 @@ import java.util.Map;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
-import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -81,6 +79,8 @@ final class Attempt implements AutoCloseable {
   private final Placement placement;
   private final SortedMap<ShardId, Participant> participants = new TreeMap<>();
   private final Participant home;
+  private final StepResults results;
+  private final CommitProtocol protocol;
 
   /** Effects on the home that use no key, and so need no evaluation. */
   private final List<Operation.Call> homeEffects = new ArrayList<>();
@@ -108,9 +108,6 @@ final class Attempt implements AutoCloseable {
   /** Whether a queued call has a reply that is yet to be counted. */
   private boolean awaitsReply;
 
-  /** The applied COMMITs, once the commit record can be dropped. */
-  private @Nullable Dependencies commits;
-
   private boolean overLimit;
   private boolean mispredicted;
   private int rounds;
@@ -136,6 +133,8 @@ final class Attempt implements AutoCloseable {
             footprint.keys.isEmpty()
                 ? Databases.anchorSlot(first.scope().database())
                 : footprint.keys.getFirst().owningSlot());
+    this.results = new StepResults(shards);
+    this.protocol = new CommitProtocol(shards, home, participants.values(), time);
     if (mode.locks()) {
       home.needsLock = true;
       useKnownKeys();
@@ -448,7 +447,8 @@ final class Attempt implements AutoCloseable {
     checkDeadline();
     TransactionStep.Evaluate step =
         new TransactionStep.Evaluate(null, 0, true, shards.memoryBytes(), List.of(operation));
-    return evaluated(shards.exchange(List.of(new Shards.Request(shard, null, step))).getFirst(), 0)
+    return results
+        .evaluated(shards.exchange(List.of(new Shards.Request(shard, null, step))).getFirst(), 0)
         .replies()
         .getFirst();
   }
@@ -570,7 +570,7 @@ final class Attempt implements AutoCloseable {
       if (waits && response.replies().contains(StepResult.Refusal.CONFLICT.toReply())) {
         throw new AttemptFailed(new Cause.CannotWait());
       }
-      StepResult.Locked locked = (StepResult.Locked) resultOf(response, position++);
+      StepResult.Locked locked = (StepResult.Locked) results.of(response, position++);
       from.holdsLocks = true;
       from.needsLock = false;
       if ((from.unlockedDatabases >> Databases.FIRST & 1) != 0) {
@@ -587,7 +587,7 @@ final class Attempt implements AutoCloseable {
     }
     if (!from.queue.isEmpty()) {
       from.holdsLocks &= response.failure() != Shards.Failure.UNAVAILABLE;
-      receive(from, evaluated(response, position));
+      receive(from, results.evaluated(response, position));
     }
   }
 
@@ -618,51 +618,9 @@ final class Attempt implements AutoCloseable {
     from.predictedBytes = 0;
   }
 
-  private StepResult.Evaluated evaluated(Shards.Response response, int position) {
-    return (StepResult.Evaluated) resultOf(response, position);
-  }
-
-  /** Returns the result of a step that succeeded, and throws otherwise. */
-  private StepResult resultOf(Shards.Response response, int position) {
-    if (position >= response.replies().size()) {
-      throw failed(requireNonNull(response.failure()));
-    }
-    StepResult result = StepResult.of(response.replies().get(position));
-    if (result instanceof StepResult.OverLimit limit) {
-      throw overLimit(limit.error());
-    }
-    if (result instanceof StepResult.Refusal refusal) {
-      throw switch (refusal) {
-        case CONFLICT -> new AttemptFailed(new Cause.Conflict());
-        case WATCH_FAILED -> new AttemptFailed(new Cause.WatchFailed());
-        case NOT_SERVED -> AttemptFailed.notServed();
-        case LOCKS_LOST ->
-            AttemptFailed.step(Shards.Failure.UNAVAILABLE, "a shard's leader has changed");
-        case OVERLOADED ->
-            AttemptFailed.step(
-                Shards.Failure.OVERLOADED, "transactions across shards hold too much memory");
-      };
-    }
-    return result;
-  }
-
-  private static AttemptFailed failed(Shards.Failure failure) {
-    return AttemptFailed.step(
-        failure,
-        switch (failure) {
-          case UNAVAILABLE, UNKNOWN -> "a shard has no leader";
-          case OVERLOADED -> "a shard is busy, or another transaction holds a key";
-          case TOO_LARGE -> TOO_LARGE;
-        });
-  }
-
   /** The failure for an exceeded limit, which may only be that of a small request. */
   AttemptFailed overLimit(Reply.Error error) {
-    return error.code().equals("OOM")
-            && !error.equals(Meter.OUT_OF_MEMORY)
-            && !shards.hasFullMemory()
-        ? new AttemptFailed(new Cause.NeedsMemory())
-        : AttemptFailed.rejected(error);
+    return results.overLimit(error);
   }
 
   // ---------------------------------------------------------------- ending
@@ -678,60 +636,8 @@ final class Attempt implements AutoCloseable {
       shards.count(Shards.Event.VALIDATED_READ);
       return true;
     }
-    TransactionStep.Decide decide = decision();
-    Dependencies decided = decide(decide);
-    if (decided == null) {
-      return false;
-    }
-    shards.count(Shards.Event.COMMIT);
-    // A shard that misses its COMMIT keeps the keys locked, so the client can have its reply
-    // anyway.
-    Dependencies applied =
-        release(shard ->
-            new TransactionStep.Commit(
-                decide.id(), decide.others().getOrDefault(shard, Effects.NONE), decided));
-    commits = decide.others().isEmpty() ? null : applied;
-    return true;
-  }
-
-  private TransactionStep.Decide decision() {
-    SortedMap<ShardId, Effects> others = new TreeMap<>();
-    SortedMap<ShardId, Long> locks = new TreeMap<>();
-    for (Participant each : participants.values()) {
-      if (!each.equals(home) && each.holdsLocks) {
-        locks.put(each.shard, each.lockIndex);
-      }
-      Effects effects = each.equals(home) ? Effects.NONE : time.effectsOn(each);
-      if (!effects.isEmpty()) {
-        others.put(each.shard, effects);
-      }
-    }
     home.writes.addAll(homeEffects);
-    return new TransactionStep.Decide(
-        requireNonNull(id), time.effectsOn(home), others, new Dependencies(locks));
-  }
-
-  /** Returns the entry that committed the attempt, or null if the outcome is unknown. */
-  private @Nullable Dependencies decide(TransactionStep.Decide decide) {
-    // Until the home refuses, only its log may end the transaction.
-    List<Participant> holders =
-        participants.values().stream().filter(each -> each.holdsLocks).toList();
-    holders.forEach(each -> each.holdsLocks = false);
-    Shards.Response response =
-        shards.exchange(List.of(new Shards.Request(home.shard, decide, null))).getFirst();
-    Reply reply = response.replies().isEmpty() ? null : response.replies().getFirst();
-    if (response.failure() == Shards.Failure.UNKNOWN || reply instanceof Reply.Error) {
-      return null;
-    }
-    holders.forEach(each -> each.holdsLocks = true);
-    home.holdsLocks = reply == null && response.failure() != Shards.Failure.UNAVAILABLE;
-    if (!Reply.OK.equals(reply)) {
-      throw reply == null
-          ? failed(requireNonNull(response.failure()))
-          : AttemptFailed.step(
-              Shards.Failure.OVERLOADED, "the transaction was aborted because its node was slow");
-    }
-    return Dependencies.on(home.shard, response.index());
+    return protocol.commit(requireNonNull(id));
   }
 
   /**
@@ -763,7 +669,8 @@ final class Attempt implements AutoCloseable {
                             readsWait())))
                 .toList());
     for (int i = 0; i < read.size(); i++) {
-      if (!evaluated(responses.get(i), 0)
+      if (!results
+          .evaluated(responses.get(i), 0)
           .replies()
           .equals(read.get(i).versions.stream().map(each -> each.reply).toList())) {
         throw new AttemptFailed(new Cause.Changed(read.get(i).shard));
@@ -771,28 +678,11 @@ final class Attempt implements AutoCloseable {
     }
   }
 
-  /** Sends the step that unlocks to every shard with locks. See {@link Resolver#applyAll}. */
-  private @Nullable Dependencies release(Function<ShardId, TransactionStep> step) {
-    List<Shards.Request> requests = new ArrayList<>();
-    for (Participant each : participants.values()) {
-      if (each.holdsLocks) {
-        each.holdsLocks = false;
-        requests.add(new Shards.Request(each.shard, step.apply(each.shard), null));
-      }
-    }
-    return Resolver.applyAll(shards, requests);
-  }
-
   /** Aborts the attempt unless it has committed or may have. */
   @Override
   public void close() {
-    TransactionId started = id;
-    if (started != null) {
-      try {
-        release(shard -> new TransactionStep.Abort(started));
-      } finally {
-        shards.end(started, commits);
-      }
+    if (id != null) {
+      protocol.end(id);
     }
   }
 }
