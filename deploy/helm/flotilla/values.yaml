@@ -24,6 +24,10 @@ cluster:
   # Replicas per shard. 0 means three, or the number of initial members if there are fewer.
   replicasPerShard: 0
 
+# Which nodes serve reads without a round trip: "off", leader or replicas. Empty leaves the cluster's setting, which starts as off.
+# Local reads assume that no node's clocks stop while others run, as in a paused virtual machine.
+localReads: ""
+
 auth:
   # An existing Secret with the keys `token` and `password`. Default: the name of the StatefulSet.
   secretName: ""

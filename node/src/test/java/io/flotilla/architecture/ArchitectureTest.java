@@ -82,6 +82,7 @@ final class ArchitectureTest {
           "session.stats",
           "shard",
           "shard.hooks",
+          "shard.lease",
           "shard.readindex",
           "tls",
           "tracking",

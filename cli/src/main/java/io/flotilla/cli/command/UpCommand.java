@@ -22,6 +22,7 @@ import io.flotilla.proto.admin.NodeStatus;
 import io.flotilla.proto.admin.OperationState;
 import io.flotilla.proto.admin.OperationStatus;
 import io.flotilla.proto.admin.ReshapeRequest;
+import io.flotilla.proto.admin.SetConfigRequest;
 import io.flotilla.proto.admin.StatusRequest;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -123,6 +124,13 @@ public final class UpCommand implements Callable<Integer> {
   private boolean plain;
 
   @Option(
+      names = "--local-reads",
+      description =
+          "Serve linearizable reads at every node without a round trip. This assumes that no node's clocks stop while"
+              + " others run, as in a paused virtual machine. It sets flotilla-local-reads to replicas.")
+  private boolean localReads;
+
+  @Option(
       names = "--dir",
       paramLabel = "DIR",
       description = "Directory of the local cluster. Default: FLOTILLA_DIR, or .flotilla.")
@@ -200,6 +208,9 @@ public final class UpCommand implements Callable<Integer> {
         running.addAll(startMissing(launcher, cluster, plan, false).subList(running.size(), nodes));
         exited = awaitServing(cluster, running, false);
       }
+      if (localReads) {
+        enableLocalReads(plan);
+      }
       long tookMillis = TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - startNanos);
       report(cluster, plan, running, exited, tookMillis);
       if (fresh) {
@@ -211,6 +222,14 @@ public final class UpCommand implements Callable<Integer> {
       assert lock.channel().isOpen();
     }
     return ExitCode.OK.number();
+  }
+
+  private void enableLocalReads(LocalClusterPlan plan) {
+    SetConfigRequest request =
+        SetConfigRequest.newBuilder().setName("flotilla-local-reads").setValue("replicas").build();
+    try (AdminSession session = open(plan.nodes(), TopologyCommand.TIMEOUT)) {
+      session.change(s -> s.setConfig(request));
+    }
   }
 
   private List<Running> startMissing(

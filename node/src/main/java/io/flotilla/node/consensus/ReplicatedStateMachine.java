@@ -44,6 +44,11 @@ public interface ReplicatedStateMachine {
   /** Called when the local division's view of the leader changes. */
   void leaderChanged(ShardLog.@Nullable LeaderHint leader, boolean selfIsLeader);
 
+  /** Unlike the other methods, this may be called on any thread. */
+  default ReplicationHooks hooks() {
+    return ReplicationHooks.NONE;
+  }
+
   /** Called when the local division, as leader, becomes ready to serve. */
   default void leaderReady() {}
 

@@ -1,7 +1,9 @@
 package io.flotilla.node.consensus;
 
 import io.flotilla.statemachine.ids.NodeId;
+import java.nio.ByteBuffer;
 import java.util.Set;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -71,6 +73,27 @@ public interface ShardLog {
    * to apply them in batches. Initially it may not; turning it off applies the delayed entries.
    */
   default void setBatchedApply(boolean enabled) {}
+
+  /** The last index that a follower has acknowledged to this leader; −1 if that is unknown. */
+  default long matchIndex(NodeId follower) {
+    return -1;
+  }
+
+  /** An upper bound of the committed entries that this replica has acknowledged, in any process. */
+  default long persistedIndex() {
+    return Long.MAX_VALUE;
+  }
+
+  /**
+   * False only if no entry after this index passes the test. It reads no disk, and is only for
+   * {@link ReplicationHooks#limitCommit}.
+   */
+  default boolean mayHaveEntry(long afterIndex, Predicate<ByteBuffer> test) {
+    return true;
+  }
+
+  /** Makes this leader ask {@link ReplicationHooks#limitCommit} again. */
+  default void recheckCommit() {}
 
   /** Steps down if this replica is the leader, optionally hinting at a successor. Never blocks. */
   void stepDown(String reason);

@@ -7,6 +7,7 @@ import io.flotilla.node.consensus.ShardLog;
 import io.flotilla.node.heap.HeapPlan;
 import io.flotilla.node.heap.HeapShare;
 import io.flotilla.node.metadata.LeaderHints;
+import io.flotilla.node.shard.LocalReader;
 import io.flotilla.node.shard.hooks.ClientTrackingListener;
 import io.flotilla.node.shard.hooks.ConnectionListener;
 import io.flotilla.node.shard.hooks.ConnectionLoop;
@@ -21,6 +22,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.function.BooleanSupplier;
+import java.util.function.Function;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import java.util.function.ToLongFunction;
@@ -70,6 +72,7 @@ public final class Forwarder implements AutoCloseable {
   private final Map<Position, ReplicaCounts> counts = new ConcurrentHashMap<>();
   private ToLongFunction<GroupId> localTerms = group -> OriginTerm.NONE;
   private boolean tracking;
+  private volatile Function<GroupId, @Nullable LocalReader> localReaders = group -> null;
   private volatile long contactNanos;
   private volatile boolean closed;
   private volatile @Nullable RequestCoordinator coordinator;
@@ -122,6 +125,7 @@ public final class Forwarder implements AutoCloseable {
     hints.subscribe((group, hint) -> home.execute(this::refreshSenders));
     home.execute(() -> {
       localTerms = local::originTerm;
+      localReaders = local::localReader;
       linkUp(self, new LocalLink(self, this, local, repliesAreFull));
       if (hasPlainPort) {
         probe();
@@ -230,6 +234,11 @@ public final class Forwarder implements AutoCloseable {
   /** The term for one attempt of a run of reads. A cached term would confirm stale reads. */
   long sampleTerm(GroupId group) {
     return localTerms.applyAsLong(group);
+  }
+
+  /** The reader of this node's replica; null if it has none. */
+  @Nullable LocalReader localReader(GroupId group) {
+    return localReaders.apply(group);
   }
 
   List<GroupId> groups() {

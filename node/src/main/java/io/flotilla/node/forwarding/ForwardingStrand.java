@@ -7,6 +7,7 @@ import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.forwarding.ForwardedRequest.Kind;
 import io.flotilla.node.forwarding.Message.Outcome;
 import io.flotilla.node.resp.RequestMemoryLimit;
+import io.flotilla.node.shard.LocalReader;
 import io.flotilla.node.shard.hooks.ConnectionListener;
 import io.flotilla.node.shard.hooks.ConnectionLoop;
 import io.flotilla.node.shard.hooks.ReplyCapacity;
@@ -42,6 +43,9 @@ public final class ForwardingStrand extends RunOwner {
   /** A run takes further commands up to this size. */
   static final long MAX_RUN_BYTES = 256 << 10;
 
+  /** After this many {@link LocalRun}s, the loop serves other connections. */
+  private static final int MAX_LOCAL_RUNS = 16;
+
   /** With more requests queued, the connection is not read. */
   private static final int MAX_QUEUED = 4 * MAX_RUN_CALLS;
 
@@ -65,6 +69,9 @@ public final class ForwardingStrand extends RunOwner {
 
     /** Whether the coordinator has declined it alone, so that it must try its shard. */
     boolean declined;
+
+    /** Whether the local replica has declined this read. */
+    boolean needsLeader;
 
     @Nullable ScriptFollowUp followUp;
 
@@ -109,6 +116,11 @@ public final class ForwardingStrand extends RunOwner {
 
   /** Whether a {@link ScriptFollowUp} is in progress, during which nothing is sent. */
   private boolean followingUp;
+
+  /** Whether a {@link LocalRun} is in progress, and whether {@link #readLocally} is. */
+  private boolean readingLocally;
+
+  private boolean inReadLoop;
 
   /** Whether a timer will send the next overlapping run, or end a {@link GroupLinger}. */
   private boolean pacing;
@@ -206,12 +218,15 @@ public final class ForwardingStrand extends RunOwner {
 
   private void sendNext() {
     Pending first = queue.peek();
-    if (first == null || followingUp || scheduled || coordination.isRunning()) {
+    if (first == null || followingUp || readingLocally || scheduled || coordination.isRunning()) {
       return;
     }
     Run last = window.last();
     if (last != null) {
       sendAfter(last);
+      return;
+    }
+    if (readLocally()) {
       return;
     }
     Reply known = first.replyWithoutRunning();
@@ -340,6 +355,62 @@ public final class ForwardingStrand extends RunOwner {
 
   private long deadlineNanos() {
     return progressNanos + forwarder.deadlineNanos();
+  }
+
+  // ------------------------------------------------------------------------------ local reads
+
+  /**
+   * Passes the first reads to this node's replicas, and returns whether there were any. Their
+   * replies share a socket write.
+   */
+  private boolean readLocally() {
+    int runs = 0;
+    inReadLoop = true;
+    while (runs < MAX_LOCAL_RUNS && !readingLocally && startsLocalRun()) {
+      runs++;
+    }
+    inReadLoop = false;
+    if (runs > 0 && !readingLocally) {
+      continueAfter(0);
+    }
+    return runs > 0;
+  }
+
+  private boolean startsLocalRun() {
+    Pending first = queue.peek();
+    LocalRun run =
+        first == null || first.needsLeader ? null : LocalRun.beginning(first.request, forwarder);
+    if (run == null) {
+      return false;
+    }
+    for (Pending next : queue) {
+      if (!run.tryAdd(next.request, next.call)) {
+        break;
+      }
+      next.request.orderPushesAfterReply();
+    }
+    if (run.isEmpty()) {
+      return false;
+    }
+    readingLocally = true;
+    run.start(loop, this::onReadLocally);
+    return true;
+  }
+
+  private void onReadLocally(LocalReader.Result result) {
+    for (Reply reply : result.replies()) {
+      queue.remove().request.onReply(reply, 0, List.of(), ScriptCallReport.EMPTY);
+    }
+    if (result.declined()) {
+      queue.element().needsLeader = true;
+    }
+    if (!queue.isEmpty() && !result.replies().isEmpty()) {
+      progressNanos = forwarder.nanoTime();
+    }
+    readingLocally = false;
+    if (!inReadLoop) {
+      continueAfter(0);
+    }
   }
 
   // ------------------------------------------------------------------------------ coordination
@@ -528,7 +599,11 @@ public final class ForwardingStrand extends RunOwner {
       return 0;
     }
     long delayNanos = retryNanos;
-    retryNanos = Math.min(2 * retryNanos, MAX_RETRY_NANOS);
+    // A new leader may be waiting for leases to end, and doubling would oversleep that.
+    retryNanos =
+        Math.min(
+            retryNanos + (failure instanceof Failure.NotReady ? retryNanos / 8 : retryNanos),
+            MAX_RETRY_NANOS);
     return delayNanos;
   }
 

@@ -1,6 +1,7 @@
 package io.flotilla.node.forwarding;
 
 import io.flotilla.node.consensus.GroupId;
+import io.flotilla.node.shard.LocalReader;
 import io.flotilla.node.shard.ShardReplica;
 import io.flotilla.node.shard.hooks.ConnectionLoop;
 import io.flotilla.node.shard.readindex.OriginTerm;
@@ -54,6 +55,12 @@ public final class Receiver {
   long originTerm(GroupId group) {
     ShardReplica shard = shards.apply(group);
     return shard == null ? OriginTerm.NONE : shard.originTerm();
+  }
+
+  /** Thread-safe. */
+  @Nullable LocalReader localReader(GroupId group) {
+    ShardReplica shard = shards.apply(group);
+    return shard == null ? null : shard.localReader();
   }
 
   /** Starts serving an origin that responses reach over this link. */

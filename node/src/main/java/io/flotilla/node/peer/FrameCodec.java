@@ -263,12 +263,12 @@ final class FrameCodec {
     }
   }
 
-  private static ByteBuffer put(ByteBuffer out, GroupId group) {
+  static ByteBuffer put(ByteBuffer out, GroupId group) {
     return out.putLong(group.uuid().getMostSignificantBits())
         .putLong(group.uuid().getLeastSignificantBits());
   }
 
-  private static GroupId group(ByteBuffer in) {
+  static GroupId group(ByteBuffer in) {
     return new GroupId(new UUID(in.getLong(), in.getLong()));
   }
 

@@ -83,6 +83,12 @@ public record FrameKind(int number, String name) {
   /** The heap size of the message whose first {@link #FORWARD_PIECE} follows. */
   public static final FrameKind FORWARD_SIZE = new FrameKind(66, "FORWARD_SIZE");
 
+  /** A follower's request for a lease. */
+  static final FrameKind LEASE_REQUEST = new FrameKind(72, "LEASE_REQUEST");
+
+  /** The response to {@link #LEASE_REQUEST}, unless it is refused. */
+  static final FrameKind LEASE_GRANT = new FrameKind(73, "LEASE_GRANT");
+
   public FrameKind {
     if (number < 1 || number > 255) {
       throw new IllegalArgumentException("frame kind must be 1 to 255, not " + number);

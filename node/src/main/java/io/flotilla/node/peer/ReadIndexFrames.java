@@ -22,6 +22,7 @@ public final class ReadIndexFrames implements ReadIndexTransport {
 
   /** Dispatches incoming frames to the shards. Call once, before the mesh has peers. */
   public void serve(LocalShards shards) {
+    LeaseFrames.serve(mesh, shards.leases());
     mesh.handle(
         FrameKind.CONFIRM,
         (from, body, responder) ->

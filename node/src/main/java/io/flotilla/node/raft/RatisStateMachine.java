@@ -2,12 +2,14 @@ package io.flotilla.node.raft;
 
 import io.flotilla.node.consensus.KnownCommits;
 import io.flotilla.node.consensus.LogPosition;
+import io.flotilla.node.consensus.ReplicationHooks;
 import io.flotilla.node.raft.storage.GroupDirectory;
 import io.flotilla.node.raft.storage.Journal;
 import io.flotilla.node.raft.storage.SnapshotFiles;
 import io.flotilla.node.raft.transport.AppenderOwner;
 import io.flotilla.node.raft.transport.BootstrappingMembers;
 import io.flotilla.node.raft.transport.DeferredFollowers;
+import io.flotilla.node.raft.transport.InboundRpcQueue;
 import io.flotilla.node.raft.transport.LeaderCompleteness;
 import io.flotilla.node.raft.transport.LinkedAppender;
 import io.flotilla.statemachine.ids.NodeId;
@@ -24,6 +26,7 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.apache.ratis.proto.RaftProtos.RoleInfoProto;
 import org.apache.ratis.protocol.Message;
@@ -32,6 +35,7 @@ import org.apache.ratis.protocol.RaftGroupId;
 import org.apache.ratis.protocol.RaftGroupMemberId;
 import org.apache.ratis.protocol.RaftPeerId;
 import org.apache.ratis.server.RaftServer;
+import org.apache.ratis.server.impl.CommitHook;
 import org.apache.ratis.server.impl.ElectionHooks;
 import org.apache.ratis.server.impl.ExecutionHooks;
 import org.apache.ratis.server.impl.PurgeLimit;
@@ -63,6 +67,8 @@ final class RatisStateMachine extends BaseStateMachine
         ElectionHooks.FailureListener,
         ExecutionHooks.Scheduler,
         PurgeLimit,
+        CommitHook,
+        InboundRpcQueue.AppendListener,
         SharedLogWriter.Provider,
         LeaderCompleteness.Source,
         StateFiles.Provider,
@@ -148,6 +154,26 @@ final class RatisStateMachine extends BaseStateMachine
   @Override
   public boolean scheduleCommit() {
     return replica.scheduler().scheduleCommit();
+  }
+
+  @Override
+  public long limitCommit(long term, long quorumIndex) {
+    return replica.hooks().limitCommit(term, quorumIndex);
+  }
+
+  @Override
+  public void beforeAppend(AppendEntriesRequestProto request) {
+    ReplicationHooks hooks = replica.hooks();
+    if (hooks.observesEntries()) {
+      for (LogEntryProto entry : request.getEntriesList()) {
+        if (entry.hasStateMachineLogEntry()) {
+          hooks.received(
+              request.getLeaderTerm(),
+              entry.getIndex(),
+              entry.getStateMachineLogEntry().getLogData().asReadOnlyByteBuffer());
+        }
+      }
+    }
   }
 
   @Override

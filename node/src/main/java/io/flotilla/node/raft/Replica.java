@@ -6,6 +6,7 @@ import io.flotilla.node.consensus.Proposal;
 import io.flotilla.node.consensus.Proposal.Rejection;
 import io.flotilla.node.consensus.ReplicatedStateMachine;
 import io.flotilla.node.consensus.ReplicatedStateMachine.PendingSnapshot;
+import io.flotilla.node.consensus.ReplicationHooks;
 import io.flotilla.node.consensus.ShardLog;
 import io.flotilla.node.consensus.ShardLoop;
 import io.flotilla.node.raft.storage.LogRetention;
@@ -17,6 +18,7 @@ import io.flotilla.node.raft.transport.LinkedAppender;
 import io.flotilla.statemachine.ids.NodeId;
 import java.io.IOException;
 import java.io.InputStream;
+import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -29,6 +31,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.LongSupplier;
+import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.apache.ratis.proto.RaftProtos.RoleInfoProto;
@@ -49,7 +52,9 @@ import org.apache.ratis.protocol.exceptions.ResourceUnavailableException;
 import org.apache.ratis.protocol.exceptions.ServerNotReadyException;
 import org.apache.ratis.server.RaftConfiguration;
 import org.apache.ratis.server.RaftServer;
+import org.apache.ratis.server.impl.ExecutionHooks;
 import org.apache.ratis.server.impl.MatchIndexes;
+import org.apache.ratis.server.raftlog.segmented.SegmentedRaftLog;
 import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
 import org.apache.ratis.util.JavaUtils;
 import org.jspecify.annotations.Nullable;
@@ -190,6 +195,10 @@ final class Replica implements ShardLog {
 
   BootstrappingMembers newMembers() {
     return newMembers;
+  }
+
+  ReplicationHooks hooks() {
+    return machine.hooks();
   }
 
   ReplicaScheduler scheduler() {
@@ -530,6 +539,7 @@ final class Replica implements ShardLog {
     hint.set(newLeader);
     if (newLeader.node().equals(self)) {
       counters.elections.increment();
+      hooks().elected(term);
     }
     post(this::reportLeader);
   }
@@ -655,6 +665,34 @@ final class Replica implements ShardLog {
         followers(d, d.getInfo().getRoleInfoProto()).stream()
             .filter(f -> f.matched() >= index && current.contains(f.node()))
             .count();
+  }
+
+  @Override
+  public long matchIndex(NodeId follower) {
+    RaftServer.Division d = division;
+    return d == null
+        ? -1
+        : ((MatchIndexes) d.getInfo()).getMatchIndex(RaftPeerId.valueOf(follower.hex()));
+  }
+
+  @Override
+  public long persistedIndex() {
+    RaftServer.Division d = division;
+    return d == null || closing || halted ? Long.MAX_VALUE : d.getRaftLog().getFlushIndex();
+  }
+
+  @Override
+  public boolean mayHaveEntry(long afterIndex, Predicate<ByteBuffer> test) {
+    RaftServer.Division d = division;
+    return d == null || LogTail.mayHaveEntry((SegmentedRaftLog) d.getRaftLog(), afterIndex, test);
+  }
+
+  @Override
+  public void recheckCommit() {
+    RaftServer.Division d = division;
+    if (d != null && !scheduler.scheduleCommit()) {
+      ExecutionHooks.wakeCommitter(d);
+    }
   }
 
   @Override

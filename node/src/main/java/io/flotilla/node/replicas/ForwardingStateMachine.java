@@ -3,6 +3,7 @@ package io.flotilla.node.replicas;
 import io.flotilla.node.consensus.LogPosition;
 import io.flotilla.node.consensus.Proposal;
 import io.flotilla.node.consensus.ReplicatedStateMachine;
+import io.flotilla.node.consensus.ReplicationHooks;
 import io.flotilla.node.consensus.ShardLog.LeaderHint;
 import java.io.IOException;
 import java.io.InputStream;
@@ -55,5 +56,10 @@ abstract class ForwardingStateMachine implements ReplicatedStateMachine {
   @Override
   public void restore(LogPosition position, InputStream snapshot) throws IOException {
     machine.restore(position, snapshot);
+  }
+
+  @Override
+  public ReplicationHooks hooks() {
+    return machine.hooks();
   }
 }

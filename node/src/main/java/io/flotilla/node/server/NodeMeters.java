@@ -25,6 +25,8 @@ import io.flotilla.node.session.BoundCommand;
 import io.flotilla.node.session.SessionContext;
 import io.flotilla.node.session.stats.SessionCounters;
 import io.flotilla.node.shard.ProposalCounters;
+import io.flotilla.node.shard.lease.Fallback;
+import io.flotilla.node.shard.lease.NodeLeases;
 import io.flotilla.node.tls.ClusterSecret;
 import io.flotilla.node.tls.NodeTls;
 import io.flotilla.proto.metadata.Node;
@@ -244,6 +246,23 @@ final class NodeMeters implements AutoCloseable {
         "flotilla.reads.confirmed.by.origin",
         "Forwarded reads confirmed by their origin's term, without a ReadIndex round.",
         p::readsConfirmedByOrigin);
+    NodeLeases leases = member.shards().leases();
+    metrics.counter(
+        "flotilla.reads.local",
+        "Reads served with a lease, without a round trip.",
+        leases.localReads()::sum);
+    for (Fallback reason : Fallback.values()) {
+      metrics.counter(
+          "flotilla.reads.local.fallbacks",
+          "Reads at the plain port that the local replica passed on, by reason: no_lease, pending_write or command.",
+          leases.fallbacks(reason)::sum,
+          "reason",
+          reason.name().toLowerCase(Locale.ROOT));
+    }
+    metrics.counter(
+        "flotilla.commits.held",
+        "Commit checks that waited for a lease or for its holder.",
+        leases::heldCommits);
     metrics.counter(
         "flotilla.reads.unconfirmed",
         "Reads not confirmed by a ReadIndex round in time.",

@@ -16,6 +16,7 @@ import io.flotilla.node.shard.hooks.NoListeners;
 import io.flotilla.node.shard.hooks.PubSubListener;
 import io.flotilla.node.shard.hooks.ScriptCallListener;
 import io.flotilla.node.shard.hooks.ShardMemoryQuotas;
+import io.flotilla.node.shard.lease.NodeLeases;
 import io.flotilla.node.shard.readindex.ReadIndexRequest;
 import io.flotilla.node.shard.readindex.ReadIndexResponse;
 import io.flotilla.node.shard.readindex.ReadIndexTransport;
@@ -92,6 +93,7 @@ public final class LocalShards implements AutoCloseable {
 
   private final ReadIndexCoordinator rounds;
   private final ReplicaProgress progress;
+  private final NodeLeases leases;
   private final AtomicLong batches = new AtomicLong();
   private final AtomicLong requestNumbers = new AtomicLong();
   private final ConcurrentMap<GroupId, ShardReplica> shards = new ConcurrentHashMap<>();
@@ -132,6 +134,7 @@ public final class LocalShards implements AutoCloseable {
     this.checkPacer = new CheckPacer(clocks.nanoTime().getAsLong());
     this.gate = new WriteGate(home, settings, clocks.nanoTime());
     this.progress = new ReplicaProgress(clocks.nanoTime());
+    this.leases = new NodeLeases(incarnation, home, clocks);
     this.rounds =
         new ReadIndexCoordinator(self, incarnation, home, peers, settings, clocks, counters);
   }
@@ -175,6 +178,7 @@ public final class LocalShards implements AutoCloseable {
             rounds);
     shards.put(group, shard);
     queues.put(group, shard.queue());
+    leases.add(group, shard.leases);
     logs.put(group, log);
     return shard;
   }
@@ -275,6 +279,7 @@ public final class LocalShards implements AutoCloseable {
     queues.remove(group);
     logs.remove(group);
     progress.remove(group);
+    leases.remove(group);
     ShardReplica shard = shards.remove(group);
     if (shard != null) {
       shard.close();
@@ -316,6 +321,10 @@ public final class LocalShards implements AutoCloseable {
   /** Apply progress of the local replicas and their peers. */
   public ReplicaProgress progress() {
     return progress;
+  }
+
+  public NodeLeases leases() {
+    return leases;
   }
 
   /** Counters for all local shards. */

@@ -1,6 +1,7 @@
 package io.flotilla.node.shard;
 
 import io.flotilla.node.shard.hooks.ConnectionLoop;
+import io.flotilla.node.shard.lease.ShardLeases;
 import io.flotilla.node.shard.readindex.OriginTerm;
 import io.flotilla.statemachine.log.EntryCodec;
 import java.util.ArrayList;
@@ -119,6 +120,8 @@ final class LoopBatcher implements Runnable {
     BatchSlice leaderReads = null;
     BatchSlice replicaReads = null;
     OriginConfirmedReads confirmed = null;
+    BatchSlice leaseReads = null;
+    long leaseIndex = readerCount > 0 ? shard.leases.leaderReadIndex() : ShardLeases.NO_LEASE;
     for (int i = 0; i < readerCount; i++) {
       ShardStrand strand = readers[i];
       Request read = strand == null ? null : strand.takeQueued();
@@ -134,7 +137,13 @@ final class LoopBatcher implements Runnable {
       while (read != null) {
         Request following = read.next;
         read.next = null;
-        if (read.kind == Request.Kind.READ) {
+        if (read.kind == Request.Kind.READ
+            && leaseIndex != ShardLeases.NO_LEASE
+            && !read.strand().awaitsRound) {
+          leaseReads = leaseReads == null ? new BatchSlice(this) : leaseReads;
+          leaseReads.add(read);
+        } else if (read.kind == Request.Kind.READ) {
+          read.strand().awaitsRound = true;
           leaderReads = leaderReads == null ? new BatchSlice(this) : leaderReads;
           leaderReads.add(read);
         } else {
@@ -145,6 +154,9 @@ final class LoopBatcher implements Runnable {
       }
     }
     readerCount = 0;
+    if (leaderReads != null || leaseReads != null) {
+      shard.leases.prepareForRead();
+    }
     if (leaderReads != null) {
       shard.submitReads(leaderReads);
     }
@@ -154,6 +166,13 @@ final class LoopBatcher implements Runnable {
     if (confirmed != null && confirmed.slice.count > 0) {
       shard.submitConfirmedReads(confirmed);
     }
+    if (leaseReads != null) {
+      shard.submitLeaseReads(leaseReads, leaseIndex);
+    }
+  }
+
+  boolean hasLease() {
+    return shard.leases.leaderReadIndex() != ShardLeases.NO_LEASE;
   }
 
   void withdraw(Request request) {

@@ -176,7 +176,7 @@ final class ShardEventPublisher implements StateMachineObserver {
   }
 
   /** Called when a read outside the log has finished. Without a reply it will run again. */
-  void onReadFinished(Request read, @Nullable Reply reply) {
+  void onReadFinished(@Nullable Request read, @Nullable Reply reply) {
     reportCaughtError(reply);
     running = null;
     if (!hasEvents()) {

@@ -7,6 +7,7 @@ import io.flotilla.node.consensus.Proposal;
 import io.flotilla.node.consensus.ProposalException;
 import io.flotilla.node.consensus.ReplicatedStateMachine;
 import io.flotilla.node.consensus.ReplicatedStateMachine.PendingSnapshot;
+import io.flotilla.node.consensus.ReplicationHooks;
 import io.flotilla.node.consensus.ShardLog;
 import io.flotilla.node.consensus.ShardLog.LeaderHint;
 import io.flotilla.node.consensus.ShardLoop;
@@ -16,6 +17,7 @@ import io.flotilla.node.shard.hooks.ConnectionListener;
 import io.flotilla.node.shard.hooks.ConnectionLoop;
 import io.flotilla.node.shard.hooks.EntryBudgets;
 import io.flotilla.node.shard.hooks.ShardSize;
+import io.flotilla.node.shard.lease.ShardLeases;
 import io.flotilla.node.shard.readindex.OriginTerm;
 import io.flotilla.node.shard.readindex.ReadIndexResponse;
 import io.flotilla.node.shard.readindex.ReplicaProgress;
@@ -91,6 +93,7 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
   final ShardEvictor evictor;
   final ReplyRecording recording;
   final ChunkedCommandSender chunkSender;
+  final ShardLeases leases;
 
   private final LocalShards node;
   private final ShardLog log;
@@ -107,11 +110,12 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
   private final ReadIndexCoordinator.Queue queue;
   private final ReplicaReads replicaReads;
   private final ReplicaCopies copies;
+  private final LocalReader localReader;
   private final BlockedRequests blocked;
   private final Backpressure backpressure;
   private final ReplicaProgress.Local progress;
   private final ConcurrentMap<ConnectionLoop, LoopBatcher> batchers = new ConcurrentHashMap<>();
-  private final LongAdder requests = new LongAdder();
+  final LongAdder requests = new LongAdder();
 
   // Accessed only on the loop.
   private boolean leading;
@@ -213,6 +217,15 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
     this.reader = new ShardReader(this, loop, machine, node);
     this.queue = new ReadIndexCoordinator.Queue(log, reader, settings);
     this.copies = new ReplicaCopies(loop, machine, progress);
+    this.leases =
+        new ShardLeases(
+            node.leases(),
+            log,
+            table,
+            callback -> rounds.requestReadIndex(queue, callback),
+            clock::nowMillis,
+            progress);
+    this.localReader = new LocalReader(this, loop, machine, table, node.leases());
     this.replicaReads =
         new ReplicaReads(
             log,
@@ -349,6 +362,7 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
     hasBudgets = machine.featureLevel() >= FeatureLevel.ENTRY_BUDGET;
     archiveState = machine.archiveState();
     recording.update(machine);
+    leases.configure(machine.leaseReads());
     ServedSlots before = slots;
     slots = machine.moves().served();
     if (slots.served().size() < before.served().size()) {
@@ -430,6 +444,15 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
     return copies;
   }
 
+  public LocalReader localReader() {
+    return localReader;
+  }
+
+  @Override
+  public ReplicationHooks hooks() {
+    return leases;
+  }
+
   /** See {@link Strand#withdraw}. */
   void withdraw(Request request) {
     request.withdrawn = true;
@@ -473,6 +496,13 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
     if (tryReserve(reads.slice)) {
       counters.confirmedByOrigin(reads.slice.count);
       readWithoutRound(reads.slice, reads.readIndex(), true);
+    }
+  }
+
+  void submitLeaseReads(BatchSlice slice, long readIndex) {
+    if (tryReserve(slice)) {
+      node.leases().localReads().add(slice.count);
+      readWithoutRound(slice, readIndex, true);
     }
   }
 
@@ -820,6 +850,8 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
     if (entry instanceof LogEntry.Move
         || entry instanceof LogEntry.Own
         || entry instanceof LogEntry.Libraries
+        || entry instanceof LogEntry.Settle
+        || entry instanceof LogEntry.Unpack
         || entry instanceof LogEntry.Raise) {
       publish();
     }

@@ -69,6 +69,9 @@ final class ShardStrand implements Strand {
   /** May confirm the reads of the strand's first pass; the batcher then clears it. */
   @Nullable OriginTerm originTerm;
 
+  /** Whether it may have reads in a round, which a read with a lease would overtake. */
+  boolean awaitsRound;
+
   private final LoopBatcher batcher;
 
   /** Requests in batches: writes and piggybacked reads. */
@@ -176,7 +179,8 @@ final class ShardStrand implements Strand {
     if (inRounds > 0 && (kind == Request.Kind.REPLICA_READ || roundsKind != kind)) {
       return false;
     }
-    return queuedFirst == null || queuedFirst.kind == kind;
+    // Otherwise a continuous pipeline would never leave the rounds for a lease.
+    return queuedFirst == null ? !(awaitsRound && batcher.hasLease()) : queuedFirst.kind == kind;
   }
 
   private void addToBatch(Request request) {
@@ -228,6 +232,7 @@ final class ShardStrand implements Strand {
       loggedReads += request.isLoggedRead && !request.precedesWrite ? 1 : 0;
     } else {
       inRounds--;
+      awaitsRound &= inRounds > 0;
       if (failure instanceof Failure.NotReady || failure instanceof Failure.NotLeader) {
         leaderless = failure;
       }

@@ -759,6 +759,19 @@ final class CommandExecutor {
       long nowMillis,
       long randomSeed,
       long limitBytes) {
+    long maxSteps = state.settings.at(state.featureLevel).maxSteps();
+    return read(command, argv, reader, readScope, nowMillis, randomSeed, limitBytes, maxSteps);
+  }
+
+  @Nullable Reply read(
+      Command command,
+      byte[][] argv,
+      Permissions reader,
+      Scope readScope,
+      long nowMillis,
+      long randomSeed,
+      long limitBytes,
+      long maxSteps) {
     reset(reader, readScope, /* withReply= */ true, randomSeed);
     lastRead.clear();
     if (!(command.body() instanceof Body.Read read)) {
@@ -776,7 +789,6 @@ final class CommandExecutor {
     }
     databases.beginRead(
         Math.max(nowMillis, state.replicatedTimeMillis), state.replicatedTimeMillis);
-    long maxSteps = state.settings.at(state.featureLevel).maxSteps();
     if (readLimits.replyBytes() != limitBytes || readLimits.steps() != maxSteps) {
       readLimits = new Meter.Limits(0, 0, limitBytes, maxSteps);
     }

@@ -1,12 +1,14 @@
 package io.flotilla.statemachine.apply;
 
 import io.flotilla.proto.snapshot.ShardHead;
+import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.command.RedisVersion;
 import io.flotilla.statemachine.datatypes.EncodingLimits;
 import io.flotilla.statemachine.keyspace.MemorySettings;
 import io.flotilla.statemachine.keyspace.NotificationConfig;
 import io.flotilla.statemachine.log.EntryCodec;
 import io.flotilla.statemachine.settings.ClusterSettings;
+import io.flotilla.statemachine.settings.LocalReads;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
@@ -14,6 +16,9 @@ import org.jspecify.annotations.Nullable;
 final class ReplicatedSettings implements SnapshotHeaderSection {
   private long version;
   private Map<String, String> values = Map.of();
+
+  /** Whether local reads have ever been on. A lease can outlast the setting. */
+  private boolean hasLeases;
 
   /** Null after the values change. */
   private @Nullable Parsed parsed;
@@ -38,13 +43,20 @@ final class ReplicatedSettings implements SnapshotHeaderSection {
     return ClusterSettings.memory(values, featureLevel);
   }
 
+  boolean hasLeases() {
+    return hasLeases;
+  }
+
   /** Applies these settings if their version is newer, and returns whether it is. */
-  boolean update(long newVersion, Map<String, String> newValues) {
+  boolean update(long newVersion, Map<String, String> newValues, int featureLevel) {
     if (newVersion <= version) {
       return false;
     }
     version = newVersion;
     values = newValues;
+    hasLeases |=
+        featureLevel >= FeatureLevel.LOCAL_READS
+            && ClusterSettings.LOCAL_READS.in(values, featureLevel) != LocalReads.OFF;
     parsed = null;
     return true;
   }
@@ -58,11 +70,13 @@ final class ReplicatedSettings implements SnapshotHeaderSection {
   @Override
   public void save(ShardHead.Builder header) {
     header.setSettingsVersion(version).addAllSettings(EntryCodec.settings(values));
+    header.setHasLeases(hasLeases);
   }
 
   @Override
   public void restore(ShardHead header) {
     version = header.getSettingsVersion();
+    hasLeases = header.getHasLeases();
     values = EntryCodec.settings(header.getSettingsList());
     parsed = null;
   }

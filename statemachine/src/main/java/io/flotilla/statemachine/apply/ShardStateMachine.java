@@ -97,6 +97,7 @@ public final class ShardStateMachine {
   private final PointInTimeScans scans;
   private final SlotMoves moves;
   private final CallForecast forecast;
+  private final LeaseReads leaseReads;
   private final TransactionParticipant participant;
   private final BlockedClientEffects effects = new BlockedClientEffects();
   private final PrefetchHints prefetchHints = new PrefetchHints();
@@ -129,6 +130,7 @@ public final class ShardStateMachine {
     this.moves = new SlotMoves(executor, blocking, state);
     this.participant = new TransactionParticipant(executor, blocking, moves, state);
     this.forecast = new CallForecast(table);
+    this.leaseReads = new LeaseReads(executor, () -> state);
     executor.settingsListener(() -> moves.rebind(state));
   }
 
@@ -212,7 +214,7 @@ public final class ShardStateMachine {
       case LogEntry.Own own -> own.slots().forEach(state.ownership::own);
       case LogEntry.Check check -> scans.beginCheck(check.checkId(), state);
       case LogEntry.Settle settle -> {
-        if (state.settings.update(settle.version(), settle.settings())) {
+        if (state.settings.update(settle.version(), settle.settings(), state.featureLevel)) {
           rebind();
         }
       }
@@ -595,6 +597,11 @@ public final class ShardStateMachine {
   /** The checks against the locks of transactions across shards. */
   public LockChecks locks() {
     return locks;
+  }
+
+  /** The reads that a replica with a lease serves immediately. */
+  public LeaseReads leaseReads() {
+    return leaseReads;
   }
 
   /** The effects of applied entries on blocked clients. */

@@ -135,7 +135,7 @@ public final class Workspace {
             new String(bytes(settings.get(i)), StandardCharsets.UTF_8),
             new String(bytes(settings.get(i + 1)), StandardCharsets.UTF_8));
       }
-      state.settings.update(integer(settings.getFirst()), values);
+      state.settings.update(integer(settings.getFirst()), values, state.featureLevel);
     }
     if (!libraries.isEmpty()) {
       state.libraries.replace(

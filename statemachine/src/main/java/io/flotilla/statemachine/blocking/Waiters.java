@@ -38,6 +38,9 @@ public final class Waiters {
   /** The keys of {@link #queuesByKey}, by {@link #slotIndex}. */
   private final TreeMap<Integer, NavigableSet<DatabaseKey>> keysBySlot = new TreeMap<>();
 
+  /** The number of the waiters' arguments in each of the {@link KeyBuckets}. */
+  private final int[] arguments = new int[KeyBuckets.COUNT];
+
   private final RetryTimes retryTimes = new RetryTimes();
   private final ArrayDeque<DatabaseKey> ready = new ArrayDeque<>();
   private final TreeSet<DatabaseKey> isReady = new TreeSet<>();
@@ -65,6 +68,17 @@ public final class Waiters {
     return queuesByKey.containsKey(key);
   }
 
+  /** Whether serving a client may change a key in this one of the {@link KeyBuckets}. */
+  public boolean mayChange(int bucket) {
+    return arguments[bucket] > 0;
+  }
+
+  private void countArguments(Waiter waiter, int change) {
+    for (byte[] argument : waiter.condition().retryArgv()) {
+      arguments[KeyBuckets.of(argument)] += change;
+    }
+  }
+
   /** All waiters, in arrival order. */
   public Collection<Waiter> all() {
     return Collections.unmodifiableCollection(all.values());
@@ -83,6 +97,7 @@ public final class Waiters {
   /** Adds a waiter. */
   public void add(Waiter waiter) {
     all.put(waiter.name(), waiter);
+    countArguments(waiter, 1);
     retryTimes.set(waiter, waiter.condition().retryAtMillis());
     for (DatabaseKey key : waiter.keys()) {
       queue(key, waiter.condition()).names.add(waiter.name());
@@ -106,6 +121,7 @@ public final class Waiters {
     Waiter waiter = all.remove(name);
     if (waiter != null) {
       retryTimes.remove(name);
+      countArguments(waiter, -1);
       for (DatabaseKey key : waiter.keys()) {
         removeFromKey(key, name);
       }

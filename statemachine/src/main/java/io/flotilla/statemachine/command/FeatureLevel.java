@@ -209,6 +209,9 @@ public final class FeatureLevel {
   /** From this level on, a request across shards can list and flush keys, and sort by patterns. */
   public static final int UNNAMED_KEYS = 5;
 
+  /** From this level on, reads can use leases, because every new leader waits for them to end. */
+  public static final int LOCAL_READS = 5;
+
   /** The newest level that this version supports. */
   public static final int NEWEST = 5;
 

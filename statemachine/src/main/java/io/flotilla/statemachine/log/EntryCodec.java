@@ -132,6 +132,15 @@ public final class EntryCodec {
     throw new CorruptException("a sequence number is not followed by a batch");
   }
 
+  /** Whether an entry may change the settings. It decodes no batch and nothing large. */
+  public static boolean maySettle(ByteBuffer bytes) {
+    if (bytes.get(bytes.position()) != CONTROL) {
+      return false;
+    }
+    LogEntry entry = bytes.remaining() > UNCOPIED_BYTES ? null : decode(bytes);
+    return entry == null || entry instanceof LogEntry.Settle || entry instanceof LogEntry.Unpack;
+  }
+
   private static LogEntry decodeWithReplies(int kind, ByteSource source) {
     if (kind != RECORDED_REPLIES) {
       return decode(kind, source);

@@ -133,6 +133,11 @@ public final class ClusterSettings {
           .describedAs(
               "Whether every plain client's script in database 0 starts across shards; slower.");
 
+  public static final ClusterSetting<LocalReads> LOCAL_READS =
+      add("flotilla-local-reads", choice("off", "leader", "replicas"), LocalReads::named, "off")
+          .level(mode -> mode == LocalReads.OFF ? FeatureLevel.FIRST : FeatureLevel.LOCAL_READS)
+          .describedAs(
+              "Which nodes serve reads without a round trip: off, leader or replicas. Assumes that no node's clocks stop.");
   public static final ClusterSetting<Long> REBUILD_AFTER =
       number("flotilla-rebuild-after", new Numeric(Unit.SECONDS, 0, Integer.MAX_VALUE), 0)
           .inNewClusters("1800")

@@ -69,12 +69,22 @@ public final class InboundRpcQueue {
   public InboundRpcQueue(RaftServer.Division replica, Executor blockingExecutor) {
     this.replica = replica;
     this.completeness = new LeaderCompleteness(replica);
-    this.acks =
-        new DurableAppendAcks(
-            ((RaftServerAsynchronousProtocol) replica)::appendEntriesAsync,
-            () -> replica.getRaftLog().getFlushIndex());
+    this.acks = new DurableAppendAcks(this::append, () -> replica.getRaftLog().getFlushIndex());
     this.serial = new SerialExecutor(blockingExecutor);
     this.incomingSnapshot = new IncomingSnapshot(replica, acks, serial, blockingExecutor);
+  }
+
+  /** A replica's state machine may implement this. */
+  public interface AppendListener {
+    void beforeAppend(AppendEntriesRequestProto request);
+  }
+
+  private CompletableFuture<AppendEntriesReplyProto> append(AppendEntriesRequestProto request)
+      throws IOException {
+    if (replica.getStateMachine() instanceof AppendListener listener) {
+      listener.beforeAppend(request);
+    }
+    return ((RaftServerAsynchronousProtocol) replica).appendEntriesAsync(request);
   }
 
   boolean isOf(RaftServer.Division division) {

@@ -1,0 +1,89 @@
+package io.flotilla.node.shard.lease;
+
+import java.util.concurrent.TimeUnit;
+
+/**
+ * A leader's record of one follower's leases. Commits wait for the follower until the last lease
+ * has ended, whatever happens to its connection or its membership.
+ *
+ * <p>A follower that delays a commit for too long is refused further leases: briefly if that is
+ * rare, as with a collector's pause, and for up to five seconds if it recurs.
+ *
+ * <p>Guarded by its {@link CommitLimit}.
+ */
+final class Hold {
+  private static final long MAX_LAG_NANOS = Lease.RENEWAL_NANOS;
+  private static final long MAX_REFUSAL_NANOS = TimeUnit.SECONDS.toNanos(5);
+  private static final int REFUSAL_GROWTH = 10;
+
+  /** A lag is rare if this many timely commits have preceded it. */
+  private static final int TIMELY_COMMITS = 20;
+
+  private static final long NONE = -1;
+
+  private long endNanos;
+  private long requestedNanos;
+  private long refusedUntilNanos;
+  private long refusalNanos = Lease.WAIT_NANOS;
+  private int timelyCommits = TIMELY_COMMITS;
+
+  /** The commit limit at its last request, which it must reach before a new hold begins. */
+  private long requiredIndex;
+
+  /** The quorum's index when the follower fell behind it, and that time. */
+  private long awaitedIndex = NONE;
+
+  private long awaitedNanos;
+
+  Hold(long nowNanos, long committedIndex) {
+    endNanos = nowNanos;
+    refusedUntilNanos = nowNanos;
+    requiredIndex = committedIndex;
+  }
+
+  long remainingNanos(long nowNanos) {
+    return endNanos - nowNanos;
+  }
+
+  boolean isUnused(long nowNanos) {
+    return nowNanos - requestedNanos > 2 * MAX_REFUSAL_NANOS;
+  }
+
+  /** Begins or extends the hold unless the follower lags, and returns whether it has. */
+  boolean extend(long nowNanos, long matchIndex, long committedIndex) {
+    checkLag(nowNanos);
+    boolean keepsUp = remainingNanos(nowNanos) > 0 || matchIndex >= requiredIndex;
+    requiredIndex = committedIndex;
+    requestedNanos = nowNanos;
+    if (!keepsUp || nowNanos - refusedUntilNanos < 0) {
+      return false;
+    }
+    endNanos = nowNanos + Lease.WAIT_NANOS;
+    return true;
+  }
+
+  /** Records the follower's progress at a commit check during the hold. */
+  void recordProgress(long nowNanos, long matchIndex, long quorumIndex) {
+    checkLag(nowNanos);
+    if (nowNanos - refusedUntilNanos < 0 || matchIndex < awaitedIndex) {
+      return;
+    }
+    if (awaitedIndex != NONE || matchIndex >= quorumIndex) {
+      timelyCommits = Math.min(timelyCommits + 1, TIMELY_COMMITS);
+    }
+    awaitedIndex = matchIndex < quorumIndex ? quorumIndex : NONE;
+    awaitedNanos = nowNanos;
+  }
+
+  private void checkLag(long nowNanos) {
+    if (awaitedIndex != NONE && nowNanos - awaitedNanos > MAX_LAG_NANOS) {
+      refusalNanos =
+          timelyCommits == TIMELY_COMMITS
+              ? Lease.WAIT_NANOS
+              : Math.min(REFUSAL_GROWTH * refusalNanos, MAX_REFUSAL_NANOS);
+      refusedUntilNanos = nowNanos + refusalNanos;
+      timelyCommits = 0;
+      awaitedIndex = NONE;
+    }
+  }
+}
