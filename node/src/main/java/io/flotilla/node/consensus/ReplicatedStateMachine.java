@@ -60,6 +60,11 @@ public interface ReplicatedStateMachine {
     return true;
   }
 
+  /** How much bulk loads added to the state in the last entry. */
+  default long loadedBytes() {
+    return 0;
+  }
+
   /**
    * Starts a point-in-time snapshot at the last applied position. It is written on another thread
    * while the state machine keeps applying entries.

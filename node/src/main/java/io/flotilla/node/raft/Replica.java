@@ -427,7 +427,7 @@ final class Replica implements ShardLog {
     passed(entry.getTerm(), entry.getIndex());
     counters.entriesApplied.increment();
     counters.bytesApplied.add(data.size());
-    snapshots.applied(data.size(), System.nanoTime() - startNanos);
+    snapshots.applied(data.size(), System.nanoTime() - startNanos, machine.loadedBytes());
   }
 
   /** Advances past a Raft-internal entry on the loop. */

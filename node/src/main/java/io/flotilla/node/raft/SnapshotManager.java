@@ -85,8 +85,8 @@ final class SnapshotManager {
   }
 
   /** Records the size and apply time of an applied entry; on the loop. */
-  void applied(long bytes, long nanos) {
-    policy.applied(bytes, nanos);
+  void applied(long bytes, long nanos, long loadedBytes) {
+    policy.applied(bytes, nanos, loadedBytes);
     ScheduledSnapshot schedule = pendingSchedule;
     if (schedule != null) {
       if (schedule.isDue()) {

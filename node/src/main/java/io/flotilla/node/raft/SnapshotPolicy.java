@@ -32,6 +32,12 @@ final class SnapshotPolicy {
   /** A large snapshot waits for those of other groups until this multiple of the limits. */
   private static final double MAX_DEFERRAL = 1.5;
 
+  /**
+   * The entries in which a bulk load adds data count this many times less. A snapshot of that data
+   * would be no smaller and no faster to read, and an import ends with one.
+   */
+  private static final int LOAD_DISCOUNT = 4;
+
   private final RaftSettings settings;
   private final NodeId self;
   private final Supplier<Set<NodeId>> voters;
@@ -48,10 +54,11 @@ final class SnapshotPolicy {
     this.voters = voters;
   }
 
-  void applied(long entryBytes, long nanos) {
+  void applied(long entryBytes, long nanos, long loadedBytes) {
+    int discount = loadedBytes > entryBytes / 2 ? LOAD_DISCOUNT : 1;
     entries++;
-    bytes += entryBytes;
-    applyNanos += nanos;
+    bytes += entryBytes / discount;
+    applyNanos += nanos / discount;
   }
 
   /** Starts counting for the next snapshot. */

@@ -3,6 +3,7 @@ package io.flotilla.node.rdbimport;
 import java.time.Duration;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Future;
+import java.util.concurrent.Semaphore;
 
 /** Blocking waits of an import. An interrupt ends each with an {@link ImportException}. */
 final class ImportWaits {
@@ -23,6 +24,14 @@ final class ImportWaits {
         throw known;
       }
       throw new IllegalStateException(e.getCause());
+    }
+  }
+
+  static void acquire(Semaphore permits) {
+    try {
+      permits.acquire();
+    } catch (InterruptedException e) {
+      throw interrupted();
     }
   }
 

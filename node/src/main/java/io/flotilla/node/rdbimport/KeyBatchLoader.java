@@ -6,8 +6,12 @@ import io.flotilla.proto.nodes.LoadOutcome;
 import io.flotilla.proto.nodes.LoadRequest;
 import io.flotilla.proto.nodes.LoadResponse;
 import io.flotilla.proto.nodes.LoadVerdict;
+import io.flotilla.proto.nodes.LoadWork;
+import io.flotilla.statemachine.bytes.SipHash;
+import io.flotilla.statemachine.commands.keys.BulkLoadCommands;
 import io.flotilla.statemachine.datatypes.Value;
 import io.flotilla.statemachine.keyspace.Databases;
+import io.flotilla.statemachine.rdb.DumpPayload;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -19,10 +23,10 @@ import java.util.function.Consumer;
 import java.util.function.Supplier;
 
 /**
- * Loads batches of small keys, with one task per shard. Each key becomes one RESTORE with its
- * absolute expiration time.
+ * Loads batches of small keys, with one task per shard. Consecutive packed keys share one of the
+ * {@link BulkLoadCommands}. Any other key becomes a RESTORE with its absolute expiration time.
  *
- * <p><b>Idempotence.</b> A RESTORE with an unknown outcome, for example because its leader was
+ * <p><b>Idempotence.</b> A command with an unknown outcome, for example because its leader was
  * killed, is resent to the next leader. If it had been applied, the key now exists. Existing keys
  * are therefore compared: a key with the same content and expiration time counts as loaded,
  * regardless of who wrote it, and the conflict policy applies only if it differs. With REPLACE no
@@ -34,7 +38,13 @@ final class KeyBatchLoader {
 
   static final int CALL_KEYS = 4_096;
 
+  /** Size of one command for packed keys: about one log entry. */
+  private static final long PACKED_COMMAND_BYTES = CALL_BYTES / 2;
+
   private static final String BUSY = "BUSYKEY";
+
+  /** Packed values are not hashed. */
+  private static final SipHash ANY_HASH = new SipHash(0, 0);
 
   /** A small key to be imported. */
   static final class Item {
@@ -45,13 +55,31 @@ final class KeyBatchLoader {
     final String type;
     final long elements;
 
-    Item(int database, byte[] key, byte[] payload, long expiresAtMillis, Value value) {
+    /** Whether the payload is that of {@link BulkLoadCommands} instead of DUMP. */
+    final boolean packed;
+
+    Item(
+        int database,
+        byte[] key,
+        byte[] payload,
+        boolean packed,
+        long expiresAtMillis,
+        Value value) {
+      this.packed = packed;
       this.database = database;
       this.key = key;
       this.payload = payload;
       this.expiresAtMillis = expiresAtMillis;
       this.type = value.type().toString();
       this.elements = value.weight();
+    }
+
+    Item withDumpPayload() {
+      if (!packed) {
+        return this;
+      }
+      Value value = BulkLoadCommands.value(payload, ANY_HASH);
+      return new Item(database, key, DumpPayload.of(value), false, expiresAtMillis, value);
     }
 
     long bytes() {
@@ -146,33 +174,82 @@ final class KeyBatchLoader {
   private List<Item> call(
       GroupId group, List<Item> items, ImportCounters counters, StallDetector stall) {
     LoadRequest.Builder request = LoadRequest.newBuilder().setGroupId(group.toString());
-    for (Item item : items) {
-      request.addWork(
-          ImportBatch.inDatabase(
-              item.database,
-              ImportBatch.restore(
-                  item.key, item.payload, item.expiresAtMillis, conflicts.replaces())));
-    }
+    List<List<Item>> commands = byCommand(items);
+    commands.forEach(
+        keys -> request.addWork(ImportBatch.inDatabase(keys.getFirst().database, work(keys))));
     LoadResponse response = leaders.load(group, request.build());
     List<Item> undone = new ArrayList<>();
     List<Item> busy = new ArrayList<>();
-    for (int i = 0; i < items.size(); i++) {
-      Item item = items.get(i);
+    for (int i = 0; i < commands.size(); i++) {
+      List<Item> keys = commands.get(i);
+      Item first = keys.getFirst();
       LoadOutcome outcome = response.getOutcomes(i);
       if (outcome.getVerdict() != LoadVerdict.LOAD_VERDICT_DONE) {
         stall.reason(outcome.getError());
-        undone.add(item);
+        undone.addAll(keys);
+      } else if (first.packed && outcome.getError().isEmpty()) {
+        countPacked(keys, outcome, counters, busy);
+      } else if (first
+          .packed) { // The shard's feature level lags, or the keys together exceed a limit.
+        undone.addAll(
+            call(group, keys.stream().map(Item::withDumpPayload).toList(), counters, stall));
       } else if (outcome.getError().startsWith(BUSY)) {
-        busy.add(item);
+        busy.add(first);
       } else {
-        ImportException.throwIfRejected(item.key, outcome);
-        counters.loaded(item.type, item.elements);
+        ImportException.throwIfRejected(first.key, outcome);
+        counters.loaded(first.type, first.elements);
       }
     }
     if (!busy.isEmpty()) {
       compare(group, busy, counters, undone);
     }
     return undone;
+  }
+
+  private static List<List<Item>> byCommand(List<Item> items) {
+    List<List<Item>> commands = new ArrayList<>();
+    for (int start = 0; start < items.size(); start += commands.getLast().size()) {
+      Item first = items.get(start);
+      int end = start + 1;
+      long bytes = first.bytes();
+      while (first.packed
+          && bytes < PACKED_COMMAND_BYTES
+          && end < items.size()
+          && items.get(end).packed
+          && items.get(end).database == first.database) {
+        bytes += items.get(end++).bytes();
+      }
+      commands.add(items.subList(start, end));
+    }
+    return commands;
+  }
+
+  private LoadWork work(List<Item> keys) {
+    Item first = keys.getFirst();
+    if (!first.packed) {
+      return ImportBatch.restore(
+          first.key, first.payload, first.expiresAtMillis, conflicts.replaces());
+    }
+    List<byte[]> arguments = new ArrayList<>(2 * keys.size());
+    for (Item item : keys) {
+      arguments.add(item.key);
+      arguments.add(item.payload);
+    }
+    return ImportBatch.of(
+        List.<byte[][]>of(BulkLoadCommands.keys(arguments, conflicts.replaces())));
+  }
+
+  private static void countPacked(
+      List<Item> keys, LoadOutcome outcome, ImportCounters counters, List<Item> busy) {
+    for (int i = 0, existing = 0; i < keys.size(); i++) {
+      Item item = keys.get(i);
+      if (existing < outcome.getNumbersCount() && outcome.getNumbers(existing) == i) {
+        existing++;
+        busy.add(item);
+      } else {
+        counters.loaded(item.type, item.elements);
+      }
+    }
   }
 
   /** Compares keys that already exist and applies the conflict policy. */
@@ -189,7 +266,7 @@ final class KeyBatchLoader {
       } else {
         conflicts.resolve(
             item.key,
-            LocalImportExecutor.fingerprint(item.payload),
+            LocalImportExecutor.fingerprint(item.withDumpPayload().payload),
             item.expiresAtMillis,
             current,
             counters);

@@ -13,6 +13,7 @@ import io.flotilla.statemachine.bytes.HashSlot;
 import io.flotilla.statemachine.bytes.Printable;
 import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.command.Meter;
+import io.flotilla.statemachine.commands.keys.BulkLoadCommands;
 import io.flotilla.statemachine.expiry.Expirable;
 import io.flotilla.statemachine.keyspace.Databases;
 import java.time.Duration;
@@ -46,6 +47,8 @@ import java.util.regex.Pattern;
  * <p>The temporary key can be evicted or deleted between two chunks. The next chunk would then
  * recreate it without a TTL. So each chunk after the first ends with {@code PEXPIRE name … XX} and
  * {@code PEXPIRE name 0 NX}, which detect and delete such a key, and the value restarts.
+ *
+ * <p>{@link #loadPacked} sends a collection's elements as packed parts instead of commands.
  */
 final class LargeKeyLoader {
   /** TTL of the temporary key of an unfinished value. */
@@ -53,6 +56,9 @@ final class LargeKeyLoader {
 
   /** How often a value's temporary key may disappear before the import stops. */
   private static final int MAX_TEMP_KEY_LOSSES = 5;
+
+  /** Packed parts are not idempotent, so after this many restarts a value is sent as commands. */
+  private static final int MAX_PACKED_ATTEMPTS = 3;
 
   /** Prefix of the temporary keys in which large values are assembled. */
   static final String TEMP_KEY_PREFIX = "flotilla:import:";
@@ -68,8 +74,8 @@ final class LargeKeyLoader {
   }
 
   /**
-   * The shard rejected RESTORE with APPEND but may accept XADD: it is still at the previous feature
-   * level, or decoding the payload exceeds a limit on one command.
+   * The shard rejected a packed part or RESTORE with APPEND, but may accept other commands: it is
+   * still at the previous feature level, or decoding the payload exceeds a limit on one command.
    */
   private static final class AppendRejected extends RuntimeException {
     private static final long serialVersionUID = 1L;
@@ -114,6 +120,16 @@ final class LargeKeyLoader {
       long expiresAtMillis,
       ImportCounters counters,
       Runnable onChunk) {
+    load(key, value, expiresAtMillis, counters, onChunk, 0);
+  }
+
+  private void load(
+      byte[] key,
+      LargeValue value,
+      long expiresAtMillis,
+      ImportCounters counters,
+      Runnable onChunk,
+      int packedAttempts) {
     StallDetector stall = new StallDetector(onWait);
     if (!conflicts.replaces()) {
       LoadOutcome current = sendWithRetries(key, ImportBatch.compare(key), stall);
@@ -123,21 +139,16 @@ final class LargeKeyLoader {
       }
     }
     boolean packsEntries = view.get().featureLevel() >= FeatureLevel.RESTORE_APPEND;
-    for (int lost = 0; lost < MAX_TEMP_KEY_LOSSES; ) {
+    for (int lost = 0, attempt = 0; lost < MAX_TEMP_KEY_LOSSES; attempt++) {
       byte[] tempKey = newTempKey(key);
-      boolean[] first = {true};
+      boolean packed = attempt < packedAttempts;
+      Transfer transfer = new Transfer(key, tempKey, stall, onChunk);
       try {
         long skipped =
-            LargeValueSplitter.write(
-                value,
-                tempKey,
-                view.get().featureLevel(),
-                packsEntries,
-                (c, idempotent) -> {
-                  sendChunk(key, tempKey, c, first[0], idempotent, stall);
-                  first[0] = false;
-                  onChunk.run();
-                });
+            packed
+                ? transfer.sendPacked(value)
+                : LargeValueSplitter.write(
+                    value, tempKey, view.get().featureLevel(), packsEntries, transfer);
         if (finish(tempKey, key, value, expiresAtMillis, counters, stall)) {
           if (skipped > 0) {
             counters.skipped(
@@ -160,10 +171,10 @@ final class LargeKeyLoader {
       } catch (OutcomeUnknown d) {
         stall.check();
       } catch (AppendRejected e) {
-        byte[][] delete = ImportBatch.command(ImportBatch.arg("DEL"), tempKey);
-        sendWithRetries(tempKey, ImportBatch.of(List.<byte[][]>of(delete)), stall);
-        packsEntries = false;
+        packsEntries &= packed;
       }
+      byte[][] delete = ImportBatch.command(ImportBatch.arg("DEL"), tempKey);
+      sendWithRetries(tempKey, ImportBatch.of(List.<byte[][]>of(delete)), stall);
     }
     throw new ImportException(
         ImportException.Kind.KEY_REFUSED,
@@ -172,6 +183,70 @@ final class LargeKeyLoader {
             + " was evicted or deleted "
             + MAX_TEMP_KEY_LOSSES
             + " times while it was being loaded: check that it fits into maxmemory");
+  }
+
+  /**
+   * Like {@link #load}, from {@link FeatureLevel#BULK_LOADS} on. The value must have been read with
+   * the cluster's encoding limits, and must {@linkplain LargeValue#hasParts have parts}.
+   */
+  void loadPacked(
+      byte[] key,
+      LargeValue value,
+      long expiresAtMillis,
+      ImportCounters counters,
+      Runnable onChunk) {
+    load(key, value, expiresAtMillis, counters, onChunk, MAX_PACKED_ATTEMPTS);
+  }
+
+  /** One attempt to fill a temporary key. */
+  private final class Transfer implements LargeValueSplitter.Sink {
+    private final byte[] key;
+    private final byte[] tempKey;
+    private final StallDetector stall;
+    private final Runnable onChunk;
+    private boolean first = true;
+    private long version = BulkLoadCommands.NO_VERSION;
+
+    Transfer(byte[] key, byte[] tempKey, StallDetector stall, Runnable onChunk) {
+      this.key = key;
+      this.tempKey = tempKey;
+      this.stall = stall;
+      this.onChunk = onChunk;
+    }
+
+    @Override
+    public void chunk(List<byte[][]> commands, boolean idempotent) {
+      sendChunk(key, tempKey, commands, first, idempotent, stall);
+      first = false;
+      onChunk.run();
+    }
+
+    long sendPacked(LargeValue value) {
+      value.writeParts(this::sendPart);
+      return LargeValueSplitter.writeMetadata(value, tempKey, this);
+    }
+
+    /**
+     * A part that was applied before it is resent fails, like one whose key a client has changed.
+     */
+    private void sendPart(byte[] part) {
+      byte[][] command = BulkLoadCommands.part(tempKey, version, TEMP_KEY_TTL_MILLIS, part);
+      LoadOutcome outcome =
+          sendWithRetries(tempKey, ImportBatch.of(List.<byte[][]>of(command)), stall);
+      if (outcome.getError().equals(Meter.OUT_OF_MEMORY.text())) {
+        ImportException.throwIfRejected(key, outcome);
+      }
+      if (!outcome.getError().isEmpty()) {
+        throw new AppendRejected();
+      }
+      version = outcome.getNumbers(0);
+      if (version == BulkLoadCommands.NO_VERSION) {
+        throw new OutcomeUnknown();
+      }
+      stall.recordProgress();
+      first = false;
+      onChunk.run();
+    }
   }
 
   /** Whether the key is a temporary key in which an import assembles a large value. */

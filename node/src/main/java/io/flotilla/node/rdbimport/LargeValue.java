@@ -1,8 +1,12 @@
 package io.flotilla.node.rdbimport;
 
+import io.flotilla.statemachine.datatypes.EncodingLimits;
 import io.flotilla.statemachine.datatypes.HashValue;
+import io.flotilla.statemachine.datatypes.PackedPartWriter;
 import io.flotilla.statemachine.datatypes.Value;
 import io.flotilla.statemachine.rdb.UnindexedCollection;
+import java.util.function.Consumer;
+import java.util.stream.IntStream;
 
 /** A value from a file that is loaded in chunks. */
 sealed interface LargeValue {
@@ -16,6 +20,11 @@ sealed interface LargeValue {
 
   /** Whether it is a hash whose fields have all expired by this time. */
   boolean allFieldsExpired(long nowMillis);
+
+  /** Whether {@link #writeParts} builds the value that commands would under these limits. */
+  boolean hasParts(EncodingLimits limits);
+
+  void writeParts(Consumer<byte[]> parts);
 
   /** A value that the reader has built. */
   record Built(Value value) implements LargeValue {
@@ -46,6 +55,16 @@ sealed interface LargeValue {
       });
       return !anyLive[0];
     }
+
+    @Override
+    public boolean hasParts(EncodingLimits limits) {
+      return PackedPartWriter.supports(value);
+    }
+
+    @Override
+    public void writeParts(Consumer<byte[]> parts) {
+      PackedPartWriter.write(value, parts);
+    }
   }
 
   /** A collection whose members the reader has only listed. */
@@ -63,6 +82,22 @@ sealed interface LargeValue {
     @Override
     public byte[] fingerprint() {
       return ValueFingerprint.of(collection.index());
+    }
+
+    @Override
+    public boolean hasParts(EncodingLimits limits) {
+      return collection.longest() <= PackedPartWriter.MAX_RECORD_BYTES
+          && IntStream.of(
+                  limits.hashMaxListpackEntries(),
+                  limits.setMaxIntsetEntries(),
+                  limits.setMaxListpackEntries(),
+                  limits.zsetMaxListpackEntries())
+              .allMatch(compact -> collection.size() > compact);
+    }
+
+    @Override
+    public void writeParts(Consumer<byte[]> parts) {
+      collection.writeParts(parts);
     }
 
     @Override

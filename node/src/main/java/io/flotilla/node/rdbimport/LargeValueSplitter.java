@@ -92,6 +92,21 @@ final class LargeValueSplitter {
     };
   }
 
+  /** Like {@link #write}, for what remains after a value's packed parts. */
+  static long writeMetadata(LargeValue value, byte[] key, Sink sink) {
+    if (!(value instanceof LargeValue.Built(Value built))) {
+      return 0;
+    }
+    LargeValueSplitter splitter =
+        new LargeValueSplitter(key, sink, built instanceof HashValue, false);
+    if (built instanceof HashValue hash) {
+      splitter.fieldTtls(hash);
+    }
+    long skipped = built instanceof StreamValue stream ? splitter.streamMetadata(stream) : 0;
+    splitter.flush();
+    return skipped;
+  }
+
   private static long writeValue(
       Value value, byte[] key, int featureLevel, boolean packsEntries, Sink sink) {
     boolean idempotent =
@@ -266,6 +281,10 @@ final class LargeValueSplitter {
     VariadicCommand variadic = new VariadicCommand("HSET");
     hash.forEach(variadic::add);
     variadic.end();
+    fieldTtls(hash);
+  }
+
+  private void fieldTtls(HashValue hash) {
     if (hash.expiringFields() > 0) {
       hash.forEach((field, content) -> {
         long expiresAtMillis = hash.expiresAtMillis(field);
@@ -300,6 +319,10 @@ final class LargeValueSplitter {
             return true;
           });
     }
+    return streamMetadata(stream);
+  }
+
+  private long streamMetadata(StreamValue stream) {
     add(
         ImportBatch.arg("XSETID"),
         key,

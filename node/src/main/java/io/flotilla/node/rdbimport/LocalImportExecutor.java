@@ -17,7 +17,9 @@ import io.flotilla.statemachine.bytes.SipHash;
 import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.command.CommandFlag;
 import io.flotilla.statemachine.command.CommandTable;
+import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.command.Scope;
+import io.flotilla.statemachine.commands.keys.BulkLoadCommands;
 import io.flotilla.statemachine.datatypes.EncodingLimits;
 import io.flotilla.statemachine.datatypes.Value;
 import io.flotilla.statemachine.keyspace.Databases;
@@ -193,7 +195,7 @@ public final class LocalImportExecutor {
   }
 
   private static Command command(CommandTable table, byte[][] argv) {
-    Command command = table.find(argv);
+    Command command = BulkLoadCommands.find(table, argv, FeatureLevel.NEWEST);
     if (command == null) {
       throw new IllegalArgumentException("unknown command in import request");
     }
@@ -244,11 +246,19 @@ public final class LocalImportExecutor {
     LoadOutcome.Builder b = LoadOutcome.newBuilder().setVerdict(LoadVerdict.LOAD_VERDICT_DONE);
     if (outcome instanceof Reply.Array array) {
       int selects = work.getDatabase() == Databases.FIRST ? 0 : 1;
-      array.elements().stream().skip(selects).forEach(each -> add(b, each));
+      array.elements().stream()
+          .skip(selects)
+          .forEach(isBulkLoad(work) ? each -> flatten(b, each) : each -> add(b, each));
     } else {
       add(b, (Reply) outcome);
     }
     return b.build();
+  }
+
+  private static boolean isBulkLoad(LoadWork work) {
+    return BulkLoadCommands.find(
+            ImportBatch.command(work.getCommands(0).getArguments(0).toByteArray()))
+        != null;
   }
 
   /** Converts the reply or failure of a read into an outcome. */

@@ -15,7 +15,9 @@ import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.ByteSource.CorruptException;
 import io.flotilla.statemachine.bytes.SipHash;
 import io.flotilla.statemachine.command.FeatureLevel;
+import io.flotilla.statemachine.commands.keys.BulkLoadCommands;
 import io.flotilla.statemachine.datatypes.EncodingLimits;
+import io.flotilla.statemachine.datatypes.PackedValue;
 import io.flotilla.statemachine.datatypes.StreamValue;
 import io.flotilla.statemachine.datatypes.Value;
 import io.flotilla.statemachine.expiry.Expirable;
@@ -23,10 +25,19 @@ import io.flotilla.statemachine.keyspace.Databases;
 import io.flotilla.statemachine.modules.ModuleTypes;
 import io.flotilla.statemachine.rdb.RdbFile;
 import io.flotilla.statemachine.rdb.UnindexedCollection;
+import io.flotilla.statemachine.settings.ClusterSetting;
+import io.flotilla.statemachine.settings.ClusterSettings;
+import io.flotilla.statemachine.settings.ValueSyntax;
+import java.io.FilterInputStream;
 import java.io.IOException;
 import java.io.InputStream;
+import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Future;
 import java.util.function.Function;
@@ -34,7 +45,6 @@ import java.util.function.IntFunction;
 import java.util.function.LongPredicate;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Imports one RDB file: sends its keys to the leaders of their slots and reports the acknowledged
@@ -46,14 +56,14 @@ import org.jspecify.annotations.Nullable;
  *                                        │        └─ all acknowledged ─▶ progress(end position)
  * </pre>
  *
- * <p><b>Small keys</b> ({@link KeyBatchLoader}) are collected into windows of a few megabytes;
- * while one window is in flight, the next is read. A window's end position is reported only after
+ * <p><b>Small keys</b> ({@link KeyBatchLoader}) are collected into windows of a few megabytes; a
+ * few windows are in flight while the next is read. A window's end position is reported only after
  * the shards' state machines have replied for all of its keys, so an import that is interrupted,
  * here or at the caller, resumes from the last reported position. Keys after that position may
  * already have been loaded, and are loaded again.
  *
- * <p><b>Large keys</b> ({@link LargeKeyLoader}) are loaded one at a time, after all earlier keys
- * have been acknowledged.
+ * <p><b>Large keys</b> ({@link LargeKeyLoader}) are loaded one at a time. Later windows do not wait
+ * for one that is sent in packed parts.
  *
  * <p><b>Corruption.</b> A corrupt file aborts the import with the offset of the error. The checksum
  * is at the end of the file, so a caller that wants to load nothing from a corrupt file must run a
@@ -67,6 +77,11 @@ public final class RdbImport {
   private static final long WINDOW_BYTES = 4 << 20;
 
   private static final int WINDOW_KEYS = 24_576;
+
+  /** Windows and large keys in flight, so that the other shards need not wait for the slowest. */
+  private static final int MAX_RUNNING_LOADS = 3;
+
+  private static final String SETTING_PREFIX = "flotilla-setting:";
 
   /** In check-only mode, progress is reported after this many bytes. */
   private static final long PROGRESS_INTERVAL_BYTES = 8 << 20;
@@ -88,7 +103,6 @@ public final class RdbImport {
     final List<Item> items = new ArrayList<>();
     final ImportCounters counters = new ImportCounters();
     long bytes;
-    RdbFile.Position end = RdbFile.Position.START;
   }
 
   private final ImportBegin begin;
@@ -101,7 +115,7 @@ public final class RdbImport {
   private final IntFunction<LargeKeyLoader> largeKeys; // by database
   private ValueLimits limits;
   private final LongSupplier wallMillis;
-  private final ExecutorService executor;
+  private final LoadPipeline pipeline;
   private final Output output;
 
   private final ImportCounters acknowledged = new ImportCounters();
@@ -109,8 +123,14 @@ public final class RdbImport {
   private ClusterStateImporter shared = (name, value) -> ClusterStateImporter.Kind.NONE;
   private boolean newUsers;
   private LibraryLoader libraries = text -> "no library loader is configured";
-  private @Nullable Window inFlight;
-  private @Nullable Future<?> result;
+  private Future<?> largeLoad = CompletableFuture.completedFuture(null);
+
+  /** The cluster's settings with those that the file has restored. Packed values follow them. */
+  private final Map<String, String> settings;
+
+  /** Once set, loads that are still running report nothing. Guarded by this. */
+  private boolean ended;
+
   private String redisVersion = "";
   private long keysAnnounced;
   private volatile RdbFile.Position reported = RdbFile.Position.START;
@@ -147,7 +167,11 @@ public final class RdbImport {
             new LargeKeyLoader(database, leaders, view, conflicts, wallMillis, this::reportWait);
     this.limits = new ValueLimits(maxCommandBytes, maxCommandBytes);
     this.wallMillis = wallMillis;
-    this.executor = executor;
+    this.settings = new TreeMap<>(view.get().settings().values());
+    // Merged databases can have the same key, and then the order of the file decides.
+    boolean merges =
+        !begin.getKeepDatabases() && (begin.getAllDatabases() || begin.getDatabasesCount() > 1);
+    this.pipeline = new LoadPipeline(executor, merges ? 1 : MAX_RUNNING_LOADS);
     this.output = output;
   }
 
@@ -195,25 +219,77 @@ public final class RdbImport {
                 begin.getFrom().getDatabase())
             : RdbFile.Position.START;
     RdbFile reader =
-        new RdbFile(file, from, ANY_HASH, EncodingLimits.DEFAULT)
+        new RdbFile(new LargeValueGate(file, from.offset()), from, ANY_HASH, encodingLimits())
             .withModules(ModuleTypes.at(featureLevel))
             .withStringsUpTo(limits.maxStringBytes())
             .beforeLongStrings(strings::add);
     reported = from;
     nextKeyPosition = from;
+    try (pipeline) {
+      read(reader);
+      awaitUsers();
+      send(reader.position());
+      pipeline.awaitAll();
+      reportProgress(reader.position(), true);
+      return memory;
+    } finally {
+      synchronized (this) {
+        ended = true;
+      }
+    }
+  }
+
+  private void read(RdbFile reader) throws IOException {
     try {
       reader.read(new FileListener(reader));
     } catch (CorruptException e) {
-      awaitInFlight();
+      pipeline.awaitAll();
       throw new ImportException(ImportException.Kind.DAMAGED, String.valueOf(e.getMessage()));
     } finally {
       strings.releaseAll();
     }
-    awaitUsers();
-    send(reader.position());
-    awaitInFlight();
-    reportProgress(reader.position(), true);
-    return memory;
+  }
+
+  private boolean packsValues() {
+    return featureLevel >= FeatureLevel.BULK_LOADS;
+  }
+
+  /** For a value that is not packed, the shard applies its own limits. */
+  private EncodingLimits encodingLimits() {
+    return packsValues()
+        ? ClusterSettings.encodingLimits(settings, featureLevel)
+        : EncodingLimits.DEFAULT;
+  }
+
+  private void restoreSetting(String name, byte[] value) {
+    ClusterSetting<?> setting = Objects.requireNonNull(ClusterSettings.find(name));
+    try {
+      settings.put(
+          setting.name(),
+          setting.validate(new String(value, StandardCharsets.UTF_8), featureLevel));
+    } catch (ValueSyntax.BadValue e) {
+      throw new IllegalStateException("the restored setting " + name + " is invalid", e);
+    }
+  }
+
+  /** Pauses within a large value while another is in flight, so that only one is in memory. */
+  private final class LargeValueGate extends FilterInputStream {
+    private long offset;
+
+    LargeValueGate(InputStream file, long offset) {
+      super(file);
+      this.offset = offset;
+    }
+
+    @Override
+    public int read(byte[] into, int from, int length) throws IOException {
+      if (offset - nextKeyPosition.offset() > ValueLimits.LARGE_BYTES) {
+        ImportWaits.get(largeLoad);
+      }
+      int read = in.read(into, from, length);
+      offset += Math.max(0, read);
+      return read;
+    }
   }
 
   /**
@@ -246,6 +322,10 @@ public final class RdbImport {
             "settings that are unknown, invalid or need a higher feature level",
             begin.getSharedState(),
             Ascii.bytes(name));
+      }
+      if (kind == ClusterStateImporter.Kind.SETTING && begin.getSharedState()) {
+        restoreSetting(name.substring(SETTING_PREFIX.length()), value);
+        reader.useLimits(encodingLimits());
       }
       newUsers |= kind == ClusterStateImporter.Kind.USER;
       if (name.equals("redis-ver")) {
@@ -400,25 +480,31 @@ public final class RdbImport {
 
   private void maybeReportProgress(RdbFile.Position position) {
     if (begin.getCheckOnly() && position.offset() - reported.offset() >= PROGRESS_INTERVAL_BYTES) {
-      acknowledged.add(window.counters.toProto());
+      acknowledge(window.counters, position);
       window = new Window();
-      reportProgress(position, false);
     }
   }
 
   /**
-   * Repeats the position before the current key as a heartbeat: one key may take minutes, and the
-   * caller times out on a silent node.
+   * Repeats the acknowledged position as a heartbeat: one key may take minutes, and the caller
+   * times out on a silent node.
    */
-  private void heartbeat() {
+  private synchronized void heartbeat() {
     if (++chunksLoaded % CHUNKS_PER_HEARTBEAT == 0) {
-      reportProgress(nextKeyPosition, false);
+      reportProgress(reported, false);
     }
   }
 
   /** Tells the caller why keys are being retried. Also called on the loader's thread. */
   private synchronized void reportWait(String reason) {
-    output.progress(progress(reported).setWaiting(reason).build());
+    if (!ended) {
+      output.progress(progress(reported).setWaiting(reason).build());
+    }
+  }
+
+  private synchronized void acknowledge(ImportCounters counters, RdbFile.Position end) {
+    acknowledged.add(counters.toProto());
+    reportProgress(end, false);
   }
 
   private synchronized void reportProgress(RdbFile.Position position, boolean done) {
@@ -427,7 +513,9 @@ public final class RdbImport {
     if (done && begin.getCheckOnly()) {
       progress.addAllMemoryWarnings(memoryCheck.apply(memory));
     }
-    output.progress(progress.build());
+    if (!ended) {
+      output.progress(progress.build());
+    }
   }
 
   private ImportProgress.Builder progress(RdbFile.Position position) {
@@ -467,13 +555,19 @@ public final class RdbImport {
   private void importKey(
       int database, byte[] key, Value value, long expiresAtMillis, RdbFile reader) {
     RdbFile.Position endPosition = reader.position();
-    byte[] original = reader.originalPayload(value);
-    byte[] payload = original != null ? original : limits.wholePayload(value);
+    PackedValue packed = packsValues() ? PackedValue.of(value) : null;
+    boolean isPacked =
+        packed != null && (long) key.length + packed.length() <= ValueLimits.LARGE_BYTES;
+    byte[] ready =
+        packed != null && isPacked
+            ? BulkLoadCommands.payload(packed, expiresAtMillis)
+            : reader.originalPayload(value);
+    byte[] payload = ready != null ? ready : limits.wholePayload(value);
     if (payload == null) {
       importLargeKey(database, key, new LargeValue.Built(value), expiresAtMillis, endPosition);
       return;
     }
-    Item item = new Item(database, key, payload, expiresAtMillis, value);
+    Item item = new Item(database, key, payload, isPacked, expiresAtMillis, value);
     window.items.add(item);
     window.bytes += item.bytes();
     if (window.bytes >= WINDOW_BYTES || window.items.size() >= WINDOW_KEYS) {
@@ -488,33 +582,26 @@ public final class RdbImport {
       long expiresAtMillis,
       RdbFile.Position endPosition) {
     send(nextKeyPosition);
-    awaitInFlight();
-    largeKeys.apply(database).load(key, value, expiresAtMillis, window.counters, this::heartbeat);
-    acknowledged.add(window.counters.toProto());
-    window = new Window();
-    reportProgress(endPosition, false);
-  }
-
-  /** Sends the current window once the previous one is acknowledged. */
-  private void send(RdbFile.Position end) {
-    awaitInFlight();
-    Window full = window;
-    full.end = end;
-    window = new Window();
-    inFlight = full;
-    result = executor.submit(() -> smallKeys.load(full.items, full.counters));
-  }
-
-  private void awaitInFlight() {
-    Window sent = inFlight;
-    Future<?> sending = result;
-    if (sent == null || sending == null) {
-      return;
+    ImportWaits.get(largeLoad);
+    LargeKeyLoader loader = largeKeys.apply(database);
+    ImportCounters counters = new ImportCounters();
+    if (packsValues() && value.hasParts(encodingLimits())) {
+      largeLoad =
+          pipeline.submit(
+              () -> loader.loadPacked(key, value, expiresAtMillis, counters, this::heartbeat),
+              () -> acknowledge(counters, endPosition));
+    } else { // The heap for its long strings is reserved only until this method returns.
+      pipeline.awaitAll();
+      loader.load(key, value, expiresAtMillis, counters, this::heartbeat);
+      acknowledge(counters, endPosition);
     }
-    inFlight = null;
-    result = null;
-    ImportWaits.get(sending);
-    acknowledged.add(sent.counters.toProto());
-    reportProgress(sent.end, false);
+  }
+
+  private void send(RdbFile.Position end) {
+    List<Item> items = window.items;
+    ImportCounters counters = window.counters;
+    window = new Window();
+    var unused =
+        pipeline.submit(() -> smallKeys.load(items, counters), () -> acknowledge(counters, end));
   }
 }

@@ -49,6 +49,11 @@ abstract class ForwardingStateMachine implements ReplicatedStateMachine {
   }
 
   @Override
+  public long loadedBytes() {
+    return machine.loadedBytes();
+  }
+
+  @Override
   public PendingSnapshot beginSnapshot() {
     return machine.beginSnapshot();
   }

@@ -962,6 +962,11 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
   }
 
   @Override
+  public long loadedBytes() {
+    return machine.loadedBytes();
+  }
+
+  @Override
   public PendingSnapshot beginSnapshot() {
     return new ShardSnapshotStream(loop, machine, node.newChunkQueue());
   }

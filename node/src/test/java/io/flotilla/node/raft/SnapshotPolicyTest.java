@@ -42,11 +42,11 @@ final class SnapshotPolicyTest {
     Set<NodeId> known = new HashSet<>();
     SnapshotPolicy policy =
         new SnapshotPolicy(RaftSettings.defaults(), VOTERS.getLast(), () -> known);
-    policy.applied(MIB, 0); // Replay can begin before the replica knows its voters.
+    policy.applied(MIB, 0, 0); // Replay can begin before the replica knows its voters.
     assertThat(policy.isDue(2048 * MIB, false)).isFalse();
     known.addAll(VOTERS);
 
-    policy.applied(1400 * MIB, 0);
+    policy.applied(1400 * MIB, 0, 0);
 
     assertThat(policy.isDue(2048 * MIB, false)).isTrue();
   }
@@ -60,8 +60,21 @@ final class SnapshotPolicyTest {
     policy.reset();
     int entries = 0;
     for (; !policy.isDue(lastBytes, busy); entries++) {
-      policy.applied(entryBytes, 0);
+      policy.applied(entryBytes, 0, 0);
     }
     return entries;
+  }
+
+  @Test
+  void entriesThatLoadNewDataCountAQuarter() {
+    RaftSettings settings = RaftSettings.defaults();
+    SnapshotPolicy policy = new SnapshotPolicy(settings, VOTERS.getFirst(), Set::of);
+    long limit = settings.snapshotLogBytes();
+
+    policy.applied(3 * limit, 0, 3 * limit);
+    assertThat(policy.isDue(0, false)).isFalse();
+
+    policy.applied(limit / 4, 0, 0);
+    assertThat(policy.isDue(0, false)).isTrue();
   }
 }

@@ -24,16 +24,20 @@ import io.flotilla.proto.nodes.LoadResponse;
 import io.flotilla.proto.nodes.LoadVerdict;
 import io.flotilla.proto.nodes.LoadWork;
 import io.flotilla.statemachine.bytes.Ascii;
+import io.flotilla.statemachine.bytes.SipHash;
 import io.flotilla.statemachine.command.CommandTable;
 import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.commands.CommandGroups;
+import io.flotilla.statemachine.datatypes.HashValue;
 import io.flotilla.statemachine.datatypes.StringValue;
 import io.flotilla.statemachine.expiry.Expirable;
 import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.statemachine.ids.ShardId;
+import io.flotilla.statemachine.rdb.RdbFileWriter;
 import io.flotilla.statemachine.rdb.RdbKeyWriter;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.transcripts.BareMachine;
+import io.flotilla.statemachine.transcripts.Notation;
 import io.flotilla.testing.TestSeed;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
@@ -71,6 +75,7 @@ final class RdbImportTest {
   private final ExecutorService executor = Executors.newVirtualThreadPerTaskExecutor();
   private final long seed = TestSeed.get();
   private final Random random = new Random(seed);
+  private ClusterView view = VIEW;
 
   @AfterEach
   void close() {
@@ -79,10 +84,15 @@ final class RdbImportTest {
 
   /** A single shard with injected faults. */
   private final class FaultyShard implements ShardLeaders {
-    final BareMachine machine = new BareMachine(TABLE);
+    final BareMachine machine;
     private final int faultPercent;
 
     FaultyShard(int faultPercent) {
+      this(faultPercent, FeatureLevel.NEWEST);
+    }
+
+    FaultyShard(int faultPercent, int level) {
+      machine = new BareMachine(TABLE, level);
       this.faultPercent = faultPercent;
       machine.verifyReads(false);
     }
@@ -250,6 +260,15 @@ final class RdbImportTest {
                   List.of(new ClusterView.SlotRange(0, ClusterView.SLOTS - 1))))
           .build();
 
+  private void useLevel(int level) {
+    view =
+        new ClusterView.Builder()
+            .clusterId("c")
+            .featureLevel(level)
+            .shard(VIEW.shards().getFirst())
+            .build();
+  }
+
   private ImportProgress run(ShardLeaders shard, InputStream file, ImportBegin begin)
       throws IOException {
     List<ImportProgress> reports = new ArrayList<>();
@@ -262,7 +281,7 @@ final class RdbImportTest {
   private void run(
       ShardLeaders shard, InputStream file, ImportBegin begin, List<ImportProgress> reports)
       throws IOException {
-    new RdbImport(begin, shard, () -> VIEW, COMMAND_BYTES, () -> NOW, executor, reports::add)
+    new RdbImport(begin, shard, () -> view, COMMAND_BYTES, () -> NOW, executor, reports::add)
         .run(file);
   }
 
@@ -281,8 +300,10 @@ final class RdbImportTest {
 
   // ---------------------------------------------------------------- tests
 
-  @Test
-  void importsWholeFileDespiteLeaderFaults() throws IOException {
+  @ParameterizedTest
+  @ValueSource(ints = {FeatureLevel.FIRST, FeatureLevel.BULK_LOADS})
+  void importsWholeFileDespiteLeaderFaults(int level) throws IOException {
+    useLevel(level);
     System.out.println("-Dtests.seed=" + seed);
     FaultyShard source = source();
     List<String> expected = source.content();
@@ -299,8 +320,10 @@ final class RdbImportTest {
     }
   }
 
-  @Test
-  void interruptedImportResumesWithoutDuplicates() throws IOException {
+  @ParameterizedTest
+  @ValueSource(ints = {FeatureLevel.FIRST, FeatureLevel.BULK_LOADS})
+  void interruptedImportResumesWithoutDuplicates(int level) throws IOException {
+    useLevel(level);
     FaultyShard source = source();
     byte[] file = file(source);
     FaultyShard shard = new FaultyShard(1);
@@ -363,6 +386,7 @@ final class RdbImportTest {
 
   @Test
   void repeatedImportChangesNothing() throws IOException {
+    useLevel(FeatureLevel.BULK_LOADS);
     FaultyShard source = source();
     byte[] file = file(source);
     FaultyShard shard = new FaultyShard(0);
@@ -373,8 +397,10 @@ final class RdbImportTest {
     assertThat(shard.content()).isEqualTo(source.content());
   }
 
-  @Test
-  void conflictingKeyFollowsPolicy() throws IOException {
+  @ParameterizedTest
+  @ValueSource(ints = {FeatureLevel.FIRST, FeatureLevel.BULK_LOADS})
+  void conflictingKeyFollowsPolicy(int level) throws IOException {
+    useLevel(level);
     FaultyShard source = new FaultyShard(0);
     source.call("SET", "a", "file's");
     source.call("SET", "b", "file's");
@@ -761,5 +787,58 @@ final class RdbImportTest {
     assertThatThrownBy(() -> limited.run(new ByteArrayInputStream(file.toByteArray())))
         .hasMessageContaining("100000000 bytes needs twice as much free heap");
     assertThat(amounts).containsExactly(4_000_000L, -2_000_000L, -2_000_000L);
+  }
+
+  @Test
+  void shardThatLagsBehindTheFeatureLevelGetsOrdinaryCommands() throws IOException {
+    useLevel(FeatureLevel.BULK_LOADS);
+    FaultyShard source = source();
+    FaultyShard shard = new FaultyShard(0, FeatureLevel.BULK_LOADS - 1);
+
+    run(shard, stream(file(source)), begin(ImportExisting.IMPORT_EXISTING_FAIL));
+
+    assertThat(shard.content()).isEqualTo(source.content());
+  }
+
+  @Test
+  void packedKeysShareACommandAndFollowTheRestoredLimits() throws IOException {
+    useLevel(FeatureLevel.BULK_LOADS);
+    FaultyShard shard = new FaultyShard(0);
+    shard.read(3, Ascii.bytes("SET"), Ascii.bytes("b"), Ascii.bytes("old"));
+    ByteArrayOutputStream bytes = new ByteArrayOutputStream();
+    RdbFileWriter file = new RdbFileWriter(bytes::write);
+    file.begin(10);
+    file.aux("flotilla-setting:hash-max-listpack-value", Ascii.bytes("100"));
+    RdbKeyWriter keys = new RdbKeyWriter(file::keys);
+    keys.select(3);
+    HashValue hash = HashValue.restoring(new SipHash(0, 0), true);
+    hash.restore(Ascii.bytes("field"), new byte[80]);
+    List.of("a", "b", "c").forEach(key -> keys.key(Ascii.bytes(key), hash, Expirable.NEVER));
+    keys.flush();
+    file.end();
+    List<LoadRequest> requests = new ArrayList<>();
+    ShardLeaders recording =
+        (group, request) -> {
+          requests.add(request);
+          return shard.load(group, request);
+        };
+    List<ImportProgress> reports = new ArrayList<>();
+    ImportBegin begin =
+        begin(ImportExisting.IMPORT_EXISTING_SKIP).toBuilder()
+            .setKeepDatabases(true)
+            .setSharedState(true)
+            .build();
+
+    new RdbImport(begin, recording, () -> view, COMMAND_BYTES, () -> NOW, executor, reports::add)
+        .withClusterState((name, value) -> ClusterStateImporter.Kind.SETTING, text -> null)
+        .run(stream(bytes.toByteArray()));
+
+    assertThat(requests.getFirst().getWorkCount()).isOne();
+    assertThat(requests.getLast().getWork(0).getCompare().toStringUtf8()).isEqualTo("b");
+    assertThat(reports.getLast().getCounts().getExisting()).isOne();
+    assertThat(
+            Notation.inline(
+                shard.read(3, Ascii.bytes("OBJECT"), Ascii.bytes("ENCODING"), Ascii.bytes("c"))))
+        .contains("listpack");
   }
 }

@@ -20,6 +20,7 @@ import io.flotilla.statemachine.command.Scope;
 import io.flotilla.statemachine.command.SharedStreamReplies;
 import io.flotilla.statemachine.command.SortPatterns;
 import io.flotilla.statemachine.command.WriteContext;
+import io.flotilla.statemachine.commands.keys.BulkLoadCommands;
 import io.flotilla.statemachine.datatypes.EncodingLimits;
 import io.flotilla.statemachine.keyspace.Databases;
 import io.flotilla.statemachine.keyspace.WrongTypeException;
@@ -74,6 +75,7 @@ final class CommandExecutor {
   private ReadContext readContext;
   private Meter.Limits readLimits = new Meter.Limits(0, 0, 0, 0);
   private long scriptsStarted;
+  private long loadedBytes;
   private boolean withinScript;
   private boolean repliesNeeded = true;
   private SubscriberCounts subscribers = SubscriberCounts.NONE;
@@ -184,6 +186,16 @@ final class CommandExecutor {
     return table.find(argv, state.featureLevel);
   }
 
+  /** Like {@link #find}, for an item's own commands, as opposed to the calls of its scripts. */
+  @Nullable Command findLogged(byte[][] argv) {
+    return BulkLoadCommands.find(table, argv, state.featureLevel);
+  }
+
+  /** How much the {@link BulkLoadCommands} of the last entry have added to the dataset. */
+  long loadedBytes() {
+    return loadedBytes;
+  }
+
   /** Returns the blocking condition of the command that just returned {@link Reply.Waits}. */
   BlockingCondition blockingCondition() {
     return context.blockingCondition();
@@ -193,6 +205,7 @@ final class CommandExecutor {
 
   /** Starts an entry with this budget, which is enforced from feature level 3 on. */
   void beginEntry(EntryBudget budget) {
+    loadedBytes = 0;
     if (state.featureLevel >= FeatureLevel.ENTRY_BUDGET) {
       entryUsage.begin(budget, state.settings.at(state.featureLevel).maxSteps());
       waitersUsage.begin(budget, state.settings.at(state.featureLevel).maxSteps());
@@ -410,7 +423,7 @@ final class CommandExecutor {
   private Reply callAll(List<byte[][]> commands, TransactionCalls nodeCommands) {
     List<Reply> replies = new ArrayList<>(commands.size());
     for (byte[][] argv : commands) {
-      Command command = find(argv);
+      Command command = findLogged(argv);
       Reply reply = isSelect(argv) ? select(argv) : nodeCommands.call(command, argv);
       if (reply == null) {
         reply = command == null ? unknown(argv) : callQueued(replies.size(), command, argv);
@@ -459,7 +472,7 @@ final class CommandExecutor {
     Scope selected = scope;
     boolean readOnly = false;
     for (byte[][] argv : transaction.commands()) {
-      Command command = find(argv);
+      Command command = findLogged(argv);
       if (isSelect(argv)) {
         int database = DatabaseArguments.parse(argv[1]);
         selected = database == DatabaseArguments.INVALID ? selected : scope.withDatabase(database);
@@ -483,7 +496,7 @@ final class CommandExecutor {
   private long storedArgumentBytes(BatchItem.Transaction transaction) {
     long bytes = 0;
     for (byte[][] argv : transaction.commands()) {
-      Command command = find(argv);
+      Command command = findLogged(argv);
       bytes += command != null && command.has(CommandFlag.DENYOOM) ? argumentBytes(argv) : 0;
     }
     return bytes;
@@ -540,7 +553,9 @@ final class CommandExecutor {
     long unchargedBytes = databases.bytes() - meter.grownBytes();
     Reply reply = run(command, argv);
     databases.endCommand();
-    meter.endCommand(reply, databases.bytes() - meter.grownBytes() - unchargedBytes);
+    long grownBytes = databases.bytes() - meter.grownBytes() - unchargedBytes;
+    meter.endCommand(reply, grownBytes);
+    loadedBytes += BulkLoadCommands.contains(command) ? grownBytes : 0;
     return reply;
   }
 
@@ -577,7 +592,7 @@ final class CommandExecutor {
   /** Replays a source shard's write on keys being migrated from it, exactly as it ran there. */
   void replayMigratedWrite(MoveRecords.Call call, EncodingLimits limits) {
     databases.beginWrite(call.timeMillis(), state.version());
-    Command command = ValueTransfer.find(table, call.argv());
+    Command command = findAtAnyLevel(call.argv());
     if (command != null && command.body() instanceof Body.Write write) {
       WriteContext replay =
           new WriteContext(
@@ -603,7 +618,12 @@ final class CommandExecutor {
 
   /** The command of a call that a coordinator has validated, or that has already run. */
   Command findInternal(byte[][] argv) {
-    return Objects.requireNonNull(ValueTransfer.find(table, argv));
+    return Objects.requireNonNull(findAtAnyLevel(argv));
+  }
+
+  private @Nullable Command findAtAnyLevel(byte[][] argv) {
+    Command command = ValueTransfer.find(table, argv);
+    return command == null ? BulkLoadCommands.find(argv) : command;
   }
 
   ScriptService scripts() {

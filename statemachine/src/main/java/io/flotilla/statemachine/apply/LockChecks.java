@@ -11,6 +11,7 @@ import io.flotilla.statemachine.command.DatabaseArguments;
 import io.flotilla.statemachine.command.DatabaseKey;
 import io.flotilla.statemachine.command.Scope;
 import io.flotilla.statemachine.command.SortPatterns;
+import io.flotilla.statemachine.commands.keys.BulkLoadCommands;
 import io.flotilla.statemachine.keyspace.Databases;
 import io.flotilla.statemachine.log.BatchItem;
 import io.flotilla.statemachine.transactions.Operation;
@@ -146,7 +147,7 @@ public final class LockChecks {
   }
 
   private @Nullable Command find(byte[][] argv) {
-    return table.find(argv, state.featureLevel);
+    return BulkLoadCommands.find(table, argv, state.featureLevel);
   }
 
   private static boolean usesOneKey(Command command) {

@@ -554,7 +554,7 @@ public final class ShardStateMachine {
   private @Nullable Command addPrefetchHint(int database, BatchItem item) {
     return switch (item) {
       case BatchItem.Single single -> {
-        Command command = executor.find(single.argv());
+        Command command = executor.findLogged(single.argv());
         if (command != null) {
           addPrefetchHint(database, command, single.argv());
         }
@@ -910,6 +910,11 @@ public final class ShardStateMachine {
   /** See {@link Databases#bytes}. */
   public long bytes() {
     return databases.bytes();
+  }
+
+  /** How much bulk loads added to {@link #bytes} in the last entry. */
+  public long loadedBytes() {
+    return executor.loadedBytes();
   }
 
   /** See {@link Databases#largestMutableStringBytes}. */

@@ -12,6 +12,7 @@ import io.flotilla.statemachine.command.DatabaseArguments;
 import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.command.Scope;
 import io.flotilla.statemachine.command.SortPatterns;
+import io.flotilla.statemachine.commands.keys.BulkLoadCommands;
 import io.flotilla.statemachine.keyspace.Databases;
 import io.flotilla.statemachine.keyspace.DatabasesWalk;
 import io.flotilla.statemachine.log.EntryCodec;
@@ -183,6 +184,23 @@ public final class SlotExport {
 
   /** Called after a write other than a flush or a script has run in this scope. */
   void called(Command command, Scope scope, Call call, Reply reply) {
+    if (!BulkLoadCommands.contains(command)) {
+      record(command, scope, call, reply);
+      return;
+    }
+    byte[][] argv =
+        BulkLoadCommands.forMigration(
+            call.argv(), reply, key -> isMigrating(scope.database(), key));
+    if (argv != null) {
+      record(
+          command,
+          scope,
+          new Call(call.database(), call.timeMillis(), call.randomSeed(), argv),
+          reply);
+    }
+  }
+
+  private void record(Command command, Scope scope, Call call, Reply reply) {
     byte[][] argv = call.argv();
     int[] keyIndexes = command.keyIndexes(argv);
     if (failure != null || keyIndexes == null) {

@@ -189,6 +189,9 @@ public final class FeatureLevel {
   /** From this level on, a plain client's script that needs another shard is undone and rerun. */
   public static final int UNDECLARED_KEYS = 5;
 
+  /** From this level on, imports send packed values, which replicas store without decoding. */
+  public static final int BULK_LOADS = 5;
+
   /** From this level on, a coordinator fetches only the parts of values that a command reads. */
   public static final int PARTIAL_VALUES = 5;
 

@@ -98,7 +98,7 @@ public final class HashValue implements Value {
     return form instanceof Leaf leaf ? leaf : null;
   }
 
-  private HashedRecords large() {
+  HashedRecords large() {
     return (HashedRecords) form;
   }
 

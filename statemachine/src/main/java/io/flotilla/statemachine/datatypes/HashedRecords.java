@@ -1,10 +1,12 @@
 package io.flotilla.statemachine.datatypes;
 
+import io.flotilla.statemachine.bytes.ByteSink;
 import io.flotilla.statemachine.bytes.SipHash;
 import java.lang.invoke.MethodHandles;
 import java.lang.invoke.VarHandle;
 import java.nio.ByteOrder;
 import java.util.Arrays;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Distinct members of a large hash, set or sorted set, each with a payload, ordered by keyed hash.
@@ -53,6 +55,9 @@ final class HashedRecords {
   private final int payloadBytes;
   private final LeafSequence leaves;
 
+  /** Not observable: every access to the members first moves these to the leaves. */
+  private @Nullable UnsortedRecords unsorted;
+
   /** Creates an empty collection. The payload size is a byte count or {@link #ELEMENT}. */
   HashedRecords(SipHash hash, int payloadBytes) {
     this(hash, payloadBytes, new LeafSequence());
@@ -72,7 +77,7 @@ final class HashedRecords {
 
   /** The number of members. */
   long size() {
-    return leaves.records();
+    return leaves.records() + (unsorted == null ? 0 : unsorted.count());
   }
 
   /**
@@ -81,6 +86,7 @@ final class HashedRecords {
    * negative.
    */
   private long find(int memberHash, byte[] packed) {
+    sortAll();
     if (leaves.isEmpty()) {
       return ~0L;
     }
@@ -281,6 +287,108 @@ final class HashedRecords {
     maybeSplit(leaves.floor(leftKey, first -> 0), 0);
   }
 
+  /** Adds this many absent members, each packed and followed by its payload, for {@link #sort}. */
+  void addUnsorted(byte[] members, int count) {
+    byte[] records = new byte[members.length + count * HASH_BYTES];
+    int[] offsets = new int[count + 1];
+    for (int i = 0; i < count; i++) {
+      offsets[i + 1] = writeRecord(members, offsets[i] - i * HASH_BYTES, records, offsets[i]);
+    }
+    if (unsorted == null) {
+      unsorted = new UnsortedRecords();
+    }
+    unsorted.add(records, offsets);
+  }
+
+  /** Copies a member and its payload, preceded by the hash. Returns the end of the record. */
+  private int writeRecord(byte[] members, int from, byte[] records, int at) {
+    int payloadAt = from + PackedElement.length(members, from);
+    if (PackedElement.isInteger(members, from)) {
+      INT.set(records, at, hashOf(PackedElement.bytes(members, from)));
+    } else {
+      int unpacked = PackedElement.unpackedLength(members, from);
+      INT.set(records, at, (int) (hash.hash(members, payloadAt - unpacked, unpacked) >>> 32));
+    }
+    int length = payloadAt + payloadLength(members, payloadAt) - from;
+    System.arraycopy(members, from, records, at + HASH_BYTES, length);
+    return at + HASH_BYTES + length;
+  }
+
+  private void sortAll() {
+    if (unsorted != null) {
+      sort(Long.MAX_VALUE);
+    }
+  }
+
+  /** Moves at least this many unsorted records to the leaves, or all if there are fewer. */
+  void sort(long count) {
+    UnsortedRecords pending = unsorted;
+    if (pending == null) {
+      return;
+    }
+    unsorted = null; // so that inserting a record does not sort the others
+    long target = Math.max(0, pending.count() - count);
+    while (pending.count() > target) {
+      insertBucket(pending.takeBucket());
+    }
+    unsorted = pending.count() == 0 ? null : pending;
+  }
+
+  private void insertBucket(Leaf bucket) {
+    long[] order = UnsortedRecords.sort(hashesAndOffsets(bucket));
+    ByteSink buffer = new ByteSink(LEAF_BYTES);
+    for (int i = 0; i < order.length; ) {
+      if (followsAll(order[i] >>> 32)) {
+        i = appendLeaf(bucket.array, order, i, buffer);
+      } else {
+        insertRecord(bucket.array, (int) order[i++]);
+      }
+    }
+  }
+
+  private long[] hashesAndOffsets(Leaf bucket) {
+    long[] numbers = new long[bucket.count];
+    for (int i = 0, at = 0; i < numbers.length; i++, at = next(bucket.array, at)) {
+      numbers[i] = (long) (int) INT.get(bucket.array, at) << 32 | at;
+    }
+    return numbers;
+  }
+
+  private boolean followsAll(long memberHash) {
+    Leaf last = leaves.isEmpty() ? Leaf.empty() : leaves.leaf(leaves.last());
+    for (int at = last.start; at < last.end; at = next(last.array, at)) {
+      if (Integer.toUnsignedLong((int) INT.get(last.array, at)) >= memberHash) {
+        return false;
+      }
+    }
+    return true;
+  }
+
+  /** Appends a leaf of records with distinct hashes, and returns the index of the next record. */
+  private int appendLeaf(byte[] array, long[] order, int from, ByteSink buffer) {
+    buffer.clear();
+    int i = from;
+    for (; i < Math.min(order.length, from + LEAF_RECORDS); i++) {
+      int at = (int) order[i];
+      int length = next(array, at) - at;
+      if (i > from
+          && (buffer.size() + length > LEAF_BYTES || order[i] >>> 32 == order[i - 1] >>> 32)) {
+        break;
+      }
+      buffer.raw(array, at, length);
+    }
+    leaves.insertAfter(leaves.last(), Leaf.of(buffer.toByteArray(), i - from), order[from] >>> 32);
+    return i;
+  }
+
+  private void insertRecord(byte[] array, int at) {
+    int payloadAt = at + HASH_BYTES + PackedElement.length(array, at + HASH_BYTES);
+    put(
+        (int) INT.get(array, at),
+        Arrays.copyOfRange(array, at + HASH_BYTES, payloadAt),
+        Arrays.copyOfRange(array, payloadAt, next(array, at)));
+  }
+
   /** Removes a member. Returns whether it existed. */
   boolean remove(byte[] member) {
     long found = find(hashOf(member), PackedElement.of(member));
@@ -310,6 +418,7 @@ final class HashedRecords {
 
   /** Visits {@code count} records starting at a rank. The records must exist. */
   void visitRanks(long from, long count, Visitor visitor) {
+    sortAll();
     if (count <= 0) {
       return;
     }
@@ -331,6 +440,7 @@ final class HashedRecords {
 
   /** Visits all records in order. */
   void forEach(Visitor visitor) {
+    sortAll();
     for (int position = leaves.first();
         position != LeafSequence.NONE;
         position = leaves.next(position)) {
@@ -352,6 +462,7 @@ final class HashedRecords {
    * exists for the whole scan is visited exactly once.
    */
   long scan(long cursor, long count, Visitor visitor) {
+    sortAll();
     long from = Math.max(0, cursor - 1);
     if (leaves.isEmpty() || cursor < 0 || from > 0xffff_ffffL) {
       return 0;
@@ -378,22 +489,30 @@ final class HashedRecords {
     return 0;
   }
 
+  /** The leaves, which are valid until the next change. */
+  Leaf[] leaves() {
+    sortAll();
+    return leaves.all();
+  }
+
   /** Returns an independent copy. Leaves are shared and copied on write. */
   HashedRecords copy() {
+    sortAll();
     return new HashedRecords(hash, payloadBytes, leaves.copy());
   }
 
   /** The bytes of the records, counted up to this limit. */
   long bytesUpTo(long limit) {
-    return leaves.bytesUpTo(limit);
+    return leaves.bytesUpTo(limit) + (unsorted == null ? 0 : unsorted.bytes());
   }
 
   long footprint() {
-    return leaves.footprint();
+    return LeafSequence.footprint(bytesUpTo(Long.MAX_VALUE));
   }
 
   /** Emits the members in order, each followed by its payload if that is an element. */
   void emit(ElementVisitor visitor) {
+    sortAll();
     leaves.emit(this::emit, visitor);
   }
 
@@ -410,11 +529,13 @@ final class HashedRecords {
 
   /** Captures the current records, one chunk per leaf. Later changes do not affect the capture. */
   ElementChunks capture() {
+    sortAll();
     return new ElementChunks.Leaves(leaves, this::emit);
   }
 
   /** Checks the invariants; for tests. */
   void validate() {
+    sortAll();
     leaves.validate();
     long lastHash = -1;
     byte[] lastMember = {};

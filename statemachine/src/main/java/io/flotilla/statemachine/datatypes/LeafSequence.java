@@ -205,6 +205,10 @@ final class LeafSequence {
    * See {@link Value#footprint}. Adds an eighth for free space, leaf headers and branch entries.
    */
   long footprint() {
+    return footprint(recordBytes);
+  }
+
+  static long footprint(long recordBytes) {
     return OVERHEAD_BYTES + recordBytes + recordBytes / 8;
   }
 

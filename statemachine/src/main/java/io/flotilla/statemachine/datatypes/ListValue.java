@@ -77,7 +77,7 @@ public final class ListValue implements Value {
     return small == null;
   }
 
-  private LeafSequence large() {
+  LeafSequence large() {
     if (large == null) {
       throw new AssertionError("list is neither small nor large");
     }

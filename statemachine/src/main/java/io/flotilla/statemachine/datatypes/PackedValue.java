@@ -13,7 +13,8 @@ import org.jspecify.annotations.Nullable;
  *   collection   count:u16 record*       the records of its {@link Leaf}
  * </pre>
  *
- * <p>This layout exists only in memory. The view is valid until the value changes.
+ * <p>Bulk loads also write this layout to the log, so golden bytes fix it. The view is valid until
+ * the value changes.
  */
 public final class PackedValue {
   private static final int COUNT_BYTES = 2;

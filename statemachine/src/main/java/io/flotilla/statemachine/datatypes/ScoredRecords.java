@@ -1,5 +1,6 @@
 package io.flotilla.statemachine.datatypes;
 
+import io.flotilla.statemachine.bytes.ByteSink;
 import java.lang.invoke.MethodHandles;
 import java.lang.invoke.VarHandle;
 import java.nio.ByteOrder;
@@ -126,6 +127,32 @@ final class ScoredRecords {
     leaf.insert(at, record);
     leaves.changed(position, keyOf(leaf));
     maybeSplit(position, atTheEnd);
+  }
+
+  /** Appends packed members with their packed scores, which ascend and follow all records. */
+  void append(byte[] pairs) {
+    ByteSink buffer = new ByteSink(LEAF_BYTES);
+    for (int at = 0; at < pairs.length; ) {
+      at = appendLeaf(pairs, at, buffer);
+    }
+  }
+
+  private int appendLeaf(byte[] pairs, int from, ByteSink buffer) {
+    buffer.clear();
+    int at = from;
+    int count = 0;
+    for (; at < pairs.length && count < LEAF_RECORDS; count++) {
+      int length = PackedElement.length(pairs, at);
+      if (count > 0 && buffer.size() + SCORE_BYTES + length > LEAF_BYTES) {
+        break;
+      }
+      long score = Double.doubleToRawLongBits(PackedElement.score(pairs, at + length));
+      buffer.u64(Long.reverseBytes(score)).raw(pairs, at, length);
+      at += length + PackedElement.length(pairs, at + length);
+    }
+    Leaf leaf = Leaf.of(buffer.toByteArray(), count);
+    leaves.insertAfter(leaves.last(), leaf, keyOf(leaf));
+    return at;
   }
 
   /** Whether the leaf holds a single record that exceeds the leaf size limit. */

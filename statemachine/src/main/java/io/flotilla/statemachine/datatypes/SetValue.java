@@ -115,7 +115,7 @@ public final class SetValue implements Value {
     return integers != null ? integers.size() : small != null ? small.count : large().size();
   }
 
-  private HashedRecords large() {
+  HashedRecords large() {
     if (large == null) {
       throw new AssertionError("set has no encoding");
     }

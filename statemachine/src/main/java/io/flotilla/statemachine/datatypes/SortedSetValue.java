@@ -90,14 +90,14 @@ public final class SortedSetValue implements Value {
     return small == null;
   }
 
-  private HashedRecords scores() {
+  HashedRecords scores() {
     if (scores == null) {
       throw new AssertionError("sorted set is neither small nor large");
     }
     return scores;
   }
 
-  private ScoredRecords order() {
+  ScoredRecords order() {
     if (order == null) {
       throw new AssertionError("sorted set is neither small nor large");
     }

@@ -448,6 +448,11 @@ public final class RdbFile {
     return this;
   }
 
+  /** Changes the limits for the following values. */
+  public void useLimits(EncodingLimits limits) {
+    reader.limits = limits;
+  }
+
   /** Also accepts strings up to this length. */
   public RdbFile withStringsUpTo(int bytes) {
     source.maxStringBytes = Math.max(source.maxStringBytes, bytes);

@@ -38,7 +38,7 @@ final class RdbReader {
 
   private final RdbSource source;
   private final SipHash hash;
-  private final EncodingLimits limits;
+  EncodingLimits limits;
   private final RdbValidationErrors errors;
 
   /** Field templates shared by hashes, by template ID. */

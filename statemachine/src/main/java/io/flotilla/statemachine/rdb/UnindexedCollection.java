@@ -5,11 +5,15 @@ import io.flotilla.statemachine.bytes.ByteSource;
 import io.flotilla.statemachine.bytes.SipHash;
 import io.flotilla.statemachine.datatypes.DataType;
 import io.flotilla.statemachine.datatypes.HashValue;
+import io.flotilla.statemachine.datatypes.PackedPartWriter;
 import io.flotilla.statemachine.datatypes.SetValue;
 import io.flotilla.statemachine.datatypes.SortedSetValue;
 import io.flotilla.statemachine.datatypes.Value;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A large set, hash or sorted set from a file, validated and kept as a plain list of its members.
@@ -47,6 +51,12 @@ public final class UnindexedCollection {
 
   private long bytes;
   private long longest;
+
+  /** Whether each member precedes the one before it in a sorted set, as Redis saves them. */
+  private boolean descending = true;
+
+  private byte @Nullable [] lastMember;
+  private double lastScore;
 
   private UnindexedCollection(int type, long size, SipHash hash) {
     this.type = type;
@@ -97,6 +107,12 @@ public final class UnindexedCollection {
     } else if (type == RdbType.SORTED_SET_2) {
       score = source.score();
       page.u64(Double.doubleToRawLongBits(score));
+      descending &=
+          lastMember == null
+              || score < lastScore
+              || (score == lastScore && Arrays.compareUnsigned(member, lastMember) < 0);
+      lastMember = member;
+      lastScore = score;
     }
     bytes += length;
     longest = Math.max(longest, length);
@@ -168,6 +184,23 @@ public final class UnindexedCollection {
           type == RdbType.HASH ? page.block() : NO_CONTENT,
           type == RdbType.SORTED_SET_2 ? Double.longBitsToDouble(page.u64()) : 0);
     }
+  }
+
+  /** Writes the members as packed parts, in the reverse order of the file. */
+  public void writeParts(Consumer<byte[]> parts) {
+    if (!descending) {
+      PackedPartWriter.write(index(), parts);
+      return;
+    }
+    PackedPartWriter writer = new PackedPartWriter(type(), parts);
+    for (byte[] page : pages.reversed()) {
+      List<Runnable> additions = new ArrayList<>();
+      visitPage(
+          new ByteSource(page),
+          (member, content, score) -> additions.add(() -> writer.add(member, content, score)));
+      additions.reversed().forEach(Runnable::run);
+    }
+    writer.finish();
   }
 
   /** Builds the value, in its large encoding. */

@@ -9,6 +9,7 @@ import io.flotilla.statemachine.command.Command.Body;
 import io.flotilla.statemachine.command.CommandTable;
 import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.command.RedisErrors;
+import io.flotilla.statemachine.commands.keys.BulkLoadCommands;
 import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.statemachine.log.BatchId;
 import io.flotilla.statemachine.log.BatchItem;
@@ -147,7 +148,7 @@ public final class BareMachine implements Subject {
 
   @Override
   public Reply execute(byte[][] argv) {
-    Command command = table.find(argv);
+    Command command = BulkLoadCommands.find(table, argv, FeatureLevel.NEWEST);
     if (command == null) {
       return Reply.error("ERR unknown command '" + Ascii.text(argv[0]) + "'");
     }
