@@ -85,6 +85,7 @@ record DatasetStats(
   static DatasetStats ofCluster(List<List<byte[]>> answers, UnaryOperator<Replica> adjust) {
     Map<ShardId, Reported> byShard = new HashMap<>();
     List<PersistenceInfo> jobs = new ArrayList<>();
+    List<Replica> all = new ArrayList<>();
     for (List<byte[]> answer : answers) {
       ByteSource node = new ByteSource(answer.getFirst());
       long nodeBytes = node.signed();
@@ -95,6 +96,7 @@ record DatasetStats(
       }
       List<Replica> onNode =
           answer.stream().skip(1).map(each -> decode(new ByteSource(each))).toList();
+      all.addAll(onNode);
       for (Replica replica : onNode) {
         byShard.merge(
             replica.shard(),
@@ -103,6 +105,10 @@ record DatasetStats(
       }
     }
     List<Replica> current = byShard.values().stream().map(Reported::replica).map(adjust).toList();
+    // Followers serve reads too, but only the current replica ran the transaction that adjusts the
+    // counts.
+    byShard.values().forEach(each -> all.remove(each.replica()));
+    all.addAll(current);
     return of(
         byShard.values().stream().mapToLong(each -> each.currentNodeBytes(byShard)).max().orElse(0),
         byShard.values().stream()
@@ -110,7 +116,7 @@ record DatasetStats(
             .max(Comparator.comparingInt(ScriptCounts::scripts))
             .orElse(ScriptCounts.NONE),
         current,
-        current,
+        all,
         jobs.stream().reduce(PersistenceInfo::and).orElseThrow());
   }
 

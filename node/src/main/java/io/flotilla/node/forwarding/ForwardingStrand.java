@@ -602,7 +602,7 @@ public final class ForwardingStrand extends RunOwner {
     // A new leader may be waiting for leases to end, and doubling would oversleep that.
     retryNanos =
         Math.min(
-            retryNanos + (failure instanceof Failure.NotReady ? retryNanos / 8 : retryNanos),
+            retryNanos + (failure.equals(Receiver.ELECTION) ? retryNanos / 8 : retryNanos),
             MAX_RETRY_NANOS);
     return delayNanos;
   }

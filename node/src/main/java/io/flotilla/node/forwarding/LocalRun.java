@@ -33,7 +33,7 @@ final class LocalRun {
     LocalReader reader = group == null ? null : forwarder.localReader(group);
     return group != null
             && reader != null
-            && reader.isAvailable()
+            && reader.isEnabled()
             && first.replyCapacity() == ReplyCapacity.ANY
         ? new LocalRun(group, reader)
         : null;
@@ -50,7 +50,7 @@ final class LocalRun {
                 && call.item() instanceof BatchItem.Single single
             ? reader.prepare(single.argv(), call.scope(), call.usesKeys())
             : null;
-    return read != null && reads.add(read);
+    return read != null && (!reads.isEmpty() || reader.isAvailable()) && reads.add(read);
   }
 
   boolean isEmpty() {

@@ -1,5 +1,6 @@
 package io.flotilla.node.forwarding;
 
+import io.flotilla.node.consensus.Failure;
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.shard.LocalReader;
 import io.flotilla.node.shard.ShardReplica;
@@ -21,6 +22,9 @@ import org.jspecify.annotations.Nullable;
  * <p>Confined to the home loop.
  */
 public final class Receiver {
+  /** The rejection by a node that is not the ready leader. Origins compare it. */
+  static final Failure.NotReady ELECTION = new Failure.NotReady("an election is in progress");
+
   /** Identifies an attempt among those of one origin. */
   private record Attempt(GroupId group, long number) {}
 
@@ -112,7 +116,7 @@ public final class Receiver {
                 0,
                 List.of(),
                 Message.End.REJECTED,
-                "an election is in progress"));
+                ELECTION.reason()));
         return;
       }
       long bytes = MessageCodec.estimateBytes(execute);

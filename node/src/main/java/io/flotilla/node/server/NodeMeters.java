@@ -254,7 +254,7 @@ final class NodeMeters implements AutoCloseable {
     for (Fallback reason : Fallback.values()) {
       metrics.counter(
           "flotilla.reads.local.fallbacks",
-          "Reads at the plain port that the local replica passed on, by reason: no_lease, pending_write or command.",
+          "Reads at the plain port that the local replica passed on, by reason: no_lease, busy, pending_write or command.",
           leases.fallbacks(reason)::sum,
           "reason",
           reason.name().toLowerCase(Locale.ROOT));

@@ -15,6 +15,9 @@ import io.flotilla.statemachine.reply.Reply;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.SplittableRandom;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -30,6 +33,9 @@ public final class LocalReader {
 
   /** After this much work, about 200 µs, other connections get their turn. */
   private static final long MAX_STEPS = 20_000;
+
+  /** A read that waits longer for the shard loop is forwarded, and so gets a deadline. */
+  private static final long MAX_WAIT_NANOS = TimeUnit.MILLISECONDS.toNanos(10);
 
   /** A read that may be served here. */
   @SuppressWarnings("ArrayRecordComponent") // never compared
@@ -51,6 +57,9 @@ public final class LocalReader {
   private final NodeLeases node;
   private final SplittableRandom random = new SplittableRandom();
 
+  /** The tasks that have timed out and are still queued. */
+  private final AtomicInteger overdue = new AtomicInteger();
+
   LocalReader(
       ShardReplica shard,
       ShardLoop loop,
@@ -64,16 +73,20 @@ public final class LocalReader {
     this.node = node;
   }
 
-  /** Whether the replica has a lease. If it may get one, this requests it. */
+  /** Whether the setting allows local reads in the replica's current role. */
+  public boolean isEnabled() {
+    return shard.leases.isEnabled();
+  }
+
+  /** Requests a lease, and returns whether the replica has one and keeps up with its reads. */
   public boolean isAvailable() {
-    if (!shard.leases.prepareForRead()) {
-      return false;
-    }
+    shard.leases.prepareForRead();
     boolean hasLease = shard.leases.hasLease();
-    if (!hasLease) {
-      node.fallbacks(Fallback.NO_LEASE).increment();
+    if (hasLease && overdue.get() <= 0) {
+      return true;
     }
-    return hasLease;
+    node.fallbacks(hasLease ? Fallback.BUSY : Fallback.NO_LEASE).increment();
+    return false;
   }
 
   /** Returns null for a command that is never served here. */
@@ -89,16 +102,35 @@ public final class LocalReader {
    */
   public void read(List<Read> reads, ConnectionLoop caller, Consumer<Result> callback) {
     Result[] result = {DECLINED};
-    if (loop.tryRun(() -> result[0] = execute(reads))
-        || !shard.tryExecute(() -> {
-          try {
-            result[0] = execute(reads);
-          } finally {
-            caller.execute(() -> callback.accept(result[0]));
-          }
-        })) {
+    if (loop.tryRun(() -> result[0] = execute(reads))) {
       callback.accept(result[0]);
+    } else {
+      enqueue(reads, caller, callback);
     }
+  }
+
+  private void enqueue(List<Read> reads, ConnectionLoop caller, Consumer<Result> callback) {
+    AtomicBoolean claimed = new AtomicBoolean();
+    caller.schedule(
+        () -> {
+          if (!claimed.getAndSet(true)) {
+            overdue.incrementAndGet();
+            callback.accept(declined(List.of(), Fallback.BUSY));
+          }
+        },
+        MAX_WAIT_NANOS);
+    shard.executeIfOpen(() -> {
+      if (claimed.getAndSet(true)) {
+        overdue.decrementAndGet();
+        return;
+      }
+      Result[] result = {DECLINED};
+      try {
+        result[0] = execute(reads);
+      } finally {
+        caller.execute(() -> callback.accept(result[0]));
+      }
+    });
   }
 
   private Result execute(List<Read> reads) {

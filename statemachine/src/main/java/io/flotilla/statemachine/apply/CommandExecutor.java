@@ -780,9 +780,10 @@ final class CommandExecutor {
       long randomSeed,
       long limitBytes) {
     long maxSteps = state.settings.at(state.featureLevel).maxSteps();
-    return read(command, argv, reader, readScope, nowMillis, randomSeed, limitBytes, maxSteps);
+    return read(command, argv, reader, readScope, nowMillis, randomSeed, limitBytes, maxSteps, 0);
   }
 
+  /** The same with a limit on the work, and unless it is 0 on the reply, stored values included. */
   @Nullable Reply read(
       Command command,
       byte[][] argv,
@@ -791,7 +792,8 @@ final class CommandExecutor {
       long nowMillis,
       long randomSeed,
       long limitBytes,
-      long maxSteps) {
+      long maxSteps,
+      long maxReplyBytes) {
     reset(reader, readScope, /* withReply= */ true, randomSeed);
     lastRead.clear();
     if (!(command.body() instanceof Body.Read read)) {
@@ -814,6 +816,7 @@ final class CommandExecutor {
     }
     Meter meter = readContext.meter();
     meter.beginItem(readLimits, true);
+    meter.destination().limitOrigin(maxReplyBytes);
     Reply reply =
         command.runsScript() && redirection.isPossible()
             ? redirection.run(() -> executeMeteredRead(command, read, readContext, argv))

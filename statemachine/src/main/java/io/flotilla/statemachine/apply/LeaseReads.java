@@ -12,6 +12,7 @@ import io.flotilla.statemachine.keyspace.Keyspace;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.settings.ClusterSettings;
 import io.flotilla.statemachine.settings.LocalReads;
+import java.util.Arrays;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -94,7 +95,8 @@ public final class LeaseReads {
     Databases databases = state.get().databases();
     long replicatedMillis = state.get().replicatedTimeMillis;
     if (executor.locks().mustWait(scope, command, argv)
-        || databases.mayHideFields(Math.max(nowMillis, replicatedMillis))) {
+        || mayHideFields(
+            databases.at(scope.database()), argv, keys, Math.max(nowMillis, replicatedMillis))) {
       return null;
     }
     databases.beginRead(replicatedMillis, replicatedMillis);
@@ -111,7 +113,8 @@ public final class LeaseReads {
             nowMillis,
             randomSeed,
             MAX_REPLY_BYTES,
-            MAX_STEPS);
+            MAX_STEPS,
+            MAX_REPLY_BYTES);
     if (reply instanceof Reply.Error
         || reply instanceof Reply.Elsewhere
         || executor.lastRead().replyBytes > MAX_REPLY_BYTES
@@ -129,5 +132,12 @@ public final class LeaseReads {
       bytes += value == null ? 0 : value.footprint();
     }
     return bytes <= MAX_VALUE_BYTES;
+  }
+
+  /** Leaving out a hash's expired fields can take long. */
+  private static boolean mayHideFields(
+      Keyspace keyspace, byte[][] argv, int[] keys, long nowMillis) {
+    return keyspace.mayHideFields(nowMillis)
+        && Arrays.stream(keys).anyMatch(key -> keyspace.dueMillis(argv[key]) <= nowMillis);
   }
 }

@@ -39,7 +39,7 @@ public final class Waiters {
   private final TreeMap<Integer, NavigableSet<DatabaseKey>> keysBySlot = new TreeMap<>();
 
   /** The number of the waiters' arguments in each of the {@link KeyBuckets}. */
-  private final int[] arguments = new int[KeyBuckets.COUNT];
+  private int[] arguments = {};
 
   private final RetryTimes retryTimes = new RetryTimes();
   private final ArrayDeque<DatabaseKey> ready = new ArrayDeque<>();
@@ -70,10 +70,11 @@ public final class Waiters {
 
   /** Whether serving a client may change a key in this one of the {@link KeyBuckets}. */
   public boolean mayChange(int bucket) {
-    return arguments[bucket] > 0;
+    return !all.isEmpty() && arguments[bucket] > 0;
   }
 
   private void countArguments(Waiter waiter, int change) {
+    arguments = arguments.length == 0 ? new int[KeyBuckets.COUNT] : arguments;
     for (byte[] argument : waiter.condition().retryArgv()) {
       arguments[KeyBuckets.of(argument)] += change;
     }

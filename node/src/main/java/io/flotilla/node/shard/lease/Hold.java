@@ -27,7 +27,10 @@ final class Hold {
   private long refusalNanos = Lease.WAIT_NANOS;
   private int timelyCommits = TIMELY_COMMITS;
 
-  /** The commit limit at its last request, which it must reach before a new hold begins. */
+  /**
+   * What it must have before a new hold begins: the commits at its last request, and any that it
+   * delayed.
+   */
   private long requiredIndex;
 
   /** The quorum's index when the follower fell behind it, and that time. */
@@ -53,7 +56,7 @@ final class Hold {
   boolean extend(long nowNanos, long matchIndex, long committedIndex) {
     checkLag(nowNanos);
     boolean keepsUp = remainingNanos(nowNanos) > 0 || matchIndex >= requiredIndex;
-    requiredIndex = committedIndex;
+    requiredIndex = Math.max(requiredIndex, committedIndex);
     requestedNanos = nowNanos;
     if (!keepsUp || nowNanos - refusedUntilNanos < 0) {
       return false;
@@ -83,6 +86,7 @@ final class Hold {
               : Math.min(REFUSAL_GROWTH * refusalNanos, MAX_REFUSAL_NANOS);
       refusedUntilNanos = nowNanos + refusalNanos;
       timelyCommits = 0;
+      requiredIndex = Math.max(requiredIndex, awaitedIndex);
       awaitedIndex = NONE;
     }
   }

@@ -92,19 +92,20 @@ public final class ShardLeases implements ReplicationHooks {
     mode = state.mode();
   }
 
-  /** Whether this replica may get a lease in its current role. If so, it starts to renew one. */
-  public boolean prepareForRead() {
+  /** Whether this replica may get a lease in its current role. */
+  public boolean isEnabled() {
     LocalReads now = mode;
-    if (now == LocalReads.OFF || (now == LocalReads.LEADER && !log.isLeader())) {
-      return false;
-    }
-    if (!readSinceRenewal) {
+    return now == LocalReads.REPLICAS || (now == LocalReads.LEADER && log.isLeader());
+  }
+
+  /** Starts or continues to renew a lease, if it may get one. */
+  public void prepareForRead() {
+    if (!readSinceRenewal && isEnabled()) {
       readSinceRenewal = true;
       if (!renewing) {
         node.startRenewals();
       }
     }
-    return true;
   }
 
   /** The read index for the reads that have arrived, if this leader has a lease. */
