@@ -69,6 +69,12 @@ public final class BackupCommand extends ClusterCommand {
               + " Cluster. Repeatable.")
   private List<String> slots = new ArrayList<>();
 
+  @Option(
+      names = "--old-listpacks",
+      description =
+          "Write streams for servers before Redis 8.8 and Valkey 9.1. The report says when this is needed.")
+  private boolean oldListpacks;
+
   public BackupCommand(CliContext context) {
     super(context);
   }
@@ -77,6 +83,7 @@ public final class BackupCommand extends ClusterCommand {
   public Integer call() {
     BackupRequest request =
         BackupRequest.newBuilder()
+            .setOldListpacks(oldListpacks)
             .addAllSlots(slots.stream().map(SlotRangeParser::range).toList())
             .build();
     boolean piped = file.equals("-");
@@ -326,21 +333,35 @@ public final class BackupCommand extends ClusterCommand {
             CellFormat.bytes(report.getBytes()),
             report.getTookMillis() / 1000.0,
             report.getFile().equals("-") ? "standard output" : report.getFile()));
-    if (report.getModulesCount() > 0) {
-      return text.append("Compatible with Redis ")
-          .append(report.getOldestRedis())
-          .append(" or later, if it has these modules: ")
-          .append(String.join(", ", report.getModulesList()))
-          .append(". The official builds of Redis 8 include them.\n")
-          .toString();
-    }
-    text.append("Compatible with Redis ")
-        .append(report.getOldestRedis())
-        .append(" or later")
-        .append(
-            report.getOldestRedis().equals("7.0")
-                ? ", and with Valkey.\n"
-                : ", but not with Valkey, because some hash fields have TTLs.\n");
+    text.append(compatibility(report)).append('\n');
     return text.toString();
+  }
+
+  private static String compatibility(BackupReport report) {
+    String redis = "Compatible with Redis " + report.getOldestRedis() + " or later";
+    String modules =
+        report.getModulesCount() == 0
+            ? ""
+            : ", if it has these modules: "
+                + String.join(", ", report.getModulesList())
+                + ". The official builds of Redis 8 include them";
+    String changed =
+        ".\nA stream has an element whose encoding changed in Redis 8.8 and Valkey 9.1. ";
+    return redis
+        + modules
+        + switch (report.getListpacks()) {
+          case "new" ->
+              changed
+                  + "Valkey 9.1 or later needs `rdb-version-check relaxed`. For older servers, run `flotilla backup --old-listpacks`.";
+          case "old" ->
+              changed
+                  + "Do not load this file into those or later versions: they crash when they read the stream. For them, back up at feature level 5 without --old-listpacks.";
+          default ->
+              !modules.isEmpty()
+                  ? "."
+                  : report.getOldestRedis().equals("7.0")
+                      ? ", and with Valkey."
+                      : ", but not with Valkey, because some hash fields have TTLs.";
+        };
   }
 }

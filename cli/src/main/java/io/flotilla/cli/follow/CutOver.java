@@ -98,11 +98,12 @@ final class CutOver {
   }
 
   /** Compares all keys while the source accepts writes. */
-  void prepare() {
+  void prepare() throws IOException {
     if (isPauseUnlimited() && options.confirmation().equals(Confirmation.NONE)) {
       return; // The writers have stopped, so a scan before the final one would double the downtime.
     }
     catchUp();
+    requireMostCopied(target.countKeys(options.databases()));
     if (!follower.isStreaming() && !isPauseUnlimited() && !fitsPause(follower.comparisonTime())) {
       throw tooSlow(
           "without PSYNC, comparing all keys",
@@ -291,6 +292,7 @@ final class CutOver {
       drain(pause);
       requireStopped(stopped, watch);
       requireAllCopied();
+      requireMostCopied(keys);
       // The count reveals keys that a client added to Flotilla or deleted after the scan.
       // A problem can stand for one key in each merged database.
       long minKeys = persistentKeys() - follower.problems().count() * source.databases().size();
@@ -376,9 +378,20 @@ final class CutOver {
 
   private void requireAllCopied() {
     options.databases().requireComplete(source);
+    follower.problems().requireNoneOutdated();
     if (!options.skipInvalid()) {
       follower.problems().requireNone(ExitCode.DIVERGED);
     }
+  }
+
+  /** A key can be missing because it has expired, and can have a problem although it was copied. */
+  private void requireMostCopied(long copiedKeys) {
+    long sourceKeys = options.databases().sum(source, ServerInfo::keys);
+    Problems problems = follower.problems();
+    problems.requireMostCopied(
+        ExitCode.DIVERGED,
+        Math.min(sourceKeys - copiedKeys, problems.keyCount() * source.databases().size()),
+        sourceKeys);
   }
 
   private CliException timedOut() {

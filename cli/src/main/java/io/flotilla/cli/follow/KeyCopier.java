@@ -6,6 +6,7 @@ import io.flotilla.cli.redis.RedisSource;
 import io.flotilla.cli.redis.ValueReader;
 import io.flotilla.proto.follow.DescribeTargetRequest;
 import io.flotilla.proto.follow.KeyName;
+import io.flotilla.proto.follow.KeyProblem;
 import io.flotilla.proto.follow.SourceValue;
 import io.flotilla.proto.follow.SyncKeysRequest;
 import java.io.IOException;
@@ -183,7 +184,7 @@ final class KeyCopier {
             .setFence(target.fence())
             .setCompareBefore(compareFirst)
             .setCompareAfter(options.cutOver());
-    Map<ByteString, String> reasons = new HashMap<>();
+    Map<ByteString, KeyProblem> reasons = new HashMap<>();
     Map<ByteString, ValueReader.Dump> dumps = dumps(database, names, reasons);
     Map<ByteString, Long> underestimated = new LinkedHashMap<>();
     for (ByteString name : names) {
@@ -197,10 +198,11 @@ final class KeyCopier {
       } else {
         reasons.put(
             name,
-            "a value of "
-                + CellFormat.bytes(dump.payloadBytes())
-                + ", but the limit is "
-                + CellFormat.bytes(maxPayloadBytes));
+            Problems.of(
+                "a value of "
+                    + CellFormat.bytes(dump.payloadBytes())
+                    + ", but the limit is "
+                    + CellFormat.bytes(maxPayloadBytes)));
         request.addValues(SourceValue.newBuilder().setKey(key(database, name)));
       }
     }
@@ -214,10 +216,14 @@ final class KeyCopier {
         response -> {
           written += response.getWritten();
           differences +=
-              Math.max(0, response.getWritten() - response.getProblemsCount() - expiring(sent));
-          response
-              .getProblemsList()
-              .forEach(each -> reasons.put(each.getKey().getName(), each.getReason()));
+              Math.max(
+                  0,
+                  response.getWritten()
+                      - response.getProblemsList().stream()
+                          .filter(each -> !each.getUnreadable())
+                          .count()
+                      - expiring(sent));
+          response.getProblemsList().forEach(each -> reasons.put(each.getKey().getName(), each));
           sent.getValuesList()
               .forEach(
                   each -> problems.update(each.getKey(), reasons.get(each.getKey().getName())));
@@ -242,14 +248,17 @@ final class KeyCopier {
 
   /** Reads the values. Where merged databases share a name, the lowest one wins. */
   private Map<ByteString, ValueReader.Dump> dumps(
-      int database, List<ByteString> names, Map<ByteString, String> reasons) throws IOException {
+      int database, List<ByteString> names, Map<ByteString, KeyProblem> reasons)
+      throws IOException {
     Map<ByteString, ValueReader.Dump> dumps = new HashMap<>();
     long remainingBytes = names.size() == 1 ? maxPayloadBytes : 2 * BATCH_BYTES;
     for (int from : sourceDatabases(database)) {
       for (var each : reader.dumps(from, names, (int) Math.max(0, remainingBytes)).entrySet()) {
         remainingBytes -= each.getValue().payloadBytes();
         if (dumps.putIfAbsent(each.getKey(), each.getValue()) != null) {
-          reasons.put(each.getKey(), "database " + from + " and a lower one both have this name");
+          reasons.put(
+              each.getKey(),
+              Problems.of("database " + from + " and a lower one both have this name"));
         }
       }
     }
@@ -273,7 +282,7 @@ final class KeyCopier {
         .toList();
   }
 
-  private static KeyName key(int database, ByteString name) {
+  static KeyName key(int database, ByteString name) {
     return KeyName.newBuilder().setDatabase(database).setName(name).build();
   }
 }

@@ -47,7 +47,8 @@ public final class Migration implements AutoCloseable {
   public FollowReport check() {
     CheckpointFile checkpoint = new CheckpointFile(checkpointPath);
     try {
-      FollowCheckpoint from = new Preflight(source, target, options, progress).run(checkpoint);
+      FollowCheckpoint from =
+          new Preflight(source, target, options, progress).run(checkpoint, /* checkOnly= */ true);
       if (from.getPositionsCount() == 0 || from.getScanOnly()) {
         try (Follower follower =
             new Follower(source, target, options, checkpoint, from, progress)) {

@@ -3,16 +3,12 @@ package io.flotilla.cli.follow;
 import com.google.protobuf.ByteString;
 import io.flotilla.cli.client.CliException;
 import io.flotilla.cli.client.ExitCode;
-import io.flotilla.cli.redis.RedisReply;
 import io.flotilla.cli.redis.RedisSource;
 import io.flotilla.cli.redis.RedisUrl;
 import io.flotilla.cli.redis.ServerInfo;
 import io.flotilla.cli.redis.ValueReader;
 import io.flotilla.proto.follow.DescribeTargetRequest;
 import io.flotilla.proto.follow.FollowCheckpoint;
-import io.flotilla.proto.follow.KeyName;
-import io.flotilla.proto.follow.KeyPage;
-import io.flotilla.proto.follow.SyncLibrariesRequest;
 import io.flotilla.proto.follow.TargetDescription;
 import java.io.IOException;
 import java.security.SecureRandom;
@@ -48,6 +44,11 @@ final class Preflight {
 
   /** Runs the checks, and returns the state to start from. */
   FollowCheckpoint run(CheckpointFile checkpoint) throws IOException {
+    return run(checkpoint, false);
+  }
+
+  /** The same, with the slower checks of {@code --check} if requested. */
+  FollowCheckpoint run(CheckpointFile checkpoint, boolean checkOnly) throws IOException {
     FollowCheckpoint saved = checkpoint.get();
     RedisUrl url = source.connector().url();
     RecordedMigration recorded = new RecordedMigration(target.migration(), source, options);
@@ -76,9 +77,9 @@ final class Preflight {
     boolean continues = resumes || recorded.canResumeWithoutCheckpoint();
     if (!continues) {
       checkTarget(recorded);
-      if (!options.skipInvalid()) {
-        checkData();
-      }
+    }
+    if (!continues || checkOnly) {
+      new DataCheck(source, target, options, progress, checkOnly).run(continues);
     }
     // The next run undoes the refusals that are kept here. Those of a cut-over are permanent.
     return (resumes
@@ -202,48 +203,6 @@ final class Preflight {
       }
     }
     return Arrays.stream(bytes).boxed().toList();
-  }
-
-  private void checkData() throws IOException {
-    Problems problems = new Problems(warning -> {});
-    if (source.isRedis7()) {
-      problems.setLibraries(
-          target
-              .syncLibraries(
-                  SyncLibrariesRequest.newBuilder()
-                      .setCheckOnly(true)
-                      .addAllPayloads(source.libraries()))
-              .getProblemsList());
-    }
-    for (ServerInfo master : source.masters()) {
-      RedisReply modules = source.connection(master.address()).tryCall("MODULE", "LIST");
-      if (master.majorVersion() >= 8 || modules.isError() || !modules.elements().isEmpty()) {
-        for (int database : options.databases().copied(master.databases())) {
-          checkTypes(master, database, problems);
-        }
-      }
-    }
-    problems.requireNone(ExitCode.REFUSED);
-  }
-
-  private void checkTypes(ServerInfo master, int database, Problems problems) throws IOException {
-    List<String> supported = supportedTypes(target.describe(DescribeTargetRequest.newBuilder()));
-    long checked = 0;
-    KeyPage page = KeyPage.getDefaultInstance();
-    do {
-      page = source.scan(master, database, page.getCursor());
-      new ValueReader(source)
-          .types(database, page.getNamesList())
-          .forEach((name, type) -> {
-            if (!supported.contains(type)) {
-              problems.update(
-                  KeyName.newBuilder().setDatabase(database).setName(name).build(),
-                  "a value of type " + type + ", which Flotilla does not support");
-            }
-          });
-      checked += page.getNamesCount();
-      progress.status("checked the types of " + checked + " of " + master.keys(database) + " keys");
-    } while (!page.getCursor().isEmpty());
   }
 
   static List<String> supportedTypes(TargetDescription description) {

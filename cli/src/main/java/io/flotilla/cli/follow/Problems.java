@@ -6,10 +6,12 @@ import io.flotilla.cli.client.CliException;
 import io.flotilla.cli.client.ExitCode;
 import io.flotilla.cli.output.TerminalText;
 import io.flotilla.proto.follow.KeyName;
+import io.flotilla.proto.follow.KeyProblem;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Consumer;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -23,10 +25,11 @@ final class Problems {
   private static final int MAX_NAME_BYTES = 80;
 
   private final Consumer<String> warnings;
-  private final Map<KeyName, String> keys = new LinkedHashMap<>();
+  private final Map<KeyName, KeyProblem> keys = new LinkedHashMap<>();
   private List<String> libraries = List.of();
   private long trackedBytes;
   private long untracked;
+  private boolean hasUntrackedOutdated;
   private int warned;
 
   /** Creates an empty list that passes the first problems to {@code warnings}. */
@@ -35,18 +38,19 @@ final class Problems {
   }
 
   /** Records the outcome of a key's latest copy: why it failed, or null. */
-  void update(KeyName key, @Nullable String reason) {
-    if (reason == null && keys.isEmpty()) {
+  void update(KeyName key, @Nullable KeyProblem problem) {
+    if (problem == null && keys.isEmpty()) {
       return; // Hashing a protobuf message is slow.
     }
     int bytes = ENTRY_OVERHEAD_BYTES + key.getName().size();
-    if (reason == null) {
+    if (problem == null) {
       trackedBytes -= keys.remove(key) == null ? 0 : bytes;
     } else if (trackedBytes >= MAX_TRACKED_BYTES && !keys.containsKey(key)) {
       untracked++;
-    } else if (keys.put(key, reason) == null) {
+      hasUntrackedOutdated |= problem.getOutdated();
+    } else if (keys.put(key, problem) == null) {
       trackedBytes += bytes;
-      warn(describe(key, reason));
+      warn(describe(key, problem.getReason()));
     }
   }
 
@@ -68,6 +72,7 @@ final class Problems {
     keys.clear();
     trackedBytes = 0;
     untracked = 0;
+    hasUntrackedOutdated = false;
   }
 
   /** The keys that {@link #lines} can name. */
@@ -75,8 +80,12 @@ final class Problems {
     return keys.keySet().stream().limit(MAX_SHOWN).toList();
   }
 
+  long keyCount() {
+    return keys.size() + untracked;
+  }
+
   long count() {
-    return keys.size() + untracked + libraries.size();
+    return keyCount() + libraries.size();
   }
 
   /** Describes the first problems, and counts the rest. */
@@ -84,7 +93,8 @@ final class Problems {
     Stream<String> shown =
         Stream.concat(
                 libraries.stream(),
-                keys.entrySet().stream().map(each -> describe(each.getKey(), each.getValue())))
+                keys.entrySet().stream()
+                    .map(each -> describe(each.getKey(), each.getValue().getReason())))
             .limit(MAX_SHOWN);
     return (count() > MAX_SHOWN
             ? Stream.concat(shown, Stream.of("and " + (count() - MAX_SHOWN) + " more"))
@@ -102,6 +112,45 @@ final class Problems {
               + String.join("\n  ", lines())
               + "\nChange or delete it at the source, or accept the difference with --skip-invalid.");
     }
+  }
+
+  /** Throws if Flotilla has an earlier value of a key that it can no longer read. */
+  void requireNoneOutdated() {
+    List<KeyProblem> outdated = keys.values().stream().filter(KeyProblem::getOutdated).toList();
+    if (hasUntrackedOutdated || !outdated.isEmpty()) {
+      throw unreadable(ExitCode.DIVERGED, outdated);
+    }
+  }
+
+  /** Throws if more than half of the source's keys are skipped. */
+  void requireMostCopied(ExitCode exitCode, long skippedKeys, long sourceKeys) {
+    if (2 * skippedKeys > sourceKeys) {
+      throw new CliException(
+          exitCode,
+          "most-keys-skipped",
+          skippedKeys
+              + " of the source's "
+              + sourceKeys
+              + " keys cannot be copied:\n  "
+              + String.join("\n  ", lines())
+              + "\n--skip-invalid skips at most half of the keys. Convert or delete them at the source.");
+    }
+  }
+
+  static CliException unreadable(ExitCode exitCode, List<KeyProblem> problems) {
+    return new CliException(
+        exitCode,
+        "unreadable-format",
+        "Flotilla cannot read the format of some of the source's values:"
+            + problems.stream()
+                .limit(MAX_SHOWN)
+                .map(each -> "\n  " + describe(each.getKey(), each.getReason()))
+                .collect(Collectors.joining())
+            + "\nUpgrade Flotilla, or rewrite or delete these keys at the source. --skip-invalid does not skip them.");
+  }
+
+  static KeyProblem of(String reason) {
+    return KeyProblem.newBuilder().setReason(reason).build();
   }
 
   static String describe(KeyName key, String reason) {

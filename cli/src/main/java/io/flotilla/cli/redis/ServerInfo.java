@@ -108,4 +108,23 @@ public record ServerInfo(HostPort address, Map<String, String> fields) {
         0,
         keys(database) - EXPIRING.stream().mapToLong(part -> counter("db" + database, part)).sum());
   }
+
+  /** Whether the server may have data types that Redis 7 lacks, even without modules. */
+  public boolean hasNewerTypes() {
+    return majorVersion() >= 8 || isNewerThanTested();
+  }
+
+  /** Whether the server is newer than Redis 8.8 or Valkey 9.1, and may have unknown encodings. */
+  public boolean isNewerThanTested() {
+    return isAfter("redis_version", 8, 8) || isAfter("valkey_version", 9, 1);
+  }
+
+  private boolean isAfter(String field, long major, long minor) {
+    long[] version =
+        Arrays.stream(text(field).split("\\.", -1))
+            .limit(2)
+            .mapToLong(ServerInfo::numberOrZero)
+            .toArray();
+    return Arrays.compare(version, new long[] {major, minor}) > 0;
+  }
 }

@@ -97,6 +97,8 @@ final class FollowService extends FollowGrpc.FollowImplBase {
                       .map(DataType::toString)
                       .toList())
               .addAllMemoryShortages(memoryShortages(request.getDatabaseBytesList(), state))
+              .addAllProblems(
+                  SourcePayloads.check(request.getValuesList(), limits(), state.getFeatureLevel()))
               .setTimeMillis(System.currentTimeMillis())
               .build();
         });

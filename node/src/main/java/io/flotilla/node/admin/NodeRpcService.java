@@ -362,6 +362,7 @@ final class NodeRpcService extends NodeLinkGrpc.NodeLinkImplBase {
                     group(request.getGroupId()),
                     request.getCutId(),
                     request.getSlotsList(),
+                    request.getUnpaddedStreams(),
                     messages));
   }
 

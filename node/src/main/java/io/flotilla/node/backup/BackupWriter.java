@@ -9,6 +9,8 @@ import io.flotilla.proto.metadata.Setting;
 import io.flotilla.proto.metadata.User;
 import io.flotilla.proto.nodes.CutCount;
 import io.flotilla.statemachine.bytes.Ascii;
+import io.flotilla.statemachine.command.FeatureLevel;
+import io.flotilla.statemachine.rdb.ListpackDialect;
 import io.flotilla.statemachine.rdb.RdbFileWriter;
 import io.flotilla.statemachine.rdb.RdbSink;
 import io.flotilla.statemachine.rdb.RdbVersion;
@@ -20,9 +22,12 @@ import java.util.TreeSet;
 final class BackupWriter {
   private final RdbFileWriter file;
   private final BackupReport.Builder report = BackupReport.newBuilder();
+  private final boolean oldListpacks;
+  private boolean unpaddedStreams;
   private long shardStartBytes;
 
-  BackupWriter(RdbSink output) {
+  BackupWriter(RdbSink output, boolean oldListpacks) {
+    this.oldListpacks = oldListpacks;
     this.file = new RdbFileWriter(output);
   }
 
@@ -42,6 +47,14 @@ final class BackupWriter {
       keys += count.getKeys();
       keysWithTtl += count.getKeysWithDeadline();
       rdb = Collections.max(List.of(rdb, LocalBackupSnapshots.requiredVersion(count)));
+    }
+    if (counts.stream().anyMatch(CutCount::getAmbiguousStreams)) {
+      // Only servers without the padding load the version of Redis 8.8.
+      unpaddedStreams =
+          metadata.getFeatureLevel() >= FeatureLevel.NEWER_PAYLOADS
+              && (!oldListpacks || rdb == RdbVersion.REDIS_8_8);
+      rdb = unpaddedStreams ? RdbVersion.REDIS_8_8 : rdb;
+      report.setListpacks(unpaddedStreams ? "new" : "old");
     }
     report
         .setClusterId(metadata.getClusterId())
@@ -80,6 +93,11 @@ final class BackupWriter {
     for (Library library : metadata.getLibrariesList()) {
       file.library(library.getCode().toByteArray());
     }
+  }
+
+  /** Whether the keys need {@link ListpackDialect#UNPADDED_STREAMS}. Valid after {@link #begin}. */
+  boolean hasUnpaddedStreams() {
+    return unpaddedStreams;
   }
 
   /** Appends serialized keys of the current shard. */

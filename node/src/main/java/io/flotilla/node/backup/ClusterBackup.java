@@ -231,7 +231,7 @@ public final class ClusterBackup {
   private void write(ClusterSnapshot snapshot) throws BackupException {
     ChunkBuffer chunks =
         new ChunkBuffer(bytes -> output.accept(BackupPart.newBuilder().setData(bytes).build()));
-    BackupWriter file = new BackupWriter(chunks);
+    BackupWriter file = new BackupWriter(chunks, request.getOldListpacks());
     List<CutCount> counts = snapshot.parts().stream().map(part -> part.count).toList();
     file.begin(state.get(), snapshot.snapshotMillis(), counts, version);
     long previousBytes = 0;
@@ -252,7 +252,7 @@ public final class ClusterBackup {
     try {
       nodes.export(
           part.exporter,
-          part.request,
+          part.request.toBuilder().setUnpaddedStreams(file.hasUnpaddedStreams()).build(),
           chunk -> {
             snapshot.maybeSendKeepAlives(wallMillis.getAsLong());
             file.keys(chunk.getKeys());

@@ -11,6 +11,7 @@ import io.flotilla.proto.nodes.CutPiece;
 import io.flotilla.statemachine.datatypes.ModuleValue;
 import io.flotilla.statemachine.expiry.Expirable;
 import io.flotilla.statemachine.keyspace.Databases;
+import io.flotilla.statemachine.rdb.ListpackDialect;
 import io.flotilla.statemachine.rdb.RdbKeyWriter;
 import io.flotilla.statemachine.rdb.RdbVersion;
 import java.io.IOException;
@@ -164,6 +165,8 @@ public final class LocalBackupSnapshots implements AutoCloseable {
             (database, key, value, expiresAtMillis) -> {
               countKey(count, expiresAtMillis);
               requireVersion(count, RdbVersion.of(value));
+              count.setAmbiguousStreams(
+                  count.getAmbiguousStreams() || ListpackDialect.isAmbiguousStream(value));
               if (value instanceof ModuleValue module) {
                 requireModule(count, module.moduleType().module().redisName());
               }
@@ -227,12 +230,22 @@ public final class LocalBackupSnapshots implements AutoCloseable {
    * export.
    */
   public void export(
-      GroupId group, long snapshotId, List<SlotRange> slots, Consumer<CutPiece> output)
+      GroupId group,
+      long snapshotId,
+      List<SlotRange> slots,
+      boolean unpaddedStreams,
+      Consumer<CutPiece> output)
       throws IOException {
     TrackedSnapshot tracked = tracked(group, snapshotId);
     addReaders(tracked, 1);
     try {
-      exportKeys(counted(group, snapshotId)::open, slots, tracked.effects, memory, output);
+      exportKeys(
+          counted(group, snapshotId)::open,
+          slots,
+          tracked.effects,
+          memory,
+          unpaddedStreams,
+          output);
     } finally {
       addReaders(tracked, -1);
     }
@@ -263,6 +276,7 @@ public final class LocalBackupSnapshots implements AutoCloseable {
       List<SlotRange> slots,
       CommittedEffects effects,
       BackupMemory memory,
+      boolean unpaddedStreams,
       Consumer<CutPiece> output)
       throws IOException {
     SnapshotKeyReader[] readerRef = new SnapshotKeyReader[1];
@@ -274,7 +288,10 @@ public final class LocalBackupSnapshots implements AutoCloseable {
                     .setReadBytes(readerRef[0].readBytes())
                     .build());
     ChunkBuffer chunks = new ChunkBuffer(send);
-    RdbKeyWriter writer = new RdbKeyWriter(chunks);
+    RdbKeyWriter writer =
+        new RdbKeyWriter(
+            chunks,
+            unpaddedStreams ? ListpackDialect.UNPADDED_STREAMS : ListpackDialect.PADDED_STREAMS);
     boolean[] hasLongStrings = {false};
     readerRef[0] =
         SnapshotKeyReader.of(

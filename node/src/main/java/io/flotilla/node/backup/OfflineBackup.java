@@ -90,7 +90,7 @@ public final class OfflineBackup {
     for (Part part : parts) {
       count(part);
     }
-    BackupWriter writer = new BackupWriter(output);
+    BackupWriter writer = new BackupWriter(output, /* oldListpacks= */ false);
     writer.begin(metadata, snapshotMillis, parts.stream().map(p -> p.count).toList(), version);
     for (Part part : parts) {
       export(part, writer);
@@ -131,6 +131,7 @@ public final class OfflineBackup {
         part.slots(),
         part.effects,
         BackupMemory.unlimited(),
+        writer.hasUnpaddedStreams(),
         chunk -> {
           writer.keys(chunk.getKeys());
           progress.update(doneBytes + chunk.getReadBytes(), totalBytes, keys);

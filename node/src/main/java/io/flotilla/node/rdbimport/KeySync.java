@@ -11,8 +11,6 @@ import io.flotilla.proto.follow.SyncKeysRequest;
 import io.flotilla.proto.follow.SyncKeysResponse;
 import io.flotilla.proto.nodes.LoadOutcome;
 import io.flotilla.proto.nodes.LoadWork;
-import io.flotilla.statemachine.bytes.ByteSource.CorruptException;
-import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.datatypes.Value;
 import io.flotilla.statemachine.expiry.Expirable;
 import io.flotilla.statemachine.keyspace.Databases;
@@ -36,11 +34,15 @@ public final class KeySync {
   private static final List<Duration> READ_BACK_HORIZONS =
       List.of(Duration.ofSeconds(1), Duration.ofSeconds(30));
 
-  /** A payload up to this size is not encoded again, if the shards accept all formats. */
+  /** A payload up to this size is not encoded again, if the shards accept its format. */
   private static final int MAX_FORWARDED_BYTES = 16 << 10;
 
   /** A key and its decoded value, which is null if the key must not exist. */
-  private record Item(SourceValue source, @Nullable Value value) {
+  private record Item(SourceValue source, @Nullable Value value, boolean restorable) {
+    static Item absent(SourceValue source) {
+      return new Item(source, null, false);
+    }
+
     byte[] name() {
       return source.getKey().getName().toByteArray();
     }
@@ -64,7 +66,7 @@ public final class KeySync {
   private final FencedShards shards;
   private final ValueLimits limits;
   private final LongSupplier wallMillis;
-  private final Map<KeyName, String> problems = new LinkedHashMap<>();
+  private final Map<KeyName, KeyProblem.Builder> problems = new LinkedHashMap<>();
 
   /** Creates an instance for one request. */
   public KeySync(FencedShards shards, ValueLimits limits, LongSupplier wallMillis) {
@@ -74,12 +76,13 @@ public final class KeySync {
   }
 
   /**
-   * Runs the request. A key whose value cannot be stored is deleted and reported.
+   * Runs the request. A key whose value cannot be stored is deleted and reported. An unreadable one
+   * is only reported, so that an upgrade of the source cannot empty the copy.
    *
    * @throws ImportException if a shard does not reply or rejects a write
    */
   public SyncKeysResponse run(SyncKeysRequest request) {
-    List<Item> items = request.getValuesList().stream().map(this::decode).toList();
+    List<Item> items = decode(request.getValuesList());
     if (request.getCompareBefore()) {
       items = itemsOf(compare(items, Duration.ZERO));
     }
@@ -88,24 +91,39 @@ public final class KeySync {
       readBack(items);
     }
     SyncKeysResponse.Builder response = SyncKeysResponse.newBuilder().setWritten(items.size());
-    problems.forEach((key, reason) ->
-        response.addProblems(KeyProblem.newBuilder().setKey(key).setReason(reason)));
+    problems.values().forEach(response::addProblems);
     return response.build();
   }
 
-  private Item decode(SourceValue source) {
-    if (source.getPayload().isEmpty()) {
-      return new Item(source, null);
+  /** Returns the keys to store or delete. */
+  private List<Item> decode(List<SourceValue> values) {
+    List<Item> items = new ArrayList<>();
+    List<Item> unreadable = new ArrayList<>();
+    for (SourceValue source : values) {
+      if (source.getPayload().isEmpty()) {
+        items.add(Item.absent(source));
+        continue;
+      }
+      switch (SourcePayloads.decode(
+          source.getPayload().toByteArray(), limits, shards.view().featureLevel())) {
+        case SourcePayloads.Storable(Value value, boolean restorable) ->
+            items.add(new Item(source, value, restorable));
+        case SourcePayloads.Rejected rejected -> {
+          problems.put(source.getKey(), rejected.problem(source.getKey()));
+          (rejected.unreadable() ? unreadable : items).add(Item.absent(source));
+        }
+      }
     }
-    try {
-      Value value =
-          SourcePayloads.decode(
-              source.getPayload().toByteArray(), limits, shards.view().featureLevel());
-      return new Item(source, value.isEmpty() ? null : value);
-    } catch (CorruptException e) {
-      problems.put(source.getKey(), String.valueOf(e.getMessage()));
-      return new Item(source, null);
+    for (Difference existing : compare(unreadable, Duration.ZERO)) {
+      report(existing.item(), existing.reason()).setOutdated(true);
     }
+    return items;
+  }
+
+  /** Records a problem unless the key has one, and returns the key's problem. */
+  private KeyProblem.Builder report(Item item, String reason) {
+    return problems.computeIfAbsent(
+        item.source().getKey(), key -> KeyProblem.newBuilder().setKey(key).setReason(reason));
   }
 
   private void write(List<Item> items) {
@@ -113,7 +131,7 @@ public final class KeySync {
     List<FencedShards.Routed> work = new ArrayList<>();
     for (Item item : items) {
       Value value = item.value();
-      byte[] payload = value == null ? null : wholePayload(item.source().getPayload(), value);
+      byte[] payload = value == null ? null : wholePayload(item, value);
       if (value != null && payload == null) {
         writeInChunks(item, value);
       } else {
@@ -128,11 +146,10 @@ public final class KeySync {
   }
 
   /** Returns the payload for one RESTORE, or null if the value must be sent in chunks. */
-  private byte @Nullable [] wholePayload(ByteString original, Value value) {
+  private byte @Nullable [] wholePayload(Item item, Value value) {
+    ByteString original = item.source().getPayload();
     boolean usable =
-        original.size() <= MAX_FORWARDED_BYTES
-            && shards.view().featureLevel() >= FeatureLevel.REDIS_8
-            && !ValueLimits.isLarge(value);
+        original.size() <= MAX_FORWARDED_BYTES && item.restorable() && !ValueLimits.isLarge(value);
     return usable ? original.toByteArray() : limits.wholePayload(value);
   }
 
@@ -150,11 +167,10 @@ public final class KeySync {
         .load(item.name(), new LargeValue.Built(value), item.expiresAtMillis(), counters, () -> {});
     ImportCounts counts = counters.toProto();
     if (counts.getExpired() > 0) { // The loader has left the previous value in place.
-      write(List.of(new Item(item.source(), null)));
+      write(List.of(Item.absent(item.source())));
     }
     for (ImportLeftOut part : counts.getLeftOutList()) {
-      problems.put(
-          item.source().getKey(), "copied without " + part.getCount() + " " + part.getWhat());
+      report(item, "copied without " + part.getCount() + " " + part.getWhat());
     }
   }
 
@@ -165,7 +181,7 @@ public final class KeySync {
       differences = compare(suspects, horizon);
       suspects = itemsOf(differences);
     }
-    differences.forEach(each -> problems.putIfAbsent(each.item().source().getKey(), each.reason()));
+    differences.forEach(each -> report(each.item(), each.reason()));
   }
 
   private static List<Item> itemsOf(List<Difference> differences) {

@@ -320,7 +320,7 @@ public final class LocalImportExecutor {
       return DumpPayload.restore(
               payload,
               payload.length,
-              PayloadFormats.WITH_LONGER_STRINGS,
+              PayloadFormats.ANY_VERSION,
               ModuleTypes.ALL,
               ANY_HASH,
               EncodingLimits.DEFAULT,

@@ -1,5 +1,8 @@
 package io.flotilla.node.rdbimport;
 
+import io.flotilla.proto.follow.KeyName;
+import io.flotilla.proto.follow.KeyProblem;
+import io.flotilla.proto.follow.SourceValue;
 import io.flotilla.statemachine.bytes.ByteSource.CorruptException;
 import io.flotilla.statemachine.bytes.SipHash;
 import io.flotilla.statemachine.command.FeatureLevel;
@@ -10,7 +13,9 @@ import io.flotilla.statemachine.datatypes.UnsupportedValueException;
 import io.flotilla.statemachine.datatypes.Value;
 import io.flotilla.statemachine.modules.ModuleTypes;
 import io.flotilla.statemachine.rdb.DumpPayload;
+import io.flotilla.statemachine.rdb.PayloadFormats;
 import io.flotilla.statemachine.rdb.RestoreMeter;
+import java.util.ArrayList;
 import java.util.List;
 
 /** Decodes the DUMP payloads of another server, within a limit on memory. */
@@ -28,39 +33,77 @@ public final class SourcePayloads {
     return Math.min(MAX_VALUE_BYTES, limits.maxElementBytes());
   }
 
+  /** The result of decoding a payload. */
+  sealed interface Decoded {}
+
   /**
-   * Returns the value in a payload.
+   * A value that the cluster can store.
    *
-   * @throws CorruptException with the reason, if the cluster cannot store it
+   * @param restorable whether RESTORE accepts the payload itself at the cluster's feature level
    */
-  static Value decode(byte[] payload, ValueLimits limits, int featureLevel) {
-    if (!DumpPayload.hasValidFooter(payload)) {
-      throw new CorruptException("a DUMP payload with an unknown version or a wrong checksum");
+  record Storable(Value value, boolean restorable) implements Decoded {}
+
+  /**
+   * A payload that the cluster cannot store.
+   *
+   * @param unreadable whether its format is the cause, rather than the value's type or size
+   */
+  record Rejected(String reason, boolean unreadable) implements Decoded {
+    KeyProblem.Builder problem(KeyName key) {
+      return KeyProblem.newBuilder().setKey(key).setReason(reason).setUnreadable(unreadable);
+    }
+  }
+
+  /** Returns a problem for each value that the cluster could not store. */
+  public static List<KeyProblem> check(
+      List<SourceValue> values, ValueLimits limits, int featureLevel) {
+    List<KeyProblem> problems = new ArrayList<>();
+    for (SourceValue source : values) {
+      if (decode(source.getPayload().toByteArray(), limits, featureLevel)
+          instanceof Rejected rejected) {
+        problems.add(rejected.problem(source.getKey()).build());
+      }
+    }
+    return problems;
+  }
+
+  /** Decodes a payload by its type, whatever its version. */
+  static Decoded decode(byte[] payload, ValueLimits limits, int featureLevel) {
+    PayloadFormats formats = FeatureLevel.payloadFormats(featureLevel);
+    Decoded decoded = decode(payload, formats, limits, featureLevel);
+    return decoded instanceof Rejected && formats != PayloadFormats.ANY_VERSION
+        ? decode(payload, PayloadFormats.ANY_VERSION, limits, featureLevel)
+        : decoded;
+  }
+
+  private static Decoded decode(
+      byte[] payload, PayloadFormats formats, ValueLimits limits, int featureLevel) {
+    if (!DumpPayload.hasValidFooter(payload, formats)) {
+      return new Rejected("a DUMP payload with a wrong checksum", true);
     }
     List<ModuleType> modules = ModuleTypes.at(featureLevel);
+    SizeLimit size = new SizeLimit(maxBytes(limits));
     Value value;
     try {
       DumpPayload.checkSupported(payload, payload.length, modules);
       value =
           DumpPayload.restore(
-                  payload,
-                  payload.length,
-                  FeatureLevel.payloadFormats(Math.max(featureLevel, FeatureLevel.REDIS_8)),
-                  modules,
-                  ANY_HASH,
-                  EncodingLimits.DEFAULT,
-                  new SizeLimit(maxBytes(limits)))
+                  payload, payload.length, formats, modules, ANY_HASH, EncodingLimits.DEFAULT, size)
               .value();
     } catch (UnsupportedValueException unsupported) {
-      throw new CorruptException(unsupported.getMessage() + ", which Flotilla does not support");
+      return new Rejected(
+          unsupported.getMessage() + ", which Flotilla does not support",
+          DumpPayload.hasUnknownModuleVersion(payload, modules));
+    } catch (CorruptException corrupt) {
+      return new Rejected(String.valueOf(corrupt.getMessage()), size.storedBytes <= size.maxBytes);
     }
     if (limits.isTooLong(value, featureLevel)) {
-      throw new CorruptException("an element that exceeds write.max-command-mebibytes");
+      return new Rejected("an element that exceeds write.max-command-mebibytes", false);
     }
     if (value instanceof StreamValue stream && featureLevel < FeatureLevel.REDIS_8) {
       stream.dropRedis8State();
     }
-    return value;
+    return new Storable(value, formats == FeatureLevel.payloadFormats(featureLevel));
   }
 
   private static final class SizeLimit implements RestoreMeter {

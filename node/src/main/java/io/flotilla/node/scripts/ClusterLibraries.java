@@ -95,6 +95,10 @@ final class ClusterLibraries {
     this.timeout = timeout;
   }
 
+  int featureLevel() {
+    return cluster.metadata().getFeatureLevel();
+  }
+
   /** Compiles libraries before loading them. */
   static List<FunctionLibrary> compile(List<byte[]> texts) {
     checkSize(texts.size(), texts.stream().mapToLong(text -> text.length).sum());

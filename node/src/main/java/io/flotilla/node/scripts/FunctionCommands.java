@@ -226,11 +226,12 @@ final class FunctionCommands {
         "ERR Wrong restore policy given, value should be either FLUSH, APPEND or REPLACE.");
   }
 
-  private static List<byte[]> texts(byte[] payload) {
+  private List<byte[]> texts(byte[] payload) {
     if (payload.length > MAX_PAYLOAD_BYTES) {
       throw new CommandException("ERR the payload is longer than " + MAX_PAYLOAD_BYTES + " bytes");
     }
-    if (!DumpPayload.hasValidFooter(payload)) {
+    if (!DumpPayload.hasValidFooter(
+        payload, FeatureLevel.libraryFormats(libraries.featureLevel()))) {
       throw new CommandException("ERR DUMP payload version or checksum are wrong");
     }
     try {

@@ -57,7 +57,7 @@ public final class LibrarySync {
       if (DumpPayload.hasValidFooter(bytes)) {
         DumpPayload.libraries(bytes).forEach(text -> texts.add(ByteString.copyFrom(text)));
       } else {
-        response.addProblems("FUNCTION DUMP has an unknown version or a wrong checksum");
+        response.addProblems("FUNCTION DUMP has a wrong checksum");
       }
     }
     LibrarySet set = LibrarySet.EMPTY;

@@ -37,6 +37,7 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.EnumSource;
 
 /**
@@ -175,6 +176,7 @@ final class ClusterBackupTest {
         List.of(),
         new CommittedEffects(),
         BackupMemory.unlimited(),
+        false,
         piece -> exported.writeBytes(piece.getKeys().toByteArray()));
 
     ByteArrayOutputStream expected = new ByteArrayOutputStream();
@@ -193,6 +195,23 @@ final class ClusterBackupTest {
     LocalBackupSnapshots.requireVersion(count, RdbVersion.REDIS_7_0);
 
     assertThat(LocalBackupSnapshots.requiredVersion(count.build())).isEqualTo(version);
+  }
+
+  @ParameterizedTest
+  @CsvSource({"5, false, 14, new", "5, true, 10, old", "4, false, 10, old"})
+  void ambiguousStreamSelectsVersionAndDialect(
+      int level, boolean old, int version, String listpacks) {
+    BackupWriter file = new BackupWriter((bytes, from, length) -> {}, old);
+    file.begin(
+        MetadataState.newBuilder().setFeatureLevel(level).build(),
+        0,
+        List.of(CutCount.newBuilder().setAmbiguousStreams(true).build()),
+        "test");
+
+    assertThat(file.hasUnpaddedStreams()).isEqualTo(listpacks.equals("new"));
+    assertThat(file.end())
+        .returns(version, BackupReport::getRdbVersion)
+        .returns(listpacks, BackupReport::getListpacks);
   }
 
   private final class SlowNode implements BackupRpc {

@@ -408,7 +408,7 @@ final class TransactionBackupTest {
         throws IOException {
       Replica replica = replica(request);
       LocalBackupSnapshots.exportKeys(
-          replica.source(), List.of(), replica.effects, BackupMemory.unlimited(), output);
+          replica.source(), List.of(), replica.effects, BackupMemory.unlimited(), false, output);
     }
 
     @Override

@@ -19,6 +19,7 @@ import io.flotilla.proto.nodes.LoadVerdict;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.command.CommandTable;
 import io.flotilla.statemachine.commands.CommandGroups;
+import io.flotilla.statemachine.rdb.RawPayloads;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.transcripts.BareMachine;
 import io.flotilla.testing.TestTimeouts;
@@ -219,5 +220,26 @@ final class KeySyncTest {
     assertThat(sync(value("SETRANGE k 3000000 v")).getProblems(0).getReason())
         .isEqualTo("a value larger than 2 MiB");
     assertThat(read("KEYS", "*")).isEmpty();
+  }
+
+  private static SourceValue.Builder raw(String value, int version) {
+    return value("SET k v").setPayload(ByteString.copyFrom(RawPayloads.of(value, version)));
+  }
+
+  @Test
+  void payloadIsJudgedByItsType() {
+    assertThat(sync(raw("\0\3new", 81)).getProblemsList()).isEmpty();
+    assertThat(read("GET", "k")).containsExactly("new");
+    assertThat(sync(raw("\37\1\1\1f\1v", 15)).getProblemsList()).isEmpty();
+    assertThat(read("HGET", "k", "f")).containsExactly("v");
+  }
+
+  @Test
+  void unreadableValueKeepsTheCopy() {
+    assertThat(sync(raw("\77", 99)).getProblems(0).getOutdated()).isFalse();
+    sync(value("SET k old"));
+
+    assertThat(sync(raw("\77", 99)).getProblems(0).getOutdated()).isTrue();
+    assertThat(read("GET", "k")).containsExactly("old");
   }
 }

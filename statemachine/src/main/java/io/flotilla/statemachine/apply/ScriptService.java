@@ -157,7 +157,11 @@ final class ScriptService implements ScriptRunner {
 
   @Override
   public Reply runFunction(byte[] name, Call call) {
-    LibrarySet.Found found = libraries.inTransaction.current(call.context().meter()).function(name);
+    LibrarySet.Found found =
+        libraries
+            .inTransaction
+            .current(call.context().meter(), call.context().featureLevel())
+            .function(name);
     if (found == null) {
       return new Reply.Error("ERR Function not found");
     }

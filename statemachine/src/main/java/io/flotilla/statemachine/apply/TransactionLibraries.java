@@ -4,10 +4,10 @@ import com.google.protobuf.ByteString;
 import io.flotilla.statemachine.bytes.ByteSource;
 import io.flotilla.statemachine.command.Arguments;
 import io.flotilla.statemachine.command.CommandException;
+import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.metadata.MetadataLimits;
 import io.flotilla.statemachine.rdb.DumpPayload;
-import io.flotilla.statemachine.rdb.PayloadFormats;
 import io.flotilla.statemachine.scripting.compiler.Compiler;
 import io.flotilla.statemachine.scripting.functions.FunctionLibrary;
 import io.flotilla.statemachine.scripting.functions.LibrarySet;
@@ -50,11 +50,11 @@ final class TransactionLibraries {
   }
 
   /** Returns the libraries for a function call. Throws if the changes exceed its budget. */
-  LibrarySet current(Meter meter) {
+  LibrarySet current(Meter meter, int featureLevel) {
     LibrarySet set = changed == null ? stored.set() : changed;
     while (!pending.isEmpty()) {
       meter.work(FUNCTION_STEPS * set.functionCount());
-      set = apply(set, pending.element(), meter);
+      set = apply(set, pending.element(), meter, featureLevel);
       changed = set;
       pending.remove();
     }
@@ -62,7 +62,7 @@ final class TransactionLibraries {
   }
 
   /** A command that the node will reject changes nothing. */
-  private static LibrarySet apply(LibrarySet set, Arguments change, Meter meter) {
+  private static LibrarySet apply(LibrarySet set, Arguments change, Meter meter, int featureLevel) {
     int last = change.count() - 1;
     if (change.is(1, "FLUSH")) {
       boolean valid = last == 1 || (last == 2 && (change.is(2, "SYNC") || change.is(2, "ASYNC")));
@@ -75,19 +75,20 @@ final class TransactionLibraries {
     if (change.is(1, "LOAD") && IntStream.range(2, last).allMatch(i -> change.is(i, "REPLACE"))) {
       loaded = load(set, List.of(change.at(last)), last > 2, meter);
     } else if (change.is(1, "RESTORE") && (last == 2 || last == 3)) {
-      loaded = restore(set, change, meter);
+      loaded = restore(set, change, meter, featureLevel);
     }
     return loaded == null ? set : loaded;
   }
 
-  private static @Nullable LibrarySet restore(LibrarySet set, Arguments change, Meter meter) {
+  private static @Nullable LibrarySet restore(
+      LibrarySet set, Arguments change, Meter meter, int featureLevel) {
     boolean append = change.count() == 3 || change.is(3, "APPEND");
     boolean flush = !append && change.is(3, "FLUSH");
     byte[] payload = change.at(2);
     meter.scratch(MAX_EXPANSION * payload.length);
     meter.work(MAX_EXPANSION * payload.length / Meter.BYTES_PER_STEP);
     if (!(append || flush || change.is(3, "REPLACE"))
-        || !DumpPayload.hasValidFooter(payload, PayloadFormats.UP_TO_REDIS_8_8)) {
+        || !DumpPayload.hasValidFooter(payload, FeatureLevel.libraryFormats(featureLevel))) {
       return null;
     }
     try {

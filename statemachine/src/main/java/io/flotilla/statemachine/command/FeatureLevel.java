@@ -215,6 +215,9 @@ public final class FeatureLevel {
   /** From this level on, reads can use leases, because every new leader waits for them to end. */
   public static final int LOCAL_READS = 5;
 
+  /** From this level on, payloads may have any RDB version, and the listpacks of Redis 8.8. */
+  public static final int NEWER_PAYLOADS = 5;
+
   /** The newest level that this version supports. */
   public static final int NEWEST = 5;
 
@@ -227,9 +230,17 @@ public final class FeatureLevel {
 
   /** The payloads that RESTORE accepts at this level. */
   public static PayloadFormats payloadFormats(int level) {
+    if (level >= NEWER_PAYLOADS) {
+      return PayloadFormats.ANY_VERSION;
+    }
     if (level >= LONGER_STRINGS) {
       return PayloadFormats.WITH_LONGER_STRINGS;
     }
     return level >= REDIS_8 ? PayloadFormats.UP_TO_REDIS_8_8 : PayloadFormats.UP_TO_REDIS_7_4;
+  }
+
+  /** The payloads that FUNCTION RESTORE accepts at this level. */
+  public static PayloadFormats libraryFormats(int level) {
+    return payloadFormats(Math.max(level, REDIS_8));
   }
 }

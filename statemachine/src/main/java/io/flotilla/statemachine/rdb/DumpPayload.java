@@ -31,9 +31,9 @@ public final class DumpPayload {
 
   private DumpPayload() {}
 
-  /** Serializes a value. */
+  /** Serializes a value for a shard at any feature level. */
   public static byte[] of(Value value) {
-    return of(value, /* packsIntegers= */ false, bytes -> {});
+    return of(value, /* packsIntegers= */ false, ListpackDialect.PADDED, bytes -> {});
   }
 
   /**
@@ -41,7 +41,8 @@ public final class DumpPayload {
    *
    * @param beforeChunk receives the length of each chunk before it is stored, and may throw
    */
-  public static byte[] of(Value value, boolean packsIntegers, LongConsumer beforeChunk) {
+  public static byte[] of(
+      Value value, boolean packsIntegers, ListpackDialect dialect, LongConsumer beforeChunk) {
     List<byte[]> chunks = new ArrayList<>();
     RdbWriter writer =
         new RdbWriter(
@@ -51,8 +52,9 @@ public final class DumpPayload {
               chunks.add(Arrays.copyOfRange(bytes, from, from + length));
             });
     writer.packsIntegers = packsIntegers;
+    writer.dialect = dialect;
     writer.write(value);
-    writer.littleEndian(RdbVersion.of(value).number, VERSION_BYTES);
+    writer.littleEndian(dialect.version(value).number, VERSION_BYTES);
     writer.flush();
     long length = 0;
     for (byte[] chunk : chunks) {
@@ -80,6 +82,11 @@ public final class DumpPayload {
           default -> false;
         };
     byte[] payload = copyable ? source.copyMarked(1, FOOTER_BYTES) : null;
+    if (payload != null
+        && type != RdbType.STRING
+        && payload.length > ListpackDialect.MIN_AMBIGUOUS_BYTES) {
+      return null; // It may have an unpadded element.
+    }
     if (payload != null) {
       payload[0] = (byte) type;
       payload[payload.length - FOOTER_BYTES] = (byte) RdbVersion.REDIS_7_0.number;
@@ -127,9 +134,9 @@ public final class DumpPayload {
     return payload[0] == RdbType.STRING;
   }
 
-  /** Whether a payload has a supported version and a valid checksum. */
+  /** Whether a payload has a valid checksum. */
   public static boolean hasValidFooter(byte[] payload) {
-    return hasValidFooter(payload, PayloadFormats.UP_TO_REDIS_8_8);
+    return hasValidFooter(payload, PayloadFormats.ANY_VERSION);
   }
 
   /** Whether a payload has a version of these formats and a valid checksum. */
@@ -176,6 +183,18 @@ public final class DumpPayload {
     return payload[0] == RdbType.MODULE_2;
   }
 
+  /** Whether a payload holds one of these module types in an encoding that the type cannot read. */
+  public static boolean hasUnknownModuleVersion(byte[] payload, List<ModuleType> modules) {
+    if (!isModuleValue(payload)) {
+      return false;
+    }
+    long id = new RdbSource(payload, 1, payload.length - 1).length();
+    return modules.stream()
+        .anyMatch(type ->
+            type.dataType().toString().equals(ModuleFormat.name(id))
+                && !type.readsRdbVersion(ModuleFormat.version(id)));
+  }
+
   /**
    * Result of deserializing a payload.
    *
@@ -193,7 +212,7 @@ public final class DumpPayload {
     return restore(
         payload,
         payload.length,
-        PayloadFormats.UP_TO_REDIS_8_8,
+        PayloadFormats.ANY_VERSION,
         List.of(),
         hash,
         limits,
@@ -204,7 +223,7 @@ public final class DumpPayload {
    * Deserializes a payload of these formats and module types, in the first bytes of an array,
    * within the limits of a meter.
    *
-   * @throws UnsupportedValueException if it holds a module value that they cannot represent
+   * @throws UnsupportedValueException if it holds a value that they cannot represent
    */
   public static Restored restore(
       byte[] payload,
@@ -218,9 +237,14 @@ public final class DumpPayload {
     source.meter = meter;
     source.maxStringBytes = formats.maxStringBytes();
     source.producerOrder = formats.producerOrder();
+    source.acceptsUnpadded = formats == PayloadFormats.ANY_VERSION;
     int type = RdbType.of(source.u8(), version(payload, length));
     if (!formats.hasType(type)) {
       throw RdbReader.unknown(type);
+    }
+    ForeignType foreign = ForeignType.of(type);
+    if (foreign != null) {
+      throw new UnsupportedValueException(foreign.description);
     }
     Value value =
         type == RdbType.MODULE_2 && !modules.isEmpty()

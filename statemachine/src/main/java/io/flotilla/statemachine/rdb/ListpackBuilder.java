@@ -14,6 +14,9 @@ final class ListpackBuilder implements PackedVisitor {
   private final ByteSink entries = new ByteSink(128);
   private long count;
 
+  /** See {@link ListpackDialect}. */
+  boolean pads = true;
+
   boolean isEmpty() {
     return count == 0;
   }
@@ -36,7 +39,8 @@ final class ListpackBuilder implements PackedVisitor {
   @Override
   public void packed(byte[] array, int at, int length) {
     entries.raw(array, at, length);
-    int back = PackedEncodings.backBytes(length);
+    int back =
+        PackedEncodings.backBytes(length) - (!pads && ListpackDialect.isAmbiguous(length) ? 1 : 0);
     for (int i = 0; i < back; i++) {
       int bits = length >>> (7 * (back - 1 - i)) & 0x7f;
       entries.u8(i > 0 ? bits | 0x80 : bits);

@@ -85,7 +85,7 @@ final class PackedEncodings {
   // ---------------------------------------------------------------- listpack
 
   /** Returns the elements of a listpack, and reports each to the meter. */
-  static PackedElements listpack(byte[] bytes, RestoreMeter meter) {
+  static PackedElements listpack(byte[] bytes, RestoreMeter meter, boolean acceptsUnpadded) {
     check(bytes.length > LISTPACK_HEADER, "listpack has no header");
     PackedEncodings parser = new PackedEncodings(bytes, 0);
     check(parser.number(4) == bytes.length, "listpack length mismatch");
@@ -93,14 +93,14 @@ final class PackedEncodings {
     check((bytes[bytes.length - 1] & 0xff) == END, "listpack has no end marker");
     PackedElements elements = new PackedElements(bytes.length);
     while (parser.at < bytes.length - 1) {
-      parser.listpackEntry(elements, meter);
+      parser.listpackEntry(elements, meter, acceptsUnpadded);
     }
     check(count == UNCOUNTED || count == elements.count(), "listpack element count mismatch");
     return elements;
   }
 
   @SuppressWarnings("ReferenceEquality") // UNLIMITED is a singleton
-  private void listpackEntry(PackedElements elements, RestoreMeter meter) {
+  private void listpackEntry(PackedElements elements, RestoreMeter meter, boolean acceptsUnpadded) {
     int from = at;
     skip(listpackContentBytes());
     int length = at - from;
@@ -109,6 +109,12 @@ final class PackedEncodings {
     }
     elements.add(bytes, from, length);
     int back = backBytes(length);
+    if (acceptsUnpadded
+        && ListpackDialect.isAmbiguous(length)
+        && at < bytes.length
+        && bytes[at] != 0) {
+      back--;
+    }
     require(back + 1);
     if (back == 1) {
       check(bytes[at++] == length, "listpack element length mismatch");
@@ -146,7 +152,7 @@ final class PackedEncodings {
     };
   }
 
-  /** Size of an element's backward length field. Redis adds each extra byte slightly early. */
+  /** Size of an element's backward length field, with the padding of {@link ListpackDialect}. */
   static int backBytes(int length) {
     if (length <= 127) {
       return 1;

@@ -15,17 +15,22 @@ public enum PayloadFormats {
   UP_TO_REDIS_8_8,
 
   /** Also strings of up to 512 MiB, and idempotent IDs in the order of their recording. */
-  WITH_LONGER_STRINGS;
+  WITH_LONGER_STRINGS,
+
+  /** Any version, the types of Redis up to 8.12, and every {@link ListpackDialect}. */
+  ANY_VERSION;
 
   private static final int VERSION_REDIS_8_8 = 14;
 
   int maxStringBytes() {
-    return this == WITH_LONGER_STRINGS ? StringValue.MAX_LENGTH : StringValue.LEVEL_3_MAX_LENGTH;
+    return compareTo(WITH_LONGER_STRINGS) >= 0
+        ? StringValue.MAX_LENGTH
+        : StringValue.LEVEL_3_MAX_LENGTH;
   }
 
   /** The order that a stream's idempotent IDs have at the same feature level. */
   public StreamProducers.Order producerOrder() {
-    return this == WITH_LONGER_STRINGS
+    return compareTo(WITH_LONGER_STRINGS) >= 0
         ? StreamProducers.Order.AS_RECORDED
         : StreamProducers.Order.BY_ID;
   }
@@ -35,6 +40,7 @@ public enum PayloadFormats {
       case UP_TO_REDIS_7_4 -> version <= RdbVersion.REDIS_7_4.number;
       case UP_TO_REDIS_8_8, WITH_LONGER_STRINGS ->
           version <= VERSION_REDIS_8_8 || version == RdbType.FIRST_VALKEY_VERSION;
+      case ANY_VERSION -> true;
     };
   }
 
@@ -47,6 +53,12 @@ public enum PayloadFormats {
               || type == RdbType.HASH_LISTPACK_TTLS;
       case UP_TO_REDIS_8_8, WITH_LONGER_STRINGS ->
           type <= RdbType.STREAM_5 || type == RdbType.VALKEY_HASH_TTLS;
+      case ANY_VERSION ->
+          WITH_LONGER_STRINGS.hasType(type)
+              || type == RdbType.HASH_INLINE_TEMPLATE_LISTPACK
+              || type == RdbType.HASH_INLINE_TEMPLATE
+              || (type >= RdbType.BITMAP && type <= RdbType.RATE_LIMITER)
+              || type == RdbType.VALKEY_PATH_HASH;
     };
   }
 }

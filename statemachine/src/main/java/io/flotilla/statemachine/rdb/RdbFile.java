@@ -86,9 +86,6 @@ public final class RdbFile {
   /** Upper bound on the value types of Redis and Valkey. */
   private static final int MAX_VALUE_TYPE = 63;
 
-  private static final int ARRAY_NUMBER = 1;
-  private static final int ARRAY_FLOAT = 2;
-
   /**
    * Reader position between two keys.
    *
@@ -330,30 +327,30 @@ public final class RdbFile {
     if (source.takeTooLong() > 0) {
       throw new CorruptException("key is longer than " + source.maxStringBytes + " bytes");
     }
-    switch (type) {
-      case RdbType.MODULE_2 -> moduleValue(key, version, database, expiresAtMillis, listener);
-      case RdbType.ARRAY -> {
-        skipArray();
-        updatePosition(version, database);
-        listener.skipped(database, key, "an array, which Redis 8.8 introduced");
-      }
-      default -> {
-        if (!RdbReader.supports(type)) {
-          throw new CorruptException(
-              "key "
-                  + Printable.quoted(key)
-                  + " has value type "
-                  + read
-                  + (version >= FIRST_VALKEY_VERSION
-                      ? ", which is newer than Valkey 9.1"
-                      : read == RdbType.MODULE
-                          ? ", a module value from a Redis 4.0 release candidate"
-                          : ", which Flotilla does not support")
-                  + ". Its length is unknown, so it cannot be skipped: delete the key on the source"
-                  + " server and save again");
-        }
-        value(type, key, version, database, expiresAtMillis, listener);
-      }
+    ForeignType foreign = ForeignType.of(type);
+    if (foreign != null) {
+      foreign.skip(source);
+      skipped(
+          key,
+          version,
+          database,
+          foreign.description + ", which " + foreign.firstServer + " introduced",
+          listener);
+    } else if (type == RdbType.MODULE_2) {
+      moduleValue(key, version, database, expiresAtMillis, listener);
+    } else if (RdbReader.supports(type)) {
+      value(type, key, version, database, expiresAtMillis, listener);
+    } else {
+      throw new CorruptException(
+          "key "
+              + Printable.quoted(key)
+              + " has value type "
+              + read
+              + (read == RdbType.MODULE
+                  ? ", a module value from a Redis 4.0 release candidate"
+                  : ", which Flotilla does not support")
+              + ". Its length is unknown, so it cannot be skipped: delete the key on the source"
+              + " server and save again");
     }
   }
 
@@ -373,7 +370,12 @@ public final class RdbFile {
       }
       value = reader.members(type, count);
     } else {
-      value = reader.read(type);
+      try {
+        value = reader.read(type);
+      } catch (UnsupportedValueException unsupported) {
+        skipped(key, version, database, String.valueOf(unsupported.getMessage()), listener);
+        return;
+      }
     }
     if (!endValue(key, version, database, listener)) {
       return;
@@ -394,9 +396,7 @@ public final class RdbFile {
       value = fields.read(modules, hash);
     } catch (UnsupportedValueException unsupported) {
       fields.skipRest();
-      source.takeTooLong();
-      updatePosition(version, database);
-      listener.skipped(database, key, String.valueOf(unsupported.getMessage()));
+      skipped(key, version, database, String.valueOf(unsupported.getMessage()), listener);
       return;
     } catch (CorruptException corrupt) {
       if (!fields.isBetweenFields()) {
@@ -424,18 +424,11 @@ public final class RdbFile {
     return error == null;
   }
 
-  private void skipArray() {
-    long elements = source.count();
-    if (source.length() != 0) {
-      source.length(); // the next insert index
-    }
-    for (; elements > 0; elements--) {
-      source.length();
-      switch ((int) source.length()) {
-        case ARRAY_NUMBER, ARRAY_FLOAT -> source.raw(Long.BYTES);
-        default -> source.string();
-      }
-    }
+  private void skipped(byte[] key, int version, long database, String reason, Listener listener) {
+    errors.take();
+    source.takeTooLong();
+    updatePosition(version, database);
+    listener.skipped(database, key, reason);
   }
 
   private void skipModule() {

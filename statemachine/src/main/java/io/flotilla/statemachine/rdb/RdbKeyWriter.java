@@ -17,7 +17,13 @@ public final class RdbKeyWriter {
 
   /** Creates a writer for the given output. */
   public RdbKeyWriter(RdbSink output) {
+    this(output, ListpackDialect.PADDED_STREAMS);
+  }
+
+  /** Creates a writer with this dialect. */
+  public RdbKeyWriter(RdbSink output, ListpackDialect dialect) {
     this.writer = new RdbWriter(sink, output);
+    writer.dialect = dialect;
   }
 
   /** Sets the database of the following keys, which is 0 at first. */

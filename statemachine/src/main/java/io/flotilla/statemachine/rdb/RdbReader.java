@@ -12,6 +12,7 @@ import io.flotilla.statemachine.datatypes.PackedElements;
 import io.flotilla.statemachine.datatypes.SetValue;
 import io.flotilla.statemachine.datatypes.SortedSetValue;
 import io.flotilla.statemachine.datatypes.StringValue;
+import io.flotilla.statemachine.datatypes.UnsupportedValueException;
 import io.flotilla.statemachine.datatypes.Value;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -20,10 +21,12 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.function.Consumer;
+import java.util.function.LongFunction;
 
 /**
- * Deserializes RDB values of all types that Redis 2.6 to 8.10 and Valkey write, except modules and
- * arrays.
+ * Deserializes RDB values of all types that Redis 2.6 to 8.12 and Valkey write, except modules and
+ * each {@link ForeignType}.
  *
  * <p>A value gets the encoding that Redis would choose under this cluster's limits. Duplicate
  * members or fields, NaN scores and other format violations are reported to {@link
@@ -32,6 +35,8 @@ import java.util.TreeSet;
 final class RdbReader {
   private static final int CONTAINER_PLAIN = 1;
   private static final int CONTAINER_PACKED = 2;
+  private static final int FIELDS_PACKED = 0;
+  private static final int FIELDS_PLAIN = 1;
 
   /** Maximum field expiration time; these are stored as doubles. Source: Redis, 48 bits. */
   private static final long MAX_EXPIRES_AT_MILLIS = 0xffff_ffff_ffffL;
@@ -51,7 +56,11 @@ final class RdbReader {
     this.limits = limits;
   }
 
-  /** Reads the next value of the given type. The result is invalid if an error was recorded. */
+  /**
+   * Reads the next value of the given type. The result is invalid if an error was recorded.
+   *
+   * @throws UnsupportedValueException after reading all of a value that Flotilla cannot store
+   */
   Value read(int type) {
     Value value =
         switch (type) {
@@ -68,7 +77,9 @@ final class RdbReader {
           case RdbType.LIST_QUICKLIST_2 -> quicklist(true);
           case RdbType.SET, RdbType.HASH, RdbType.SORTED_SET_2 -> members(type, source.count());
           case RdbType.SET_INTSET -> intset();
-          case RdbType.SET_LISTPACK -> packedSet();
+          case RdbType.SET_LISTPACK -> packedSet(listpack().unpack());
+          case RdbType.SET_LISTPACK_TTLS -> packedSetWithTtls();
+          case RdbType.SET_TTLS -> setWithTtls();
           case RdbType.SORTED_SET -> sortedSet(false, source.count());
           case RdbType.SORTED_SET_ZIPLIST -> packedSortedSet(elements(PackedEncodings::ziplist));
           case RdbType.SORTED_SET_LISTPACK -> listpackSortedSet();
@@ -83,23 +94,13 @@ final class RdbReader {
           }
           case RdbType.HASH_LISTPACK_TTLS_PRE_GA -> packedHashWithTtls();
           case RdbType.VALKEY_HASH_TTLS -> valkeyHash();
-          case RdbType.HASH_TEMPLATE_LISTPACK -> {
-            List<byte[]> elements = listpack().unpack();
-            boolean named = !elements.isEmpty() && Integers.isStrict(elements.getFirst());
-            errors.check(named, "hash has no template ID");
-            yield named
-                ? hashFromTemplate(
-                    Integers.parseStrict(elements.getFirst()), elements.subList(1, elements.size()))
-                : HashValue.empty(hash);
+          case RdbType.HASH_TEMPLATE_LISTPACK -> packedTemplateHash(this::fields);
+          case RdbType.HASH_INLINE_TEMPLATE_LISTPACK -> {
+            List<byte[]> fields = inlineTemplate();
+            yield packedTemplateHash(id -> fields);
           }
-          case RdbType.HASH_TEMPLATE -> {
-            long template = source.length();
-            List<byte[]> contents = new ArrayList<>();
-            for (int remaining = fields(template).size(); remaining > 0; remaining--) {
-              contents.add(source.string());
-            }
-            yield hashFromTemplate(template, contents);
-          }
+          case RdbType.HASH_TEMPLATE -> templateHash(fields(source.length()));
+          case RdbType.HASH_INLINE_TEMPLATE -> templateHash(inlineTemplate());
           case RdbType.STREAM,
               RdbType.STREAM_2,
               RdbType.STREAM_3,
@@ -132,18 +133,18 @@ final class RdbReader {
   /** Whether {@link #read} supports this value type in a file. */
   static boolean supports(int type) {
     return switch (type) {
-      case RdbType.MODULE, RdbType.MODULE_2, RdbType.ARRAY, 8 -> false;
-      case RdbType.HASH_TEMPLATE_LISTPACK, RdbType.HASH_TEMPLATE, RdbType.VALKEY_HASH_TTLS -> true;
-      default -> type <= RdbType.STREAM_5;
+      case RdbType.MODULE, RdbType.MODULE_2, RdbType.ARRAY, RdbType.BITMAP, 8 -> false;
+      case RdbType.VALKEY_HASH_TTLS -> true;
+      default -> type <= RdbType.SET_TTLS;
     };
   }
 
   static CorruptException unknown(int type) {
-    return new CorruptException("unsupported value type " + type);
+    return new CorruptException("unsupported value type " + (type & 0xff));
   }
 
   private interface Parser {
-    long read(byte[] bytes, java.util.function.Consumer<byte[]> elements);
+    long read(byte[] bytes, Consumer<byte[]> elements);
   }
 
   private List<byte[]> elements(Parser parser) {
@@ -159,7 +160,8 @@ final class RdbReader {
   private PackedElements listpack() {
     byte[] packed = source.string();
     PackedElements elements =
-        errors.getChecked(() -> PackedEncodings.listpack(packed, source.meter));
+        errors.getChecked(
+            () -> PackedEncodings.listpack(packed, source.meter, source.acceptsUnpadded));
     return elements == null ? new PackedElements(0) : elements;
   }
 
@@ -197,8 +199,9 @@ final class RdbReader {
       if (container == CONTAINER_PLAIN) {
         list.restore(node);
       } else if (second) {
-        errors.runChecked(
-            () -> list.restoreAll(PackedEncodings.listpack(node, RestoreMeter.UNLIMITED)));
+        errors.runChecked(() ->
+            list.restoreAll(
+                PackedEncodings.listpack(node, RestoreMeter.UNLIMITED, source.acceptsUnpadded)));
       } else {
         errors.runChecked(() -> PackedEncodings.ziplist(node, list::restore));
       }
@@ -230,8 +233,7 @@ final class RdbReader {
     return SetValue.ofIntegers(hash, integers, width, limits);
   }
 
-  private SetValue packedSet() {
-    List<byte[]> members = listpack().unpack();
+  private SetValue packedSet(List<byte[]> members) {
     SetValue set =
         SetValue.empty(
             hash,
@@ -246,6 +248,37 @@ final class RdbReader {
       }
     }
     return set;
+  }
+
+  private SetValue packedSetWithTtls() {
+    source.littleEndian(Long.BYTES); // the earliest expiration time
+    List<byte[]> elements = listpack().unpack();
+    int size = completeLength(elements, 2);
+    List<byte[]> members = new ArrayList<>();
+    for (int i = 0; i < size; i += 2) {
+      members.add(elements.get(i));
+      requireNoMemberTtl(!Ascii.text(elements.get(i + 1)).equals("0"));
+    }
+    return packedSet(members);
+  }
+
+  private SetValue setWithTtls() {
+    source.littleEndian(Long.BYTES); // the earliest expiration time
+    SetValue set = SetValue.empty(hash, SetValue.Form.INTEGERS);
+    boolean hasTtl = false;
+    for (long remaining = source.count(); remaining > 0; remaining--) {
+      hasTtl |= source.length() != 0;
+      checkNotDuplicate(set.add(source.string(), limits));
+    }
+    requireNoMemberTtl(hasTtl);
+    return set;
+  }
+
+  /** A set can keep the encoding for TTLs after the last one is gone. */
+  private static void requireNoMemberTtl(boolean hasTtl) {
+    if (hasTtl) {
+      throw new UnsupportedValueException("a set with member TTLs");
+    }
   }
 
   // ---------------------------------------------------------------- sorted sets
@@ -307,12 +340,40 @@ final class RdbReader {
 
   /** Reads a field template that later hashes share. */
   void template() {
-    long template = source.length();
-    List<byte[]> fields = new ArrayList<>();
-    for (long remaining = source.count(); remaining > 0; remaining--) {
-      fields.add(source.string());
+    templates.put(source.length(), strings(source.count()));
+  }
+
+  private List<byte[]> inlineTemplate() {
+    long format = source.length();
+    if (format != FIELDS_PACKED && format != FIELDS_PLAIN) {
+      throw new CorruptException("unknown hash template format " + format);
     }
-    templates.put(template, fields);
+    return format == FIELDS_PACKED ? listpack().unpack() : strings(source.count());
+  }
+
+  private List<byte[]> strings(long count) {
+    List<byte[]> strings = new ArrayList<>();
+    Consumer<byte[]> collector = source.collecting(strings);
+    for (long remaining = count; remaining > 0; remaining--) {
+      collector.accept(source.string());
+    }
+    return strings;
+  }
+
+  private HashValue templateHash(List<byte[]> fields) {
+    return hashFromTemplate(fields, strings(fields.size()));
+  }
+
+  /** Reads a listpack of a template ID and the values. */
+  private HashValue packedTemplateHash(LongFunction<List<byte[]>> fieldsById) {
+    List<byte[]> elements = listpack().unpack();
+    boolean named = !elements.isEmpty() && Integers.isStrict(elements.getFirst());
+    errors.check(named, "hash has no template ID");
+    return named
+        ? hashFromTemplate(
+            fieldsById.apply(Integers.parseStrict(elements.getFirst())),
+            elements.subList(1, elements.size()))
+        : HashValue.empty(hash);
   }
 
   private List<byte[]> fields(long template) {
@@ -325,8 +386,7 @@ final class RdbReader {
     return fields;
   }
 
-  private HashValue hashFromTemplate(long template, List<byte[]> contents) {
-    List<byte[]> fields = fields(template);
+  private HashValue hashFromTemplate(List<byte[]> fields, List<byte[]> contents) {
     errors.check(fields.size() == contents.size(), "hash field count does not match its template");
     HashValue value = HashValue.restoring(hash, fields.size() > limits.hashMaxListpackEntries());
     for (int i = 0; i < Math.min(fields.size(), contents.size()); i++) {

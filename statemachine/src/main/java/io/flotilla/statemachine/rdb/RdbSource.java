@@ -59,6 +59,9 @@ final class RdbSource {
 
   StreamProducers.Order producerOrder = StreamProducers.Order.AS_RECORDED;
 
+  /** Whether listpacks may have any {@link ListpackDialect}. */
+  boolean acceptsUnpadded = true;
+
   /** Notified of each string; for a compressed string, before it is expanded. */
   RestoreMeter meter = RestoreMeter.UNLIMITED;
 

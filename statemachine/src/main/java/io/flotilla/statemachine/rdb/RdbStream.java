@@ -180,7 +180,8 @@ final class RdbStream {
   }
 
   private void node(StreamId id, byte[] packed) {
-    Elements elements = new Elements(PackedEncodings.listpack(packed, source.meter));
+    Elements elements =
+        new Elements(PackedEncodings.listpack(packed, source.meter, source.acceptsUnpadded));
     long entries = elements.number();
     long deleted = elements.number();
     int[] shared = new int[2 * elements.count(1)];

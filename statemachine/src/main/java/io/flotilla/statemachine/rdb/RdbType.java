@@ -54,11 +54,28 @@ final class RdbType {
   /** The same, with the values stored individually. */
   static final int HASH_TEMPLATE = 32;
 
+  /** Redis 8.10: the forms of those two that contain their template, as DUMP writes them. */
+  static final int HASH_INLINE_TEMPLATE_LISTPACK = 29;
+
+  static final int HASH_INLINE_TEMPLATE = 31;
+
+  static final int BITMAP = 33;
+
+  /** Redis 8.12: a listpack of member and expiration time. */
+  static final int SET_LISTPACK_TTLS = 34;
+
+  /** Redis 8.12: each member after its expiration time, relative to the earliest. */
+  static final int SET_TTLS = 35;
+
+  static final int RATE_LIMITER = 36;
+
   /** Flag above the byte range that marks Valkey types whose byte has another meaning in Redis. */
   private static final int VALKEY_FLAG = 0x100;
 
   /** Valkey 9.0: each field with its value and expiration time. */
   static final int VALKEY_HASH_TTLS = VALKEY_FLAG | 22;
+
+  static final int VALKEY_PATH_HASH = VALKEY_FLAG | 23;
 
   private static final int LAST_IN_COMMON = STREAM_3;
 

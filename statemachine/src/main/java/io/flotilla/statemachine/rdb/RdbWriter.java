@@ -39,6 +39,7 @@ final class RdbWriter {
   /** Bytes per list node: Redis's default for a large list. */
   private static final int NODE_BYTES = 8192;
 
+  private static final int CONTAINER_PLAIN = 1;
   private static final int CONTAINER_PACKED = 2;
   private static final int MAX_INTEGER_LENGTH = 11;
 
@@ -47,6 +48,8 @@ final class RdbWriter {
 
   /** Whether strings that are 32-bit integers get their short encoding. */
   boolean packsIntegers;
+
+  ListpackDialect dialect = ListpackDialect.PADDED;
 
   RdbWriter(ByteSink sink) {
     this(sink, null);
@@ -74,15 +77,17 @@ final class RdbWriter {
 
   /** Writes a value's type and the value. */
   void write(Value value) {
-    sink.u8(type(value));
-    content(value);
+    int type = typeInDialect(value);
+    sink.u8(type);
+    content(value, type);
   }
 
   /** Writes a key in file format: the value type, the key name and the value. */
   void key(byte[] key, Value value) {
-    sink.u8(type(value));
+    int type = typeInDialect(value);
+    sink.u8(type);
     string(key);
-    content(value);
+    content(value, type);
     spill();
   }
 
@@ -99,7 +104,17 @@ final class RdbWriter {
     };
   }
 
-  private void content(Value value) {
+  private int typeInDialect(Value value) {
+    int type = type(value);
+    if (dialect != ListpackDialect.PADDED
+        && (type == RdbType.HASH_LISTPACK || type == RdbType.SORTED_SET_LISTPACK)
+        && ListpackDialect.hasAmbiguousElement(value)) {
+      return type == RdbType.HASH_LISTPACK ? RdbType.HASH : RdbType.SORTED_SET_2;
+    }
+    return type;
+  }
+
+  private void content(Value value, int type) {
     switch (value) {
       case StringValue string -> string(string.array(), string.length());
       case ListValue list -> writeCounted(list, to -> to.nodes(list));
@@ -115,7 +130,7 @@ final class RdbWriter {
         }
       }
       case SortedSetValue set -> {
-        if (set.isLarge()) {
+        if (type == RdbType.SORTED_SET_2) {
           length(set.size());
           set.visitRange(
               set.size() - 1,
@@ -150,7 +165,7 @@ final class RdbWriter {
         });
       }
       case HashValue hash -> {
-        if (hash.isLarge()) {
+        if (type == RdbType.HASH) {
           length(hash.size());
           hash.forEach((field, content) -> {
             string(field);
@@ -248,13 +263,19 @@ final class RdbWriter {
    */
   private void writeCounted(Value value, Nodes nodes) {
     if (output != null && value.bytesUpTo(SPILL_BYTES) > SPILL_BYTES) {
-      length(nodes.write(new RdbWriter(new ByteSink(2 * SPILL_BYTES), (b, from, length) -> {})));
+      length(nodes.write(nested(new ByteSink(2 * SPILL_BYTES), (b, from, length) -> {})));
       long unused = nodes.write(this);
       return;
     }
     ByteSink buffer = new ByteSink(256);
-    length(nodes.write(new RdbWriter(buffer)));
+    length(nodes.write(nested(buffer, null)));
     raw(buffer);
+  }
+
+  private RdbWriter nested(ByteSink buffer, @Nullable RdbSink to) {
+    RdbWriter writer = new RdbWriter(buffer, to);
+    writer.dialect = dialect;
+    return writer;
   }
 
   private long nodes(ListValue list) {
@@ -265,10 +286,25 @@ final class RdbWriter {
         node(pack);
         count[0]++;
       }
-      pack.packed(array, at, length);
+      if (dialect != ListpackDialect.PADDED && ListpackDialect.isAmbiguous(length)) {
+        plainNode(array, at + length, PackedElement.unpackedLength(array, at));
+        count[0]++;
+      } else {
+        pack.packed(array, at, length);
+      }
     });
-    node(pack);
-    return count[0] + 1;
+    if (!pack.isEmpty()) {
+      node(pack);
+      count[0]++;
+    }
+    return count[0];
+  }
+
+  private void plainNode(byte[] array, int end, int bytes) {
+    length(CONTAINER_PLAIN);
+    length(bytes);
+    stringPart(array, end - bytes, bytes);
+    spill();
   }
 
   private void node(ListpackBuilder pack) {

@@ -27,6 +27,7 @@ final class StreamNodeWriter {
 
   StreamNodeWriter(RdbWriter writer) {
     this.writer = writer;
+    entries.pads = writer.dialect != ListpackDialect.UNPADDED_STREAMS;
   }
 
   /** Adds an entry, whose ID must be greater than those before it. */

@@ -20,6 +20,7 @@ import io.flotilla.statemachine.datatypes.StreamGroup;
 import io.flotilla.statemachine.datatypes.StreamId;
 import io.flotilla.statemachine.datatypes.StreamValue;
 import io.flotilla.statemachine.datatypes.StringValue;
+import io.flotilla.statemachine.datatypes.UnsupportedValueException;
 import io.flotilla.statemachine.datatypes.Value;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -234,7 +235,7 @@ class DumpPayloadTest {
       Value value = restored(damaged);
       assertThat(value.isEmpty()).isFalse();
       assertThat(content(restored(DumpPayload.of(value)))).isEqualTo(content(value));
-    } catch (CorruptException rejected) {
+    } catch (CorruptException | UnsupportedValueException rejected) {
       assertThat(rejected).hasMessageMatching("(?s).+");
     }
   }

@@ -1,12 +1,12 @@
 package io.flotilla.statemachine.rdb;
 
+import static io.flotilla.statemachine.rdb.RawPayloads.listpack;
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.flotilla.statemachine.apply.BudgetedShard;
 import io.flotilla.statemachine.bytes.Ascii;
-import io.flotilla.statemachine.bytes.ByteSink;
 import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.datatypes.HashValue;
 import io.flotilla.statemachine.datatypes.Value;
@@ -15,6 +15,7 @@ import io.flotilla.statemachine.log.EntryBudget;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.transcripts.RealRedis;
 import io.flotilla.statemachine.transcripts.RespConnection;
+import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -27,9 +28,11 @@ import java.util.TreeMap;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** Tests the exchange of files and payloads with Redis 7.4 to 8.8 and Valkey 9. */
+/** Tests the exchange of files and payloads with Redis 7.4 to 8.12 and Valkey 9. */
 class NewerServersTest {
   private static final long EXPIRES_AT_MILLIS = 4_102_444_800_000L;
+  private static final String AMBIGUOUS = "x".repeat(16_378);
+  private static final String EARLIEST = "\0".repeat(Long.BYTES);
   private static final Reply WRONG_VERSION =
       Reply.error("ERR DUMP payload version or checksum are wrong");
   private static final Reply BAD_FORMAT = Reply.error("ERR Bad data format");
@@ -82,7 +85,66 @@ class NewerServersTest {
     }
     for (int version : new int[] {15, 79, 81}) {
       assertThat(restore(FeatureLevel.REDIS_8, string, version)).isEqualTo(WRONG_VERSION);
+      assertThat(restore(4, string, version)).isEqualTo(WRONG_VERSION);
+      assertThat(restore(FeatureLevel.NEWER_PAYLOADS, string, version)).isEqualTo(Reply.OK);
     }
+  }
+
+  @Test
+  void restoreReadsNewerEncodingsFromLevel5() {
+    for (String fields : List.of("\0" + listpack("a", "b"), "\1\2\1a\1b")) {
+      assertReadFromLevel5("\35" + fields + listpack("7", "x", "y"), "a x -1", "b y -1");
+      assertReadFromLevel5("\37" + fields + "\1x\1y", "a x -1", "b y -1");
+    }
+    assertReadFromLevel5("\42" + EARLIEST + listpack("a", "0", "b", "0"), "a", "b");
+    assertReadFromLevel5("\43" + EARLIEST + "\2\0\1a\0\1b", "a", "b");
+    assertReadFromLevel5("\22\1\2" + listpack(AMBIGUOUS, "z"), AMBIGUOUS, "z");
+  }
+
+  private static void assertReadFromLevel5(String value, String... content) {
+    assertThat(restore(4, value, 14)).isEqualTo(BAD_FORMAT);
+    assertThat(restore(FeatureLevel.NEWER_PAYLOADS, value, 14)).isEqualTo(Reply.OK);
+    assertThat(DumpPayloadTest.content(DumpPayloadTest.restored(RawPayloads.of(value, 17))))
+        .containsExactly(content);
+  }
+
+  @Test
+  void dumpPadsAmbiguousElementsOnlyBelowLevel5() {
+    for (int level : new int[] {4, FeatureLevel.NEWER_PAYLOADS}) {
+      for (String write : List.of("RPUSH k ", "XADD k 1 f ")) {
+        BudgetedShard shard = BudgetedShard.atLevel(level);
+        shard.run(write + AMBIGUOUS);
+        String payload = Ascii.text(((Reply.Bulk) shard.run("DUMP k")).bytes());
+        assertThat(payload.contains("x\0\377\377")).isEqualTo(level == 4);
+      }
+    }
+  }
+
+  @Test
+  void missingTypesAreNamedAndSkipped() throws IOException {
+    assertSkipped(17, "\41", "\11\3abc", "a compressed bitmap");
+    assertSkipped(17, "\42", EARLIEST + listpack("a", "9", "b", "0"), "a set with member TTLs");
+    assertSkipped(17, "\43", EARLIEST + "\2\1\1a\0\1b", "a set with member TTLs");
+    assertSkipped(17, "\44", "\11", "a GCRA rate limiter");
+    assertSkipped(81, "\27", "\2\1p\1\1f\1v\1q\1\1f\1v", "a path hash");
+  }
+
+  private void assertSkipped(int version, String type, String value, String name)
+      throws IOException {
+    assertThat(((Reply.Error) restore(FeatureLevel.NEWER_PAYLOADS, type + value, version)).text())
+        .contains(name);
+    assertThat(restore(4, type + value, version < 80 ? 14 : 80)).isEqualTo(BAD_FORMAT);
+
+    String header = (version < 80 ? "REDIS00" : "VALKEY0") + version;
+    String file = header + type + "\1k" + value + "\0\4next\1v\377" + "\0".repeat(Long.BYTES);
+    new RdbFile(
+            new ByteArrayInputStream(Ascii.bytes(file)),
+            RdbFile.Position.START,
+            DumpPayloadTest.HASH,
+            DumpPayloadTest.LIMITS)
+        .read(new Recorder());
+    assertThat(others.removeLast()).startsWith("k: " + name);
+    assertThat(keys.remove("next")).containsExactly("v");
   }
 
   @Test
@@ -142,13 +204,8 @@ class NewerServersTest {
   }
 
   private static Reply restore(int level, String value, int version) {
-    ByteSink sink = new ByteSink(64);
-    sink.raw(Ascii.bytes(value), 0, value.length());
-    RdbWriter writer = new RdbWriter(sink);
-    writer.littleEndian(version, 2);
-    writer.littleEndian(Crc64.update(0, sink.array(), 0, sink.size()), Long.BYTES);
     byte[][] argv = BudgetedShard.argv("RESTORE key 0 payload");
-    argv[3] = sink.toByteArray();
+    argv[3] = RawPayloads.of(value, version);
     return BudgetedShard.atLevel(level).run(EntryBudget.UNLIMITED, argv);
   }
 

@@ -352,8 +352,8 @@ class RdbFileTest {
 
   @Test
   void reportsUnknownTypeWithKey() {
-    assertThatThrownBy(() -> read(file("0017", "$\u0003key")))
-        .hasMessageStartingWith("key \"key\" has value type 36, which Flotilla does not support");
+    assertThatThrownBy(() -> read(file("0017", "%\u0003key")))
+        .hasMessageStartingWith("key \"key\" has value type 37, which Flotilla does not support");
     assertThatThrownBy(() -> read(file("0011", "kxx")))
         .hasMessageStartingWith("unknown opcode 107, which neither Redis nor Valkey uses");
   }

@@ -29,6 +29,7 @@ import io.flotilla.statemachine.expiry.Expirable;
 import io.flotilla.statemachine.keyspace.NotificationClass;
 import io.flotilla.statemachine.modules.ModuleTypes;
 import io.flotilla.statemachine.rdb.DumpPayload;
+import io.flotilla.statemachine.rdb.ListpackDialect;
 import io.flotilla.statemachine.rdb.PayloadFormats;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.List;
@@ -150,6 +151,9 @@ final class DumpRestoreCommands {
         DumpPayload.of(
             value,
             context.featureLevel() >= FeatureLevel.REDIS_8_ENCODINGS,
+            context.featureLevel() >= FeatureLevel.NEWER_PAYLOADS
+                ? ListpackDialect.UNPADDED_STREAMS
+                : ListpackDialect.PADDED,
             chunkBytes -> {
               meter.scratch(chunkBytes);
               meter.reply(1, chunkBytes);
