@@ -45,6 +45,7 @@
     <logback.version>1.6.6</logback.version>
     <micrometer.version>1.17.2</micrometer.version>
     <netty.version>4.2.21.Final</netty.version>
+    <commons-compress.version>1.28.0</commons-compress.version>
     <picocli.version>4.7.7</picocli.version>
     <protobuf.version>4.36.2</protobuf.version>
     <ratis.version>3.3.0</ratis.version>
@@ -225,6 +226,11 @@
         <groupId>com.google.re2j</groupId>
         <artifactId>re2j</artifactId>
         <version>${re2j.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>org.apache.commons</groupId>
+        <artifactId>commons-compress</artifactId>
+        <version>${commons-compress.version}</version>
       </dependency>
       <dependency>
         <groupId>info.picocli</groupId>

@@ -12,6 +12,7 @@ import java.nio.file.StandardOpenOption;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
 import java.util.HexFormat;
+import org.jspecify.annotations.Nullable;
 
 /** A dump file to import, with random access. */
 public final class DumpFile implements DumpSource, AutoCloseable {
@@ -21,6 +22,7 @@ public final class DumpFile implements DumpSource, AutoCloseable {
   private final Path path;
   private final FileChannel channel;
   private final long size;
+  private @Nullable CompressedDump compressed;
 
   private DumpFile(Path path, FileChannel channel, long size) {
     this.path = path;
@@ -40,7 +42,7 @@ public final class DumpFile implements DumpSource, AutoCloseable {
       }
       FileChannel channel = FileChannel.open(path, StandardOpenOption.READ);
       DumpFile file = new DumpFile(path, channel, channel.size());
-      String formatError = DumpFormat.formatError(path, file.header());
+      String formatError = file.detectFormat();
       if (formatError != null) {
         file.close();
         throw new CliException(ExitCode.BAD_FILE, "no-dump", formatError + ". Nothing was loaded.");
@@ -51,6 +53,18 @@ public final class DumpFile implements DumpSource, AutoCloseable {
     } catch (IOException e) {
       throw unreadable(path, e);
     }
+  }
+
+  /** Returns why the file is not a dump, or null. */
+  private @Nullable String detectFormat() {
+    if (CompressedDump.isCompressed(header())) {
+      try {
+        compressed = new CompressedDump(channel);
+      } catch (IOException e) {
+        return path + " is a compressed dump that is truncated or corrupt (" + e.getMessage() + ")";
+      }
+    }
+    return DumpFormat.formatError(path, header());
   }
 
   private static CliException noFile(String message) {
@@ -76,11 +90,24 @@ public final class DumpFile implements DumpSource, AutoCloseable {
 
   @Override
   public long size() {
-    return size;
+    return compressed == null ? size : compressed.size();
   }
 
   @Override
   public ByteBuffer read(long offset, int maxBytes) {
+    if (compressed == null) {
+      return readStored(offset, maxBytes);
+    }
+    byte[] bytes = new byte[Math.clamp(size() - offset, 0, maxBytes)];
+    try {
+      compressed.read(Math.min(offset, size()), bytes);
+    } catch (IOException e) {
+      throw unreadable(path, e);
+    }
+    return ByteBuffer.wrap(bytes);
+  }
+
+  private ByteBuffer readStored(long offset, int maxBytes) {
     ByteBuffer bytes = ByteBuffer.allocate((int) Math.min(maxBytes, Math.max(0, size - offset)));
     try {
       int read = 0;
@@ -98,8 +125,8 @@ public final class DumpFile implements DumpSource, AutoCloseable {
     try {
       MessageDigest digest = MessageDigest.getInstance("SHA-256");
       digest.update(ByteBuffer.allocate(Long.BYTES).putLong(0, size));
-      digest.update(read(0, END_BYTES));
-      digest.update(read(Math.max(0, size - END_BYTES), END_BYTES));
+      digest.update(readStored(0, END_BYTES));
+      digest.update(readStored(Math.max(0, size - END_BYTES), END_BYTES));
       return HexFormat.of().formatHex(digest.digest());
     } catch (NoSuchAlgorithmException e) {
       throw new AssertionError("every JDK has SHA-256", e);

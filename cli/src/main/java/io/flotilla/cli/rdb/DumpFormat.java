@@ -62,6 +62,10 @@ public final class DumpFormat {
             + quoted(file);
       }
     }
+    if (header.startsWith("VCS")) {
+      return file
+          + " is a dump of Valkey with an unknown compression. Run CONFIG SET rdbcompression yes and SAVE on the source, and import that file";
+    }
     if (header.matches("(?s)\\*[0-9]+\\r\\n.*")) {
       return file + " contains append-only file commands, not an RDB dump. " + FULL_DUMP_HINT;
     }

@@ -12,7 +12,7 @@ import java.util.ArrayDeque;
  * so that they can be resent to another node after a failure.
  */
 public final class PipedDump implements DumpSource {
-  private final InputStream in;
+  private InputStream in;
   private final ArrayDeque<byte[]> buffered = new ArrayDeque<>();
   private long bufferStart;
   private long bufferEnd;
@@ -46,6 +46,9 @@ public final class PipedDump implements DumpSource {
 
   private void fill(int maxBytes) {
     try {
+      if (bufferEnd == 0) {
+        in = CompressedDump.expand(in);
+      }
       byte[] chunk = in.readNBytes(maxBytes);
       ended = chunk.length < maxBytes;
       if (chunk.length > 0) {
