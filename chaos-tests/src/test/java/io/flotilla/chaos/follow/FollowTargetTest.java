@@ -261,7 +261,7 @@ final class FollowTargetTest extends FollowFixture {
     switch (phase) {
       case CHECKING -> source.hold("SCAN", "SCAN");
       case STARTING -> admin.hold(PUT_STARTING, PUT_COPYING);
-      case COPYING -> source.hold("DUMP\r\n$7\r\norder:1", "order:1");
+      case COPYING -> source.hold("FUNCTION", "DUMP\r\n$7\r\norder:1"); // after the checks
       case FOLLOWING -> {
         FollowProcess following = follow(source.url());
         following.awaitOutput("Caught up");
