@@ -3,18 +3,22 @@ package io.flotilla.bench;
 import io.flotilla.bench.server.FlotillaTarget;
 import io.flotilla.bench.server.ProcessStats;
 import io.flotilla.bench.server.Workspace;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.concurrent.Callable;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
 import tools.jackson.databind.node.ObjectNode;
 
 /** Measures the resource usage of an empty, idle cluster. */
 @Command(
     name = "idle",
+    mixinStandardHelpOptions = true,
     description = "Measure CPU and resident memory of three idle nodes with three shards.")
 final class IdleBenchmark implements Callable<Integer> {
   private static final int SHARDS = 3;
@@ -23,6 +27,15 @@ final class IdleBenchmark implements Callable<Integer> {
 
   @Mixin private Options options = new Options();
 
+  @Option(
+      names = "--against",
+      paramLabel = "DIR",
+      description = "Also run another build at the same time, and report the ratio of CPU times.")
+  private @Nullable Path other;
+
+  @Option(names = "--plain", description = "Use one shard, with plain and Sentinel ports.")
+  private boolean plain;
+
   @Override
   public Integer call() {
     Duration settle = options.warmUpOr(Duration.ofSeconds(options.quick() ? 10 : 30));
@@ -30,21 +43,43 @@ final class IdleBenchmark implements Callable<Integer> {
     Report report = new Report("idle", options.flags());
     int rounds = options.roundsOr(1);
     report.flag("rounds", rounds);
+    report.flag("plain", plain);
     report.flag("seconds of warm-up", settle.toSeconds());
     report.flag("seconds per measurement", watch.toMillis() / 1e3);
     try (Workspace workspace = new Workspace();
-        FlotillaTarget flotilla = FlotillaTarget.start(workspace, SHARDS)) {
+        FlotillaTarget theirs = other == null ? null : startOther(workspace, other);
+        FlotillaTarget flotilla =
+            plain
+                ? FlotillaTarget.startPlain(workspace, 1)
+                : FlotillaTarget.start(workspace, SHARDS)) {
+      List<ProcessHandle> otherNodes = theirs == null ? List.of() : theirs.processes();
       flotilla.awaitHealthy();
       List<ProcessHandle> nodes = flotilla.processes();
       Workspace.pause(settle);
       Rounds totals = new Rounds();
       for (int round = 0; round < rounds; round++) {
+        double before = ProcessStats.totalCpuSeconds(nodes);
+        double otherBefore = ProcessStats.totalCpuSeconds(otherNodes);
         measure(nodes, watch, totals, report);
+        if (theirs != null) {
+          double ratio =
+              (ProcessStats.totalCpuSeconds(nodes) - before)
+                  / (ProcessStats.totalCpuSeconds(otherNodes) - otherBefore);
+          totals.add("cpu_of_other", ratio);
+          System.out.println("CPU time relative to the other build: " + Report.ratio(ratio));
+        }
       }
       totals.writeTo(report.row());
     }
     report.write(options.results());
     return 0;
+  }
+
+  private FlotillaTarget startOther(Workspace workspace, Path build) {
+    Path launcher = FlotillaTarget.launcherIn(build);
+    return plain
+        ? FlotillaTarget.startPlain(workspace, 1, "other", launcher)
+        : FlotillaTarget.start(workspace, SHARDS, "other", launcher);
   }
 
   private static void measure(

@@ -79,6 +79,12 @@ final class LatencyBenchmark implements Callable<Integer> {
   @Option(names = "--no-redis", description = "Do not measure Redis.")
   private boolean noRedis;
 
+  @Option(
+      names = "--local-reads",
+      paramLabel = "MODE",
+      description = "This build's flotilla-local-reads. Default: ${DEFAULT-VALUE}.")
+  private String localReads = "off";
+
   private final Map<String, Double> medians = new HashMap<>();
 
   /** A target, whose ports are those of its current leader and, except for Redis, a follower. */
@@ -115,6 +121,7 @@ final class LatencyBenchmark implements Callable<Integer> {
       if (redis != null) {
         servers.add(new Server("redis", redis::ports, true));
       }
+      ours.setLocalReads(localReads);
       servers.forEach(LatencyBenchmark::fill);
       warmUp(servers, LatencyRow.all(List.of(WARM_UP_RATE), roundTripMillis), options.warmUp());
       report.flag(
@@ -152,6 +159,7 @@ final class LatencyBenchmark implements Callable<Integer> {
   private Map<String, String> flags(@Nullable Path redisProgram) {
     Map<String, String> flags = options.flags();
     flags.put("seconds of warm-up of each row", Double.toString(rowWarmUp().toMillis() / 1e3));
+    flags.put("local reads", localReads);
     flags.put("round trip, ms", Double.toString(roundTripMillis));
     if (other != null) {
       flags.put("other", other.toString());

@@ -23,6 +23,7 @@ record LatencyRow(Traffic traffic, boolean atFollower) {
   /** Returns the lone requests, and then each kind of load at each rate. */
   static List<LatencyRow> all(List<Integer> rates, double roundTripMillis) {
     List<LatencyRow> rows = new ArrayList<>(List.of(LONE_SET, LONE_GET));
+    rows.add(new LatencyRow(LONE_GET.traffic, true));
     for (boolean atFollower : List.of(false, true)) {
       for (int writePercent : List.of(100, 0, 50)) {
         for (int rate : rates) {

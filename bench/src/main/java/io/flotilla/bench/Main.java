@@ -35,6 +35,8 @@ import picocli.CommandLine.Mixin;
       PlainBenchmark.class,
       TransactionsBenchmark.class,
       ApplicationsBenchmark.class,
+      EverydayBenchmark.class,
+      ColdBenchmark.class,
       JmhBenchmark.class
     })
 public final class Main implements Callable<Integer> {

@@ -5,6 +5,7 @@ import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import tools.jackson.databind.node.ArrayNode;
 import tools.jackson.databind.node.ObjectNode;
 
@@ -23,6 +24,10 @@ final class Rounds {
     if (!Double.isNaN(sample.cpuMicros())) {
       add("cpu_micros", sample.cpuMicros());
     }
+  }
+
+  double median(String name) {
+    return Report.median(Objects.requireNonNull(figures.get(name)));
   }
 
   /** Writes the median of each figure, and all of its values under {@code rounds}. */

@@ -20,12 +20,14 @@ public final class PublishCommand implements Callable<Integer> {
   /** The published run, relative to the repository's root. */
   static final String PUBLISHED = "bench/performance.json";
 
-  static final String APPLICATIONS = "bench/applications.json";
+  /** The benchmarks that are not part of {@code bin/bench all}, and their pages. */
+  static final Map<String, Page> SEPARATE =
+      Map.of("applications", Tables.APPLICATIONS, "everyday", EverydayTables.PAGE);
 
   @Parameters(
       paramLabel = "FILE",
       description =
-          "The JSON file of `bin/bench all` or `applications`, relative to the repository's root.")
+          "The JSON file of `bin/bench all`, `applications` or `everyday`, relative to the repository's root.")
   private Path file = Path.of(PUBLISHED);
 
   PublishCommand() {}
@@ -44,7 +46,7 @@ public final class PublishCommand implements Callable<Integer> {
       String json = Files.readString(file);
       Run run = Run.parse(json);
       Map<String, String> files = render(run, root);
-      files.put(run.isOnly("applications") ? APPLICATIONS : PUBLISHED, json);
+      files.put(SEPARATE.containsKey(run.benchmark()) ? fileOf(run.benchmark()) : PUBLISHED, json);
       for (Map.Entry<String, String> each : files.entrySet()) {
         Path path = root.resolve(each.getKey()).toAbsolutePath();
         Files.createDirectories(path.resolveSibling(""));
@@ -55,14 +57,18 @@ public final class PublishCommand implements Callable<Integer> {
     }
   }
 
+  static String fileOf(String separateBenchmark) {
+    return "bench/" + separateBenchmark + ".json";
+  }
+
   /** Returns the text of each page and chart, by its path from the repository's root. */
   static Map<String, String> render(Run run, Path root) throws IOException {
     Map<String, String> files = new LinkedHashMap<>();
-    boolean isApplications = run.isOnly("applications");
-    for (Page page : isApplications ? List.of(Tables.APPLICATIONS) : Tables.PAGES) {
+    Page separate = SEPARATE.get(run.benchmark());
+    for (Page page : separate != null ? List.of(separate) : Tables.PAGES) {
       files.put(page.path(), page.render(Files.readString(root.resolve(page.path())), run));
     }
-    if (isApplications) {
+    if (separate != null) {
       return files;
     }
     files.put("docs/charts/latency.svg", Charts.latency(run).toSvg());

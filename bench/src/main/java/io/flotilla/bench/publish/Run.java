@@ -16,9 +16,9 @@ record Run(JsonNode root) {
     return new Run(JsonMapper.shared().readTree(json));
   }
 
-  /** Whether it is instead the file that this benchmark writes when it runs alone. */
-  boolean isOnly(String benchmark) {
-    return root.path("benchmark").asString("").equals(benchmark);
+  /** Returns the name of the benchmark that wrote the file, if it ran alone. */
+  String benchmark() {
+    return root.path("benchmark").asString("");
   }
 
   /** Returns a property of the machine or the build. */
@@ -84,7 +84,7 @@ record Run(JsonNode root) {
   }
 
   private JsonNode entry(String benchmark) {
-    JsonNode entry = isOnly(benchmark) ? root : root.path("benchmarks").path(benchmark);
+    JsonNode entry = benchmark().equals(benchmark) ? root : root.path("benchmarks").path(benchmark);
     if (!entry.isObject() || entry.has("error")) {
       throw new BenchException(
           "benchmark %s %s; run it with: bin/bench all --file FILE %s"

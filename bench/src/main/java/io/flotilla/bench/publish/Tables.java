@@ -229,13 +229,16 @@ final class Tables {
             Long.toString(ours.total("errors")));
       }
     }
-    return table.below(
-        "`bin/bench applications` on %s: Flotilla %s and %s on %s."
-            .formatted(run.date(), run.version(), run.peer(), run.host()),
-        run.withFlags("applications", METHOD)
-            + " [applications.json](../"
-            + PublishCommand.APPLICATIONS
-            + ") has every round.\n");
+    return table.below(separateCaption(run, "applications"));
+  }
+
+  /** Returns the paragraph above the tables of a benchmark that is published separately. */
+  static String separateCaption(Run run, String benchmark) {
+    return "`bin/bench %s` on %s: Flotilla %s and %s on %s.\n"
+            .formatted(benchmark, run.date(), run.version(), run.peer(), run.host())
+        + run.withFlags(benchmark, METHOD)
+        + " [%s.json](../%s) has every round.\n"
+            .formatted(benchmark, PublishCommand.fileOf(benchmark));
   }
 
   private static String failover(Run run) {

@@ -14,6 +14,7 @@ import io.flotilla.testing.launch.LaunchedCluster;
 import io.flotilla.testing.launch.Listener;
 import io.flotilla.testing.launch.NodeByNodeCluster;
 import io.flotilla.testing.launch.UpCluster;
+import io.flotilla.testing.redis.RespSocket;
 import io.grpc.Grpc;
 import io.grpc.InsecureChannelCredentials;
 import io.grpc.ManagedChannel;
@@ -41,6 +42,7 @@ public final class FlotillaTarget implements Target {
   private final int nodes;
   private final int shards;
   private final List<ManagedChannel> channels = new ArrayList<>();
+  private String localReads = "off";
 
   private FlotillaTarget(String name, LaunchedCluster cluster, int shards) {
     this.name = name;
@@ -208,6 +210,26 @@ public final class FlotillaTarget implements Target {
                     .setShard("" + shard)
                     .setToNode(LaunchedCluster.nameOf(node))
                     .build());
+  }
+
+  /** Sets {@code flotilla-local-reads}, unless it already has this value. */
+  public void setLocalReads(String mode) {
+    if (mode.equals(localReads)) {
+      return;
+    }
+    try (RespSocket connection = new RespSocket(clientPort(0), RPC_TIMEOUT)) {
+      String reply = connection.call("CONFIG", "SET", "flotilla-local-reads", mode);
+      if (reply.startsWith("-")) {
+        throw new BenchException("cannot set flotilla-local-reads to " + mode + ": " + reply);
+      }
+      localReads = mode;
+    } catch (IOException e) {
+      throw new BenchException("cannot set flotilla-local-reads: " + e, e);
+    }
+  }
+
+  public String localReads() {
+    return localReads;
   }
 
   public void down() {

@@ -52,16 +52,45 @@ final class PublishTest {
   }
 
   @Test
-  void committedApplicationsTableMatchesItsResult() throws IOException {
-    Path result = ROOT.resolve(PublishCommand.APPLICATIONS);
+  void separatelyPublishedTablesMatchTheirResults() throws IOException {
     String page = Files.readString(ROOT.resolve(PAGE));
-
-    if (Files.exists(result)) {
-      assertThat(page)
-          .isEqualTo(Tables.APPLICATIONS.render(page, Run.parse(Files.readString(result))));
-    } else {
-      assertThat(page).doesNotContain("| BullMQ |");
+    for (var each : PublishCommand.SEPARATE.entrySet()) {
+      Path result = ROOT.resolve(PublishCommand.fileOf(each.getKey()));
+      if (Files.exists(result)) {
+        assertThat(page)
+            .isEqualTo(each.getValue().render(page, Run.parse(Files.readString(result))));
+      } else {
+        assertThat(page).doesNotContain("`bin/bench " + each.getKey() + "` on");
+      }
     }
+  }
+
+  @Test
+  void everydayHasAColumnPerMode(@TempDir Path root) throws IOException {
+    ObjectNode report = ((ObjectNode) json).put("benchmark", "everyday");
+    report.set("flags", report.remove("benchmarks").at("/shards/flags"));
+    int ratio = 0;
+    for (String target : List.of("flotilla-1", "flotilla-3")) {
+      for (String mode : List.of("off", "replicas")) {
+        ratio++;
+        ObjectNode row = report.withArray("/rows").addObject().put("target", target);
+        row.put("local_reads", mode).put("at", "leader").put("ratio_to_redis", ratio);
+        report.withArray("/rows").add(row.deepCopy().put("load", "Mean"));
+        ObjectNode rounds = row.put("load", "GET").put("errors", 1).putObject("rounds");
+        rounds.putArray("ratio_to_redis").add(0).add(ratio).add(9);
+        rounds.putArray("redis_per_second").add(1000).add(2000).add(3000);
+      }
+    }
+
+    publish(root);
+
+    assertThat(Files.readString(root.resolve(PAGE)))
+        .containsSubsequence(
+            "**Three shards,** as ratios to Redis. Errors: 2.",
+            "| At a leader | At a leader, local reads `replicas` |",
+            "| GET | 2.0 (1.0–3.0) | 3.00 (0.00–9.00) | 4.00 (0.00–9.00) |",
+            "| Mean | n/a | **3.00** | **4.00** |");
+    assertThat(root.resolve("bench/everyday.json")).exists();
   }
 
   @Test
@@ -82,7 +111,7 @@ final class PublishTest {
     assertThat(Files.readString(root.resolve(PAGE)))
         .contains(
             "| 3 | 200 (200–200) | 0.25 (0.25–0.25) | 0.50 (0.50–0.50) | 2.00 (1.00–3.00) | 7 |");
-    assertThat(root.resolve(PublishCommand.APPLICATIONS)).exists();
+    assertThat(root.resolve("bench/applications.json")).exists();
     assertThat(root.resolve(PublishCommand.PUBLISHED)).doesNotExist();
   }
 

@@ -9,12 +9,15 @@ import java.net.Socket;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.BitSet;
+import java.util.Collections;
 import java.util.List;
-import java.util.SplittableRandom;
 
 /**
  * Client workload for one node in the {@link AotTrainingRun}: first a broad mix of commands to load
- * classes, then many common commands to collect JIT profiles.
+ * classes, then common commands to collect JIT profiles. The {@link EverydayMix} runs at both ports
+ * on a shard that the node leads, and at the plain port on all shards, where the node also
+ * forwards.
  *
  * <p>The JIT compiler trusts the profiles. It omits paths they lack (a second connection, a new
  * key, a value that arrives in two reads) and recompiles when such a path is taken.
@@ -22,10 +25,11 @@ import java.util.SplittableRandom;
 final class AotTrainingLoad {
   private static final int CONNECTIONS = 16;
 
-  /** Rounds per connection before the workload switches commands and all clients reconnect. */
-  private static final int ROUNDS = 12;
+  /** How long a request is repeated. Short, so that every request recurs while code is profiled. */
+  private static final Duration STEP = Duration.ofMillis(50);
 
-  private static final int KEYS = 20_000;
+  /** Few keys, so that writing them takes little of the run. */
+  private static final int KEY_DIGITS = 2;
 
   /** A slower reply ends that node's workload early; the training continues. */
   private static final int SOCKET_TIMEOUT_MILLIS = 10_000;
@@ -78,56 +82,58 @@ final class AotTrainingLoad {
           "NOSUCHCOMMAND",
           "GET");
 
-  /** A workload command in which %d is replaced by a random number. */
+  /** A command in the notation of {@link RequestTemplate}; %s is its hash tag. */
   private record Workload(int pipeline, String command) {}
+
+  private record Step(int port, RepeatedRequest load) {}
 
   private static final List<Workload> COMMON =
       List.of(
-          new Workload(1, "SET {%s}k:%d " + SMALL),
-          new Workload(1, "GET {%s}k:%d"),
-          new Workload(16, "SET {%s}k:%d " + SMALL),
-          new Workload(16, "GET {%s}k:%d"),
-          new Workload(1, "SET {%s}page " + "x".repeat(3000)),
-          new Workload(1, "GET {%s}page"),
-          new Workload(1, "SET {%s}e:%d " + SMALL + " EX 2"),
-          new Workload(4, "INCR {%s}n:%d"),
-          new Workload(4, "HSET {%s}hash f:%d " + SMALL),
-          new Workload(4, "HGET {%s}hash f:%d"),
+          new Workload(1, "SET {%s}k:#### " + SMALL),
+          new Workload(1, "GET {%s}k:####"),
+          new Workload(16, "SET {%s}k:#### " + SMALL),
+          new Workload(16, "GET {%s}k:####"),
+          new Workload(1, "SET {%s}e:#### " + SMALL + " EX 2"),
+          new Workload(4, "INCR {%s}n:####"),
+          new Workload(4, "HSET {%s}hash f:#### " + SMALL),
+          new Workload(4, "HGET {%s}hash f:####"),
           new Workload(4, "LPUSH {%s}list " + SMALL),
           new Workload(4, "RPOP {%s}list"),
-          new Workload(4, "SADD {%s}set m:%d"),
-          new Workload(4, "ZADD {%s}zset %d m:%d"),
+          new Workload(4, "SADD {%s}set m:####"),
+          new Workload(4, "ZADD {%s}zset #### m:####"),
           new Workload(4, "XADD {%s}stream * f " + SMALL),
-          new Workload(1, "DEL {%s}k:%d"));
+          new Workload(1, "DEL {%s}k:####"));
 
   /**
    * The result of one node's workload.
    *
-   * @param served the repeated commands that succeeded
+   * @param served the number of different loads that ran without an error reply at least once
    * @param completed false if the connection failed or a reply timed out
    */
-  record Outcome(int served, boolean completed) {}
+  record Outcome(int served, int loads, boolean completed) {}
 
   private final int port;
-  private final SplittableRandom random = new SplittableRandom(1);
-  private int served;
+  private final int plainPort;
+  private final List<Step> steps = new ArrayList<>();
+  private final BitSet served = new BitSet();
 
-  private AotTrainingLoad(int port) {
+  private AotTrainingLoad(int port, int plainPort) {
     this.port = port;
+    this.plainPort = plainPort;
   }
 
   /**
    * Runs the workload for the duration, and each common command at least once. On a busy host a
    * leader may be lost during the run; the profiles collected so far are still useful.
    */
-  static Outcome run(int port, Duration duration) {
-    AotTrainingLoad load = new AotTrainingLoad(port);
+  static Outcome run(int port, int plainPort, Duration duration) {
+    AotTrainingLoad load = new AotTrainingLoad(port, plainPort);
     try {
       load.run(duration);
-      return new Outcome(load.served, true);
+      return new Outcome(load.served.cardinality(), load.steps.size(), true);
     } catch (IOException e) {
       System.out.println("AOT training: the load ended early: " + e);
-      return new Outcome(load.served, false);
+      return new Outcome(load.served.cardinality(), load.steps.size(), false);
     }
   }
 
@@ -141,10 +147,29 @@ final class AotTrainingLoad {
       }
     }
     long until = System.nanoTime() + duration.toNanos();
-    for (int pass = 0; pass < COMMON.size() || System.nanoTime() - until < 0; pass++) {
-      Workload workload = COMMON.get(pass % COMMON.size());
-      repeat(workload.pipeline(), workload.command().replace("%s", tag));
+    addSteps(tag);
+    for (int i = 0; i < steps.size() || System.nanoTime() - until < 0; i++) {
+      Step step = steps.get(i % steps.size());
+      Duration time = System.nanoTime() - until < 0 ? STEP : Duration.ZERO;
+      if (step.load().withAtMostClients(CONNECTIONS).run(step.port(), time).errors() == 0) {
+        served.set(i % steps.size());
+      }
     }
+  }
+
+  private void addSteps(String tag) throws IOException {
+    EverydayMix led = new EverydayMix("{" + tag + "}", KEY_DIGITS);
+    EverydayMix spread = new EverydayMix(tag + ":", KEY_DIGITS);
+    led.prepare(plainPort);
+    spread.prepare(plainPort);
+    for (Workload workload : COMMON) {
+      List<String> pipeline =
+          Collections.nCopies(workload.pipeline(), workload.command().replace("%s", tag));
+      steps.add(new Step(port, RepeatedRequest.of(CONNECTIONS, String.join(";", pipeline))));
+    }
+    led.rows().forEach(row -> steps.add(new Step(port, row.load())));
+    led.rows().forEach(row -> steps.add(new Step(plainPort, row.load())));
+    spread.rows().forEach(row -> steps.add(new Step(plainPort, row.load())));
   }
 
   /**
@@ -159,41 +184,6 @@ final class AotTrainingLoad {
       }
     }
     return "none";
-  }
-
-  private void repeat(int pipeline, String command) throws IOException {
-    List<Client> clients = new ArrayList<>();
-    try {
-      for (int i = 0; i < CONNECTIONS; i++) {
-        clients.add(new Client(port));
-      }
-      for (int round = 0; round <= ROUNDS; round++) {
-        for (Client client : clients) {
-          for (int i = 0; i < pipeline && round > 0; i++) {
-            served += client.skipReply() ? 1 : 0;
-          }
-          if (round < ROUNDS) {
-            client.send(requests(pipeline, command));
-          }
-        }
-      }
-    } finally {
-      for (Client client : clients) {
-        client.close();
-      }
-    }
-  }
-
-  private String requests(int count, String command) {
-    StringBuilder text = new StringBuilder();
-    for (int i = 0; i < count; i++) {
-      String[] args = command.replace("%d", String.valueOf(random.nextInt(KEYS))).split(" ", -1);
-      text.append('*').append(args.length).append("\r\n");
-      for (String arg : args) {
-        text.append('$').append(arg.length()).append("\r\n").append(arg).append("\r\n");
-      }
-    }
-    return text.toString();
   }
 
   private static final class Client implements Closeable {
@@ -216,15 +206,6 @@ final class AotTrainingLoad {
       do {
         line = line();
       } while (!line.equals(lastLine));
-    }
-
-    /** Skips a line and the bulk string it announces, if any. Returns false for an error. */
-    boolean skipReply() throws IOException {
-      String first = line();
-      if (first.startsWith("$") && !first.startsWith("$-")) {
-        in.skipNBytes(Long.parseLong(first.substring(1)) + 2);
-      }
-      return !first.startsWith("-");
     }
 
     String line() throws IOException {

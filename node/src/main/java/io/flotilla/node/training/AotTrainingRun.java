@@ -41,11 +41,12 @@ import java.util.stream.IntStream;
 public final class AotTrainingRun {
   private static final int NODES = 3;
 
-  /** Client, raft, peer, admin, http. */
-  private static final List<String> LISTENERS = List.of("client", "raft", "peer", "admin", "http");
+  private static final List<String> LISTENERS =
+      List.of("client", "raft", "peer", "admin", "http", "plain");
 
   private static final int CLIENT = 0;
   private static final int ADMIN = 3;
+  private static final int PLAIN = 5;
 
   /**
    * Long enough for C2 to reach the code that runs once per entry; only its profiles are stored.
@@ -98,7 +99,7 @@ public final class AotTrainingRun {
           threads.submit(() -> command.isEmpty() ? 0 : commandLine(command, ports[0][ADMIN]));
       List<Callable<AotTrainingLoad.Outcome>> loads = new ArrayList<>();
       for (int[] port : ports) {
-        loads.add(() -> AotTrainingLoad.run(port[CLIENT], load));
+        loads.add(() -> AotTrainingLoad.run(port[CLIENT], port[PLAIN], load));
       }
       List<AotTrainingLoad.Outcome> outcomes = all(threads, loads);
       int exitCode = trained.get();
@@ -154,6 +155,7 @@ public final class AotTrainingRun {
       yaml.append("  ").append(LISTENERS.get(i));
       yaml.append(": 127.0.0.1:").append(ports[node][i]).append('\n');
     }
+    yaml.append("cluster.shards: ").append(NODES).append('\n');
     yaml.append("cluster.members: [")
         .append(
             IntStream.range(0, NODES)

@@ -17,6 +17,8 @@ final class AotTrainingRunTest {
   void workloadRunsToItsEndOnEveryNode(@TempDir Path directory) throws Exception {
     List<Outcome> outcomes = AotTrainingRun.run(directory, List.of(), Duration.ZERO);
 
-    assertThat(outcomes).hasSize(3).allMatch(Outcome::completed).anyMatch(o -> o.served() > 0);
+    assertThat(outcomes).hasSize(3).allMatch(Outcome::completed);
+    // A node that loses its leadership replies with redirects at the cluster port.
+    assertThat(outcomes).anyMatch(o -> o.served() == o.loads());
   }
 }

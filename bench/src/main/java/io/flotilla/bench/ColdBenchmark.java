@@ -1,0 +1,100 @@
+package io.flotilla.bench;
+
+import io.flotilla.bench.server.BenchException;
+import io.flotilla.bench.server.FlotillaTarget;
+import io.flotilla.bench.server.Workspace;
+import io.flotilla.node.training.RepeatedRequest;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.LinkedHashMap;
+import java.util.Map;
+import java.util.concurrent.Callable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+
+/** Measures how much slower nodes are while the JIT compiler has not yet compiled their work. */
+@Command(
+    name = "cold",
+    mixinStandardHelpOptions = true,
+    description = {
+      "Measure SET in the first 10 s of a new cluster, of a new leader and after a restart of all nodes, relative to the rate after a warm-up of 120 s.",
+      "Fifty clients use the plain port of the only shard's leader. Each round has a new cluster."
+    })
+final class ColdBenchmark implements Callable<Integer> {
+  private static final RepeatedRequest SET = RepeatedRequest.of(50, "SET s:#### @64");
+  private static final String WARM = "warm";
+
+  @Mixin private Options options = new Options();
+
+  @Option(
+      names = "--new-cluster-only",
+      description = "End each round after its first measurement, to compare JVM flags quickly.")
+  private boolean newClusterOnly;
+
+  @Override
+  public Integer call() {
+    Duration window = options.measureOr(Duration.ofSeconds(options.quick() ? 1 : 10));
+    Duration warmUp = options.warmUpOr(Duration.ofSeconds(options.quick() ? 2 : 120));
+    Report report = new Report("cold", Map.of("rounds", Integer.toString(options.rounds())));
+    report.flag("seconds per measurement", window.toMillis() / 1e3);
+    report.flag("seconds of warm-up", warmUp.toSeconds());
+    Map<String, Rounds> states = new LinkedHashMap<>();
+    for (int round = 0; round < options.rounds(); round++) {
+      Map<String, Double> rates = measureRound(window, warmUp);
+      Double warm = rates.get(WARM);
+      rates.forEach((state, rate) -> {
+        System.out.println(state + ": " + Report.rate(rate) + " per second");
+        Rounds rounds = states.computeIfAbsent(state, absent -> new Rounds());
+        rounds.add("per_second", rate);
+        if (warm != null) {
+          rounds.add("ratio_to_warm", rate / warm);
+        }
+      });
+    }
+    states.forEach((state, rounds) -> rounds.writeTo(report.row().put("state", state)));
+    report.printRows("state", "per_second", "ratio_to_warm");
+    report.write(options.results());
+    return 0;
+  }
+
+  private Map<String, Double> measureRound(Duration window, Duration warmUp) {
+    Map<String, Double> rates = new LinkedHashMap<>();
+    try (Workspace workspace = new Workspace();
+        FlotillaTarget cluster = FlotillaTarget.startPlain(workspace, 1)) {
+      rates.put("new cluster", rateAtLeader(cluster, window));
+      if (newClusterOnly) {
+        return rates;
+      }
+      SET.run(cluster.plainPort(cluster.leaderOf(0)), warmUp);
+      rates.put(WARM, rateAtLeader(cluster, window));
+      // Unlike a kill, a transfer leaves as many nodes on the host's CPUs as the warm rate had.
+      int successor = (cluster.leaderOf(0) + 1) % cluster.nodes();
+      cluster.transfer(0, successor);
+      rates.put("new leader", rateAt(cluster, successor, window));
+      cluster.down();
+      cluster.up();
+      rates.put("restarted", rateAtLeader(cluster, window));
+      return rates;
+    } catch (IOException e) {
+      throw new BenchException("the load failed: " + e.getMessage(), e);
+    }
+  }
+
+  private static double rateAtLeader(FlotillaTarget cluster, Duration window) throws IOException {
+    cluster.awaitHealthy();
+    return rateAt(cluster, cluster.leaderOf(0), window);
+  }
+
+  private static double rateAt(FlotillaTarget cluster, int leader, Duration window)
+      throws IOException {
+    RepeatedRequest.Result result = SET.run(cluster.plainPort(leader), window);
+    if (result.errors() > 0) {
+      throw new BenchException("SET failed: " + result.lastError());
+    }
+    if (cluster.leaderOf(0) != leader) {
+      throw new BenchException("the leader changed during a measurement; use an idle host");
+    }
+    return result.perSecond();
+  }
+}

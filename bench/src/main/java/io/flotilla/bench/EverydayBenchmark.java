@@ -1,0 +1,161 @@
+package io.flotilla.bench;
+
+import io.flotilla.bench.server.BenchException;
+import io.flotilla.bench.server.FlotillaTarget;
+import io.flotilla.bench.server.RedisPrograms;
+import io.flotilla.bench.server.RedisReplicaSet;
+import io.flotilla.bench.server.Workspace;
+import io.flotilla.node.training.EverydayMix;
+import io.flotilla.node.training.EverydayMix.Row;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.Callable;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+
+/** Measures the {@link EverydayMix} at plain ports, in alternating rounds with Redis. */
+@Command(
+    name = "everyday",
+    mixinStandardHelpOptions = true,
+    description = {
+      "Measure sixteen everyday requests at a plain port, versus a Redis master with two replicas and AOF always.",
+      "Rounds take 2 s. Each cluster warms up for 120 s on the selected rows, and for a third of that after a change of --local-reads."
+    })
+final class EverydayBenchmark implements Callable<Integer> {
+  private static final EverydayMix MIX = new EverydayMix("", 4);
+  private static final List<String> ROLES = List.of("leader", "follower");
+  private static final int WARM_UP_PASSES = 3;
+
+  @Mixin private Options options = new Options();
+  @Mixin private LoadFilter only = new LoadFilter();
+
+  @Option(
+      names = "--shards",
+      paramLabel = "LIST",
+      split = ",",
+      description = "Numbers of shards. Default: 1,3.")
+  private List<Integer> shardCounts = List.of(1, 3);
+
+  @Option(
+      names = "--at",
+      paramLabel = "LIST",
+      split = ",",
+      description = "Roles of the port's node in the first shard. Default: leader,follower.")
+  private List<String> roles = ROLES;
+
+  @Option(
+      names = "--local-reads",
+      paramLabel = "LIST",
+      split = ",",
+      description = "Values of flotilla-local-reads. Default: off,replicas.")
+  private List<String> modes = List.of("off", "replicas");
+
+  @Option(
+      names = "--against",
+      paramLabel = "DIR",
+      description = "Also measure another build, with its default settings.")
+  private @Nullable Path other;
+
+  @Override
+  public Integer call() {
+    List<Row> rows = only.apply(MIX.rows());
+    if (!ROLES.containsAll(roles)) {
+      throw new BenchException("--at must be leader, follower or both, not " + roles);
+    }
+    Path launcher = other == null ? null : FlotillaTarget.launcherIn(other);
+    Report report = new Report("everyday", Map.of("rounds", Integer.toString(options.rounds())));
+    report.flag("quick", options.quick());
+    report.flag("seconds per measurement", roundTime().toMillis() / 1e3);
+    report.flag("seconds of warm-up", warmUpTime().toSeconds());
+    try (Workspace workspace = new Workspace();
+        RedisReplicaSet redis = new RedisReplicaSet(workspace, RedisPrograms.server(), 3)) {
+      int redisPort = redis.ports().getFirst();
+      MIX.prepare(redisPort);
+      for (int shards : shardCounts) {
+        try (FlotillaTarget ours = FlotillaTarget.startPlain(workspace, shards);
+            FlotillaTarget theirs =
+                launcher == null
+                    ? null
+                    : FlotillaTarget.startPlain(workspace, shards, "other", launcher)) {
+          measure(theirs == null ? List.of(ours) : List.of(ours, theirs), redisPort, rows, report);
+        }
+      }
+    } catch (IOException e) {
+      throw new BenchException("the load failed: " + e.getMessage(), e);
+    }
+    report.printRows(
+        "load",
+        "target",
+        "local_reads",
+        "at",
+        "per_second",
+        "redis_per_second",
+        "ratio_to_redis",
+        "cpu_micros",
+        "errors");
+    report.write(options.results());
+    return 0;
+  }
+
+  private Duration roundTime() {
+    return options.measureOr(Duration.ofMillis(options.quick() ? 200 : 2000));
+  }
+
+  private Duration warmUpTime() {
+    return options.warmUpOr(Duration.ofSeconds(options.quick() ? 0 : 120));
+  }
+
+  private void measure(List<FlotillaTarget> clusters, int redisPort, List<Row> rows, Report report)
+      throws IOException {
+    for (FlotillaTarget cluster : clusters) {
+      cluster.awaitHealthy();
+      MIX.prepare(cluster.plainPort(cluster.leaderOf(0)));
+    }
+    Duration warmUp = warmUpTime();
+    for (String mode : modes) {
+      clusters.getFirst().setLocalReads(mode);
+      List<EverydaySeries> all = new ArrayList<>();
+      for (FlotillaTarget cluster : clusters) {
+        roles.forEach(role -> all.add(new EverydaySeries(cluster, role, ROLES.indexOf(role))));
+      }
+      for (int pass = 0; pass < WARM_UP_PASSES; pass++) {
+        for (Row row : rows) {
+          warmUp(all, row, warmUp.dividedBy((long) WARM_UP_PASSES * rows.size() * roles.size()));
+        }
+      }
+      for (Row row : rows) {
+        warmUp(all, row, options.rowWarmUpOr(Duration.ZERO));
+        compare(all, row, redisPort);
+      }
+      all.forEach(series -> series.writeTo(report));
+      warmUp = warmUpTime().dividedBy(3);
+    }
+  }
+
+  private static void warmUp(List<EverydaySeries> all, Row row, Duration each) throws IOException {
+    if (each.isPositive()) {
+      for (EverydaySeries series : all) {
+        row.load().run(series.port(), each);
+      }
+    }
+  }
+
+  private void compare(List<EverydaySeries> all, Row row, int redisPort) throws IOException {
+    for (int round = 0; round < options.rounds(); round++) {
+      var redis = row.load().run(redisPort, roundTime());
+      if (redis.errors() > 0) {
+        throw new BenchException(row + " failed on Redis: " + redis.lastError());
+      }
+      for (EverydaySeries series : round % 2 == 0 ? all : all.reversed()) {
+        series.addRound(row, roundTime(), redis.perSecond());
+      }
+    }
+    all.forEach(series -> series.print(row));
+  }
+}

@@ -1,0 +1,50 @@
+package io.flotilla.bench.publish;
+
+import java.util.ArrayList;
+import java.util.List;
+
+/** The published tables of {@code bin/bench everyday}, one for each number of shards. */
+final class EverydayTables {
+  private static final String BENCHMARK = "everyday";
+  private static final String RATIO = "ratio_to_redis";
+
+  static final Page PAGE =
+      new Page("docs/performance.md", List.of(new Page.Block(BENCHMARK, EverydayTables::render)));
+
+  private EverydayTables() {}
+
+  private static String render(Run run) {
+    Rows all = run.rows(BENCHMARK);
+    return String.join(
+        "\n",
+        Tables.separateCaption(run, BENCHMARK),
+        table("One shard", all.of("flotilla-1")),
+        table("Three shards", all.of("flotilla-3")));
+  }
+
+  private static String table(String title, Rows all) {
+    List<String> headings = new ArrayList<>(List.of("Request", "Redis, thousands/s"));
+    List<Rows> columns = new ArrayList<>();
+    for (String mode : all.values("local_reads")) {
+      for (String role : all.values("at")) {
+        headings.add("At a " + role + (mode.equals("off") ? "" : ", local reads `" + mode + "`"));
+        columns.add(all.where("local_reads", mode).where("at", role));
+      }
+    }
+    Table table = Table.ofNumbers(headings.toArray(String[]::new));
+    for (String load : all.values("load")) {
+      Rows first = columns.getFirst().where("load", load);
+      boolean isMean = !first.has("rounds");
+      List<String> cells = new ArrayList<>(List.of(load));
+      cells.add(isMean ? "n/a" : first.rounds("redis_per_second").inThousands().format(1));
+      for (Rows column : columns) {
+        Rows row = column.where("load", load);
+        cells.add(
+            isMean ? "**" + Rows.format(row.number(RATIO), 2) + "**" : row.rounds(RATIO).format(2));
+      }
+      table.row(cells.toArray(String[]::new));
+    }
+    return table.below(
+        "**" + title + ",** as ratios to Redis. Errors: " + all.total("errors") + ".\n");
+  }
+}
