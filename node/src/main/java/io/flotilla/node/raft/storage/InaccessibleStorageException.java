@@ -4,9 +4,13 @@ import java.io.IOException;
 import java.nio.file.AccessDeniedException;
 import java.nio.file.FileSystemException;
 
-/** Thrown when the operating system denies access to a replica's file, which may be intact. */
+/** Thrown when access to a replica's file is denied or interrupted. The file may be intact. */
 public final class InaccessibleStorageException extends IOException {
   private static final long serialVersionUID = 1;
+
+  InaccessibleStorageException(String message, IOException cause) {
+    super(message, cause);
+  }
 
   InaccessibleStorageException(FileSystemException cause) {
     super(

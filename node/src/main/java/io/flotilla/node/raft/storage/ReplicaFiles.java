@@ -2,7 +2,9 @@ package io.flotilla.node.raft.storage;
 
 import java.io.IOException;
 import java.io.InputStream;
+import java.io.InterruptedIOException;
 import java.io.OutputStream;
+import java.nio.channels.ClosedChannelException;
 import java.nio.file.AccessMode;
 import java.nio.file.FileSystemException;
 import java.nio.file.Files;
@@ -45,6 +47,12 @@ final class ReplicaFiles {
   static void throwUnlessDamage(IOException failure) throws InaccessibleStorageException {
     if (failure instanceof InaccessibleStorageException e) {
       throw e;
+    }
+    // A stop signal interrupts the starting thread, which closes the channel that it reads.
+    for (Throwable cause = failure; cause != null; cause = cause.getCause()) {
+      if (cause instanceof ClosedChannelException || cause instanceof InterruptedIOException) {
+        throw new InaccessibleStorageException("reading a replica's file was interrupted", failure);
+      }
     }
     if (failure instanceof FileSystemException e
         && !(e instanceof NoSuchFileException)
