@@ -135,6 +135,12 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} keeps receiving requests without a valid cluster secret."
+      - alert: FlotillaCopyIsRunning
+        expr: flotilla_copies_refused > 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} refuses a node of a copy of this cluster. Its log names the host: stop the copy."
       - alert: FlotillaCertificateExpires
         expr: (flotilla_tls_certificate_expiry_timestamp_seconds > 0) - time() < 604800
         labels: {severity: warning}

@@ -13,6 +13,7 @@ import io.flotilla.cli.command.ChangeCommands;
 import io.flotilla.cli.command.CompletionCommand;
 import io.flotilla.cli.command.ConfigCommand;
 import io.flotilla.cli.command.DebugBundleCommand;
+import io.flotilla.cli.command.DetachCopyCommand;
 import io.flotilla.cli.command.DownCommand;
 import io.flotilla.cli.command.FollowCommand;
 import io.flotilla.cli.command.ImportCommand;
@@ -145,6 +146,7 @@ final class Flotilla implements Runnable {
             .addSubcommand(new DebugBundleCommand(context))
             .addSubcommand(new ChangeCommands.InitCommand(context))
             .addSubcommand(new UnsafeRecoverCommand(context))
+            .addSubcommand(new DetachCopyCommand(context))
             .addSubcommand(new TrainCommand(context))
             .addSubcommand(new CompletionCommand(context))
             .addSubcommand(new CommandLine.HelpCommand());

@@ -7,6 +7,7 @@ import io.flotilla.node.config.ConfigKeys;
 import io.flotilla.node.config.NodeConfig;
 import io.flotilla.node.diagnostics.RecentLog;
 import io.flotilla.node.raft.Halt;
+import io.flotilla.node.recovery.CopyDetachment;
 import io.flotilla.node.recovery.DirectoryRecovery;
 import io.flotilla.node.server.ConfigCheck;
 import io.flotilla.node.server.FullDiskDiagnosis;
@@ -46,6 +47,9 @@ public final class Main {
    */
   private static final String RECOVER = "--unsafe-recover";
 
+  /** The first argument from {@code flotilla detach-copy}, followed by the copy's name. */
+  private static final String DETACH = "--detach-copy=";
+
   private Main() {}
 
   /** Runs a node until it is stopped. */
@@ -59,6 +63,11 @@ public final class Main {
       exit(NodeExitCode.STOPPED);
       return;
     }
+    String copyName =
+        !args.isEmpty() && args.getFirst().startsWith(DETACH)
+            ? args.removeFirst().substring(DETACH.length())
+            : null;
+    boolean sameAddresses = copyName != null && args.remove("--same-addresses");
     boolean recovers = args.remove(RECOVER);
     boolean confirmed = recovers && args.remove("--yes");
     boolean checks = !recovers && args.remove("--check");
@@ -89,6 +98,10 @@ public final class Main {
     }
     RecentLog.attach();
     RATIS_GRPC_LOGGER.setLevel(java.util.logging.Level.WARNING);
+    if (copyName != null) {
+      exit(new CopyDetachment(config, copyName, sameAddresses).run(System.out, System.err));
+      return;
+    }
     if (recovers) {
       exit(new DirectoryRecovery(config, confirmed, System.out).run(System.err));
       return;

@@ -1,12 +1,7 @@
 package io.flotilla.cli.command;
 
 import io.flotilla.cli.client.CliContext;
-import io.flotilla.cli.client.CliException;
-import io.flotilla.cli.client.ExitCode;
-import io.flotilla.cli.local.NodeProcess;
-import java.io.IOException;
 import java.nio.file.Path;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
@@ -32,12 +27,6 @@ import picocli.CommandLine.Option;
       "Exits with 0 on success, or 1 if nothing was changed."
     })
 public final class UnsafeRecoverCommand implements Callable<Integer> {
-  /** The node's exit code for an invalid configuration. */
-  private static final int NODE_EXIT_BAD_CONFIG = 78;
-
-  private static final int NODE_EXIT_REJECTED = 73;
-  private static final int NODE_EXIT_DRY_RUN = 64;
-
   private final CliContext context;
 
   @Option(
@@ -59,34 +48,7 @@ public final class UnsafeRecoverCommand implements Callable<Integer> {
 
   @Override
   public Integer call() {
-    List<String> command = new ArrayList<>();
-    command.add(NodeProcess.launcher(context).toString());
-    command.addAll(List.of("node", "--unsafe-recover"));
-    if (config != null) {
-      command.addAll(List.of("--config", context.workingDirectory().resolve(config).toString()));
-    }
-    if (yes) {
-      command.add("--yes");
-    }
-    try {
-      int code = new ProcessBuilder(command).inheritIO().start().waitFor();
-      ExitCode exitCode =
-          switch (code) {
-            case 0 -> ExitCode.OK;
-            case NODE_EXIT_DRY_RUN, NODE_EXIT_REJECTED -> ExitCode.REFUSED;
-            case NODE_EXIT_BAD_CONFIG -> ExitCode.USAGE;
-            default -> ExitCode.LOCAL_FAILURE;
-          };
-      return exitCode.number();
-    } catch (IOException e) {
-      throw new CliException(
-          ExitCode.LOCAL_FAILURE,
-          "cannot-start",
-          command.getFirst() + " could not be started: " + e.getMessage() + ".",
-          e);
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-      return ExitCode.LOCAL_FAILURE.number();
-    }
+    return OfflineNodeTask.run(
+        context, config, yes ? List.of("--unsafe-recover", "--yes") : List.of("--unsafe-recover"));
   }
 }

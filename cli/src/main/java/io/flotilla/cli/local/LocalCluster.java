@@ -90,6 +90,52 @@ public final class LocalCluster {
     if (!Files.exists(file())) {
       return null;
     }
+    Saved saved = load();
+    if (!saved.directory().equals(directory)) {
+      throw unusable(
+          "was created in "
+              + saved.directory()
+              + ", and the node configurations still refer to that path. If this is a copy, run"
+              + " `flotilla detach-copy`. Otherwise move the directory"
+              + " back, or update the path in cluster.json and every node.yaml");
+    }
+    return saved.plan();
+  }
+
+  /**
+   * Points the configurations of a copied directory at its own data and ports. Returns the new plan
+   * without saving it.
+   *
+   * @param port null to keep the ports
+   */
+  public LocalClusterPlan configureCopy(@Nullable Integer port) {
+    Saved saved = load();
+    try {
+      LocalClusterPlan plan = port == null ? saved.plan() : saved.plan().movedTo(port);
+      if (Files.exists(saved.directory()) && Files.isSameFile(saved.directory(), directory)) {
+        if (!plan.equals(saved.plan())) {
+          throw new CliException(
+              ExitCode.REFUSED,
+              "not-a-copy",
+              "The cluster was created in " + directory + ". Copy it to another path first.");
+        }
+        return plan;
+      }
+      for (NodePlan node : plan.nodes()) {
+        Path file = configurationOf(node);
+        write(file, plan.configurationOfCopy(Files.readString(file), node, dataOf(node)));
+      }
+      return plan;
+    } catch (IllegalArgumentException e) {
+      throw new CliException(ExitCode.USAGE, "bad-plan", e.getMessage() + ".", e);
+    } catch (IOException e) {
+      throw cannotWrite(e);
+    }
+  }
+
+  private record Saved(Path directory, LocalClusterPlan plan) {}
+
+  private Saved load() {
     try {
       JsonNode root = JSON.readTree(Files.readString(file(), StandardCharsets.UTF_8));
       int format = root.path("format").asInt(0);
@@ -102,13 +148,6 @@ public final class LocalCluster {
                 + ". Use the Flotilla version that created it");
       }
       Path written = Path.of(root.path("directory").asString(""));
-      if (!written.equals(directory)) {
-        throw unusable(
-            "was created in "
-                + written
-                + ", and the node configurations still refer to that path. Move the directory"
-                + " back, or update the path in cluster.json and every node.yaml");
-      }
       List<NodePlan> nodes = new ArrayList<>();
       for (JsonNode node : root.path("nodes")) {
         nodes.add(
@@ -126,8 +165,10 @@ public final class LocalCluster {
       if (nodes.isEmpty()) {
         throw unusable("lists no nodes");
       }
-      return new LocalClusterPlan(
-          nodes, root.path("shards").asInt(0), root.path("replicas").asInt(0));
+      return new Saved(
+          written,
+          new LocalClusterPlan(
+              nodes, root.path("shards").asInt(0), root.path("replicas").asInt(0)));
     } catch (IOException | JacksonException e) {
       throw unusable("cannot be read: " + e.getMessage());
     }
@@ -189,12 +230,16 @@ public final class LocalCluster {
       }
       write(file(), root.toPrettyString() + "\n");
     } catch (IOException e) {
-      throw new CliException(
-          ExitCode.LOCAL_FAILURE,
-          "cannot-write",
-          "Cannot write the cluster files in " + directory + ": " + e + ".",
-          e);
+      throw cannotWrite(e);
     }
+  }
+
+  private CliException cannotWrite(IOException e) {
+    return new CliException(
+        ExitCode.LOCAL_FAILURE,
+        "cannot-write",
+        "Cannot write the cluster files in " + directory + ": " + e + ".",
+        e);
   }
 
   /** Replaces a file atomically, so that readers never see a partial one. */

@@ -88,6 +88,26 @@ public record LocalClusterPlan(List<NodePlan> nodes, int shards, int replicas) {
     }
   }
 
+  /** Returns the plan with all ports shifted, so that the first node has this client port. */
+  LocalClusterPlan movedTo(int port) {
+    int shift = port - port();
+    List<NodePlan> all =
+        nodes.stream()
+            .map(node ->
+                new NodePlan(
+                    node.name(),
+                    node.host(),
+                    node.client() + shift,
+                    node.raft() + shift,
+                    node.peer() + shift,
+                    node.admin() + shift,
+                    node.http() + shift))
+            .toList();
+    requireValidPorts(port, all.stream().mapToInt(NodePlan::http).max().orElseThrow());
+    LocalClusterPlan moved = new LocalClusterPlan(all, shards, replicas);
+    return hasPlainPorts() ? moved.withPlainPorts() : moved;
+  }
+
   /** Whether the nodes have plain ports and Sentinel ports. */
   public boolean hasPlainPorts() {
     return nodes.getFirst().plain() != 0;
@@ -154,10 +174,19 @@ public record LocalClusterPlan(List<NodePlan> nodes, int shards, int replicas) {
    * additional sections of another node's configuration.
    */
   public String configurationLike(String other, NodePlan node, Path data) {
-    return without("cluster", configurationOf(node, data, List.of()))
-        + without(
-            "node|cluster|listen|advertise",
-            other.replaceAll("\\uFEFF|\\r", "").replaceAll("(?m)^(#.*|---)\\n?", ""));
+    return without("cluster", configurationOf(node, data, List.of())) + additionalSections(other);
+  }
+
+  /** Returns a copied node's configuration, which keeps the original's additional sections. */
+  String configurationOfCopy(String original, NodePlan node, Path data) {
+    LocalClusterPlan valid = new LocalClusterPlan(nodes, shards, Math.min(replicas, nodes.size()));
+    return valid.configurationOf(node, data, List.of()) + additionalSections(original);
+  }
+
+  private static String additionalSections(String other) {
+    return without(
+        "node|cluster|listen|advertise",
+        other.replaceAll("\\uFEFF|\\r", "").replaceAll("(?m)^(#.*|---)\\n?", ""));
   }
 
   private static String without(String sections, String yaml) {

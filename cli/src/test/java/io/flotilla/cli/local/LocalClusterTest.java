@@ -40,6 +40,24 @@ final class LocalClusterTest {
   }
 
   @Test
+  void copyGetsItsOwnPathsAndPortsButTheOriginalDoesNot() throws IOException {
+    LocalCluster original = LocalCluster.at(directory.resolve("old"));
+    original.create(
+        LocalClusterPlan.of(2, 0, 0, 7000).withPlainPorts(), List.of("sentinel.names=cache"));
+    assertThatThrownBy(() -> original.configureCopy(8000)).hasMessageContaining("Copy it");
+    LocalCluster copy = LocalCluster.at(Files.move(original.directory(), directory.resolve("new")));
+
+    copy.configureCopy(9000);
+    LocalClusterPlan plan = copy.configureCopy(8000);
+
+    assertThat(plan).isEqualTo(LocalClusterPlan.of(2, 0, 0, 8000).withPlainPorts());
+    NodePlan node = plan.nodes().getLast();
+    assertThat(copy.configurationOf(node))
+        .hasContent(plan.configurationOf(node, copy.dataOf(node), List.of("sentinel.names=cache")));
+    assertThatThrownBy(copy::read).hasMessageContaining("detach-copy");
+  }
+
+  @Test
   void rejectsCorruptOrNewerFile() throws IOException {
     Path file = directory.resolve("cluster.json");
     Files.writeString(file, "{");

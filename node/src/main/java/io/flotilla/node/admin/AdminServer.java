@@ -9,6 +9,7 @@ import io.flotilla.node.rpc.LocalNode;
 import io.flotilla.node.tls.ClusterSecret;
 import io.flotilla.node.tls.GrpcTls;
 import io.flotilla.node.tls.PortTls;
+import io.flotilla.proto.peer.CallingNode;
 import io.grpc.BindableService;
 import io.grpc.Grpc;
 import io.grpc.Metadata;
@@ -21,8 +22,10 @@ import io.grpc.netty.NettyServerBuilder;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Function;
 
 /** gRPC server that hosts the admin service and the node-to-node RPCs on one port. */
 public final class AdminServer implements AutoCloseable {
@@ -36,6 +39,7 @@ public final class AdminServer implements AutoCloseable {
   public AdminServer(
       InetSocketAddress bind,
       ClusterSecret secret,
+      Function<CallingNode, Optional<String>> refusals,
       LocalNode node,
       ClusterClients clients,
       AdminService admin,
@@ -56,6 +60,7 @@ public final class AdminServer implements AutoCloseable {
                 new TransactionService(admin::cluster, clients.transactions(), node.transactions()))
             .addService(new NodeRpcService(node, executor));
     more.forEach(b::addService);
+    b.intercept(new CallingNodeCheck(refusals)); // Runs after the token check.
     if (secret.exists()) {
       b.intercept(new TokenCheck(secret));
     }

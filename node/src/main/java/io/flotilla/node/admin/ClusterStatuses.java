@@ -189,6 +189,7 @@ final class ClusterStatuses {
                 .map(remedy -> withoutQuorum.isEmpty() ? remedy : Remedies.withoutQuorum(remedy))
                 .toList())
         .addAllWarnings(LayoutWarnings.of(state))
+        .addAllWarnings(CopyWarnings.of(responses.values()))
         .addAllWarnings(LeaderZoneWarnings.of(state, shards))
         .addAllWarnings(ArchiveWarnings.of(responses.values()))
         .setLeaderZone(ClusterSettings.LEADER_ZONE.in(state))

@@ -1,6 +1,7 @@
 package io.flotilla.node.metadata;
 
 import io.flotilla.node.consensus.GroupId;
+import io.flotilla.proto.identity.DetachedCopy;
 import io.flotilla.proto.identity.FormationPlan;
 import io.flotilla.proto.identity.HeldGroup;
 import io.flotilla.proto.identity.Membership;
@@ -26,6 +27,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.UUID;
+import java.util.function.UnaryOperator;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -313,6 +315,36 @@ public final class DataDirectory implements AutoCloseable {
     write(
         identity.toBuilder()
             .setMembership(identity.getMembership().toBuilder().setRecovering(false))
+            .build());
+  }
+
+  /** Throws if a command that rewrites the directory was interrupted. */
+  public void requireComplete() throws UnusableDirectoryException {
+    if (identity.getMembership().getRecovering()) {
+      throw new UnusableDirectoryException(
+          directory,
+          "a recovery was started but not completed: run \"flotilla unsafe-recover\" again");
+    }
+    if (detached().getIncomplete()) {
+      throw new UnusableDirectoryException(
+          directory,
+          "it is only partly detached: run \"flotilla detach-copy "
+              + detached().getName()
+              + "\" again");
+    }
+  }
+
+  /** The default instance unless the directory is a detached copy. */
+  public DetachedCopy detached() {
+    return identity.getMembership().getDetached();
+  }
+
+  /** Changes a member's membership atomically. */
+  public synchronized void updateMembership(UnaryOperator<Membership.Builder> change)
+      throws IOException {
+    write(
+        identity.toBuilder()
+            .setMembership(change.apply(identity.getMembership().toBuilder()))
             .build());
   }
 

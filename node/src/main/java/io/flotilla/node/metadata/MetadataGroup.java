@@ -6,6 +6,7 @@ import io.flotilla.node.consensus.Proposal;
 import io.flotilla.node.consensus.ReplicatedStateMachine;
 import io.flotilla.node.consensus.ShardLog;
 import io.flotilla.node.consensus.ShardLog.LeaderHint;
+import io.flotilla.proto.identity.Membership;
 import io.flotilla.proto.metadata.Barrier;
 import io.flotilla.proto.metadata.MetadataEntry;
 import io.flotilla.proto.metadata.MetadataState;
@@ -45,7 +46,7 @@ public final class MetadataGroup implements ReplicatedStateMachine {
   private final MetadataStateMachine.CheckListener checks;
   private MetadataStateMachine machine;
   private LogPosition applied = LogPosition.NONE;
-  private final Supplier<String> clusterId;
+  private final Supplier<Membership> membership;
   private volatile MetadataState state = MetadataState.getDefaultInstance();
 
   /** The externally visible state, with the cluster's current id. */
@@ -55,16 +56,16 @@ public final class MetadataGroup implements ReplicatedStateMachine {
    * Creates a replica.
    *
    * @param checks receives the digests computed here at CHECK entries
-   * @param clusterId the id by which nodes recognize each other; after a recovery from quorum loss
-   *     it differs from the original id in the state machine
+   * @param membership has the id by which nodes recognize each other; after a recovery from quorum
+   *     loss, and in a detached copy, it differs from the original id in the state machine
    */
   public MetadataGroup(
       ShardLog raft,
       ClusterViews views,
       LeaderHints hints,
       MetadataStateMachine.CheckListener checks,
-      Supplier<String> clusterId) {
-    this.clusterId = clusterId;
+      Supplier<Membership> membership) {
+    this.membership = membership;
     this.checks = checks;
     this.machine = new MetadataStateMachine(checks);
     this.group = raft.group();
@@ -229,11 +230,7 @@ public final class MetadataGroup implements ReplicatedStateMachine {
   private void publish() {
     MetadataState next = machine.state();
     state = next;
-    String id = clusterId.get();
-    visibleState =
-        id.isEmpty() || id.equals(next.getClusterId())
-            ? next
-            : next.toBuilder().setClusterId(id).build();
+    visibleState = CopiedMetadata.visible(next, membership.get());
     views.publish(ClusterViewBuilder.of(visibleState));
   }
 }

@@ -9,6 +9,7 @@ import io.flotilla.proto.peer.Refused;
 import io.flotilla.proto.peer.Welcome;
 import io.flotilla.statemachine.ids.NodeId;
 import java.nio.ByteBuffer;
+import java.util.List;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -41,8 +42,7 @@ record Handshake(
   static final String NO_PROOF =
       "no proof of the cluster secret: all nodes need the same admin.token-file";
 
-  static final String DIRECTORY_REJECTED =
-      "the node is stopping because its data must not be served";
+  static final String SUSPENDED = "this node's data directory may be out of date";
 
   byte[] hello(NodeId expected) {
     return Hello.newBuilder()
@@ -52,6 +52,7 @@ record Handshake(
         .setIncarnation(incarnation)
         .setMeantNodeId(expected.hex())
         .setLastSeen(history.lastSeen(expected))
+        .addAllRuns(history.recentRuns())
         .setChallenge(secret.exists() ? HandshakeProofs.newChallenge() : ByteString.EMPTY)
         .setLongestEntryBytes(maxEntryBytes)
         .build()
@@ -65,9 +66,10 @@ record Handshake(
       int maxEntryBytes,
       boolean bothHaveSecrets,
       Generation lastSeen,
+      List<Generation> runs,
       String rejection) {
     static HelloResult reject(String reason) {
-      return new HelloResult(null, 0, 0, false, Generation.getDefaultInstance(), reason);
+      return new HelloResult(null, 0, 0, false, Generation.getDefaultInstance(), List.of(), reason);
     }
   }
 
@@ -120,6 +122,7 @@ record Handshake(
         hello.getLongestEntryBytes(),
         secret.exists() && !hello.getChallenge().isEmpty(),
         hello.getLastSeen(),
+        hello.getRunsList(),
         "");
   }
 
@@ -128,6 +131,7 @@ record Handshake(
         .setProtocolVersion(version)
         .setProof(proof)
         .setLastSeen(history.lastSeen(peer))
+        .addAllRuns(history.recentRuns())
         .setNodeId(self.hex())
         .setIncarnation(incarnation)
         .setLongestEntryBytes(maxEntryBytes)
@@ -145,9 +149,14 @@ record Handshake(
    * @param error null if accepted, otherwise the reason
    */
   record WelcomeResult(
-      @Nullable String error, int maxEntryBytes, ByteString proof, Generation lastSeen) {
+      @Nullable String error,
+      int maxEntryBytes,
+      ByteString proof,
+      Generation lastSeen,
+      List<Generation> runs) {
     static WelcomeResult failure(String error) {
-      return new WelcomeResult(error, 0, ByteString.EMPTY, Generation.getDefaultInstance());
+      return new WelcomeResult(
+          error, 0, ByteString.EMPTY, Generation.getDefaultInstance(), List.of());
     }
   }
 
@@ -167,7 +176,11 @@ record Handshake(
       return version < OLDEST_PROTOCOL_VERSION || version > PROTOCOL_VERSION
           ? WelcomeResult.failure("peer requires version " + version + " of the peer protocol")
           : new WelcomeResult(
-              null, welcome.getLongestEntryBytes(), welcome.getProof(), welcome.getLastSeen());
+              null,
+              welcome.getLongestEntryBytes(),
+              welcome.getProof(),
+              welcome.getLastSeen(),
+              welcome.getRunsList());
     } catch (InvalidProtocolBufferException e) {
       return WelcomeResult.failure("cannot parse handshake response");
     }

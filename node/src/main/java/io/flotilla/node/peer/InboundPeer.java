@@ -43,7 +43,9 @@ final class InboundPeer extends FrameChannel {
   void received(int kind, ByteBuffer body) {
     NodeId from = peer;
     if (from != null) {
-      if (kind == FrameKind.PING.number()) {
+      if (mesh().handshake().history().isSuspended()) {
+        closeChannel();
+      } else if (kind == FrameKind.PING.number()) {
         byte[] payload = new byte[body.remaining()];
         body.get(payload);
         write(FrameKind.PONG, payload);
@@ -88,8 +90,9 @@ final class InboundPeer extends FrameChannel {
       return;
     }
     NodeId from = Objects.requireNonNull(result.peer());
-    if (!mesh().handshake().history().verify(from, result.lastSeen())) {
-      reject(Handshake.DIRECTORY_REJECTED);
+    String refusal = mesh().handshake().history().verify(from, result.lastSeen(), result.runs());
+    if (refusal != null) {
+      reject(refusal);
       return;
     }
     peer = from;

@@ -301,6 +301,8 @@ final class OutboundPeer {
       }
       if (!handshakeDone) {
         handleHandshakeFrame(kind, body);
+      } else if (mesh().handshake().history().isSuspended()) {
+        down(Handshake.SUSPENDED);
       } else if (kind == FrameKind.PONG.number()) {
         if (body.remaining() == Long.BYTES) {
           roundTripNanos = System.nanoTime() - body.getLong();
@@ -327,8 +329,9 @@ final class OutboundPeer {
         down(Objects.requireNonNullElse(result.error(), Handshake.NO_PROOF));
         return;
       }
-      if (!mesh().handshake().history().verify(peer, result.lastSeen())) {
-        down(Handshake.DIRECTORY_REJECTED);
+      String refusal = mesh().handshake().history().verify(peer, result.lastSeen(), result.runs());
+      if (refusal != null) {
+        down(refusal);
         return;
       }
       handshakeDone = true;

@@ -25,13 +25,14 @@ public final class RaftFrames implements RaftLinks {
 
   private final PeerMesh mesh;
   private final PeerCalls calls;
+  private final boolean detached;
   private final Map<Subject, PeerCalls.Subject> subjects = new EnumMap<>(Subject.class);
   private final Function<NodeId, List<InetSocketAddress>> addressLookup;
   private volatile Map<NodeId, InetSocketAddress> members = Map.of();
 
   /** Uses this dedicated mesh, with only the addresses in the Raft configurations. */
   public RaftFrames(PeerMesh mesh) {
-    this(mesh, node -> List.of());
+    this(mesh, false, node -> List.of());
   }
 
   /**
@@ -40,11 +41,15 @@ public final class RaftFrames implements RaftLinks {
    * <p>A group's configuration holds the addresses that its members had when they joined. Ratis
    * treats configurations that differ only in addresses as equal, so they are never updated.
    *
+   * @param detached whether the configurations may hold the addresses of another cluster, of which
+   *     this one is a copy; they are then used only for unknown nodes
    * @param addressLookup a node's candidate addresses, most likely first; the address in the
    *     configuration is tried last
    */
-  public RaftFrames(PeerMesh mesh, Function<NodeId, List<InetSocketAddress>> addressLookup) {
+  public RaftFrames(
+      PeerMesh mesh, boolean detached, Function<NodeId, List<InetSocketAddress>> addressLookup) {
     this.mesh = mesh;
+    this.detached = detached;
     this.addressLookup = addressLookup;
     this.calls = new PeerCalls(mesh);
     for (Subject each : Subject.values()) {
@@ -94,14 +99,17 @@ public final class RaftFrames implements RaftLinks {
   public void addressesChanged() {
     mesh.peers(() -> {
       Map<NodeId, List<InetSocketAddress>> wanted = new HashMap<>();
-      members.forEach((node, address) ->
-          wanted.put(
-              node,
-              Stream.concat(addressLookup.apply(node).stream(), Stream.of(address))
-                  .distinct()
-                  .toList()));
+      members.forEach((node, address) -> wanted.put(node, candidates(node, address)));
       return wanted;
     });
+  }
+
+  private List<InetSocketAddress> candidates(NodeId node, InetSocketAddress configured) {
+    List<InetSocketAddress> known = addressLookup.apply(node);
+    return Stream.concat(
+            known.stream(), detached && !known.isEmpty() ? Stream.empty() : Stream.of(configured))
+        .distinct()
+        .toList();
   }
 
   @Override

@@ -269,7 +269,7 @@ public final class DirectoryRecovery {
    * Returns the metadata as of the last log entry, committed or not: recovery commits the whole
    * log.
    */
-  private static MetadataState metadata(SurvivingReplica replica) throws IOException {
+  static MetadataState metadata(SurvivingReplica replica) throws IOException {
     LogPosition snapshot = replica.snapshot();
     MetadataStateMachine machine = new MetadataStateMachine();
     if (snapshot.index() >= 0) {

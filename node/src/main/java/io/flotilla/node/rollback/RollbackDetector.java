@@ -26,6 +26,7 @@ import java.util.concurrent.Future;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.function.BooleanSupplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -95,6 +96,18 @@ public final class RollbackDetector implements AutoCloseable {
     }
   }
 
+  /** Waits while the node is suspended. Returns false if it must stop first. */
+  public boolean awaitResumption(BooleanSupplier stopRequested) throws InterruptedException {
+    while (history.isSuspended()) {
+      await(executor.submit(history::save));
+      if (stopRequested.getAsBoolean()) {
+        return false;
+      }
+      Thread.sleep(PERIOD);
+    }
+    return true;
+  }
+
   /**
    * Checks the replicas' logs and starts recording their progress.
    *
@@ -155,7 +168,7 @@ public final class RollbackDetector implements AutoCloseable {
   /** Persists a rejection, so that it holds when the peer that caused it is down. */
   @Override
   public void close() {
-    if (history.isRejected()) {
+    if (history.isRejected() || history.isSuspended()) {
       await(executor.submit(history::save));
     }
     executor.shutdownNow();

@@ -16,6 +16,7 @@ import io.flotilla.proto.nodes.LoadRequest;
 import io.flotilla.proto.nodes.LoadResponse;
 import io.flotilla.proto.nodes.NodeLinkGrpc;
 import io.flotilla.proto.nodes.ProposeRequest;
+import io.flotilla.proto.peer.CallingNode;
 import io.grpc.CallOptions;
 import io.grpc.Channel;
 import io.grpc.ClientCall;
@@ -35,6 +36,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -52,12 +54,24 @@ public final class GrpcNodeClient implements MetadataRpc, AutoCloseable {
   public static final Metadata.Key<String> AUTHORIZATION =
       Metadata.Key.of("authorization", Metadata.ASCII_STRING_MARSHALLER);
 
+  /** The header with a {@link CallingNode}. */
+  public static final Metadata.Key<byte[]> CALLING_NODE =
+      Metadata.Key.of("flotilla-node-bin", Metadata.BINARY_BYTE_MARSHALLER);
+
+  private final Supplier<CallingNode> self;
   private final @Nullable String token;
   private final ExecutorService executor;
   private final PortTls tls;
   private final Map<Endpoint, ManagedChannel> channels = new ConcurrentHashMap<>();
 
   public GrpcNodeClient(@Nullable String token, ExecutorService executor, PortTls tls) {
+    this(token, executor, tls, CallingNode::getDefaultInstance);
+  }
+
+  /** Creates a client whose calls identify this node. */
+  public GrpcNodeClient(
+      @Nullable String token, ExecutorService executor, PortTls tls, Supplier<CallingNode> self) {
+    this.self = self;
     this.token = token;
     this.tls = tls;
     this.executor = executor;
@@ -104,7 +118,7 @@ public final class GrpcNodeClient implements MetadataRpc, AutoCloseable {
     return channel
         .maxInboundMessageSize(MAX_MESSAGE_BYTES)
         .executor(executor)
-        .intercept(new WithToken(token))
+        .intercept(new WithHeaders(token, self))
         .build();
   }
 
@@ -182,7 +196,8 @@ public final class GrpcNodeClient implements MetadataRpc, AutoCloseable {
     channels.values().forEach(ManagedChannel::shutdownNow);
   }
 
-  private record WithToken(@Nullable String token) implements ClientInterceptor {
+  private record WithHeaders(@Nullable String token, Supplier<CallingNode> self)
+      implements ClientInterceptor {
     @Override
     public <Q, R> ClientCall<Q, R> interceptCall(
         MethodDescriptor<Q, R> method, CallOptions options, Channel next) {
@@ -192,6 +207,7 @@ public final class GrpcNodeClient implements MetadataRpc, AutoCloseable {
           if (token != null) {
             headers.put(AUTHORIZATION, "Bearer " + token);
           }
+          headers.put(CALLING_NODE, self.get().toByteArray());
           super.start(listener, headers);
         }
       };

@@ -37,6 +37,8 @@ record HealthStatus(
     node.setFault(health.faults().description());
     Set<NodeId> silent = silentVoters(member.raft());
     addDamage(node, member);
+    response.addAllRefusedCopies(peers.copyGuard().refusedCopies());
+    peers.copyGuard().suspension().ifPresent(node::setNotReady);
     Set<NodeId> fullHeaps = memory.fullHeaps();
     for (ClusterView.Node other : views.get().nodes().values()) {
       String reason = peers.linkProblem(other.id());

@@ -25,6 +25,10 @@ final class LinkMeters {
         "Round-trip time of the last ping to the peer; 0 before the first ping.",
         "peer",
         () -> byPeer(views, peers, link -> Math.max(0, link.roundTripNanos()) / 1e9));
+    metrics.gauge(
+        "flotilla.copies.refused",
+        "Nodes of a copy of this cluster that were refused in the last minute.",
+        () -> peers.copyGuard().refusedCopies().size());
     for (FramePurpose purpose : FramePurpose.values()) {
       metrics.counter(
           "flotilla.link.frames.sent",

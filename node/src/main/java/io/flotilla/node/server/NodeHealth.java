@@ -85,7 +85,10 @@ final class NodeHealth {
     if (state.phase() == NodePhase.NODE_PHASE_DRAINED) {
       return "is drained: it has transferred its leaderships";
     }
-    return member == null ? startingOrStopping() : evaluate(member).summary();
+    return peers
+        .copyGuard()
+        .suspension()
+        .orElseGet(() -> member == null ? startingOrStopping() : evaluate(member).summary());
   }
 
   private String startingOrStopping() {

@@ -91,6 +91,10 @@ final class NodeShutdown {
     }
   }
 
+  boolean isStopRequested() {
+    return stopRequested.getCount() == 0;
+  }
+
   boolean isRetired() {
     return exitCode.get() == NodeExitCode.RETIRED;
   }

@@ -20,10 +20,10 @@ import io.flotilla.node.replicas.LeaderReportingStateMachine;
 import io.flotilla.node.replicas.PoisonEntrySkipper;
 import io.flotilla.node.shard.LocalShards;
 import io.flotilla.node.shard.ShardReplica;
-import io.flotilla.proto.identity.Membership;
 import io.flotilla.statemachine.apply.ConsistencyCheckResult;
 import io.flotilla.statemachine.command.CommandTable;
 import java.io.IOException;
+import java.util.Objects;
 import java.util.Set;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
@@ -108,10 +108,7 @@ final class NodeStateMachineFactory implements StateMachineFactory {
               hints,
               (checkId, index, digest) ->
                   checks.recordResult(group, new ConsistencyCheckResult(checkId, index, digest, 0)),
-              () -> {
-                Membership membership = directory.membership();
-                return membership == null ? "" : membership.getClusterId();
-              });
+              () -> Objects.requireNonNull(directory.membership()));
       shards.registerGroup(groupLog);
       metadataGroup = metadata;
       return metadata;

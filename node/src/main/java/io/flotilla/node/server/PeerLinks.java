@@ -20,6 +20,7 @@ import io.flotilla.node.peer.PeerCounters;
 import io.flotilla.node.peer.PeerMesh;
 import io.flotilla.node.peer.RaftFrames;
 import io.flotilla.node.raft.transport.RaftLinks;
+import io.flotilla.node.rollback.CopyGuard;
 import io.flotilla.node.routing.Router;
 import io.flotilla.node.rpc.GrpcNodeClient;
 import io.flotilla.proto.admin.Endpoint;
@@ -83,6 +84,7 @@ final class PeerLinks {
   private final ClusterViews views;
   private final NodeShutdown shutdown;
   private final Dialer dialer;
+  private final CopyGuard copyGuard;
 
   PeerLinks(
       NodeConfig config,
@@ -91,7 +93,9 @@ final class PeerLinks {
       NodeShutdown shutdown,
       Dialer dialer,
       Node self,
-      GrpcNodeClient nodeClient) {
+      GrpcNodeClient nodeClient,
+      CopyGuard copyGuard) {
+    this.copyGuard = copyGuard;
     this.config = config;
     this.directory = directory;
     this.views = views;
@@ -148,6 +152,7 @@ final class PeerLinks {
     RaftFrames frames =
         new RaftFrames(
             raftMesh,
+            Objects.requireNonNull(directory.membership()).hasDetached(),
             node ->
                 addressBook.of(node).stream()
                     .map(NodeAddresses::raft)
@@ -298,6 +303,10 @@ final class PeerLinks {
       }
     }
     return addresses;
+  }
+
+  CopyGuard copyGuard() {
+    return copyGuard;
   }
 
   Dialer dialer() {

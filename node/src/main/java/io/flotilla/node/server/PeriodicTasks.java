@@ -6,6 +6,7 @@ import io.flotilla.node.commands.NodeInfo;
 import io.flotilla.node.guards.HeapTrimmer;
 import io.flotilla.node.guards.LeaderFitness;
 import io.flotilla.node.guards.NodeMemory;
+import io.flotilla.node.metadata.CopiedMetadata;
 import io.flotilla.node.metadata.DataDirectory;
 import io.flotilla.node.metadata.FormationGuard;
 import io.flotilla.node.metadata.LeaderHints;
@@ -200,6 +201,18 @@ final class PeriodicTasks {
           health.isDraining()
               || (featureLevel < FeatureLevel.HEALTH_REPORTS && health.isLowOnDisk());
       registration.register(m.client(), state, featureLevel, draining);
+      CopiedMetadata.forgetOriginalNodes(directory, state);
+      if (m.metadata().log().isLeaderReady()) {
+        CopiedMetadata.abandonment(state, directory.detached(), System.currentTimeMillis())
+            .ifPresent(entry ->
+                m.metadata()
+                    .propose(
+                        entry,
+                        outcome ->
+                            log.info(
+                                "abandoning the original cluster's live migration: result={}",
+                                outcome)));
+      }
       if (state.getRetiredNodesList().contains(self.getId())) {
         shutdown.retire();
       }

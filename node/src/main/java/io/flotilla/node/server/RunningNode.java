@@ -53,6 +53,7 @@ import io.flotilla.node.raft.storage.InaccessibleStorageException;
 import io.flotilla.node.raft.transport.RaftLinks;
 import io.flotilla.node.replicas.DigestResults;
 import io.flotilla.node.replicas.ReplicaRegistry;
+import io.flotilla.node.rollback.CopyGuard;
 import io.flotilla.node.rollback.DirectoryHistory;
 import io.flotilla.node.rollback.RollbackDetector;
 import io.flotilla.node.rpc.ArchiveRpcClient;
@@ -263,7 +264,8 @@ public final class RunningNode implements AutoCloseable {
       users = new LocalAclUsers(self.getId(), directory.loadUsers(), directory::saveUsers, access);
       LocalBackupSnapshots backupSnapshots =
           resources.push(new LocalBackupSnapshots(memory::reserveForImport));
-      nodeClient = resources.push(new GrpcNodeClient(token, calls, tls.admin()));
+      CopyGuard copyGuard = new CopyGuard(directory);
+      nodeClient = resources.push(new GrpcNodeClient(token, calls, tls.admin(), copyGuard::self));
       clusterJoin =
           resources.push(
               new ClusterJoin(
@@ -273,7 +275,8 @@ public final class RunningNode implements AutoCloseable {
                   nodeClient,
                   nodeId -> isKnown(views, nodeId)));
       shutdown = new NodeShutdown(self, directory);
-      peers = new PeerLinks(config, directory, views, shutdown, dialer, self, nodeClient);
+      peers =
+          new PeerLinks(config, directory, views, shutdown, dialer, self, nodeClient, copyGuard);
       health =
           new NodeHealth(
               state,
@@ -374,6 +377,7 @@ public final class RunningNode implements AutoCloseable {
           new AdminServer(
               config.of(ConfigKeys.LISTEN_ADMIN).bindAddress(),
               secret,
+              copyGuard::refusal,
               localNode,
               rpc,
               admin,
@@ -489,16 +493,12 @@ public final class RunningNode implements AutoCloseable {
     if (!membership.hasPlan()) {
       users.markJoining();
     }
-    if (membership.getRecovering()) {
-      throw new UnusableDirectoryException(
-          directory.path(),
-          "a recovery was started but not completed: run \"flotilla unsafe-recover\" again");
-    }
+    directory.requireComplete();
     GroupId metadataId = ReplicaRegistry.groupId(membership.getMetadataGroupId());
     secret.onFeatureLevel(membership.getFeatureLevel());
     views.subscribe(view -> secret.onFeatureLevel(view.featureLevel()));
     DirectoryHistory history =
-        new DirectoryHistory(directory.path(), membership.getClusterId(), shutdown::stopUntrusted);
+        peers.copyGuard().openHistory(SettingsMapping.addressHash(config), shutdown::stopUntrusted);
     requireTrusted(history);
     PeerMesh peerMesh =
         mesh(
@@ -511,6 +511,9 @@ public final class RunningNode implements AutoCloseable {
     LocalShards shards = openShards(membership, peerMesh);
     peers.awaitPeers(membership);
     rollbacks.awaitHandshakes(membership.getKnownNodesList());
+    if (!rollbacks.awaitResumption(shutdown::isStopRequested)) {
+      throw new StartupException(shutdown.awaitStop(), "stopped while it was suspended", null);
+    }
     requireTrusted(history);
     NodeStateMachineFactory machineFactory =
         new NodeStateMachineFactory(

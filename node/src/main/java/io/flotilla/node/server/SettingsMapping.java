@@ -3,6 +3,7 @@ package io.flotilla.node.server;
 import io.flotilla.node.config.ConfigKeys;
 import io.flotilla.node.config.HostPort;
 import io.flotilla.node.config.NodeConfig;
+import io.flotilla.node.config.RaftTransport;
 import io.flotilla.node.heap.HeapPlan;
 import io.flotilla.node.heap.HeapShare;
 import io.flotilla.node.metadata.ClusterJoin;
@@ -139,7 +140,7 @@ public final class SettingsMapping {
             read);
   }
 
-  static ClusterJoin.BootstrapConfig bootstrapConfig(NodeConfig config) {
+  public static ClusterJoin.BootstrapConfig bootstrapConfig(NodeConfig config) {
     return new ClusterJoin.BootstrapConfig(
         config.of(ConfigKeys.CLUSTER_MEMBERS).stream()
             .map(m ->
@@ -150,11 +151,18 @@ public final class SettingsMapping {
         config.of(ConfigKeys.CLUSTER_REPLICAS));
   }
 
+  /** Returns 0 for the transports that cannot be suspended, because they bypass the handshake. */
+  static int addressHash(NodeConfig config) {
+    return config.of(ConfigKeys.RAFT_TRANSPORT) == RaftTransport.LINKS
+        ? config.advertised(ConfigKeys.LISTEN_PEER, ConfigKeys.ADVERTISE_PEER).toString().hashCode()
+        : 0;
+  }
+
   private static Endpoint endpoint(HostPort e) {
     return Endpoint.newBuilder().setHost(e.host()).setPort(e.port()).build();
   }
 
-  static Node self(NodeConfig config, NodeId id) {
+  public static Node self(NodeConfig config, NodeId id) {
     Node.Builder node = Node.newBuilder();
     config
         .advertisedIfOn(ConfigKeys.LISTEN_PLAIN, ConfigKeys.ADVERTISE_PLAIN)

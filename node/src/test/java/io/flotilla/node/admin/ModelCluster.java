@@ -73,6 +73,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -295,6 +296,7 @@ final class ModelCluster implements AutoCloseable {
           new AdminServer(
               new InetSocketAddress(InetAddress.getLoopbackAddress(), port),
               ClusterSecret.NONE,
+              caller -> Optional.empty(),
               local,
               clients,
               service,

@@ -4,6 +4,7 @@ import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.consensus.LogPosition;
 import io.flotilla.node.consensus.Proposal;
 import io.flotilla.node.consensus.ShardLog;
+import io.flotilla.proto.identity.Membership;
 import io.flotilla.proto.metadata.MetadataEntry;
 import io.flotilla.statemachine.ids.NodeId;
 import java.util.Deque;
@@ -36,7 +37,8 @@ public final class FakeLog implements ShardLog {
   /** Creates a metadata group on this log. */
   public MetadataGroup group(ClusterViews views, LeaderHints hints) {
     MetadataGroup created =
-        new MetadataGroup(this, views, hints, (checkId, at, digest) -> {}, () -> "");
+        new MetadataGroup(
+            this, views, hints, (checkId, at, digest) -> {}, Membership::getDefaultInstance);
     group = created;
     return created;
   }

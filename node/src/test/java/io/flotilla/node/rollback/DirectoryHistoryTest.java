@@ -42,7 +42,12 @@ final class DirectoryHistoryTest {
   }
 
   private static DirectoryHistory open(Path directory) throws IOException {
-    return new DirectoryHistory(directory, "cluster", reason -> {});
+    return open(directory, "cluster");
+  }
+
+  private static DirectoryHistory open(Path directory, String cluster) throws IOException {
+    return new DirectoryHistory(
+        directory, cluster, 1, List::of, new RefusedCopies(() -> 0), reason -> {});
   }
 
   private void append() {
@@ -56,7 +61,7 @@ final class DirectoryHistoryTest {
   }
 
   private boolean handshake() {
-    return node.verify(WITNESS, witness.lastSeen(NODE));
+    return node.verify(WITNESS, witness.lastSeen(NODE), witness.recentRuns()) == null;
   }
 
   private void restoreCopyOfRunningNode() throws IOException {
@@ -73,7 +78,7 @@ final class DirectoryHistoryTest {
     assertThat(handshake()).isFalse();
     node.save();
     assertThat(open(directory).isRejected()).isTrue();
-    assertThat(new DirectoryHistory(directory, "recovered", reason -> {}).isRejected()).isFalse();
+    assertThat(open(directory, "recovered").isRejected()).isFalse();
   }
 
   @Test

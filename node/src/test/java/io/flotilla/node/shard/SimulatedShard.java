@@ -25,6 +25,7 @@ import io.flotilla.node.shard.readindex.ReadIndexTransport;
 import io.flotilla.node.shard.readindex.TermCheckRequest;
 import io.flotilla.node.shard.readindex.TermCheckResponse;
 import io.flotilla.proto.identity.FormationPlan;
+import io.flotilla.proto.identity.Membership;
 import io.flotilla.proto.metadata.Endpoint;
 import io.flotilla.proto.metadata.FormCluster;
 import io.flotilla.proto.metadata.MetadataEntry;
@@ -399,7 +400,11 @@ final class SimulatedShard {
       LeaderHints hints = new LeaderHints();
       this.metadata =
           new MetadataGroup(
-              metadataMember, new ClusterViews(), hints, (checkId, index, digest) -> {}, () -> "");
+              metadataMember,
+              new ClusterViews(),
+              hints,
+              (checkId, index, digest) -> {},
+              Membership::getDefaultInstance);
       metadataMember.driven = new Metadata();
       this.driver = new MetadataLeaderTasks(metadata, hints, node -> true, world.plan);
       this.metadataSync = new ShardMetadataSync(metadata);
