@@ -152,3 +152,8 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Recent writes on {{ $labels.instance }} are not recoverable from the archive. Run flotilla archive status."
+      - alert: FlotillaArchiveNewHistory
+        expr: time() - flotilla_archive_history_start_seconds < 3600
+        labels: {severity: warning}
+        annotations:
+          summary: "The cluster of {{ $labels.instance }} was restored or copied, so its archive has a new history. Run flotilla archive list."

@@ -102,6 +102,14 @@ final class ArchiveWriteCommandsTest {
   }
 
   @Test
+  void statusNamesALaterHistoryAndItsCause() {
+    assertThat(run(0, "archive status")).doesNotContain("History");
+    status.setHistory("h0000abcd").setHistoryCause("another copy wrote");
+    assertThat(run(0, "archive status"))
+        .containsPattern("History: +h0000abcd, .* because another copy wrote");
+  }
+
+  @Test
   void failingStoreHasAnExitCodeInEachCommand() {
     status.setLagging(true).setLastError("the store is full").addShardsBuilder().setError("full");
 

@@ -54,7 +54,7 @@ public final class ArchiveReadCommands {
   @Command(
       name = "list",
       description =
-          "List an archive's bases, recoverable times, gaps and flushes. Needs no cluster.")
+          "List an archive's histories, bases, recoverable times, gaps and flushes. Needs no cluster.")
   public static final class ListContents extends Reader {
     public ListContents(CliContext context) {
       super(context);

@@ -11,6 +11,7 @@ import io.flotilla.proto.archiving.SyncArchiveRequest;
 import io.flotilla.proto.recovery.ArchiveExport;
 import io.flotilla.proto.recovery.RecoveryRequest;
 import io.flotilla.proto.text.ArchiveUrl;
+import io.flotilla.proto.text.HistoryName;
 import io.flotilla.proto.text.Times;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -59,13 +60,14 @@ final class ArchiveSource {
 
   /** This host may mount the directory elsewhere, or reach the bucket at another endpoint. */
   private boolean isWrittenBy(ArchiveStatus status) {
-    if (!status.getEnabled() || !status.getClusterId().startsWith(request.getCluster())) {
+    HistoryName history = new HistoryName(status.getClusterId(), status.getHistory());
+    if (!status.getEnabled() || !history.matches(request.getCluster(), request.getHistory())) {
       return false;
     }
     return switch (ArchiveUrl.parse(request.getUrl())) {
       case ArchiveUrl.Directory directory ->
           status.getUrl().equals(request.getUrl())
-              || Files.isDirectory(directory.path().resolve(status.getClusterId()));
+              || Files.isDirectory(directory.path().resolve(history.directory()));
       case ArchiveUrl.S3 bucket ->
           ArchiveUrl.parse(status.getUrl()) instanceof ArchiveUrl.S3 written
               && written.bucket().equals(bucket.bucket())

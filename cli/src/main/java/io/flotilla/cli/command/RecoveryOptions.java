@@ -36,6 +36,14 @@ final class RecoveryOptions {
                 + " ID is enough.")
     String cluster = "";
 
+    @Option(
+        names = "--history",
+        paramLabel = "ID",
+        description =
+            "The history to read, as named by `flotilla archive list`. Required if the cluster has"
+                + " several, because it was restored from copies of its disks or copied.")
+    String history = "";
+
     /** Starts a request. A URL without a scheme is a directory, which may be relative. */
     RecoveryRequest.Builder request(CliContext context, String url) {
       String canonical;
@@ -51,6 +59,7 @@ final class RecoveryOptions {
       return RecoveryRequest.newBuilder()
           .setUrl(canonical)
           .setCluster(cluster)
+          .setHistory(history)
           .setZone(ZoneId.systemDefault().getId());
     }
   }

@@ -73,7 +73,7 @@ public final class RestoreCommand extends ImportCommand {
   }
 
   private static final List<String> ARCHIVE_OPTIONS =
-      List.of("--at", "--before-flush", "--cluster", "--heap", "--temp-dir");
+      List.of("--at", "--before-flush", "--cluster", "--history", "--heap", "--temp-dir");
   private static final List<String> FILE_OPTIONS = List.of("--resume", "--restart", "--checkpoint");
 
   private long restoreTimeMillis = System.currentTimeMillis();

@@ -19,6 +19,17 @@ public final class ArchiveViews {
     }
     StringBuilder text = new StringBuilder();
     line(text, "Archive", url);
+    if (!status.getHistory().isEmpty()) {
+      line(
+          text,
+          "History",
+          TerminalText.line(
+              "%s, begun at %s because %s"
+                  .formatted(
+                      status.getHistory(),
+                      Times.format(status.getHistoryStartedMillis(), zone),
+                      status.getHistoryCause())));
+    }
     line(text, "Recoverable until", recoverable(status, zone));
     line(text, "Last base", lastBase(status, zone));
     line(

@@ -17,7 +17,23 @@ public record RecoveryViews(Terminal terminal, ZoneId zone) {
         + ": "
         + CellFormat.bytes(listing.getBytes())
         + ".\n\n"
-        + windows(listing.getWindowsList())
+        + (listing.getHistoriesCount() == 0
+            ? contents(listing)
+            : histories(listing.getHistoriesList()));
+  }
+
+  private String histories(List<ArchiveListing> histories) {
+    StringBuilder text = new StringBuilder();
+    for (ArchiveListing each : histories) {
+      text.append(
+          line("History " + each.getHistory() + ": " + CellFormat.bytes(each.getBytes()) + "."));
+      text.append('\n').append(contents(each)).append('\n');
+    }
+    return text + "The cluster was restored or copied. Choose a history with --history ID.\n";
+  }
+
+  private String contents(ArchiveListing listing) {
+    return windows(listing.getWindowsList())
         + gaps(listing.getGapsList())
         + '\n'
         + bases(listing.getBasesList())

@@ -1,9 +1,12 @@
 package io.flotilla.node.archive;
 
+import io.flotilla.node.archive.format.ArchiveKeys;
 import io.flotilla.proto.archive.ArchivedLog;
 import io.flotilla.proto.archiving.ShardProgress;
 import io.flotilla.proto.metadata.ArchiveConfig;
 import io.flotilla.proto.metadata.MetadataState;
+import io.flotilla.proto.metadata.Shard;
+import io.flotilla.proto.text.HistoryName;
 import java.time.Duration;
 import java.util.Map;
 import java.util.TreeMap;
@@ -22,6 +25,44 @@ public final class ArchiveConfigs {
     return config.getEnabled() && config.getClusterId().equals(state.getClusterId())
         ? config
         : null;
+  }
+
+  /** Returns the keys of the history that the cluster writes, or would write after a start. */
+  static ArchiveKeys keys(MetadataState state) {
+    ArchiveConfig config = state.getArchive();
+    String id =
+        config.getClusterId().equals(state.getClusterId()) ? config.getHistory().getId() : "";
+    return new ArchiveKeys(new HistoryName(state.getClusterId(), id).directory());
+  }
+
+  /** Whether a new history, rather than a command, has replaced this generation. */
+  static boolean beginsHistoryAfter(ArchiveConfig config, long generation) {
+    return config.getEnabled()
+        && config.getGeneration() > generation
+        && config.getGeneration() == config.getHistory().getStartedMillis();
+  }
+
+  /**
+   * Begins a generation. Keeps the schedule, so that it cannot shorten the retention by accident.
+   */
+  static ArchiveConfig.Builder restarted(
+      MetadataState state, ArchiveConfig previous, long generation, long nowMillis) {
+    ArchiveConfig.Builder next =
+        ArchiveConfig.newBuilder()
+            .setEnabled(true)
+            .setClusterId(state.getClusterId())
+            .setUrl(previous.getUrl())
+            .setGeneration(generation)
+            .setStartedMillis(nowMillis)
+            .setBaseEveryMillis(previous.getBaseEveryMillis())
+            .setUploadEveryMillis(previous.getUploadEveryMillis())
+            .setRetainMillis(previous.getRetainMillis())
+            .addAllInitialGroups(state.getShardsList().stream().map(Shard::getGroupId).toList())
+            // Only release 0.2.0 starts a generation without any claim.
+            .addAllClaims(Claims.withNew(previous).getClaimsList());
+    return previous.hasHistory() && previous.getClusterId().equals(state.getClusterId())
+        ? next.setHistory(previous.getHistory())
+        : next;
   }
 
   /** Returns a shard's position in the last base; index -1 for a shard that was added later. */

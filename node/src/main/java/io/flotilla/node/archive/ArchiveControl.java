@@ -6,7 +6,6 @@ import io.flotilla.proto.archiving.ArchiveStatus;
 import io.flotilla.proto.archiving.StartArchiveRequest;
 import io.flotilla.proto.metadata.ArchiveConfig;
 import io.flotilla.proto.metadata.MetadataState;
-import io.flotilla.proto.metadata.Shard;
 import io.flotilla.proto.text.ArchiveUrl;
 import io.flotilla.statemachine.command.FeatureLevel;
 import java.io.IOException;
@@ -65,20 +64,21 @@ public final class ArchiveControl {
           "archiving requires feature level %d, but the cluster is at level %d: run `flotilla upgrade finalize`"
               .formatted(FeatureLevel.ARCHIVE, state.getFeatureLevel()));
     }
-    ArchiveKeys keys = new ArchiveKeys(state.getClusterId());
+    ArchiveKeys keys = ArchiveConfigs.keys(state);
     StoreCheck check = new StoreCheck(cluster, state, url);
     ArchiveConfig active = ArchiveConfigs.active(state);
     if (active != null
         && active.getUrl().equals(url)
         && !check.hasLost(keys.marker(active.getGeneration()))) {
-      change(state, config -> withSchedule(config, request));
+
+      changeInAnyHistory(state, config -> withSchedule(config, request));
     } else {
       context.majority().measure(cluster);
       // After an unsafe recovery, shards may know a later generation than the metadata does.
       long generation = Math.max(state.getArchive().getGeneration() + 1, context.nowMillis());
       check.run(keys.marker(generation));
       syncBriefly(state);
-      change(state, config -> withSchedule(restarted(state, url, generation), request));
+      change(state, config -> withSchedule(restarted(state, config, url, generation), request));
       log.info("archiving has started: url={} generation={}", url, generation);
     }
     return status(cluster.known());
@@ -124,19 +124,11 @@ public final class ArchiveControl {
     }
   }
 
-  /** Keeps the schedule, so that a restart cannot shorten the retention by accident. */
-  private ArchiveConfig restarted(MetadataState state, String url, long generation) {
-    ArchiveConfig previous = state.hasArchive() ? state.getArchive() : DEFAULTS;
-    return ArchiveConfig.newBuilder()
-        .setEnabled(true)
-        .setClusterId(state.getClusterId())
+  private ArchiveConfig restarted(
+      MetadataState state, ArchiveConfig config, String url, long generation) {
+    return ArchiveConfigs.restarted(
+            state, state.hasArchive() ? config : DEFAULTS, generation, context.nowMillis())
         .setUrl(url)
-        .setGeneration(generation)
-        .setStartedMillis(context.nowMillis())
-        .setBaseEveryMillis(previous.getBaseEveryMillis())
-        .setUploadEveryMillis(previous.getUploadEveryMillis())
-        .setRetainMillis(previous.getRetainMillis())
-        .addAllInitialGroups(state.getShardsList().stream().map(Shard::getGroupId).toList())
         .build();
   }
 
@@ -154,7 +146,7 @@ public final class ArchiveControl {
     MetadataState state = cluster.latest();
     if (ArchiveConfigs.active(state) != null) {
       syncBriefly(state);
-      change(state, config -> config.toBuilder().setEnabled(false).build());
+      changeInAnyHistory(state, config -> config.toBuilder().setEnabled(false).build());
       log.info("archiving has stopped: url={}", state.getArchive().getUrl());
     }
     return status(cluster.known());
@@ -168,7 +160,23 @@ public final class ArchiveControl {
         cluster.update(config -> isSameRun(config, seen) ? edit.apply(config) : config);
     if (!isSameRun(result, edit.apply(seen))) {
       throw new ArchiveException(
-          Reason.ARCHIVE_OFF, "another command has started or stopped the archive meanwhile");
+          Reason.ARCHIVE_OFF,
+          "another command has started or stopped the archive meanwhile, or it has begun a new history; try again");
+    }
+  }
+
+  /** The same, for an edit that remains valid if the cluster has begun a new history meanwhile. */
+  private void changeInAnyHistory(MetadataState state, UnaryOperator<ArchiveConfig> edit)
+      throws ArchiveException, IOException {
+    try {
+      change(state, edit);
+    } catch (ArchiveException e) {
+      MetadataState latest = cluster.latest();
+      if (!ArchiveConfigs.beginsHistoryAfter(
+          latest.getArchive(), state.getArchive().getGeneration())) {
+        throw e;
+      }
+      change(latest, edit);
     }
   }
 

@@ -21,6 +21,7 @@ final class ArchiveCoordinator {
   private static final Duration RETENTION_INTERVAL = Duration.ofHours(1);
 
   private final long term;
+  private final HistoryGuard guard;
   private final ArchiveWriter writer;
   private final ArchiveContext context;
   private final BaseScheduler bases;
@@ -30,12 +31,13 @@ final class ArchiveCoordinator {
 
   private record RetentionPass(long baseMillis, long retainMillis, long nanos) {}
 
-  ArchiveCoordinator(long term, ArchiveWriter writer, Executor executor, ArchiveContext context) {
+  ArchiveCoordinator(long term, HistoryGuard guard, Executor executor, ArchiveContext context) {
     this.term = term;
-    this.writer = writer;
+    this.guard = guard;
+    this.writer = guard.writer();
     this.context = context;
-    this.bases = new BaseScheduler(writer, executor, context);
-    this.metadata = new MetadataRecorder(writer, executor, context);
+    this.bases = new BaseScheduler(guard, executor, context);
+    this.metadata = new MetadataRecorder(guard, executor, context);
     this.retention =
         new RetriedTask("delete expired objects", executor, Duration.ofMinutes(5), context);
   }
@@ -61,7 +63,10 @@ final class ArchiveCoordinator {
         || context.hasElapsed(RETENTION_INTERVAL, last.nanos);
   }
 
-  private void deleteExpired(ArchiveConfig config) throws IOException {
+  private void deleteExpired(ArchiveConfig config) throws IOException, InterruptedException {
+    if (!guard.mayWrite() || !guard.checkClaims()) {
+      return;
+    }
     int deleted =
         ArchiveRetention.run(
             writer.store(), writer.keys(), context.nowMillis(), config.getRetainMillis());

@@ -9,6 +9,7 @@ import io.flotilla.node.archive.store.ArchiveStore.StoredObject;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
@@ -17,8 +18,8 @@ import java.util.Optional;
 import java.util.TreeMap;
 
 /**
- * One pass that deletes a cluster's expired objects. It keeps the newest usable base that is older
- * than the retention period, called the anchor, and everything after it.
+ * One pass that deletes one history's expired objects. It keeps the newest usable base that is
+ * older than the retention period, called the anchor, and everything after it.
  *
  * <p>Manifests are deleted first, so an interrupted pass leaves every remaining base whole. A pass
  * deletes only what precedes its own anchor, so concurrent passes cannot delete the newest usable
@@ -112,7 +113,7 @@ public final class ArchiveRetention {
     List<StoredBase> kept = new ArrayList<>();
     for (StoredBase base : bases) {
       if (base.hasManifest()) {
-        (ORDER.compare(base, anchor) < 0 ? expired : kept).add(base);
+        (ORDER.compare(base, anchor) < 0 && !base.isAheadOf(anchor) ? expired : kept).add(base);
       } else if (base.state() != State.INCOMPLETE && base.timeMillis() < anchor.timeMillis()) {
         expired.add(base);
       }
@@ -124,7 +125,7 @@ public final class ArchiveRetention {
       deleteParts(base);
     }
     deleteSegments(kept);
-    deleteMetadataBefore(anchor.metadataVersion());
+    deleteMetadataBefore(Collections.min(kept, ORDER).metadataVersion());
   }
 
   private void deleteSegments(List<StoredBase> kept) throws IOException {

@@ -20,7 +20,7 @@ final class ArchiveSync {
       NodeArchiver.STORE_TIMEOUT.plus(LogUploader.MAX_BACKOFF).plusSeconds(5);
 
   private final ArchiveContext context;
-  private final long generation;
+  private long generation;
 
   private SyncTarget target = new SyncTarget();
 
@@ -48,6 +48,7 @@ final class ArchiveSync {
   Optional<ArchiveStatus> poll() throws ArchiveException, IOException, InterruptedException {
     MetadataState state = context.cluster().known();
     ArchiveConfig config = ArchiveConfigs.active(state);
+    followNewHistory(state.getArchive());
     if (config == null || config.getGeneration() != generation) {
       throw new ArchiveException(
           Reason.ARCHIVE_OFF, "another command has stopped or replaced the archive");
@@ -69,6 +70,15 @@ final class ArchiveSync {
     }
     failIfPersistent(error);
     return Optional.empty();
+  }
+
+  private void followNewHistory(ArchiveConfig config) {
+    if (ArchiveConfigs.beginsHistoryAfter(config, generation)) {
+      generation = config.getGeneration();
+      target = new SyncTarget();
+      syncedVersion = 0;
+      request = 0; // The history begins with a base.
+    }
   }
 
   private boolean isArchived(ClusterProgress progress, MetadataState state) throws IOException {

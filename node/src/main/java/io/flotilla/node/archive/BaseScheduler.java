@@ -27,6 +27,7 @@ final class BaseScheduler {
 
   private static final int MAX_LOG_IN_BASES = 4;
 
+  private final HistoryGuard guard;
   private final ArchiveWriter writer;
   private final ArchiveContext context;
   private final BaseUpload upload;
@@ -36,10 +37,11 @@ final class BaseScheduler {
   private volatile long failedRequest;
   private volatile boolean inProgress;
 
-  BaseScheduler(ArchiveWriter writer, Executor executor, ArchiveContext context) {
-    this.writer = writer;
+  BaseScheduler(HistoryGuard guard, Executor executor, ArchiveContext context) {
+    this.guard = guard;
+    this.writer = guard.writer();
     this.context = context;
-    this.upload = new BaseUpload(writer, context);
+    this.upload = new BaseUpload(guard, context);
     this.task = new RetriedTask("upload a base", executor, MAX_BACKOFF, context);
     this.checkedNanos = context.nanoTime();
   }
@@ -65,7 +67,10 @@ final class BaseScheduler {
     ClusterProgress progress = ClusterProgress.collect(context.cluster(), state);
     String reason = reason(state, progress);
     // A log that began after the snapshot would not continue it.
-    if (reason == null || config.getGeneration() != writer.generation() || !progress.hasAllLogs()) {
+    if (reason == null
+        || config.getGeneration() != writer.generation()
+        || !progress.hasAllLogs()
+        || !guard.mayWrite()) {
       return;
     }
     log.info("taking a base for the archive: reason={}", reason);
@@ -129,8 +134,9 @@ final class BaseScheduler {
   }
 
   void report(CoordinatorProgress.Builder progress) {
+    String retried = upload.problem();
     progress
-        .setBaseError(task.error())
+        .setBaseError(retried.isEmpty() ? task.error() : retried)
         .setFailedRequest(failedRequest)
         .setBaseInProgress(inProgress);
   }

@@ -1,6 +1,7 @@
 package io.flotilla.node.archive;
 
 import io.flotilla.node.archive.store.ArchiveStore;
+import io.flotilla.node.archive.store.StoreRetries;
 import io.flotilla.node.backup.PinnedShards;
 import io.flotilla.proto.archive.BaseManifest;
 import io.flotilla.proto.archive.BaseShard;
@@ -12,6 +13,7 @@ import java.util.Collection;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.concurrent.ConcurrentHashMap;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -19,14 +21,21 @@ import org.slf4j.LoggerFactory;
 final class BaseUpload {
   private static final Logger log = LoggerFactory.getLogger(BaseUpload.class);
 
+  private final HistoryGuard guard;
   private final ArchiveWriter writer;
   private final ArchiveContext context;
 
   /** The node whose upload failed last. It may have lost the store, or be low on disk. */
   private volatile Set<String> avoided = Set.of();
 
-  BaseUpload(ArchiveWriter writer, ArchiveContext context) {
-    this.writer = writer;
+  private final StoreRetries retries = SnapshotUploads.newRetries();
+
+  /** By group: why its holder is repeating an upload. */
+  private final Map<String, String> problems = new ConcurrentHashMap<>();
+
+  BaseUpload(HistoryGuard guard, ArchiveContext context) {
+    this.guard = guard;
+    this.writer = guard.writer();
     this.context = context;
   }
 
@@ -42,9 +51,28 @@ final class BaseUpload {
             .setRelease(context.release())
             .addAllShards(uploadOrDelete(pinned))
             .build();
-    writer.write(writer.keys().manifest(pinned.timeMillis()), manifest.toByteArray());
+    if (!retries.call(() -> storeManifest(manifest))) {
+      deleteParts(pinned.timeMillis());
+      throw new IOException("the archive was restarted during the base");
+    }
     avoided = Set.of();
     return manifest;
+  }
+
+  private boolean storeManifest(BaseManifest manifest) throws IOException {
+    if (!guard.claim()) {
+      return false;
+    }
+    writer.write(writer.keys().manifest(manifest.getTimeMillis()), manifest.toByteArray());
+    return true;
+  }
+
+  /** Why the base in progress is waiting for the store; empty if it is not. */
+  String problem() {
+    return problems.values().stream()
+        .filter(each -> !each.isEmpty())
+        .findAny()
+        .orElse(retries.problem());
   }
 
   private Collection<BaseShard> uploadOrDelete(PinnedShards pinned)
@@ -68,6 +96,7 @@ final class BaseUpload {
         pollUploads(pinned, uploaded);
       }
     } finally {
+      problems.clear();
       pinned.release().run();
     }
     return uploaded.values();
@@ -87,6 +116,7 @@ final class BaseUpload {
               .setBaseMillis(pinned.timeMillis())
               .build();
       UploadSnapshotResponse response = poll(holder.getValue(), request);
+      problems.put(holder.getKey(), response.getError());
       if (response.hasShard()) {
         uploaded.put(holder.getKey(), response.getShard());
       }

@@ -75,6 +75,12 @@ final class ClusterProgress {
         == state.getShardsCount();
   }
 
+  /** Whether every shard has a leader that has found no foreign segment in its stored log. */
+  boolean areLogsChecked() {
+    return byGroup.size() == state.getShardsCount()
+        && byGroup.values().stream().noneMatch(ShardProgress::getUnchecked);
+  }
+
   boolean hasGap() {
     return ArchiveConfigs.hasRemovalGap(config) || byGroup.values().stream().anyMatch(this::hasGap);
   }
@@ -129,6 +135,9 @@ final class ClusterProgress {
         .setEnabled(true)
         .setClusterId(state.getClusterId())
         .setUrl(config.getUrl())
+        .setHistory(config.getHistory().getId())
+        .setHistoryStartedMillis(config.getHistory().getStartedMillis())
+        .setHistoryCause(config.getHistory().getCause())
         .setBaseEveryMillis(config.getBaseEveryMillis())
         .setUploadEveryMillis(config.getUploadEveryMillis())
         .setRetainMillis(config.getRetainMillis())

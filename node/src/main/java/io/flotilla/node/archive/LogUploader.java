@@ -26,7 +26,7 @@ import org.slf4j.LoggerFactory;
  *
  * <p>Each round commits an {@link LogEntry.Archived} entry with what the store has confirmed, and
  * then uploads the entries up to and including that one, whose timestamp also advances an idle
- * shard. Committed entries never differ, so a deposed leader's uploads do no harm.
+ * shard. Committed entries never differ within a history, so a deposed leader's uploads do no harm.
  *
  * <p>Thread-safe. Rounds run one at a time on the executor.
  */
@@ -44,9 +44,11 @@ final class LogUploader {
   private final ArchivedShard shard;
   private final String shardId;
   private final long term;
+  private final HistoryGuard guard;
   private final ArchiveWriter writer;
   private final ArchiveContext context;
   private final RetriedTask task;
+  private final StoredLogCheck stored;
   private final long leadingSinceMillis;
 
   /** Invariant: the store has confirmed all of it. Ahead of the replicated state by one round. */
@@ -66,16 +68,18 @@ final class LogUploader {
       ArchivedShard shard,
       String shardId,
       long term,
-      ArchiveWriter writer,
+      HistoryGuard guard,
       Executor executor,
       ArchiveContext context) {
     this.shard = shard;
     this.shardId = shardId;
     this.term = term;
-    this.writer = writer;
+    this.guard = guard;
+    this.writer = guard.writer();
     this.context = context;
     this.task =
         new RetriedTask("upload the log of group " + shard.group(), executor, MAX_BACKOFF, context);
+    this.stored = new StoredLogCheck(shard, writer);
     this.leadingSinceMillis = shard.nowMillis();
   }
 
@@ -113,20 +117,54 @@ final class LogUploader {
     }
     ArchivedLog before = confirmedOrReplicated(config);
     confirmed = before;
-    long skewMillis = shard.clockSkewMillis();
-    long lastIndex =
-        shard.commit(now ->
-            new LogEntry.Archived(
-                now, before.getGeneration(), true, before.getIndex(), before, skewMillis));
+    long lastIndex = commit(before);
     committed = new Committed(round, lastIndex);
     UploadLogRequest request = request(before, lastIndex);
+    try {
+      boolean checks = stored.isDue() || round <= wantedRounds;
+      if ((checks && !checkHistory(before)) || !guard.mayWrite()) {
+        return;
+      }
+    } catch (IOException e) {
+      skipLostEntries(config, request);
+      throw e;
+    }
     ArchivedLog after =
         shard.hasEntry(before.getIndex() + 1)
             ? SegmentUpload.run(writer, shard, request)
             : uploadElsewhereOrSkip(config, request);
+    stored.uploaded(after);
     confirmed = after;
     lackingSinceNanos = OptionalLong.empty();
     hasBacklog = after.getIndex() < lastIndex;
+  }
+
+  /** Records a gap while the store is down, so that the replicas retain the entries after it. */
+  private void skipLostEntries(ArchiveConfig config, UploadLogRequest request) {
+    try {
+      if (!shard.hasEntry(request.getLog().getIndex() + 1)) {
+        confirmed = uploadElsewhereOrSkip(config, request.toBuilder().setDryRun(true).build());
+        lackingSinceNanos = OptionalLong.empty();
+      }
+    } catch (IOException e) {
+      log.debug("another replica may have the entries that are not archived", e);
+    }
+  }
+
+  private long commit(ArchivedLog before) throws IOException, InterruptedException {
+    long skewMillis = shard.clockSkewMillis();
+    return shard.commit(now ->
+        new LogEntry.Archived(
+            now, before.getGeneration(), true, before.getIndex(), before, skewMillis));
+  }
+
+  /** Returns whether the store holds only this cluster's history, and otherwise leaves it. */
+  private boolean checkHistory(ArchivedLog before) throws IOException, InterruptedException {
+    if (!stored.run(before.getIndex(), () -> commit(before))) {
+      guard.leave("the archive has log entries that group " + groupId() + " lacks");
+      return false;
+    }
+    return guard.checkClaims();
   }
 
   private ArchivedLog confirmedOrReplicated(ArchiveConfig config)
@@ -239,6 +277,7 @@ final class LogUploader {
         ShardProgress.newBuilder()
             .setGroupId(groupId())
             .setTerm(term)
+            .setUnchecked(!stored.hasPassed())
             .setLeadingSinceMillis(leadingSinceMillis)
             .setBegunRounds(begunRounds.get())
             .setCommittedRound(last.round())

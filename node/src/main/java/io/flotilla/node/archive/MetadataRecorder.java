@@ -25,6 +25,7 @@ final class MetadataRecorder {
 
   private static final Duration MAX_BACKOFF = Duration.ofSeconds(5);
 
+  private final HistoryGuard guard;
   private final ArchiveWriter writer;
   private final ArchiveContext context;
   private final RetriedTask task;
@@ -32,8 +33,9 @@ final class MetadataRecorder {
   private MetadataState observed = MetadataState.getDefaultInstance();
   private OptionalLong queuedVersion = OptionalLong.empty();
 
-  MetadataRecorder(ArchiveWriter writer, Executor executor, ArchiveContext context) {
-    this.writer = writer;
+  MetadataRecorder(HistoryGuard guard, Executor executor, ArchiveContext context) {
+    this.guard = guard;
+    this.writer = guard.writer();
     this.context = context;
     this.task = new RetriedTask("upload the metadata", executor, MAX_BACKOFF, context);
   }
@@ -72,8 +74,11 @@ final class MetadataRecorder {
         state.getArchive().getSyncedList());
   }
 
-  private void uploadPending() throws IOException {
+  private void uploadPending() throws IOException, InterruptedException {
     for (MetadataRecord next = oldest(); next != null; next = oldest()) {
+      if (!guard.mayWrite() || !guard.claim()) {
+        return;
+      }
       writer.write(
           writer.keys().metadata(next.getMetadata().getVersion(), next.getTimeMillis()),
           next.toByteArray());

@@ -80,6 +80,7 @@ public final class NodeArchiver implements AutoCloseable {
   private final RetriedTask measuring;
   private final Map<GroupId, LogUploader> uploaders = new HashMap<>();
   private @Nullable ArchiveWriter writer;
+  private @Nullable HistoryGuard guard;
   private @Nullable Future<?> ticking;
   private @Nullable ArchiveCoordinator coordinator;
   private ArchiveConfig config = ArchiveConfig.getDefaultInstance();
@@ -96,7 +97,8 @@ public final class NodeArchiver implements AutoCloseable {
     this.context = context;
     this.host = host;
     this.retained = retained;
-    this.snapshots = new SnapshotUploads(new BackupPins(pinned), baseThread);
+    this.snapshots =
+        new SnapshotUploads(new BackupPins(pinned), baseThread, SnapshotUploads.newRetries());
     this.ending = new RetriedTask("end its use of the logs", taskThreads, STORE_TIMEOUT, context);
     this.measuring = new RetriedTask("read the nodes' clocks", taskThreads, STORE_TIMEOUT, context);
   }
@@ -167,8 +169,9 @@ public final class NodeArchiver implements AutoCloseable {
       return;
     }
     config = active;
-    if (writer == null) {
-      writer = newWriter(active);
+    if (guard == null) {
+      writer = newWriter(active, ArchiveConfigs.keys(state));
+      guard = new HistoryGuard(writer, context);
       ticking = every(TICK, this::tick);
     }
     MajorityClock majority = context.majority();
@@ -176,16 +179,15 @@ public final class NodeArchiver implements AutoCloseable {
       measuring.startIfReady(() -> majority.measure(context.cluster()));
     }
     if (majority.isMeasured()) {
-      tickUploaders(state, writer);
-      tickCoordinator(state, writer);
+      tickUploaders(state, guard);
+      tickCoordinator(state, guard);
     }
   }
 
-  private ArchiveWriter newWriter(ArchiveConfig active) {
-
+  private ArchiveWriter newWriter(ArchiveConfig active, ArchiveKeys keys) {
     return new ArchiveWriter(
         new TimedStore(active.getUrl(), ArchiveStore::reopen, calls, STORE_TIMEOUT),
-        new ArchiveKeys(active.getClusterId()),
+        keys,
         active.getGeneration(),
         (int) maxObjectBytes,
         context.counters());
@@ -202,10 +204,11 @@ public final class NodeArchiver implements AutoCloseable {
     }
     coordinator = null;
     writer = null;
+    guard = null;
     ended.store().close();
   }
 
-  private void tickUploaders(MetadataState state, ArchiveWriter current) {
+  private void tickUploaders(MetadataState state, HistoryGuard current) {
     Map<String, String> shardIds = new HashMap<>();
     state.getShardsList().forEach(shard -> shardIds.put(shard.getGroupId(), shard.getId()));
     Map<GroupId, LogUploader> obsolete = new HashMap<>(uploaders);
@@ -237,7 +240,7 @@ public final class NodeArchiver implements AutoCloseable {
     });
   }
 
-  private void tickCoordinator(MetadataState state, ArchiveWriter current) {
+  private void tickCoordinator(MetadataState state, HistoryGuard current) {
     long term = host.metadataLeaderTerm();
     if (coordinator != null && coordinator.term() != term) {
       coordinator.cancel();
@@ -278,6 +281,11 @@ public final class NodeArchiver implements AutoCloseable {
     return uploaders.values().stream()
         .mapToLong(uploader -> ArchiveConfigs.lagMillis(config, uploader.progress()))
         .reduce(coordinator == null ? 0 : coordinator.progress().getMetadataLagMillis(), Math::max);
+  }
+
+  /** When the cluster began its history; 0 for its first one, and if archiving is off. */
+  public synchronized long historyStartedMillis() {
+    return writer == null ? 0 : config.getHistory().getStartedMillis();
   }
 
   public ProbeResponse probe(ProbeRequest request) {

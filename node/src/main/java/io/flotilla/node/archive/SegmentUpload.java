@@ -66,7 +66,9 @@ final class SegmentUpload implements LocalLog.Visitor {
       throw new IOException("its replica is lagging");
     }
     UploadLogResponse.Builder response = UploadLogResponse.newBuilder();
-    if (shard.hasEntry(first)) {
+    if (request.getDryRun() && shard.hasEntry(first)) {
+      response.setError("the upload was not requested");
+    } else if (shard.hasEntry(first)) {
       try {
         response.setLog(run(writer, shard, request));
       } catch (IOException e) {

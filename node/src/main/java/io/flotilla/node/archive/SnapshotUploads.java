@@ -1,5 +1,7 @@
 package io.flotilla.node.archive;
 
+import io.flotilla.node.archive.store.StoreRetries;
+import io.flotilla.node.archive.store.TransientStoreException;
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.consensus.LogPosition;
 import io.flotilla.proto.archive.BaseShard;
@@ -17,17 +19,24 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Uploads this node's pinned snapshots for a base, one part at a time. The coordinator polls each
  * upload, which ends early if its snapshot is released. Thread-safe.
  */
 final class SnapshotUploads {
+  private static final Logger log = LoggerFactory.getLogger(SnapshotUploads.class);
+
   /** How long a poll waits, so that a small snapshot needs only one. */
   private static final Duration POLL_WAIT = Duration.ofMillis(250);
 
   /** A base may take hours, so one failed request must not end it. */
   private static final int MAX_ATTEMPTS = 3;
+
+  /** How long a base outlasts an outage. Its next attempt then prefers other replicas. */
+  private static final Duration MAX_OUTAGE = Duration.ofMinutes(5);
 
   private static final String LOW_ON_DISK = "the disk is too full to keep a snapshot for the base";
 
@@ -53,12 +62,20 @@ final class SnapshotUploads {
 
   private final Pins pins;
   private final Executor executor;
+  private final StoreRetries retries;
   private final Map<Key, FutureTask<BaseShard>> uploads = new ConcurrentHashMap<>();
   private volatile boolean lowOnDisk;
 
-  SnapshotUploads(Pins pins, Executor executor) {
+  SnapshotUploads(Pins pins, Executor executor, StoreRetries retries) {
     this.pins = pins;
     this.executor = executor;
+    this.retries = retries;
+  }
+
+  static StoreRetries newRetries() {
+    return new StoreRetries(
+        MAX_OUTAGE,
+        problem -> log.warn("the archive's base is waiting for the store: cause={}", problem));
   }
 
   UploadSnapshotResponse startOrPoll(ArchiveWriter writer, UploadSnapshotRequest request)
@@ -80,7 +97,7 @@ final class SnapshotUploads {
           .setShard(upload.get(POLL_WAIT.toNanos(), TimeUnit.NANOSECONDS))
           .build();
     } catch (TimeoutException e) {
-      return UploadSnapshotResponse.getDefaultInstance();
+      return UploadSnapshotResponse.newBuilder().setError(retries.problem()).build();
     } catch (CancellationException e) {
       throw new IOException(lowOnDisk ? LOW_ON_DISK : "the snapshot was released", e);
     } catch (ExecutionException e) {
@@ -97,8 +114,7 @@ final class SnapshotUploads {
       for (byte[] part = content.readNBytes(writer.maxObjectBytes());
           part.length > 0;
           part = content.readNBytes(writer.maxObjectBytes())) {
-        write(writer, writer.keys().part(baseMillis, groupId, parts++), part);
-        bytes += part.length;
+        bytes += write(writer, writer.keys().part(baseMillis, groupId, parts++), part);
       }
     }
     return BaseShard.newBuilder()
@@ -111,13 +127,23 @@ final class SnapshotUploads {
         .build();
   }
 
-  private static void write(ArchiveWriter writer, String key, byte[] part) throws IOException {
+  private int write(ArchiveWriter writer, String key, byte[] part) throws IOException {
+    return retries.call(() -> {
+      attempt(writer, key, part);
+      return part.length;
+    });
+  }
+
+  /** A directory's failures are not classified, so they are repeated briefly. */
+  private static void attempt(ArchiveWriter writer, String key, byte[] part) throws IOException {
     for (int attempt = 1; ; attempt++) {
       try {
         writer.write(key, part);
         return;
       } catch (IOException e) {
-        if (attempt == MAX_ATTEMPTS || Thread.currentThread().isInterrupted()) {
+        if (e instanceof TransientStoreException
+            || attempt == MAX_ATTEMPTS
+            || Thread.currentThread().isInterrupted()) {
           throw e;
         }
       }

@@ -1,6 +1,7 @@
 package io.flotilla.node.archive;
 
 import io.flotilla.node.archive.store.TimedCall;
+import io.flotilla.node.archive.store.TransientStoreException;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -36,7 +37,8 @@ final class StoreCalls {
     try {
       return TimedCall.await(task, timeout, url);
     } catch (TimeoutException e) {
-      throw new IOException(url + " did not respond within " + timeout.toSeconds() + " s", e);
+      throw new TransientStoreException(
+          url + " did not respond within " + timeout.toSeconds() + " s", /* reply= */ false);
     } catch (ExecutionException e) {
       throw e.getCause() instanceof IOException known
           ? known
@@ -49,7 +51,9 @@ final class StoreCalls {
     synchronized (running) {
       if (running.size() >= MAX_CALLS
           || Collections.frequency(running, url) >= MAX_CALLS_PER_STORE) {
-        throw new IOException(url + " does not respond: too many earlier calls have not returned");
+        throw new TransientStoreException(
+            url + " does not respond: too many earlier calls have not returned",
+            /* reply= */ false);
       }
       running.add(url);
     }

@@ -47,6 +47,11 @@ final class StoreCheck {
                   : request());
     }
     requireSuccess(deleted);
+    write(marker);
+  }
+
+  /** Has the first node store a marker. */
+  void write(String marker) throws ArchiveException, InterruptedException {
     requireSuccess(
         probe(node -> node.equals(state.getNodes(0)) ? request().addWriteKeys(marker) : request()));
   }
@@ -137,7 +142,10 @@ final class StoreCheck {
         List.of(
             request.getWriteKeysList(), request.getReadKeysList(), request.getDeleteKeysList())) {
       for (String key : named) {
-        if (!key.startsWith(keys.probes()) && !key.startsWith(keys.markers())) {
+        ArchiveKeys owner = new ArchiveKeys(key.split("/", 2)[0]);
+        boolean isMarker =
+            owner.history().clusterId().equals(keys.directory()) && key.startsWith(owner.markers());
+        if (!key.startsWith(keys.probes()) && !isMarker) {
           throw new IOException(key + " is not a probe of this cluster");
         }
       }

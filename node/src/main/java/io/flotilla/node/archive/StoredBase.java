@@ -66,6 +66,12 @@ record StoredBase(
     return indexes.getOrDefault(groupId, -1L);
   }
 
+  /** Whether it has entries beyond the other base. With older metadata, that indicates a fork. */
+  boolean isAheadOf(StoredBase other) {
+    return other.indexes.entrySet().stream()
+        .anyMatch(shard -> indexOf(shard.getKey()) > shard.getValue());
+  }
+
   private static StoredBase read(
       ArchiveStore store, ArchiveKeys keys, long time, List<StoredObject> objects)
       throws IOException {

@@ -56,6 +56,11 @@ final class TimedStore implements ArchiveStore {
   }
 
   @Override
+  public List<StoredObject> listAfter(String prefix, String key, int limit) throws IOException {
+    return calls.call(url, timeout, () -> store().listAfter(prefix, key, limit));
+  }
+
+  @Override
   public List<String> children(String prefix) throws IOException {
     return calls.call(url, timeout, () -> store().children(prefix));
   }

@@ -91,6 +91,11 @@ final class NodeArchive implements NodeArchiver.Host {
         "flotilla.archive.backlog.bytes",
         "Log that this node keeps only because it is not archived yet.",
         retained::backlogBytes);
+    metrics.gauge(
+        "flotilla.archive.history.start.seconds",
+        "The Unix time at which the cluster began a new history in its archive, because it was"
+            + " restored or copied. 0 in its first history.",
+        () -> archiver.historyStartedMillis() / 1000);
     metrics.counter(
         "flotilla.archive.uploaded.bytes",
         "Data that this node wrote to the archive, before compression.",

@@ -3,6 +3,7 @@ package io.flotilla.node.archive;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIOException;
 
+import io.flotilla.proto.archive.BaseManifest;
 import io.flotilla.testing.TestScale;
 import io.flotilla.testing.TestSeed;
 import java.io.IOException;
@@ -34,6 +35,20 @@ final class ArchiveRetentionTest {
         .doesNotContainAnyElementsOf(before)
         .hasSize(all.size() - before.size());
     assertThat(run(3 * DAY + HOUR)).isZero();
+  }
+
+  @Test
+  void discardedBaseWithNewerMetadataExpiresNoBaseThatIsAheadOfIt() throws IOException {
+    BaseManifest.Builder discarded = archive.beginBase().toBuilder();
+    discarded.getMetadataBuilder().setVersion(1000);
+    archive.completeBase(discarded.build());
+    archive.advance(DAY);
+    archive.uploadLogs();
+    List<Long> live = archive.days(2);
+
+    run(2 * DAY + HOUR);
+
+    assertThat(archive.recoverableBases()).containsAll(live);
   }
 
   @Test

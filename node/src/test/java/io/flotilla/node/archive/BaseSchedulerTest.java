@@ -10,7 +10,7 @@ import org.junit.jupiter.api.Test;
 final class BaseSchedulerTest {
   private final FakeArchive cluster = new FakeArchive();
   private final BaseScheduler scheduler =
-      new BaseScheduler(cluster.writer, Runnable::run, cluster.context);
+      new BaseScheduler(cluster.guard, Runnable::run, cluster.context);
 
   /** Returns whether a base was completed. */
   private boolean takesBase() {
@@ -46,6 +46,17 @@ final class BaseSchedulerTest {
     assertThat(takesBase()).isTrue();
     assertThat(error()).isEmpty();
     assertThat(cluster.avoided).containsExactly("b");
+  }
+
+  @Test
+  void baseOutlastsMinutesOfThrottling() {
+    cluster.reportLog(10, 20);
+    long untilMillis = cluster.millis + Duration.ofMinutes(4).toMillis();
+    cluster.store.throttles = key -> key.endsWith("000001") && cluster.millis < untilMillis;
+
+    scheduler.tick(cluster.config());
+
+    assertThat(cluster.config().getLastBase().getBytes()).isEqualTo(2500);
   }
 
   @Test

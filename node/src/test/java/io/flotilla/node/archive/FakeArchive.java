@@ -4,6 +4,8 @@ import io.flotilla.node.archive.format.ArchiveKeys;
 import io.flotilla.node.archive.format.ArchiveObjects;
 import io.flotilla.node.archive.store.ArchiveStore;
 import io.flotilla.node.archive.store.MissingObjectException;
+import io.flotilla.node.archive.store.StoreRetries;
+import io.flotilla.node.archive.store.TransientStoreException;
 import io.flotilla.node.backup.PinnedShards;
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.consensus.LogPosition;
@@ -51,9 +53,9 @@ final class FakeArchive implements ArchiveCluster {
           .build();
 
   final ArchiveKeys keys = new ArchiveKeys("cluster");
-  final Store store = new Store();
-  final ArchiveWriter writer =
-      new ArchiveWriter(store, keys, GENERATION, 1000, new ArchiveCounters());
+  final Store store;
+  final ArchiveWriter writer;
+  final HistoryGuard guard;
   long millis = 1_000_000;
 
   /** How far this node's wall clock is ahead. */
@@ -70,7 +72,7 @@ final class FakeArchive implements ArchiveCluster {
           "a",
           "1.0",
           new Clocks(() -> millis * 1_000_000, () -> millis + aheadMillis),
-          writer.counters());
+          new ArchiveCounters());
   final MetadataState.Builder state =
       MetadataState.newBuilder()
           .setClusterId("cluster")
@@ -92,17 +94,38 @@ final class FakeArchive implements ArchiveCluster {
   final NodeProgress.Builder reported = NodeProgress.newBuilder().setRelease("1.0");
 
   /** The stores of the nodes that respond to probes, by name. */
-  final Map<String, Store> stores = new HashMap<>(Map.of("n1", store, "n2", store));
+  final Map<String, Store> stores = new HashMap<>();
 
   /** The other replica; null while it is unreachable. */
   @Nullable FakeShard follower;
 
   boolean pinned;
   Set<String> avoided = Set.of();
-  private final SnapshotUploads snapshots = new SnapshotUploads(new Pins(), Runnable::run);
+  private final SnapshotUploads snapshots =
+      new SnapshotUploads(
+          new Pins(),
+          Runnable::run,
+          new StoreRetries(Duration.ofMinutes(5), problem -> {}, context::nanoTime, this::advance));
 
   FakeArchive() {
+    this(new Store());
+  }
+
+  private FakeArchive(Store store) {
+    this.store = store;
+    stores.putAll(Map.of("n1", store, "n2", store));
+    writer = new ArchiveWriter(store, keys, GENERATION, 1000, context.counters());
+    guard = new HistoryGuard(writer, context);
+    reported.addShardsBuilder().setGroupId(GROUP.toString());
     store.objects.put(keys.marker(GENERATION), new byte[0]);
+  }
+
+  /** Returns a newly started copy of the cluster, which uses the same store. */
+  FakeArchive copy() {
+    FakeArchive copy = new FakeArchive(store);
+    copy.state.clear().mergeFrom(known());
+    copy.millis = millis;
+    return copy;
   }
 
   void advance(Duration time) {
@@ -239,15 +262,24 @@ final class FakeArchive implements ArchiveCluster {
   /** Keeps objects in memory, and is full for the keys that {@link #rejects} selects. */
   static class Store implements ArchiveStore {
     final NavigableMap<String, byte[]> objects = new TreeMap<>();
+
+    /** The written keys, apart from claims. */
     final List<String> puts = new ArrayList<>();
+
     Predicate<String> rejects = key -> false;
+    Predicate<String> throttles = key -> false;
 
     @Override
     public void put(String key, byte[] content) throws IOException {
+      if (throttles.test(key)) {
+        throw new TransientStoreException("SlowDown", /* reply= */ true);
+      }
       if (rejects.test(key)) {
         throw new IOException("No space left on device");
       }
-      puts.add(key);
+      if (!key.contains("/claim/")) {
+        puts.add(key);
+      }
       objects.put(key, content);
     }
 
@@ -270,7 +302,10 @@ final class FakeArchive implements ArchiveCluster {
 
     @Override
     public List<String> children(String prefix) {
-      throw new UnsupportedOperationException();
+      return list(prefix).stream()
+          .map(object -> object.key().substring(prefix.length()).replaceFirst("/.*", ""))
+          .distinct()
+          .toList();
     }
 
     @Override

@@ -27,7 +27,7 @@ final class LogUploaderTest {
   }
 
   private LogUploader elect() {
-    return new LogUploader(shard, "s", 1, cluster.writer, Runnable::run, cluster.context);
+    return new LogUploader(shard, "s", 1, cluster.guard, Runnable::run, cluster.context);
   }
 
   /** Advances the clock, and ticks often enough for any backlog. */
@@ -153,6 +153,7 @@ final class LogUploaderTest {
 
   @Test
   void segmentDescribesTheMetadataAtItsUpload() throws IOException {
+    after(INTERVAL);
     cluster.state.setVersion(9).addUsersBuilder().setName("app");
     after(INTERVAL);
 
@@ -197,6 +198,20 @@ final class LogUploaderTest {
     assertThat(hasGap()).isTrue();
     assertThat(ArchiveConfigs.completeUntilMillis(cluster.config(), uploader.progress()))
         .isEqualTo(completeMillis);
+  }
+
+  @Test
+  void leaderThatCannotCheckTheStoreRecordsAGapOnlyIfNoReplicaHasTheEntries() {
+    cluster.follower = follower;
+    loseEntries();
+    cluster.store.objects.clear();
+    uploader = elect();
+    after(INTERVAL);
+    assertThat(hasGap()).isFalse();
+
+    follower.firstIndex = shard.firstIndex;
+    after(INTERVAL);
+    assertThat(hasGap()).isTrue();
   }
 
   @Test

@@ -62,8 +62,8 @@ final class MajorityClockTest {
     measure(Map.of("b", 0L, "c", 0L));
     cluster.reportLog(10, 20);
 
-    new MetadataRecorder(cluster.writer, Runnable::run, cluster.context).tick(cluster.known());
-    new BaseScheduler(cluster.writer, Runnable::run, cluster.context).tick(cluster.config());
+    new MetadataRecorder(cluster.guard, Runnable::run, cluster.context).tick(cluster.known());
+    new BaseScheduler(cluster.guard, Runnable::run, cluster.context).tick(cluster.config());
 
     assertThat(cluster.store.puts)
         .contains(cluster.keys.metadata(1, cluster.millis), cluster.keys.manifest(cluster.millis));

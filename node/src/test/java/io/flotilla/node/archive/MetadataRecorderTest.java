@@ -11,7 +11,7 @@ import org.junit.jupiter.api.Test;
 final class MetadataRecorderTest {
   private final FakeArchive cluster = new FakeArchive();
   private final MetadataRecorder recorder =
-      new MetadataRecorder(cluster.writer, Runnable::run, cluster.context);
+      new MetadataRecorder(cluster.guard, Runnable::run, cluster.context);
 
   private void tickAtVersion(long version) {
     cluster.advance(Duration.ofSeconds(10));

@@ -32,6 +32,7 @@ import io.flotilla.proto.archiving.StopArchiveRequest;
 import io.flotilla.proto.archiving.SyncArchiveRequest;
 import io.flotilla.proto.metadata.MetadataState;
 import io.flotilla.proto.metadata.Shard;
+import io.flotilla.proto.text.HistoryName;
 import io.flotilla.testing.TestTimeouts;
 import io.grpc.Grpc;
 import io.grpc.InsecureChannelCredentials;
@@ -165,6 +166,25 @@ final class ArchivingClusterTest {
     sync();
     assertThat(bases()).hasSizeGreaterThan(1);
     assertThat(text(segmentsAfter(bases().getLast()))).contains(written);
+  }
+
+  @Test
+  void segmentOfAnotherCopyMovesTheClusterToANewHistory() throws Exception {
+    ArchiveKeys old = keys();
+    LogSegment foreign =
+        LogSegment.newBuilder()
+            .setGroupId(metadata().getShards(0).getGroupId())
+            .setFirstIndex(1_000_000)
+            .setLastIndex(1_000_001)
+            .build();
+    ArchiveObjects.write(store(), old.segment(foreign, 0), foreign.toByteArray());
+
+    await().until(() -> sync().getHistoryCause().contains("log entries"));
+    write("new");
+    sync();
+
+    assertThat(keys()).isNotEqualTo(old);
+    assertThat(text(segmentsAfter(bases().getFirst()))).contains(written);
   }
 
   @Test
@@ -314,7 +334,8 @@ final class ArchivingClusterTest {
   }
 
   private static ArchiveKeys keys() {
-    return new ArchiveKeys(metadata().getClusterId());
+    return new ArchiveKeys(
+        new HistoryName(metadata().getClusterId(), status().getHistory()).directory());
   }
 
   private static MetadataState metadata() {

@@ -29,8 +29,22 @@ public sealed interface ArchiveUrl {
    * A place in an S3 bucket. All components but the bucket can be empty.
    *
    * @param prefix has no slash at either end
+   * @param virtualHosted whether the bucket's name precedes the endpoint's host name
+   * @param encryption the server-side encryption that uploads request
    */
-  record S3(String bucket, String prefix, String endpoint, String region) implements ArchiveUrl {
+  record S3(
+      String bucket,
+      String prefix,
+      String endpoint,
+      String region,
+      boolean virtualHosted,
+      String encryption,
+      String kmsKey)
+      implements ArchiveUrl {
+    public boolean isPathStyle() {
+      return !endpoint.isEmpty() && !virtualHosted;
+    }
+
     @Override
     public String toString() {
       StringJoiner query = new StringJoiner("&", "?", "").setEmptyValue("");
@@ -39,6 +53,15 @@ public sealed interface ArchiveUrl {
       }
       if (!region.isEmpty()) {
         query.add("region=" + region);
+      }
+      if (virtualHosted) {
+        query.add("addressing=virtual");
+      }
+      if (!encryption.isEmpty()) {
+        query.add("sse=" + encryption);
+      }
+      if (!kmsKey.isEmpty()) {
+        query.add("kms-key=" + kmsKey);
       }
       return "s3://" + bucket + (prefix.isEmpty() ? "" : "/" + prefix) + query;
     }
@@ -92,13 +115,32 @@ public sealed interface ArchiveUrl {
               + " ?endpoint=https://HOST:PORT");
     }
     Map<String, String> options = options(parts.group(3) == null ? "" : parts.group(3));
-    String region = options.getOrDefault("region", "");
-    if (!region.matches("[A-Za-z0-9-]{0,63}")) {
-      throw invalid("has an invalid region; an example is region=eu-west-1");
+    String region = option(options, "region", "[A-Za-z0-9-]{1,63}", "eu-west-1");
+    boolean virtualHosted = !option(options, "addressing", "virtual", "virtual").isEmpty();
+    String kmsKey = option(options, "kms-key", "[\\w:/-]+", "alias/backups");
+    if (!kmsKey.isEmpty()) {
+      options.putIfAbsent("sse", "aws:kms");
     }
+    String encryption =
+        option(options, "sse", "aws:kms(:dsse)?" + (kmsKey.isEmpty() ? "|AES256" : ""), "aws:kms");
     String endpoint = options.containsKey("endpoint") ? endpoint(options.get("endpoint")) : "";
     return new S3(
-        parts.group(1), prefix(parts.group(2) == null ? "" : parts.group(2)), endpoint, region);
+        parts.group(1),
+        prefix(parts.group(2) == null ? "" : parts.group(2)),
+        endpoint,
+        region,
+        virtualHosted,
+        encryption,
+        kmsKey);
+  }
+
+  private static String option(
+      Map<String, String> options, String name, String form, String example) {
+    String value = options.getOrDefault(name, "");
+    if (!value.isEmpty() && !value.matches(form)) {
+      throw invalid("has an invalid " + name + "; an example is " + name + "=" + example);
+    }
+    return value;
   }
 
   private static String prefix(String path) {
@@ -116,11 +158,14 @@ public sealed interface ArchiveUrl {
     Map<String, String> options = new HashMap<>();
     for (String option : query.isEmpty() ? new String[0] : query.split("&", -1)) {
       String[] pair = option.split("=", 2);
-      if (Pattern.matches("(?i).*(key|secret|token|password|credential|signature).*", pair[0])) {
+      boolean known = pair[0].matches("endpoint|region|addressing|sse|kms-key");
+      if (!known
+          && Pattern.matches("(?i).*(key|secret|token|password|credential|signature).*", pair[0])) {
         throw hasCredentials();
       }
-      if (!pair[0].matches("endpoint|region") || pair.length < 2 || pair[1].isEmpty()) {
-        throw invalid("accepts only the options endpoint=URL and region=NAME");
+      if (!known || pair.length < 2 || pair[1].isEmpty()) {
+        throw invalid(
+            "accepts only the options endpoint=URL, region=NAME, addressing=virtual, sse=ALGORITHM and kms-key=ID");
       }
       if (options.put(pair[0], decode(pair[1])) != null) {
         throw invalid("repeats the option " + pair[0]);

@@ -1,6 +1,7 @@
 package io.flotilla.node.archive.format;
 
 import io.flotilla.proto.archive.LogSegment;
+import io.flotilla.proto.text.HistoryName;
 import java.time.Instant;
 import java.time.ZoneOffset;
 import java.time.format.DateTimeFormatter;
@@ -12,19 +13,20 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * The keys of one cluster's objects. They sort in time order, and a listing alone shows the
+ * The keys of one history's objects. They sort in time order, and a listing alone shows the
  * recoverable times and which segments have flushes.
  *
  * <pre>
- *   CLUSTER/base/TIME/GROUP.PART
- *   CLUSTER/base/TIME/manifest
- *   CLUSTER/log/GROUP/FIRST-LAST-TIME[.flush]
- *   CLUSTER/metadata/VERSION-TIME
- *   CLUSTER/probe/NAME
- *   CLUSTER/started/GENERATION
+ *   HISTORY/base/TIME/GROUP.PART
+ *   HISTORY/base/TIME/manifest
+ *   HISTORY/claim/REVISION-GENERATION-RANDOM
+ *   HISTORY/log/GROUP/FIRST-LAST-TIME[.flush]
+ *   HISTORY/metadata/VERSION-TIME
+ *   HISTORY/probe/NAME
+ *   HISTORY/started/GENERATION
  * </pre>
  */
-public record ArchiveKeys(String clusterId) {
+public record ArchiveKeys(String directory) {
   private static final String MANIFEST = "manifest";
   private static final String FLUSH_SUFFIX = ".flush";
   private static final DateTimeFormatter TIME =
@@ -58,12 +60,25 @@ public record ArchiveKeys(String clusterId) {
   /** A record of the metadata. */
   public record MetadataKey(String key, long version, long timeMillis) {}
 
+  public HistoryName history() {
+    return HistoryName.ofDirectory(directory);
+  }
+
+  public String claims() {
+    return directory + "/claim/";
+  }
+
+  /** Returns a key that sorts just before the group's segments that begin at this index. */
+  public String beforeSegments(String groupId, long firstIndex) {
+    return log(groupId) + String.format(Locale.ROOT, "%018d", firstIndex);
+  }
+
   public String bases() {
-    return clusterId + "/base/";
+    return directory + "/base/";
   }
 
   public String logs() {
-    return clusterId + "/log/";
+    return directory + "/log/";
   }
 
   public String log(String groupId) {
@@ -71,15 +86,15 @@ public record ArchiveKeys(String clusterId) {
   }
 
   public String metadataRecords() {
-    return clusterId + "/metadata/";
+    return directory + "/metadata/";
   }
 
   public String probes() {
-    return clusterId + "/probe/";
+    return directory + "/probe/";
   }
 
   public String markers() {
-    return clusterId + "/started/";
+    return directory + "/started/";
   }
 
   /** The empty object by which nodes recognize the store in which archiving was started. */
@@ -112,19 +127,19 @@ public record ArchiveKeys(String clusterId) {
     return metadataRecords() + String.format(Locale.ROOT, "%018d-%s", version, format(timeMillis));
   }
 
-  /** Returns empty for a key that is not one of this cluster's base objects. */
+  /** Returns empty for a key that is not one of this history's base objects. */
   public Optional<BaseKey> parseBase(String key) {
     return match(key, bases(), BASE)
         .flatMap(m -> parse(m.group(1)).map(t -> new BaseKey(key, t, m.group(2).equals(MANIFEST))));
   }
 
-  /** Returns empty for a key that is not one of this cluster's log segments. */
+  /** Returns empty for a key that is not one of this history's log segments. */
   public Optional<SegmentKey> parseSegment(String key) {
     return match(key, logs(), SEGMENT)
         .flatMap(m -> parse(m.group(4)).map(time -> segmentKey(key, m, time)));
   }
 
-  /** Returns empty for a key that is not one of this cluster's metadata records. */
+  /** Returns empty for a key that is not one of this history's metadata records. */
   public Optional<MetadataKey> parseMetadata(String key) {
     return match(key, metadataRecords(), METADATA)
         .flatMap(

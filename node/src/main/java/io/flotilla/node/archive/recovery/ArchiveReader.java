@@ -12,78 +12,30 @@ import io.flotilla.node.archive.store.MissingObjectException;
 import io.flotilla.proto.archive.LogSegment;
 import io.flotilla.proto.recovery.RecoveryFailure.Kind;
 import java.io.IOException;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.regex.Pattern;
 
-/** Reads one cluster's objects, and classifies the failures. Thread-safe. */
+/** Reads one history's objects, and classifies the failures. Thread-safe. */
 final class ArchiveReader {
-  /** A listed log segment and its stored size. */
-  record Segment(SegmentKey key, long bytes) {}
+  /** A listed log segment with its stored size and the time of its upload. */
+  record Segment(SegmentKey key, long bytes, long modifiedMillis) {}
 
   private interface StoreCall<T> {
     T call() throws IOException;
   }
 
-  private static final Pattern CLUSTER_ID = Pattern.compile("[0-9a-f-]{32,40}");
-
   private final ArchiveStore store;
   private final ArchiveKeys keys;
   private final Set<String> objectsRead = ConcurrentHashMap.newKeySet();
 
-  private ArchiveReader(ArchiveStore store, String clusterId) {
+  ArchiveReader(ArchiveStore store, String directory) {
     this.store = store;
-    this.keys = new ArchiveKeys(clusterId);
+    this.keys = new ArchiveKeys(directory);
   }
 
-  /** Returns a reader for the only cluster with a base whose ID has this prefix. */
-  static ArchiveReader select(ArchiveStore store, String url, String prefix, Reporter reporter)
-      throws RecoveryException {
-    List<ArchiveReader> matches = new ArrayList<>();
-    List<String> all = new ArrayList<>();
-    for (String name : call(() -> store.children(""))) {
-      ArchiveReader reader = new ArchiveReader(store, name);
-      List<BaseKey> manifests = reader.findManifests();
-      if (!manifests.isEmpty()) {
-        all.add(name + " (last base " + reporter.time(manifests.getLast().timeMillis()) + ")");
-        if (name.startsWith(prefix)) {
-          matches.add(reader);
-        }
-      }
-    }
-    if (matches.size() == 1) {
-      return matches.getFirst();
-    }
-    if (all.isEmpty()) {
-      throw new RecoveryException(
-          Kind.KIND_UNRECOVERABLE,
-          "no-archive",
-          "found no archive with a complete base at "
-              + url
-              + ". Use the URL that was given to `flotilla archive start`");
-    }
-    throw new RecoveryException(
-        Kind.KIND_USAGE,
-        "choose-cluster",
-        (matches.isEmpty()
-                ? "the archive holds no cluster " + prefix
-                : "the archive holds several clusters")
-            + ". Choose one with --cluster ID: "
-            + String.join(", ", all));
-  }
-
-  /** A foreign name, such as a file or lost+found, need not be listable. */
-  private List<BaseKey> findManifests() throws RecoveryException {
-    try {
-      return keys.clusterId().matches("[\\w-]+") ? manifests(list(keys.bases())) : List.of();
-    } catch (RecoveryException e) {
-      if (CLUSTER_ID.matcher(keys.clusterId()).matches()) {
-        throw e;
-      }
-      return List.of();
-    }
+  static List<String> directories(ArchiveStore store) throws RecoveryException {
+    return call(() -> store.children(""));
   }
 
   ArchiveKeys keys() {

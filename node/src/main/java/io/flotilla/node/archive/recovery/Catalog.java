@@ -15,14 +15,15 @@ import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.stream.Collectors;
 
 /**
- * The contents of one cluster's archive, from its listings, manifests and metadata records. It
- * reads no snapshot and normally no log segment, and ignores objects with other names.
+ * The contents of one history, from its listings, manifests and metadata records. It reads no
+ * snapshot and few log segments, and ignores objects with other names and those of a {@link Fork}.
  */
 final class Catalog {
   private final ArchiveReader reader;
@@ -36,6 +37,7 @@ final class Catalog {
   private final List<String> damagedRecords = new ArrayList<>();
   private final Map<Long, Long> baseVersions = new HashMap<>();
   private LastSync lastSync = LastSync.NONE;
+  private Optional<Fork> fork = Optional.empty();
   private long bytes;
 
   private Catalog(ArchiveReader reader) {
@@ -51,6 +53,9 @@ final class Catalog {
   private void read() throws RecoveryException {
     List<StoredObject> baseObjects = reader.list(reader.keys().bases());
     listSegments();
+    fork = Fork.find(reader, segments.values());
+    segments.values().forEach(log -> log.removeIf(each -> isForked(each.key().timeMillis())));
+    segments.values().removeIf(List::isEmpty);
     readRecords();
     Map<String, Long> sizes = new HashMap<>();
     for (StoredObject object : baseObjects) {
@@ -59,10 +64,18 @@ final class Catalog {
         bytes += object.bytes();
       }
     }
-    SortedMap<Long, BaseManifest> manifests = readManifests(reader.manifests(baseObjects));
+    SortedMap<Long, BaseManifest> manifests =
+        readManifests(
+            reader.manifests(baseObjects).stream()
+                .filter(key -> !isForked(key.timeMillis()))
+                .toList());
     addUnlistedShards();
     manifests.forEach((timeMillis, manifest) -> addBase(timeMillis, manifest, sizes));
     timelines.sort(Comparator.comparingLong(Timeline::metadataVersion));
+  }
+
+  private boolean isForked(long millis) {
+    return fork.isPresent() && fork.get().contains(millis);
   }
 
   private void listSegments() throws RecoveryException {
@@ -73,7 +86,7 @@ final class Catalog {
           .ifPresent(key -> {
             segments
                 .computeIfAbsent(key.groupId(), first -> new ArrayList<>())
-                .add(new Segment(key, object.bytes()));
+                .add(new Segment(key, object.bytes(), object.modifiedMillis()));
             bytes += object.bytes();
           });
     }
@@ -98,6 +111,7 @@ final class Catalog {
       reader
           .keys()
           .parseMetadata(object.key())
+          .filter(key -> !isForked(key.timeMillis()))
           .ifPresent(key -> {
             records.add(key);
             bytes += object.bytes();
@@ -210,6 +224,10 @@ final class Catalog {
 
   ShardHistory history() {
     return history;
+  }
+
+  Optional<Fork> fork() {
+    return fork;
   }
 
   LastSync lastSync() {

@@ -63,6 +63,9 @@ final class Planner {
   }
 
   Plan plan(RecoveryTarget target) throws RecoveryException {
+    if (!target.hasAtMillis()) {
+      requireBaseAfterFork();
+    }
     if (catalog.timelines().isEmpty()) {
       throw RecoveryException.damaged("the archive has no usable base" + unusableBases());
     }
@@ -72,6 +75,20 @@ final class Planner {
       case BEFORE_FLUSH -> beforeFlush(target.getBeforeFlush());
       case POINT_NOT_SET -> latest();
     };
+  }
+
+  /** Without such a base, the latest point and the last flush are ambiguous. */
+  private void requireBaseAfterFork() throws RecoveryException {
+    Fork fork = catalog.fork().orElse(null);
+    List<Timeline> timelines = catalog.timelines();
+    if (fork != null
+        && !timelines.isEmpty()
+        && timelines.getLast().timeMillis() < fork.untilMillis()) {
+      throw RecoveryException.damaged(
+          "the newest data cannot be recovered, because the archive mixes two histories. To recover"
+              + " the data from before that, add --at "
+              + reporter.time(timelines.getLast().endMillis()));
+    }
   }
 
   private String unusableBases() {

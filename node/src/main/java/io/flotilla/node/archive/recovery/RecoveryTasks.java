@@ -1,6 +1,7 @@
 package io.flotilla.node.archive.recovery;
 
 import io.flotilla.node.archive.store.ArchiveStore;
+import io.flotilla.node.archive.store.StoreRetries;
 import io.flotilla.proto.recovery.ArchiveExport;
 import io.flotilla.proto.recovery.ArchiveListing;
 import io.flotilla.proto.recovery.RecoveryEvent;
@@ -10,6 +11,7 @@ import io.flotilla.proto.recovery.RecoveryRequest;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.time.ZoneId;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -19,6 +21,9 @@ import java.util.function.Consumer;
 
 /** Lists, verifies or exports an archive. */
 public final class RecoveryTasks {
+  /** A recovery cannot resume, so it waits this long for a store that throttles or is down. */
+  private static final Duration MAX_OUTAGE = Duration.ofMinutes(15);
+
   private RecoveryTasks() {}
 
   /**
@@ -30,17 +35,21 @@ public final class RecoveryTasks {
   public static void run(RecoveryRequest request, String version, Consumer<RecoveryEvent> events) {
     Reporter reporter = new Reporter(events, ZoneId.of(request.getZone()));
     RecoveryEvent.Builder outcome = RecoveryEvent.newBuilder();
-    try (ArchiveStore store = ArchiveStore.open(request.getUrl())) {
-      Catalog catalog =
-          Catalog.read(
-              ArchiveReader.select(store, request.getUrl(), request.getCluster(), reporter));
-      Recovery recovery =
-          new Recovery(catalog, reporter, Path.of(request.getWorkDirectory()), version);
-      switch (request.getTaskCase()) {
-        case LIST -> outcome.setListing(list(catalog, reporter));
-        case VERIFY -> outcome.setVerification(new Verifier(catalog, reporter, recovery).verify());
-        case EXPORT -> outcome.setExport(export(recovery, request.getExport()));
-        case TASK_NOT_SET -> throw new IllegalArgumentException("the request has no task");
+    try (ArchiveStore store =
+        ArchiveStore.open(request.getUrl(), new StoreRetries(MAX_OUTAGE, reporter::warn))) {
+      Histories histories = Histories.find(store, request, reporter);
+      if (request.hasList()) {
+        outcome.setListing(list(histories, reporter));
+      } else {
+        Catalog catalog = read(histories.only(), reporter);
+        Recovery recovery =
+            new Recovery(catalog, reporter, Path.of(request.getWorkDirectory()), version);
+        switch (request.getTaskCase()) {
+          case VERIFY ->
+              outcome.setVerification(new Verifier(catalog, reporter, recovery).verify());
+          case EXPORT -> outcome.setExport(export(recovery, request.getExport()));
+          default -> throw new IllegalArgumentException("the request has no task");
+        }
       }
     } catch (IOException e) {
       outcome.setFailure(failure(e));
@@ -64,11 +73,30 @@ public final class RecoveryTasks {
     }
   }
 
+  private static Catalog read(ArchiveReader reader, Reporter reporter) throws RecoveryException {
+    Catalog catalog = Catalog.read(reader);
+    catalog.fork().ifPresent(fork -> reporter.warn(fork.describe(reporter)));
+    return catalog;
+  }
+
+  private static ArchiveListing list(Histories histories, Reporter reporter)
+      throws RecoveryException {
+    ArchiveListing.Builder all = ArchiveListing.newBuilder();
+    for (ArchiveReader reader : histories.all()) {
+      ArchiveListing one = list(read(reader, reporter), reporter);
+      all.addHistories(one)
+          .setClusterId(one.getClusterId())
+          .setBytes(all.getBytes() + one.getBytes());
+    }
+    return all.getHistoriesCount() == 1 ? all.getHistories(0) : all.build();
+  }
+
   private static ArchiveListing list(Catalog catalog, Reporter reporter) throws RecoveryException {
     Coverage coverage = Coverage.of(catalog);
     ArchiveListing.Builder listing =
         ArchiveListing.newBuilder()
-            .setClusterId(catalog.reader().keys().clusterId())
+            .setClusterId(catalog.reader().keys().history().clusterId())
+            .setHistory(catalog.reader().keys().history().id())
             .setBytes(catalog.bytes())
             .addAllBases(bases(catalog))
             .addAllWindows(coverage.windows())

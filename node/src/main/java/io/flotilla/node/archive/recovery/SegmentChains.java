@@ -8,8 +8,9 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One shard's segments, divided at the holes. Committed entries never differ, so any of several
- * overlapping segments will do. All bases share it, since a busy cluster has thousands of them.
+ * One shard's segments, divided at the holes. Outside a {@link Fork}, entries never differ, so any
+ * of several overlapping segments will do. All bases share it, since a busy cluster has thousands
+ * of them.
  */
 final class SegmentChains {
   /** Their last indexes rise. */

@@ -33,6 +33,7 @@ final class Verifier {
   }
 
   ArchiveVerification verify() throws IOException {
+    catalog.fork().ifPresent(fork -> problems.add(fork.describe(reporter)));
     problems.addAll(catalog.unusableBases().values());
     problems.addAll(catalog.damagedRecords());
     problems.addAll(catalog.missingRecords());
@@ -46,7 +47,7 @@ final class Verifier {
       recoverEnd();
     }
     return result
-        .setClusterId(catalog.reader().keys().clusterId())
+        .setClusterId(catalog.reader().keys().history().clusterId())
         .setBases(timelines.size())
         .setObjects(catalog.reader().objectsRead())
         .addAllWindows(coverage.windows())

@@ -4,6 +4,7 @@ import io.flotilla.proto.text.ArchiveUrl;
 import java.io.Closeable;
 import java.io.IOException;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Immutable objects under slash-separated keys. Thread-safe.
@@ -29,13 +30,19 @@ public interface ArchiveStore extends Closeable {
    * @throws IllegalArgumentException if the URL is malformed; the message is for the user
    */
   static ArchiveStore open(String url) {
-    return open(url, /* mayCreate= */ true);
+    return open(url, /* mayCreate= */ true, null);
   }
 
-  private static ArchiveStore open(String url, boolean mayCreate) {
+  /** Like {@link #open(String)}, for a caller that waits until transient failures end. */
+  static ArchiveStore open(String url, StoreRetries retries) {
+    return open(url, /* mayCreate= */ true, retries);
+  }
+
+  private static ArchiveStore open(String url, boolean mayCreate, @Nullable StoreRetries retries) {
     return switch (ArchiveUrl.parse(url)) {
       case ArchiveUrl.Directory directory -> new DirectoryStore(directory.path(), mayCreate);
-      case ArchiveUrl.S3 bucket -> new S3Store(bucket);
+      case ArchiveUrl.S3 bucket ->
+          new S3Store(bucket, new S3Credentials(), S3Store.Limits.DEFAULT, retries);
     };
   }
 
@@ -44,7 +51,7 @@ public interface ArchiveStore extends Closeable {
    * vanished, as on a volume that is not mounted, calls fail instead of filling the local disk.
    */
   static ArchiveStore reopen(String url) {
-    return open(url, /* mayCreate= */ false);
+    return open(url, /* mayCreate= */ false, null);
   }
 
   /** Stores or replaces an object. It is durable on return, and is never visible in part. */
@@ -59,6 +66,17 @@ public interface ArchiveStore extends Closeable {
 
   /** Returns all objects at any depth below a prefix that ends with a slash, sorted by key. */
   List<StoredObject> list(String prefix) throws IOException;
+
+  /**
+   * Returns the first objects of {@link #list} whose keys sort after this one, which need not
+   * exist.
+   */
+  default List<StoredObject> listAfter(String prefix, String key, int limit) throws IOException {
+    return list(prefix).stream()
+        .filter(object -> object.key().compareTo(key) > 0)
+        .limit(limit)
+        .toList();
+  }
 
   /** Returns the sorted names directly below a prefix that is empty or ends with a slash. */
   List<String> children(String prefix) throws IOException;

@@ -97,15 +97,20 @@ final class DirectoryStore implements ArchiveStore {
 
   @Override
   public List<StoredObject> list(String prefix) throws IOException {
+    return listAfter(prefix, "", Integer.MAX_VALUE);
+  }
+
+  @Override
+  public List<StoredObject> listAfter(String prefix, String key, int limit) throws IOException {
     List<StoredObject> objects = new ArrayList<>();
     try {
       requireMounted(ObjectKeys.checkPrefix(prefix));
-      collect(prefix, objects);
+      collect(prefix, key, objects);
     } catch (IOException e) {
       throw failure("list", e);
     }
     objects.sort(Comparator.comparing(StoredObject::key));
-    return objects;
+    return objects.subList(0, Math.min(limit, objects.size()));
   }
 
   @Override
@@ -152,13 +157,16 @@ final class DirectoryStore implements ArchiveStore {
     }
   }
 
-  private void collect(String prefix, List<StoredObject> objects) throws IOException {
+  private void collect(String prefix, String after, List<StoredObject> objects) throws IOException {
     for (String name : names(root.resolve(prefix))) {
       String key = prefix + name;
+      if (key.compareTo(after) < 0 && !after.startsWith(key)) {
+        continue;
+      }
       BasicFileAttributes file = attributes(root.resolve(key)).orElse(null);
       if (file != null && file.isDirectory()) {
-        collect(key + "/", objects);
-      } else if (file != null) {
+        collect(key + "/", after, objects);
+      } else if (file != null && key.compareTo(after) > 0) {
         objects.add(new StoredObject(key, file.size(), file.lastModifiedTime().toMillis()));
       }
     }

@@ -8,15 +8,17 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeoutException;
-import java.util.function.Consumer;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Function;
-import java.util.function.Supplier;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 import software.amazon.awssdk.auth.credentials.AwsCredentialsProvider;
-import software.amazon.awssdk.auth.credentials.DefaultCredentialsProvider;
 import software.amazon.awssdk.core.checksums.RequestChecksumCalculation;
 import software.amazon.awssdk.core.checksums.ResponseChecksumValidation;
 import software.amazon.awssdk.core.exception.SdkException;
@@ -32,8 +34,10 @@ import software.amazon.awssdk.regions.providers.DefaultAwsRegionProviderChain;
 import software.amazon.awssdk.regions.providers.SystemSettingsRegionProvider;
 import software.amazon.awssdk.services.s3.S3Client;
 import software.amazon.awssdk.services.s3.S3ClientBuilder;
+import software.amazon.awssdk.services.s3.model.DeleteObjectResponse;
 import software.amazon.awssdk.services.s3.model.ListObjectsV2Request;
 import software.amazon.awssdk.services.s3.model.ListObjectsV2Response;
+import software.amazon.awssdk.services.s3.model.PutObjectRequest;
 import software.amazon.awssdk.services.s3.model.S3Exception;
 import software.amazon.awssdk.services.s3.model.S3Object;
 import software.amazon.awssdk.utils.Md5Utils;
@@ -49,6 +53,8 @@ final class S3Store implements ArchiveStore {
     static final Limits DEFAULT = new Limits(Duration.ofSeconds(20), 256 * 1024, 1000);
   }
 
+  private static final Logger log = LoggerFactory.getLogger(S3Store.class);
+
   private static final Duration CONNECT_TIMEOUT = Duration.ofSeconds(3);
 
   /** A download's size is unknown, so this only bounds one that trickles. */
@@ -59,17 +65,28 @@ final class S3Store implements ArchiveStore {
   private final Limits limits;
   private final AwsCredentialsProvider credentials;
   private final S3Errors errors;
+  private final @Nullable StoreRetries retries;
+  private final AtomicBoolean reportedVersioning = new AtomicBoolean();
+  private volatile boolean responded;
 
   /** Created by the first call, because finding the region can block. Guarded by this. */
   private @Nullable S3Client client;
 
   private boolean closed;
 
-  S3Store(ArchiveUrl.S3 url) {
-    this(url, DefaultCredentialsProvider.builder().build(), Limits.DEFAULT);
+  S3Store(ArchiveUrl.S3 url, AwsCredentialsProvider credentials, Limits limits) {
+    this(url, credentials, limits, null);
   }
 
-  S3Store(ArchiveUrl.S3 url, AwsCredentialsProvider credentials, Limits limits) {
+  /**
+   * The retries apply to each request, so that a long listing continues at the page that failed.
+   */
+  S3Store(
+      ArchiveUrl.S3 url,
+      AwsCredentialsProvider credentials,
+      Limits limits,
+      @Nullable StoreRetries retries) {
+    this.retries = retries;
     this.url = url;
     this.credentials = credentials;
     this.limits = limits;
@@ -91,7 +108,8 @@ final class S3Store implements ArchiveStore {
         content.length,
         s3 -> {
           try {
-            return s3.putObject(put -> put.bucket(url.bucket()).key(name).contentMD5(digest), body);
+            return s3.putObject(
+                put -> encrypted(put).bucket(url.bucket()).key(name).contentMD5(digest), body);
           } catch (S3Exception e) {
             if (e.statusCode() == HttpStatusCode.FORBIDDEN) {
               // Stores that create buckets on demand report a missing one only to readers.
@@ -100,6 +118,11 @@ final class S3Store implements ArchiveStore {
             throw e;
           }
         });
+  }
+
+  private PutObjectRequest.Builder encrypted(PutObjectRequest.Builder put) {
+    return put.serverSideEncryption(url.encryption().isEmpty() ? null : url.encryption())
+        .ssekmsKeyId(url.kmsKey().isEmpty() ? null : url.kmsKey());
   }
 
   @Override
@@ -114,11 +137,24 @@ final class S3Store implements ArchiveStore {
 
   @Override
   public List<StoredObject> list(String prefix) throws IOException {
+    return listAfter(prefix, "", Integer.MAX_VALUE);
+  }
+
+  @Override
+  public List<StoredObject> listAfter(String prefix, String key, int limit) throws IOException {
     List<StoredObject> objects = new ArrayList<>();
-    forEachPage(prefix, null, page -> page.contents().forEach(each -> objects.add(stored(each))));
-    objects.removeIf(object -> !ObjectKeys.isKey(object.key()));
+    forEachPage(
+        prefix,
+        listing(prefix).startAfter(key.isEmpty() ? null : root + key),
+        page -> {
+          page.contents().stream()
+              .map(this::stored)
+              .filter(object -> ObjectKeys.isKey(object.key()) && object.key().compareTo(key) > 0)
+              .forEach(objects::add);
+          return objects.size() < limit;
+        });
     objects.sort(Comparator.comparing(StoredObject::key));
-    return objects;
+    return objects.subList(0, Math.min(limit, objects.size()));
   }
 
   @Override
@@ -126,10 +162,11 @@ final class S3Store implements ArchiveStore {
     List<String> paths = new ArrayList<>();
     forEachPage(
         prefix,
-        "/",
+        listing(prefix).delimiter("/"),
         page -> {
           page.contents().forEach(object -> paths.add(object.key()));
           page.commonPrefixes().forEach(common -> paths.add(common.prefix()));
+          return true;
         });
     return paths.stream()
         .map(path -> path.substring(root.length() + prefix.length()).replace("/", ""))
@@ -143,7 +180,19 @@ final class S3Store implements ArchiveStore {
   public void delete(String key) throws IOException {
     String name = root + ObjectKeys.checkKey(key);
     try {
-      call("delete from", key, 0, s3 -> s3.deleteObject(it -> it.bucket(url.bucket()).key(name)));
+      DeleteObjectResponse response =
+          call(
+              "delete from",
+              key,
+              0,
+              s3 -> s3.deleteObject(it -> it.bucket(url.bucket()).key(name)));
+      if (Objects.requireNonNullElse(response.deleteMarker(), false)
+          && !reportedVersioning.getAndSet(true)) {
+        log.warn(
+            "the archive's bucket has versioning, so retention frees no space unless a lifecycle"
+                + " rule has NoncurrentVersionExpiration: bucket={}",
+            url.bucket());
+      }
     } catch (MissingObjectException absent) {
       // S3 reports success in this case, but some compatible stores do not.
     }
@@ -165,15 +214,18 @@ final class S3Store implements ArchiveStore {
         object.key().substring(root.length()), object.size(), object.lastModified().toEpochMilli());
   }
 
+  private ListObjectsV2Request.Builder listing(String prefix) {
+    return ListObjectsV2Request.builder()
+        .bucket(url.bucket())
+        .prefix(root + ObjectKeys.checkPrefix(prefix))
+        .maxKeys(limits.pageKeys());
+  }
+
   private void forEachPage(
-      String prefix, @Nullable String delimiter, Consumer<ListObjectsV2Response> consumer)
+      String prefix,
+      ListObjectsV2Request.Builder request,
+      Predicate<ListObjectsV2Response> wantsMore)
       throws IOException {
-    ListObjectsV2Request.Builder request =
-        ListObjectsV2Request.builder()
-            .bucket(url.bucket())
-            .prefix(root + ObjectKeys.checkPrefix(prefix))
-            .delimiter(delimiter)
-            .maxKeys(limits.pageKeys());
     while (true) {
       ListObjectsV2Response page = call("list", prefix, 0, s3 -> s3.listObjectsV2(request.build()));
       // Any web server can reply with 200, and must not pass for an empty archive.
@@ -181,19 +233,38 @@ final class S3Store implements ArchiveStore {
           || (page.isTruncated() && page.nextContinuationToken() == null)) {
         throw errors.failure("list", "the response is not an S3 listing; check the endpoint");
       }
-      consumer.accept(page);
-      if (!page.isTruncated()) {
+      if (!wantsMore.test(page) || !page.isTruncated()) {
         return;
       }
       request.continuationToken(page.nextContinuationToken());
     }
   }
 
+  /** A store that has never responded probably has another address, so it is not awaited. */
+  private <T> T call(String action, String key, long bytes, Function<S3Client, T> request)
+      throws IOException {
+    if (retries == null) {
+      return attempt(action, key, bytes, request);
+    }
+    return retries.call(() -> {
+      try {
+        T result = attempt(action, key, bytes, request);
+        responded = true;
+        return result;
+      } catch (TransientStoreException e) {
+        if (e.isReply()) {
+          responded = true;
+        }
+        throw responded ? e : new IOException(e.getMessage(), e);
+      }
+    });
+  }
+
   /**
    * Runs a request on a virtual thread, whose interruption closes the socket. Sockets have no write
    * timeout, and the SDK's own timeout would wait for a blocked TLS write to end.
    */
-  private <T> T call(String action, String key, long bytes, Function<S3Client, T> request)
+  private <T> T attempt(String action, String key, long bytes, Function<S3Client, T> request)
       throws IOException {
     Duration timeout = limits.timeout().plusSeconds(bytes / limits.minBytesPerSecond());
     FutureTask<T> task = new FutureTask<>(() -> request.apply(client()));
@@ -201,7 +272,7 @@ final class S3Store implements ArchiveStore {
     try {
       return TimedCall.await(task, timeout, url.toString());
     } catch (TimeoutException e) {
-      throw errors.failure(action, "the store did not respond in " + timeout.toSeconds() + " s");
+      throw errors.outage(action, "the store did not respond in " + timeout.toSeconds() + " s");
     } catch (ExecutionException e) {
       if (e.getCause() instanceof Error error) {
         throw error;
@@ -228,15 +299,14 @@ final class S3Store implements ArchiveStore {
                     .connectionTimeout(CONNECT_TIMEOUT)
                     .socketTimeout(limits.timeout().dividedBy(2)))
             .overrideConfiguration(all -> all.retryStrategy(RetryMode.STANDARD))
-            .credentialsProvider(
-                () -> require(credentials::resolveCredentials, S3Errors.NO_CREDENTIALS))
+            .credentialsProvider(credentials)
             .region(url.region().isEmpty() ? defaultRegion() : Region.of(url.region()))
             // Many compatible stores reject trailing checksums and chunked signatures.
             .requestChecksumCalculation(RequestChecksumCalculation.WHEN_REQUIRED)
             .responseChecksumValidation(ResponseChecksumValidation.WHEN_REQUIRED)
             .serviceConfiguration(s3 -> s3.chunkedEncodingEnabled(false));
     if (!url.endpoint().isEmpty()) {
-      builder.endpointOverride(URI.create(url.endpoint())).forcePathStyle(true);
+      builder.endpointOverride(URI.create(url.endpoint())).forcePathStyle(url.isPathStyle());
     }
     return builder.build();
   }
@@ -250,14 +320,10 @@ final class S3Store implements ArchiveStore {
                 new SystemSettingsRegionProvider(),
                 new AwsProfileRegionProvider(),
                 () -> Region.US_EAST_1);
-    return require(provider::getRegion, "the region is unknown; add region=NAME to the URL");
-  }
-
-  private static <T> T require(Supplier<T> lookup, String problem) {
     try {
-      return lookup.get();
+      return provider.getRegion();
     } catch (SdkException e) {
-      throw new S3Errors.Unusable(problem);
+      throw new S3Errors.Unusable("the region is unknown; add region=NAME to the URL");
     }
   }
 }

@@ -11,7 +11,6 @@ import io.flotilla.proto.archive.BaseManifest;
 import io.flotilla.proto.archive.LogSegment;
 import java.io.IOException;
 import java.lang.management.ManagementFactory;
-import java.time.ZoneOffset;
 import java.util.List;
 import java.util.NavigableMap;
 import java.util.Objects;
@@ -31,8 +30,7 @@ final class CatalogTest {
   }
 
   private static long bytesAllocatedToRead(int bases) throws IOException {
-    Reporter reporter = new Reporter(event -> {}, ZoneOffset.UTC);
-    ArchiveReader reader = ArchiveReader.select(archive(bases), "url", "", reporter);
+    ArchiveReader reader = new ArchiveReader(archive(bases), KEYS.directory());
     ThreadMXBean threads = ManagementFactory.getPlatformMXBean(ThreadMXBean.class);
     long before = threads.getCurrentThreadAllocatedBytes();
     List<Timeline> timelines = Catalog.read(reader).timelines();
@@ -77,7 +75,7 @@ final class CatalogTest {
 
     @Override
     public List<String> children(String prefix) {
-      return List.of(KEYS.clusterId());
+      return List.of(KEYS.directory());
     }
 
     @Override

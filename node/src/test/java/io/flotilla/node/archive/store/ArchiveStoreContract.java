@@ -82,6 +82,17 @@ abstract class ArchiveStoreContract {
   }
 
   @Test
+  void listingCanBeginAfterAKeyAndEndEarly() throws IOException {
+    for (String key : List.of("c/a/9", "c/b/1", "c/b/2", "c/c/1", "c/c/2")) {
+      store().put(key, CONTENT);
+    }
+
+    assertThat(store().listAfter("c/", "c/b/1", 2))
+        .map(StoredObject::key)
+        .containsExactly("c/b/2", "c/c/1");
+  }
+
+  @Test
   void deleteIsIdempotentAndAffectsOneObject() throws IOException {
     store().put("c/log/1", CONTENT);
     store().put("c/log/10", CONTENT);

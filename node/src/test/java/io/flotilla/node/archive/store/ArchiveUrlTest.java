@@ -17,6 +17,8 @@ final class ArchiveUrlTest {
           file:///mnt/my%20archive+1/                   | /mnt/my archive+1
           file:/mnt/archive                             | /mnt/archive
           file://localhost/mnt/archive                  | /mnt/archive
+          s3://bucket?kms-key=alias/a                   | s3://bucket?sse=aws:kms&kms-key=alias/a
+          s3://bucket?sse=AES256&addressing=virtual     | s3://bucket?addressing=virtual&sse=AES256
           s3://bucket/                                  | s3://bucket
           S3://bucket//a//b@c/                          | s3://bucket/a/b@c
           s3://bucket/a?region=r-1&endpoint=http://h:9/ | s3://bucket/a?endpoint=http://h:9&region=r-1
@@ -49,6 +51,8 @@ final class ArchiveUrlTest {
           s3://bucket?endpoint=http://host:99999   | invalid endpoint
           s3://bucket?region=a/hunter2             | invalid region
           s3://bucket?region=a&region=b            | repeats the option region
+          s3://bucket?sse=AES256&kms-key=a         | invalid sse
+          s3://bucket?addressing=hunter2           | invalid addressing
           s3://bucket?hunter2                      | only the options
           s3://id:hunter2@bucket/a                 | must not contain credentials
           s3://id:a/hunter2@bucket/a               | must not contain credentials

@@ -16,6 +16,7 @@ import java.net.ServerSocket;
 import java.net.Socket;
 import java.net.SocketException;
 import java.time.Duration;
+import java.util.List;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.LinkedBlockingQueue;
 import org.junit.jupiter.api.BeforeAll;
@@ -48,6 +49,9 @@ final class S3FailureTest {
           400 | AuthorizationHeaderMalformed | put region=eu-west-1 in the URL
           400 | ExpiredToken                 | the session token is invalid or has expired
           403 | AccessDenied                 | s3:ListBucket
+          403 | SecondLevelDomainForbidden   | put addressing=virtual in the URL
+          403 | PathStyleDomainForbidden     | put addressing=virtual in the URL
+          400 | KMS.DisabledException        | the KMS key cannot be used
           507 | Other                        | the store is full (HTTP 507 Other)
           404 | ''                           | does not seem to be an S3 service
           200 | ''                           | the response is not an S3 listing
@@ -90,7 +94,8 @@ final class S3FailureTest {
   @Test
   void absenceOfCredentialsIsNamed() {
     AwsCredentialsProvider none =
-        AwsCredentialsProviderChain.of(SystemPropertyCredentialsProvider.create());
+        new S3Credentials(
+            AwsCredentialsProviderChain.of(SystemPropertyCredentialsProvider.create()), List.of());
     try (ArchiveStore store = open(TestPorts.one(), none)) {
       assertThatIOException()
           .isThrownBy(() -> store.get("c/a"))
@@ -146,6 +151,6 @@ final class S3FailureTest {
   }
 
   private static ArchiveUrl.S3 url(int port) {
-    return new ArchiveUrl.S3("bucket", "", "http://127.0.0.1:" + port, "");
+    return new ArchiveUrl.S3("bucket", "", "http://127.0.0.1:" + port, "", false, "", "");
   }
 }
