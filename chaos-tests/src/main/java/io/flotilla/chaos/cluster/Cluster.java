@@ -8,6 +8,7 @@ import io.flotilla.proto.admin.NodeStatus;
 import io.flotilla.proto.admin.ReplaceNodeProgress;
 import io.flotilla.proto.admin.ReplaceNodeRequest;
 import io.flotilla.proto.admin.ReplaceNodeState;
+import io.flotilla.proto.admin.SetConfigRequest;
 import io.flotilla.proto.admin.ShardStatus;
 import io.flotilla.proto.admin.StatusRequest;
 import io.flotilla.proto.nodes.NodeLinkGrpc.NodeLinkBlockingStub;
@@ -233,6 +234,14 @@ public interface Cluster extends AutoCloseable {
 
   /** Returns the status of the last failed {@link #tryCall} attempt. */
   String lastFailure();
+
+  /** Changes a cluster setting, and retries until a node confirms that. */
+  default void setConfig(String name, String value) {
+    SetConfigRequest request = SetConfigRequest.newBuilder().setName(name).setValue(value).build();
+    Awaitility.await(name + " is " + value)
+        .atMost(HEALTH_TIMEOUT)
+        .until(() -> tryCall(CALL_TIMEOUT, admin -> admin.setConfig(request)).isPresent());
+  }
 
   /** Returns the cluster status, if any node responds. */
   default Optional<ClusterStatus> tryStatus() {

@@ -86,6 +86,14 @@ public final class Chaos implements Callable<Integer> {
   private boolean plain;
 
   @Option(
+      names = "--local-reads",
+      paramLabel = "MODE",
+      description =
+          "Set flotilla-local-reads to leader or replicas, add the pinned workload, and require"
+              + " local reads. Followers serve them only with --plain.")
+  private String localReads = LocalReadsCheck.OFF;
+
+  @Option(
       names = "--delay",
       paramLabel = "MS",
       description =
@@ -207,6 +215,11 @@ public final class Chaos implements Callable<Integer> {
     if (publish != null) {
       return withReports(publish, Chaos::publish);
     }
+    if (!LocalReadsCheck.MODES.contains(localReads)) {
+      System.out.println(
+          "--local-reads must be one of " + LocalReadsCheck.MODES + ", not " + localReads);
+      return USAGE;
+    }
     if (!release.isEmpty()) {
       return runRelease();
     }
@@ -258,7 +271,8 @@ public final class Chaos implements Callable<Integer> {
               settings,
               Duration.ofSeconds(livenessSeconds),
               roundTrip(),
-              archivePoints);
+              archivePoints,
+              localReads);
     } catch (IllegalArgumentException e) {
       System.out.println(e.getMessage());
       return USAGE;
@@ -320,15 +334,15 @@ public final class Chaos implements Callable<Integer> {
 
   private int runRelease() throws IOException, InterruptedException {
     ParseResult given = spec.commandLine().getParseResult();
-    Set<String> allowed = Set.of("--release", "--time", "--report");
+    Set<String> allowed = Set.of("--release", "--time", "--report", "--local-reads");
     if (!given.matchedOptions().stream().allMatch(each -> allowed.contains(each.longestName()))) {
-      System.out.println("--release accepts only --time and --report");
+      System.out.println("--release accepts only --time, --local-reads and --report");
       return USAGE;
     }
     Map<String, Plan> plans = new LinkedHashMap<>();
     for (ReleaseRun run : ReleaseRun.ALL) {
       Duration time = given.hasMatchedOption("--time") ? Duration.ofSeconds(seconds) : run.time();
-      plans.put(run.name(), run.plan(time, nextSeed()));
+      plans.put(run.name(), run.plan(time, nextSeed()).withLocalReads(localReads));
     }
     if (!release.equals(List.of("all"))) {
       if (!plans.keySet().containsAll(release)) {
@@ -404,6 +418,9 @@ public final class Chaos implements Callable<Integer> {
         NodeProcesses.start(directory, nodes, nodeSettings, false, roundTrip(), Map.of(), extras)) {
       Thread atExit = new Thread(cluster::close);
       Runtime.getRuntime().addShutdownHook(atExit);
+      if (!localReads.equals(LocalReadsCheck.OFF)) {
+        cluster.setConfig(LocalReadsCheck.SETTING, localReads);
+      }
       passed = measurement.test(cluster);
       Runtime.getRuntime().removeShutdownHook(atExit);
     }
@@ -416,6 +433,10 @@ public final class Chaos implements Callable<Integer> {
   }
 
   private int runSelfTest() throws IOException {
+    if (!localReads.equals(LocalReadsCheck.OFF)) {
+      System.out.println("--self-test does not accept --local-reads");
+      return USAGE;
+    }
     List<SeededFault> faults =
         SeededFault.all().stream()
             .filter(f -> selfTest.contains("all") || selfTest.contains(f.name()))

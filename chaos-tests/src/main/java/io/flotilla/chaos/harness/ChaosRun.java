@@ -204,6 +204,9 @@ final class ChaosRun {
 
   private Result run(Cluster cluster, BooleanSupplier isDecided) {
     createWorkloads(cluster);
+    if (plan.hasLocalReads()) {
+      cluster.setConfig(LocalReadsCheck.SETTING, plan.localReads());
+    }
     @Nullable LogArchive archive = archive(cluster);
     NemesisContext context =
         new NemesisContext(
@@ -213,6 +216,7 @@ final class ChaosRun {
     startContinuousBackup(cluster);
     startMonitor(cluster, context);
     awaitProgress("startup");
+    checkLocalReads(cluster, "before the first fault");
     long firstMillis = millis();
     while (faultMillis < plan.time().toMillis()) {
       try {
@@ -239,6 +243,7 @@ final class ChaosRun {
       violation("the cluster did not become healthy after the last fault: " + cluster.tryStatus());
     }
     context.checkQuarantines();
+    checkLocalReads(cluster, "after the last fault");
     stop();
     checkLocks(cluster);
     runFinalReads(cluster);
@@ -580,6 +585,25 @@ final class ChaosRun {
       }
     }
     clients.forEach(RawClient::close);
+  }
+
+  private void checkLocalReads(Cluster cluster, String when) {
+    if (!plan.hasLocalReads()) {
+      return;
+    }
+    int replicas =
+        cluster.tryStatus().stream()
+            .flatMap(status -> status.getShardsList().stream())
+            .mapToInt(shard -> shard.getGroup().getReplicasCount())
+            .min()
+            .orElse(1);
+    LocalReadsCheck check = new LocalReadsCheck(plan, Math.max(1, replicas));
+    check.await(cluster, RECOVERY_TIMEOUT);
+    if (check.passes()) {
+      log(when + ", " + check.summary());
+    } else {
+      violation(when + ", only " + check.summary());
+    }
   }
 
   private void checkLocks(Cluster cluster) {

@@ -9,6 +9,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /**
  * The parameters of a chaos run.
@@ -21,6 +22,7 @@ import java.util.stream.Collectors;
  * @param livenessLimit the time within which a connected quorum must serve
  * @param roundTrip the constant delay between nodes, for both directions together
  * @param archivePoints the number of random points that the archive workload exports
+ * @param localReads the value of {@code flotilla-local-reads}
  */
 record Plan(
     boolean containers,
@@ -33,7 +35,8 @@ record Plan(
     Map<String, String> settings,
     Duration livenessLimit,
     Duration roundTrip,
-    int archivePoints) {
+    int archivePoints,
+    String localReads) {
   /** The setting for the number of shards; by default there is one per node. */
   static final String SHARDS = "cluster.shards";
 
@@ -50,6 +53,10 @@ record Plan(
     }
     if (containers && workloads.contains("archive")) {
       throw new IllegalArgumentException("archive is only available without --containers");
+    }
+    if (!localReads.equals(LocalReadsCheck.OFF)) {
+      // This workload has a reader at every node.
+      workloads = Stream.concat(workloads.stream(), Stream.of("pinned")).distinct().toList();
     }
     if (plain) {
       settings = new TreeMap<>(settings);
@@ -102,7 +109,28 @@ record Plan(
         settings,
         Liveness.LIMIT,
         Duration.ZERO,
-        ARCHIVE_POINTS);
+        ARCHIVE_POINTS,
+        LocalReadsCheck.OFF);
+  }
+
+  Plan withLocalReads(String mode) {
+    return new Plan(
+        containers,
+        plain,
+        nodes,
+        time,
+        faults,
+        workloads,
+        seed,
+        settings,
+        livenessLimit,
+        roundTrip,
+        archivePoints,
+        mode);
+  }
+
+  boolean hasLocalReads() {
+    return !localReads.equals(LocalReadsCheck.OFF);
   }
 
   static Plan withDefaults(Duration time, int nodes, long seed) {
@@ -150,7 +178,7 @@ record Plan(
 
   /** Returns the command line that repeats this run. */
   String command() {
-    return "bin/chaos%s --nodes %d --time %d --faults %s --workloads %s --seed %d%s%s%s%s"
+    return "bin/chaos%s --nodes %d --time %d --faults %s --workloads %s --seed %d%s%s%s%s%s"
         .formatted(
             containers ? " --containers" : plain ? " --plain" : "",
             nodes,
@@ -158,6 +186,7 @@ record Plan(
             faults.isEmpty() ? "none" : String.join(",", faults),
             String.join(",", workloads),
             seed,
+            hasLocalReads() ? " --local-reads " + localReads : "",
             archivePoints == ARCHIVE_POINTS ? "" : " --archive-points " + archivePoints,
             roundTrip.isZero() ? "" : " --delay " + roundTrip.toMillis(),
             livenessLimit.equals(Liveness.LIMIT)

@@ -100,7 +100,8 @@ record ReleaseRun(
         mode == Mode.ACROSS_SHARDS ? Map.of(Plan.SHARDS, "3") : Map.of(),
         Liveness.LIMIT,
         Duration.ZERO,
-        Plan.ARCHIVE_POINTS);
+        Plan.ARCHIVE_POINTS,
+        LocalReadsCheck.OFF);
   }
 
   /** Whether the command starts this run, with any seed and time. */

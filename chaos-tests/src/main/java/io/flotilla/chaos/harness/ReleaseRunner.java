@@ -21,7 +21,10 @@ final class ReleaseRunner {
   static boolean run(Map<String, Plan> plans, Path reports, PrintStream out)
       throws IOException, InterruptedException {
     String build = Testbed.digest(Launcher.distribution());
-    Path directory = reports.resolve("release-" + build);
+    Plan first = plans.values().iterator().next();
+    Path directory =
+        reports.resolve(
+            "release-" + build + (first.hasLocalReads() ? "-" + first.localReads() : ""));
     List<String> failed = new ArrayList<>();
     for (Map.Entry<String, Plan> each : plans.entrySet()) {
       out.println("release: starting " + each.getKey());
@@ -36,9 +39,16 @@ final class ReleaseRunner {
       }
     }
     if (!failed.isEmpty()) {
-      out.println("to run the failed ones again: bin/chaos --release=" + String.join(",", failed));
+      out.println(
+          "to run the failed ones again: bin/chaos --release="
+              + String.join(",", failed)
+              + (first.hasLocalReads() ? " --local-reads " + first.localReads() : ""));
     }
-    out.println("to publish: bin/chaos --publish " + directory);
+    out.println(
+        (first.hasLocalReads()
+                ? "to summarize: bin/chaos --summary "
+                : "to publish: bin/chaos --publish ")
+            + directory);
     return failed.isEmpty();
   }
 

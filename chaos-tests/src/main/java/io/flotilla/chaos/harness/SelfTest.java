@@ -95,7 +95,8 @@ final class SelfTest {
               runSettings,
               Liveness.LIMIT,
               roundTrip,
-              Plan.ARCHIVE_POINTS);
+              Plan.ARCHIVE_POINTS,
+              LocalReadsCheck.OFF);
       Path nodes = Files.createDirectories(faultDirectory.resolve("nodes-" + attempt));
       Result result = new ChaosRun(plan, nodes, environment, out).runUntil(fault::isDetectedBy);
       Optional<String> proof = result.violations().stream().filter(fault::isDetectedBy).findFirst();

@@ -41,7 +41,8 @@ final class ContainerChaosTest {
             Map.of(),
             Liveness.LIMIT,
             Duration.ZERO,
-            Plan.ARCHIVE_POINTS);
+            Plan.ARCHIVE_POINTS,
+            LocalReadsCheck.OFF);
     CheckedRun.assertPasses(plan, directory, "chaos-containers");
   }
 }
