@@ -39,17 +39,31 @@ final class RestoreBenchmark implements Callable<Integer> {
           "RDB file to restore. Default: the data of the backup benchmark, saved by redis-server.")
   private @Nullable Path given;
 
+  @Option(
+      names = "--against",
+      paramLabel = "DIR",
+      description =
+          "Instead of the restarts, compare `restore` and `restore --from` with this source tree"
+              + " or distribution.")
+  private @Nullable Path against;
+
   @Override
   public Integer call() throws IOException {
     if (given != null && !Files.isRegularFile(given)) {
       throw new BenchException("--file: " + given + " is not a file");
     }
+    Path otherLauncher = against == null ? null : FlotillaTarget.launcherIn(against);
     Report report = new Report("restore", options.flags());
     try (Workspace workspace = new Workspace()) {
       Path file = given == null ? save(workspace) : given.toAbsolutePath();
       String checkpoint = workspace.directory("restore").resolve("checkpoint").toString();
       double megabytes = Files.size(file) / 1e6;
       report.addResult("file", "megabytes", megabytes);
+      if (otherLauncher != null) {
+        new RestoreComparison(file, otherLauncher, report).run(workspace);
+        report.write(options.results());
+        return 0;
+      }
       try (FlotillaTarget cluster = FlotillaTarget.start(workspace, 3)) {
         cluster.awaitHealthy();
         List<ProcessHandle> nodes = cluster.processes();
