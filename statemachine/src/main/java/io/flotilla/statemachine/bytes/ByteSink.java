@@ -100,17 +100,33 @@ public final class ByteSink {
     return this;
   }
 
+  /** Like {@link #raw}, for runs that are mostly a few bytes long. */
+  public ByteSink shortRaw(byte[] raw, int from, int length) {
+    ensureCapacity(length);
+    ShortCopies.append(raw, from, bytes, size, length);
+    size += length;
+    return this;
+  }
+
+  /** Includes bytes that the caller has written to the {@link #array}. */
+  public void extendTo(int newSize) {
+    size = newSize;
+  }
+
   private void ensureCapacity(int extraBytes) {
+    if (extraBytes > bytes.length - size) {
+      grow(extraBytes);
+    }
+  }
+
+  private void grow(int extraBytes) {
     if (size + extraBytes < 0) {
       throw new IllegalStateException(
           "buffer of " + size + " + " + extraBytes + " bytes exceeds the maximum array size");
     }
-    if (size + extraBytes > bytes.length) {
-      bytes =
-          Arrays.copyOf(
-              bytes,
-              (int)
-                  Math.min(Integer.MAX_VALUE - 8, Math.max(size + extraBytes, bytes.length * 2L)));
-    }
+    bytes =
+        Arrays.copyOf(
+            bytes,
+            (int) Math.min(Integer.MAX_VALUE - 8, Math.max(size + extraBytes, bytes.length * 2L)));
   }
 }

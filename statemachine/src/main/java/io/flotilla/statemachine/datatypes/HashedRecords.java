@@ -1,6 +1,7 @@
 package io.flotilla.statemachine.datatypes;
 
 import io.flotilla.statemachine.bytes.ByteSink;
+import io.flotilla.statemachine.bytes.ShortCopies;
 import io.flotilla.statemachine.bytes.SipHash;
 import java.lang.invoke.MethodHandles;
 import java.lang.invoke.VarHandle;
@@ -310,7 +311,7 @@ final class HashedRecords {
       INT.set(records, at, (int) (hash.hash(members, payloadAt - unpacked, unpacked) >>> 32));
     }
     int length = payloadAt + payloadLength(members, payloadAt) - from;
-    System.arraycopy(members, from, records, at + HASH_BYTES, length);
+    ShortCopies.append(members, from, records, at + HASH_BYTES, length);
     return at + HASH_BYTES + length;
   }
 
@@ -375,7 +376,7 @@ final class HashedRecords {
           && (buffer.size() + length > LEAF_BYTES || order[i] >>> 32 == order[i - 1] >>> 32)) {
         break;
       }
-      buffer.raw(array, at, length);
+      buffer.shortRaw(array, at, length);
     }
     leaves.insertAfter(leaves.last(), Leaf.of(buffer.toByteArray(), i - from), order[from] >>> 32);
     return i;

@@ -45,7 +45,29 @@ public final class PackedElement {
   /** Every integer up to this value is exactly representable as a double. */
   private static final double EXACT_INTEGERS = 0x1p53;
 
+  /** By tag: the packed length if the tag determines it, and otherwise 0. */
+  private static final byte[] FIXED_LENGTHS = fixedLengths();
+
   private PackedElement() {}
+
+  private static byte[] fixedLengths() {
+    byte[] lengths = new byte[256];
+    for (int tag = 0; tag < 0xe0; tag++) {
+      lengths[tag] = (byte) (tag < 0x80 ? 1 : tag < 0xc0 ? 1 + (tag & 0x3f) : 2);
+    }
+    lengths[INT16_TAG] = 3;
+    lengths[INT24_TAG] = 4;
+    lengths[INT32_TAG] = 5;
+    lengths[INT64_TAG] = 9;
+    return lengths;
+  }
+
+  /**
+   * The packed length of a listpack element that starts with this byte; 0 if unknown or invalid.
+   */
+  static int fixedLength(byte tag) {
+    return FIXED_LENGTHS[tag & 0xff];
+  }
 
   /** Packs the bytes into a new array. */
   public static byte[] of(byte[] bytes) {
@@ -95,7 +117,7 @@ public final class PackedElement {
   }
 
   /** Packs a score, using the shorter integer form if possible. */
-  static byte[] ofScore(double score) {
+  public static byte[] ofScore(double score) {
     if (score == Math.rint(score)
         && Math.abs(score) <= EXACT_INTEGERS
         && Double.doubleToRawLongBits(score) != Double.doubleToRawLongBits(-0.0)) {
@@ -108,7 +130,7 @@ public final class PackedElement {
   }
 
   /** Reads the score at the given offset. */
-  static double score(byte[] array, int at) {
+  public static double score(byte[] array, int at) {
     int tag = array[at] & 0xff;
     if (tag == DOUBLE_TAG) {
       return Double.longBitsToDouble((long) LONG.get(array, at + 1));
@@ -140,7 +162,7 @@ public final class PackedElement {
   }
 
   /** The packed length of the element at the given offset, including the tag. */
-  static int length(byte[] array, int at) {
+  public static int length(byte[] array, int at) {
     int tag = array[at] & 0xff;
     if (tag < 0x80) {
       return 1;
@@ -165,7 +187,7 @@ public final class PackedElement {
   }
 
   /** Unpacks the element at the given offset into a new array. */
-  static byte[] bytes(byte[] array, int at) {
+  public static byte[] bytes(byte[] array, int at) {
     int tag = array[at] & 0xff;
     if (tag < 0x80) {
       return Integers.format(tag);

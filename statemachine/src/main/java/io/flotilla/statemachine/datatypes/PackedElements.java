@@ -1,6 +1,7 @@
 package io.flotilla.statemachine.datatypes;
 
 import io.flotilla.statemachine.bytes.ByteSink;
+import io.flotilla.statemachine.bytes.ShortCopies;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -39,6 +40,40 @@ public final class PackedElements {
       sink.raw(canonical, 0, canonical.length);
     }
     count++;
+  }
+
+  /**
+   * Appends a listpack's entries from this offset on, as long as they are short, valid and
+   * canonical. Returns the offset of the first other entry, or of the end marker.
+   */
+  public int addCommonEntries(byte[] listpack, int from) {
+    byte[] target = sink.array();
+    int to = sink.size();
+    int at = from;
+    int end = Math.min(listpack.length - 1, from + (target.length - to));
+    int added = 0;
+    while (at + 1 < end) {
+      byte tag = listpack[at];
+      if (tag >= 0 && listpack[at + 1] == 1) {
+        target[to++] = tag;
+        at += 2;
+      } else {
+        int length = PackedElement.fixedLength(tag);
+        if (length == 0
+            || length >= end - at
+            || listpack[at + length] != length
+            || !PackedElement.isCanonical(listpack, at, length)) {
+          break;
+        }
+        ShortCopies.append(listpack, at, target, to, length);
+        to += length;
+        at += length + 1;
+      }
+      added++;
+    }
+    sink.extendTo(to);
+    count += added;
+    return at;
   }
 
   /** Packs and appends an element. */

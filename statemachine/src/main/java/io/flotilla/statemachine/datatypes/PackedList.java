@@ -1,5 +1,7 @@
 package io.flotilla.statemachine.datatypes;
 
+import io.flotilla.statemachine.bytes.ShortCopies;
+
 /**
  * Layout of list elements in a {@link Leaf}: each packed element is followed by its packed length,
  * encoded to be read backward.
@@ -24,6 +26,10 @@ final class PackedList {
 
   /** Writes the length that follows an element, and returns the offset after it. */
   private static int writeLength(byte[] array, int at, int length) {
+    if (length < 1 << 7) {
+      array[at] = (byte) length;
+      return at + 1;
+    }
     int end = at + lengthBytes(length);
     int left = length;
     for (int i = end - 1; i >= at; i--) {
@@ -75,7 +81,7 @@ final class PackedList {
     int source = from;
     for (int at = 0; at < bytes; count++) {
       int length = elements.next(source) - source;
-      System.arraycopy(elements.array(), source, array, at, length);
+      ShortCopies.append(elements.array(), source, array, at, length);
       at = writeLength(array, at + length, length);
       source += length;
     }

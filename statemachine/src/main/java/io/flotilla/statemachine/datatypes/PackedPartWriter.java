@@ -60,9 +60,11 @@ public final class PackedPartWriter {
     switch (value) {
       case ListValue list -> writer.addLeaves(list.large());
       case StreamValue stream -> writer.addLeaves(stream.blocks);
-      case SetValue set -> set.forEach(member -> writer.add(member, member, 0));
-      case HashValue hash -> hash.forEach((field, content) -> writer.add(field, content, 0));
-      case SortedSetValue set -> set.forEach((member, score) -> writer.add(member, member, score));
+      case SetValue set -> set.forEach(member -> writer.add(member, new byte[0]));
+      case HashValue hash ->
+          hash.forEach((field, content) -> writer.add(field, PackedElement.of(content)));
+      case SortedSetValue set ->
+          set.forEach((member, score) -> writer.add(member, PackedElement.ofScore(score)));
       default -> throw new IllegalArgumentException("a " + value.type() + " has no parts");
     }
     writer.finish();
@@ -78,17 +80,19 @@ public final class PackedPartWriter {
     }
   }
 
+  /** Packs a member, and adds it like {@link #add(byte[], int, int)}. */
+  public void add(byte[] member, byte[] packedPayload) {
+    byte[] packed = PackedElement.of(member);
+    content.raw(packed, 0, packed.length);
+    add(packedPayload, 0, packedPayload.length);
+  }
+
   /**
-   * Adds a member that differs from all earlier ones, and in a sorted set follows them.
-   *
-   * @param value used only for a hash
-   * @param score used only for a sorted set
+   * Adds a packed member with its value or score. It must differ from all earlier members, and in a
+   * sorted set follow them.
    */
-  public void add(byte[] member, byte[] value, double score) {
-    append(PackedElement.of(member));
-    if (!type.equals(DataType.SET)) {
-      append(type.equals(DataType.HASH) ? PackedElement.of(value) : PackedElement.ofScore(score));
-    }
+  public void add(byte[] array, int from, int to) {
+    content.shortRaw(array, from, to - from);
     unsortedMembers++;
     if (++elements == PART_MEMBERS || content.size() >= PART_BYTES) {
       endPart();
@@ -96,10 +100,6 @@ public final class PackedPartWriter {
         finish();
       }
     }
-  }
-
-  private void append(byte[] packed) {
-    content.raw(packed, 0, packed.length);
   }
 
   /** Writes the remaining elements, and the parts that sort the members. */

@@ -147,7 +147,7 @@ final class ScoredRecords {
         break;
       }
       long score = Double.doubleToRawLongBits(PackedElement.score(pairs, at + length));
-      buffer.u64(Long.reverseBytes(score)).raw(pairs, at, length);
+      buffer.u64(Long.reverseBytes(score)).shortRaw(pairs, at, length);
       at += length + PackedElement.length(pairs, at + length);
     }
     Leaf leaf = Leaf.of(buffer.toByteArray(), count);

@@ -355,6 +355,16 @@ final class StreamBlock {
     }
 
     @Override
+    public boolean startsBlock() {
+      return at == entriesAt;
+    }
+
+    @Override
+    public boolean hasBlockFields() {
+      return !ownFields;
+    }
+
+    @Override
     public int elements() {
       return 2 * pairs;
     }

@@ -23,6 +23,7 @@ public final class StreamBuilder {
   private int fieldsAt;
   private long lastMs;
   private long lastSeq;
+  private boolean lastHasBlockFields;
 
   /** Creates a builder whose blocks are filled to these limits. */
   public StreamBuilder(EncodingLimits limits) {
@@ -55,7 +56,26 @@ public final class StreamBuilder {
     blockEntries++;
     lastMs = ms;
     lastSeq = seq;
+    lastHasBlockFields = same;
     return first || !same;
+  }
+
+  /**
+   * Like {@link #add}, but faster, for an entry with the same fields as the previous one.
+   *
+   * @param maxBytes at least the unpacked length of its fields and values
+   */
+  public boolean addWithSameFields(long ms, long seq, byte[] array, int[] offsets, long maxBytes) {
+    if (!lastHasBlockFields
+        || StreamBlock.isFull(blockWeight, blockEntries, 0, ms - blockId.ms(), maxBytes, limits)) {
+      return add(ms, seq, array, offsets, offsets.length / 2);
+    }
+    blockWeight += StreamBlock.writeEntryHead(block, blockId, ms, seq, blockPairs, true);
+    copy(array, offsets, blockPairs, 1, 2);
+    blockEntries++;
+    lastMs = ms;
+    lastSeq = seq;
+    return false;
   }
 
   /** Approximately the {@link Value#footprint} of the stream so far. */
@@ -110,7 +130,7 @@ public final class StreamBuilder {
   private void copy(byte[] array, int[] offsets, int pairs, int from, int step) {
     for (int i = from; i < 2 * pairs; i += step) {
       int length = PackedElement.length(array, offsets[i]);
-      block.raw(array, offsets[i], length);
+      block.shortRaw(array, offsets[i], length);
       blockWeight += StreamBlock.weight(length);
     }
   }

@@ -16,4 +16,10 @@ public interface StreamEntry {
 
   /** Visits the alternating fields and values without unpacking them. */
   void forEachPacked(PackedVisitor visitor);
+
+  /** Whether it is the first entry of its block. */
+  boolean startsBlock();
+
+  /** Whether it has the field names that its block stores once. */
+  boolean hasBlockFields();
 }

@@ -1,5 +1,9 @@
 package io.flotilla.statemachine.rdb;
 
+import java.lang.invoke.MethodHandles;
+import java.lang.invoke.VarHandle;
+import java.nio.ByteOrder;
+
 /**
  * CRC-64 of RDB payloads and files: Jones polynomial, reflected, initial value 0. Source: D. T.
  * Jones, "An improved 64-bit cyclic redundancy check for protein sequences".
@@ -10,6 +14,9 @@ final class Crc64 {
 
   /** Slicing-by-8 table: index 256 n + b holds the checksum of byte b followed by n zero bytes. */
   private static final long[] TABLE = table();
+
+  private static final VarHandle LONG =
+      MethodHandles.byteArrayViewVarHandle(long[].class, ByteOrder.LITTLE_ENDIAN);
 
   private Crc64() {}
 
@@ -34,22 +41,19 @@ final class Crc64 {
     long next = crc;
     int at = from;
     for (; from + length - at >= Long.BYTES; at += Long.BYTES) {
-      int low = (int) next;
-      int high = (int) (next >>> Integer.SIZE);
+      long word = next ^ (long) LONG.get(bytes, at);
       next =
-          TABLE[7 * 256 + ((low ^ bytes[at]) & 0xff)]
-              ^ TABLE[6 * 256 + (((low >>> 8) ^ bytes[at + 1]) & 0xff)]
-              ^ TABLE[5 * 256 + (((low >>> 16) ^ bytes[at + 2]) & 0xff)]
-              ^ TABLE[4 * 256 + (((low >>> 24) ^ bytes[at + 3]) & 0xff)]
-              ^ TABLE[3 * 256 + ((high ^ bytes[at + 4]) & 0xff)]
-              ^ TABLE[2 * 256 + (((high >>> 8) ^ bytes[at + 5]) & 0xff)]
-              ^ TABLE[256 + (((high >>> 16) ^ bytes[at + 6]) & 0xff)]
-              ^ TABLE[((high >>> 24) ^ bytes[at + 7]) & 0xff];
+          ((slice(word, 0) ^ slice(word, 1)) ^ (slice(word, 2) ^ slice(word, 3)))
+              ^ ((slice(word, 4) ^ slice(word, 5)) ^ (slice(word, 6) ^ slice(word, 7)));
     }
     for (; at < from + length; at++) {
       next = update(next, bytes[at]);
     }
     return next;
+  }
+
+  private static long slice(long word, int index) {
+    return TABLE[(7 - index) * 256 + ((int) (word >>> (index * Byte.SIZE)) & 0xff)];
   }
 
   /** Updates the checksum with one byte. */

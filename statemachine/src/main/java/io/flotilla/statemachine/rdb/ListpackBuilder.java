@@ -38,7 +38,12 @@ final class ListpackBuilder implements PackedVisitor {
 
   @Override
   public void packed(byte[] array, int at, int length) {
-    entries.raw(array, at, length);
+    entries.shortRaw(array, at, length);
+    if (length <= Byte.MAX_VALUE) {
+      entries.u8(length);
+      count++;
+      return;
+    }
     int back =
         PackedEncodings.backBytes(length) - (!pads && ListpackDialect.isAmbiguous(length) ? 1 : 0);
     for (int i = 0; i < back; i++) {

@@ -1,6 +1,7 @@
 package io.flotilla.statemachine.rdb;
 
 import io.flotilla.statemachine.bytes.ByteSource.CorruptException;
+import io.flotilla.statemachine.bytes.ShortCopies;
 
 /**
  * LZF decompressor for the long strings that Redis compresses.
@@ -34,7 +35,7 @@ final class Lzf {
       if (count == 0) {
         count = head + 1;
         check(count <= in.length - at && count <= length - to);
-        System.arraycopy(in, at, out, to, count);
+        ShortCopies.append(in, at, out, to, count);
         at += count;
       } else {
         check(at < in.length);
@@ -45,8 +46,12 @@ final class Lzf {
         count += 2;
         int from = to - ((head & 0x1f) << 8) - (in[at++] & 0xff) - 1;
         check(from >= 0 && count <= length - to);
-        for (int i = 0; i < count; i++) {
-          out[to + i] = out[from + i]; // byte by byte: they may overlap
+        if (to - from >= count) {
+          ShortCopies.append(out, from, out, to, count);
+        } else {
+          for (int i = 0; i < count; i++) {
+            out[to + i] = out[from + i]; // byte by byte: they overlap
+          }
         }
       }
       to += count;

@@ -4,6 +4,9 @@ import io.flotilla.statemachine.bytes.ByteSource.CorruptException;
 import io.flotilla.statemachine.bytes.Integers;
 import io.flotilla.statemachine.datatypes.PackedElement;
 import io.flotilla.statemachine.datatypes.PackedElements;
+import java.lang.invoke.MethodHandles;
+import java.lang.invoke.VarHandle;
+import java.nio.ByteOrder;
 import java.util.Arrays;
 import java.util.function.Consumer;
 
@@ -32,6 +35,9 @@ final class PackedEncodings {
 
   /** The zipmap equivalent of {@link #UNCOUNTED}. */
   private static final int ZIPMAP_BIG = 254;
+
+  private static final VarHandle LONG =
+      MethodHandles.byteArrayViewVarHandle(long[].class, ByteOrder.LITTLE_ENDIAN);
 
   private final byte[] bytes;
   private int at;
@@ -85,6 +91,7 @@ final class PackedEncodings {
   // ---------------------------------------------------------------- listpack
 
   /** Returns the elements of a listpack, and reports each to the meter. */
+  @SuppressWarnings("ReferenceEquality") // UNLIMITED is a singleton
   static PackedElements listpack(byte[] bytes, RestoreMeter meter, boolean acceptsUnpadded) {
     check(bytes.length > LISTPACK_HEADER, "listpack has no header");
     PackedEncodings parser = new PackedEncodings(bytes, 0);
@@ -93,7 +100,12 @@ final class PackedEncodings {
     check((bytes[bytes.length - 1] & 0xff) == END, "listpack has no end marker");
     PackedElements elements = new PackedElements(bytes.length);
     while (parser.at < bytes.length - 1) {
-      parser.listpackEntry(elements, meter, acceptsUnpadded);
+      if (meter == RestoreMeter.UNLIMITED) {
+        parser.at = elements.addCommonEntries(bytes, parser.at);
+      }
+      if (parser.at < bytes.length - 1) {
+        parser.listpackEntry(elements, meter, acceptsUnpadded);
+      }
     }
     check(count == UNCOUNTED || count == elements.count(), "listpack element count mismatch");
     return elements;
@@ -257,8 +269,10 @@ final class PackedEncodings {
     check(count * width == bytes.length - INTSET_HEADER, "intset length mismatch");
     long before = Long.MIN_VALUE;
     int unused = Long.SIZE - (int) width * Byte.SIZE;
-    for (long i = 0; i < count; i++) {
-      long value = parser.number((int) width) << unused >> unused;
+    for (int i = 0; i < count; i++) {
+      // An integer is the upper part of the eight bytes that end with it.
+      long value =
+          (long) LONG.get(bytes, INTSET_HEADER + (i + 1) * (int) width - Long.BYTES) >> unused;
       check(i == 0 || value > before, "intset is not in ascending order");
       before = value;
     }

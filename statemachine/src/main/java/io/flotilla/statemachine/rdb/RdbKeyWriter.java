@@ -24,6 +24,7 @@ public final class RdbKeyWriter {
   public RdbKeyWriter(RdbSink output, ListpackDialect dialect) {
     this.writer = new RdbWriter(sink, output);
     writer.dialect = dialect;
+    writer.keepsStreamBlocks = true;
   }
 
   /** Sets the database of the following keys, which is 0 at first. */

@@ -172,6 +172,15 @@ final class RdbSource {
   }
 
   byte[] raw(long length) {
+    if (length >= 0 && length <= Math.min(end - at, maxStringBytes)) {
+      position += length;
+      at += (int) length;
+      return Arrays.copyOfRange(buffer, at - (int) length, at);
+    }
+    return rawAcrossBuffers(length);
+  }
+
+  private byte[] rawAcrossBuffers(long length) {
     if (length < 0 || (length > maxStringBytes && !file)) {
       throw new CorruptException("a string of " + Long.toUnsignedString(length) + " bytes");
     }

@@ -1,6 +1,7 @@
 package io.flotilla.statemachine.rdb;
 
 import io.flotilla.statemachine.bytes.ByteSource.CorruptException;
+import io.flotilla.statemachine.bytes.Integers;
 import io.flotilla.statemachine.datatypes.ClaimOrder;
 import io.flotilla.statemachine.datatypes.EncodingLimits;
 import io.flotilla.statemachine.datatypes.PackedElement;
@@ -48,6 +49,9 @@ final class RdbStream {
   private final int type;
   private final RdbValidationErrors errors;
   private final StreamBuilder builder;
+
+  /** Whether the last added entry has the fields of the current node. */
+  private boolean lastHasNodeFields;
 
   RdbStream(RdbSource source, EncodingLimits limits, int type, RdbValidationErrors errors) {
     this.source = source;
@@ -161,6 +165,14 @@ final class RdbStream {
     }
 
     long number() {
+      if (remaining > 0 && array()[at] >= 0) { // Most numbers are small, and are their own tag.
+        remaining--;
+        return array()[at++];
+      }
+      return anyNumber();
+    }
+
+    private long anyNumber() {
       int from = take();
       check(all.isInteger(from), "expected an integer in a stream node");
       return all.integer(from);
@@ -191,6 +203,7 @@ final class RdbStream {
       nameBytes += PackedElement.unpackedLength(elements.array(), shared[i]);
     }
     check(elements.number() == 0, "stream node header has no terminator");
+    lastHasNodeFields = false;
     while (!elements.isAtEnd()) {
       if (entry(id, shared, nameBytes, elements)) {
         entries--;
@@ -224,7 +237,12 @@ final class RdbStream {
     check(
         pairs > 0 && builder.accepts(ms, seq),
         "stream entries are empty or not in ascending order");
-    boolean namesStored = builder.add(ms, seq, elements.array(), offsets, pairs);
+    long maxBytes = nameBytes + elements.at - offsets[1] + (long) pairs * Integers.MAX_LENGTH;
+    boolean namesStored =
+        (same && lastHasNodeFields)
+            ? builder.addWithSameFields(ms, seq, elements.array(), offsets, maxBytes)
+            : builder.add(ms, seq, elements.array(), offsets, pairs);
+    lastHasNodeFields = same;
     if (same) { // the payload has these names once; the stream compares and may repeat them
       source.meter.repeated(nameBytes, namesStored);
     }

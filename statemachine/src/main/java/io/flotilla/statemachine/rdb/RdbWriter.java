@@ -51,6 +51,9 @@ final class RdbWriter {
 
   ListpackDialect dialect = ListpackDialect.PADDED;
 
+  /** See {@link StreamNodeWriter}. */
+  boolean keepsStreamBlocks;
+
   RdbWriter(ByteSink sink) {
     this(sink, null);
   }
@@ -317,7 +320,12 @@ final class RdbWriter {
 
   /** Writes the format that {@link RdbStream} reads. */
   private void stream(StreamValue stream) {
-    writeCounted(stream, to -> to.nodes(stream));
+    if (keepsStreamBlocks) {
+      length(stream.blockCount());
+      long unused = nodes(stream);
+    } else {
+      writeCounted(stream, to -> to.nodes(stream));
+    }
     length(stream.size());
     id(stream.lastId());
     id(stream.firstEntryId());

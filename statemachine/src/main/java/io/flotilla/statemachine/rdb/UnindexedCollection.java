@@ -1,10 +1,10 @@
 package io.flotilla.statemachine.rdb;
 
 import io.flotilla.statemachine.bytes.ByteSink;
-import io.flotilla.statemachine.bytes.ByteSource;
 import io.flotilla.statemachine.bytes.SipHash;
 import io.flotilla.statemachine.datatypes.DataType;
 import io.flotilla.statemachine.datatypes.HashValue;
+import io.flotilla.statemachine.datatypes.PackedElement;
 import io.flotilla.statemachine.datatypes.PackedPartWriter;
 import io.flotilla.statemachine.datatypes.SetValue;
 import io.flotilla.statemachine.datatypes.SortedSetValue;
@@ -29,6 +29,7 @@ public final class UnindexedCollection {
   private static final long MAX_MEMBERS = 1 << 29;
 
   private static final int PAGE_BYTES = 64 * 1024;
+  private static final int PAGE_MEMBERS = 4096;
 
   /** What a member takes in a value besides its bytes: its hash, tags and a share of its leaf. */
   private static final int MEMBER_OVERHEAD_BYTES = 8;
@@ -46,7 +47,7 @@ public final class UnindexedCollection {
   private final long size;
   private final SipHash hash;
 
-  /** Each page holds whole members: {@code member:block [content:block] [score:u64]}. */
+  /** Each page holds whole members: {@code member [content | score]}, all packed. */
   private final List<byte[]> pages = new ArrayList<>();
 
   private long bytes;
@@ -82,7 +83,7 @@ public final class UnindexedCollection {
     boolean allNumbers = true;
     for (long remaining = count; remaining > 0; remaining--) {
       allNumbers &= collection.readMember(source, page);
-      if (page.size() >= PAGE_BYTES || remaining == 1) {
+      if (page.size() >= PAGE_BYTES || remaining % PAGE_MEMBERS == 1) {
         collection.pages.add(page.toByteArray());
         page.clear();
       }
@@ -97,16 +98,16 @@ public final class UnindexedCollection {
   /** Copies a member to the page. Returns false if its score is NaN. */
   private boolean readMember(RdbSource source, ByteSink page) {
     byte[] member = source.string();
-    page.block(member);
+    append(page, PackedElement.of(member));
     long length = member.length;
     double score = 0;
     if (type == RdbType.HASH) {
       byte[] content = source.string();
-      page.block(content);
+      append(page, PackedElement.of(content));
       length += content.length;
     } else if (type == RdbType.SORTED_SET_2) {
       score = source.score();
-      page.u64(Double.doubleToRawLongBits(score));
+      append(page, PackedElement.ofScore(score));
       descending &=
           lastMember == null
               || score < lastScore
@@ -119,12 +120,43 @@ public final class UnindexedCollection {
     return !Double.isNaN(score);
   }
 
+  private static void append(ByteSink page, byte[] packed) {
+    page.raw(packed, 0, packed.length);
+  }
+
   /** Whether the members have distinct 64-bit hashes, which proves that they are distinct. */
   private boolean hasDistinctHashes() {
     long[] table = new long[Integer.highestOneBit((int) (size + size / 2)) << 1];
-    boolean[] distinct = {true};
-    forEach((member, content, score) -> distinct[0] &= insert(table, hash.hash(member) | 1));
-    return distinct[0];
+    return pages.stream().allMatch(page -> insertAll(table, hashes(page)));
+  }
+
+  private long[] hashes(byte[] page) {
+    int[] offsets = offsets(page);
+    long[] hashes = new long[offsets.length - 1];
+    for (int i = 0; i < hashes.length; i++) {
+      hashes[i] = hash.hash(page, offsets[i], PackedElement.length(page, offsets[i])) | 1;
+    }
+    return hashes;
+  }
+
+  /** The offset of each member, followed by the end of the page. */
+  private int[] offsets(byte[] page) {
+    int[] offsets = new int[PAGE_MEMBERS + 1];
+    int count = 0;
+    for (int at = 0; at < page.length; offsets[++count] = at) {
+      at += PackedElement.length(page, at);
+      at += type == RdbType.SET ? 0 : PackedElement.length(page, at);
+    }
+    return Arrays.copyOf(offsets, count + 1);
+  }
+
+  /** A loop of its own lets the CPU overlap the cache misses. */
+  private static boolean insertAll(long[] table, long[] numbers) {
+    boolean allNew = true;
+    for (long number : numbers) {
+      allNew &= insert(table, number);
+    }
+    return allNew;
   }
 
   /** Adds a number other than 0 to a hash table. Returns whether it is new. */
@@ -173,16 +205,18 @@ public final class UnindexedCollection {
   /** Visits the members in the order of the file. */
   public void forEach(Visitor visitor) {
     for (byte[] page : pages) {
-      visitPage(new ByteSource(page), visitor);
+      visitPage(page, visitor);
     }
   }
 
-  private void visitPage(ByteSource page, Visitor visitor) {
-    while (page.remaining() > 0) {
+  private void visitPage(byte[] page, Visitor visitor) {
+    int[] offsets = offsets(page);
+    for (int i = 0; i < offsets.length - 1; i++) {
+      int second = offsets[i] + PackedElement.length(page, offsets[i]);
       visitor.visit(
-          page.block(),
-          type == RdbType.HASH ? page.block() : NO_CONTENT,
-          type == RdbType.SORTED_SET_2 ? Double.longBitsToDouble(page.u64()) : 0);
+          PackedElement.bytes(page, offsets[i]),
+          type == RdbType.HASH ? PackedElement.bytes(page, second) : NO_CONTENT,
+          type == RdbType.SORTED_SET_2 ? PackedElement.score(page, second) : 0);
     }
   }
 
@@ -194,11 +228,10 @@ public final class UnindexedCollection {
     }
     PackedPartWriter writer = new PackedPartWriter(type(), parts);
     for (byte[] page : pages.reversed()) {
-      List<Runnable> additions = new ArrayList<>();
-      visitPage(
-          new ByteSource(page),
-          (member, content, score) -> additions.add(() -> writer.add(member, content, score)));
-      additions.reversed().forEach(Runnable::run);
+      int[] offsets = offsets(page);
+      for (int i = offsets.length - 1; i > 0; i--) {
+        writer.add(page, offsets[i - 1], offsets[i]);
+      }
     }
     writer.finish();
   }

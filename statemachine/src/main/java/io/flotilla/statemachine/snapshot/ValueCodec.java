@@ -10,7 +10,10 @@ import io.flotilla.statemachine.datatypes.HashValue;
 import io.flotilla.statemachine.datatypes.ListValue;
 import io.flotilla.statemachine.datatypes.ModuleType;
 import io.flotilla.statemachine.datatypes.ModuleValue;
+import io.flotilla.statemachine.datatypes.PackedElement;
 import io.flotilla.statemachine.datatypes.PackedElements;
+import io.flotilla.statemachine.datatypes.PackedPartWriter;
+import io.flotilla.statemachine.datatypes.PackedParts;
 import io.flotilla.statemachine.datatypes.SetValue;
 import io.flotilla.statemachine.datatypes.SortedSetValue;
 import io.flotilla.statemachine.datatypes.StreamValue;
@@ -62,6 +65,9 @@ final class ValueCodec {
       throw new CorruptException("value has unknown tag " + code);
     }
   }
+
+  /** The index of a smaller sorted set fits in the CPU caches. */
+  private static final int MIN_BULK_MEMBERS = 65_536;
 
   private ValueCodec() {}
 
@@ -190,13 +196,36 @@ final class ValueCodec {
       case SORTED_SET_SMALL, SORTED_SET_LARGE -> {
         SortedSetValue value = SortedSetValue.empty(hash, tag == Tag.SORTED_SET_LARGE);
         begun.accept(value);
-        for (long left = source.count(9); left > 0; left--) {
-          value.restore(source.block(), Double.longBitsToDouble(source.u64()));
-        }
+        readMembers(source, value);
         yield value;
       }
       case STREAM -> StreamValue.read(source);
     };
+  }
+
+  /** The members ascend by score, so inserting each would access the hash index at random. */
+  private static void readMembers(ByteSource source, SortedSetValue set) {
+    int count = source.count(9);
+    PackedPartWriter bulk =
+        set.isLarge() && count >= MIN_BULK_MEMBERS
+            ? new PackedPartWriter(set.type(), part -> PackedParts.add(part, set))
+            : null;
+    for (int left = count; left > 0; left--) {
+      byte[] member = source.block();
+      double score = Double.longBitsToDouble(source.u64());
+      if (bulk != null && member.length > PackedPartWriter.MAX_RECORD_BYTES) {
+        bulk.finish();
+        bulk = null;
+      }
+      if (bulk == null) {
+        set.restore(member, score);
+      } else {
+        bulk.add(member, PackedElement.ofScore(score));
+      }
+    }
+    if (bulk != null) {
+      bulk.finish();
+    }
   }
 
   /** Visits the members of an encoded set or sorted set, and nothing of any other value. */

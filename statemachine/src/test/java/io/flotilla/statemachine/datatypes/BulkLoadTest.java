@@ -18,6 +18,7 @@ import io.flotilla.statemachine.log.EntryCodec;
 import io.flotilla.statemachine.log.LogEntry;
 import io.flotilla.statemachine.rdb.DumpPayload;
 import io.flotilla.statemachine.reply.Reply;
+import io.flotilla.statemachine.snapshot.TransferCodec;
 import io.flotilla.statemachine.transcripts.BareMachine;
 import io.flotilla.statemachine.transcripts.Notation;
 import java.util.Arrays;
@@ -64,6 +65,21 @@ final class BulkLoadTest {
     actual.validate();
     assertThat(Arrays.mismatch(DumpPayload.of(actual), DumpPayload.of(expected))).isNegative();
     assertThat(actual.footprint()).isEqualTo(expected.footprint());
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {1, 200_000})
+  void largeSortedSetIsDecodedFromItsSnapshotForm(int longestMember) {
+    SortedSetValue expected = SortedSetValue.empty(HASH, true);
+    IntStream.range(0, 66_000).forEach(i -> expected.putIfAbsent(Ascii.bytes("m" + i), i));
+    expected.putIfAbsent(new byte[longestMember], 60_000);
+    byte[] encoded = TransferCodec.encode(expected, Expirable.NEVER);
+
+    SortedSetValue actual = (SortedSetValue) TransferCodec.decode(encoded, HASH).value();
+
+    actual.validate();
+    assertThat(Arrays.mismatch(TransferCodec.encode(actual, Expirable.NEVER), encoded))
+        .isNegative();
   }
 
   @ParameterizedTest

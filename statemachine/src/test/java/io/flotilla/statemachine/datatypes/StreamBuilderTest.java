@@ -3,6 +3,11 @@ package io.flotilla.statemachine.datatypes;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.flotilla.statemachine.bytes.Ascii;
+import io.flotilla.statemachine.bytes.ByteSink;
+import io.flotilla.statemachine.bytes.SipHash;
+import io.flotilla.statemachine.expiry.Expirable;
+import io.flotilla.statemachine.rdb.DumpPayload;
+import io.flotilla.statemachine.rdb.RdbKeyWriter;
 import io.flotilla.statemachine.settings.ClusterSettings;
 import io.flotilla.statemachine.snapshot.Digest;
 import java.util.List;
@@ -20,11 +25,12 @@ final class StreamBuilderTest {
 
   @ParameterizedTest
   @CsvSource({"4096, 100", "0, 0", "200, 0", "0, 1", "1, 7"})
-  void entriesFromBlockSequencesGetTheBlocksOfXadd(String maxBytes, String maxEntries) {
+  void entriesFromBlockSequencesAndFilesGetTheBlocksOfXadd(String maxBytes, String maxEntries) {
     EncodingLimits limits =
         ClusterSettings.encodingLimits(
             Map.of("stream-node-max-bytes", maxBytes, "stream-node-max-entries", maxEntries), 3);
     StreamValue source = randomStream();
+    source.delete(source.firstEntryId());
     StreamValue added = StreamValue.empty();
     source.range(
         StreamId.MIN,
@@ -52,6 +58,27 @@ final class StreamBuilderTest {
     assertThat(digest(built)).isEqualTo(digest(added));
     assertThat(built.footprint()).isEqualTo(added.footprint());
     assertThat(built.lastEntryId()).isEqualTo(added.lastId());
+    StreamValue read = throughFile(source, limits);
+    read.setMetadata(added.lastId(), added.entriesAdded(), added.maxDeletedId());
+    assertThat(digest(read)).isEqualTo(digest(added));
+  }
+
+  /** Without its empty key and with a footer, a file's record is a DUMP payload. */
+  private static StreamValue throughFile(StreamValue stream, EncodingLimits limits) {
+    ByteSink record = new ByteSink(1024);
+    RdbKeyWriter writer = new RdbKeyWriter(record::raw);
+    writer.key(new byte[0], stream, Expirable.NEVER);
+    writer.flush();
+    assertThat(record.size()).as("shares fields").isLessThan(DumpPayload.of(stream).length - 1000);
+    byte[] payload =
+        new ByteSink(1024)
+            .u8(record.array()[0])
+            .raw(record.array(), 2, record.size() - 2)
+            .u8(10)
+            .u8(0)
+            .u64(0)
+            .toByteArray();
+    return (StreamValue) DumpPayload.restore(payload, new SipHash(0, 0), limits).value();
   }
 
   private StreamValue randomStream() {

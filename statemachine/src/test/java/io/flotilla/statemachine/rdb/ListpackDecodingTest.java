@@ -8,6 +8,7 @@ import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.ByteSink;
 import io.flotilla.statemachine.bytes.ByteSource.CorruptException;
 import io.flotilla.statemachine.bytes.Integers;
+import io.flotilla.statemachine.datatypes.PackedElements;
 import io.flotilla.statemachine.datatypes.SetValue;
 import io.flotilla.statemachine.datatypes.Value;
 import java.util.ArrayList;
@@ -77,6 +78,36 @@ class ListpackDecodingTest {
                   }
                 }))
         .isEqualTo(outcome(RdbType.LIST, to -> plain(to, all.size(), all)));
+  }
+
+  /** Without a meter, common entries take a faster path. */
+  @Property(tries = 2000)
+  void meterDoesNotChangeTheOutcomeOfADamagedListpack(@ForAll long seed) {
+    Random random = new Random(seed);
+    byte[] damaged = listpack(elements(random, 4), random);
+    damaged[random.nextInt(damaged.length)] = (byte) random.nextInt();
+    RestoreMeter meter =
+        new RestoreMeter() {
+          @Override
+          public void stored(long bytes) {}
+
+          @Override
+          public void unpacked(long bytes) {}
+
+          @Override
+          public void repeated(long bytes, boolean storedAgain) {}
+        };
+
+    assertThat(parsed(damaged, RestoreMeter.UNLIMITED)).isEqualTo(parsed(damaged, meter));
+  }
+
+  private static String parsed(byte[] listpack, RestoreMeter meter) {
+    try {
+      PackedElements elements = PackedEncodings.listpack(listpack, meter, true);
+      return Arrays.toString(Arrays.copyOf(elements.array(), elements.end()));
+    } catch (CorruptException rejected) {
+      return "rejected: " + rejected.getMessage();
+    }
   }
 
   @Example

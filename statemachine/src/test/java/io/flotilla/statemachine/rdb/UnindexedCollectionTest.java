@@ -5,6 +5,8 @@ import static org.assertj.core.api.Assertions.withinPercentage;
 
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.ByteSink;
+import io.flotilla.statemachine.datatypes.PackedParts;
+import io.flotilla.statemachine.datatypes.SortedSetValue;
 import io.flotilla.statemachine.datatypes.Value;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
@@ -48,6 +50,17 @@ final class UnindexedCollectionTest {
     read(type, value(type, i -> i % (MEMBERS - 1), i -> i));
 
     assertThat(events).containsExactly("skipped k: duplicate member", "key next");
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {-1, 0, 1})
+  void partsOfASortedSetAscendWhateverTheOrderOfTheFile(int scoreStep) throws IOException {
+    read(RdbType.SORTED_SET_2, value(RdbType.SORTED_SET_2, i -> i, i -> i * scoreStep));
+    Value built = SortedSetValue.empty(DumpPayloadTest.HASH, true);
+
+    collections.getFirst().writeParts(part -> PackedParts.add(part, built));
+
+    assertThat(DumpPayload.of(built)).isEqualTo(DumpPayload.of(collections.getFirst().index()));
   }
 
   @Test
