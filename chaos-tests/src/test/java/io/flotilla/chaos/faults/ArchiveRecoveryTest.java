@@ -67,7 +67,9 @@ final class ArchiveRecoveryTest {
         assertThat(run(cluster, 0, "archive", "verify", url)).contains("compared 3 shard digests");
         assertThat(run(cluster, BAD_FILE, "restore", "--from", url, "--at", "2020-01-01 10:00"))
             .contains("nearest recoverable times");
-        run(cluster, 0, "restore", "--from", url);
+        assertThat(run(cluster, 0, "restore", "--from", url))
+            .contains("recovered from the archive", "users were applied", "no archive yet")
+            .doesNotContain("from Redis");
         assertData(cluster);
         try (Jedis client = plain(cluster, 0)) {
           assertThat(client.get("last")).isEqualTo("write");

@@ -4,6 +4,7 @@ import io.flotilla.cli.client.CliContext;
 import io.flotilla.cli.client.ExitCode;
 import io.flotilla.cli.output.MessageJson;
 import io.flotilla.cli.output.OutputOptions;
+import io.flotilla.cli.output.OverallProgress;
 import io.flotilla.cli.output.PendingFile;
 import io.flotilla.cli.output.RecoveryViews;
 import io.flotilla.cli.rdb.BackupFile;
@@ -154,6 +155,7 @@ public final class ArchiveReadCommands {
       RecoveryProcess process = replay.process(context);
       RecoveryRequest.Builder request = source.request(context, url);
       request.getExportBuilder().setTarget(target.parse(context));
+      process.showWithin(new OverallProgress(/* checks= */ false, /* loads= */ false));
       try (BackupFile to = BackupCommand.open(context, file);
           WorkDirectory work = replay.workDirectory(context)) {
         Path written = to.canRestart() ? to.temporaryPath() : work.path().resolve("backup.rdb");

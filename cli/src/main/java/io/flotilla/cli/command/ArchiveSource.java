@@ -27,6 +27,7 @@ final class ArchiveSource {
   private final CliContext context;
   private final RecoveryRequest.Builder request;
   private final RecoveryProcess process;
+  private boolean lacksArchive;
 
   ArchiveSource(CliContext context, RecoveryRequest.Builder request, RecoveryProcess process) {
     this.context = context;
@@ -45,6 +46,7 @@ final class ArchiveSource {
       ArchiveStatus status =
           session.query(admin ->
               ArchiveWriteCommands.stub(admin).status(ArchiveStatusRequest.getDefaultInstance()));
+      lacksArchive = !status.getEnabled();
       if (isWrittenBy(status)) {
         print("Waiting for the cluster to archive its latest writes.");
         session.query(admin ->
@@ -88,6 +90,14 @@ final class ArchiveSource {
             + Times.format(backup.getCutMillis(), ZoneId.systemDefault())
             + ".");
     return export;
+  }
+
+  /** Reports if {@link #sync} has found that the cluster writes no archive. */
+  void remindToArchive() {
+    if (lacksArchive) {
+      print(
+          "This cluster writes no archive yet. To protect its data, run `flotilla archive start URL`.");
+    }
   }
 
   private void print(String line) {

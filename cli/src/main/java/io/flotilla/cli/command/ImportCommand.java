@@ -4,6 +4,7 @@ import io.flotilla.cli.client.AdminSession;
 import io.flotilla.cli.client.CliContext;
 import io.flotilla.cli.client.CliException;
 import io.flotilla.cli.client.ExitCode;
+import io.flotilla.cli.output.OverallProgress;
 import io.flotilla.cli.rdb.CheckpointLocation;
 import io.flotilla.cli.rdb.DumpFile;
 import io.flotilla.cli.rdb.DumpSource;
@@ -147,6 +148,15 @@ public class ImportCommand extends ClusterCommand {
               + " Default: FILE.flotilla-import, or a file under TMPDIR if that cannot be written.")
   private @Nullable Path checkpointPath;
 
+  /** Set if the file was exported from an archive. */
+  @Nullable OverallProgress recovery;
+
+  /** Whether the file is loaded without a check. */
+  boolean isTrusted;
+
+  /** Whether the load applies the file's settings and users. */
+  boolean appliesSharedState;
+
   public ImportCommand(CliContext context) {
     super(context);
   }
@@ -170,14 +180,18 @@ public class ImportCommand extends ClusterCommand {
       throw new CliException(
           ExitCode.USAGE, "bad-options", "With --keep-databases, --database must be 0 to 15.");
     }
+    if (featureLevel() < KEPT_SELECTION_LEVEL) {
+      throw new CliException(
+          ExitCode.REFUSED,
+          "old-level",
+          "--keep-databases with --database needs feature level 4. Run `flotilla upgrade finalize`.");
+    }
+  }
+
+  int featureLevel() {
     StatusRequest request = StatusRequest.newBuilder().setLocalOnly(true).build();
     try (AdminSession session = connection.open(context, RPC_TIMEOUT)) {
-      if (session.query(s -> s.status(request)).getFeatureLevel() < KEPT_SELECTION_LEVEL) {
-        throw new CliException(
-            ExitCode.REFUSED,
-            "old-level",
-            "--keep-databases with --database needs feature level 4. Run `flotilla upgrade finalize`.");
-      }
+      return session.query(s -> s.status(request)).getFeatureLevel();
     }
   }
 
@@ -222,7 +236,11 @@ public class ImportCommand extends ClusterCommand {
   /** Prints the report and returns the exit code. */
   int printReport(ImportReport.Builder report, boolean incomplete, long startNanos) {
     report.setTookMillis(Duration.ofNanos(System.nanoTime() - startNanos).toMillis());
-    ViewCommands.show(context, output, report.build(), p -> ImportReports.format(report.build()));
+    ViewCommands.show(
+        context,
+        output,
+        report.build(),
+        p -> ImportReports.format(report.build(), recovery != null, appliesSharedState));
     return (incomplete ? ExitCode.ITEMS_SKIPPED : ExitCode.OK).number();
   }
 
@@ -264,7 +282,8 @@ public class ImportCommand extends ClusterCommand {
   }
 
   RdbUpload transfer() {
-    return new RdbUpload(context, () -> connection.open(context, RPC_TIMEOUT), resumeCommand());
+    return new RdbUpload(
+        context, () -> connection.open(context, RPC_TIMEOUT), resumeCommand(), recovery);
   }
 
   /** Names the command that continues a stopped import with --resume. */
@@ -284,7 +303,9 @@ public class ImportCommand extends ClusterCommand {
     ImportCheckpoint saved = checkpoint.read();
     checkpoint.prepare();
     if (saved == null) {
-      check(dump, report);
+      if (!isTrusted) {
+        check(dump, report);
+      }
       saved =
           ImportCheckpoint.newBuilder()
               .setClusterId(cluster)
@@ -295,6 +316,7 @@ public class ImportCommand extends ClusterCommand {
     } else {
       saved = resumeFrom(dump, checkpoint, saved, cluster);
     }
+    appliesSharedState = saved.getBegin().getSharedState();
     report.setCheckedOnly(false).setResumed(saved.getBegin().hasFrom());
     ImportCheckpoint result = transfer().load(dump, checkpoint, saved);
     checkpoint.remove();

@@ -133,7 +133,7 @@ final class ImportReports {
         + (skipped.getCount() > skipped.getKeysCount() ? ", …)" : ")");
   }
 
-  static String format(ImportReport report) {
+  static String format(ImportReport report, boolean fromArchive, boolean appliedSharedState) {
     ImportCounts counts = report.getCounts();
     Table table = new Table().column("TYPE", 0).number("KEYS", 0).number("ELEMENTS", 0);
     long elements = 0;
@@ -155,10 +155,17 @@ final class ImportReports {
       text.append(
           String.format(
               Locale.ROOT,
-              "The file contains %d settings, %d users and %d libraries.%n",
+              "The %s contains %d settings, %d users and %d libraries.%n",
+              fromArchive ? "archive" : "file",
               counts.getSettings(),
               counts.getUsers(),
               counts.getLibraries()));
+    }
+    if (counts.getSettings() + counts.getUsers() > 0 && !report.getCheckedOnly()) {
+      text.append(
+          appliedSharedState
+              ? "Its settings and users were applied.\n"
+              : "Its settings and users were not applied: the cluster keeps its own.\n");
     }
     for (String node : counts.getUsersUnconfirmedByList()) {
       text.append("Node ")
@@ -168,7 +175,7 @@ final class ImportReports {
                   + " rules.\n");
     }
     if (report.getWrittenMillis() > 0) {
-      text.append("The file was written at ")
+      text.append(fromArchive ? "The data is as of " : "The file was written at ")
           .append(Instant.ofEpochMilli(report.getWrittenMillis()))
           .append(".\n");
     }
@@ -183,16 +190,21 @@ final class ImportReports {
     text.append(
         String.format(
             Locale.ROOT,
-            "%s: %s (%s, RDB version %d, from %s) in %.1f s.%n",
+            "%s: %s (%s, %s) in %.1f s.%n",
             report.getCheckedOnly() ? "Checked, nothing loaded" : "Loaded and acknowledged",
             report.getFile(),
             CellFormat.bytes(report.getFileSize()),
-            report.getRdbVersion(),
-            report.getRedisVersion().startsWith("Valkey")
-                ? TerminalText.line(report.getRedisVersion())
-                : "Redis " + CellFormat.orDash(TerminalText.line(report.getRedisVersion())),
+            fromArchive ? "recovered from the archive" : origin(report),
             report.getTookMillis() / 1000.0));
     return text.toString();
+  }
+
+  private static String origin(ImportReport report) {
+    String server = TerminalText.line(report.getRedisVersion());
+    return "RDB version "
+        + report.getRdbVersion()
+        + ", from "
+        + (server.startsWith("Valkey") ? server : "Redis " + CellFormat.orDash(server));
   }
 
   private static void line(StringBuilder text, long count, String description) {

@@ -4,6 +4,7 @@ import io.flotilla.cli.client.AdminSession;
 import io.flotilla.cli.client.CliContext;
 import io.flotilla.cli.client.CliException;
 import io.flotilla.cli.client.ExitCode;
+import io.flotilla.cli.output.OverallProgress;
 import io.flotilla.cli.output.ProgressLine;
 import io.flotilla.cli.rdb.DumpSource;
 import io.flotilla.cli.rdb.ImportCheckpointFile;
@@ -39,6 +40,7 @@ final class RdbUpload {
   private final CliContext context;
   private final Supplier<AdminSession> sessions;
   private final String resumeCommand;
+  private final @Nullable OverallProgress recovery;
 
   /**
    * Creates a transfer.
@@ -46,7 +48,12 @@ final class RdbUpload {
    * @param sessions opens a session with any reachable node; called once per attempt
    * @param resumeCommand names the command that continues a stopped import with --resume
    */
-  RdbUpload(CliContext context, Supplier<AdminSession> sessions, String resumeCommand) {
+  RdbUpload(
+      CliContext context,
+      Supplier<AdminSession> sessions,
+      String resumeCommand,
+      @Nullable OverallProgress recovery) {
+    this.recovery = recovery;
     this.resumeCommand = resumeCommand;
     this.context = context;
     this.sessions = sessions;
@@ -54,7 +61,7 @@ final class RdbUpload {
 
   /** Validates the file on a node, retrying on another node if that one fails. */
   ImportProgress validateOnNode(DumpSource dump, ImportBegin begin) {
-    ProgressLine line = new ProgressLine(context, "Checking", 0, dump.size());
+    ProgressLine line = new ProgressLine(context, "Checking", 0, dump.size()).within(recovery);
     long startNanos = System.nanoTime();
     try {
       while (true) {
@@ -167,7 +174,8 @@ final class RdbUpload {
       this.checkpoint = checkpoint;
       this.latest = saved;
       this.line =
-          new ProgressLine(context, "Loading", saved.getBegin().getFrom().getOffset(), dump.size());
+          new ProgressLine(context, "Loading", saved.getBegin().getFrom().getOffset(), dump.size())
+              .within(recovery);
     }
 
     /** Returns the progress listener for a new stream, whose counts start from zero. */

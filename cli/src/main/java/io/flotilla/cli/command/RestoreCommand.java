@@ -5,8 +5,10 @@ import io.flotilla.cli.client.AdminSession;
 import io.flotilla.cli.client.CliContext;
 import io.flotilla.cli.client.CliException;
 import io.flotilla.cli.client.ExitCode;
+import io.flotilla.cli.output.OverallProgress;
 import io.flotilla.cli.rdb.DumpFormat;
 import io.flotilla.cli.rdb.PipedDump;
+import io.flotilla.cli.recovery.RecoveryProcess;
 import io.flotilla.cli.recovery.WorkDirectory;
 import io.flotilla.proto.admin.ImportBegin;
 import io.flotilla.proto.admin.ImportCheckpoint;
@@ -75,6 +77,9 @@ public final class RestoreCommand extends ImportCommand {
   private static final List<String> ARCHIVE_OPTIONS =
       List.of("--at", "--before-flush", "--cluster", "--history", "--heap", "--temp-dir");
   private static final List<String> FILE_OPTIONS = List.of("--resume", "--restart", "--checkpoint");
+
+  /** Below this level, a check must reject an export that has numbered databases. */
+  private static final int ALL_DATABASES_LEVEL = 3;
 
   private long restoreTimeMillis = System.currentTimeMillis();
 
@@ -229,14 +234,21 @@ public final class RestoreCommand extends ImportCommand {
     }
   }
 
-  /** Nothing changes before the export is complete and validated. */
+  /**
+   * Nothing changes before the export is complete. As with a pipe, an empty cluster needs no check
+   * of it.
+   */
   private int restoreArchive(String url) {
     checkOptions();
     long startNanos = System.nanoTime();
     RecoveryRequest.Builder request = archiveSource.request(context, url);
     request.getExportBuilder().setTarget(archiveTarget.parse(context));
-    ArchiveSource archive = new ArchiveSource(context, request, archiveReplay.process(context));
+    RecoveryProcess process = archiveReplay.process(context);
+    ArchiveSource archive = new ArchiveSource(context, request, process);
     ImportBegin unused = checkOnly ? begin() : initialBegin(); // fails before the long export
+    isTrusted = !checkOnly && keys() == 0 && featureLevel() >= ALL_DATABASES_LEVEL;
+    recovery = new OverallProgress(!isTrusted, !checkOnly);
+    process.showWithin(recovery);
     try (WorkDirectory work = archiveReplay.workDirectory(context)) {
       archive.sync(timeout -> connection.open(context, timeout));
       file = work.path().resolve("backup.rdb");
@@ -247,7 +259,11 @@ public final class RestoreCommand extends ImportCommand {
       }
       restoreTimeMillis = System.currentTimeMillis();
       try {
-        return loadFile(request.getUrl(), startNanos);
+        int exitCode = loadFile(request.getUrl(), startNanos);
+        if (!checkOnly) {
+          archive.remindToArchive();
+        }
+        return exitCode;
       } catch (CliException e) {
         if (e.exitCode() == ExitCode.PARTIALLY_APPLIED) {
           work.keep();
@@ -326,6 +342,7 @@ public final class RestoreCommand extends ImportCommand {
     }
     ImportCheckpoint begin =
         ImportCheckpoint.newBuilder().setClusterId(clusterId()).setBegin(initialBegin()).build();
+    appliesSharedState = begin.getBegin().getSharedState();
     return ImportReports.addResults(transfer().load(dump, null, begin), List.of(), report);
   }
 }

@@ -4,6 +4,7 @@ import io.flotilla.cli.client.CliContext;
 import java.io.PrintWriter;
 import java.time.Duration;
 import java.util.Locale;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Progress display on standard error: a bar redrawn in place on a terminal, or periodic lines
@@ -24,6 +25,7 @@ public final class ProgressLine {
   private final long startNanos = System.nanoTime();
   private long shownNanos = startNanos;
   private int longest;
+  private @Nullable OverallProgress overall;
 
   /**
    * Creates a display for one task.
@@ -41,14 +43,45 @@ public final class ProgressLine {
     this.totalBytes = totalBytes;
   }
 
+  /** Makes this task the next phase of a recovery, if there is one, and shows that instead. */
+  public ProgressLine within(@Nullable OverallProgress recovery) {
+    overall = recovery;
+    if (recovery != null) {
+      recovery.begin(label);
+    }
+    return this;
+  }
+
   /** Updates the progress. */
   public void update(long bytes, long keys) {
+    if (overall != null && totalBytes > 0) {
+      overall.update(Math.min(1, (double) bytes / totalBytes));
+    }
     long now = System.nanoTime();
     if (now - shownNanos < (interactive ? DRAW_NANOS : LINE_NANOS)) {
       return;
     }
     shownNanos = now;
-    show(bytes, keys, now);
+    if (overall == null) {
+      show(bytes, keys, now);
+      return;
+    }
+    String phase = label.toLowerCase(Locale.ROOT) + (keys > 0 ? ", " + keys + " keys" : "");
+    draw(
+        "Recovering",
+        overall.fraction(),
+        String.format(
+            Locale.ROOT,
+            "%3.0f %%%s  %s",
+            overall.fraction() * 100,
+            timeLeft(overall.secondsLeft(now)),
+            phase));
+  }
+
+  private static String timeLeft(long seconds) {
+    return seconds < 0
+        ? ""
+        : String.format(Locale.ROOT, "  %d:%02d left", seconds / 60, seconds % 60);
   }
 
   private void show(long bytes, long keys, long now) {
@@ -66,21 +99,24 @@ public final class ProgressLine {
                 CellFormat.bytes(totalBytes));
     String numbers =
         String.format(Locale.ROOT, "%s  %d keys  %s/s", done, keys, CellFormat.bytes(perSecond));
+    if (interactive && perSecond > 0 && totalBytes > 0) {
+      numbers += timeLeft((totalBytes - bytes) / perSecond);
+    }
+    draw(label, fraction, numbers);
+  }
+
+  private void draw(String title, double fraction, String numbers) {
     if (!interactive) {
-      out.println(label + ": " + numbers.strip());
+      out.println(title + ": " + numbers.strip());
       out.flush();
       return;
-    }
-    if (perSecond > 0 && totalBytes > 0) {
-      long secondsLeft = (totalBytes - bytes) / perSecond;
-      numbers += String.format(Locale.ROOT, "  %d:%02d left", secondsLeft / 60, secondsLeft % 60);
     }
     String bar = "";
     if (width >= NARROW + BAR_COLUMNS && totalBytes > 0) {
       int full = (int) (fraction * BAR_COLUMNS);
       bar = "[" + "=".repeat(full) + " ".repeat(BAR_COLUMNS - full) + "] ";
     }
-    String line = label + " " + bar + numbers;
+    String line = title + " " + bar + numbers;
     longest = Math.max(longest, line.length());
     out.print("\r" + line + " ".repeat(longest - line.length()));
     out.flush();

@@ -4,6 +4,7 @@ import io.flotilla.cli.client.CliContext;
 import io.flotilla.cli.client.CliException;
 import io.flotilla.cli.client.ExitCode;
 import io.flotilla.cli.local.NodeProcess;
+import io.flotilla.cli.output.OverallProgress;
 import io.flotilla.cli.output.ProgressLine;
 import io.flotilla.cli.output.TerminalText;
 import io.flotilla.proto.recovery.RecoveryEvent;
@@ -30,6 +31,8 @@ public final class RecoveryProcess {
   /** Pauses do not matter here, and this collector needs the least memory and CPU time. */
   private static final String COLLECTOR = "-XX:+UseSerialGC";
 
+  private static final String ONE_CPU = " -XX:ActiveProcessorCount=1";
+
   private static final int JVM_EXIT_OUT_OF_MEMORY = 3;
   private static final int EXIT_KILLED = 128 + 9;
 
@@ -40,7 +43,9 @@ public final class RecoveryProcess {
   private final long heapMebibytes;
   private final Deque<String> otherLines = new ArrayDeque<>();
   private @Nullable ProgressLine progress;
+  private boolean ranOutOfMemory;
   private String phase = "";
+  private @Nullable OverallProgress overall;
 
   /** Creates a runner whose process has this maximum heap size, or the default for 0. */
   public RecoveryProcess(CliContext context, long heapMebibytes) {
@@ -48,14 +53,31 @@ public final class RecoveryProcess {
     this.heapMebibytes = heapMebibytes;
   }
 
+  /** Shows the phases of the next request as parts of this progress. */
+  public void showWithin(OverallProgress recovery) {
+    overall = recovery;
+  }
+
   /** Returns the event with the request's result. */
   public RecoveryEvent run(RecoveryRequest request) {
+    try {
+      return run(request, "");
+    } catch (CliException e) {
+      if (!ranOutOfMemory || !phase.equals("Replaying")) {
+        throw e;
+      }
+      show("The recovery ran out of memory or was killed. Repeating it with one shard at a time.");
+      return run(request, ONE_CPU);
+    }
+  }
+
+  private RecoveryEvent run(RecoveryRequest request, String options) {
     ProcessBuilder builder =
         new ProcessBuilder(NodeProcess.launcher(context).toString(), "node", RecoveryProtocol.FLAG)
             .redirectErrorStream(true);
     // A node's own options would limit the heap, or reuse its ports and log files.
     String heap = heapMebibytes == 0 ? DEFAULT_HEAP : "-Xmx" + heapMebibytes + "m";
-    builder.environment().put("FLOTILLA_NODE_OPTS", heap + " " + COLLECTOR);
+    builder.environment().put("FLOTILLA_NODE_OPTS", heap + " " + COLLECTOR + options);
     try {
       return converse(builder.start(), request);
     } catch (IOException e) {
@@ -105,7 +127,7 @@ public final class RecoveryProcess {
     if (progress == null || !update.getPhase().equals(phase)) {
       endProgress();
       phase = update.getPhase();
-      progress = new ProgressLine(context, phase, 0, update.getOfBytes());
+      progress = new ProgressLine(context, phase, 0, update.getOfBytes()).within(overall);
     }
     progress.update(update.getDoneBytes(), update.getKeys());
   }
@@ -134,6 +156,7 @@ public final class RecoveryProcess {
   }
 
   private CliException unexpectedExit(int code) {
+    ranOutOfMemory = code == JVM_EXIT_OUT_OF_MEMORY || code == EXIT_KILLED;
     if (code == JVM_EXIT_OUT_OF_MEMORY) {
       return new CliException(
           ExitCode.LOCAL_FAILURE,

@@ -9,6 +9,7 @@ import io.flotilla.proto.nodes.CutCount;
 import io.flotilla.proto.nodes.CutEffects;
 import io.flotilla.proto.nodes.CutPiece;
 import io.flotilla.statemachine.datatypes.ModuleValue;
+import io.flotilla.statemachine.datatypes.Value;
 import io.flotilla.statemachine.expiry.Expirable;
 import io.flotilla.statemachine.keyspace.Databases;
 import io.flotilla.statemachine.rdb.ListpackDialect;
@@ -162,15 +163,7 @@ public final class LocalBackupSnapshots implements AutoCloseable {
             slots,
             effects,
             memory,
-            (database, key, value, expiresAtMillis) -> {
-              countKey(count, expiresAtMillis);
-              requireVersion(count, RdbVersion.of(value));
-              count.setAmbiguousStreams(
-                  count.getAmbiguousStreams() || ListpackDialect.isAmbiguousStream(value));
-              if (value instanceof ModuleValue module) {
-                requireModule(count, module.moduleType().module().redisName());
-              }
-            },
+            (database, key, value, expiresAtMillis) -> countValue(count, value, expiresAtMillis),
             (database, key, length, expiresAtMillis) -> {
               countKey(count, expiresAtMillis);
               return SnapshotKeyReader.DISCARD;
@@ -181,9 +174,19 @@ public final class LocalBackupSnapshots implements AutoCloseable {
     ranges(keys.owned()).forEach(count::addOwned);
     return count
         .setReadBytes(count.getOfBytes())
-        .setPartsLeftOut(keys.skippedParts())
+        .setPartsLeftOut(count.getPartsLeftOut() + keys.skippedParts())
         .setDone(true)
         .build();
+  }
+
+  static void countValue(CutCount.Builder count, Value value, long expiresAtMillis) {
+    countKey(count, expiresAtMillis);
+    requireVersion(count, RdbVersion.of(value));
+    count.setAmbiguousStreams(
+        count.getAmbiguousStreams() || ListpackDialect.isAmbiguousStream(value));
+    if (value instanceof ModuleValue module) {
+      requireModule(count, module.moduleType().module().redisName());
+    }
   }
 
   private static void countKey(CutCount.Builder count, long expiresAtMillis) {

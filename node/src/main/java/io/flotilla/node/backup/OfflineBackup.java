@@ -1,5 +1,6 @@
 package io.flotilla.node.backup;
 
+import com.google.protobuf.UnsafeByteOperations;
 import io.flotilla.proto.admin.BackupReport;
 import io.flotilla.proto.admin.SlotRange;
 import io.flotilla.proto.metadata.MetadataState;
@@ -17,7 +18,8 @@ import java.util.List;
 
 /**
  * Writes a backup from consistent snapshots in local files, one per shard, without a cluster. Like
- * {@link ClusterBackup}, it completes the committed transactions and reads each snapshot twice.
+ * {@link ClusterBackup}, it completes the committed transactions and reads each snapshot twice. The
+ * snapshots omit the {@link IndependentKeys}, which are only copied.
  */
 public final class OfflineBackup {
   private static final int BUFFER_BYTES = 64 * 1024;
@@ -27,8 +29,17 @@ public final class OfflineBackup {
    *
    * @param index the last log entry that it includes
    * @param slots the slots to take from it, which it must serve; may be empty
+   * @param keysFile its {@link IndependentKeys}
+   * @param keysCount their count
    */
-  public record Snapshot(int shardNumber, String shardId, long index, Path file, SlotSet slots) {}
+  public record Snapshot(
+      int shardNumber,
+      String shardId,
+      long index,
+      Path file,
+      SlotSet slots,
+      Path keysFile,
+      CutCount keysCount) {}
 
   /** Receives the snapshot bytes that both passes have read, of their total, and the keys found. */
   public interface Progress {
@@ -81,7 +92,7 @@ public final class OfflineBackup {
     for (Snapshot snapshot : snapshots) {
       if (!snapshot.slots().isEmpty()) {
         parts.add(new Part(snapshot));
-        totalBytes += 2 * Files.size(snapshot.file());
+        totalBytes += 2 * Files.size(snapshot.file()) + Files.size(snapshot.keysFile());
       }
     }
     for (Snapshot home : snapshots) {
@@ -115,7 +126,7 @@ public final class OfflineBackup {
             part.slots(),
             part.effects,
             BackupMemory.unlimited(),
-            CutCount.newBuilder()
+            part.snapshot.keysCount().toBuilder()
                 .setOfBytes(Files.size(part.snapshot.file()))
                 .setIndex(part.snapshot.index()),
             count ->
@@ -126,6 +137,14 @@ public final class OfflineBackup {
   }
 
   private void export(Part part, BackupWriter writer) throws IOException {
+    try (InputStream in = Files.newInputStream(part.snapshot.keysFile())) {
+      byte[] buffer = new byte[BUFFER_BYTES];
+      for (int read = in.read(buffer); read >= 0; read = in.read(buffer)) {
+        writer.keys(UnsafeByteOperations.unsafeWrap(buffer, 0, read));
+        doneBytes += read;
+        progress.update(doneBytes, totalBytes, keys);
+      }
+    }
     LocalBackupSnapshots.exportKeys(
         part::open,
         part.slots(),

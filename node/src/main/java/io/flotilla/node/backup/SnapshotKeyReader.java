@@ -122,7 +122,8 @@ final class SnapshotKeyReader implements ChunkReader.KeyConsumer {
     }
   }
 
-  private ChunkReader.KeyConsumer readHeader(byte[] bytes) {
+  /** Returns the consumer for the keys that follow this header. */
+  ChunkReader.KeyConsumer readHeader(byte[] bytes) {
     ShardHead header;
     try {
       header = ShardHead.parseFrom(bytes);

@@ -60,13 +60,13 @@ final class PointInTimeScans {
    *
    * @throws IllegalStateException if a snapshot is already in progress
    */
-  ShardSnapshot beginSnapshot(ShardState state, Consumer<byte[]> chunks) {
+  ShardSnapshot beginSnapshot(ShardState state, SlotSet slots, Consumer<byte[]> chunks) {
     if (snapshot != null) {
       throw new IllegalStateException(
           "a snapshot at index " + snapshot.index() + " is already in progress");
     }
     ChunkWriter writer = new ChunkWriter(chunks);
-    DatabasesWalk walk = state.databases().beginWalk(SlotSet.ALL, writer);
+    DatabasesWalk walk = state.databases().beginWalk(slots, writer);
     writer.header(state.header());
     ShardSnapshot started =
         new ShardSnapshot(state.term, state.index, writer, walk, state.chunks());

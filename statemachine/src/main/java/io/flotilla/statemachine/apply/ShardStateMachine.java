@@ -7,6 +7,7 @@ import io.flotilla.proto.snapshot.ArchiveState;
 import io.flotilla.statemachine.acl.Permissions;
 import io.flotilla.statemachine.blocking.Waiter;
 import io.flotilla.statemachine.bytes.HashSlot;
+import io.flotilla.statemachine.bytes.SlotSet;
 import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.command.CommandTable;
 import io.flotilla.statemachine.command.DatabaseKey;
@@ -25,6 +26,7 @@ import io.flotilla.statemachine.log.EntryCodec;
 import io.flotilla.statemachine.log.LogEntry;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.snapshot.ChunkReader;
+import io.flotilla.statemachine.snapshot.KeyForwarder;
 import io.flotilla.statemachine.transactions.StepCodec;
 import io.flotilla.statemachine.transactions.StepResult;
 import io.flotilla.statemachine.transactions.TransactionStep;
@@ -988,9 +990,21 @@ public final class ShardStateMachine {
    * @throws IllegalStateException if a snapshot is already in progress
    */
   public ShardSnapshot beginSnapshot(Consumer<byte[]> chunks) {
-    ShardSnapshot snapshot = scans.beginSnapshot(state, chunks);
+    return beginSnapshot(SlotSet.ALL, chunks);
+  }
+
+  /** Starts a snapshot that has only the keys of these slots. */
+  public ShardSnapshot beginSnapshot(SlotSet slots, Consumer<byte[]> chunks) {
+    ShardSnapshot snapshot = scans.beginSnapshot(state, slots, chunks);
     changesAtSnapshot = databases.stats().changes();
     return snapshot;
+  }
+
+  /**
+   * Passes on the keys that a snapshot of these slots would have, all at once and without copies.
+   */
+  public void visitKeys(SlotSet slots, ChunkReader.KeyConsumer consumer) {
+    KeyForwarder.walk(databases, slots, consumer);
   }
 
   /** Returns the encoded header that a snapshot of the current state would have. */

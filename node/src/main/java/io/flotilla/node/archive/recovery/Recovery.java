@@ -2,9 +2,11 @@ package io.flotilla.node.archive.recovery;
 
 import io.flotilla.node.archive.recovery.ArchiveReader.Segment;
 import io.flotilla.node.archive.recovery.Planner.Plan;
+import io.flotilla.node.backup.IndependentKeys;
 import io.flotilla.node.backup.OfflineBackup;
 import io.flotilla.proto.admin.BackupReport;
 import io.flotilla.proto.metadata.MetadataState;
+import io.flotilla.proto.nodes.CutCount;
 import io.flotilla.proto.recovery.ArchiveExport;
 import io.flotilla.proto.recovery.RecoveryTarget;
 import io.flotilla.proto.snapshot.ShardHead;
@@ -15,10 +17,10 @@ import io.flotilla.statemachine.rdb.RdbSink;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.function.ToLongFunction;
 
 /**
  * Recovers one point of an archive into a backup file.
@@ -26,8 +28,8 @@ import java.util.Map;
  * <pre>
  *   Planner        the newest base before the target, and an end for each log
  *   Cut            ends that split no transaction and no slot move
- *   ShardReplay    for one shard at a time: base + log ─▶ snapshot file
- *   OfflineBackup  each slot from one snapshot ─▶ RDB file
+ *   ShardReplay    base + log ─▶ keys in RDB format, and a snapshot of locked and moving slots
+ *   OfflineBackup  each slot from one shard ─▶ RDB file
  * </pre>
  */
 final class Recovery {
@@ -44,12 +46,17 @@ final class Recovery {
   private final Path workDirectory;
   private final String version;
 
-  /** A shard's state at the cut, which is in its snapshot file. */
-  private record Replayed(ShardLog log, long index, ShardHead header, long entries) {}
+  /** A shard's state at the cut, which is in its two files. */
+  private record Replayed(
+      ShardLog log, long index, ShardHead header, long entries, CutCount count) {}
 
-  /** The plan's base is damaged, and has been discarded. */
-  private static final class BaseDiscarded extends Exception {
+  /** The plan's base is damaged, as the message describes. */
+  private static final class DamagedBase extends IOException {
     private static final long serialVersionUID = 1;
+
+    DamagedBase(String problem) {
+      super(problem);
+    }
   }
 
   Recovery(Catalog catalog, Reporter reporter, Path workDirectory, String version) {
@@ -72,14 +79,16 @@ final class Recovery {
       long metadataMillis = plan.timeMillis() + (newest ? METADATA_DELAY_MILLIS : 0);
       long minVersion = target.hasEnd() ? Long.MAX_VALUE : plan.sync().state().getVersion();
       MetadataState metadata = catalog.metadataAt(plan.timeline(), metadataMillis, minVersion);
-      List<Replayed> shards = replay(plan);
+      List<Replayed> shards = replay(plan, metadata);
       warnIfOutdated(metadata, plan);
       return write(plan, shards, metadata, output);
-    } catch (BaseDiscarded e) {
+    } catch (DamagedBase e) {
+      catalog.discard(plan.timeline(), String.valueOf(e.getMessage()));
       return export(target, output);
     } finally {
       for (ShardLog log : plan.timeline().logs()) {
         Files.deleteIfExists(snapshotFile(log));
+        Files.deleteIfExists(keysFile(log));
       }
     }
   }
@@ -101,29 +110,29 @@ final class Recovery {
     return workDirectory.resolve("shard-" + log.shard().getNumber() + SNAPSHOT_SUFFIX);
   }
 
-  private List<Replayed> replay(Plan plan) throws IOException, BaseDiscarded {
-    Cut cut = Cut.find(plan, catalog.reader(), reporter);
-    List<ShardLog> logs = plan.timeline().logs().stream().filter(log -> cut.end(log) > 0).toList();
-    reporter.begin(
-        "Replaying",
-        logs.stream()
-            .mapToLong(
-                log -> ShardReplay.bytes(catalog.reader(), plan.timeline(), log, cut.end(log)))
-            .sum());
-    List<Replayed> replayed = new ArrayList<>();
-    for (ShardLog log : logs) {
-      replayed.add(replay(plan, cut, log));
-    }
-    return replayed;
+  private Path keysFile(ShardLog log) {
+    return workDirectory.resolve("keys-" + log.shard().getNumber() + SNAPSHOT_SUFFIX);
   }
 
-  private Replayed replay(Plan plan, Cut cut, ShardLog log) throws IOException, BaseDiscarded {
+  private List<Replayed> replay(Plan plan, MetadataState metadata) throws IOException {
+    Cut cut = Cut.find(plan, catalog.reader(), reporter);
+    List<ShardLog> logs = plan.timeline().logs().stream().filter(log -> cut.end(log) > 0).toList();
+    ToLongFunction<ShardLog> bytes =
+        log -> ShardReplay.bytes(catalog.reader(), plan.timeline(), log, cut.end(log));
+    // Writing a shard's keys takes about half as long as replaying it.
+    reporter.begin("Replaying", logs.stream().mapToLong(bytes).sum() * 3 / 2);
+    return ParallelReplays.run(
+        logs, bytes, log -> replay(plan, cut, log, metadata, bytes.applyAsLong(log) / 2));
+  }
+
+  private Replayed replay(
+      Plan plan, Cut cut, ShardLog log, MetadataState metadata, long writingProgress)
+      throws IOException {
     ShardReplay replay = new ShardReplay(catalog.reader(), reporter, plan.timeline(), log);
     try {
       replay.loadBase();
     } catch (RecoveryException e) {
-      catalog.discard(plan.timeline(), Catalog.damage(e));
-      throw new BaseDiscarded();
+      throw new DamagedBase(Catalog.damage(e));
     }
     long end = cut.end(log);
     replay.replayThrough(end);
@@ -144,8 +153,10 @@ final class Recovery {
     }
     ShardHead header = replay.header();
     replay.abandonMigration();
-    replay.writeSnapshot(snapshotFile(log));
-    return new Replayed(log, end, header, replay.entries());
+    SlotSet independent = IndependentKeys.slots(header);
+    replay.writeSnapshot(SlotSet.ALL.where(slot -> !independent.has(slot)), snapshotFile(log));
+    CutCount count = replay.writeKeys(independent, metadata, keysFile(log), writingProgress);
+    return new Replayed(log, end, header, replay.entries(), count);
   }
 
   private ArchiveExport write(
@@ -160,7 +171,9 @@ final class Recovery {
                     each.log().shard().getId(),
                     each.index(),
                     snapshotFile(each.log()),
-                    slots.getOrDefault(each.log().shardId(), SlotSet.NONE)))
+                    slots.getOrDefault(each.log().shardId(), SlotSet.NONE),
+                    keysFile(each.log()),
+                    each.count()))
             .toList();
     BackupReport report =
         new OfflineBackup((done, total, keys) -> reporter.update("Writing", done, total, keys))

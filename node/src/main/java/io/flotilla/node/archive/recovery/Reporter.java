@@ -7,7 +7,7 @@ import java.time.Duration;
 import java.time.ZoneId;
 import java.util.function.Consumer;
 
-/** Sends notices and progress to the user. Confined to one thread. */
+/** Sends notices and progress to the user. Thread-safe. */
 final class Reporter {
   private static final long PROGRESS_NANOS = Duration.ofMillis(200).toNanos();
 
@@ -26,7 +26,7 @@ final class Reporter {
     return Times.format(millis, zone);
   }
 
-  void notice(String sentence) {
+  synchronized void notice(String sentence) {
     events.accept(RecoveryEvent.newBuilder().setNotice(sentence).build());
   }
 
@@ -35,23 +35,23 @@ final class Reporter {
   }
 
   /** Starts a phase that processes this many bytes. */
-  void begin(String phase, long ofBytes) {
+  synchronized void begin(String phase, long ofBytes) {
     progress.clear().setPhase(phase).setOfBytes(ofBytes);
     send();
   }
 
   /** Adds to the bytes that the phase has processed. */
-  void advance(long bytes) {
+  synchronized void advance(long bytes) {
     progress.setDoneBytes(Math.min(progress.getOfBytes(), progress.getDoneBytes() + bytes));
     maybeSend();
   }
 
-  void keys(long keys) {
-    progress.setKeys(keys);
+  synchronized void addKeys(long keys) {
+    progress.setKeys(progress.getKeys() + keys);
   }
 
   /** Replaces the whole progress. */
-  void update(String phase, long doneBytes, long ofBytes, long keys) {
+  synchronized void update(String phase, long doneBytes, long ofBytes, long keys) {
     progress.setPhase(phase).setDoneBytes(doneBytes).setOfBytes(ofBytes).setKeys(keys);
     maybeSend();
   }

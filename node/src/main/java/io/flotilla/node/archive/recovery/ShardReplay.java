@@ -1,15 +1,19 @@
 package io.flotilla.node.archive.recovery;
 
 import io.flotilla.node.archive.recovery.ArchiveReader.Segment;
+import io.flotilla.node.backup.IndependentKeys;
 import io.flotilla.node.commands.NodeCommands;
 import io.flotilla.proto.archive.ArchivedEntry;
 import io.flotilla.proto.archive.LogSegment;
 import io.flotilla.proto.log.MoveStep;
+import io.flotilla.proto.metadata.MetadataState;
+import io.flotilla.proto.nodes.CutCount;
 import io.flotilla.proto.snapshot.MoveState;
 import io.flotilla.proto.snapshot.ShardHead;
 import io.flotilla.statemachine.apply.ConsistencyCheckResult;
 import io.flotilla.statemachine.apply.ShardStateMachine;
 import io.flotilla.statemachine.bytes.ByteSource.CorruptException;
+import io.flotilla.statemachine.bytes.SlotSet;
 import io.flotilla.statemachine.command.CommandTable;
 import io.flotilla.statemachine.commands.CommandGroups;
 import io.flotilla.statemachine.log.LogEntry;
@@ -37,6 +41,7 @@ final class ShardReplay {
   private final List<ConsistencyCheckResult> digests = new ArrayList<>();
   private final ShardStateMachine machine;
   private long entries;
+  private long reportedKeys;
   private long clockSkewMillis;
 
   ShardReplay(ArchiveReader reader, Reporter reporter, Timeline timeline, ShardLog log)
@@ -85,6 +90,12 @@ final class ShardReplay {
       throw RecoveryException.damaged(
           name + " ends at entry " + machine.appliedIndex() + ", not " + log.start().getIndex());
     }
+    reportKeys();
+  }
+
+  private void reportKeys() {
+    reporter.addKeys(machine.keys() - reportedKeys);
+    reportedKeys = machine.keys();
   }
 
   /** Applies the entries after the base, up to and including this index. */
@@ -99,7 +110,7 @@ final class ShardReplay {
             apply(segment, entry);
           }
         }
-        reporter.keys(machine.keys());
+        reportKeys();
         reporter.advance(segment.bytes());
       }
     }
@@ -146,7 +157,7 @@ final class ShardReplay {
         || batch.items().size() == 1) {
       return;
     }
-    writeSnapshot(scratch);
+    writeSnapshot(SlotSet.ALL, scratch);
     int[] before = {0};
     machine.apply(archived.getTerm(), index, batch, () -> before[0] += hasFlushed(index) ? 0 : 1);
     machine.effects().release();
@@ -206,10 +217,32 @@ final class ShardReplay {
     apply(machine.appliedTerm(), machine.appliedIndex() + 1, entry);
   }
 
-  void writeSnapshot(Path file) throws IOException {
+  void writeSnapshot(SlotSet slots, Path file) throws IOException {
     try (OutputFile out = OutputFile.temporary(file)) {
-      machine.beginSnapshot(chunk -> out.write(chunk, 0, chunk.length));
+      machine.beginSnapshot(slots, chunk -> out.write(chunk, 0, chunk.length));
       finishScan();
+    }
+  }
+
+  /** Writes the {@link IndependentKeys} of these slots, as this much progress. Call it last. */
+  CutCount writeKeys(SlotSet slots, MetadataState metadata, Path file, long progressBytes)
+      throws IOException {
+    double progressPerByte = (double) progressBytes / Math.max(1, machine.bytes());
+    long[] left = {progressBytes};
+    try (OutputFile out = OutputFile.temporary(file)) {
+      CutCount count =
+          IndependentKeys.write(
+              machine,
+              slots,
+              metadata,
+              (bytes, from, length) -> {
+                out.write(bytes, from, length);
+                long step = Math.min(left[0], (long) (length * progressPerByte));
+                left[0] -= step;
+                reporter.advance(step);
+              });
+      reporter.advance(left[0]);
+      return count;
     }
   }
 
