@@ -8,8 +8,8 @@ import java.nio.ByteBuffer;
 import java.util.ArrayDeque;
 
 /**
- * A dump read from a pipe. Unacknowledged bytes (a few megabytes, or one large value) stay buffered
- * so that they can be resent to another node after a failure.
+ * A dump read from a pipe. Unacknowledged bytes (a few megabytes, or one large value and about 128
+ * MiB after it) stay buffered so that they can be resent to another node after a failure.
  */
 public final class PipedDump implements DumpSource {
   private InputStream in;

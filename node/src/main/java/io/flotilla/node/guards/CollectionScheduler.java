@@ -15,6 +15,15 @@ final class CollectionScheduler {
 
   private static final long MIN_GARBAGE_BYTES = 128L << 20;
 
+  /**
+   * The minimum during a bulk load. Growing data soon reuses the space, and each cycle would mark
+   * all of it and shrink a heap that must grow again.
+   */
+  private static final long MIN_LOADING_GARBAGE_BYTES = 768L << 20;
+
+  /** A load that adds nothing for this long has ended. It pauses while it reads a large value. */
+  static final Duration LOAD_PAUSE = Duration.ofSeconds(10);
+
   /** Minimum delay between requests for the same reason. */
   static final Duration MIN_DELAY = Duration.ofSeconds(2);
 
@@ -23,6 +32,9 @@ final class CollectionScheduler {
 
   /** Enough cycles to measure a heap that may be full. That can last, so the delay is longer. */
   private final Request measure;
+
+  private long loadedBytes;
+  private long loadEndNanos;
 
   /** A repeatable request for marking cycles. */
   private static final class Request {
@@ -61,6 +73,7 @@ final class CollectionScheduler {
   }
 
   CollectionScheduler(long nowNanos) {
+    loadEndNanos = nowNanos;
     reclaim = new Request(1, 1, nowNanos);
     measure = new Request(UncountedMemory.CYCLES_TO_CONFIRM, 5, nowNanos);
   }
@@ -71,9 +84,18 @@ final class CollectionScheduler {
     measure.cycleEnded(nowNanos);
   }
 
+  /** Records the total that bulk loads have added to the data. */
+  void loaded(long totalBytes, long nowNanos) {
+    if (totalBytes != loadedBytes) {
+      loadedBytes = totalBytes;
+      loadEndNanos = nowNanos + LOAD_PAUSE.toNanos();
+    }
+  }
+
   /** Returns whether concurrent collections should run now. */
   boolean update(boolean mayBeFull, long garbageBytes, long dataBytes, long nowNanos) {
-    long maxGarbageBytes = Math.max(MIN_GARBAGE_BYTES, dataBytes / GARBAGE_DIVISOR);
+    long minBytes = nowNanos - loadEndNanos < 0 ? MIN_LOADING_GARBAGE_BYTES : MIN_GARBAGE_BYTES;
+    long maxGarbageBytes = Math.max(minBytes, dataBytes / GARBAGE_DIVISOR);
     boolean reclaims = reclaim.update(garbageBytes > maxGarbageBytes, nowNanos);
     boolean measures = measure.update(mayBeFull, nowNanos);
     return reclaims || measures;

@@ -58,6 +58,7 @@ public final class NodeMemory {
     }
   }
 
+  private volatile LongSupplier bulkLoadedBytes = () -> 0;
   private final NodeId self;
   private final Heap heap;
   private final long thresholdBytes;
@@ -125,6 +126,11 @@ public final class NodeMemory {
     budgets.countUnsentReplies(bytes);
   }
 
+  /** Sets the source of the total that bulk loads have added to the data. */
+  public void countBulkLoads(LongSupplier bytes) {
+    bulkLoadedBytes = bytes;
+  }
+
   /** Sends this node's reports to {@code broadcast} from now on. */
   public void reportTo(Consumer<MemoryReport> broadcast) {
     peers = broadcast;
@@ -150,6 +156,7 @@ public final class NodeMemory {
     boolean blocked = guard.isFull() || liveBytes(report) >= guard.ceilingBytes();
     boolean mayBeFull =
         blocked || Math.max(usedAfterGcBytes, liveBytes(report)) >= guard.rejectBytes();
+    collections.loaded(bulkLoadedBytes.getAsLong(), nowNanos);
     boolean collect =
         collections.update(
             mayBeFull, uncounted.unconfirmedBytes(), report.countedBytes(), nowNanos);

@@ -19,6 +19,9 @@ public final class RaftCounters {
   /** Bytes of the applied entries. */
   public final LongAdder bytesApplied = new LongAdder();
 
+  /** What bulk loads have added to the data. */
+  public final LongAdder bytesLoaded = new LongAdder();
+
   /** Entries applied by the thread that delivered them, without a context switch. */
   public final LongAdder appliedWithoutHandOff = new LongAdder();
 

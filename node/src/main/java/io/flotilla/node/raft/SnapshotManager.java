@@ -87,6 +87,9 @@ final class SnapshotManager {
   /** Records the size and apply time of an applied entry; on the loop. */
   void applied(long bytes, long nanos, long loadedBytes) {
     policy.applied(bytes, nanos, loadedBytes);
+    if (loadedBytes > 0) {
+      counters.bytesLoaded.add(loadedBytes);
+    }
     ScheduledSnapshot schedule = pendingSchedule;
     if (schedule != null) {
       if (schedule.isDue()) {

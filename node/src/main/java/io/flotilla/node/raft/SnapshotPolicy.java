@@ -55,10 +55,10 @@ final class SnapshotPolicy {
   }
 
   void applied(long entryBytes, long nanos, long loadedBytes) {
-    int discount = loadedBytes > entryBytes / 2 ? LOAD_DISCOUNT : 1;
+    boolean isLoad = loadedBytes > entryBytes / 2;
     entries++;
-    bytes += entryBytes / discount;
-    applyNanos += nanos / discount;
+    bytes += isLoad ? entryBytes / LOAD_DISCOUNT : entryBytes;
+    applyNanos += isLoad ? 0 : nanos; // The size of a load bounds its replay time.
   }
 
   /** Starts counting for the next snapshot. */

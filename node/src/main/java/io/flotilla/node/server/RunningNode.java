@@ -586,6 +586,7 @@ public final class RunningNode implements AutoCloseable {
       resources.push(plainPort).open(shutdown);
     }
     startSentinel(newMember, scheduler);
+    memory.countBulkLoads(raft.counters().bytesLoaded::sum);
     console.start(cluster, raft.counters(), shards, scheduler);
     state.markStarted();
     log.info(

@@ -496,4 +496,16 @@ final class NodeMemoryTest {
     assertThat(memory.reserveForImport(-1024 * MIB)).isTrue();
     assertThat(memory.reserveForImport(1024 * MIB)).isTrue();
   }
+
+  @Test
+  void bulkLoadPostponesCyclesUnlessTheHeapMayBeFull() {
+    CollectionScheduler scheduler = new CollectionScheduler(0);
+    long garbage = 300L << 20;
+    scheduler.loaded(1, 0);
+
+    assertThat(scheduler.update(true, garbage, garbage, 1)).isTrue();
+    assertThat(scheduler.update(false, garbage, garbage, 2)).isFalse();
+    assertThat(scheduler.update(false, garbage, garbage, CollectionScheduler.LOAD_PAUSE.toNanos()))
+        .isTrue();
+  }
 }
