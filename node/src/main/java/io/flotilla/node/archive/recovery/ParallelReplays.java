@@ -1,5 +1,6 @@
 package io.flotilla.node.archive.recovery;
 
+import io.flotilla.node.heap.HeapPlan;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.util.Comparator;
@@ -46,7 +47,7 @@ final class ParallelReplays {
     int threads =
         threads(
             logs.stream().mapToLong(storedBytes).max().orElse(0),
-            Runtime.getRuntime().maxMemory(),
+            HeapPlan.ofProcess().heapBytes(),
             Runtime.getRuntime().availableProcessors());
     Map<String, T> results = new ConcurrentHashMap<>();
     try (ExecutorService executor =
