@@ -57,6 +57,7 @@ public final class DirectoryHistory implements HistoryCheck, KnownCommits {
   private final Object fileLock = new Object();
   private final Supplier<List<Node>> otherMembers;
   private final RefusedCopies copies;
+  private final MovedPeers moved;
 
   /** Whether this process has the address of the previous one, as far as that is known. */
   private final boolean keptAddress;
@@ -88,6 +89,7 @@ public final class DirectoryHistory implements HistoryCheck, KnownCommits {
     this.onRejected = onRejected;
     this.otherMembers = otherMembers;
     this.copies = copies;
+    this.moved = new MovedPeers(copies);
     StoredHistory stored = HistoryFile.read(directory);
     StoredHistory.Builder history = StoredHistory.newBuilder().setClusterId(clusterId);
     if (stored == null) {
@@ -148,6 +150,10 @@ public final class DirectoryHistory implements HistoryCheck, KnownCommits {
     if (includes(current.getRunsList(), seen)) {
       // A copy is not refused here: the handshake must deliver the evidence that stops it.
       if (!isCopy(peer, runs) && (!runs.isEmpty() || seen.getRun() > 0)) {
+        String refusal = keptAddress ? moved.refusal(peer, lastSeen(peer), runs) : null;
+        if (refusal != null) {
+          return refusal;
+        }
         recordAgreement(peer, last(runs));
       }
     } else if (isCopy(peer, runs)) {
@@ -166,9 +172,15 @@ public final class DirectoryHistory implements HistoryCheck, KnownCommits {
     return isSuspended() ? SUSPENSION : null;
   }
 
-  /** Whether the peer and the state that it has seen were both at other addresses than expected. */
+  /**
+   * Whether the peer and the state that it has seen were both at other addresses than expected, and
+   * other members can settle that.
+   */
   private boolean mayHaveSeenCopy(NodeId peer, Generation seen, Generation ofPeer) {
-    return keptAddress && isElsewhere(seen, firstOfRun) && isElsewhere(ofPeer, lastSeen(peer));
+    return keptAddress
+        && !otherMembers.get().isEmpty()
+        && isElsewhere(seen, firstOfRun)
+        && isElsewhere(ofPeer, lastSeen(peer));
   }
 
   private static boolean isElsewhere(Generation run, Generation expected) {

@@ -37,4 +37,8 @@ public final class RefusedCopies {
   private void expire() {
     refusedNanos.values().removeIf(nanos -> nanoClock.getAsLong() - nanos > LIFETIME.toNanos());
   }
+
+  long nanoTime() {
+    return nanoClock.getAsLong();
+  }
 }

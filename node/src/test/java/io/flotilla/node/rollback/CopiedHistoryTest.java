@@ -60,6 +60,36 @@ final class CopiedHistoryTest {
   }
 
   @Test
+  void copyThatHasNotSeenThisNodeDoesNotReplaceItsOriginal() throws IOException {
+    Run leftover = witness(1, ELSEWHERE, ELSEWHERE);
+    Run node = original(3);
+    assertThat(node.admits(leftover)).isFalse();
+    assertThat(node.admits(original(1))).isTrue();
+    nowNanos += MovedPeers.HEAD_START.toNanos();
+    assertThat(node.admits(leftover)).isFalse();
+    assertThat(copies.recent()).containsExactly(id(1).hex());
+  }
+
+  @Test
+  void movedNodeIsAdmittedAfterTheHeadStart() throws IOException {
+    Run node = original(3);
+    nowNanos += MovedPeers.HEAD_START.toNanos();
+    assertThat(node.admits(start("original", 1, ELSEWHERE))).isTrue();
+  }
+
+  @Test
+  void nodeRolledBackToBeingTheOnlyMemberIsRejected() throws IOException {
+    Run witness = witness(4, ELSEWHERE, ELSEWHERE);
+    Run node =
+        new Run(
+            id(2),
+            new DirectoryHistory(
+                root.resolve("original2"), "cluster", 2, List::of, copies, reason -> {}));
+    assertThat(node.admits(witness)).isFalse();
+    assertThat(node.history.isRejected()).isTrue();
+  }
+
+  @Test
   void onlyTheWitnessesOriginalEndsASuspension() throws IOException {
     Run leftover = witness(1, ELSEWHERE, ELSEWHERE);
     Run node = original(2);
