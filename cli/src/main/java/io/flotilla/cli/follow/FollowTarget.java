@@ -163,7 +163,7 @@ final class FollowTarget implements AutoCloseable {
     return fencesSet;
   }
 
-  /** A call in flight. It must be awaited before any other call is made. */
+  /** A call in flight. It must be awaited before any call but {@link #startSync} is made. */
   interface Pending<T> {
     T await() throws IOException;
   }

@@ -46,6 +46,9 @@ final class Follower implements AutoCloseable {
   private static final long MIN_SCAN_SLICE_MILLIS = 1_000;
   private static final long MAX_SCAN_SLICE_MILLIS = 15_000;
 
+  /** Each round copies the frequently written keys again, which is of no use in the first copy. */
+  private static final long MIN_FIRST_COPY_SLICE_MILLIS = 5_000;
+
   /** After this time, a round starts without the rest of the streams. */
   private static final Duration STREAM_WAIT = Duration.ofSeconds(1);
 
@@ -277,7 +280,11 @@ final class Follower implements AutoCloseable {
     Duration limit =
         Duration.ofMillis(
             Math.clamp(
-                SCAN_SHARE * roundTime.toMillis(), MIN_SCAN_SLICE_MILLIS, MAX_SCAN_SLICE_MILLIS));
+                SCAN_SHARE * roundTime.toMillis(),
+                scan.isFirstCopy() && isStreaming()
+                    ? MIN_FIRST_COPY_SLICE_MILLIS
+                    : MIN_SCAN_SLICE_MILLIS,
+                MAX_SCAN_SLICE_MILLIS));
     Stopwatch slice = new Stopwatch();
     BooleanSupplier hasTime =
         () -> {

@@ -98,6 +98,11 @@ final class FullScan {
     scannedKeys = 0;
   }
 
+  /** Whether Flotilla was empty when the scan started. */
+  boolean isFirstCopy() {
+    return !compareFirst;
+  }
+
   boolean isRunning() {
     return !segments.isEmpty();
   }

@@ -12,6 +12,7 @@ import io.flotilla.proto.follow.SyncKeysRequest;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
@@ -210,6 +211,10 @@ final class KeyCopier {
     if (options.cutOver()) {
       sent.getValuesList().forEach(cuckooFilters::update);
     }
+    // The callback must not retain the payloads.
+    List<KeyName> keys = sent.getValuesList().stream().map(SourceValue::getKey).toList();
+    long[] expiresAtMillis =
+        sent.getValuesList().stream().mapToLong(SourceValue::getExpiresAtMillis).toArray();
     pipeline.send(
         sent,
         Math.max(bytes, sent.getSerializedSize()),
@@ -222,11 +227,9 @@ final class KeyCopier {
                       - response.getProblemsList().stream()
                           .filter(each -> !each.getUnreadable())
                           .count()
-                      - expiring(sent));
+                      - expiring(expiresAtMillis));
           response.getProblemsList().forEach(each -> reasons.put(each.getKey().getName(), each));
-          sent.getValuesList()
-              .forEach(
-                  each -> problems.update(each.getKey(), reasons.get(each.getKey().getName())));
+          keys.forEach(key -> problems.update(key, reasons.get(key.getName())));
         });
     if (underestimated.size() < names.size()) { // Otherwise the same batch could repeat forever.
       copyBySize(
@@ -238,11 +241,10 @@ final class KeyCopier {
     }
   }
 
-  private static long expiring(SyncKeysRequest request) {
+  private static long expiring(long[] expiresAtMillis) {
     long horizonMillis = System.currentTimeMillis() + EXPIRY_MARGIN_MILLIS;
-    return request.getValuesList().stream()
-        .filter(
-            value -> value.getExpiresAtMillis() != 0 && value.getExpiresAtMillis() <= horizonMillis)
+    return Arrays.stream(expiresAtMillis)
+        .filter(millis -> millis != 0 && millis <= horizonMillis)
         .count();
   }
 
@@ -250,9 +252,14 @@ final class KeyCopier {
   private Map<ByteString, ValueReader.Dump> dumps(
       int database, List<ByteString> names, Map<ByteString, KeyProblem> reasons)
       throws IOException {
-    Map<ByteString, ValueReader.Dump> dumps = new HashMap<>();
+
     long remainingBytes = names.size() == 1 ? maxPayloadBytes : 2 * BATCH_BYTES;
-    for (int from : sourceDatabases(database)) {
+    List<Integer> merged = sourceDatabases(database);
+    if (merged.size() == 1) {
+      return reader.dumps(merged.getFirst(), names, (int) remainingBytes);
+    }
+    Map<ByteString, ValueReader.Dump> dumps = new HashMap<>();
+    for (int from : merged) {
       for (var each : reader.dumps(from, names, (int) Math.max(0, remainingBytes)).entrySet()) {
         remainingBytes -= each.getValue().payloadBytes();
         if (dumps.putIfAbsent(each.getKey(), each.getValue()) != null) {
@@ -266,8 +273,12 @@ final class KeyCopier {
   }
 
   private Map<ByteString, Long> sizes(int database, List<ByteString> names) throws IOException {
+    List<Integer> merged = sourceDatabases(database);
+    if (merged.size() == 1) {
+      return reader.sizes(merged.getFirst(), names);
+    }
     Map<ByteString, Long> sizes = new HashMap<>();
-    for (int from : sourceDatabases(database)) {
+    for (int from : merged) {
       reader.sizes(from, names).forEach((name, size) -> sizes.merge(name, size, Long::sum));
     }
     return sizes;

@@ -6,7 +6,7 @@ import java.time.Duration;
 
 /** Predicts how long writes must stop for the {@link FinalScan}. */
 final class ScanDowntime {
-  /** The rates of a copy on two CPUs, as `bin/bench follow` measures them. */
+  /** Approximate rates on two CPUs. A comparison is slower than a first copy. */
   private static final long KEYS_PER_SECOND = 5_000;
 
   private static final long BYTES_PER_SECOND = 5 << 20;

@@ -21,7 +21,7 @@ final class KeyPipeline {
 
   private final RedisSource source;
   private final Function<ByteString, List<List<ByteString>>> commands;
-  private final Map<ByteString, List<RedisReply>> results = new LinkedHashMap<>();
+  private final List<Map.Entry<ByteString, List<RedisReply>>> results = new ArrayList<>();
   private int remainingBytes;
 
   /**
@@ -38,10 +38,17 @@ final class KeyPipeline {
   }
 
   /** Returns the replies for each key. None is an error. */
-  Map<ByteString, List<RedisReply>> run(int database, List<ByteString> keys) throws IOException {
+  List<Map.Entry<ByteString, List<RedisReply>>> run(int database, List<ByteString> keys)
+      throws IOException {
     Map<Route, List<ByteString>> routes = new LinkedHashMap<>();
-    for (ByteString key : keys) {
-      routes.computeIfAbsent(new Route(source.owner(key), false), r -> new ArrayList<>()).add(key);
+    if (source.isCluster()) {
+      for (ByteString key : keys) {
+        routes
+            .computeIfAbsent(new Route(source.owner(key), false), r -> new ArrayList<>())
+            .add(key);
+      }
+    } else if (!keys.isEmpty()) {
+      routes.put(new Route(source.owner(keys.getFirst()), false), keys);
     }
     for (int redirections = 0; !routes.isEmpty(); redirections++) {
       if (redirections > MAX_REDIRECTIONS) {
@@ -81,7 +88,7 @@ final class KeyPipeline {
   /** Stores a key's replies and returns null, or returns the route that a redirection names. */
   private @Nullable Route receive(RedisConnection connection, Route route, ByteString key)
       throws IOException {
-    List<RedisReply> replies = new ArrayList<>();
+    List<RedisReply> replies = new ArrayList<>(2);
     Route next = null;
     for (List<ByteString> command : commands.apply(key)) {
       if (route.asking()) {
@@ -104,7 +111,7 @@ final class KeyPipeline {
       }
     }
     if (next == null) {
-      results.put(key, replies);
+      results.add(Map.entry(key, replies));
     }
     return next;
   }

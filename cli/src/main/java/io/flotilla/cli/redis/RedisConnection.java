@@ -1,14 +1,10 @@
 package io.flotilla.cli.redis;
 
-import static java.nio.charset.StandardCharsets.ISO_8859_1;
-
 import com.google.protobuf.ByteString;
 import io.flotilla.cli.client.CliException;
 import io.flotilla.cli.client.ExitCode;
 import io.flotilla.cli.client.HostPort;
-import java.io.BufferedOutputStream;
 import java.io.IOException;
-import java.io.OutputStream;
 import java.io.UncheckedIOException;
 import java.net.Socket;
 import java.util.ArrayList;
@@ -27,11 +23,9 @@ public final class RedisConnection implements AutoCloseable {
   /** The limit on every string that is not a value, such as a key's name. */
   static final int MAX_STRING_BYTES = 8 << 20;
 
-  private static final byte[] CRLF = {'\r', '\n'};
-
   private final HostPort address;
   private final Socket transport;
-  private final OutputStream out;
+  private final RespWriter out;
   private final RespReader reader;
   private int database;
 
@@ -39,7 +33,7 @@ public final class RedisConnection implements AutoCloseable {
   RedisConnection(HostPort address, Socket transport, Socket socket) throws IOException {
     this.address = address;
     this.transport = transport;
-    this.out = new BufferedOutputStream(socket.getOutputStream());
+    this.out = new RespWriter(socket.getOutputStream());
     this.reader = new RespReader(socket.getInputStream());
   }
 
@@ -112,12 +106,7 @@ public final class RedisConnection implements AutoCloseable {
 
   /** Buffers a command. */
   void send(List<ByteString> command) throws IOException {
-    out.write(("*" + command.size() + "\r\n").getBytes(ISO_8859_1));
-    for (ByteString argument : command) {
-      out.write(("$" + argument.size() + "\r\n").getBytes(ISO_8859_1));
-      argument.writeTo(out);
-      out.write(CRLF);
-    }
+    out.command(command);
   }
 
   void setTimeout(int millis) throws IOException {

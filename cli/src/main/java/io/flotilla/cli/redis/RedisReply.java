@@ -42,7 +42,7 @@ public record RedisReply(Type type, ByteString bytes, List<RedisReply> elements)
   }
 
   public long number() throws ProtocolException {
-    return RespReader.number(text());
+    return RespReader.number(bytes);
   }
 
   public RedisReply at(int index) throws ProtocolException {

@@ -24,6 +24,9 @@ final class RespReader {
 
   private static final int CRLF_BYTES = 2;
 
+  /** This many digits cannot overflow a long. */
+  private static final int MAX_SAFE_DIGITS = 18;
+
   private final InputStream in;
   private final byte[] buffer = new byte[64 << 10];
   private int position;
@@ -44,11 +47,14 @@ final class RespReader {
   }
 
   private RedisReply reply(int maxStringBytes, int depth) throws IOException {
-    String line = line();
-    String rest = line.substring(1);
-    char type = line.charAt(0);
+    byte type = next();
+    while (type == '\r' || type == '\n') {
+      type = next();
+    }
+    ByteString rest = restOfLine();
     if (type == '+' || type == ':' || type == '-') {
-      return RedisReply.of(type == '-' ? RedisReply.Type.ERROR : RedisReply.Type.SCALAR, rest);
+      return new RedisReply(
+          type == '-' ? RedisReply.Type.ERROR : RedisReply.Type.SCALAR, rest, List.of());
     }
     if ((type != '$' && type != '*') || depth > MAX_DEPTH) {
       throw malformed();
@@ -66,9 +72,26 @@ final class RespReader {
     }
     if (length > maxStringBytes) {
       skip(length + CRLF_BYTES);
-      return RedisReply.of(RedisReply.Type.SKIPPED, rest);
+      return new RedisReply(RedisReply.Type.SKIPPED, rest, List.of());
     }
     return new RedisReply(RedisReply.Type.SCALAR, string((int) length), List.of());
+  }
+
+  private ByteString restOfLine() throws IOException {
+    int length = 0;
+    while (position + length == limit || buffer[position + length] != '\n') {
+      if (position + length < limit) {
+        length++;
+      } else if (length < buffer.length) {
+        fill();
+      } else {
+        throw malformed();
+      }
+    }
+    int from = position;
+    position += length + 1;
+    return ByteString.copyFrom(
+        buffer, from, length > 0 && buffer[position - 2] == '\r' ? length - 1 : length);
   }
 
   /** Reads the next line that is not empty. A master sends empty ones while it prepares an RDB. */
@@ -158,6 +181,22 @@ final class RespReader {
     }
     limit += count;
     received += count;
+  }
+
+  static long number(ByteString digits) throws ProtocolException {
+    int size = digits.size();
+    long number = 0;
+    for (int i = 0; i < size && i < MAX_SAFE_DIGITS; i++) {
+      int digit = digits.byteAt(i) - '0';
+      if (digit < 0 || digit > 9) {
+        break;
+      }
+      number = 10 * number + digit;
+      if (i == size - 1) {
+        return number;
+      }
+    }
+    return number(digits.toStringUtf8());
   }
 
   static long number(String digits) throws ProtocolException {

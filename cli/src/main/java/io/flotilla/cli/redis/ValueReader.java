@@ -60,18 +60,17 @@ public final class ValueReader {
         source.disconnect(); // Replies are outstanding.
       }
     }
-    Map<ByteString, Long> sizes = new HashMap<>();
+    Map<ByteString, Long> sizes = HashMap.newHashMap(keys.size());
     types(database, keys).keySet().forEach(key -> sizes.put(key, (long) key.size()));
     return sizes;
   }
 
   private Map<ByteString, Long> memoryUsage(int database, List<ByteString> keys)
       throws IOException {
-    Map<ByteString, Long> sizes = new HashMap<>();
+    Map<ByteString, Long> sizes = HashMap.newHashMap(keys.size());
     for (var each :
         new KeyPipeline(source, 0, key -> List.of(List.of(MEMORY, USAGE, key)))
-            .run(database, keys)
-            .entrySet()) {
+            .run(database, keys)) {
       RedisReply size = each.getValue().getFirst();
       if (size.type() != RedisReply.Type.NIL) {
         sizes.put(each.getKey(), size.number());
@@ -84,7 +83,7 @@ public final class ValueReader {
     Map<ByteString, String> types = new LinkedHashMap<>();
     new KeyPipeline(source, 0, key -> List.of(List.of(TYPE, key)))
         .run(database, keys)
-        .forEach((key, replies) -> types.put(key, replies.getFirst().text()));
+        .forEach(each -> types.put(each.getKey(), each.getValue().getFirst().text()));
     types.values().removeIf("none"::equals);
     return types;
   }
@@ -102,9 +101,9 @@ public final class ValueReader {
                     ? List.of(List.of(DUMP, key), List.of(PEXPIRETIME, key))
                     : List.of(
                         List.of(DUMP, key), List.of(TIME), List.of(PTTL, key), List.of(TIME)));
-    Map<ByteString, Dump> dumps = new HashMap<>();
+    Map<ByteString, Dump> dumps = HashMap.newHashMap(keys.size());
     List<ByteString> imprecise = new ArrayList<>();
-    for (var each : pipeline.run(database, keys).entrySet()) {
+    for (var each : pipeline.run(database, keys)) {
       List<RedisReply> replies = each.getValue();
       RedisReply payload = replies.getFirst();
       long ttl = replies.get(exact ? 1 : 2).number();

@@ -4,7 +4,9 @@ import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import com.google.protobuf.ByteString;
 import java.io.ByteArrayInputStream;
+import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.SequenceInputStream;
 import java.net.ProtocolException;
@@ -48,6 +50,20 @@ final class RespReaderTest {
         List.of(
             "HTTP/1.1 400 Bad Request\r\n", "$x\r\n", "*1\r\n".repeat(100), "+".repeat(100_000))) {
       assertThatThrownBy(() -> reader(text, "").reply(10)).isInstanceOf(ProtocolException.class);
+    }
+  }
+
+  @Test
+  void readsCommandsThatCrossTheEndOfTheWritersBuffer() throws IOException {
+    for (int size = (32 << 10) - 40; size <= (32 << 10) + 1; size++) {
+      List<ByteString> command = RedisConnection.arguments("x".repeat(size), "", "last");
+      ByteArrayOutputStream bytes = new ByteArrayOutputStream();
+      RespWriter out = new RespWriter(bytes);
+      out.command(command);
+      out.flush();
+      assertThat(reader(bytes.toString(ISO_8859_1), "").reply(size).elements())
+          .map(RedisReply::bytes)
+          .isEqualTo(command);
     }
   }
 }

@@ -81,7 +81,7 @@ public final class FencedShards implements ShardLeaders {
         .toList();
   }
 
-  private GroupId owner(int slot) {
+  GroupId owner(int slot) {
     ClusterView.Shard shard = view.shardOf(slot);
     if (shard == null) {
       throw unavailable("slot " + slot + " has no owner");

@@ -11,9 +11,12 @@ import io.flotilla.proto.follow.SyncKeysRequest;
 import io.flotilla.proto.follow.SyncKeysResponse;
 import io.flotilla.proto.nodes.LoadOutcome;
 import io.flotilla.proto.nodes.LoadWork;
+import io.flotilla.statemachine.command.FeatureLevel;
+import io.flotilla.statemachine.datatypes.EncodingLimits;
 import io.flotilla.statemachine.datatypes.Value;
 import io.flotilla.statemachine.expiry.Expirable;
 import io.flotilla.statemachine.keyspace.Databases;
+import io.flotilla.statemachine.settings.ClusterSettings;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
@@ -86,7 +89,7 @@ public final class KeySync {
     if (request.getCompareBefore()) {
       items = itemsOf(compare(items, Duration.ZERO));
     }
-    write(items);
+    write(items, packsValues());
     if (request.getCompareAfter()) {
       readBack(items);
     }
@@ -99,13 +102,18 @@ public final class KeySync {
   private List<Item> decode(List<SourceValue> values) {
     List<Item> items = new ArrayList<>();
     List<Item> unreadable = new ArrayList<>();
+    int level = shards.view().featureLevel();
+    // A packed value keeps its encoding. For any other, the shard applies its own limits.
+    EncodingLimits encodings =
+        packsValues()
+            ? ClusterSettings.encodingLimits(shards.view().settings().values(), level)
+            : EncodingLimits.DEFAULT;
     for (SourceValue source : values) {
       if (source.getPayload().isEmpty()) {
         items.add(Item.absent(source));
         continue;
       }
-      switch (SourcePayloads.decode(
-          source.getPayload().toByteArray(), limits, shards.view().featureLevel())) {
+      switch (SourcePayloads.decode(source.getPayload().toByteArray(), limits, encodings, level)) {
         case SourcePayloads.Storable(Value value, boolean restorable) ->
             items.add(new Item(source, value, restorable));
         case SourcePayloads.Rejected rejected -> {
@@ -126,11 +134,21 @@ public final class KeySync {
         item.source().getKey(), key -> KeyProblem.newBuilder().setKey(key).setReason(reason));
   }
 
-  private void write(List<Item> items) {
+  private boolean packsValues() {
+    return shards.view().featureLevel() >= FeatureLevel.BULK_LOADS;
+  }
+
+  private void write(List<Item> items, boolean pack) {
+    PackedWrites<Item> packed = new PackedWrites<>(shards);
     List<Item> small = new ArrayList<>();
     List<FencedShards.Routed> work = new ArrayList<>();
     for (Item item : items) {
       Value value = item.value();
+      if (pack
+          && value != null
+          && packed.add(item, item.database(), item.name(), value, item.expiresAtMillis())) {
+        continue;
+      }
       byte[] payload = value == null ? null : wholePayload(item, value);
       if (value != null && payload == null) {
         writeInChunks(item, value);
@@ -139,9 +157,16 @@ public final class KeySync {
         work.add(item.route(workFor(item, payload)));
       }
     }
+    packed.groups().forEach(group -> work.add(group.keys.getFirst().route(group.work())));
     List<LoadOutcome> outcomes = shards.run(work);
     for (int i = 0; i < small.size(); i++) {
       ImportException.throwIfRejected(small.get(i).name(), outcomes.get(i));
+    }
+    for (int i = 0; i < packed.groups().size(); i++) {
+      // The shard's feature level may lag, or the keys together may exceed a limit.
+      if (!outcomes.get(small.size() + i).getError().isEmpty()) {
+        write(packed.groups().get(i).keys, false);
+      }
     }
   }
 
@@ -167,7 +192,7 @@ public final class KeySync {
         .load(item.name(), new LargeValue.Built(value), item.expiresAtMillis(), counters, () -> {});
     ImportCounts counts = counters.toProto();
     if (counts.getExpired() > 0) { // The loader has left the previous value in place.
-      write(List.of(Item.absent(item.source())));
+      write(List.of(Item.absent(item.source())), false);
     }
     for (ImportLeftOut part : counts.getLeftOutList()) {
       report(item, "copied without " + part.getCount() + " " + part.getWhat());

@@ -59,7 +59,7 @@ public final class SourcePayloads {
       List<SourceValue> values, ValueLimits limits, int featureLevel) {
     List<KeyProblem> problems = new ArrayList<>();
     for (SourceValue source : values) {
-      if (decode(source.getPayload().toByteArray(), limits, featureLevel)
+      if (decode(source.getPayload().toByteArray(), limits, EncodingLimits.DEFAULT, featureLevel)
           instanceof Rejected rejected) {
         problems.add(rejected.problem(source.getKey()).build());
       }
@@ -68,16 +68,21 @@ public final class SourcePayloads {
   }
 
   /** Decodes a payload by its type, whatever its version. */
-  static Decoded decode(byte[] payload, ValueLimits limits, int featureLevel) {
+  static Decoded decode(
+      byte[] payload, ValueLimits limits, EncodingLimits encodings, int featureLevel) {
     PayloadFormats formats = FeatureLevel.payloadFormats(featureLevel);
-    Decoded decoded = decode(payload, formats, limits, featureLevel);
+    Decoded decoded = decode(payload, formats, limits, encodings, featureLevel);
     return decoded instanceof Rejected && formats != PayloadFormats.ANY_VERSION
-        ? decode(payload, PayloadFormats.ANY_VERSION, limits, featureLevel)
+        ? decode(payload, PayloadFormats.ANY_VERSION, limits, encodings, featureLevel)
         : decoded;
   }
 
   private static Decoded decode(
-      byte[] payload, PayloadFormats formats, ValueLimits limits, int featureLevel) {
+      byte[] payload,
+      PayloadFormats formats,
+      ValueLimits limits,
+      EncodingLimits encodings,
+      int featureLevel) {
     if (!DumpPayload.hasValidFooter(payload, formats)) {
       return new Rejected("a DUMP payload with a wrong checksum", true);
     }
@@ -87,8 +92,7 @@ public final class SourcePayloads {
     try {
       DumpPayload.checkSupported(payload, payload.length, modules);
       value =
-          DumpPayload.restore(
-                  payload, payload.length, formats, modules, ANY_HASH, EncodingLimits.DEFAULT, size)
+          DumpPayload.restore(payload, payload.length, formats, modules, ANY_HASH, encodings, size)
               .value();
     } catch (UnsupportedValueException unsupported) {
       return new Rejected(

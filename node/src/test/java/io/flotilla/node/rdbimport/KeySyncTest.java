@@ -16,8 +16,10 @@ import io.flotilla.proto.follow.SyncKeysResponse;
 import io.flotilla.proto.nodes.LoadRequest;
 import io.flotilla.proto.nodes.LoadResponse;
 import io.flotilla.proto.nodes.LoadVerdict;
+import io.flotilla.proto.nodes.LoadWork;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.command.CommandTable;
+import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.commands.CommandGroups;
 import io.flotilla.statemachine.rdb.RawPayloads;
 import io.flotilla.statemachine.reply.Reply;
@@ -31,6 +33,9 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Runs the node's side of {@code flotilla follow} through the leader's executor and fences. */
 final class KeySyncTest {
@@ -73,6 +78,7 @@ final class KeySyncTest {
   private ShardLeaders network = this::deliver;
   private long nowMillis = SHARD_MILLIS;
   private long token;
+  private int level = FeatureLevel.NEWEST;
 
   @BeforeEach
   void startShard() {
@@ -100,7 +106,15 @@ final class KeySyncTest {
   }
 
   private FencedShards shards() {
-    return new FencedShards(network, RdbImportTest.VIEW, token, executor);
+    return new FencedShards(
+        network,
+        new ClusterView.Builder()
+            .clusterId("c")
+            .featureLevel(level)
+            .shard(RdbImportTest.VIEW.shards().getFirst())
+            .build(),
+        token,
+        executor);
   }
 
   /** Returns the value that these commands give the key "k". */
@@ -226,8 +240,10 @@ final class KeySyncTest {
     return value("SET k v").setPayload(ByteString.copyFrom(RawPayloads.of(value, version)));
   }
 
-  @Test
-  void payloadIsJudgedByItsType() {
+  @ParameterizedTest
+  @ValueSource(ints = {2, 4, 5})
+  void payloadIsJudgedByItsType(int clusterLevel) {
+    level = clusterLevel;
     assertThat(sync(raw("\0\3new", 81)).getProblemsList()).isEmpty();
     assertThat(read("GET", "k")).containsExactly("new");
     assertThat(sync(raw("\37\1\1\1f\1v", 15)).getProblemsList()).isEmpty();
@@ -241,5 +257,56 @@ final class KeySyncTest {
 
     assertThat(sync(raw("\77", 99)).getProblems(0).getOutdated()).isTrue();
     assertThat(read("GET", "k")).containsExactly("old");
+  }
+
+  @ParameterizedTest
+  @CsvSource({"4, 100", "5, 1"})
+  void keysShareACommandFromLevel5(int clusterLevel, int commands) {
+    level = clusterLevel;
+    List<LoadWork> sent = new ArrayList<>();
+    network =
+        (group, request) -> {
+          sent.addAll(request.getWorkList());
+          return deliver(group, request);
+        };
+    SyncKeysRequest.Builder request = SyncKeysRequest.newBuilder().setCompareAfter(true);
+    SourceValue.Builder hash = value("HSET k a 1").setExpiresAtMillis(LATER_MILLIS);
+    for (int i = 0; i < 100; i++) {
+      request.addValues(
+          hash.setKey(KeyName.newBuilder().setName(ByteString.copyFromUtf8("k" + i))));
+    }
+
+    assertThat(
+            new KeySync(shards(), LIMITS, () -> nowMillis).run(request.build()).getProblemsList())
+        .isEmpty();
+    assertThat(sent).filteredOn(work -> work.getCommandsCount() > 0).hasSize(commands);
+  }
+
+  @Test
+  void rejectedPackedKeysAreRestored() {
+    network =
+        (group, request) -> {
+          network = this::deliver;
+          return ImportBatch.allFailed(
+                  request, LoadVerdict.LOAD_VERDICT_DONE, "ERR unknown command")
+              .toBuilder()
+              .setSupportsFences(true)
+              .build();
+        };
+    new KeySync(
+            new FencedShards(
+                (group, request) -> network.load(group, request), shards().view(), token, executor),
+            LIMITS,
+            () -> nowMillis)
+        .run(SyncKeysRequest.newBuilder().addValues(value("SET k v")).build());
+
+    assertThat(read("GET", "k")).containsExactly("v");
+  }
+
+  @Test
+  void expiredValueRemovesThePreviousOne() {
+    sync(value("SET k old"));
+    sync(value("SET k new").setExpiresAtMillis(1));
+    assertThat(read("KEYS", "*")).isEmpty();
   }
 }

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.flotilla.statemachine.apply.BudgetedShard;
 import io.flotilla.statemachine.command.FeatureLevel;
+import io.flotilla.statemachine.datatypes.EncodingLimits;
 import io.flotilla.statemachine.rdb.RawPayloads;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.List;
@@ -17,7 +18,8 @@ final class SourcePayloadsTest {
     BudgetedShard shard = BudgetedShard.atLevel(FeatureLevel.NEWEST);
     shard.run("CMS.INITBYDIM k " + tableBytes / Integer.BYTES + " 1");
     byte[] payload = ((Reply.Bulk) shard.run("DUMP k")).bytes();
-    return SourcePayloads.decode(payload, ONE_MEBIBYTE, FeatureLevel.NEWEST);
+    return SourcePayloads.decode(
+        payload, ONE_MEBIBYTE, EncodingLimits.DEFAULT, FeatureLevel.NEWEST);
   }
 
   @Test
@@ -33,7 +35,9 @@ final class SourcePayloadsTest {
     byte[] unpadded = RawPayloads.of("\22\1\2" + RawPayloads.listpack("x".repeat(16_378)), 14);
     for (byte[] payload : List.of(unpadded, RawPayloads.of("\0\1v", 15))) {
       for (int level = 2; level <= FeatureLevel.NEWEST; level++) {
-        var decoded = (SourcePayloads.Storable) SourcePayloads.decode(payload, ONE_MEBIBYTE, level);
+        var decoded =
+            (SourcePayloads.Storable)
+                SourcePayloads.decode(payload, ONE_MEBIBYTE, EncodingLimits.DEFAULT, level);
         assertThat(decoded.restorable()).isEqualTo(level >= FeatureLevel.NEWER_PAYLOADS);
       }
     }

@@ -9,7 +9,6 @@ import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.datatypes.Value;
 import io.flotilla.statemachine.log.EntryBudget;
 import io.flotilla.statemachine.reply.Reply;
-import io.flotilla.statemachine.transcripts.Notation;
 import io.flotilla.statemachine.transcripts.RealRedis;
 import io.flotilla.statemachine.transcripts.RespConnection;
 import java.io.IOException;
@@ -18,6 +17,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
@@ -145,7 +145,16 @@ final class EncodingBoundariesTest {
   }
 
   private static boolean sameText(Reply actual, Reply expected) {
-    return Notation.inline(actual).equals(Notation.inline(expected));
+    return strings(actual).toList().equals(strings(expected).toList());
+  }
+
+  private static Stream<String> strings(Reply reply) {
+    return switch (reply) {
+      case Reply.Array array -> array.elements().stream().flatMap(EncodingBoundariesTest::strings);
+      case Reply.Bulk bulk -> Stream.of(Ascii.text(bulk.bytes()));
+      case Reply.Nil nil -> Stream.of("(nil)");
+      default -> throw new AssertionError("unexpected reply " + reply);
+    };
   }
 
   private static byte[] bytes(Reply bulk) {
