@@ -114,7 +114,7 @@ final class BlockingWorkload {
     return new BatchItem.LocalRead(requireNonNull(table.find(argv)), argv);
   }
 
-  private byte[][] logged() {
+  byte[][] logged() {
     return random.nextInt(8) == 0 ? history.line() : oneOf(LOGGED);
   }
 

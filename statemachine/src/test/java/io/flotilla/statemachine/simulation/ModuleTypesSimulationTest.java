@@ -137,7 +137,7 @@ final class ModuleTypesSimulationTest {
             random.nextInt(4000));
   }
 
-  private static byte[][] command(Random random) {
+  static byte[][] command(Random random) {
     String line =
         VARIABLE
             .matcher(TEMPLATES.get(random.nextInt(TEMPLATES.size())))
