@@ -3,6 +3,7 @@ package io.flotilla.node.raft;
 import io.flotilla.node.consensus.LogPosition;
 import io.flotilla.node.consensus.Proposal;
 import io.flotilla.node.consensus.ReplicatedStateMachine;
+import io.flotilla.node.consensus.ReplicationHooks;
 import io.flotilla.node.consensus.ShardLog;
 import io.flotilla.node.consensus.ShardLoop;
 import java.io.BufferedReader;
@@ -40,6 +41,7 @@ public final class JournalMachine implements ReplicatedStateMachine {
   private volatile Consumer<String> beforeApply = entry -> {};
   private volatile @Nullable CountDownLatch snapshotGate;
   private volatile int applyCost = 1;
+  private volatile ReplicationHooks hooks = ReplicationHooks.NONE;
 
   public JournalMachine(ShardLog log, ShardLoop loop) {
     this.loop = loop;
@@ -78,6 +80,16 @@ public final class JournalMachine implements ReplicatedStateMachine {
   public void pass(long term, long index) {
     step(term, index);
     busy.set(false);
+  }
+
+  JournalMachine withHooks(ReplicationHooks value) {
+    hooks = value;
+    return this;
+  }
+
+  @Override
+  public ReplicationHooks hooks() {
+    return hooks;
   }
 
   ShardLoop loop() {
