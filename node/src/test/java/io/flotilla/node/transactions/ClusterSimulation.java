@@ -17,24 +17,35 @@ import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.statemachine.ids.ShardId;
 import io.flotilla.statemachine.keyspace.Databases;
 import io.flotilla.statemachine.log.LogEntry;
+import io.flotilla.statemachine.settings.LocalReads;
 import io.flotilla.statemachine.transactions.StepResult;
 import io.flotilla.statemachine.transactions.TransactionId;
 import io.flotilla.statemachine.transactions.TransactionStep;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BooleanSupplier;
 import java.util.function.LongFunction;
-import java.util.function.Predicate;
 import java.util.random.RandomGenerator;
 import java.util.stream.IntStream;
 
-/** Three nodes with three shards, the faults that they can suffer, and their clients' history. */
+/**
+ * Nodes that all replicate every shard, the faults that they can suffer, and their clients'
+ * history.
+ */
 final class ClusterSimulation implements AutoCloseable {
-  static final int SIZE = 3;
+  /**
+   * The size of a cluster.
+   *
+   * @param isFast whether a commit takes under a millisecond; otherwise the seed decides
+   * @param requestBytes each node's memory for requests
+   */
+  record Layout(int nodes, int shards, boolean isFast, long requestBytes) {}
+
   private static final long ELECTION_NANOS = millis(300);
 
   /** Enough for the resolvers to end the transactions that were abandoned. */
@@ -46,6 +57,7 @@ final class ClusterSimulation implements AutoCloseable {
   final EventQueue events;
   final RandomGenerator random;
   final long networkNanos;
+  final SimulatedNetwork network;
   final ClusterView view;
   final List<SimulatedGroup> groups = new ArrayList<>();
   final List<SimulatedNode> nodes = new ArrayList<>();
@@ -56,26 +68,35 @@ final class ClusterSimulation implements AutoCloseable {
 
   private final Map<List<SimulatedNode>, SimulatedConnection> connections = new HashMap<>();
   private int clients;
+  private int settingsVersion;
 
-  /** Forms a cluster whose nodes each have this much memory for requests. */
+  /** Forms three nodes with three shards. */
   ClusterSimulation(long seed, long requestBytes) {
+    this(seed, new Layout(3, 3, false, requestBytes));
+  }
+
+  ClusterSimulation(long seed, Layout layout) {
     events = new EventQueue(seed);
     random = events.random;
-    networkNanos = 150_000L << random.nextInt(4);
-    view = newView();
+    networkNanos = 150_000L << (layout.isFast ? 0 : random.nextInt(4));
+    network = new SimulatedNetwork(events, networkNanos);
+    view = newView(layout);
     view.shards()
         .forEach(shard ->
             groups.add(
                 new SimulatedGroup(
-                    shard.group(), events, networkNanos + random.nextLong(millis(2)))));
-    for (int i = 0; i < SIZE; i++) {
-      SimulatedNode node = new SimulatedNode(this, i, requestBytes);
+                    shard.group(),
+                    events,
+                    network,
+                    networkNanos + (layout.isFast ? 0 : random.nextLong(millis(2))))));
+    for (int i = 0; i < layout.nodes; i++) {
+      SimulatedNode node = new SimulatedNode(this, i, layout.requestBytes);
       nodes.add(node);
       groups.forEach(group -> group.members.add(group.new Member(node)));
     }
     nodes.forEach(from -> othersThan(from).forEach(to -> connect(from, to)));
     groups.forEach(group -> group.failOver(anyNode(), 0));
-    for (int i = 0; i < SIZE; i++) {
+    for (int i = 0; i < layout.shards; i++) {
       ClusterView.SlotRange slots = view.shards().get(i).slots().getFirst();
       propose(groups.get(i), time -> new LogEntry.Genesis(time, new SipHash(1, 2)));
       propose(groups.get(i), time -> new LogEntry.Raise(time, FeatureLevel.NEWEST));
@@ -87,12 +108,13 @@ final class ClusterSimulation implements AutoCloseable {
     }
   }
 
-  private static ClusterView newView() {
+  private static ClusterView newView(Layout layout) {
     ClusterView.Builder view = new ClusterView.Builder().featureLevel(FeatureLevel.NEWEST);
-    List<NodeId> replicas = IntStream.range(0, SIZE).mapToObj(SimulatedNode::idOf).toList();
-    for (int i = 0; i < SIZE; i++) {
+    List<NodeId> replicas = IntStream.range(0, layout.nodes).mapToObj(SimulatedNode::idOf).toList();
+    for (int i = 0; i < layout.shards; i++) {
       ClusterView.SlotRange slots =
-          new ClusterView.SlotRange(i * HashSlot.COUNT / SIZE, (i + 1) * HashSlot.COUNT / SIZE - 1);
+          new ClusterView.SlotRange(
+              i * HashSlot.COUNT / layout.shards, (i + 1) * HashSlot.COUNT / layout.shards - 1);
       view.shard(
           new ClusterView.Shard(
               new ShardId("%040x".formatted(i + 1)),
@@ -108,9 +130,23 @@ final class ClusterSimulation implements AutoCloseable {
   }
 
   private void propose(SimulatedGroup group, LongFunction<LogEntry> entry) {
-    Predicate<SimulatedGroup.Member> leads = SimulatedGroup.Member::isLeaderReady;
-    runUntil("a leader is ready", () -> group.members.stream().anyMatch(leads));
-    await(group.members.stream().filter(leads).findFirst().orElseThrow().replica.propose(entry));
+    await(awaitLeader(group).replica.propose(entry));
+  }
+
+  SimulatedGroup.Member awaitLeader(SimulatedGroup group) {
+    runUntil("a leader is ready", () -> group.readyLeader().isPresent());
+    return group.readyLeader().orElseThrow();
+  }
+
+  /** Proposes this value of {@code flotilla-local-reads} to all shards. A fault may lose it. */
+  void setLocalReads(LocalReads mode) {
+    long version = ++settingsVersion;
+    Map<String, String> settings =
+        Map.of("flotilla-local-reads", mode.name().toLowerCase(Locale.ROOT));
+    for (SimulatedGroup group : groups) {
+      var unused =
+          awaitLeader(group).replica.propose(time -> new LogEntry.Settle(time, version, settings));
+    }
   }
 
   private void connect(SimulatedNode from, SimulatedNode to) {
@@ -150,7 +186,7 @@ final class ClusterSimulation implements AutoCloseable {
   String keyOn(int shard, String prefix) {
     return IntStream.iterate(0, i -> i + 1)
         .mapToObj(i -> prefix + ":" + i)
-        .filter(key -> ownerOf(0, key).number() == shard % SIZE)
+        .filter(key -> ownerOf(0, key).number() == shard % groups.size())
         .findFirst()
         .orElseThrow();
   }
@@ -168,7 +204,7 @@ final class ClusterSimulation implements AutoCloseable {
     }
   }
 
-  private void breakLink(SimulatedNode from, SimulatedNode to, long nanos) {
+  void breakLink(SimulatedNode from, SimulatedNode to, long nanos) {
     SimulatedConnection connection = connections.remove(List.of(from, to));
     if (connection != null) {
       connection.close(Math.min(random.nextLong(2 * nanos + 1), nanos + millis(1000)));
@@ -242,13 +278,21 @@ final class ClusterSimulation implements AutoCloseable {
     assertThat(request.hasRun()).as("served within %d ms: %s", maxMillis, request).isTrue();
   }
 
+  /** Keys must expire on time, unless a clock has been wrong. */
+  void checkHistory() {
+    boolean exact =
+        nodes.stream()
+            .allMatch(node -> node.process.monotonic.isExact() && node.process.wall.isExact());
+    HistoryChecker.check(history, exact ? 1 : Integer.MAX_VALUE);
+  }
+
   /** Lets all faults end, reads all keys, and checks the history and what the nodes still hold. */
   void verify() {
     awaitOutcomes();
     runUntil(
         "all faults have ended",
         () ->
-            connections.size() == SIZE * (SIZE - 1)
+            connections.size() == nodes.size() * (nodes.size() - 1)
                 && nodes.stream().noneMatch(node -> node.process.isFrozen())
                 && groups.stream().allMatch(group -> nodes.stream().anyMatch(group::isLedBy)));
     events.runFor(RESOLUTION_NANOS);
@@ -259,10 +303,11 @@ final class ClusterSimulation implements AutoCloseable {
         .distinct()
         .toList()
         .forEach(read -> assertServed(reader.send(read), 1000));
-    HistoryChecker.check(history);
+    checkHistory();
     groups.forEach(group -> propose(group, time -> new LogEntry.Check(time, 1)));
     runUntil(
-        "all digests exist", () -> nodes.stream().allMatch(node -> node.digests.size() == SIZE));
+        "all digests exist",
+        () -> nodes.stream().allMatch(node -> node.digests.size() == groups.size()));
     assertThat(nodes).extracting(node -> node.digests).containsOnly(nodes.getFirst().digests);
   }
 

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.flotilla.node.consensus.ShardLog;
 import io.flotilla.node.shard.hooks.ShardSize;
+import io.flotilla.statemachine.settings.LocalReads;
 import io.flotilla.testing.TestScale;
 import io.flotilla.testing.TestSeed;
 import java.util.ArrayList;
@@ -61,6 +62,20 @@ final class ClusterSimulationTest {
         cluster -> {
           new MixedWorkload(cluster, 150, true).run();
           assertThat(cluster.history).filteredOn(Invocation::hasRun).hasSizeGreaterThan(50);
+        });
+  }
+
+  @Test
+  void localReadsAreStrictlySerializableUnderFaults() {
+    simulate(
+        6,
+        cluster -> {
+          cluster.setLocalReads(
+              cluster.random.nextInt(4) == 0 ? LocalReads.LEADER : LocalReads.REPLICAS);
+          Readers readers =
+              new Readers(cluster, () -> command("GET", cluster.events.anyOf(Program.KEYS)));
+          cluster.runUntil("reads are local", () -> cluster.anyNode().localReads() > 0);
+          new MixedWorkload(cluster, cluster.history.size() + 600, true).run(readers::stop);
         });
   }
 

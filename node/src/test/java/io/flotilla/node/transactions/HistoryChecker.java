@@ -1,6 +1,5 @@
 package io.flotilla.node.transactions;
 
-import io.flotilla.statemachine.reply.Reply;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.BitSet;
@@ -32,7 +31,10 @@ final class HistoryChecker {
 
   private final List<String> replies;
 
-  private HistoryChecker(List<Invocation> history) {
+  private final long clockErrorMillis;
+
+  private HistoryChecker(List<Invocation> history, long clockErrorMillis) {
+    this.clockErrorMillis = clockErrorMillis;
     requests =
         history.stream()
             .filter(each -> each.isUnknown() || (each.hasRun() && !hasTimedOut(each)))
@@ -41,11 +43,11 @@ final class HistoryChecker {
   }
 
   private static boolean hasTimedOut(Invocation request) {
-    return request.program.is("BLPOP") && Reply.NIL_ARRAY.equals(request.reply);
+    return request.program.blocks() && request.replyText().equals(KeyspaceModel.NIL);
   }
 
-  static void check(List<Invocation> history) {
-    new HistoryChecker(history).search();
+  static void check(List<Invocation> history, long clockErrorMillis) {
+    new HistoryChecker(history, clockErrorMillis).search();
   }
 
   private void search() {
@@ -123,16 +125,15 @@ final class HistoryChecker {
     return successors;
   }
 
-  /**
-   * Tries each time at which a different set of keys is expired. Clocks may be a millisecond off.
-   */
+  /** Tries each time at which a different set of keys is expired. */
   private List<KeyspaceModel> matchingRuns(Map<String, KeyspaceModel.Value> state, int i) {
     Invocation request = requests.get(i);
     long reported = request.reportedMillis();
-    long millis = Math.max(reported, EventQueue.wallMillisAt(request.sentNanos) - 1);
+    long millis = Math.max(reported, EventQueue.wallMillisAt(request.sentNanos) - clockErrorMillis);
     long lastMillis =
         Math.min(
-            reported == 0 ? Long.MAX_VALUE : reported, EventQueue.wallMillisAt(endNanos(i)) + 1);
+            reported == 0 ? Long.MAX_VALUE : reported,
+            EventQueue.wallMillisAt(endNanos(i)) + clockErrorMillis);
     List<KeyspaceModel> runs = new ArrayList<>();
     while (millis <= lastMillis) {
       KeyspaceModel model = new KeyspaceModel(state, request, i + 1, millis);

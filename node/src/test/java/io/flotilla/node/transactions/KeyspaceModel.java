@@ -111,6 +111,7 @@ final class KeyspaceModel {
       case "SETRANGE" -> put(key, "#" + (Integer.parseInt(words.get(2)) + 1), NO_TTL).substring(1);
       case "RPUSH" -> lengthOfList(put(key, text + words.get(2) + " ", NO_TTL));
       case "BLPOP" -> pop(arguments.subList(0, 2));
+      case "BLMOVE" -> move(key, words.get(2));
       case "DEL" -> String.valueOf(arguments.stream().filter(this::delete).count());
       case "RENAME" -> rename(key, words.get(2));
       case "FLUSHDB" -> flush();
@@ -174,6 +175,16 @@ final class KeyspaceModel {
       }
     }
     return NIL;
+  }
+
+  /** {@code BLMOVE from to LEFT RIGHT}. */
+  private String move(String from, String to) {
+    String first = Program.words(read(from)).getFirst();
+    if (pop(List.of(from)).equals(NIL)) {
+      return NIL;
+    }
+    execute(List.of("RPUSH", to, first));
+    return first;
   }
 
   private String flush() {

@@ -49,6 +49,11 @@ final class MixedWorkload {
   }
 
   void run() {
+    run(() -> {});
+  }
+
+  /** Runs the task once all requests are sent, and then waits for their outcomes. */
+  void run(Runnable whenSent) {
     for (int i = random.nextInt(3, 10); i > 0; i--) {
       act(cluster.newClient(cluster.anyNode()));
     }
@@ -56,6 +61,7 @@ final class MixedWorkload {
       int sent = cluster.history.size();
       cluster.runUntil("clients make progress", () -> cluster.history.size() > sent);
     }
+    whenSent.run();
     cluster.awaitOutcomes();
     events.runFor(MAX_FAULT_DELAY_NANOS);
   }

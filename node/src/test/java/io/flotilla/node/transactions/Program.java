@@ -59,6 +59,10 @@ record Program(Form form, int database, List<String> declared, List<String> line
     return form == Form.COMMAND && lines.getFirst().startsWith(command);
   }
 
+  boolean blocks() {
+    return is("BLPOP") || is("BLMOVE");
+  }
+
   static List<String> words(String line) {
     return List.of(line.split(" ", -1));
   }
@@ -72,7 +76,7 @@ record Program(Form form, int database, List<String> declared, List<String> line
     return switch (words.getFirst()) {
       case "MGET", "DEL", "EXISTS" -> words.stream().skip(1).filter(key -> !key.startsWith("#"));
       case "MSET" -> IntStream.range(0, words.size() / 2).mapToObj(i -> words.get(2 * i + 1));
-      case "RENAME", "BLPOP" -> words.stream().skip(1).limit(2);
+      case "RENAME", "BLPOP", "BLMOVE" -> words.stream().skip(1).limit(2);
       default -> words.contains("@") ? KEYS.stream() : words.stream().skip(1).limit(1);
     };
   }
@@ -81,7 +85,9 @@ record Program(Form form, int database, List<String> declared, List<String> line
   Stream<Program> finalReads() {
     return keys().stream()
         .filter(key -> !key.startsWith(KeyspaceModel.TIMED_PREFIX))
-        .map(key -> command(is("RPUSH") || is("BLPOP") ? "LLEN" : "GET", key).inDatabase(database));
+        .map(key ->
+            command(is("RPUSH") || is("LLEN") || blocks() ? "LLEN" : "GET", key)
+                .inDatabase(database));
   }
 
   BatchItem toItem(List<BatchItem.Watched> watched) {

@@ -10,6 +10,9 @@ import io.flotilla.node.forwarding.Call;
 import io.flotilla.node.forwarding.ForwardedRequest;
 import io.flotilla.node.forwarding.ForwardingStrand;
 import io.flotilla.node.forwarding.ScriptCallReport;
+import io.flotilla.node.shard.Request;
+import io.flotilla.node.shard.ShardReplica;
+import io.flotilla.node.shard.Strand;
 import io.flotilla.node.shard.hooks.ConnectionListener;
 import io.flotilla.node.shard.hooks.ReplyCapacity;
 import io.flotilla.statemachine.acl.Denial;
@@ -26,6 +29,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Queue;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /** A connection at a plain port. It routes requests as a session does, and records them. */
@@ -46,6 +50,13 @@ final class SimulatedClient implements ConnectionListener {
     this.strand = node.forwarder.strand(loop, this, id);
   }
 
+  /**
+   * Whether it caches on the client side, so that it shares no transaction and reads at leaders.
+   */
+  boolean isTracking() {
+    return id % 4 == 0;
+  }
+
   /** Sends a request without waiting for earlier ones. */
   Invocation send(Program program) {
     Invocation invocation = new Invocation(id, program, cluster.events.nanos());
@@ -56,10 +67,35 @@ final class SimulatedClient implements ConnectionListener {
         var unused = strand.submit(unread.remove());
       }
     });
-    if (program.is("BLPOP")) {
+    if (program.blocks()) {
       loop.schedule(strand::withdrawBlocking, BLOCKING_NANOS);
     }
     return invocation;
+  }
+
+  /** Returns a sender of reads that go straight to a replica, as at the cluster port. */
+  Consumer<Program> readerAt(ShardReplica replica) {
+    Strand direct = replica.strand(loop, this);
+    return program -> {
+      Routed routed = new Routed(new Invocation(id, program, cluster.events.nanos()));
+      cluster.history.add(routed.invocation);
+      byte[][] argv = ((BatchItem.Single) routed.item).argv();
+      Request read =
+          new Request(Request.Kind.READ, requireNonNull(SimulatedNode.TABLE.find(argv)), argv) {
+            @Override
+            protected void onReply(Reply reply) {
+              routed.onReply(reply, 0, List.of(), ScriptCallReport.EMPTY);
+            }
+
+            @Override
+            protected void failed(Failure failure) {
+              routed.failed(failure);
+            }
+          };
+      loop.execute(() -> {
+        var unused = direct.submit(read);
+      });
+    };
   }
 
   @Override
@@ -105,7 +141,7 @@ final class SimulatedClient implements ConnectionListener {
       if (program.is("WATCH")) {
         return Kind.UNLOGGED_READ;
       }
-      if (program.is("BLPOP")) {
+      if (program.blocks()) {
         return Kind.BLOCKING;
       }
       return item instanceof BatchItem.Single single
@@ -152,7 +188,7 @@ final class SimulatedClient implements ConnectionListener {
 
     @Override
     public boolean isTracked() {
-      return id % 4 == 0; // Their requests share no transaction with others.
+      return isTracking();
     }
 
     @Override

@@ -18,10 +18,6 @@ import io.flotilla.node.shard.hooks.Clocks;
 import io.flotilla.node.shard.hooks.EntryBudgets;
 import io.flotilla.node.shard.hooks.NoListeners;
 import io.flotilla.node.shard.hooks.ScriptCallListener;
-import io.flotilla.node.shard.readindex.ReadIndexRequest;
-import io.flotilla.node.shard.readindex.ReadIndexTransport;
-import io.flotilla.node.shard.readindex.TermCheckRequest;
-import io.flotilla.node.shard.readindex.TermCheckResponse;
 import io.flotilla.statemachine.apply.ShardStateMachine;
 import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.command.CommandTable;
@@ -35,13 +31,11 @@ import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.function.Consumer;
 import org.assertj.core.api.InstanceOfAssertFactories;
 import org.jspecify.annotations.Nullable;
 
 /** A node's real shards, forwarding and coordinator, with a small heap. */
-final class SimulatedNode
-    implements ReadIndexTransport, EntryBudgets, Admission, ScriptCallListener {
+final class SimulatedNode implements EntryBudgets, Admission, ScriptCallListener {
   static final CommandTable TABLE = new CommandTable(CommandGroups.ALL);
   static final Duration DEADLINE = Duration.ofSeconds(5);
   private static final int MAX_COMMAND_BYTES = 8 << 20;
@@ -77,15 +71,18 @@ final class SimulatedNode
     runtime = new SimulatedRuntime(events, process);
     HeapPlan heap = new HeapPlan(128L << 20 << events.random.nextInt(2));
     requests = new RequestMemoryLimit(requestBytes, requestBytes);
+    SimulatedPeers peers = new SimulatedPeers(cluster, this);
     shards =
         new LocalShards(
             id,
             1,
             home,
-            this,
+            peers,
             ProposalSettings.defaults(),
-            new Clocks(events::nanos, events::wallMillis),
+            new Clocks(process.monotonic::nanos, process::wallMillis),
             heap);
+    shards.leases().connect(peers);
+    shards.progress().connect(peers);
     shards.setBudgets(this);
     shards.setMaxRequestBytes(requestBytes);
     shards.setScriptCallListener(this);
@@ -109,7 +106,7 @@ final class SimulatedNode
             NoListeners.INSTANCE,
             () -> REPLY_BYTES,
             DEADLINE,
-            events::nanos,
+            process.monotonic::nanos,
             heap);
     coordinator =
         new NodeCoordinator(
@@ -137,6 +134,10 @@ final class SimulatedNode
       throw new AssertionError(
           dataBytes() + " bytes of data exceed the budget of " + cluster.maxDataBytes);
     }
+  }
+
+  long localReads() {
+    return shards.leases().localReads().sum();
   }
 
   long dataBytes() {
@@ -197,35 +198,6 @@ final class SimulatedNode
   public @Nullable Reply blockingRejection(byte[][] argv, long blockedBytes) {
     return null;
   }
-
-  @Override
-  public void sendTermCheck(NodeId to, TermCheckRequest request) {
-    send(
-        to,
-        peer -> {
-          TermCheckResponse response = peer.onTermCheck(request);
-          send(id, self -> self.onTermCheckResponse(to, response));
-        });
-  }
-
-  @Override
-  public void requestReadIndex(NodeId to, ReadIndexRequest request) {
-    send(
-        to,
-        peer ->
-            peer.onReadIndexRequest(
-                request, response -> send(id, self -> self.onReadIndexResponse(response))));
-  }
-
-  private void send(NodeId to, Consumer<LocalShards> message) {
-    SimulatedNode peer =
-        cluster.nodes.stream().filter(node -> node.id.equals(to)).findFirst().orElseThrow();
-    peer.home.schedule(
-        () -> message.accept(peer.shards), cluster.events.random.nextLong(cluster.networkNanos));
-  }
-
-  @Override
-  public void flush() {}
 
   @Override
   public void called(Command command, int database, byte[][] argv, boolean failed) {}

@@ -6,16 +6,24 @@ import java.util.ArrayDeque;
 import java.util.Queue;
 import java.util.concurrent.Executor;
 
-/** The loops of a simulated node, which can be frozen together as by SIGSTOP. */
+/** The loops and clocks of a simulated node. The loops can be frozen together, as by SIGSTOP. */
 final class SimulatedProcess implements Executor {
   private static final long MAX_DISPATCH_NANOS = 30_000;
 
+  final SimulatedClock monotonic;
+  final SimulatedClock wall;
   private final EventQueue events;
   private final Queue<Runnable> delayed = new ArrayDeque<>();
   private boolean frozen;
 
   SimulatedProcess(EventQueue events) {
     this.events = events;
+    monotonic = new SimulatedClock(events, events.random.nextLong(1L << 50));
+    wall = new SimulatedClock(events, events.wallMicros() * 1000);
+  }
+
+  long wallMillis() {
+    return wall.nanos() / 1_000_000;
   }
 
   /** Runs the task now, or when the process resumes. */
@@ -47,19 +55,35 @@ final class SimulatedProcess implements Executor {
   final class Loop implements ConnectionLoop, ShardLoop, Executor {
     private final Executor tasks = events.channel(MAX_DISPATCH_NANOS, SimulatedProcess.this);
     private boolean running;
+    private int queued;
 
     @Override
     public void execute(Runnable task) {
+      queued++;
       tasks.execute(() -> {
-        running = true;
-        task.run();
-        running = false;
+        queued--;
+        run(task);
       });
     }
 
     @Override
+    public boolean tryRun(Runnable task) {
+      boolean isIdle = queued == 0 && !running && events.random.nextInt(4) > 0;
+      if (isIdle) {
+        run(task);
+      }
+      return isIdle;
+    }
+
+    private void run(Runnable task) {
+      running = true;
+      task.run();
+      running = false;
+    }
+
+    @Override
     public void schedule(Runnable task, long delayNanos) {
-      events.after(delayNanos, () -> execute(task));
+      monotonic.after(delayNanos, () -> execute(task));
     }
 
     @Override

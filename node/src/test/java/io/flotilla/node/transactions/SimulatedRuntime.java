@@ -44,12 +44,12 @@ final class SimulatedRuntime implements CoordinatorRuntime {
 
   @Override
   public long nanoTime() {
-    return events.nanos();
+    return process.monotonic.nanos();
   }
 
   @Override
   public long wallMicros() {
-    return events.wallMicros();
+    return process.wall.nanos() / 1000;
   }
 
   @Override
@@ -120,7 +120,7 @@ final class SimulatedRuntime implements CoordinatorRuntime {
 
   private CompletableFuture<Boolean> falseAfter(long nanos) {
     CompletableFuture<Boolean> timeout = new CompletableFuture<>();
-    events.after(nanos, () -> timeout.complete(false));
+    process.monotonic.after(nanos, () -> timeout.complete(false));
     return timeout;
   }
 
