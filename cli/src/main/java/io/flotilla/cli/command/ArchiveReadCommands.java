@@ -24,6 +24,7 @@ import java.time.ZoneId;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
 /** The commands that read an archive. They need no cluster. */
@@ -123,6 +124,12 @@ public final class ArchiveReadCommands {
         description = "Output file, for example backup.rdb, or - for standard output.")
     private String file = "-";
 
+    @Option(
+        names = "--old-listpacks",
+        description =
+            "Write streams for servers before Redis 8.8 and Valkey 9.1. The report says when this is needed.")
+    private boolean oldListpacks;
+
     @Mixin RecoveryOptions.Target target = new RecoveryOptions.Target();
     @Mixin RecoveryOptions.Replay replay = new RecoveryOptions.Replay();
 
@@ -154,7 +161,7 @@ public final class ArchiveReadCommands {
     private ArchiveExport export() {
       RecoveryProcess process = replay.process(context);
       RecoveryRequest.Builder request = source.request(context, url);
-      request.getExportBuilder().setTarget(target.parse(context));
+      request.getExportBuilder().setTarget(target.parse(context)).setOldListpacks(oldListpacks);
       process.showWithin(new OverallProgress(/* checks= */ false, /* loads= */ false));
       try (BackupFile to = BackupCommand.open(context, file);
           WorkDirectory work = replay.workDirectory(context)) {

@@ -352,10 +352,10 @@ public final class BackupCommand extends ClusterCommand {
         + switch (report.getListpacks()) {
           case "new" ->
               changed
-                  + "Valkey 9.1 or later needs `rdb-version-check relaxed`. For older servers, run `flotilla backup --old-listpacks`.";
+                  + "Valkey 9.1 or later needs `rdb-version-check relaxed`. For older servers, add --old-listpacks.";
           case "old" ->
               changed
-                  + "Do not load this file into those or later versions: they crash when they read the stream. For them, back up at feature level 5 without --old-listpacks.";
+                  + "Do not load this file into those or later versions: they crash when they read the stream. For them, omit --old-listpacks; `flotilla backup` also needs feature level 5.";
           default ->
               !modules.isEmpty()
                   ? "."

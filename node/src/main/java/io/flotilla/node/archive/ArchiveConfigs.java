@@ -60,9 +60,11 @@ public final class ArchiveConfigs {
             .addAllInitialGroups(state.getShardsList().stream().map(Shard::getGroupId).toList())
             // Only release 0.2.0 starts a generation without any claim.
             .addAllClaims(Claims.withNew(previous).getClaimsList());
-    return previous.hasHistory() && previous.getClusterId().equals(state.getClusterId())
-        ? next.setHistory(previous.getHistory())
-        : next;
+    if (!previous.getClusterId().equals(state.getClusterId())) {
+      return next;
+    }
+    next.addAllWriters(previous.getWritersList());
+    return previous.hasHistory() ? next.setHistory(previous.getHistory()) : next;
   }
 
   /** Returns a shard's position in the last base; index -1 for a shard that was added later. */

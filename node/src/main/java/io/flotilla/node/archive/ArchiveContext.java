@@ -6,11 +6,13 @@ import java.time.Duration;
 /**
  * What all of a node's archiving shares.
  *
+ * @param addressHash of this node's advertised peer address
  * @param release the version of this node
  */
 public record ArchiveContext(
     ArchiveCluster cluster,
     String nodeId,
+    int addressHash,
     String release,
     Clocks clocks,
     ArchiveCounters counters,
@@ -18,10 +20,12 @@ public record ArchiveContext(
   public ArchiveContext(
       ArchiveCluster cluster,
       String nodeId,
+      int addressHash,
       String release,
       Clocks clocks,
       ArchiveCounters counters) {
-    this(cluster, nodeId, release, clocks, counters, new MajorityClock(clocks, nodeId));
+    this(
+        cluster, nodeId, addressHash, release, clocks, counters, new MajorityClock(clocks, nodeId));
   }
 
   long nanoTime() {

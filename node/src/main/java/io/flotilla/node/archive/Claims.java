@@ -5,7 +5,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.UUID;
-import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
@@ -20,7 +19,7 @@ final class Claims {
   /** Each claim follows a check of the store, so older ones need not be recognized again. */
   static final int MAX_REMEMBERED = 32;
 
-  private static final Pattern NAME = Pattern.compile("\\d{18}-(\\d{1,18})-\\p{XDigit}+");
+  private static final Pattern NAME = Pattern.compile("\\d{18}-\\d{1,18}-\\p{XDigit}+");
 
   private Claims() {}
 
@@ -50,12 +49,14 @@ final class Claims {
 
   private static boolean isOwn(String name, ArchiveConfig config) {
     List<String> own = config.getClaimsList();
-    if (own.isEmpty()) {
-      // A node of release 0.2.0 drops the claims when it starts a generation.
-      Matcher parts = NAME.matcher(name);
-      return parts.matches() && Long.parseLong(parts.group(1)) < config.getGeneration();
-    }
-    return own.contains(name)
+    // A node of release 0.2.0 drops the claims of earlier generations when it starts one.
+    long firstGeneration = own.isEmpty() ? config.getGeneration() : generation(own.getFirst());
+    return generation(name) < firstGeneration
+        || own.contains(name)
         || (own.size() == MAX_REMEMBERED && name.compareTo(own.getFirst()) < 0);
+  }
+
+  private static long generation(String name) {
+    return Long.parseLong(name.substring(name.indexOf('-') + 1, name.lastIndexOf('-')));
   }
 }

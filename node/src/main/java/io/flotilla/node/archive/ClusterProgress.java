@@ -81,6 +81,17 @@ final class ClusterProgress {
         && byGroup.values().stream().noneMatch(ShardProgress::getUnchecked);
   }
 
+  boolean isAnyLogChecked() {
+    return byGroup.values().stream().anyMatch(shard -> !shard.getUnchecked());
+  }
+
+  /** Returns the address hashes of the nodes that responded, by ID. */
+  Map<String, Integer> addressHashes() {
+    Map<String, Integer> hashes = new HashMap<>();
+    nodes.forEach((id, node) -> hashes.put(id, node.getAddressHash()));
+    return hashes;
+  }
+
   boolean hasGap() {
     return ArchiveConfigs.hasRemovalGap(config) || byGroup.values().stream().anyMatch(this::hasGap);
   }

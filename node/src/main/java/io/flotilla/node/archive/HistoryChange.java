@@ -54,6 +54,7 @@ record HistoryChange(ArchiveContext context, long generation) {
                     ? ArchiveConfigs.restarted(
                             state, config, next.getStartedMillis(), context.nowMillis())
                         .setHistory(next)
+                        .clearWriters()
                         .build()
                     : config);
     log.warn(

@@ -3,9 +3,12 @@ package io.flotilla.node.archive;
 import io.flotilla.node.archive.format.ArchiveKeys;
 import io.flotilla.node.archive.format.ArchiveKeys.MetadataKey;
 import io.flotilla.proto.metadata.ArchiveConfig;
+import io.flotilla.proto.metadata.MetadataState;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.OptionalLong;
 import java.util.concurrent.locks.ReentrantLock;
 import org.slf4j.Logger;
@@ -18,12 +21,12 @@ import org.slf4j.LoggerFactory;
  * <p>A node stores a {@linkplain Claims claim} before its first upload, and before each manifest
  * and metadata record. It lists the claims afterward, so of two copies that claim at once, at least
  * one sees the other. A copy of a running node can have all claims, and is left to {@link
- * StoredLogCheck}.
+ * StoredLogCheck}. So can a copy of a stopped cluster: see {@link WriterAddresses}.
  */
 final class HistoryGuard {
   private static final Logger log = LoggerFactory.getLogger(HistoryGuard.class);
 
-  /** How long the first claim waits until the leaders of all shards have checked their logs. */
+  /** How long the first claim waits for the other logs and nodes, once one log is checked. */
   static final Duration CHECK_WAIT = Duration.ofSeconds(15);
 
   private final ArchiveWriter writer;
@@ -45,6 +48,10 @@ final class HistoryGuard {
     return writer;
   }
 
+  boolean hasClaimed() {
+    return claimed;
+  }
+
   /** Returns whether this node may upload now, after making its first claim if necessary. */
   boolean mayWrite() throws IOException, InterruptedException {
     ArchiveConfig config = context.cluster().known().getArchive();
@@ -57,7 +64,7 @@ final class HistoryGuard {
     }
     claiming.lockInterruptibly();
     try {
-      return claimed || (checkClaims() && checkMetadata() && areLogsChecked() && claim());
+      return claimed || (checkClaims() && checkMetadata() && checkNodes() && claim());
     } finally {
       claiming.unlock();
     }
@@ -101,11 +108,24 @@ final class HistoryGuard {
   }
 
   /** One shard must not extend a history that the check of another is about to reject. */
-  private boolean areLogsChecked() throws InterruptedException {
-    long sinceNanos = waitingSinceNanos.orElse(context.nanoTime());
-    waitingSinceNanos = OptionalLong.of(sinceNanos);
-    return context.hasElapsed(CHECK_WAIT, sinceNanos)
-        || ClusterProgress.collect(context.cluster(), context.cluster().known()).areLogsChecked();
+  private boolean checkNodes() throws IOException, InterruptedException {
+    MetadataState state = context.cluster().known();
+    ClusterProgress progress = ClusterProgress.collect(context.cluster(), state);
+    if (waitingSinceNanos.isEmpty() && progress.isAnyLogChecked()) {
+      waitingSinceNanos = OptionalLong.of(context.nanoTime());
+    }
+    boolean waited =
+        waitingSinceNanos.isPresent()
+            && context.hasElapsed(CHECK_WAIT, waitingSinceNanos.getAsLong());
+    Map<String, Integer> running = new HashMap<>(progress.addressHashes());
+    running.put(context.nodeId(), context.addressHash());
+    if (!WriterAddresses.haveAllChanged(state.getArchive(), running) || storedClaims().isEmpty()) {
+      return waited || progress.areLogsChecked();
+    }
+    if (waited || running.size() == state.getNodesCount()) {
+      leave("the addresses of all running nodes have changed");
+    }
+    return false;
   }
 
   /** Stores a claim that all earlier copies lack. Returns false if the generation has ended. */
@@ -113,7 +133,7 @@ final class HistoryGuard {
     claiming.lock();
     try {
       List<String> before = storedClaims();
-      if (!check(before) || !commitClaim(before)) {
+      if (!check(before) || !commitClaim()) {
         return false;
       }
       String name = pending;
@@ -130,7 +150,7 @@ final class HistoryGuard {
     }
   }
 
-  private boolean commitClaim(List<String> stored) throws IOException {
+  private boolean commitClaim() throws IOException {
     ArchiveConfig result =
         context
             .cluster()
@@ -138,11 +158,7 @@ final class HistoryGuard {
               if (!isCurrent(config) || config.getClaimsList().contains(pending)) {
                 return config;
               }
-              ArchiveConfig next =
-                  Claims.withNew(
-                      config.getClaimsCount() == 0
-                          ? config.toBuilder().addAllClaims(stored).build()
-                          : config);
+              ArchiveConfig next = WriterAddresses.withOwn(Claims.withNew(config), context);
               pending = next.getClaimsList().getLast();
               return next;
             });

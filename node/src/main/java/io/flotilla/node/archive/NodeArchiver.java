@@ -81,6 +81,7 @@ public final class NodeArchiver implements AutoCloseable {
   private final Map<GroupId, LogUploader> uploaders = new HashMap<>();
   private @Nullable ArchiveWriter writer;
   private @Nullable HistoryGuard guard;
+  private @Nullable RetriedTask claiming;
   private @Nullable Future<?> ticking;
   private @Nullable ArchiveCoordinator coordinator;
   private ArchiveConfig config = ArchiveConfig.getDefaultInstance();
@@ -136,6 +137,18 @@ public final class NodeArchiver implements AutoCloseable {
     }
     if (active != null) {
       tick(); // Starts the faster ticks if the archive is new.
+      claimEarly();
+    }
+  }
+
+  /** A claim needs the metadata group, which may have no quorum when this node becomes a leader. */
+  private synchronized void claimEarly() {
+    HistoryGuard current = guard;
+    if (current != null
+        && claiming != null
+        && !current.hasClaimed()
+        && context.majority().isMeasured()) {
+      claiming.startIfReady(current::mayWrite);
     }
   }
 
@@ -172,6 +185,7 @@ public final class NodeArchiver implements AutoCloseable {
     if (guard == null) {
       writer = newWriter(active, ArchiveConfigs.keys(state));
       guard = new HistoryGuard(writer, context);
+      claiming = new RetriedTask("store a claim", taskThreads, STORE_TIMEOUT, context);
       ticking = every(TICK, this::tick);
     }
     MajorityClock majority = context.majority();
@@ -196,6 +210,9 @@ public final class NodeArchiver implements AutoCloseable {
   private void endGeneration(ArchiveWriter ended) {
     if (ticking != null) {
       ticking.cancel(false);
+    }
+    if (claiming != null) {
+      claiming.cancel();
     }
     uploaders.values().forEach(LogUploader::cancel);
     uploaders.clear();
@@ -265,6 +282,7 @@ public final class NodeArchiver implements AutoCloseable {
     NodeProgress.Builder progress =
         NodeProgress.newBuilder()
             .setRelease(context.release())
+            .setAddressHash(context.addressHash())
             .setWallMillis(context.clocks().wallMillis().getAsLong());
     if (writer != null && writer.generation() == request.getGeneration()) {
       uploaders.values().forEach(uploader -> progress.addShards(uploader.progress()));

@@ -49,7 +49,15 @@ final class NodeArchive implements NodeArchiver.Host {
     this.disk = disk;
     this.context =
         new ArchiveContext(
-            cluster, self.getId(), NodeRuntimeState.VERSION, Clocks.SYSTEM, new ArchiveCounters());
+            cluster,
+            self.getId(),
+            config
+                .advertised(ConfigKeys.LISTEN_PEER, ConfigKeys.ADVERTISE_PEER)
+                .toString()
+                .hashCode(),
+            NodeRuntimeState.VERSION,
+            Clocks.SYSTEM,
+            new ArchiveCounters());
     this.retained =
         new RetainedLogs(
             (long) config.of(ConfigKeys.ARCHIVE_MAX_BACKLOG_MEBIBYTES) << 20,

@@ -66,13 +66,7 @@ final class FakeArchive implements ArchiveCluster {
 
   Duration roundTrip = Duration.ZERO;
 
-  final ArchiveContext context =
-      new ArchiveContext(
-          this,
-          "a",
-          "1.0",
-          new Clocks(() -> millis * 1_000_000, () -> millis + aheadMillis),
-          new ArchiveCounters());
+  final ArchiveContext context = contextOf("a", 1);
   final MetadataState.Builder state =
       MetadataState.newBuilder()
           .setClusterId("cluster")
@@ -99,6 +93,7 @@ final class FakeArchive implements ArchiveCluster {
   /** The other replica; null while it is unreachable. */
   @Nullable FakeShard follower;
 
+  boolean hasQuorum = true;
   boolean pinned;
   Set<String> avoided = Set.of();
   private final SnapshotUploads snapshots =
@@ -126,6 +121,16 @@ final class FakeArchive implements ArchiveCluster {
     copy.state.clear().mergeFrom(known());
     copy.millis = millis;
     return copy;
+  }
+
+  ArchiveContext contextOf(String nodeId, int addressHash) {
+    return new ArchiveContext(
+        this,
+        nodeId,
+        addressHash,
+        "1.0",
+        new Clocks(() -> millis * 1_000_000, () -> millis + aheadMillis),
+        new ArchiveCounters());
   }
 
   void advance(Duration time) {
@@ -159,17 +164,20 @@ final class FakeArchive implements ArchiveCluster {
   }
 
   @Override
-  public MetadataState known() {
+  public synchronized MetadataState known() {
     return state.build();
   }
 
   @Override
-  public MetadataState latest() {
+  public MetadataState latest() throws IOException {
+    if (!hasQuorum) {
+      throw new IOException("no quorum");
+    }
     return known();
   }
 
   @Override
-  public boolean put(ArchiveConfig config) {
+  public synchronized boolean put(ArchiveConfig config) {
     state.setArchive(config).setVersion(state.getVersion() + 1);
     return true;
   }

@@ -2,14 +2,20 @@ package io.flotilla.node.archive;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIOException;
+import static org.awaitility.Awaitility.await;
 
+import io.flotilla.node.archive.store.ArchiveStore;
+import io.flotilla.node.heap.HeapPlan;
 import io.flotilla.proto.archiving.StartArchiveRequest;
 import io.flotilla.statemachine.log.EntryCodec;
 import java.io.IOException;
+import java.nio.file.Path;
 import java.time.Duration;
+import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
@@ -169,7 +175,13 @@ final class HistoryGuardTest {
 
   @Test
   void firstUploadWaitsBrieflyForTheChecksOfAllShards() throws Exception {
+    original.state.addShardsBuilder().setGroupId("without a leader");
     original.reported.getShardsBuilder(0).setUnchecked(true);
+    assertThat(original.guard.mayWrite()).isFalse();
+    original.advance(HistoryGuard.CHECK_WAIT);
+    assertThat(original.guard.mayWrite()).as("no log is checked").isFalse();
+
+    original.reported.getShardsBuilder(0).setUnchecked(false);
     assertThat(original.guard.mayWrite()).isFalse();
     original.advance(HistoryGuard.CHECK_WAIT);
     assertThat(original.guard.mayWrite()).isTrue();
@@ -215,5 +227,109 @@ final class HistoryGuardTest {
 
     assertHasLeft(original, "a foreign segment");
     assertThat(sync.poll()).isEmpty();
+  }
+
+  @Test
+  void startAfterAStopByAReleaseWithoutClaimsContinuesTheHistory() throws Exception {
+    assertThat(original.guard.mayWrite()).isTrue();
+    long generation = FakeArchive.GENERATION + 1;
+    original.state.getArchiveBuilder().clearClaims().setGeneration(generation).setEnabled(false);
+    String ofCopy = Claims.withNew(original.config()).getClaims(0);
+
+    var unused =
+        new ArchiveControl(original.context)
+            .start(StartArchiveRequest.newBuilder().setUrl("/archive").build());
+
+    assertThat(original.guard.checkClaims()).isTrue();
+    assertThat(Claims.areOwn(List.of(ofCopy), original.config())).isFalse();
+  }
+
+  private static HistoryGuard startAt(FakeArchive cluster, String nodeId, int addressHash) {
+    if (nodeId.equals("a")) {
+      cluster.reported.setAddressHash(addressHash);
+    }
+    return new HistoryGuard(cluster.writer, cluster.contextOf(nodeId, addressHash));
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"a", "b", "added"})
+  void copyAtOtherAddressesLeavesTheStoppedOriginalsHistoryUntouched(String nodeId)
+      throws Exception {
+    original.state.addNodesBuilder().setId("never started");
+    assertThat(startAt(original, "a", 1).mayWrite()).isTrue();
+    assertThat(startAt(original, "b", 2).mayWrite()).isTrue();
+    var before = original.store.list("cluster/");
+    FakeArchive copy = original.copy();
+    copy.state.addNodesBuilder().setId("added").setName("n3");
+    copy.stores.put("n3", copy.store);
+    copy.reported.setAddressHash(11);
+    HistoryGuard guard = startAt(copy, nodeId, 12);
+
+    assertThat(guard.mayWrite()).isFalse();
+    assertThat(copy.config().hasHistory()).as("another node may yet respond").isFalse();
+    copy.advance(HistoryGuard.CHECK_WAIT);
+    assertThat(guard.mayWrite()).isFalse();
+
+    assertHasLeft(copy, "addresses");
+    assertThat(copy.config().getWritersList()).isEmpty();
+    assertThat(original.store.list("cluster/")).isEqualTo(before);
+    assertThat(startAt(original, "a", 1).mayWrite()).isTrue();
+  }
+
+  @Test
+  void nodesThatMoveOneAtATimeContinueTheHistory() throws Exception {
+    assertThat(startAt(original, "a", 1).mayWrite()).isTrue();
+    assertThat(startAt(original, "b", 2).mayWrite()).isTrue();
+
+    assertThat(startAt(original, "b", 12).mayWrite()).isTrue();
+    original.reported.setAddressHash(11);
+    assertThat(startAt(original, "b", 12).mayWrite()).isTrue();
+  }
+
+  @Test
+  void followerClaimsBeforeItNeedsTo(@TempDir Path directory) throws IOException {
+    original.state.getArchiveBuilder().setUrl(directory.toString());
+    original.othersAheadMillis.put("b", 0L);
+    try (ArchiveStore store = ArchiveStore.open(directory.toString());
+        NodeArchiver archiver =
+            new NodeArchiver(
+                original.context,
+                new Follower(),
+                new RetainedLogs(1, 1),
+                null,
+                HeapPlan.ofProcess())) {
+      store.put(original.keys.marker(FakeArchive.GENERATION), new byte[0]);
+      archiver.start();
+
+      await()
+          .until(() -> store.children(original.keys.claims()).stream().anyMatch(Claims::isClaim));
+    }
+  }
+
+  @Test
+  void nodeWithAClaimBeginsToUploadWithoutAMetadataQuorum() throws Exception {
+    assertThat(original.guard.mayWrite()).isTrue();
+    original.hasQuorum = false;
+
+    round(original, elect(original, shard));
+
+    assertThat(original.segments()).hasSize(1);
+  }
+
+  private static final class Follower implements NodeArchiver.Host {
+    @Override
+    public List<ArchivedShard> shards() {
+      return List.of();
+    }
+
+    @Override
+    public long metadataLeaderTerm() {
+      return -1;
+    }
+
+    @Override
+    public boolean isLowOnDisk() {
+      return false;
+    }
   }
 }

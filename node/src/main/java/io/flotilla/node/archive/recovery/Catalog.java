@@ -54,9 +54,17 @@ final class Catalog {
     List<StoredObject> baseObjects = reader.list(reader.keys().bases());
     listSegments();
     fork = Fork.find(reader, segments.values());
+    SortedMap<Long, BaseManifest> manifests =
+        readManifests(
+            reader.manifests(baseObjects).stream()
+                .filter(key -> !isForked(key.timeMillis()))
+                .toList());
+    List<StoredObject> recordObjects = reader.list(reader.keys().metadataRecords());
+    extendFork(new DiscardedRecords(reader, manifests, baseObjects), recordObjects);
+    manifests.keySet().removeIf(this::isForked);
     segments.values().forEach(log -> log.removeIf(each -> isForked(each.key().timeMillis())));
     segments.values().removeIf(List::isEmpty);
-    readRecords();
+    readRecords(recordObjects);
     Map<String, Long> sizes = new HashMap<>();
     for (StoredObject object : baseObjects) {
       if (reader.keys().parseBase(object.key()).isPresent()) {
@@ -64,14 +72,25 @@ final class Catalog {
         bytes += object.bytes();
       }
     }
-    SortedMap<Long, BaseManifest> manifests =
-        readManifests(
-            reader.manifests(baseObjects).stream()
-                .filter(key -> !isForked(key.timeMillis()))
-                .toList());
+    manifests.forEach((timeMillis, manifest) -> {
+      history.add(manifest.getMetadata(), timeMillis);
+      metadata.add(manifest.getMetadata(), timeMillis);
+    });
     addUnlistedShards();
     manifests.forEach((timeMillis, manifest) -> addBase(timeMillis, manifest, sizes));
     timelines.sort(Comparator.comparingLong(Timeline::metadataVersion));
+  }
+
+  private void extendFork(DiscardedRecords discarded, List<StoredObject> objects)
+      throws RecoveryException {
+    for (StoredObject object : objects) {
+      MetadataKey key = reader.keys().parseMetadata(object.key()).orElse(null);
+      if (key != null && !isForked(key.timeMillis())) {
+        discarded
+            .find(key, object.modifiedMillis())
+            .ifPresent(found -> fork = Optional.of(fork.orElse(found).span(found)));
+      }
+    }
   }
 
   private boolean isForked(long millis) {
@@ -106,8 +125,8 @@ final class Catalog {
     }
   }
 
-  private void readRecords() throws RecoveryException {
-    for (StoredObject object : reader.list(reader.keys().metadataRecords())) {
+  private void readRecords(List<StoredObject> objects) throws RecoveryException {
+    for (StoredObject object : objects) {
       reader
           .keys()
           .parseMetadata(object.key())
@@ -144,8 +163,6 @@ final class Catalog {
           BaseManifest manifest = loaded.next();
           manifests.put(key.timeMillis(), manifest);
           baseVersions.put(key.timeMillis(), manifest.getMetadata().getVersion());
-          history.add(manifest.getMetadata(), key.timeMillis());
-          metadata.add(manifest.getMetadata(), key.timeMillis());
         } catch (RecoveryException e) {
           unusableBases.put(key.timeMillis(), damage(e));
         }

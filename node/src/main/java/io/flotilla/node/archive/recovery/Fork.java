@@ -17,7 +17,7 @@ import java.util.zip.CRC32C;
  * restore. Both continue from the same index, so their segments overlap with different entries. An
  * object of this period may belong to either copy, and no recovery uses it.
  *
- * @param example the keys of two segments that contradict each other
+ * @param example the keys of two objects that contradict each other
  */
 record Fork(long fromMillis, long untilMillis, String example) {
   private record Overlap(Segment earlier, Segment later) {
@@ -110,7 +110,7 @@ record Fork(long fromMillis, long untilMillis, String example) {
     return crc.getValue();
   }
 
-  private Fork span(Fork other) {
+  Fork span(Fork other) {
     return new Fork(
         Math.min(fromMillis, other.fromMillis), Math.max(untilMillis, other.untilMillis), example);
   }

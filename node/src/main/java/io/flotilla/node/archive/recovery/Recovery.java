@@ -20,6 +20,7 @@ import java.nio.file.Path;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.OptionalInt;
 import java.util.function.ToLongFunction;
 
 /**
@@ -68,6 +69,12 @@ final class Recovery {
 
   /** Writes the backup. If a base is damaged, the previous one and its logs may serve instead. */
   ArchiveExport export(RecoveryTarget target, RdbSink output) throws IOException {
+    return export(target, OptionalInt.empty(), output);
+  }
+
+  /** The same, with streams encoded as at this feature level instead of the archived one. */
+  ArchiveExport export(RecoveryTarget target, OptionalInt encodingLevel, RdbSink output)
+      throws IOException {
     Plan plan = new Planner(catalog, reporter).plan(target);
     catalog
         .unusableBases()
@@ -79,12 +86,16 @@ final class Recovery {
       long metadataMillis = plan.timeMillis() + (newest ? METADATA_DELAY_MILLIS : 0);
       long minVersion = target.hasEnd() ? Long.MAX_VALUE : plan.sync().state().getVersion();
       MetadataState metadata = catalog.metadataAt(plan.timeline(), metadataMillis, minVersion);
-      List<Replayed> shards = replay(plan, metadata);
+      MetadataState written =
+          metadata.toBuilder()
+              .setFeatureLevel(encodingLevel.orElse(metadata.getFeatureLevel()))
+              .build();
+      List<Replayed> shards = replay(plan, written);
       warnIfOutdated(metadata, plan);
-      return write(plan, shards, metadata, output);
+      return write(plan, shards, written, output);
     } catch (DamagedBase e) {
       catalog.discard(plan.timeline(), String.valueOf(e.getMessage()));
-      return export(target, output);
+      return export(target, encodingLevel, output);
     } finally {
       for (ShardLog log : plan.timeline().logs()) {
         Files.deleteIfExists(snapshotFile(log));

@@ -8,6 +8,8 @@ import io.flotilla.proto.recovery.RecoveryEvent;
 import io.flotilla.proto.recovery.RecoveryFailure;
 import io.flotilla.proto.recovery.RecoveryFailure.Kind;
 import io.flotilla.proto.recovery.RecoveryRequest;
+import io.flotilla.statemachine.command.FeatureLevel;
+import io.flotilla.statemachine.rdb.RdbVersion;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;
@@ -17,6 +19,7 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Objects;
+import java.util.OptionalInt;
 import java.util.function.Consumer;
 
 /** Lists, verifies or exports an archive. */
@@ -68,8 +71,25 @@ public final class RecoveryTasks {
 
   private static ArchiveExport export(Recovery recovery, RecoveryRequest.Export export)
       throws IOException {
+    if (!export.hasOldListpacks()) {
+      return export(recovery, export, OptionalInt.empty());
+    }
+    if (export.getOldListpacks()) {
+      ArchiveExport old = export(recovery, export, OptionalInt.of(FeatureLevel.ARCHIVE));
+      // No server loads old listpacks from a file in which another value requires Redis 8.8.
+      if (old.getBackup().getListpacks().isEmpty()
+          || old.getBackup().getRdbVersion() < RdbVersion.REDIS_8_8.number) {
+        return old;
+      }
+    }
+    return export(recovery, export, OptionalInt.of(FeatureLevel.NEWER_PAYLOADS));
+  }
+
+  private static ArchiveExport export(
+      Recovery recovery, RecoveryRequest.Export export, OptionalInt encodingLevel)
+      throws IOException {
     try (OutputFile file = OutputFile.backup(Path.of(export.getFile()))) {
-      return recovery.export(export.getTarget(), file);
+      return recovery.export(export.getTarget(), encodingLevel, file);
     }
   }
 

@@ -15,6 +15,8 @@ import java.nio.file.attribute.FileTime;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** Archives of a cluster that was restored from a copy. */
 final class HistoriesTest {
@@ -111,5 +113,39 @@ final class HistoriesTest {
     write(copyIn("cluster1"), 20, "{b}live");
 
     assertThat(archive.failure(LATEST).getMessage()).contains("two histories");
+  }
+
+  /** Stores a record with version 500 that precedes the base at this time by both clocks. */
+  private void recordBeforeBase(int baseSecond, long lastBaseMillis) throws IOException {
+    discarded.at(10);
+    discarded.metadata.setVersion(499).addSettingsBuilder().setName("hz").setValue("50");
+    discarded.metadata.getArchiveBuilder().getLastBaseBuilder().setTimeMillis(lastBaseMillis);
+    Files.setLastModifiedTime(
+        directory.resolve(discarded.uploadMetadata()), FileTime.fromMillis(1000));
+    ArchivedCluster restored = copyIn("cluster1");
+    restored.metadata.setVersion(120);
+    restored.at(baseSecond);
+    restored.base();
+    write(restored, baseSecond + 10, "{b}live");
+  }
+
+  @Test
+  void discardedMetadataRecordIsReportedAndNotRecovered() throws IOException {
+    recordBeforeBase(3600, ArchivedCluster.START);
+
+    assertThat(archive.export(LATEST)).containsOnlyKeys("{b}common", "{b}live");
+    assertThat(archive.fields).doesNotContainValue("50");
+    assertThat(archive.notices).anyMatch(notice -> notice.contains("two histories"));
+  }
+
+  @ParameterizedTest
+  @CsvSource({"20, 0", "3600, 3600"})
+  void recordDuringABaseOrAfterTheClockWasSetBackIsNoFork(int baseSecond, int lastBaseSecond)
+      throws IOException {
+    recordBeforeBase(baseSecond, ArchivedCluster.time(lastBaseSecond));
+
+    assertThat(archive.export(LATEST)).containsKey("{b}live");
+    assertThat(archive.fields).containsValue("50");
+    assertThat(archive.notices).noneMatch(notice -> notice.contains("two histories"));
   }
 }

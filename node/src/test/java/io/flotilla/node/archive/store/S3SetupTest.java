@@ -5,6 +5,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIOException;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import ch.qos.logback.classic.Level;
+import ch.qos.logback.classic.Logger;
+import ch.qos.logback.classic.spi.ILoggingEvent;
+import ch.qos.logback.core.read.ListAppender;
 import com.sun.net.httpserver.Headers;
 import com.sun.net.httpserver.HttpServer;
 import io.flotilla.proto.text.ArchiveUrl;
@@ -29,6 +33,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.slf4j.LoggerFactory;
 import software.amazon.awssdk.auth.credentials.AwsBasicCredentials;
 import software.amazon.awssdk.auth.credentials.AwsCredentialsProvider;
 import software.amazon.awssdk.auth.credentials.AwsCredentialsProviderChain;
@@ -43,12 +48,14 @@ final class S3SetupTest {
 
   private final HttpServer server =
       HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
-  private final String endpoint = "http://127.0.0.1:" + server.getAddress().getPort();
+  private String endpoint = "http://127.0.0.1:" + server.getAddress().getPort();
   private final List<String> warnings = new ArrayList<>();
   private final AtomicLong nanos = new AtomicLong();
   private final Map<String, String> previousProperties = new HashMap<>();
   private volatile IntSupplier status = () -> 200;
   private volatile String body = "content";
+  private volatile String path = "";
+  private volatile boolean versioned;
   private volatile Headers received = new Headers();
 
   S3SetupTest() throws IOException {
@@ -57,6 +64,10 @@ final class S3SetupTest {
         "/",
         exchange -> {
           received = exchange.getRequestHeaders();
+          path = exchange.getRequestURI().getPath();
+          if (versioned) {
+            exchange.getResponseHeaders().add("x-amz-delete-marker", "true");
+          }
           exchange.getRequestBody().transferTo(OutputStream.nullOutputStream());
           exchange.sendResponseHeaders(status.getAsInt(), body.length());
           exchange.getResponseBody().write(body.getBytes(UTF_8));
@@ -136,6 +147,44 @@ final class S3SetupTest {
     assertThat(received.getFirst("x-amz-server-side-encryption")).isEqualTo("aws:kms");
     assertThat(received.getFirst("x-amz-server-side-encryption-aws-kms-key-id"))
         .isEqualTo("alias/backups");
+  }
+
+  @Test
+  void versionedBucketIsReportedOnce() throws IOException {
+    Logger logger = (Logger) LoggerFactory.getLogger(S3Store.class);
+    ListAppender<ILoggingEvent> logged = new ListAppender<>();
+    logged.start();
+    logger.addAppender(logged);
+    logger.setLevel(Level.WARN);
+    body = "";
+    try (ArchiveStore store = open("")) {
+      store.delete("c/a");
+      assertThat(logged.list).isEmpty();
+      versioned = true;
+      store.delete("c/b");
+      store.delete("c/c");
+    } finally {
+      logger.detachAppender(logged);
+      logger.setLevel(null);
+    }
+    assertThat(logged.list).singleElement().asString().contains("NoncurrentVersionExpiration");
+  }
+
+  /** The server is also the proxy, so that the bucket's host name is never resolved. */
+  @ParameterizedTest
+  @CsvSource({"'', localhost, /bucket/c/a", "&addressing=virtual, bucket.localhost, /c/a"})
+  void addressingPutsTheBucketInThePathOrTheHost(String option, String host, String expectedPath)
+      throws IOException {
+    int port = server.getAddress().getPort();
+    setProperty("http.proxyHost", "127.0.0.1");
+    setProperty("http.proxyPort", String.valueOf(port));
+    setProperty("http.nonProxyHosts", "none");
+    endpoint = "http://localhost:" + port;
+    try (ArchiveStore store = open(option)) {
+      assertThat(store.get("c/a")).isNotEmpty();
+    }
+    assertThat(received.getFirst("Host")).isEqualTo(host + ":" + port);
+    assertThat(path).isEqualTo(expectedPath);
   }
 
   @ParameterizedTest
