@@ -9,6 +9,7 @@ import io.flotilla.proto.snapshot.ShardHead;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.ByteSource.CorruptException;
 import io.flotilla.statemachine.bytes.SipHash;
+import io.flotilla.statemachine.bytes.SlotSet;
 import io.flotilla.statemachine.command.CommandTable;
 import io.flotilla.statemachine.command.DatabaseKey;
 import io.flotilla.statemachine.commands.CommandGroups;
@@ -87,7 +88,7 @@ final class TransactionsSectionTest {
   private static byte[] snapshot(ShardState state) {
     ByteArrayOutputStream bytes = new ByteArrayOutputStream();
     PointInTimeScans scans = new PointInTimeScans(check -> {});
-    scans.beginSnapshot(state, bytes::writeBytes);
+    scans.beginSnapshot(state, SlotSet.ALL, bytes::writeBytes);
     while (scans.hasWork()) {
       scans.step(1);
     }
