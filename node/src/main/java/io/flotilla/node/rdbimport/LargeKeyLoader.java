@@ -20,6 +20,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.concurrent.Future;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
@@ -120,7 +121,7 @@ final class LargeKeyLoader {
       long expiresAtMillis,
       ImportCounters counters,
       Runnable onChunk) {
-    load(key, value, expiresAtMillis, counters, onChunk, 0);
+    load(key, value, expiresAtMillis, counters, onChunk, () -> {}, 0);
   }
 
   private void load(
@@ -129,6 +130,7 @@ final class LargeKeyLoader {
       long expiresAtMillis,
       ImportCounters counters,
       Runnable onChunk,
+      Runnable beforeRename,
       int packedAttempts) {
     StallDetector stall = new StallDetector(onWait);
     if (!conflicts.replaces()) {
@@ -149,6 +151,7 @@ final class LargeKeyLoader {
                 ? transfer.sendPacked(value)
                 : LargeValueSplitter.write(
                     value, tempKey, view.get().featureLevel(), packsEntries, transfer);
+        beforeRename.run();
         if (finish(tempKey, key, value, expiresAtMillis, counters, stall)) {
           if (skipped > 0) {
             counters.skipped(
@@ -188,14 +191,25 @@ final class LargeKeyLoader {
   /**
    * Like {@link #load}, from {@link FeatureLevel#BULK_LOADS} on. The value must have been read with
    * the cluster's encoding limits, and must {@linkplain LargeValue#hasParts have parts}.
+   *
+   * @param earlier the acknowledgment of all preceding keys. The key appears only after it, because
+   *     a resumed import may be unable to compare so large a value.
    */
   void loadPacked(
       byte[] key,
       LargeValue value,
       long expiresAtMillis,
       ImportCounters counters,
-      Runnable onChunk) {
-    load(key, value, expiresAtMillis, counters, onChunk, MAX_PACKED_ATTEMPTS);
+      Runnable onChunk,
+      Future<?> earlier) {
+    load(
+        key,
+        value,
+        expiresAtMillis,
+        counters,
+        onChunk,
+        () -> ImportWaits.get(earlier),
+        MAX_PACKED_ATTEMPTS);
   }
 
   /** One attempt to fill a temporary key. */
@@ -227,12 +241,13 @@ final class LargeKeyLoader {
     }
 
     /**
-     * A part that was applied before it is resent fails, like one whose key a client has changed.
+     * Never resends a part that may have been applied: after a slot move, its version could match
+     * again.
      */
     private void sendPart(byte[] part) {
       byte[][] command = BulkLoadCommands.part(tempKey, version, TEMP_KEY_TTL_MILLIS, part);
       LoadOutcome outcome =
-          sendWithRetries(tempKey, ImportBatch.of(List.<byte[][]>of(command)), stall);
+          send(tempKey, ImportBatch.of(List.<byte[][]>of(command)), /* idempotent= */ false, stall);
       if (outcome.getError().equals(Meter.OUT_OF_MEMORY.text())) {
         ImportException.throwIfRejected(key, outcome);
       }
@@ -284,32 +299,21 @@ final class LargeKeyLoader {
               pexpire, tempKey, ImportBatch.arg(TEMP_KEY_TTL_MILLIS), ImportBatch.arg("XX")));
       all.add(ImportBatch.command(pexpire, tempKey, ImportBatch.arg(0), ImportBatch.arg("NX")));
     }
-    LoadWork work = ImportBatch.of(all);
-    while (true) {
-      LoadOutcome outcome = sendOnce(tempKey, work, stall);
-      if (outcome.getVerdict() == LoadVerdict.LOAD_VERDICT_DONE) {
-        if (!outcome.getError().isEmpty()
-            && !outcome.getError().equals(Meter.OUT_OF_MEMORY.text())
-            && commands.stream()
-                .anyMatch(command ->
-                    Ascii.text(command[0]).equals("RESTORE")
-                        && Ascii.text(command[4]).equals("APPEND"))) {
-          throw new AppendRejected();
-        }
-        boolean executed = outcome.getNumbersCount() == all.size();
-        if (!first && executed && outcome.getNumbers(commands.size()) == 0) {
-          throw new TempKeyLost();
-        }
-        ImportException.throwIfRejected(key, outcome);
-        stall.recordProgress();
-        return;
-      }
-      if (outcome.getVerdict() == LoadVerdict.LOAD_VERDICT_UNKNOWN && !idempotent) {
-        throw new OutcomeUnknown();
-      }
-      stall.check();
-      ImportWaits.pause();
+    LoadOutcome outcome = send(tempKey, ImportBatch.of(all), idempotent, stall);
+    if (!outcome.getError().isEmpty()
+        && !outcome.getError().equals(Meter.OUT_OF_MEMORY.text())
+        && commands.stream()
+            .anyMatch(command ->
+                Ascii.text(command[0]).equals("RESTORE")
+                    && Ascii.text(command[4]).equals("APPEND"))) {
+      throw new AppendRejected();
     }
+    boolean executed = outcome.getNumbersCount() == all.size();
+    if (!first && executed && outcome.getNumbers(commands.size()) == 0) {
+      throw new TempKeyLost();
+    }
+    ImportException.throwIfRejected(key, outcome);
+    stall.recordProgress();
   }
 
   /** Renames the temporary key. Returns false if it is gone and the value must restart. */
@@ -388,10 +392,17 @@ final class LargeKeyLoader {
   }
 
   private LoadOutcome sendWithRetries(byte[] key, LoadWork work, StallDetector stall) {
+    return send(key, work, /* idempotent= */ true, stall);
+  }
+
+  private LoadOutcome send(byte[] key, LoadWork work, boolean idempotent, StallDetector stall) {
     while (true) {
       LoadOutcome outcome = sendOnce(key, work, stall);
       if (outcome.getVerdict() == LoadVerdict.LOAD_VERDICT_DONE) {
         return outcome;
+      }
+      if (outcome.getVerdict() == LoadVerdict.LOAD_VERDICT_UNKNOWN && !idempotent) {
+        throw new OutcomeUnknown();
       }
       stall.check();
       ImportWaits.pause();

@@ -4,6 +4,7 @@ import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.List;
 import java.util.Queue;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Future;
 import java.util.concurrent.Semaphore;
@@ -39,18 +40,21 @@ final class LoadPipeline implements AutoCloseable {
     if (failed) {
       awaitAll();
     }
-    Future<?> previous = tasks.peekLast();
+    Future<?> previous = last();
     // A task that waits for earlier ones must not retain its data.
     Queue<Runnable> pending = new ArrayDeque<>(List.of(load));
     tasks.add(
         executor.submit(() -> {
           run(pending.remove());
-          if (previous != null) {
-            ImportWaits.get(previous);
-          }
+          ImportWaits.get(previous);
           acknowledge.run();
         }));
     return tasks.getLast();
+  }
+
+  /** Completes when all loads so far are acknowledged. */
+  Future<?> last() {
+    return tasks.isEmpty() ? CompletableFuture.completedFuture(null) : tasks.getLast();
   }
 
   private void run(Runnable load) {

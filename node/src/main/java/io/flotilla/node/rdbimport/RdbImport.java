@@ -115,6 +115,7 @@ public final class RdbImport {
   private final IntFunction<LargeKeyLoader> largeKeys; // by database
   private ValueLimits limits;
   private final LongSupplier wallMillis;
+  private final boolean merges;
   private final LoadPipeline pipeline;
   private final Output output;
 
@@ -122,6 +123,7 @@ public final class RdbImport {
   private Window window = new Window();
   private ClusterStateImporter shared = (name, value) -> ClusterStateImporter.Kind.NONE;
   private boolean newUsers;
+  private long lastDatabase;
   private LibraryLoader libraries = text -> "no library loader is configured";
   private Future<?> largeLoad = CompletableFuture.completedFuture(null);
 
@@ -169,7 +171,7 @@ public final class RdbImport {
     this.wallMillis = wallMillis;
     this.settings = new TreeMap<>(view.get().settings().values());
     // Merged databases can have the same key, and then the order of the file decides.
-    boolean merges =
+    this.merges =
         !begin.getKeepDatabases() && (begin.getAllDatabases() || begin.getDatabasesCount() > 1);
     this.pipeline = new LoadPipeline(executor, merges ? 1 : MAX_RUNNING_LOADS);
     this.output = output;
@@ -388,6 +390,10 @@ public final class RdbImport {
     private boolean beginKey(long database, byte[] key, long expiresAtMillis) {
       strings.releaseBuffer();
       awaitUsers();
+      if (merges && database != lastDatabase && !window.items.isEmpty()) {
+        send(nextKeyPosition); // Retries reorder the keys of a window.
+      }
+      lastDatabase = database;
       if (!wanted(database)) {
         window.counters.otherDatabase(database);
       } else if (!filter.matches(key)) {
@@ -584,11 +590,14 @@ public final class RdbImport {
     send(nextKeyPosition);
     ImportWaits.get(largeLoad);
     LargeKeyLoader loader = largeKeys.apply(database);
+    Future<?> earlier = pipeline.last();
     ImportCounters counters = new ImportCounters();
     if (packsValues() && value.hasParts(encodingLimits())) {
       largeLoad =
           pipeline.submit(
-              () -> loader.loadPacked(key, value, expiresAtMillis, counters, this::heartbeat),
+              () ->
+                  loader.loadPacked(
+                      key, value, expiresAtMillis, counters, this::heartbeat, earlier),
               () -> acknowledge(counters, endPosition));
     } else { // The heap for its long strings is reserved only until this method returns.
       pipeline.awaitAll();

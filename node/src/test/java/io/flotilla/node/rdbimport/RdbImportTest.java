@@ -29,6 +29,7 @@ import io.flotilla.statemachine.command.CommandTable;
 import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.commands.CommandGroups;
 import io.flotilla.statemachine.datatypes.HashValue;
+import io.flotilla.statemachine.datatypes.ListValue;
 import io.flotilla.statemachine.datatypes.StringValue;
 import io.flotilla.statemachine.expiry.Expirable;
 import io.flotilla.statemachine.ids.NodeId;
@@ -48,8 +49,10 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Iterator;
 import java.util.List;
+import java.util.Locale;
 import java.util.Random;
 import java.util.UUID;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -840,5 +843,100 @@ final class RdbImportTest {
             Notation.inline(
                 shard.read(3, Ascii.bytes("OBJECT"), Ascii.bytes("ENCODING"), Ascii.bytes("c"))))
         .contains("listpack");
+  }
+
+  private static boolean hasCommand(LoadRequest request, String name) {
+    return request.getWorkList().stream()
+        .flatMap(work -> LocalImportExecutor.commands(work).stream())
+        .anyMatch(command -> Ascii.text(command[0]).toUpperCase(Locale.ROOT).contains(name));
+  }
+
+  private byte[] fileWithSmallKeyAndLargeList() {
+    ListValue list = ListValue.restoring(true);
+    for (int i = 0; i < 2_500; i++) {
+      list.restore(new byte[300]);
+    }
+    ByteArrayOutputStream bytes = new ByteArrayOutputStream();
+    RdbFileWriter file = new RdbFileWriter(bytes::write);
+    file.begin(10);
+    RdbKeyWriter keys = new RdbKeyWriter(file::keys);
+    keys.key(Ascii.bytes("small"), StringValue.of(Ascii.bytes("v")), Expirable.NEVER);
+    keys.key(Ascii.bytes("large"), list, Expirable.NEVER);
+    keys.flush();
+    file.end();
+    return bytes.toByteArray();
+  }
+
+  @Test
+  void largeKeyAppearsOnlyAfterEarlierKeys() throws IOException {
+    useLevel(FeatureLevel.BULK_LOADS);
+    FaultyShard shard = new FaultyShard(0);
+    CompletableFuture<Thread> largeLoader = new CompletableFuture<>();
+    ShardLeaders slowForSmallKeys =
+        (group, request) -> {
+          if (hasCommand(request, "LOADPART")) {
+            largeLoader.complete(Thread.currentThread());
+          } else if (hasCommand(request, "LOADKEYS")) {
+            while (largeLoader.join().getState() != Thread.State.WAITING) {
+              ImportWaits.pause();
+            }
+            assertThat(shard.content()).isEmpty();
+          }
+          return shard.load(group, request);
+        };
+
+    run(
+        slowForSmallKeys,
+        stream(fileWithSmallKeyAndLargeList()),
+        begin(ImportExisting.IMPORT_EXISTING_FAIL));
+
+    assertThat(largeLoader).isCompleted();
+    assertThat(shard.content()).hasSize(2);
+  }
+
+  @Test
+  void partWithUnknownOutcomeIsNotResent() throws IOException {
+    useLevel(FeatureLevel.BULK_LOADS);
+    FaultyShard shard = new FaultyShard(0);
+    List<Integer> partHashes = new ArrayList<>();
+    ShardLeaders losesSecondReply =
+        (group, request) -> {
+          LoadResponse response = shard.load(group, request);
+          if (!hasCommand(request, "LOADPART")) {
+            return response;
+          }
+          partHashes.add(request.hashCode());
+          return partHashes.size() == 2
+              ? ImportBatch.allFailed(request, LoadVerdict.LOAD_VERDICT_UNKNOWN, "")
+              : response;
+        };
+
+    run(
+        losesSecondReply,
+        stream(fileWithSmallKeyAndLargeList()),
+        begin(ImportExisting.IMPORT_EXISTING_FAIL));
+
+    assertThat(partHashes).hasSizeGreaterThan(2).doesNotHaveDuplicates();
+    assertThat(((Reply.Int) shard.call("LLEN", "large")).value()).isEqualTo(2_500);
+  }
+
+  @Test
+  void mergedDatabasesDoNotShareAWindow() throws IOException {
+    useLevel(FeatureLevel.BULK_LOADS);
+    FaultyShard shard = new FaultyShard(0);
+    List<String> values = new ArrayList<>();
+    ShardLeaders recording =
+        (group, request) -> {
+          LoadResponse response = shard.load(group, request);
+          values.add(Ascii.text(((Reply.Bulk) shard.call("GET", "k")).bytes()));
+          return response;
+        };
+
+    run(
+        recording,
+        stream(file(shard, "\0\1k\1a", "\376\1", "\0\1k\1b")),
+        begin(ImportExisting.IMPORT_EXISTING_REPLACE).toBuilder().setAllDatabases(true).build());
+
+    assertThat(values).containsExactly("a", "b");
   }
 }
