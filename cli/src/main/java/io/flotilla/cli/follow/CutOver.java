@@ -378,7 +378,7 @@ final class CutOver {
 
   private void requireAllCopied() {
     options.databases().requireComplete(source);
-    follower.problems().requireNoneOutdated();
+    follower.problems().requireNoneUnreadable();
     if (!options.skipInvalid()) {
       follower.problems().requireNone(ExitCode.DIVERGED);
     }

@@ -10,6 +10,7 @@ import io.flotilla.proto.admin.GetConfigRequest;
 import io.flotilla.proto.admin.IdentifyRequest;
 import io.flotilla.proto.admin.MigrationStatus;
 import io.flotilla.proto.admin.StatusRequest;
+import io.flotilla.proto.admin.TakeSnapshotRequest;
 import io.flotilla.proto.follow.CountKeysRequest;
 import io.flotilla.proto.follow.DescribeTargetRequest;
 import io.flotilla.proto.follow.FollowGrpc;
@@ -46,6 +47,8 @@ final class FollowTarget implements AutoCloseable {
 
   /** Enough for an election. */
   private static final Duration RETRY_TIMEOUT = Duration.ofSeconds(15);
+
+  private static final Duration SNAPSHOT_TIMEOUT = Duration.ofMinutes(10);
 
   private static final Set<Status.Code> TEMPORARY =
       Set.of(Status.Code.UNAVAILABLE, Status.Code.DEADLINE_EXCEEDED, Status.Code.CANCELLED);
@@ -186,6 +189,17 @@ final class FollowTarget implements AutoCloseable {
         throw failed(node, Status.CANCELLED.withCause(e).asRuntimeException());
       }
     };
+  }
+
+  /**
+   * Requests snapshots, so that a restart does not replay the copy. Does not wait for them: a
+   * failure loses nothing, because the logs hold the data.
+   */
+  void startSnapshots() throws IOException {
+    var unused =
+        AdminGrpc.newFutureStub(connect().stream().getChannel())
+            .withDeadlineAfter(SNAPSHOT_TIMEOUT)
+            .takeSnapshot(TakeSnapshotRequest.getDefaultInstance());
   }
 
   SyncLibrariesResponse syncLibraries(SyncLibrariesRequest.Builder request) throws IOException {

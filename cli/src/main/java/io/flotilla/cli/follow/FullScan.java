@@ -19,6 +19,9 @@ import org.jspecify.annotations.Nullable;
  * and those appear in the replication streams.
  */
 final class FullScan {
+  /** A snapshot rewrites all keys, so there may be at most this many for each one written. */
+  private static final int SNAPSHOT_MAX_RATIO = 8;
+
   private final RedisSource source;
   private final FollowTarget target;
   private final KeyCopier copier;
@@ -26,6 +29,7 @@ final class FullScan {
   private final Deque<ScanSegment> segments;
   private boolean compareFirst = true;
   private long scannedKeys;
+  private long writtenKeys;
 
   /** Times a scan that compares and that this process has run from its start. */
   private @Nullable Stopwatch comparing;
@@ -148,7 +152,10 @@ final class FullScan {
             .filter(each -> each.runId().equals(segment.getRunId()))
             .findAny()
             .orElseThrow();
-    try (SyncPipeline pipeline = new SyncPipeline(target::startSync)) {
+    long writtenBefore = copier.written();
+    try (SyncPipeline pipeline =
+        new SyncPipeline((request, bytes) ->
+            target.startSync(request.toBuilder().setBulk(true).build(), bytes))) {
       String cursor = next.getCursor();
       do {
         KeyPage page = source.scan(master, next.getDatabase(), cursor);
@@ -160,6 +167,14 @@ final class FullScan {
         });
         cursor = page.getCursor();
       } while (!cursor.isEmpty() && hasTime.getAsBoolean());
+    } finally {
+      writtenKeys += copier.written() - writtenBefore;
+    }
+    if (segments.stream().allMatch(each -> each.getRunId().isEmpty())) {
+      if (SNAPSHOT_MAX_RATIO * writtenKeys > mapping.sum(source, ServerInfo::keys)) {
+        target.startSnapshots();
+      }
+      writtenKeys = 0;
     }
   }
 

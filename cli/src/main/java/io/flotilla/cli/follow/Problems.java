@@ -29,7 +29,7 @@ final class Problems {
   private List<String> libraries = List.of();
   private long trackedBytes;
   private long untracked;
-  private boolean hasUntrackedOutdated;
+  private boolean hasUntrackedUnreadable;
   private int warned;
 
   /** Creates an empty list that passes the first problems to {@code warnings}. */
@@ -47,7 +47,7 @@ final class Problems {
       trackedBytes -= keys.remove(key) == null ? 0 : bytes;
     } else if (trackedBytes >= MAX_TRACKED_BYTES && !keys.containsKey(key)) {
       untracked++;
-      hasUntrackedOutdated |= problem.getOutdated();
+      hasUntrackedUnreadable |= problem.getUnreadable();
     } else if (keys.put(key, problem) == null) {
       trackedBytes += bytes;
       warn(describe(key, problem.getReason()));
@@ -72,7 +72,7 @@ final class Problems {
     keys.clear();
     trackedBytes = 0;
     untracked = 0;
-    hasUntrackedOutdated = false;
+    hasUntrackedUnreadable = false;
   }
 
   /** The keys that {@link #lines} can name. */
@@ -114,11 +114,11 @@ final class Problems {
     }
   }
 
-  /** Throws if Flotilla has an earlier value of a key that it can no longer read. */
-  void requireNoneOutdated() {
-    List<KeyProblem> outdated = keys.values().stream().filter(KeyProblem::getOutdated).toList();
-    if (hasUntrackedOutdated || !outdated.isEmpty()) {
-      throw unreadable(ExitCode.DIVERGED, outdated);
+  /** Throws if any key has a format that Flotilla cannot read. */
+  void requireNoneUnreadable() {
+    List<KeyProblem> found = keys.values().stream().filter(KeyProblem::getUnreadable).toList();
+    if (hasUntrackedUnreadable || !found.isEmpty()) {
+      throw unreadable(ExitCode.DIVERGED, found);
     }
   }
 

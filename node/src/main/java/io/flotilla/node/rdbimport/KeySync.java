@@ -85,11 +85,13 @@ public final class KeySync {
    * @throws ImportException if a shard does not reply or rejects a write
    */
   public SyncKeysResponse run(SyncKeysRequest request) {
-    List<Item> items = decode(request.getValuesList());
+    // Packed writes postpone snapshots and garbage collections, which suits only a load that ends.
+    boolean pack = request.getBulk() && shards.view().featureLevel() >= FeatureLevel.BULK_LOADS;
+    List<Item> items = decode(request.getValuesList(), pack);
     if (request.getCompareBefore()) {
       items = itemsOf(compare(items, Duration.ZERO));
     }
-    write(items, packsValues());
+    write(items, pack);
     if (request.getCompareAfter()) {
       readBack(items);
     }
@@ -99,13 +101,12 @@ public final class KeySync {
   }
 
   /** Returns the keys to store or delete. */
-  private List<Item> decode(List<SourceValue> values) {
+  private List<Item> decode(List<SourceValue> values, boolean pack) {
     List<Item> items = new ArrayList<>();
-    List<Item> unreadable = new ArrayList<>();
     int level = shards.view().featureLevel();
     // A packed value keeps its encoding. For any other, the shard applies its own limits.
     EncodingLimits encodings =
-        packsValues()
+        pack
             ? ClusterSettings.encodingLimits(shards.view().settings().values(), level)
             : EncodingLimits.DEFAULT;
     for (SourceValue source : values) {
@@ -118,24 +119,19 @@ public final class KeySync {
             items.add(new Item(source, value, restorable));
         case SourcePayloads.Rejected rejected -> {
           problems.put(source.getKey(), rejected.problem(source.getKey()));
-          (rejected.unreadable() ? unreadable : items).add(Item.absent(source));
+          if (!rejected.unreadable()) {
+            items.add(Item.absent(source));
+          }
         }
       }
-    }
-    for (Difference existing : compare(unreadable, Duration.ZERO)) {
-      report(existing.item(), existing.reason()).setOutdated(true);
     }
     return items;
   }
 
-  /** Records a problem unless the key has one, and returns the key's problem. */
-  private KeyProblem.Builder report(Item item, String reason) {
-    return problems.computeIfAbsent(
+  /** Records a problem unless the key has one. */
+  private void report(Item item, String reason) {
+    problems.computeIfAbsent(
         item.source().getKey(), key -> KeyProblem.newBuilder().setKey(key).setReason(reason));
-  }
-
-  private boolean packsValues() {
-    return shards.view().featureLevel() >= FeatureLevel.BULK_LOADS;
   }
 
   private void write(List<Item> items, boolean pack) {

@@ -15,6 +15,7 @@ import io.flotilla.statemachine.modules.ModuleTypes;
 import io.flotilla.statemachine.rdb.DumpPayload;
 import io.flotilla.statemachine.rdb.PayloadFormats;
 import io.flotilla.statemachine.rdb.RestoreMeter;
+import io.flotilla.statemachine.rdb.UnknownFormatException;
 import java.util.ArrayList;
 import java.util.List;
 
@@ -22,6 +23,12 @@ import java.util.List;
 public final class SourcePayloads {
   /** A shard does not dump a larger value, so it could not be compared. */
   private static final int MAX_VALUE_BYTES = 256 << 20;
+
+  /**
+   * Each element of a compact hash, set or sorted set becomes an array. Servers search those
+   * linearly, and by default convert them at a few hundred elements.
+   */
+  private static final int MAX_COMPACT_ELEMENTS = 1 << 21;
 
   /** Values are only passed through, so any hash key works. */
   private static final SipHash ANY_HASH = new SipHash(0, 0);
@@ -46,7 +53,8 @@ public final class SourcePayloads {
   /**
    * A payload that the cluster cannot store.
    *
-   * @param unreadable whether its format is the cause, rather than the value's type or size
+   * @param unreadable whether the cause is an unknown type, encoding or module version, or a wrong
+   *     checksum
    */
   record Rejected(String reason, boolean unreadable) implements Decoded {
     KeyProblem.Builder problem(KeyName key) {
@@ -87,7 +95,9 @@ public final class SourcePayloads {
       return new Rejected("a DUMP payload with a wrong checksum", true);
     }
     List<ModuleType> modules = ModuleTypes.at(featureLevel);
-    SizeLimit size = new SizeLimit(maxBytes(limits));
+    boolean keepsArrays = !DumpPayload.isStream(payload) && !DumpPayload.isModuleValue(payload);
+    SizeLimit size =
+        new SizeLimit(maxBytes(limits), keepsArrays ? MAX_COMPACT_ELEMENTS : Long.MAX_VALUE);
     Value value;
     try {
       DumpPayload.checkSupported(payload, payload.length, modules);
@@ -99,7 +109,8 @@ public final class SourcePayloads {
           unsupported.getMessage() + ", which Flotilla does not support",
           DumpPayload.hasUnknownModuleVersion(payload, modules));
     } catch (CorruptException corrupt) {
-      return new Rejected(String.valueOf(corrupt.getMessage()), size.storedBytes <= size.maxBytes);
+      return new Rejected(
+          String.valueOf(corrupt.getMessage()), corrupt instanceof UnknownFormatException);
     }
     if (limits.isTooLong(value, featureLevel)) {
       return new Rejected("an element that exceeds write.max-command-mebibytes", false);
@@ -112,10 +123,13 @@ public final class SourcePayloads {
 
   private static final class SizeLimit implements RestoreMeter {
     private final long maxBytes;
+    private final long maxElements;
     private long storedBytes;
+    private long elements;
 
-    SizeLimit(long maxBytes) {
+    SizeLimit(long maxBytes, long maxElements) {
       this.maxBytes = maxBytes;
+      this.maxElements = maxElements;
     }
 
     @Override
@@ -127,7 +141,12 @@ public final class SourcePayloads {
     }
 
     @Override
-    public void unpacked(long bytes) {}
+    public void unpacked(long bytes) {
+      if (++elements > maxElements) {
+        throw new CorruptException(
+            "a compact encoding with more than " + maxElements + " elements");
+      }
+    }
 
     @Override
     public void repeated(long bytes, boolean storedAgain) {

@@ -137,6 +137,7 @@ final class KeySyncTest {
         .run(
             SyncKeysRequest.newBuilder()
                 .addValues(value)
+                .setBulk(true)
                 .setCompareBefore(true)
                 .setCompareAfter(true)
                 .build());
@@ -252,16 +253,15 @@ final class KeySyncTest {
 
   @Test
   void unreadableValueKeepsTheCopy() {
-    assertThat(sync(raw("\77", 99)).getProblems(0).getOutdated()).isFalse();
     sync(value("SET k old"));
 
-    assertThat(sync(raw("\77", 99)).getProblems(0).getOutdated()).isTrue();
+    assertThat(sync(raw("\77", 99)).getProblems(0).getUnreadable()).isTrue();
     assertThat(read("GET", "k")).containsExactly("old");
   }
 
   @ParameterizedTest
-  @CsvSource({"4, 100", "5, 1"})
-  void keysShareACommandFromLevel5(int clusterLevel, int commands) {
+  @CsvSource({"4, true, 100", "5, true, 1", "5, false, 100"})
+  void keysOfAScanShareACommandFromLevel5(int clusterLevel, boolean bulk, int commands) {
     level = clusterLevel;
     List<LoadWork> sent = new ArrayList<>();
     network =
@@ -269,7 +269,8 @@ final class KeySyncTest {
           sent.addAll(request.getWorkList());
           return deliver(group, request);
         };
-    SyncKeysRequest.Builder request = SyncKeysRequest.newBuilder().setCompareAfter(true);
+    SyncKeysRequest.Builder request =
+        SyncKeysRequest.newBuilder().setBulk(bulk).setCompareAfter(true);
     SourceValue.Builder hash = value("HSET k a 1").setExpiresAtMillis(LATER_MILLIS);
     for (int i = 0; i < 100; i++) {
       request.addValues(
@@ -298,7 +299,7 @@ final class KeySyncTest {
                 (group, request) -> network.load(group, request), shards().view(), token, executor),
             LIMITS,
             () -> nowMillis)
-        .run(SyncKeysRequest.newBuilder().addValues(value("SET k v")).build());
+        .run(SyncKeysRequest.newBuilder().setBulk(true).addValues(value("SET k v")).build());
 
     assertThat(read("GET", "k")).containsExactly("v");
   }

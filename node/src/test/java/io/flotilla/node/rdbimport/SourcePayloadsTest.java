@@ -7,6 +7,7 @@ import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.datatypes.EncodingLimits;
 import io.flotilla.statemachine.rdb.RawPayloads;
 import io.flotilla.statemachine.reply.Reply;
+import java.util.Collections;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
@@ -40,6 +41,46 @@ final class SourcePayloadsTest {
                 SourcePayloads.decode(payload, ONE_MEBIBYTE, EncodingLimits.DEFAULT, level);
         assertThat(decoded.restorable()).isEqualTo(level >= FeatureLevel.NEWER_PAYLOADS);
       }
+    }
+  }
+
+  private static SourcePayloads.Decoded decode(byte[] payload) {
+    return SourcePayloads.decode(
+        payload, new ValueLimits(1 << 20, 64 << 20), EncodingLimits.DEFAULT, FeatureLevel.NEWEST);
+  }
+
+  @Test
+  void listpackOfMillionsOfElementsIsNotUnpacked() {
+    String listpack =
+        RawPayloads.listpack(Collections.nCopies(2_100_000, "1").toArray(String[]::new));
+
+    assertThat(decode(RawPayloads.of("\24" + listpack, 11)))
+        .isEqualTo(
+            new SourcePayloads.Rejected(
+                "a compact encoding with more than 2097152 elements", false));
+    assertThat(decode(RawPayloads.of("\22\1\2" + listpack, 11)))
+        .as("a list")
+        .isInstanceOf(SourcePayloads.Storable.class);
+  }
+
+  @Test
+  void streamMayHaveMillionsOfElements() {
+    BudgetedShard shard = BudgetedShard.atLevel(FeatureLevel.NEWEST);
+    for (int i = 0; i < 110; i++) {
+      shard.run("XADD k *" + " 1 1".repeat(10_000));
+    }
+
+    assertThat(decode(((Reply.Bulk) shard.run("DUMP k")).bytes()))
+        .isInstanceOf(SourcePayloads.Storable.class);
+  }
+
+  @Test
+  void onlyAnUnknownFormatIsUnreadable() {
+    assertThat(decode(RawPayloads.of("\2\0", 11)))
+        .isEqualTo(new SourcePayloads.Rejected("empty collection", false));
+    for (String unknown : List.of("\77", "\22\1\3", "\0\304")) {
+      assertThat(((SourcePayloads.Rejected) decode(RawPayloads.of(unknown, 11))).unreadable())
+          .isTrue();
     }
   }
 }

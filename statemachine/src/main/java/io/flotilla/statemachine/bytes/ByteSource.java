@@ -68,7 +68,7 @@ public final class ByteSource {
   }
 
   /** Thrown when the input is corrupt. */
-  public static final class CorruptException extends RuntimeException {
+  public static class CorruptException extends RuntimeException {
     private static final long serialVersionUID = 1;
 
     /** Creates the exception with this message. */

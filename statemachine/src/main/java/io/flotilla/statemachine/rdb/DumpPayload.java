@@ -134,6 +134,15 @@ public final class DumpPayload {
     return payload[0] == RdbType.STRING;
   }
 
+  /** Whether a payload that passed {@link #hasValidFooter} holds a stream. */
+  public static boolean isStream(byte[] payload) {
+    return switch (RdbType.of(payload[0] & 0xff, version(payload, payload.length))) {
+      case RdbType.STREAM, RdbType.STREAM_2, RdbType.STREAM_3, RdbType.STREAM_4, RdbType.STREAM_5 ->
+          true;
+      default -> false;
+    };
+  }
+
   /** Whether a payload has a valid checksum. */
   public static boolean hasValidFooter(byte[] payload) {
     return hasValidFooter(payload, PayloadFormats.ANY_VERSION);

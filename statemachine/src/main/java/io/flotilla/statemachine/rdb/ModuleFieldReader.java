@@ -101,7 +101,7 @@ final class ModuleFieldReader implements ModuleReader {
     withinField = true;
     long opcode = source.length();
     if (opcode < ModuleFormat.END || opcode > ModuleFormat.STRING) {
-      throw new CorruptException("unknown module opcode " + opcode);
+      throw new UnknownFormatException("unknown module opcode " + opcode);
     }
     ended = opcode == ModuleFormat.END;
     return (int) opcode;

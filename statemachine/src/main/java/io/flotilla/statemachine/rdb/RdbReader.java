@@ -140,7 +140,7 @@ final class RdbReader {
   }
 
   static CorruptException unknown(int type) {
-    return new CorruptException("unsupported value type " + (type & 0xff));
+    return new UnknownFormatException("unsupported value type " + (type & 0xff));
   }
 
   private interface Parser {
@@ -192,7 +192,7 @@ final class RdbReader {
     for (long remaining = source.count(); remaining > 0; remaining--) {
       long container = second ? source.length() : CONTAINER_PACKED;
       if (container != CONTAINER_PLAIN && container != CONTAINER_PACKED) {
-        throw new CorruptException("unknown quicklist container type " + container);
+        throw new UnknownFormatException("unknown quicklist container type " + container);
       }
       byte[] node = source.string();
       errors.check(node.length > 0, "empty quicklist node");
@@ -346,7 +346,7 @@ final class RdbReader {
   private List<byte[]> inlineTemplate() {
     long format = source.length();
     if (format != FIELDS_PACKED && format != FIELDS_PLAIN) {
-      throw new CorruptException("unknown hash template format " + format);
+      throw new UnknownFormatException("unknown hash template format " + format);
     }
     return format == FIELDS_PACKED ? listpack().unpack() : strings(source.count());
   }

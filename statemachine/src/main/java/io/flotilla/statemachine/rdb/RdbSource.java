@@ -276,7 +276,7 @@ final class RdbSource {
           case 0xc2 -> Integers.format(littleEndian(4) << 32 >> 32);
           default -> {
             if (head > 0xc3) {
-              throw new CorruptException("no string begins with " + head);
+              throw new UnknownFormatException("no string begins with " + head);
             }
             long length = length(head);
             announce(length);
