@@ -14,6 +14,8 @@ import io.flotilla.proto.admin.ImportBegin;
 import io.flotilla.proto.admin.ImportCheckpoint;
 import io.flotilla.proto.admin.ImportDeadlines;
 import io.flotilla.proto.admin.ImportReport;
+import io.flotilla.proto.follow.DescribeTargetRequest;
+import io.flotilla.proto.follow.FollowGrpc;
 import io.flotilla.proto.recovery.ArchiveExport;
 import io.flotilla.proto.recovery.RecoveryRequest;
 import java.util.ArrayList;
@@ -235,8 +237,8 @@ public final class RestoreCommand extends ImportCommand {
   }
 
   /**
-   * Nothing changes before the export is complete. As with a pipe, an empty cluster needs no check
-   * of it.
+   * Nothing changes before the export is complete, and either validated or found to need no
+   * validation.
    */
   private int restoreArchive(String url) {
     checkOptions();
@@ -246,13 +248,13 @@ public final class RestoreCommand extends ImportCommand {
     RecoveryProcess process = archiveReplay.process(context);
     ArchiveSource archive = new ArchiveSource(context, request, process);
     ImportBegin unused = checkOnly ? begin() : initialBegin(); // fails before the long export
-    isTrusted = !checkOnly && keys() == 0 && featureLevel() >= ALL_DATABASES_LEVEL;
-    recovery = new OverallProgress(!isTrusted, !checkOnly);
+    recovery = new OverallProgress(!maySkipCheck(), !checkOnly);
     process.showWithin(recovery);
     try (WorkDirectory work = archiveReplay.workDirectory(context)) {
       archive.sync(timeout -> connection.open(context, timeout));
       file = work.path().resolve("backup.rdb");
       ArchiveExport export = archive.export(file);
+      isTrusted = maySkipCheck() && fitsCluster(export) && ExportChecks.isIntact(file, export);
       isOwnArchive = export.getBackup().getClusterId().equals(clusterId());
       if (isOwnArchive && export.getBeforeFlush() != 0) {
         selectFlushedData(export.getFlushedDatabasesList());
@@ -270,6 +272,27 @@ public final class RestoreCommand extends ImportCommand {
         }
         throw e;
       }
+    }
+  }
+
+  private boolean maySkipCheck() {
+    return !checkOnly && keys() == 0 && featureLevel() >= ALL_DATABASES_LEVEL;
+  }
+
+  private boolean fitsCluster(ArchiveExport export) {
+    DescribeTargetRequest request =
+        DescribeTargetRequest.newBuilder()
+            .addAllDatabaseBytes(export.getDatabaseBytesList())
+            .build();
+    try (AdminSession session = connection.open(context, RPC_TIMEOUT)) {
+      return ExportChecks.fits(
+          export,
+          session.query(admin ->
+              FollowGrpc.newBlockingStub(admin.getChannel())
+                  .withDeadline(admin.getCallOptions().getDeadline())
+                  .describeTarget(request)));
+    } catch (CliException e) {
+      return false; // The validation works with older nodes, and reports a lasting failure.
     }
   }
 

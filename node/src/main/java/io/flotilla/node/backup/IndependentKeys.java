@@ -53,7 +53,7 @@ public final class IndependentKeys {
             new CommittedEffects(),
             BackupMemory.unlimited(),
             (database, key, value, expiresAtMillis) -> {
-              LocalBackupSnapshots.countValue(count, value, expiresAtMillis);
+              LocalBackupSnapshots.countValue(count, database, key, value, expiresAtMillis);
               writer.select(database);
               writer.key(key, value, expiresAtMillis);
             },

@@ -4,6 +4,7 @@ import com.google.protobuf.ByteString;
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.raft.ScheduledSnapshot;
 import io.flotilla.node.raft.storage.PinnedSnapshot;
+import io.flotilla.node.rdbimport.MemoryEstimate;
 import io.flotilla.proto.admin.SlotRange;
 import io.flotilla.proto.nodes.CutCount;
 import io.flotilla.proto.nodes.CutEffects;
@@ -163,9 +164,11 @@ public final class LocalBackupSnapshots implements AutoCloseable {
             slots,
             effects,
             memory,
-            (database, key, value, expiresAtMillis) -> countValue(count, value, expiresAtMillis),
+            (database, key, value, expiresAtMillis) ->
+                countValue(count, database, key, value, expiresAtMillis),
             (database, key, length, expiresAtMillis) -> {
               countKey(count, expiresAtMillis);
+              countSize(count, database, length, (long) key.length + length);
               return SnapshotKeyReader.DISCARD;
             });
     keys.read(
@@ -179,14 +182,27 @@ public final class LocalBackupSnapshots implements AutoCloseable {
         .build();
   }
 
-  static void countValue(CutCount.Builder count, Value value, long expiresAtMillis) {
+  static void countValue(
+      CutCount.Builder count, int database, byte[] key, Value value, long expiresAtMillis) {
     countKey(count, expiresAtMillis);
+    countSize(count, database, value.bytesUpTo(Integer.MAX_VALUE), key.length + value.footprint());
     requireVersion(count, RdbVersion.of(value));
     count.setAmbiguousStreams(
         count.getAmbiguousStreams() || ListpackDialect.isAmbiguousStream(value));
     if (value instanceof ModuleValue module) {
       requireModule(count, module.moduleType().module().redisName());
     }
+  }
+
+  private static void countSize(
+      CutCount.Builder count, int database, long valueBytes, long memoryBytes) {
+    count.setLargestValueBytes(Math.max(count.getLargestValueBytes(), valueBytes));
+    while (count.getDatabaseBytesCount() <= database) {
+      count.addDatabaseBytes(0);
+    }
+    count.setDatabaseBytes(
+        database,
+        count.getDatabaseBytes(database) + MemoryEstimate.KEY_OVERHEAD_BYTES + memoryBytes);
   }
 
   private static void countKey(CutCount.Builder count, long expiresAtMillis) {

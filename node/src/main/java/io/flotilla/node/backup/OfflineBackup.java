@@ -7,6 +7,7 @@ import io.flotilla.proto.metadata.MetadataState;
 import io.flotilla.proto.nodes.CutCount;
 import io.flotilla.proto.nodes.CutEffects;
 import io.flotilla.statemachine.bytes.SlotSet;
+import io.flotilla.statemachine.keyspace.Databases;
 import io.flotilla.statemachine.rdb.RdbSink;
 import java.io.BufferedInputStream;
 import java.io.IOException;
@@ -14,6 +15,7 @@ import java.io.InputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 
 /**
@@ -107,6 +109,22 @@ public final class OfflineBackup {
       export(part, writer);
     }
     return writer.end();
+  }
+
+  /** The size of the largest value. Valid after {@link #write}. */
+  public long largestValueBytes() {
+    return parts.stream().mapToLong(part -> part.count.getLargestValueBytes()).max().orElse(0);
+  }
+
+  /** The estimated memory of the keys, by database. Valid after {@link #write}. */
+  public List<Long> databaseBytes() {
+    long[] bytes = new long[Databases.COUNT];
+    for (Part part : parts) {
+      for (int database = 0; database < part.count.getDatabaseBytesCount(); database++) {
+        bytes[database] += part.count.getDatabaseBytes(database);
+      }
+    }
+    return Arrays.stream(bytes).boxed().toList();
   }
 
   private void addEffects(CutEffects effects) {

@@ -23,7 +23,7 @@ import java.util.function.Supplier;
  */
 public final class MemoryEstimate {
   /** Approximately what the keyspace counts for a key besides its name and value. */
-  private static final int KEY_OVERHEAD_BYTES = 72;
+  public static final int KEY_OVERHEAD_BYTES = 72;
 
   /** Replaying less data than this takes a fraction of a second. */
   private static final long SNAPSHOT_MIN_BYTES = 8 << 20;

@@ -22,6 +22,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.OptionalInt;
 import java.util.function.ToLongFunction;
+import java.util.zip.CRC32C;
 
 /**
  * Recovers one point of an archive into a backup file.
@@ -186,16 +187,35 @@ final class Recovery {
                     keysFile(each.log()),
                     each.count()))
             .toList();
+    OfflineBackup backup =
+        new OfflineBackup((done, total, keys) -> reporter.update("Writing", done, total, keys));
+    CRC32C checksum = new CRC32C();
+    RdbSink checksummed =
+        (bytes, from, length) -> {
+          checksum.update(bytes, from, length);
+          output.write(bytes, from, length);
+        };
     BackupReport report =
-        new OfflineBackup((done, total, keys) -> reporter.update("Writing", done, total, keys))
-            .write(snapshots, metadata, plan.timeMillis(), version, output);
+        backup.write(snapshots, metadata, plan.timeMillis(), version, checksummed);
     return ArchiveExport.newBuilder()
         .setBackup(report)
+        .setFileChecksum(checksum.getValue())
+        .setLargestValueBytes(backup.largestValueBytes())
+        .addAllDatabaseBytes(backup.databaseBytes())
+        .setMaxmemoryBytes(maxmemoryBytes(metadata))
         .setBaseMillis(plan.timeline().timeMillis())
         .setEntries(shards.stream().mapToLong(Replayed::entries).sum())
         .setBeforeFlush(plan.flushNumber())
         .addAllFlushedDatabases(plan.flushedDatabases())
         .build();
+  }
+
+  private static long maxmemoryBytes(MetadataState metadata) {
+    return metadata.getSettingsList().stream()
+        .filter(each -> each.getName().equals("maxmemory") && each.getValue().matches("\\d{1,18}"))
+        .mapToLong(each -> Long.parseLong(each.getValue()))
+        .findAny()
+        .orElse(0);
   }
 
   private static Map<ShardId, SlotSet> chooseSlots(Plan plan, List<Replayed> shards)
