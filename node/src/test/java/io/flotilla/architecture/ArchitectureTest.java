@@ -84,6 +84,7 @@ final class ArchitectureTest {
           "shard.hooks",
           "shard.lease",
           "shard.readindex",
+          "timing",
           "tls",
           "tracking",
           "training",
@@ -131,6 +132,7 @@ final class ArchitectureTest {
     return List.of(
         ForbiddenDependencies.of("config", root + ".*..", "io.flotilla.statemachine.."),
         ForbiddenDependencies.of("consensus", root + ".*.."),
+        ForbiddenDependencies.of("timing", root + ".*.."),
         ForbiddenDependencies.of("heap", root + ".*.."),
         ForbiddenDependencies.of("resp", root + ".raft..", machine + "keyspace.."),
         ForbiddenDependencies.of(

@@ -369,6 +369,6 @@ public final class Forwarder implements AutoCloseable {
     }
     track(caches.hasTrackingClients());
     barrier.tick();
-    home.schedule(this::probe, PROBE_NANOS);
+    home.scheduleTick(this::probe, PROBE_NANOS);
   }
 }

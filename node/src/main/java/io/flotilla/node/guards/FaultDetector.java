@@ -24,7 +24,7 @@ import java.util.function.Predicate;
  * causing one. Not thread-safe.
  */
 public final class FaultDetector {
-  /** The minimum interval between calls of {@link #tick}. */
+  /** The interval between calls of {@link #tick}. */
   public static final Duration PERIOD = Duration.ofMillis(200);
 
   /** How long a write must make no progress to count as a stall. */
@@ -119,6 +119,13 @@ public final class FaultDetector {
   public Verdict tick(Observation now) {
     long waitTicks = longestWait(now.pendingWrites);
     boolean stalled = waitTicks >= stallTicks;
+    if (waitTicks < WAITING_TICKS && recoveryTicks == 0 && suspectTicks.isEmpty() && isClear(now)) {
+      return new Verdict(
+          new FaultReport(LeaderFitness.FIT, false, now.latency.highMillis(), Map.of()),
+          LeaderFitness.FIT,
+          "",
+          Map.of());
+    }
     Connectivity links = new Connectivity(self, now.unreachable, now.peers);
     List<Suspicion> suspicions = new ArrayList<>();
     now.groups.forEach((group, voters) -> {
@@ -157,6 +164,16 @@ public final class FaultDetector {
         stalled ? LeaderFitness.STALLED_DISK : fitness,
         description,
         successors);
+  }
+
+  /** Whether the disk is fast and all links work, which is the usual case and needs no analysis. */
+  private static boolean isClear(Observation now) {
+    for (FaultReport peer : now.peers.values()) {
+      if (!peer.unreachable().isEmpty()) {
+        return false;
+      }
+    }
+    return now.unreachable.isEmpty() && now.latency.lowMillis() < SLOW_MILLIS;
   }
 
   private long longestWait(Map<?, Long> writes) {

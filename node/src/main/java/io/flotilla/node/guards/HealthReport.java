@@ -27,4 +27,9 @@ public record HealthReport(
     return new HealthReport(
         draining ? LeaderFitness.DRAINED : LeaderFitness.FIT, false, false, Set.of());
   }
+
+  /** Whether it reports no problem of any kind. */
+  public boolean isHealthy() {
+    return fitness == LeaderFitness.FIT && !plainPortClosed && unhealthy.isEmpty();
+  }
 }

@@ -6,6 +6,7 @@ import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.node.shard.hooks.EntryBudgets;
 import io.flotilla.node.shard.hooks.MemoryReport;
 import io.flotilla.node.shard.hooks.ShardSize;
+import io.flotilla.node.timing.Ticks;
 import io.flotilla.statemachine.ids.NodeId;
 import java.time.Duration;
 import java.util.HashMap;
@@ -78,10 +79,12 @@ public final class NodeMemory {
 
   private volatile long usedAfterGcBytes;
   private volatile boolean givesUpLeadership;
+  private volatile boolean settled;
+  private volatile MemoryReport sent;
 
   // Accessed only by tick.
   private long notFullerNanos;
-  private MemoryReport sent;
+
   private long sentNanos;
   private boolean loggedFull;
   private long loggedNanos;
@@ -149,7 +152,14 @@ public final class NodeMemory {
     if (kind != CollectionKind.PARTIAL) {
       collections.cycleEnded(nanoTime.getAsLong());
     }
-    updateOwnReport();
+    if (differsNotably(updateOwnReport()) || usedBytes >= guard.rejectBytes()) {
+      settled = false;
+    }
+  }
+
+  /** Whether {@link #tick} has nothing urgent to do as long as the data does not change. */
+  public boolean isSettled() {
+    return settled;
   }
 
   private synchronized void requestCollections(MemoryReport report, long nowNanos) {
@@ -161,9 +171,10 @@ public final class NodeMemory {
         collections.update(
             mayBeFull, uncounted.unconfirmedBytes(), report.countedBytes(), nowNanos);
     heap.collector().update(collect, blocked);
+    settled = !mayBeFull && !collect;
   }
 
-  /** Updates the guards and reports to the other nodes. Called many times a second. */
+  /** Updates the guards and reports to the other nodes. Called at least once a second. */
   public void tick() {
     long now = nanoTime.getAsLong();
     reports.expire(now);
@@ -173,7 +184,7 @@ public final class NodeMemory {
       notFullerNanos = now;
     }
     givesUpLeadership = now - notFullerNanos >= GIVE_UP_LEADERSHIP_AFTER.toNanos();
-    if (now - sentNanos >= REPORT_EVERY.toNanos() || differsNotably(report)) {
+    if (Ticks.occurred(sentNanos, now, REPORT_EVERY.toNanos()) || differsNotably(report)) {
       sent = report;
       sentNanos = now;
       peers.accept(budgets.forPeers(report));

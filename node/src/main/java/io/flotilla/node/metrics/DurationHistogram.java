@@ -31,6 +31,10 @@ public final class DurationHistogram {
   private static final int STEPS = 1 << STEP_BITS;
 
   private final AtomicLongArray counts = new AtomicLongArray(BUCKETS * STEPS);
+
+  /** Most commands are never called, and all are counted every second. */
+  private volatile boolean used;
+
   private final LongAdder nanos = new LongAdder();
   private volatile @Nullable LongConsumer listener;
 
@@ -39,6 +43,9 @@ public final class DurationHistogram {
     int bucket = bucket(durationNanos);
     int step =
         Math.clamp((durationNanos - 1 - lowerNanos(bucket)) >> stepBits(bucket), 0, STEPS - 1);
+    if (!used) {
+      used = true;
+    }
     counts.getAndIncrement(bucket * STEPS + step);
     nanos.add(durationNanos);
     LongConsumer current = listener;
@@ -105,6 +112,9 @@ public final class DurationHistogram {
 
   /** Returns the total count over all buckets. */
   public long count() {
+    if (!used) {
+      return 0;
+    }
     long count = 0;
     for (int i = 0; i < counts.length(); i++) {
       count += counts.get(i);

@@ -2,6 +2,7 @@ package io.flotilla.node.peer;
 
 import io.flotilla.node.guards.FaultReport;
 import io.flotilla.node.guards.LeaderFitness;
+import io.flotilla.node.timing.Ticks;
 import io.flotilla.statemachine.ids.NodeId;
 import java.nio.BufferUnderflowException;
 import java.nio.ByteBuffer;
@@ -25,7 +26,7 @@ import org.jspecify.annotations.Nullable;
  * the frame skip it, and later versions may append fields. Thread-safe.
  */
 public final class FaultFrames {
-  private static final Duration REPEAT_AFTER = Duration.ofMillis(900);
+  private static final Duration REPEAT_EVERY = Duration.ofSeconds(1);
 
   /** An older report is no evidence that its node is healthy. */
   private static final Duration VALID_FOR = Duration.ofSeconds(2);
@@ -84,7 +85,9 @@ public final class FaultFrames {
   /** Sends this node's report if it has changed or is due to be repeated. */
   public void publish(FaultReport report) {
     Timed last = sent;
-    if (last != null && last.report.equals(report) && !last.isOlderThan(REPEAT_AFTER)) {
+    if (last != null
+        && last.report.equals(report)
+        && !Ticks.occurred(last.nanos, System.nanoTime(), REPEAT_EVERY.toNanos())) {
       return;
     }
     sent = new Timed(report, System.nanoTime());

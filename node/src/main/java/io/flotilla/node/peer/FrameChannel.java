@@ -1,5 +1,6 @@
 package io.flotilla.node.peer;
 
+import io.flotilla.node.timing.Ticks;
 import io.flotilla.node.tls.HandshakeFailures;
 import io.flotilla.node.tls.HandshakeTimeout;
 import io.netty.buffer.ByteBuf;
@@ -242,8 +243,8 @@ abstract class FrameChannel extends ByteToMessageDecoder
                     scheduleTick(ctx);
                   }
                 },
-                PeerMesh.TICK_MILLIS,
-                TimeUnit.MILLISECONDS);
+                Ticks.delayNanos(TimeUnit.MILLISECONDS.toNanos(PeerMesh.TICK_MILLIS)),
+                TimeUnit.NANOSECONDS);
   }
 
   @Override

@@ -47,6 +47,16 @@ public final class HealthFrames {
     mesh.broadcast(FrameKind.HEALTH, FrameCodec.health(report));
   }
 
+  /** Whether no latest report has a problem. */
+  public boolean areAllHealthy() {
+    for (HealthReport report : received.values()) {
+      if (!report.isHealthy()) {
+        return false;
+      }
+    }
+    return true;
+  }
+
   /** Returns the node's latest report, or null if there is none. */
   public @Nullable HealthReport of(NodeId node) {
     return received.get(node);

@@ -32,7 +32,7 @@ public final class PeerCalls {
   /** Maximum pending requests of this node; further requests fail immediately. */
   private static final int MAX_PENDING = 16_384;
 
-  /** Interval between timeout checks, which is how late a deadline may be noticed. */
+  /** Minimum interval between timeout checks, which is how late a deadline may be noticed. */
   private static final long TICK_NANOS = TimeUnit.MILLISECONDS.toNanos(50);
 
   /**
@@ -93,6 +93,7 @@ public final class PeerCalls {
   private final Map<NodeId, Long> pendingBytes = new HashMap<>();
   private long lastNumber;
   private boolean ticking;
+  private long tickNanos;
 
   /** Uses this mesh. */
   public PeerCalls(PeerMesh mesh) {
@@ -143,10 +144,7 @@ public final class PeerCalls {
       long deadlineNanos = System.nanoTime() + timeout.toNanos() + transferNanos;
       pending.put(number, new PendingRequest(node, subject, bytes, deadlineNanos, response));
       mesh.flushSoon(node);
-      if (!ticking) {
-        ticking = true;
-        mesh.schedule(this::tick, TICK_NANOS);
-      }
+      tickBy(deadlineNanos);
     });
     return response;
   }
@@ -168,10 +166,26 @@ public final class PeerCalls {
                     + " did not respond to "
                     + each.subject.name()
                     + " in time"));
-    if (!pending.isEmpty()) {
-      ticking = true;
-      mesh.schedule(this::tick, TICK_NANOS);
+    pending.values().stream()
+        .mapToLong(each -> each.deadlineNanos - now)
+        .min()
+        .ifPresent(leftNanos -> tickBy(now + Math.max(leftNanos, TICK_NANOS)));
+  }
+
+  /** Schedules a timeout check, unless one is scheduled early enough. It replaces a later one. */
+  private void tickBy(long deadlineNanos) {
+    if (ticking && tickNanos - deadlineNanos <= TICK_NANOS) {
+      return;
     }
+    ticking = true;
+    tickNanos = deadlineNanos;
+    mesh.schedule(
+        () -> {
+          if (tickNanos == deadlineNanos) {
+            tick();
+          }
+        },
+        deadlineNanos - System.nanoTime());
   }
 
   /** Fails the requests that were sent over the lost connection. */

@@ -57,6 +57,9 @@ public final class PeerMesh implements AutoCloseable {
   /** Interval at which each connection is checked and pinged. */
   static final long TICK_MILLIS = 500;
 
+  /** The age of the last pong at which the next one is late. */
+  private static final long PONG_LATE_MILLIS = TICK_MILLIS + 50;
+
   /**
    * A connection that has received nothing for this long (six pings) is closed and reopened: after
    * a partition heals, TCP may wait many seconds before it retransmits.
@@ -339,6 +342,17 @@ public final class PeerMesh implements AutoCloseable {
   /** The status of the link to a node; null if it is not a peer. Thread-safe. */
   public @Nullable LinkStatus link(NodeId node) {
     return statuses.get(node);
+  }
+
+  /** Whether every link is up and has received its last pong on time. */
+  public boolean areAllResponding(long nowMillis) {
+    for (LinkStatus link : statuses.values()) {
+      if (link.state() != LinkStatus.State.UP
+          || Math.abs(nowMillis - link.lastReceivedMillis()) > PONG_LATE_MILLIS) {
+        return false;
+      }
+    }
+    return true;
   }
 
   /** See {@link LinkStatus#minRoundTripNanos}. Thread-safe. */

@@ -5,7 +5,7 @@ import java.util.concurrent.TimeUnit;
 /**
  * Decides when a follower's committed entries are worth waking its apply thread for. If nobody
  * waits for the replica, it applies them in batches. The last entries before a pause are found by
- * Ratis's apply thread itself, which polls every 100 ms.
+ * Ratis's apply thread itself, which polls 100 ms after it was woken.
  *
  * <p>Thread-safe.
  */

@@ -61,7 +61,6 @@ public final class LeaderBalancer implements AutoCloseable {
   private final Plan plan;
   private final ScheduledExecutorService thread;
   private final long startupEndMillis;
-  private long lastCheckMillis;
 
   /** A group that this node leads, and the voters that could take over. */
   record LedGroup(GroupId group, List<NodeId> eligible, long ledMillis) {}
@@ -86,20 +85,19 @@ public final class LeaderBalancer implements AutoCloseable {
           t.setDaemon(true);
           return t;
         });
-    var unused =
-        thread.scheduleWithFixedDelay(
-            this::maybeBalance,
-            START_PERIOD.toMillis(),
-            START_PERIOD.toMillis(),
-            TimeUnit.MILLISECONDS);
+    scheduleCheck();
   }
 
-  private void maybeBalance() {
-    long now = nowMillis();
-    if (now < startupEndMillis || now - lastCheckMillis >= PERIOD.toMillis()) {
-      lastCheckMillis = now;
-      balance();
-    }
+  private void scheduleCheck() {
+    Duration period = nowMillis() < startupEndMillis ? START_PERIOD : PERIOD;
+    var unused =
+        thread.schedule(
+            () -> {
+              balance();
+              scheduleCheck();
+            },
+            period.toMillis(),
+            TimeUnit.MILLISECONDS);
   }
 
   private void balance() {

@@ -16,6 +16,7 @@ import io.flotilla.node.raft.transport.FollowerSelector;
 import io.flotilla.node.raft.transport.GrpcAuthentication;
 import io.flotilla.node.raft.transport.LinkedTransport;
 import io.flotilla.node.raft.transport.RaftLinks;
+import io.flotilla.node.timing.Activity;
 import io.flotilla.statemachine.ids.NodeId;
 import java.io.IOException;
 import java.net.InetSocketAddress;
@@ -588,6 +589,11 @@ public final class RaftHost implements AutoCloseable {
   /** While set, no log is retained for followers that are catching up. May block. */
   public void setLowOnDisk(boolean low) {
     replicas().forEach(replica -> replica.setLowOnDisk(low));
+  }
+
+  /** Lets the periodic checks slow down while the node is idle. */
+  public void follow(Activity activity) {
+    watchdog.follow(activity);
   }
 
   /** Returns a reader of a replica's log; throws if there is no running replica. */

@@ -3,6 +3,7 @@ package io.flotilla.node.raft;
 import io.flotilla.node.consensus.ShardLog.Voters;
 import io.flotilla.node.raft.storage.DurabilityMarker;
 import io.flotilla.node.raft.transport.BootstrappingMembers;
+import io.flotilla.node.timing.Activity;
 import io.flotilla.statemachine.ids.NodeId;
 import java.io.IOException;
 import java.util.HashMap;
@@ -12,6 +13,8 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
+import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
@@ -24,6 +27,7 @@ import org.apache.ratis.server.RaftConfiguration;
 import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.server.raftlog.RaftLog;
 import org.apache.ratis.util.LifeCycle;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -60,6 +64,9 @@ final class Watchdog implements AutoCloseable {
   /** The check interval: a fifth of the shortest recommended election timeout. */
   static final long PERIOD_MILLIS = 100;
 
+  /** The interval on an idle node, all of whose links respond. Waking ends it at once. */
+  private static final long IDLE_PERIOD_MILLIS = 500;
+
   /** A tick that is this late indicates a process pause. */
   private static final long LATE_MILLIS = PERIOD_MILLIS;
 
@@ -90,7 +97,11 @@ final class Watchdog implements AutoCloseable {
   private final Map<Replica, CloseTimer> closeTimers = new ConcurrentHashMap<>();
   private final Map<Replica, Long> pausedSince = new ConcurrentHashMap<>();
 
-  private long lastTick;
+  private volatile Activity activity = new Activity();
+
+  // Accessed on the checking thread only, once that has started.
+  private long dueNanos;
+  private @Nullable Future<?> nextCheck;
 
   Watchdog(RaftHost host, RaftSettings settings) {
     this.host = host;
@@ -109,10 +120,7 @@ final class Watchdog implements AutoCloseable {
   }
 
   void start() {
-    lastTick = System.nanoTime();
-    var unusedChecks =
-        checkExecutor.scheduleWithFixedDelay(
-            this::checkAll, PERIOD_MILLIS, PERIOD_MILLIS, TimeUnit.MILLISECONDS);
+    checkExecutor.execute(this::scheduleCheck);
     var unusedMarks =
         markerExecutor.scheduleWithFixedDelay(
             this::raiseMarkers,
@@ -121,11 +129,38 @@ final class Watchdog implements AutoCloseable {
             TimeUnit.MILLISECONDS);
   }
 
+  void follow(Activity nodeActivity) {
+    activity = nodeActivity;
+    nodeActivity.onWake(() -> {
+      try {
+        checkExecutor.execute(this::scheduleCheck);
+      } catch (RejectedExecutionException e) {
+        log.debug("the watchdog has been closed", e);
+      }
+    });
+  }
+
+  /** Replaces the scheduled check, if there is one. */
+  private void scheduleCheck() {
+    if (nextCheck != null) {
+      nextCheck.cancel(false);
+    }
+    long delayNanos =
+        TimeUnit.MILLISECONDS.toNanos(activity.isIdle() ? IDLE_PERIOD_MILLIS : PERIOD_MILLIS);
+    dueNanos = System.nanoTime() + delayNanos;
+    nextCheck =
+        checkExecutor.schedule(
+            () -> {
+              checkAll();
+              scheduleCheck();
+            },
+            delayNanos,
+            TimeUnit.NANOSECONDS);
+  }
+
   private void checkAll() {
     try {
-      long now = System.nanoTime();
-      boolean late = TimeUnit.NANOSECONDS.toMillis(now - lastTick) > PERIOD_MILLIS + LATE_MILLIS;
-      lastTick = now;
+      boolean late = TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - dueNanos) > LATE_MILLIS;
       checkServer();
       for (Replica replica : host.replicas()) {
         replica.forgetLostLeader();
@@ -224,6 +259,9 @@ final class Watchdog implements AutoCloseable {
     Set<NodeId> responding = new HashSet<>();
     responding.add(replica.self());
     for (ServerRpcProto follower : role.getLeaderInfo().getFollowerInfoList()) {
+      if (follower.getLastRpcElapsedTimeMs() > silenceMillisMax / 2) {
+        activity.record();
+      }
       if (follower.getLastRpcElapsedTimeMs() <= silenceMillisMax) {
         responding.add(new NodeId(follower.getId().getId().toStringUtf8()));
       }

@@ -1,6 +1,7 @@
 package io.flotilla.node.resp;
 
 import io.flotilla.node.shard.hooks.ConnectionLoop;
+import io.flotilla.node.timing.Ticks;
 import io.netty.channel.EventLoop;
 import java.util.ArrayDeque;
 import java.util.LinkedHashSet;
@@ -116,6 +117,11 @@ final class NettyLoop implements ConnectionLoop {
   @Override
   public boolean isOnLoop() {
     return eventLoop.inEventLoop();
+  }
+
+  @Override
+  public void scheduleTick(Runnable task, long periodNanos) {
+    schedule(task, Ticks.delayNanos(periodNanos));
   }
 
   private void scheduleTick() {

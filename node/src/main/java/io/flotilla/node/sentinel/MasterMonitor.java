@@ -40,7 +40,7 @@ import org.slf4j.LoggerFactory;
 public final class MasterMonitor {
   private static final Logger log = LoggerFactory.getLogger(MasterMonitor.class);
 
-  /** The interval at which {@link #tick} must be called. */
+  /** The interval at which {@link #tick} must be called while any node is late or unhealthy. */
   public static final Duration PERIOD = Duration.ofMillis(100);
 
   /**
@@ -48,12 +48,21 @@ public final class MasterMonitor {
    */
   private static final long MAX_TICK_MILLIS = 2 * PERIOD.toMillis();
 
+  /**
+   * Ticks are rare on an idle node until a ping is late, so a silence up to this long is taken from
+   * the clock.
+   */
+  private static final long MAX_UNCOUNTED_MILLIS = 700;
+
   /** What the monitor needs from its node. No method may block. */
   public interface Host {
     ClusterView view();
 
     /** Returns a value that changes whenever the other node is heard; 0 while there is no link. */
     long lastContact(NodeId node);
+
+    /** Returns the time since that value changed; 0 if it is unknown. */
+    long contactAgeMillis(NodeId node);
 
     HealthReport reportOf(NodeId node);
 
@@ -146,7 +155,9 @@ public final class MasterMonitor {
         long contact = host.lastContact(node);
         boolean heard = contact != 0 && contact != lastContacts.getOrDefault(node, 0L);
         contacts.put(node, contact);
-        silences.put(node, heard ? 0 : current.silentMillis(node) + elapsedMillis);
+        long counted = heard ? 0 : current.silentMillis(node) + elapsedMillis;
+        silences.put(
+            node, Math.max(counted, Math.min(host.contactAgeMillis(node), MAX_UNCOUNTED_MILLIS)));
       }
     }
     lastContacts = contacts;

@@ -19,6 +19,7 @@ import io.flotilla.node.raft.GroupStatus;
 import io.flotilla.node.raft.RaftHost;
 import io.flotilla.node.rpc.GrpcNodeClient;
 import io.flotilla.node.shard.ShardReplica;
+import io.flotilla.node.timing.Ticker;
 import io.flotilla.statemachine.ids.NodeId;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -30,16 +31,14 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.Executors;
-import java.util.concurrent.ScheduledExecutorService;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
  * Feeds the {@link FaultDetector}, and yields this node's leaderships on its verdict.
  *
- * <p>It has its own thread, because a hung disk can block the node's other periodic tasks. For the
- * same reason another thread writes its log lines.
+ * <p>Its ticker must run no task that a hung disk can block. For the same reason another thread
+ * writes its log lines.
  */
 final class FaultMonitor implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(FaultMonitor.class);
@@ -56,9 +55,8 @@ final class FaultMonitor implements AutoCloseable {
   private final PeerLinks peers;
   private final Map<FaultReport.Port, ClientPortProbe> clientPorts =
       new EnumMap<>(FaultReport.Port.class);
-  private final ScheduledExecutorService thread;
 
-  // Accessed on the monitor's thread only.
+  // Accessed on the ticker's thread only.
   private final YieldBackoff backoff = new YieldBackoff();
   private CompletableFuture<Void> logging = CompletableFuture.completedFuture(null);
   private FaultDetector.Verdict logged = FaultDetector.Verdict.HEALTHY;
@@ -71,7 +69,8 @@ final class FaultMonitor implements AutoCloseable {
       NodeHealth health,
       PeerLinks peers,
       GrpcNodeClient client,
-      ProbeConnections probes) {
+      ProbeConnections probes,
+      Ticker checks) {
     this.peers = peers;
     this.member = member;
     this.raft = member.raft();
@@ -93,10 +92,7 @@ final class FaultMonitor implements AutoCloseable {
           port,
           new ClientPortProbe((node, at) -> probes.probe(node, port, peers.dialer().at(node, at))));
     }
-    thread =
-        Executors.newSingleThreadScheduledExecutor(
-            Thread.ofPlatform().daemon().name("flotilla-faults-" + raft.self().brief()).factory());
-    PeriodicTasks.every(thread, FaultDetector.PERIOD, "checking the disk and links", this::tick);
+    checks.every(FaultDetector.PERIOD, "checking the disk and links", this::tick);
   }
 
   private void tick() {
@@ -211,7 +207,7 @@ final class FaultMonitor implements AutoCloseable {
 
   @Override
   public void close() {
-    thread.shutdownNow();
+
     disk.close();
   }
 }

@@ -31,6 +31,12 @@ record NamedMasterHost(
   }
 
   @Override
+  public long contactAgeMillis(NodeId node) {
+    long contactMillis = peers.lastContactMillis(node);
+    return contactMillis == 0 ? 0 : System.currentTimeMillis() - contactMillis;
+  }
+
+  @Override
   public HealthReport reportOf(NodeId node) {
     return health.reportOf(member, node);
   }

@@ -16,11 +16,11 @@ import io.flotilla.node.console.StateFeed;
 import io.flotilla.node.raft.RaftCounters;
 import io.flotilla.node.rpc.ClusterContext;
 import io.flotilla.node.shard.LocalShards;
+import io.flotilla.node.timing.Ticker;
 import io.flotilla.proto.console.EventKind;
 import io.flotilla.proto.metadata.Node;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.ScheduledExecutorService;
 import java.util.stream.Stream;
 
 /** Wires the console: its HTTP handler, and the recording of this node's history. */
@@ -62,11 +62,7 @@ final class NodeConsole {
   }
 
   /** Starts recording, whether or not a page is open. Call once, when the node has started. */
-  void start(
-      ClusterContext cluster,
-      RaftCounters raft,
-      LocalShards shards,
-      ScheduledExecutorService scheduler) {
+  void start(ClusterContext cluster, RaftCounters raft, LocalShards shards, Ticker tasks) {
     history.add(EventKind.EVENT_KIND_NODE_STARTED);
     EventDetector events =
         new EventDetector(
@@ -87,7 +83,7 @@ final class NodeConsole {
     }
     LoadSampler sampler = new LoadSampler(node, shards, raft.fsyncs, process);
     interval = currentInterval();
-    PeriodicTasks.startHistory(() -> tick(events, raft, sampler), scheduler);
+    PeriodicTasks.startHistory(() -> tick(events, raft, sampler), tasks);
   }
 
   private void tick(EventDetector events, RaftCounters raft, LoadSampler sampler) {

@@ -13,6 +13,7 @@ import io.flotilla.node.metadata.ClusterJoin;
 import io.flotilla.node.metadata.ClusterViews;
 import io.flotilla.node.metadata.DataDirectory;
 import io.flotilla.node.rpc.DisplayNames;
+import io.flotilla.node.timing.Ticks;
 import io.flotilla.proto.admin.NodePhase;
 import io.flotilla.statemachine.ids.NodeId;
 import java.time.Duration;
@@ -48,7 +49,7 @@ final class NodeHealth {
   private final DiskGuard disk;
   private final NodeMemory memory;
   private final BooleanSupplier plainPortClosed;
-  private @Nullable HealthReport sent;
+  private volatile @Nullable HealthReport sent;
   private long sentNanos;
   private volatile FaultDetector.Verdict faults = FaultDetector.Verdict.HEALTHY;
   private volatile Map<NodeId, FaultReport> peerFaults = Map.of();
@@ -114,7 +115,7 @@ final class NodeHealth {
             disk.isCritical(),
             plainPortClosed.getAsBoolean(),
             problems.stream().map(Problem::group).collect(Collectors.toSet()));
-    if (!report.equals(sent) || now - sentNanos >= REPORT_EVERY.toNanos()) {
+    if (!report.equals(sent) || Ticks.occurred(sentNanos, now, REPORT_EVERY.toNanos())) {
       sent = report;
       sentNanos = now;
       if (views.get().version() > 0) { // a starting node redirects its clients to nodes that report
@@ -141,9 +142,25 @@ final class NodeHealth {
         || !last.unhealthy().isEmpty()
         || last.fitness() != fitness()
         || last.plainPortClosed() != plainPortClosed.getAsBoolean()
-        || System.nanoTime() - sentNanos >= REPORT_EVERY.toNanos()) {
+        || Ticks.occurred(sentNanos, System.nanoTime(), REPORT_EVERY.toNanos())) {
       Verdict unused = evaluate(member);
     }
+  }
+
+  /** Whether this node has no problem, and no other node reports a fault. Never blocks. */
+  boolean isSettled() {
+    for (FaultReport peer : peerFaults.values()) {
+      if (peer.fitness() != LeaderFitness.FIT) {
+        return false;
+      }
+    }
+    HealthReport last = sent;
+    return last != null
+        && last.isHealthy()
+        && fitness() == LeaderFitness.FIT
+        && !plainPortClosed.getAsBoolean()
+        && !disk.isNearlyLow()
+        && memory.isSettled();
   }
 
   boolean isDraining() {

@@ -146,6 +146,18 @@ final class PeerLinks {
     return null;
   }
 
+  /** Whether every other node responds on all links and reports no problem. Never blocks. */
+  boolean areAllHealthy() {
+    long nowMillis = System.currentTimeMillis();
+    for (PeerMesh each : allMeshes) {
+      if (!each.areAllResponding(nowMillis)) {
+        return false;
+      }
+    }
+    HealthFrames frames = health;
+    return frames != null && frames.areAllHealthy();
+  }
+
   /** Does the same for the mesh that carries Raft messages. */
   RaftLinks raftLinks(PeerMesh raftMesh) {
     allMeshes.add(raftMesh);

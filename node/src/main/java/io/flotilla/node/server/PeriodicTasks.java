@@ -16,6 +16,9 @@ import io.flotilla.node.metadata.ShardMetadataSync;
 import io.flotilla.node.migration.SlotMovers;
 import io.flotilla.node.sentinel.MasterMonitor;
 import io.flotilla.node.session.SessionContext;
+import io.flotilla.node.timing.Activity;
+import io.flotilla.node.timing.BlockingTask;
+import io.flotilla.node.timing.Ticker;
 import io.flotilla.node.tls.NodeTls;
 import io.flotilla.proto.identity.Membership;
 import io.flotilla.proto.metadata.MetadataState;
@@ -24,21 +27,22 @@ import io.flotilla.statemachine.command.FeatureLevel;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.Objects;
-import java.util.concurrent.Callable;
-import java.util.concurrent.Executors;
-import java.util.concurrent.ScheduledExecutorService;
-import java.util.concurrent.ScheduledFuture;
-import java.util.concurrent.TimeUnit;
-import org.jspecify.annotations.Nullable;
+import java.util.concurrent.ExecutorService;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The node's recurring background work. A task that fails is logged and runs again; the tasks end
- * when their executor is shut down.
+ * The node's recurring background work. Tasks that react to requests, log entries or faults run
+ * rarely while the {@link IdleDetector} finds none.
  */
 final class PeriodicTasks {
   private static final Logger log = LoggerFactory.getLogger(PeriodicTasks.class);
+
+  /** The period on an idle node of tasks that send reports or observe something outside it. */
+  static final Duration IDLE_PERIOD = Duration.ofSeconds(1);
+
+  /** The period on an idle node of tasks that have work only after the node has been woken. */
+  static final Duration FALLBACK_PERIOD = Duration.ofSeconds(5);
 
   /**
    * Interval of the shard and metadata tick, which costs a few volatile reads when nothing has
@@ -96,33 +100,34 @@ final class PeriodicTasks {
   }
 
   /** Starts reloading changed TLS certificates. Runs from before the ports open. */
-  static void startCertificateReload(NodeTls tls, ScheduledExecutorService executor) {
-    every(executor, HOUSEKEEPING_PERIOD, "reading certificates", tls::reloadIfChanged);
+  static Ticker startCertificateReload(NodeTls tls) {
+    Ticker ticker = Ticker.start("flotilla-certificates", new Activity());
+    ticker.every(HOUSEKEEPING_PERIOD, "reading certificates", tls::reloadIfChanged);
+    return ticker;
   }
 
   /** Starts watching the master that Sentinel clients are sent to. */
-  static void startMasterMonitor(MasterMonitor monitor, ScheduledExecutorService scheduler) {
-    every(
-        scheduler,
+  static void startMasterMonitor(MasterMonitor monitor, Ticker tasks) {
+    tasks.every(
         MasterMonitor.PERIOD,
+        IDLE_PERIOD,
         "watching the named master",
         () -> monitor.tick(System.nanoTime()));
   }
 
   /** Starts checking the memory. Call once, after the node has joined a cluster. */
-  static void startMemoryChecks(NodeMemory memory, ScheduledExecutorService scheduler) {
-    every(scheduler, TICK, "checking the memory", memory::tick);
+  static void startMemoryChecks(NodeMemory memory, Ticker tasks) {
+    tasks.every(TICK, IDLE_PERIOD, "checking the memory", memory::tick);
     HeapTrimmer trimmer = HeapTrimmer.ofProcess(memory.dataLimit()::usedBytes);
     if (trimmer != null) {
-      every(scheduler, HeapTrimmer.PERIOD, "returning unused memory", trimmer::tick);
+      tasks.every(HeapTrimmer.PERIOD, IDLE_PERIOD, "returning unused memory", trimmer::tick);
     }
   }
 
   /** Starts refreshing the statistics for INFO in scripts, which cannot wait for a refresh. */
-  static void startStatistics(NodeInfo nodeInfo, ScheduledExecutorService scheduler) {
-    every(scheduler, HOUSEKEEPING_PERIOD, "counting the keys", nodeInfo::replicas);
-    every(
-        scheduler,
+  static void startStatistics(NodeInfo nodeInfo, Ticker tasks) {
+    tasks.every(HOUSEKEEPING_PERIOD, FALLBACK_PERIOD, "counting the keys", nodeInfo::replicas);
+    tasks.every(
         STATISTICS_PERIOD,
         "refreshing the statistics",
         () -> {
@@ -130,19 +135,18 @@ final class PeriodicTasks {
         });
   }
 
-  static void startHistory(Runnable tick, ScheduledExecutorService scheduler) {
-    every(scheduler, HOUSEKEEPING_PERIOD, "recording the console's history", tick);
+  static void startHistory(Ticker.Task tick, Ticker tasks) {
+    tasks.every(HOUSEKEEPING_PERIOD, "recording the console's history", tick);
   }
 
   /**
    * Starts the tasks of a cluster member. Call once.
    *
+   * @param tasks runs tasks that may wait for the disk
+   * @param checks runs tasks that never block
    * @param transfers runs leadership transfers, which block for seconds if they fail
    */
-  void start(
-      ClusterMember member,
-      ScheduledExecutorService scheduler,
-      ScheduledExecutorService transfers) {
+  void start(ClusterMember member, Ticker tasks, Ticker checks, ExecutorService transfers) {
     MetadataGroup metadata = member.metadata();
     Membership membership = member.membership();
     MetadataLeaderTasks leaderTasks =
@@ -153,9 +157,9 @@ final class PeriodicTasks {
                 peers.isAlive(node) && health.reportOf(member, node).fitness() == LeaderFitness.FIT,
             membership.hasPlan() ? membership.getPlan() : null);
     ShardMetadataSync metadataSync = new ShardMetadataSync(metadata);
-    every(
-        scheduler,
+    tasks.every(
         TICK,
+        FALLBACK_PERIOD,
         "syncing metadata to shards",
         () -> {
           if (metadata.state().getClusterId().isEmpty()) {
@@ -165,30 +169,39 @@ final class PeriodicTasks {
           metadataSync.tick(member.shards().shards(), System.nanoTime());
           movers.wake(member.shards());
         });
-    every(
-        scheduler,
+    tasks.every(
         MetadataLeaderTasks.PERIOD,
+        IDLE_PERIOD,
         "running metadata leader tasks",
         () -> leaderTasks.tick(System.nanoTime()));
-    every(scheduler, HEALTH_PERIOD, "checking the node's health", () -> checkHealth(member));
-    every(transfers, HEALTH_PERIOD, "transferring leaderships", () -> evacuation.tick(member));
-    every(scheduler, HOUSEKEEPING_PERIOD, "housekeeping", () -> runHousekeeping(member));
-    every(scheduler, HEALTH_PERIOD, "evicting log segments", member.raft()::evictConsumedSegments);
-    every(scheduler, HOUSEKEEPING_PERIOD, "counting commands", sessions::tick);
-    every(
-        scheduler,
+    tasks.every(
+        HEALTH_PERIOD, IDLE_PERIOD, "checking the node's health", () -> checkHealth(member));
+    checks.every(
+        HEALTH_PERIOD,
+        FALLBACK_PERIOD,
+        "transferring leaderships",
+        new BlockingTask(transfers, () -> true, () -> evacuation.tick(member)));
+    tasks.every(
+        HOUSEKEEPING_PERIOD, FALLBACK_PERIOD, "housekeeping", () -> runHousekeeping(member));
+    tasks.every(
+        HEALTH_PERIOD,
+        FALLBACK_PERIOD,
+        "evicting log segments",
+        member.raft()::evictConsumedSegments);
+    tasks.every(HOUSEKEEPING_PERIOD, "counting commands", sessions::tick);
+    tasks.every(
         FormationGuard.PROBE_PERIOD,
+        FALLBACK_PERIOD,
         "probing missing members",
         () -> peers.probeMissing(member));
   }
 
-  private @Nullable Object checkHealth(ClusterMember member) throws IOException {
+  private void checkHealth(ClusterMember member) throws IOException {
     health.tick(member);
     evacuation.checkDisk(member);
-    return null;
   }
 
-  private @Nullable Object runHousekeeping(ClusterMember m) throws IOException {
+  private void runHousekeeping(ClusterMember m) throws IOException {
     m.groups().markCounted();
     MetadataState state = m.metadata().state();
     peers.persistAddresses(m);
@@ -220,28 +233,5 @@ final class PeriodicTasks {
     peers.probePeers(m.metadata().log().leader() == null || m.isLeaving());
     users.follow(state, sessions.clients());
     backupSnapshots.releaseIdle();
-    return null;
-  }
-
-  private static void every(
-      ScheduledExecutorService executor, Duration period, String description, Callable<?> task) {
-    ScheduledFuture<?> unused =
-        executor.scheduleWithFixedDelay(
-            () -> {
-              try {
-                Object ignored = task.call();
-              } catch (Exception e) {
-                log.error(
-                    "periodic task failed, retrying at its next run: task={}", description, e);
-              }
-            },
-            0,
-            period.toMillis(),
-            TimeUnit.MILLISECONDS);
-  }
-
-  static void every(
-      ScheduledExecutorService executor, Duration period, String description, Runnable task) {
-    every(executor, period, description, Executors.callable(task));
   }
 }

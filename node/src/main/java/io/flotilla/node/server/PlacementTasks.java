@@ -8,10 +8,14 @@ import io.flotilla.node.placement.PlanExecutor;
 import io.flotilla.node.placement.RebuildSteps;
 import io.flotilla.node.placement.ReplicaReconciler;
 import io.flotilla.node.rpc.ClusterClients;
+import io.flotilla.node.timing.BlockingTask;
+import io.flotilla.node.timing.Ticker;
 import io.flotilla.proto.metadata.Shard;
 import java.time.Duration;
+import java.util.List;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
+import java.util.function.BooleanSupplier;
 import java.util.function.Predicate;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -26,38 +30,57 @@ final class PlacementTasks implements AutoCloseable {
   private static final Duration SUPERVISOR_PERIOD = Duration.ofSeconds(1);
 
   private final ExecutorService threads = Executors.newVirtualThreadPerTaskExecutor();
+  private boolean ledMetadata;
 
   PlacementTasks(
       ClusterClients clients,
       LocalGroups groups,
       LocalReplicaHandler replicas,
       ReplicaRebuilder rebuilder,
-      Predicate<Shard> mayRemove) {
+      Predicate<Shard> mayRemove,
+      Ticker checks,
+      BooleanSupplier leadsMetadata) {
     SlotOperations metadata = new SlotOperations(clients.migration(), System::currentTimeMillis);
     PlacementSupervisor supervisor = new PlacementSupervisor(metadata, groups, clients.placement());
     PlanExecutor executor = new PlanExecutor(metadata, groups, clients.placement(), mayRemove);
     RebuildSteps rebuildSteps = new RebuildSteps(metadata, groups);
     replicas.serveRebuilds(rebuildSteps);
-    every(PERIOD, () -> rebuildSteps.runExclusively(executor::tick));
-    every(PERIOD, rebuilder::tick);
-    every(PERIOD, new ReplicaReconciler(metadata, groups)::tick);
-    every(SUPERVISOR_PERIOD, () -> supervisor.tick(SUPERVISOR_PERIOD));
+    List<Runnable> steps =
+        List.of(
+            () -> rebuildSteps.runExclusively(executor::tick),
+            rebuilder::tick,
+            new ReplicaReconciler(metadata, groups)::tick);
+    for (Runnable step : steps) {
+      checks.every(
+          PERIOD,
+          PeriodicTasks.FALLBACK_PERIOD,
+          "changing the topology",
+          new BlockingTask(threads, () -> true, () -> run(step)));
+    }
+    Runnable supervise = () -> supervisor.tick(SUPERVISOR_PERIOD);
+    checks.every(
+        SUPERVISOR_PERIOD,
+        "supervising the placement",
+        new BlockingTask(
+            threads, () -> leadsOrLed(leadsMetadata.getAsBoolean()), () -> run(supervise)));
   }
 
-  private void every(Duration period, Runnable task) {
-    threads.execute(() -> {
-      while (!threads.isShutdown()) {
-        try {
-          task.run();
-        } catch (MetadataUnavailableException e) {
-          log.debug("topology change is waiting for the metadata group", e);
-        } catch (RuntimeException e) {
-          log.warn("topology change step failed unexpectedly, retrying", e);
-          sleep(SUPERVISOR_PERIOD);
-        }
-        sleep(period);
-      }
-    });
+  /** The supervisor runs once more after a loss of leadership, to discard its observations. */
+  private boolean leadsOrLed(boolean leads) {
+    boolean led = ledMetadata;
+    ledMetadata = leads;
+    return leads || led;
+  }
+
+  private static void run(Runnable task) {
+    try {
+      task.run();
+    } catch (MetadataUnavailableException e) {
+      log.debug("topology change is waiting for the metadata group", e);
+    } catch (RuntimeException e) {
+      log.warn("topology change step failed unexpectedly, retrying", e);
+      sleep(SUPERVISOR_PERIOD);
+    }
   }
 
   private static void sleep(Duration time) {

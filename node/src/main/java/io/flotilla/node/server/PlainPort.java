@@ -4,12 +4,15 @@ import io.flotilla.node.config.ConfigKeys;
 import io.flotilla.node.config.HostPort;
 import io.flotilla.node.config.NodeConfig;
 import io.flotilla.node.forwarding.Forwarder;
+import io.flotilla.node.guards.FaultDetector;
 import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.node.metadata.ClusterViews;
 import io.flotilla.node.metadata.DataDirectory;
 import io.flotilla.node.metrics.LogThrottle;
 import io.flotilla.node.resp.RespServer;
 import io.flotilla.node.session.Session;
+import io.flotilla.node.timing.BlockingTask;
+import io.flotilla.node.timing.Ticker;
 import io.flotilla.node.tls.NodeTls;
 import io.flotilla.statemachine.command.FeatureLevel;
 import java.io.IOException;
@@ -17,8 +20,8 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
-import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.ReentrantLock;
 import org.slf4j.Logger;
@@ -47,8 +50,7 @@ final class PlainPort implements AutoCloseable {
   private final DataDirectory directory;
   private final ClusterViews views;
   private final LogThrottle failures = new LogThrottle(Duration.ofMinutes(1));
-  private final ScheduledExecutorService checks =
-      Executors.newSingleThreadScheduledExecutor(Thread.ofVirtual().factory());
+  private final ExecutorService threads = Executors.newVirtualThreadPerTaskExecutor();
   private final ReentrantLock lock = new ReentrantLock();
 
   // Guarded by the lock.
@@ -73,7 +75,7 @@ final class PlainPort implements AutoCloseable {
   }
 
   /** Opens the port once a leader responds, and keeps checking that one does. */
-  void open(NodeShutdown shutdown) throws InterruptedException {
+  void open(NodeShutdown shutdown, Ticker checks) throws InterruptedException {
     long deadline = System.nanoTime() + FIRST_CONTACT_TIMEOUT.toNanos();
     // The wait for the shared values has its own limit.
     while (!shouldListen() && (canServe() || System.nanoTime() - deadline < 0)) {
@@ -82,8 +84,11 @@ final class PlainPort implements AutoCloseable {
       }
     }
     check();
-    long millis = CHECK_INTERVAL.toMillis();
-    var unused = checks.scheduleWithFixedDelay(this::check, millis, millis, TimeUnit.MILLISECONDS);
+    checks.every(
+        CHECK_INTERVAL,
+        FaultDetector.PERIOD,
+        "opening or closing the plain port",
+        new BlockingTask(threads, () -> closedAtLastCheck || !canServe(), this::check));
   }
 
   private boolean shouldListen() {
@@ -157,7 +162,7 @@ final class PlainPort implements AutoCloseable {
 
   @Override
   public void close() {
-    checks.shutdownNow();
+    threads.shutdownNow();
     lock.lock();
     try {
       stopping = true;

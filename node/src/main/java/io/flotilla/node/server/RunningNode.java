@@ -21,6 +21,7 @@ import io.flotilla.node.diagnostics.NodeDiagnostics;
 import io.flotilla.node.forwarding.Receiver;
 import io.flotilla.node.guards.DiskAdmission;
 import io.flotilla.node.guards.DiskGuard;
+import io.flotilla.node.guards.FaultDetector;
 import io.flotilla.node.guards.LiveHeap;
 import io.flotilla.node.guards.MaxmemoryLimit;
 import io.flotilla.node.guards.NodeMemory;
@@ -68,6 +69,8 @@ import io.flotilla.node.session.stats.SlotLoad;
 import io.flotilla.node.shard.LocalShards;
 import io.flotilla.node.shard.ProposalSettings;
 import io.flotilla.node.shard.hooks.Clocks;
+import io.flotilla.node.timing.Activity;
+import io.flotilla.node.timing.Ticker;
 import io.flotilla.node.tls.ClusterSecret;
 import io.flotilla.node.tls.NodeTls;
 import io.flotilla.node.transactions.NodeCoordinator;
@@ -260,7 +263,9 @@ public final class RunningNode implements AutoCloseable {
       ScheduledExecutorService access =
           Executors.newSingleThreadScheduledExecutor(Thread.ofVirtual().factory());
       resources.<AutoCloseable>push(access::shutdownNow);
-      PeriodicTasks.startCertificateReload(tls, access);
+      if (tls.hasCertificates()) {
+        resources.push(PeriodicTasks.startCertificateReload(tls));
+      }
       users = new LocalAclUsers(self.getId(), directory.loadUsers(), directory::saveUsers, access);
       LocalBackupSnapshots backupSnapshots =
           resources.push(new LocalBackupSnapshots(memory::reserveForImport));
@@ -532,7 +537,7 @@ public final class RunningNode implements AutoCloseable {
     MetadataGroup metadata = machineFactory.metadata();
     ScheduledExecutorService scheduler =
         Executors.newSingleThreadScheduledExecutor(task ->
-            Thread.ofPlatform().daemon().name("flotilla-tasks-" + self.getName()).unstarted(task));
+            Thread.ofPlatform().daemon().name("flotilla-timers-" + self.getName()).unstarted(task));
     resources.<AutoCloseable>push(scheduler::shutdownNow);
     MetadataClient client =
         new MetadataClient(metadata, hints, peers::adminOf, nodeClient, scheduler);
@@ -548,13 +553,23 @@ public final class RunningNode implements AutoCloseable {
     meters.shards(newMember);
     resources.push(new LeaderBalancer(raft, () -> newMember.preferredLeaders(views)));
     shards.start();
-    ScheduledExecutorService transfers =
-        Executors.newSingleThreadScheduledExecutor(Thread.ofVirtual().factory());
+    ExecutorService transfers = Executors.newVirtualThreadPerTaskExecutor();
     resources.<AutoCloseable>push(transfers::shutdownNow);
-    periodicTasks.start(newMember, scheduler, transfers);
+    Ticker tasks =
+        resources.push(Ticker.start("flotilla-tasks-" + self.getName(), shards.activity()));
+    Ticker nonBlocking =
+        resources.push(Ticker.start("flotilla-checks-" + self.getName(), shards.activity()));
+    periodicTasks.start(newMember, tasks, nonBlocking, transfers);
     resources.push(
         new FaultMonitor(
-            config, directory.raft(), newMember, health, peers, nodeClient, clientServer.probes()));
+            config,
+            directory.raft(),
+            newMember,
+            health,
+            peers,
+            nodeClient,
+            clientServer.probes(),
+            nonBlocking));
     ClusterContext cluster = new ClusterContext(metadataId, metadata::state, hints, client);
     rpc.joined(cluster);
     resources.push(archive.start());
@@ -565,15 +580,17 @@ public final class RunningNode implements AutoCloseable {
               new RunningGroups(newMember, self, localReplicas, peers::isAlive, health),
               localReplicas,
               new ReplicaRebuilder(newMember, directory, nodeClient),
-              archive.mayRemoveShard()));
+              archive.mayRemoveShard(),
+              nonBlocking,
+              metadata.log()::isLeader));
     }
     views.subscribe(view -> movers.wake(shards));
     detector.joined(
         cluster,
         Duration.ofMinutes(config.of(ConfigKeys.CONSISTENCY_CHECK_INTERVAL_MINUTES)),
         scheduler);
-    PeriodicTasks.startMemoryChecks(memory, scheduler);
-    PeriodicTasks.startStatistics(clientServer.nodeInfo(), scheduler);
+    PeriodicTasks.startMemoryChecks(memory, tasks);
+    PeriodicTasks.startStatistics(clientServer.nodeInfo(), tasks);
     raft.scrubber()
         .start(
             Duration.ofSeconds(config.of(ConfigKeys.DISK_SCRUB_INTERVAL_SECONDS)),
@@ -583,11 +600,12 @@ public final class RunningNode implements AutoCloseable {
                     scrub.restore(file, content, () -> DataDirectory.rewrite(file, content))));
     awaitReady(newMember);
     if (plainPort != null) {
-      resources.push(plainPort).open(shutdown);
+      resources.push(plainPort).open(shutdown, nonBlocking);
     }
-    startSentinel(newMember, scheduler);
+    startSentinel(newMember, tasks, nonBlocking);
     memory.countBulkLoads(raft.counters().bytesLoaded::sum);
-    console.start(cluster, raft.counters(), shards, scheduler);
+    console.start(cluster, raft.counters(), shards, tasks);
+    startIdleDetection(newMember, peerMesh, nonBlocking);
     state.markStarted();
     log.info(
         "node serves clients on {}: node={} id={} startupMillis={}",
@@ -603,21 +621,33 @@ public final class RunningNode implements AutoCloseable {
     }
   }
 
+  private void startIdleDetection(ClusterMember member, PeerMesh peerMesh, Ticker nonBlocking) {
+    Activity activity = member.shards().activity();
+    views.subscribe(view -> activity.record());
+    hints.subscribe((group, leader) -> activity.record());
+    peerMesh.onLinkDown(peer -> activity.record());
+    member.raft().follow(activity);
+    nonBlocking.every(
+        FaultDetector.PERIOD,
+        "detecting activity",
+        new IdleDetector(activity, member, health, peers)::check);
+  }
+
   private boolean isPlainPortClosed() {
     return plainPort != null && plainPort.isClosed();
   }
 
   /** Every node watches the named master, because any may come to lead the metadata group. */
-  private void startSentinel(ClusterMember member, ScheduledExecutorService scheduler) {
+  private void startSentinel(ClusterMember member, Ticker tasks, Ticker nonBlocking) {
     MasterMonitor monitor =
         new MasterMonitor(
             directory.nodeId(),
             new NamedMasterHost(member, views, hints, peers, health),
             System.nanoTime());
     if (sentinelPort != null) {
-      resources.push(sentinelPort).start(monitor);
+      resources.push(sentinelPort).start(monitor, nonBlocking);
     }
-    PeriodicTasks.startMasterMonitor(monitor, scheduler);
+    PeriodicTasks.startMasterMonitor(monitor, tasks);
     masterMonitor = monitor;
   }
 
@@ -852,6 +882,7 @@ public final class RunningNode implements AutoCloseable {
     shutdown.markClosing();
     ClusterMember m = state.member();
     if (m != null) {
+      m.shards().activity().record();
       awaitMasterHandover();
       if (plainPort != null) {
         plainPort.drain(Duration.ofMillis(config.of(ConfigKeys.STOP_DRAIN_MILLIS)));

@@ -10,13 +10,14 @@ import io.flotilla.node.resp.RespServer;
 import io.flotilla.node.sentinel.MasterMonitor;
 import io.flotilla.node.sentinel.Sentinel;
 import io.flotilla.node.sentinel.SentinelView;
+import io.flotilla.node.timing.BlockingTask;
+import io.flotilla.node.timing.Ticker;
 import io.flotilla.node.tls.NodeTls;
 import io.flotilla.statemachine.reply.Reply;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
-import java.util.concurrent.ScheduledExecutorService;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
@@ -46,12 +47,11 @@ final class SentinelPort implements AutoCloseable {
   private final NodeTls tls;
   private final BooleanSupplier isProtected;
   private final LogThrottle failures = new LogThrottle(Duration.ofMinutes(1));
-  private final ScheduledExecutorService checks =
-      Executors.newSingleThreadScheduledExecutor(Thread.ofVirtual().factory());
+  private final ExecutorService threads = Executors.newVirtualThreadPerTaskExecutor();
   private final ReentrantLock lock = new ReentrantLock();
 
-  // Guarded by the lock.
-  private @Nullable RespServer server;
+  // Written under the lock.
+  private volatile @Nullable RespServer server;
   private boolean closed;
 
   /** Reads the settings. Does not listen yet. */
@@ -85,9 +85,13 @@ final class SentinelPort implements AutoCloseable {
   }
 
   /** Starts following the monitor, which must not have ticked yet. */
-  void start(MasterMonitor monitor) {
+  void start(MasterMonitor monitor, Ticker checks) {
     SentinelSupport host = new SentinelSupport(clients.sessionContext(), clients.nodeInfo());
-    var ignored = checks.scheduleWithFixedDelay(host::sample, 1, 1, TimeUnit.SECONDS);
+    checks.every(
+        Duration.ofSeconds(1),
+        PeriodicTasks.FALLBACK_PERIOD,
+        "measuring the process",
+        new BlockingTask(threads, () -> true, host::sample));
     RespServer.Sessions sessions =
         new ProtectedMode(
             Sentinel.following(monitor, settings, host),
@@ -95,10 +99,14 @@ final class SentinelPort implements AutoCloseable {
             isProtected,
             ConfigKeys.SENTINEL_PASSWORD_FILE,
             DENIED);
-    long millis = MasterMonitor.PERIOD.toMillis();
-    var unused =
-        checks.scheduleWithFixedDelay(
-            () -> check(monitor.view(), sessions), millis, millis, TimeUnit.MILLISECONDS);
+    checks.every(
+        MasterMonitor.PERIOD,
+        PeriodicTasks.IDLE_PERIOD,
+        "opening or closing the Sentinel port",
+        new BlockingTask(
+            threads,
+            () -> server == null || monitor.view().isCutOff(),
+            () -> check(monitor.view(), sessions)));
   }
 
   private void check(SentinelView view, RespServer.Sessions sessions) {
@@ -130,7 +138,7 @@ final class SentinelPort implements AutoCloseable {
 
   @Override
   public void close() {
-    checks.shutdownNow();
+    threads.shutdownNow();
     lock.lock();
     try {
       closed = true;

@@ -23,6 +23,7 @@ import io.flotilla.node.shard.readindex.ReadIndexTransport;
 import io.flotilla.node.shard.readindex.ReplicaProgress;
 import io.flotilla.node.shard.readindex.TermCheckRequest;
 import io.flotilla.node.shard.readindex.TermCheckResponse;
+import io.flotilla.node.timing.Activity;
 import io.flotilla.statemachine.apply.ConsistencyCheckResult;
 import io.flotilla.statemachine.command.CommandTable;
 import io.flotilla.statemachine.command.Meter;
@@ -65,6 +66,9 @@ public final class LocalShards implements AutoCloseable {
   /** Interval between deadline checks; the resolution of all deadlines on the order of seconds. */
   private static final long TICK_NANOS = 50_000_000;
 
+  /** The same on an idle node, where no request has a deadline. */
+  private static final long IDLE_TICK_NANOS = 500_000_000;
+
   final NodeId self;
   final long incarnation;
   final ConnectionLoop home;
@@ -93,6 +97,7 @@ public final class LocalShards implements AutoCloseable {
 
   private final ReadIndexCoordinator rounds;
   private final ReplicaProgress progress;
+  private final Activity activity = new Activity();
   private final NodeLeases leases;
   private final AtomicLong batches = new AtomicLong();
   private final AtomicLong requestNumbers = new AtomicLong();
@@ -108,6 +113,9 @@ public final class LocalShards implements AutoCloseable {
   private final ConcurrentMap<GroupId, ShardLog> logs = new ConcurrentHashMap<>();
   private volatile int peerMaxEntryBytes = Integer.MAX_VALUE;
   private volatile boolean closed;
+
+  /** Identifies the scheduled tick; any other has been replaced. Confined to the home loop. */
+  private long tickNumber;
 
   /**
    * Creates an empty registry.
@@ -141,6 +149,11 @@ public final class LocalShards implements AutoCloseable {
 
   public ConnectionLoop home() {
     return home;
+  }
+
+  /** The activity of the node, which includes every request that has a deadline. */
+  public Activity activity() {
+    return activity;
   }
 
   public HeapPlan heap() {
@@ -333,10 +346,12 @@ public final class LocalShards implements AutoCloseable {
   }
 
   BatchId nextBatchId() {
+    activity.record();
     return new BatchId(self, incarnation, batches.incrementAndGet());
   }
 
   long nextRequestNumber() {
+    activity.record();
     return requestNumbers.incrementAndGet();
   }
 
@@ -430,6 +445,7 @@ public final class LocalShards implements AutoCloseable {
 
   /** Starts the periodic deadline checks and sweeps. */
   public void start() {
+    activity.onWake(() -> home.execute(this::tick));
     home.schedule(this::tick, TICK_NANOS);
   }
 
@@ -442,7 +458,18 @@ public final class LocalShards implements AutoCloseable {
       shard.tick(now);
     }
     progress.tick(now);
-    home.schedule(this::tick, TICK_NANOS);
+    long number = ++tickNumber;
+    Runnable next =
+        () -> {
+          if (number == tickNumber) {
+            tick();
+          }
+        };
+    if (activity.isIdle()) {
+      home.scheduleTick(next, IDLE_TICK_NANOS);
+    } else {
+      home.schedule(next, TICK_NANOS);
+    }
   }
 
   /**

@@ -6,6 +6,7 @@ import io.flotilla.node.consensus.Failure;
 import io.flotilla.node.consensus.LogPosition;
 import io.flotilla.node.consensus.Proposal;
 import io.flotilla.node.consensus.ShardLoop;
+import io.flotilla.node.timing.Activity;
 import io.flotilla.statemachine.apply.BatchItemListener;
 import io.flotilla.statemachine.apply.ShardStateMachine;
 import io.flotilla.statemachine.log.LogEntry;
@@ -51,6 +52,7 @@ final class ShardReader {
   private final ShardStateMachine machine;
   private final LongSupplier nanoTime;
   private final ProposalCounters counters;
+  private final Activity activity;
   private final long readDeadlineNanos;
   private final ReadPass pass;
   private final LockedReads locked;
@@ -87,6 +89,7 @@ final class ShardReader {
     this.machine = machine;
     this.nanoTime = node.clocks.nanoTime();
     this.counters = node.counters;
+    this.activity = node.activity();
     this.readDeadlineNanos = node.settings.readDeadlineNanos();
     this.pass = new ReadPass(shard, machine, node);
     this.locked =
@@ -138,6 +141,7 @@ final class ShardReader {
   /** A closed replica applies nothing and checks no deadlines, so nothing may wait in it. */
   private void track(ReadBatch batch) {
     outstanding.add(batch);
+    activity.record();
     if (closed) {
       failOutstanding();
     }

@@ -16,6 +16,9 @@ import java.util.List;
  * <p>Confined to the shard loop, except that a proposal can fail on any thread.
  */
 final class ShardSweeper {
+  /** An idle node sweeps rarely, so it becomes active this long before a key expires. */
+  private static final long WAKE_BEFORE_MILLIS = 1_000;
+
   private final ShardReplica shard;
   private final ShardStateMachine machine;
   private final LocalShards node;
@@ -41,6 +44,9 @@ final class ShardSweeper {
     }
     long now = shard.clock.nowMillis();
     long first = machine.firstExpiresAtMillis();
+    if (first >= 0 && first - now < WAKE_BEFORE_MILLIS) {
+      node.activity().record();
+    }
     List<DatabaseKey> retried = machine.dueForRetry(now, node.settings.sweepKeys());
     if (retried.isEmpty() && (first < 0 || first > now)) {
       return;

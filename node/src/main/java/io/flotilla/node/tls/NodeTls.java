@@ -74,6 +74,10 @@ public final class NodeTls {
     }
   }
 
+  public boolean hasCertificates() {
+    return certificates != null;
+  }
+
   /**
    * Returns the expiration time of the current certificate in Unix seconds, or 0 if there is none.
    */

@@ -65,7 +65,7 @@ final class ResolverTask {
       }
     }
     resolvers = current;
-    shards.home().schedule(this::poll, POLL_NANOS);
+    shards.home().scheduleTick(this::poll, POLL_NANOS);
   }
 
   private void resolveOverdue(GroupId group, Resolver resolver, List<OpenTransaction> open) {

@@ -108,6 +108,14 @@ final class PeerCallsTest {
   }
 
   @Test
+  void shortTimeoutExpiresBehindALongOne() {
+    var unused = calls.call(CALLEE, SUBJECT, 0, out -> {}, Duration.ofDays(1));
+    var urgent = calls.call(CALLEE, SUBJECT, 0, out -> {}, Duration.ofMillis(1));
+
+    await().until(urgent::isCompletedExceptionally);
+  }
+
+  @Test
   void extensionOfATimeoutIsLimited() {
     assertThat(Duration.ofNanos(PeerCalls.transferNanos(1_000_000))).hasSeconds(10);
     assertThat(Duration.ofNanos(PeerCalls.transferNanos(1L << 30))).hasSeconds(60);

@@ -47,6 +47,18 @@ final class MasterMonitorTest {
   }
 
   @Test
+  void silenceCountsWhileIdleNodesDoNotTick() {
+    cluster.isolated.add(1);
+    cluster.skip(600);
+    cluster.advance(300);
+    assertThat(cluster.epoch()).isEqualTo(1);
+
+    cluster.advance(100);
+
+    assertThat(cluster.epoch()).isEqualTo(2);
+  }
+
+  @Test
   void newMetadataLeaderDoesNotWaitAnotherSecond() {
     cluster.isolated.add(1);
     cluster.metadataLeader = 0;

@@ -151,6 +151,11 @@ final class MonitoredCluster {
     }
 
     @Override
+    public long contactAgeMillis(NodeId node) {
+      return lastContact(node) == 0 ? 0 : millis - lastContact(node);
+    }
+
+    @Override
     public HealthReport reportOf(NodeId node) {
       return new HealthReport(
           fitness.getOrDefault(number(node), LeaderFitness.FIT),

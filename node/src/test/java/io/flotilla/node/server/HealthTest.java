@@ -5,6 +5,7 @@ import static org.awaitility.Awaitility.await;
 
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.raft.RaftHost;
+import io.flotilla.node.timing.Activity;
 import io.flotilla.testing.TestTimeouts;
 import java.io.IOException;
 import java.net.ConnectException;
@@ -95,8 +96,11 @@ final class HealthTest {
       for (String node : nodes.names()) {
         awaitReadiness(node, "200 ready");
       }
+      Activity activity = Objects.requireNonNull(nodes.node("n3").member()).shards().activity();
+      await("n3 is idle").until(activity::isIdle);
       firewall.isolate("n3");
       awaitReadiness("n3", "503 no leader for shard \\d+ \\(for \\d+ s\\).*");
+      assertThat(activity.isIdle()).isFalse();
       assertLiveWithMetrics("n3");
       awaitReadiness("n1", "200 ready");
       awaitReadiness("n2", "200 ready");

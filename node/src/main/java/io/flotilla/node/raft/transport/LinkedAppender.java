@@ -1,6 +1,7 @@
 package io.flotilla.node.raft.transport;
 
 import io.flotilla.node.raft.transport.RaftLinks.Subject;
+import io.flotilla.node.timing.Ticks;
 import io.flotilla.statemachine.ids.NodeId;
 import java.io.IOException;
 import java.time.Duration;
@@ -98,10 +99,14 @@ public final class LinkedAppender extends LogAppenderBase {
   /** How long one request for immediate commit notifications lasts; it is renewed every second. */
   public static final Duration EAGER_COMMIT_DURATION = Duration.ofSeconds(3);
 
+  /** A heartbeat that is due this shortly before a tick waits for it, which saves a wakeup. */
+  private static final long ROUNDING_MILLIS = 2;
+
   private final NodeId node;
   private final RaftLinks links;
   private final RetryPolicy retryPolicy;
   private final AppenderOwner owner;
+  private final long heartbeatNanos;
   private final DeferredFollowers deferredFollowers;
 
   private final ReentrantLock buildLock = new ReentrantLock();
@@ -137,6 +142,8 @@ public final class LinkedAppender extends LogAppenderBase {
     this.owner = (AppenderOwner) server.getStateMachine();
     this.deferredFollowers = owner.deferredFollowers();
     RaftProperties properties = server.getRaftServer().getProperties();
+    this.heartbeatNanos =
+        TimeUnit.MILLISECONDS.toNanos(Math.max(1, server.properties().minRpcTimeoutMs() / 2));
     this.retryPolicy =
         RetryPolicy.parse(
             RaftServerConfigKeys.Log.Appender.retryPolicy(properties),
@@ -542,6 +549,7 @@ public final class LinkedAppender extends LogAppenderBase {
   }
 
   private void serve() throws InterruptedException, IOException {
+    long passNanos = System.nanoTime();
     while (isRunning()) {
       if (System.nanoTime() - nextReadNanos >= 0
           && (hasAppendEntries() || getLeaderState().isFollowerBootstrapping(getFollower()))) {
@@ -562,6 +570,11 @@ public final class LinkedAppender extends LogAppenderBase {
             buildLock.unlock();
           }
         }
+      }
+      long previousNanos = passNanos;
+      passNanos = System.nanoTime();
+      if (Ticks.occurred(previousNanos, passNanos, heartbeatNanos)) {
+        alignHeartbeat();
       }
       maybeSendHeartbeat();
       recheckCommit();
@@ -597,6 +610,16 @@ public final class LinkedAppender extends LogAppenderBase {
     }
   }
 
+  /** Sends the heartbeat early on a quiet link, so that all groups share their socket writes. */
+  private void alignHeartbeat() throws RaftLogIOException {
+    synchronized (lock) {
+      long waitNanos = TimeUnit.MILLISECONDS.toNanos(getHeartbeatWaitTimeMs());
+      if (waitNanos < heartbeatNanos * 9 / 10 && errors == 0 && inFlight.isEmpty() && isRunning()) {
+        sendHeartbeat();
+      }
+    }
+  }
+
   /** Requires the lock. */
   private void sendHeartbeat() throws RaftLogIOException {
     AppendEntriesRequestProto heartbeat = newAppendEntriesRequest(++lastCall, true);
@@ -619,7 +642,10 @@ public final class LinkedAppender extends LogAppenderBase {
   }
 
   private long pauseMillis() {
-    long wait = getHeartbeatWaitTimeMs();
+    long untilTickMillis =
+        TimeUnit.NANOSECONDS.toMillis(Ticks.untilTickNanos(System.nanoTime(), heartbeatNanos)) + 1;
+    long dueMillis = getHeartbeatWaitTimeMs();
+    long wait = untilTickMillis <= dueMillis + ROUNDING_MILLIS ? untilTickMillis : dueMillis;
     synchronized (lock) {
       if (errors > 0
           && hasAppendEntries()

@@ -20,6 +20,11 @@ public interface ConnectionLoop {
    */
   void schedule(Runnable task, long delayNanos);
 
+  /** Schedules the next run of a periodic task, which may be early in order to share a wakeup. */
+  default void scheduleTick(Runnable task, long periodNanos) {
+    schedule(task, periodNanos);
+  }
+
   /** Whether the caller is on the loop. */
   boolean isOnLoop();
 }

@@ -4,6 +4,7 @@ import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.consensus.ShardLog;
 import io.flotilla.node.consensus.ShardLog.LeaderHint;
 import io.flotilla.node.shard.readindex.ProgressReport.Progress;
+import io.flotilla.node.timing.Ticks;
 import io.flotilla.statemachine.ids.NodeId;
 import java.util.HashMap;
 import java.util.Map;
@@ -148,7 +149,7 @@ public final class ReplicaProgress {
       changed |= local.refresh(nowNanos);
       local.updateBatchedApply(nowNanos);
     }
-    if (changed || nowNanos - reportedNanos >= REPORT_EVERY_NANOS) {
+    if (changed || Ticks.occurred(reportedNanos, nowNanos, REPORT_EVERY_NANOS)) {
       reportedNanos = nowNanos;
       broadcast();
     }
