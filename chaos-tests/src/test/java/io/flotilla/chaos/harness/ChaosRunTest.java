@@ -35,7 +35,8 @@ final class ChaosRunTest {
             Map.of(),
             TestTimeouts.WAIT,
             Duration.ZERO,
-            Plan.ARCHIVE_POINTS);
+            Plan.ARCHIVE_POINTS,
+            "off");
     CheckedRun.assertPasses(plan, directory, "chaos");
   }
 

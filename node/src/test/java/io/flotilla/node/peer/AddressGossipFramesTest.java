@@ -65,7 +65,7 @@ final class AddressGossipFramesTest {
     addressBook.onMove(() -> mesh.peers(() -> addresses(addressBook)));
     RaftFrames frames =
         new RaftFrames(
-            raft, node -> sockets(addressBook.of(node).stream().map(NodeAddresses::raft)));
+            raft, false, node -> sockets(addressBook.of(node).stream().map(NodeAddresses::raft)));
     addressBook.onMove(frames::addressesChanged);
     TestNode created = new TestNode(self, mesh, raft, addressBook);
     nodes.add(created);

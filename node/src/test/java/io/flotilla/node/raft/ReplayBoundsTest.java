@@ -90,8 +90,8 @@ final class ReplayBoundsTest {
           ((RatisStateMachine) cluster.division(node, group).getStateMachine()).replica();
 
       replica.post(() -> {
-        replica.snapshots().applied(1, TimeUnit.MILLISECONDS.toNanos(2_500));
-        replica.snapshots().applied(1, TimeUnit.MILLISECONDS.toNanos(2_500));
+        replica.snapshots().applied(1, TimeUnit.MILLISECONDS.toNanos(2_500), 0);
+        replica.snapshots().applied(1, TimeUnit.MILLISECONDS.toNanos(2_500), 0);
       });
 
       await("a snapshot").until(() -> cluster.status(node, group).snapshot() == index);

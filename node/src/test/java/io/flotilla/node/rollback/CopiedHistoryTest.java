@@ -41,7 +41,7 @@ final class CopiedHistoryTest {
     exchange(original(1), original(2), original(3));
     for (int node = 1; node <= 2; node++) {
       Files.copy(
-          root.resolve("original" + node, HistoryFile.NAME),
+          root.resolve("original" + node).resolve(HistoryFile.NAME),
           Files.createDirectory(root.resolve("copy" + node)).resolve(HistoryFile.NAME));
     }
   }
