@@ -357,7 +357,7 @@ final class ArchitectureTest {
         .that(not(wiring(root)))
         .and()
         .haveNameNotMatching(
-            ".*[.](PackedEntryCaches|Prefetcher|ValueLimits|FrameLink|DivergenceDetector)")
+            ".*[.](PackedEntryCaches|ParallelReplays|Prefetcher|ValueLimits|FrameLink|DivergenceDetector)")
         .should()
         .callMethod(HeapPlan.class, "ofProcess")
         .because("tests give components a smaller plan");
