@@ -10,6 +10,7 @@ import io.flotilla.statemachine.ids.NodeId;
  * @param state the connection state
  * @param sinceMillis when it entered that state, Unix milliseconds
  * @param lastReceivedMillis when data was last received, Unix milliseconds; 0 if never
+ * @param lastReceivedNanos the same on the monotonic clock
  * @param roundTripNanos of the last ping; −1 before the first
  * @param minRoundTripNanos of the recent pings; −1 if there are too few or the link is not up
  * @param error why the link is not up; empty if it is
@@ -20,6 +21,7 @@ public record LinkStatus(
     State state,
     long sinceMillis,
     long lastReceivedMillis,
+    long lastReceivedNanos,
     long roundTripNanos,
     long minRoundTripNanos,
     String error) {

@@ -64,6 +64,7 @@ final class OutboundPeer {
   private long sinceMillis = System.currentTimeMillis();
   private String lastError = "no connection attempt yet";
   private long lastReceivedMillis;
+  private long lastReceivedNanos;
   private long roundTripNanos = -1;
   private final MinRoundTrip minRoundTrip = new MinRoundTrip();
   private long backoffMillis = MIN_BACKOFF_MILLIS;
@@ -129,6 +130,7 @@ final class OutboundPeer {
             state,
             sinceMillis,
             lastReceivedMillis,
+            lastReceivedNanos,
             roundTripNanos,
             state == State.UP ? minRoundTrip.nanos() : -1,
             state == State.UP ? "" : lastError));
@@ -218,6 +220,7 @@ final class OutboundPeer {
   private void up(Link newLink) {
     link = newLink;
     lastReceivedMillis = System.currentTimeMillis();
+    lastReceivedNanos = System.nanoTime();
     setState(State.UP);
     backoffMillis = MIN_BACKOFF_MILLIS;
     downLogged = false;
@@ -308,6 +311,7 @@ final class OutboundPeer {
           roundTripNanos = System.nanoTime() - body.getLong();
           minRoundTrip.record(roundTripNanos);
           lastReceivedMillis = System.currentTimeMillis();
+          lastReceivedNanos = System.nanoTime();
           publishStatus();
         }
       } else {

@@ -133,7 +133,11 @@ final class Watchdog implements AutoCloseable {
     activity = nodeActivity;
     nodeActivity.onWake(() -> {
       try {
-        checkExecutor.execute(this::scheduleCheck);
+        checkExecutor.execute(() -> {
+          if (TimeUnit.NANOSECONDS.toMillis(dueNanos - System.nanoTime()) > PERIOD_MILLIS) {
+            scheduleCheck();
+          }
+        });
       } catch (RejectedExecutionException e) {
         log.debug("the watchdog has been closed", e);
       }

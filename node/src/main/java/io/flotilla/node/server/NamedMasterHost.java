@@ -32,8 +32,7 @@ record NamedMasterHost(
 
   @Override
   public long contactAgeMillis(NodeId node) {
-    long contactMillis = peers.lastContactMillis(node);
-    return contactMillis == 0 ? 0 : System.currentTimeMillis() - contactMillis;
+    return peers.contactAgeMillis(node);
   }
 
   @Override

@@ -415,6 +415,14 @@ final class PeerLinks {
     return link == null ? 0 : link.lastReceivedMillis();
   }
 
+  /** The time since then, whatever the wall clock has done; 0 if there was no contact. */
+  long contactAgeMillis(NodeId other) {
+    LinkStatus link = link(other);
+    return link == null || link.lastReceivedMillis() == 0
+        ? 0
+        : TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - link.lastReceivedNanos());
+  }
+
   /** The open connections by node, the outbound one first. */
   List<NodeInfo.Link> up() {
     PeerMesh peerMesh = mesh;

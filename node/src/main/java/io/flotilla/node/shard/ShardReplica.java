@@ -21,6 +21,7 @@ import io.flotilla.node.shard.lease.ShardLeases;
 import io.flotilla.node.shard.readindex.OriginTerm;
 import io.flotilla.node.shard.readindex.ReadIndexResponse;
 import io.flotilla.node.shard.readindex.ReplicaProgress;
+import io.flotilla.node.timing.Ticks;
 import io.flotilla.proto.log.MoveStep;
 import io.flotilla.proto.nodes.MoveStanding;
 import io.flotilla.proto.snapshot.ArchiveState;
@@ -1025,7 +1026,7 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
       sweptNanos = nowNanos;
       executeIfOpen(sweeper::maybeSweep);
     }
-    if (keepsReplies && nowNanos - agedNanos >= AGING_INTERVAL.toNanos()) {
+    if (keepsReplies && Ticks.occurred(agedNanos, nowNanos, AGING_INTERVAL.toNanos())) {
       agedNanos = nowNanos;
       executeIfOpen(this::ageKeptReplies);
     }

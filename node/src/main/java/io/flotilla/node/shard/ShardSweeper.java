@@ -16,7 +16,7 @@ import java.util.List;
  * <p>Confined to the shard loop, except that a proposal can fail on any thread.
  */
 final class ShardSweeper {
-  /** An idle node sweeps rarely, so it becomes active this long before a key expires. */
+  /** An idle node sweeps rarely, so it becomes active this long before a sweep is due. */
   private static final long WAKE_BEFORE_MILLIS = 1_000;
 
   private final ShardReplica shard;
@@ -31,10 +31,13 @@ final class ShardSweeper {
   }
 
   void maybeSweep() {
-    if (!shard.leadsOnLoop()
-        || sweeping
-        || node.sweepsPaused
-        || node.clientsPaused.getAsBoolean()) {
+    if (!shard.leadsOnLoop() || sweeping) {
+      return;
+    }
+    if (isDueSoon()) {
+      node.activity().record();
+    }
+    if (node.sweepsPaused || node.clientsPaused.getAsBoolean()) {
       return;
     }
     if (machine.featureLevel() < FeatureLevel.SERVE_AFTER_EVERY_ENTRY && machine.hasReadyKeys()) {
@@ -44,9 +47,7 @@ final class ShardSweeper {
     }
     long now = shard.clock.nowMillis();
     long first = machine.firstExpiresAtMillis();
-    if (first >= 0 && first - now < WAKE_BEFORE_MILLIS) {
-      node.activity().record();
-    }
+
     List<DatabaseKey> retried = machine.dueForRetry(now, node.settings.sweepKeys());
     if (retried.isEmpty() && (first < 0 || first > now)) {
       return;
@@ -69,6 +70,12 @@ final class ShardSweeper {
           new Removal(
               keys, expired, due.size() >= node.settings.sweepKeys() || keys.size() < due.size()));
     }
+  }
+
+  private boolean isDueSoon() {
+    long soonMillis = shard.clock.nowMillis() + WAKE_BEFORE_MILLIS;
+    long first = machine.firstExpiresAtMillis();
+    return (first >= 0 && first < soonMillis) || !machine.dueForRetry(soonMillis, 1).isEmpty();
   }
 
   /** Removes expired keys. */
