@@ -287,6 +287,7 @@ final class HistoryGuardTest {
   }
 
   @Test
+  @SuppressWarnings("NullAway") // A follower takes no base, so it uses no snapshots.
   void followerClaimsBeforeItNeedsTo(@TempDir Path directory) throws IOException {
     original.state.getArchiveBuilder().setUrl(directory.toString());
     original.othersAheadMillis.put("b", 0L);

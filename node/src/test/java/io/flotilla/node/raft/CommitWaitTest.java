@@ -29,6 +29,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** Ratis calls the {@link ReplicationHooks}, and commits nothing beyond their limit. */
 @Tag("cluster")
+@SuppressWarnings("NullAway.Init") // initialized at the start of each test
 final class CommitWaitTest {
   private static final long NOTHING = -1;
 

@@ -23,6 +23,7 @@ import io.flotilla.statemachine.transcripts.BareMachine;
 import io.flotilla.statemachine.transcripts.Notation;
 import java.util.Arrays;
 import java.util.HexFormat;
+import java.util.Objects;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
@@ -94,7 +95,10 @@ final class BulkLoadTest {
   void payloadsKeepTheirStoredFormat(String command, String hex) {
     Value value = valueOf(command);
 
-    assertThat(HexFormat.of().formatHex(BulkLoadCommands.payload(PackedValue.of(value), 5)))
+    assertThat(
+            HexFormat.of()
+                .formatHex(
+                    BulkLoadCommands.payload(Objects.requireNonNull(PackedValue.of(value)), 5)))
         .isEqualTo(hex);
     assertThat(DumpPayload.of(BulkLoadCommands.value(HexFormat.of().parseHex(hex), HASH)))
         .isEqualTo(DumpPayload.of(value));
@@ -177,7 +181,9 @@ final class BulkLoadTest {
   }
 
   private static byte[][] keys(String... names) {
-    byte[] payload = BulkLoadCommands.payload(PackedValue.of(StringValue.of(KEY)), Expirable.NEVER);
+    byte[] payload =
+        BulkLoadCommands.payload(
+            Objects.requireNonNull(PackedValue.of(StringValue.of(KEY))), Expirable.NEVER);
     return BulkLoadCommands.keys(
         Stream.of(names).flatMap(name -> Stream.of(Ascii.bytes(name), payload)).toList(), false);
   }
