@@ -567,6 +567,10 @@
               <ignoredUsedUndeclaredDependencies>
                 <dependency>*</dependency>
               </ignoredUsedUndeclaredDependencies>
+              <ignoredNonTestScopedDependencies>
+                <!-- Only a test names its classes, but the S3 client needs them. -->
+                <dependency>software.amazon.awssdk:profiles</dependency>
+              </ignoredNonTestScopedDependencies>
               <ignoredUnusedDeclaredDependencies>
                 <!-- In some modules, only package-info classes reference these annotations. -->
                 <dependency>org.jspecify:jspecify</dependency>
