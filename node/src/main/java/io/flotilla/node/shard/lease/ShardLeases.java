@@ -192,7 +192,7 @@ public final class ShardLeases implements ReplicationHooks {
     return readIndex != ReadIndexResponse.REJECTED && log.currentTerm() == lease.term();
   }
 
-  /** The term is confirmed anew: this leader's own lease may end before the follower's would. */
+  /** Each grant confirms the term: this leader's own lease may end before the follower's would. */
   void onRequest(NodeId follower, LeaseRequest request, Consumer<LeaseGrant> responder) {
     Lease lease = request.lease();
     if (mode != LocalReads.REPLICAS
