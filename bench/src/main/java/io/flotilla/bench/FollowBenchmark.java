@@ -171,6 +171,7 @@ final class FollowBenchmark implements Callable<Integer> {
       List<String> follow = followCommand(launcher, source, cluster);
       List<ProcessHandle> nodes = cluster.processes();
       double cpuBefore = ProcessStats.totalCpuSeconds(nodes);
+      double sourceCpuBefore = ProcessStats.totalCpuSeconds(source.processes());
       long startNanos = System.nanoTime();
       Process process = start(follow, directory, log);
       try {
@@ -181,6 +182,10 @@ final class FollowBenchmark implements Callable<Integer> {
         report.addResult(name, "node_cpu_seconds", ProcessStats.totalCpuSeconds(nodes) - cpuBefore);
         report.addResult(
             name, "command_cpu_seconds", ProcessStats.totalCpuSeconds(List.of(process.toHandle())));
+        report.addResult(
+            name,
+            "source_cpu_seconds",
+            ProcessStats.totalCpuSeconds(source.processes()) - sourceCpuBefore);
         Workspace.await(
             name + " has " + keys + " keys",
             Duration.ofMinutes(1),

@@ -3,7 +3,6 @@ package io.flotilla.node.rdbimport;
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.proto.nodes.LoadWork;
 import io.flotilla.statemachine.commands.keys.BulkLoadCommands;
-import io.flotilla.statemachine.datatypes.PackedValue;
 import io.flotilla.statemachine.datatypes.Value;
 import io.flotilla.statemachine.keyspace.Databases;
 import java.util.ArrayList;
@@ -44,11 +43,10 @@ final class PackedWrites<T> {
 
   /** Adds a write, or returns false if the value has no packed form that fits into a command. */
   boolean add(T key, int database, byte[] name, Value value, long expiresAtMillis) {
-    PackedValue packed = PackedValue.of(value);
-    if (packed == null || (long) name.length + packed.length() > COMMAND_BYTES) {
+    byte[] payload = BulkLoadCommands.payload(value, expiresAtMillis, COMMAND_BYTES - name.length);
+    if (payload == null) {
       return false;
     }
-    byte[] payload = BulkLoadCommands.payload(packed, expiresAtMillis);
     Destination destination =
         new Destination(shards.owner(Databases.owningSlot(database, name)), database);
     Group<T> group = open.get(destination);

@@ -21,6 +21,7 @@ import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.command.CommandTable;
 import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.commands.CommandGroups;
+import io.flotilla.statemachine.log.EntryBudget;
 import io.flotilla.statemachine.rdb.RawPayloads;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.transcripts.BareMachine;
@@ -269,18 +270,50 @@ final class KeySyncTest {
           sent.addAll(request.getWorkList());
           return deliver(group, request);
         };
+
+    assertThat(syncHundredKeys(bulk).getProblemsList()).isEmpty();
+    assertThat(sent).filteredOn(work -> work.getCommandsCount() > 0).hasSize(commands);
+  }
+
+  /** Writes hashes and streams, and reads them back. */
+  private SyncKeysResponse syncHundredKeys(boolean bulk) {
     SyncKeysRequest.Builder request =
         SyncKeysRequest.newBuilder().setBulk(bulk).setCompareAfter(true);
-    SourceValue.Builder hash = value("HSET k a 1").setExpiresAtMillis(LATER_MILLIS);
+    List<SourceValue.Builder> values =
+        List.of(value("HSET k a 1"), value("XADD k 1 a 1", "XGROUP CREATE k g 0"));
     for (int i = 0; i < 100; i++) {
       request.addValues(
-          hash.setKey(KeyName.newBuilder().setName(ByteString.copyFromUtf8("k" + i))));
+          values
+              .get(i % 2)
+              .setExpiresAtMillis(LATER_MILLIS)
+              .setKey(KeyName.newBuilder().setName(ByteString.copyFromUtf8("k" + i))));
     }
+    return new KeySync(shards(), LIMITS, () -> nowMillis).run(request.build());
+  }
 
-    assertThat(
-            new KeySync(shards(), LIMITS, () -> nowMillis).run(request.build()).getProblemsList())
-        .isEmpty();
-    assertThat(sent).filteredOn(work -> work.getCommandsCount() > 0).hasSize(commands);
+  @Test
+  void keysThatGetOomTogetherAreRetriedOneByOne() {
+    shard.budget(new EntryBudget(5_000, 1 << 20, 1 << 20, 1 << 20));
+    List<String> errors = new ArrayList<>();
+    network =
+        (group, request) -> {
+          LoadResponse response = deliver(group, request);
+          errors.add(response.getOutcomes(0).getError());
+          return response;
+        };
+
+    assertThat(syncHundredKeys(true).getProblemsList()).isEmpty();
+    assertThat(errors.getFirst()).startsWith("OOM");
+    assertThat(read("KEYS", "*")).hasSize(100);
+  }
+
+  @Test
+  void oomOfTheRetryNamesTheKey() {
+    shard.budget(new EntryBudget(0, 1 << 20, 1 << 20, 1 << 20));
+
+    assertThatThrownBy(() -> syncHundredKeys(true))
+        .isInstanceOf(ImportException.class)
+        .hasMessageContainingAll("k0", "was rejected: OOM");
   }
 
   @Test

@@ -47,6 +47,7 @@ public final class InMemoryShard implements LocalShard {
   private boolean holding;
   private boolean backpressure;
   private @Nullable Failure failure;
+  private EntryBudget budget = EntryBudget.UNLIMITED;
   private long index;
   private long term = 1;
   private boolean starting;
@@ -80,6 +81,11 @@ public final class InMemoryShard implements LocalShard {
         .filter(each -> name.equals(names.get(each)))
         .findAny()
         .orElse(null);
+  }
+
+  /** Sets the budget of each later write. */
+  public synchronized void budget(EntryBudget value) {
+    budget = value;
   }
 
   /** Applies the cluster's settings to the shard. */
@@ -278,8 +284,7 @@ public final class InMemoryShard implements LocalShard {
         machine.recorder(EntryBudget.UNLIMITED, nowMillis * 1000, Long.MAX_VALUE);
     recorder.add(item, true, request.usesKeys());
     LogEntry entry =
-        new LogEntry.Batch(id, nowMillis, List.of(item), EntryBudget.UNLIMITED, counts)
-            .with(recorder.recorded());
+        new LogEntry.Batch(id, nowMillis, List.of(item), budget, counts).with(recorder.recorded());
     return machine.apply(1, ++index, entry)[0];
   }
 

@@ -214,6 +214,27 @@ final class StreamChunkEncoder implements ElementChunks {
     // the capture already revoked the stream's ownership of these leaves; nothing to release
   }
 
+  static void write(StreamValue stream, ByteSink sink) {
+    sink.varint(stream.blockCount());
+    stream.emit(
+        new ElementVisitor() {
+          @Override
+          public void element(byte[] array, int from, int length) {
+            sink.block(array, from, length);
+          }
+
+          @Override
+          public void score(double score) {
+            throw new AssertionError("a stream has no scores");
+          }
+
+          @Override
+          public void stringChunk(byte[] array, int from, int length) {
+            sink.raw(array, from, length);
+          }
+        });
+  }
+
   // ---------------------------------------------------------------- reading
 
   static StreamValue read(ByteSource source) {

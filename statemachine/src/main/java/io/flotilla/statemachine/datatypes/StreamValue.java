@@ -1,5 +1,6 @@
 package io.flotilla.statemachine.datatypes;
 
+import io.flotilla.statemachine.bytes.ByteSink;
 import io.flotilla.statemachine.bytes.ByteSource;
 import java.util.Arrays;
 import java.util.Collection;
@@ -66,6 +67,11 @@ public final class StreamValue implements Value {
    */
   public static StreamValue read(ByteSource source) {
     return StreamChunkEncoder.read(source);
+  }
+
+  /** Writes what {@link #read} reads. */
+  public void write(ByteSink sink) {
+    StreamChunkEncoder.write(this, sink);
   }
 
   /** Receives an entry's alternating fields and values, which may be retained and never change. */

@@ -23,6 +23,7 @@ import io.flotilla.statemachine.transcripts.BareMachine;
 import io.flotilla.statemachine.transcripts.Notation;
 import java.util.Arrays;
 import java.util.HexFormat;
+import java.util.List;
 import java.util.Objects;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
@@ -90,18 +91,43 @@ final class BulkLoadTest {
     "RPUSH k a 1, 030602008161020101",
     "SADD k a 1, 04060200816101",
     "SADD k 1 2, 0506020001000200",
-    "ZADD k 1.5 a, 060601008161f5000000000000f83f"
+    "ZADD k 1.5 a, 060601008161f5000000000000f83f",
+    "XADD k 1-2 f v, 0706b30201060102000001002e01000000000000000200000000000000010000000000000002000000000000001900000000000000018166008176"
   })
   void payloadsKeepTheirStoredFormat(String command, String hex) {
     Value value = valueOf(command);
 
-    assertThat(
-            HexFormat.of()
-                .formatHex(
-                    BulkLoadCommands.payload(Objects.requireNonNull(PackedValue.of(value)), 5)))
-        .isEqualTo(hex);
+    assertThat(HexFormat.of().formatHex(payload(value, 5))).isEqualTo(hex);
     assertThat(DumpPayload.of(BulkLoadCommands.value(HexFormat.of().parseHex(hex), HASH)))
         .isEqualTo(DumpPayload.of(value));
+  }
+
+  @Test
+  void streamKeepsItsBlocksGroupsAndMetadata() {
+    IntStream.rangeClosed(1, 250).forEach(id -> call(shard, "XADD k " + id + " f v" + id));
+    call(shard, "XGROUP CREATE k g 0");
+    call(shard, "XREADGROUP GROUP g c COUNT 3 STREAMS k >");
+    Value stream = valueOf("XDEL k 2 250");
+
+    Value loaded = BulkLoadCommands.value(payload(stream, 5), HASH);
+
+    assertThat(TransferCodec.encode(loaded, 5)).isEqualTo(TransferCodec.encode(stream, 5));
+    assertThat(BulkLoadCommands.payload(stream, 5, 1000)).isNull();
+  }
+
+  @Test
+  void streamIsChargedForItsFootprint() {
+    call(shard, "XGROUP CREATE k g 0 MKSTREAM");
+    IntStream.range(0, 100).forEach(i -> call(shard, "XGROUP CREATE k g" + i + " 0"));
+    Value stream = valueOf("XADD k 1 f v");
+    byte[][] load =
+        BulkLoadCommands.keys(List.of(Ascii.bytes("copy"), payload(stream, Expirable.NEVER)), true);
+
+    shard.budget(new EntryBudget(stream.footprint() / 2, 1 << 20, 1 << 20, 1 << 20));
+    assertThat(shard.execute(load)).isEqualTo(Meter.OUT_OF_MEMORY);
+    shard.budget(EntryBudget.UNLIMITED);
+    shard.execute(load);
+    assertThat(call(shard, "XLEN copy")).isEqualTo(Reply.ONE);
   }
 
   @ParameterizedTest
@@ -174,6 +200,10 @@ final class BulkLoadTest {
     assertThat(call(target, "EXISTS {k}moved")).isEqualTo(Reply.ONE);
     assertThat(target.machine().keys()).isEqualTo(2);
     assertThat(shard.execute(keys("another", "{k}frozen"))).isInstanceOf(Reply.Elsewhere.class);
+  }
+
+  private static byte[] payload(Value value, long expiresAtMillis) {
+    return Objects.requireNonNull(BulkLoadCommands.payload(value, expiresAtMillis, 1 << 20));
   }
 
   private static void move(BareMachine machine, MoveStep step) {

@@ -17,6 +17,7 @@ import io.flotilla.statemachine.command.WriteContext;
 import io.flotilla.statemachine.datatypes.PackedParts;
 import io.flotilla.statemachine.datatypes.PackedValue;
 import io.flotilla.statemachine.datatypes.PackedValue.Format;
+import io.flotilla.statemachine.datatypes.StreamValue;
 import io.flotilla.statemachine.datatypes.Value;
 import io.flotilla.statemachine.expiry.Expirable;
 import io.flotilla.statemachine.keyspace.NotificationClass;
@@ -34,7 +35,8 @@ import org.jspecify.annotations.Nullable;
  * copy the bytes without decoding elements. No command table has these commands, so neither a
  * client nor a script can call them.
  *
- * <p>The payload of a key is {@code format:u8 expiresAt+1:varint} and a {@link PackedValue}.
+ * <p>The payload of a key is {@code format:u8 expiresAt+1:varint} and a {@link PackedValue}. A
+ * stream has {@code footprint:varint} and its snapshot form instead.
  */
 public final class BulkLoadCommands {
   /** For {@link #part}, the version of a key that does not exist, and the reply if it fails. */
@@ -57,6 +59,12 @@ public final class BulkLoadCommands {
           Format.SET,
           Format.INTEGER_SET,
           Format.SORTED_SET);
+
+  /** The code after those of the formats. */
+  private static final int STREAM = 7;
+
+  /** A stream's entries are visited once, and its groups are rebuilt. */
+  private static final int STREAM_BYTES_PER_STEP = 4;
 
   /** The most that a key takes beyond its two arguments. */
   private static final int KEY_BYTES = 96;
@@ -104,10 +112,34 @@ public final class BulkLoadCommands {
     return sink.array();
   }
 
+  /** Encodes any value, or returns null if it has no payload of about this size or less. */
+  public static byte @Nullable [] payload(Value value, long expiresAtMillis, long maxBytes) {
+    if (value instanceof StreamValue stream && stream.footprint() <= maxBytes) {
+      ByteSink sink = new ByteSink((int) stream.footprint());
+      stream.write(
+          sink.u8(STREAM).varint(expiresAtMillis - Expirable.NEVER).varint(stream.footprint()));
+      return sink.toByteArray();
+    }
+    PackedValue packed = PackedValue.of(value);
+    return packed == null || packed.length() > maxBytes ? null : payload(packed, expiresAtMillis);
+  }
+
   /** Returns the value in a {@link #payload}. */
   public static Value value(byte[] payload, SipHash hash) {
+    if (payload[0] == STREAM) {
+      ByteSource source = afterExpiry(payload);
+      source.varint();
+      return StreamValue.read(source);
+    }
     int from = 1 + ByteSink.varintBytes(expiresAtMillis(payload) - Expirable.NEVER);
     return PackedValue.read(FORMATS.get(payload[0]), payload, from, payload.length, hash);
+  }
+
+  private static ByteSource afterExpiry(byte[] payload) {
+    ByteSource source = new ByteSource(payload);
+    source.u8();
+    source.varint();
+    return source;
   }
 
   private static long expiresAtMillis(byte[] payload) {
@@ -164,6 +196,9 @@ public final class BulkLoadCommands {
     int count = (arguments.count() - FIRST_KEY) / 2;
     context.meter().store((long) count * KEY_BYTES);
     context.meter().worked((long) count * KEY_STEPS);
+    for (int at = FIRST_KEY + 1; at < arguments.count(); at += 2) {
+      reserveIfStream(context.meter(), arguments.at(at));
+    }
     List<Reply> existing = new ArrayList<>();
     for (int i = 0; i < count; i++) {
       int at = FIRST_KEY + 2 * i;
@@ -177,6 +212,14 @@ public final class BulkLoadCommands {
       }
     }
     return Reply.array(existing);
+  }
+
+  private static void reserveIfStream(Meter meter, byte[] payload) {
+    if (payload[0] == STREAM) {
+      long footprint = afterExpiry(payload).varint();
+      meter.store(Math.max(0, footprint - payload.length));
+      meter.worked(footprint / STREAM_BYTES_PER_STEP);
+    }
   }
 
   private static void prefetch(WriteContext context, Arguments arguments, int from, int count) {
