@@ -190,6 +190,13 @@ final class Leaf {
     count += other.count;
   }
 
+  /** Makes room for appending, up to this total length. */
+  void reserve(int capacity) {
+    if (array.length < capacity) {
+      resize(capacity, 0);
+    }
+  }
+
   /** Releases all free space. */
   void trim() {
     if (array.length > length()) {

@@ -277,6 +277,7 @@ public final class PackedElement {
   static boolean is(byte[] array, int at, byte[] packed) {
     return array[at] == packed[0]
         && packed.length <= array.length - at
+        && array[at + packed.length - 1] == packed[packed.length - 1]
         && Arrays.equals(array, at, at + packed.length, packed, 0, packed.length);
   }
 

@@ -38,6 +38,9 @@ public final class SetValue implements Value {
   /** Redis's limit on an intset's size, regardless of the setting. */
   private static final int MAX_INTEGERS = 1 << 28;
 
+  /** Bounds the effect of an untrusted count. A small set is no larger by default. */
+  private static final int MAX_RESERVED_BYTES = 8 << 10;
+
   private final SipHash hash;
   private @Nullable IntSet integers;
   private @Nullable Leaf small;
@@ -205,6 +208,22 @@ public final class SetValue implements Value {
     if ((integers != null && members > limits.setMaxIntsetEntries())
         || (small != null && members > limits.setMaxListpackEntries())) {
       convertToLarge();
+    }
+  }
+
+  /**
+   * Makes room for this many members like the only one so far. Call {@link #trim} after the last.
+   */
+  public void reserve(long members) {
+    if (small != null && small.count == 1) {
+      small.reserve((int) Math.min(MAX_RESERVED_BYTES, (double) members * small.length()));
+    }
+  }
+
+  /** Releases unused room. */
+  public void trim() {
+    if (small != null) {
+      small.trim();
     }
   }
 

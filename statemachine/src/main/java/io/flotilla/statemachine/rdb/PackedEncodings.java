@@ -92,7 +92,8 @@ final class PackedEncodings {
 
   /** Returns the elements of a listpack, and reports each to the meter. */
   @SuppressWarnings("ReferenceEquality") // UNLIMITED is a singleton
-  static PackedElements listpack(byte[] bytes, RestoreMeter meter, boolean acceptsUnpadded) {
+  static PackedElements listpack(byte[] bytes, RestoreMeter ofValue, boolean acceptsUnpadded) {
+    RestoreMeter meter = ofValue.forListpack(bytes.length);
     check(bytes.length > LISTPACK_HEADER, "listpack has no header");
     PackedEncodings parser = new PackedEncodings(bytes, 0);
     check(parser.number(4) == bytes.length, "listpack length mismatch");

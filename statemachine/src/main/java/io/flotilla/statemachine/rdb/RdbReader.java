@@ -219,7 +219,9 @@ final class RdbReader {
             count > limits.setMaxIntsetEntries() ? SetValue.Form.LARGE : SetValue.Form.INTEGERS);
     for (long remaining = count; remaining > 0; remaining--) {
       checkNotDuplicate(set.add(source.string(), limits));
+      set.reserve(count);
     }
+    set.trim();
     return set;
   }
 
@@ -245,8 +247,10 @@ final class RdbReader {
       checkNotDuplicate(fresh);
       if (fresh) {
         set.restore(member);
+        set.reserve(members.size());
       }
     }
+    set.trim();
     return set;
   }
 

@@ -29,4 +29,9 @@ public interface RestoreMeter {
 
   /** Decoding is about to take steps that the calls above do not account for. */
   default void work(long steps) {}
+
+  /** The meter for the elements of a listpack. With {@link #UNLIMITED}, they are read faster. */
+  default RestoreMeter forListpack(int bytes) {
+    return this;
+  }
 }
