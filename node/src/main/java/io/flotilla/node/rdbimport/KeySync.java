@@ -22,7 +22,9 @@ import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Consumer;
 import java.util.function.LongSupplier;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -58,6 +60,10 @@ public final class KeySync {
       return source.getExpiresAtMillis() == 0 ? Expirable.NEVER : source.getExpiresAtMillis();
     }
 
+    boolean addTo(PackedWrites<SourceValue> packed) {
+      return value != null && packed.add(source, database(), name(), value, expiresAtMillis());
+    }
+
     FencedShards.Routed route(LoadWork work) {
       return new FencedShards.Routed(
           Databases.owningSlot(database(), name()), ImportBatch.inDatabase(database(), work));
@@ -87,45 +93,52 @@ public final class KeySync {
   public SyncKeysResponse run(SyncKeysRequest request) {
     // Packed writes postpone snapshots and garbage collections, which suits only a load that ends.
     boolean pack = request.getBulk() && shards.view().featureLevel() >= FeatureLevel.BULK_LOADS;
-    List<Item> items = decode(request.getValuesList(), pack);
-    if (request.getCompareBefore()) {
-      items = itemsOf(compare(items, Duration.ZERO));
+    Stream<Item> decoded = decode(request.getValuesList(), pack);
+    int written;
+    if (request.getCompareBefore() || request.getCompareAfter()) {
+      List<Item> items = decoded.toList();
+      if (request.getCompareBefore()) {
+        items = itemsOf(compare(items, Duration.ZERO));
+      }
+      written = write(items.stream(), pack);
+      if (request.getCompareAfter()) {
+        readBack(items);
+      }
+    } else {
+      written = write(decoded, pack);
     }
-    write(items, pack);
-    if (request.getCompareAfter()) {
-      readBack(items);
-    }
-    SyncKeysResponse.Builder response = SyncKeysResponse.newBuilder().setWritten(items.size());
+    SyncKeysResponse.Builder response = SyncKeysResponse.newBuilder().setWritten(written);
     problems.values().forEach(response::addProblems);
     return response.build();
   }
 
-  /** Returns the keys to store or delete. */
-  private List<Item> decode(List<SourceValue> values, boolean pack) {
-    List<Item> items = new ArrayList<>();
+  /** Lazily decodes the keys to store or delete. */
+  private Stream<Item> decode(List<SourceValue> values, boolean pack) {
     int level = shards.view().featureLevel();
     // A packed value keeps its encoding. For any other, the shard applies its own limits.
     EncodingLimits encodings =
         pack
             ? ClusterSettings.encodingLimits(shards.view().settings().values(), level)
             : EncodingLimits.DEFAULT;
-    for (SourceValue source : values) {
-      if (source.getPayload().isEmpty()) {
-        items.add(Item.absent(source));
-        continue;
-      }
-      switch (SourcePayloads.decode(source.getPayload().toByteArray(), limits, encodings, level)) {
-        case SourcePayloads.Storable(Value value, boolean restorable) ->
-            items.add(new Item(source, value, restorable));
-        case SourcePayloads.Rejected rejected -> {
-          problems.put(source.getKey(), rejected.problem(source.getKey()));
-          if (!rejected.unreadable()) {
-            items.add(Item.absent(source));
-          }
+    return values.stream().mapMulti((source, items) -> decode(source, encodings, level, items));
+  }
+
+  private void decode(
+      SourceValue source, EncodingLimits encodings, int level, Consumer<Item> items) {
+    if (source.getPayload().isEmpty()) {
+      items.accept(Item.absent(source));
+      return;
+    }
+    switch (SourcePayloads.decode(source.getPayload().toByteArray(), limits, encodings, level)) {
+      case SourcePayloads.Storable(Value value, boolean restorable) ->
+          items.accept(new Item(source, value, restorable));
+      case SourcePayloads.Rejected rejected -> {
+        problems.put(source.getKey(), rejected.problem(source.getKey()));
+        if (!rejected.unreadable()) {
+          items.accept(Item.absent(source));
         }
       }
     }
-    return items;
   }
 
   /** Records a problem unless the key has one. */
@@ -134,17 +147,14 @@ public final class KeySync {
         item.source().getKey(), key -> KeyProblem.newBuilder().setKey(key).setReason(reason));
   }
 
-  private void write(List<Item> items, boolean pack) {
-    PackedWrites<Item> packed = new PackedWrites<>(shards);
+  /** Returns the number of items. A packed value's objects are not kept during replication. */
+  private int write(Stream<Item> items, boolean pack) {
+    PackedWrites<SourceValue> packed = new PackedWrites<>(shards);
+    List<Item> others = items.filter(item -> !pack || !item.addTo(packed)).toList();
     List<Item> small = new ArrayList<>();
     List<FencedShards.Routed> work = new ArrayList<>();
-    for (Item item : items) {
+    for (Item item : others) {
       Value value = item.value();
-      if (pack
-          && value != null
-          && packed.add(item, item.database(), item.name(), value, item.expiresAtMillis())) {
-        continue;
-      }
       byte[] payload = value == null ? null : wholePayload(item, value);
       if (value != null && payload == null) {
         writeInChunks(item, value);
@@ -153,7 +163,7 @@ public final class KeySync {
         work.add(item.route(workFor(item, payload)));
       }
     }
-    packed.groups().forEach(group -> work.add(group.keys.getFirst().route(group.work())));
+    packed.groups().forEach(group -> work.add(group.work()));
     List<LoadOutcome> outcomes = shards.run(work);
     for (int i = 0; i < small.size(); i++) {
       ImportException.throwIfRejected(small.get(i).name(), outcomes.get(i));
@@ -161,9 +171,10 @@ public final class KeySync {
     for (int i = 0; i < packed.groups().size(); i++) {
       // The shard's feature level may lag, or the keys together may exceed a limit.
       if (!outcomes.get(small.size() + i).getError().isEmpty()) {
-        write(packed.groups().get(i).keys, false);
+        write(decode(packed.groups().get(i).keys, false), false);
       }
     }
+    return others.size() + packed.groups().stream().mapToInt(group -> group.keys.size()).sum();
   }
 
   /** Returns the payload for one RESTORE, or null if the value must be sent in chunks. */
@@ -188,7 +199,7 @@ public final class KeySync {
         .load(item.name(), new LargeValue.Built(value), item.expiresAtMillis(), counters, () -> {});
     ImportCounts counts = counters.toProto();
     if (counts.getExpired() > 0) { // The loader has left the previous value in place.
-      write(List.of(Item.absent(item.source())), false);
+      write(Stream.of(Item.absent(item.source())), false);
     }
     for (ImportLeftOut part : counts.getLeftOutList()) {
       report(item, "copied without " + part.getCount() + " " + part.getWhat());

@@ -25,11 +25,19 @@ final class PackedWrites<T> {
   static final class Group<T> {
     final List<T> keys = new ArrayList<>();
     private final List<byte[]> arguments = new ArrayList<>();
+    private final int database;
     private long bytes;
 
-    LoadWork work() {
-      return ImportBatch.of(
-          List.<byte[][]>of(BulkLoadCommands.keys(arguments, /* replace= */ true)));
+    private Group(int database) {
+      this.database = database;
+    }
+
+    FencedShards.Routed work() {
+      LoadWork work =
+          ImportBatch.of(List.<byte[][]>of(BulkLoadCommands.keys(arguments, /* replace= */ true)));
+      return new FencedShards.Routed(
+          Databases.owningSlot(database, arguments.getFirst()),
+          ImportBatch.inDatabase(database, work));
     }
   }
 
@@ -51,7 +59,7 @@ final class PackedWrites<T> {
         new Destination(shards.owner(Databases.owningSlot(database, name)), database);
     Group<T> group = open.get(destination);
     if (group == null || group.bytes + name.length + payload.length > COMMAND_BYTES) {
-      group = new Group<>();
+      group = new Group<>(database);
       open.put(destination, group);
       groups.add(group);
     }

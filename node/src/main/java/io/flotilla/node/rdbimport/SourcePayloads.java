@@ -94,7 +94,8 @@ public final class SourcePayloads {
     if (!DumpPayload.hasValidFooter(payload, formats)) {
       return new Rejected("a DUMP payload with a wrong checksum", true);
     }
-    List<ModuleType> modules = ModuleTypes.at(featureLevel);
+    List<ModuleType> modules =
+        DumpPayload.isModuleValue(payload) ? ModuleTypes.at(featureLevel) : List.of();
     boolean keepsArrays = !DumpPayload.isStream(payload) && !DumpPayload.isModuleValue(payload);
     SizeLimit size =
         new SizeLimit(maxBytes(limits), keepsArrays ? MAX_COMPACT_ELEMENTS : Long.MAX_VALUE);
@@ -138,6 +139,11 @@ public final class SourcePayloads {
       if (storedBytes > maxBytes) {
         throw new CorruptException("a value larger than " + (maxBytes >> 20) + " MiB");
       }
+    }
+
+    @Override
+    public RestoreMeter forListpack(int bytes) {
+      return bytes <= maxElements ? UNLIMITED : this;
     }
 
     @Override
