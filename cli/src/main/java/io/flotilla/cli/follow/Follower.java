@@ -6,6 +6,7 @@ import io.flotilla.cli.client.CliException;
 import io.flotilla.cli.client.ExitCode;
 import io.flotilla.cli.redis.RedisSource;
 import io.flotilla.cli.redis.ServerInfo;
+import io.flotilla.cli.redis.SlotOrder;
 import io.flotilla.proto.follow.FollowCheckpoint;
 import io.flotilla.proto.follow.KeyName;
 import io.flotilla.proto.follow.StreamPosition;
@@ -47,7 +48,7 @@ final class Follower implements AutoCloseable {
   private static final long MAX_SCAN_SLICE_MILLIS = 15_000;
 
   /** Each round copies the frequently written keys again, which is of no use in the first copy. */
-  private static final long MIN_FIRST_COPY_SLICE_MILLIS = 5_000;
+  private static final long MIN_FIRST_COPY_SLICE_MILLIS = 10_000;
 
   /** After this time, a round starts without the rest of the streams. */
   private static final Duration STREAM_WAIT = Duration.ofSeconds(1);
@@ -159,7 +160,13 @@ final class Follower implements AutoCloseable {
       cleanedUpToFence = target.fencesSet();
       scan.addCleanup();
     }
+    // The round after a scan is long, and belongs to its load. A cut-over must instead rehearse
+    // beside the snapshots.
+    boolean roundFollows = scan.isRunning() && isStreaming() && !options.cutOver();
     advanceScan(step.elapsed());
+    if (!roundFollows) {
+      scan.endLoad();
+    }
     if (needsMeasurement && !needsScan()) {
       needsMeasurement = false;
       if (comparisonTime().isZero()) {
@@ -344,8 +351,9 @@ final class Follower implements AutoCloseable {
   }
 
   private void copyAndRemove(Set<KeyName> keys) throws IOException {
-    List<KeyName> all = List.copyOf(keys);
-    try (SyncPipeline pipeline = new SyncPipeline(target::startSync)) {
+    List<KeyName> all =
+        scan.isLoading() ? SlotOrder.sorted(keys, KeyName::getName) : List.copyOf(keys);
+    try (SyncPipeline pipeline = scan.newPipeline()) {
       for (int from = 0; from < all.size(); from += KEYS_PER_COPY) {
         Map<Integer, List<KeyName>> byDatabase =
             all.subList(from, Math.min(all.size(), from + KEYS_PER_COPY)).stream()

@@ -1,5 +1,6 @@
 package io.flotilla.cli.follow;
 
+import com.google.protobuf.ByteString;
 import io.flotilla.cli.redis.RedisSource;
 import io.flotilla.cli.redis.ServerInfo;
 import io.flotilla.proto.follow.KeyPage;
@@ -30,6 +31,9 @@ final class FullScan {
   private boolean compareFirst = true;
   private long scannedKeys;
   private long writtenKeys;
+
+  /** The names after the first segment's cursor that have been read, but are not all stored. */
+  private @Nullable ScanWindow unfinished;
 
   /** Times a scan that compares and that this process has run from its start. */
   private @Nullable Stopwatch comparing;
@@ -97,6 +101,7 @@ final class FullScan {
 
   void cancel() {
     segments.clear();
+    unfinished = null;
     comparing = null;
     atStart = false;
     scannedKeys = 0;
@@ -144,7 +149,7 @@ final class FullScan {
     if (segment.getRunId().isEmpty()) {
       KeyPage page = target.scan(next);
       copier.deleteExtra(next.getDatabase(), page.getNamesList());
-      complete(page);
+      complete(page.getCursor());
       return;
     }
     ServerInfo master =
@@ -153,24 +158,21 @@ final class FullScan {
             .findAny()
             .orElseThrow();
     long writtenBefore = copier.written();
-    try (SyncPipeline pipeline =
-        new SyncPipeline((request, bytes) ->
-            target.startSync(request.toBuilder().setBulk(true).build(), bytes))) {
-      String cursor = next.getCursor();
-      do {
-        KeyPage page = source.scan(master, next.getDatabase(), cursor);
-        copier.copy(
-            pipeline, mapping.target(next.getDatabase()), page.getNamesList(), compareFirst);
-        pipeline.whenStored(() -> {
-          scannedKeys += page.getNamesCount();
-          complete(page);
-        });
-        cursor = page.getCursor();
-      } while (!cursor.isEmpty() && hasTime.getAsBoolean());
+    try (SyncPipeline pipeline = newPipeline()) {
+      copy(pipeline, master, next, hasTime);
     } finally {
       writtenKeys += copier.written() - writtenBefore;
     }
-    if (segments.stream().allMatch(each -> each.getRunId().isEmpty())) {
+  }
+
+  /** Whether the scan is running, or has written keys since {@link #endLoad}. */
+  boolean isLoading() {
+    return isRunning() || writtenKeys > 0;
+  }
+
+  /** Unless the scan is running, ends its bulk load, with snapshots if it wrote many keys. */
+  void endLoad() throws IOException {
+    if (!isRunning()) {
       if (SNAPSHOT_MAX_RATIO * writtenKeys > mapping.sum(source, ServerInfo::keys)) {
         target.startSnapshots();
       }
@@ -178,13 +180,60 @@ final class FullScan {
     }
   }
 
-  private void complete(KeyPage page) {
+  /** Returns a pipeline whose writes are a bulk load if the scan {@link #isLoading}. */
+  SyncPipeline newPipeline() {
+    boolean bulk = isLoading();
+    return new SyncPipeline(
+        (request, bytes) -> target.startSync(request.toBuilder().setBulk(bulk).build(), bytes));
+  }
+
+  private void copy(
+      SyncPipeline pipeline, ServerInfo master, ScanKeysRequest from, BooleanSupplier hasTime)
+      throws IOException {
+    int database = from.getDatabase();
+    ScanWindow window =
+        unfinished != null ? unfinished : read(master, database, from.getCursor(), hasTime);
+    while (send(pipeline, mapping.target(database), window, hasTime)
+        && !window.cursor().isEmpty()) {
+      window = read(master, database, window.cursor(), hasTime);
+    }
+  }
+
+  /** A comparison writes little, and an unsorted page lets all leaders compare at once. */
+  private ScanWindow read(ServerInfo master, int database, String from, BooleanSupplier hasTime)
+      throws IOException {
+    ScanWindow.Pages pages = cursor -> source.scan(master, database, cursor);
+    return compareFirst
+        ? ScanWindow.of(pages.at(from))
+        : ScanWindow.read(pages, from, master.bytesPerKey(), hasTime);
+  }
+
+  /** Sends at least one group. Returns whether all are sent and time is left. */
+  private boolean send(
+      SyncPipeline pipeline, int database, ScanWindow window, BooleanSupplier hasTime)
+      throws IOException {
+    for (List<ByteString> names : window.remaining()) {
+      copier.copy(pipeline, database, names, compareFirst);
+      pipeline.whenStored(() -> {
+        scannedKeys += names.size();
+        unfinished = window;
+        if (window.completeGroup()) {
+          complete(window.cursor());
+        }
+      });
+      if (!hasTime.getAsBoolean()) {
+        return false;
+      }
+    }
+    return true;
+  }
+
+  private void complete(String cursor) {
+    unfinished = null;
     ScanSegment segment = segments.removeFirst();
-    if (!page.getCursor().isEmpty()) {
+    if (!cursor.isEmpty()) {
       segments.addFirst(
-          segment.toBuilder()
-              .setNext(segment.getNext().toBuilder().setCursor(page.getCursor()))
-              .build());
+          segment.toBuilder().setNext(segment.getNext().toBuilder().setCursor(cursor)).build());
     } else if (segments.isEmpty() && comparing != null) {
       comparisonTime = comparing.elapsed();
       comparing = null;

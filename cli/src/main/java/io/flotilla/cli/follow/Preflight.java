@@ -194,9 +194,7 @@ final class Preflight {
   private List<Long> databaseBytes() {
     long[] bytes = new long[options.databases().targetCount()];
     for (ServerInfo master : source.masters()) {
-      double bytesPerKey =
-          master.number("used_memory_dataset")
-              / Math.max(1, master.databases().stream().mapToDouble(master::keys).sum());
+      double bytesPerKey = master.bytesPerKey();
       for (int database : options.databases().copied(master.databases())) {
         bytes[options.databases().target(database)] +=
             Math.round(bytesPerKey * (double) master.keys(database));

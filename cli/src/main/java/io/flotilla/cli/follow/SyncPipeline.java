@@ -24,7 +24,7 @@ final class SyncPipeline implements AutoCloseable {
   /**
    * One batch can be decoded while another is replicated and a third waits for its slowest shard.
    */
-  private static final int MAX_BATCHES = 3;
+  static final int MAX_BATCHES = 3;
 
   /** Bounds the memory of both sides. A larger batch is sent alone. */
   static final long MAX_BYTES = 10 << 20;

@@ -127,4 +127,10 @@ public record ServerInfo(HostPort address, Map<String, String> fields) {
             .toArray();
     return Arrays.compare(version, new long[] {major, minor}) > 0;
   }
+
+  /** The mean memory use of a key; 0 if the server does not report it. */
+  public double bytesPerKey() {
+    return number("used_memory_dataset")
+        / Math.max(1, databases().stream().mapToDouble(this::keys).sum());
+  }
 }

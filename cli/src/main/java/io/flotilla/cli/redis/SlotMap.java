@@ -12,12 +12,14 @@ import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /** The masters of a Redis Cluster and their slots, from CLUSTER NODES. */
 final class SlotMap {
-  private static final int SLOTS = 16_384;
+  static final int SLOTS = 16_384;
   private static final int CRC16_POLYNOMIAL = 0x1021;
+  private static final int[] CRC16_OF_BYTE = IntStream.range(0, 256).map(SlotMap::crc16).toArray();
   private static final int FIRST_SLOT_COLUMN = 8;
 
   private final @Nullable HostPort[] owners = new HostPort[SLOTS];
@@ -103,11 +105,16 @@ final class SlotMap {
     String hashed = open >= 0 && close > open + 1 ? text.substring(open + 1, close) : text;
     int crc = 0;
     for (int i = 0; i < hashed.length(); i++) {
-      crc ^= hashed.charAt(i) << Byte.SIZE;
-      for (int bit = 0; bit < Byte.SIZE; bit++) {
-        crc = (crc << 1) ^ (((crc >> 15) & 1) * CRC16_POLYNOMIAL);
-      }
+      crc = (crc << Byte.SIZE) ^ CRC16_OF_BYTE[((crc >> Byte.SIZE) ^ hashed.charAt(i)) & 0xff];
     }
     return crc & (SLOTS - 1);
+  }
+
+  private static int crc16(int oneByte) {
+    int crc = oneByte << Byte.SIZE;
+    for (int bit = 0; bit < Byte.SIZE; bit++) {
+      crc = (crc << 1) ^ (((crc >> 15) & 1) * CRC16_POLYNOMIAL);
+    }
+    return crc;
   }
 }

@@ -45,7 +45,8 @@ final class FullScanTest {
   private final FollowTarget target = new FollowTarget(node::connect);
   private final RedisProcess redis;
   private final RedisSource source;
-  private final FullScan scan;
+  private final KeyCopier copier;
+  private FullScan scan;
 
   FullScanTest(@TempDir Path directory) throws IOException {
     redis = RedisProcess.start(directory);
@@ -60,7 +61,7 @@ final class FullScanTest {
             "" + KEYS);
     source.refresh();
     PendingChanges changes = new PendingChanges(MAPPING, 1 << 20, Map.of());
-    KeyCopier copier = new KeyCopier(source, target, OPTIONS, changes, new Problems(warning -> {}));
+    copier = new KeyCopier(source, target, OPTIONS, changes, new Problems(warning -> {}));
     scan = new FullScan(source, target, copier, MAPPING, List.of());
   }
 
@@ -119,9 +120,69 @@ final class FullScanTest {
     assertThat(node.snapshots).isOne();
   }
 
+  @Test
+  void changesAreBulkOnlyUntilTheLoadEnds() throws IOException {
+    scan.start(/* targetIsEmpty= */ true);
+    while (scan.isRunning()) {
+      scan.advance(() -> true);
+    }
+
+    assertThat(sendChange().getBulk()).isTrue();
+    scan.endLoad();
+    assertThat(sendChange().getBulk()).isFalse();
+  }
+
+  @Test
+  void nextSliceContinuesTheWindow() throws IOException {
+    copyPartOfAWindow();
+
+    finishScan();
+
+    assertThat(storedKeys()).isEqualTo(KEYS);
+    assertThat(node.stored.stream().mapToInt(SyncKeysRequest::getValuesCount).sum())
+        .isEqualTo(KEYS);
+  }
+
+  @Test
+  void checkpointDoesNotPassAnUnfinishedWindow() throws IOException {
+    copyPartOfAWindow();
+
+    scan = new FullScan(source, target, copier, MAPPING, scan.remaining());
+    finishScan();
+
+    assertThat(storedKeys()).isEqualTo(KEYS);
+  }
+
+  @Test
+  void newScanDiscardsTheWindow() throws IOException {
+    copyPartOfAWindow();
+    node.stored.clear();
+
+    scan.start(/* targetIsEmpty= */ false);
+    finishScan();
+
+    assertThat(storedKeys()).isEqualTo(KEYS);
+  }
+
+  private void copyPartOfAWindow() throws IOException {
+    scan.start(/* targetIsEmpty= */ true);
+    while (node.stored.isEmpty()) {
+      scan.advance(node.stored::isEmpty);
+    }
+    assertThat(storedKeys()).isLessThan(KEYS / 2);
+  }
+
+  private SyncKeysRequest sendChange() throws IOException {
+    try (SyncPipeline pipeline = scan.newPipeline()) {
+      pipeline.send(SyncKeysRequest.getDefaultInstance(), 0, response -> {});
+    }
+    return node.stored.getLast();
+  }
+
   private void finishScan() throws IOException {
     while (scan.isRunning()) {
       scan.advance(() -> true);
+      scan.endLoad();
     }
   }
 
