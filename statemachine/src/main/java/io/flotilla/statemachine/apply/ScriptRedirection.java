@@ -23,7 +23,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Confined to the shard loop.
  */
-final class ScriptRedirection {
+final class ScriptRedirection implements UndoRecord.Limit {
   /**
    * Commands announce their steps before they write. For example, 40 steps of ZREM copy two leaves
    * of 2 KiB and two branches of 8 KiB, 48 of LSET copy 16 KiB, and 2 of a sketch save one block.
@@ -84,7 +84,7 @@ final class ScriptRedirection {
    */
   Reply run(Supplier<Reply> item) {
     UndoRecord record = state.databases().undoRecord();
-    record.begin(this::allows);
+    record.begin(this);
     active = true;
     try {
       return item.get();
@@ -100,16 +100,22 @@ final class ScriptRedirection {
     }
   }
 
-  /** Large values that do not fit a second time limit the work, which bounds their copied parts. */
-  private boolean allows(long ownBytes, long sharedBytes) {
+  @Override
+  public void beforeCopying() {
+    executor.meter().copiesOnWrite();
+  }
+
+  /** If large values do not fit a second time, the work of changing them bounds what is copied. */
+  @Override
+  public boolean allows(long ownBytes, long sharedBytes) {
     Meter meter = executor.meter();
     long leftBytes = meter.limits().replyBytes() - ownBytes;
     if (sharedBytes <= leftBytes) {
       return true;
     }
     long maxSteps = leftBytes / COPIED_BYTES_PER_STEP;
-    meter.onStepsAbove(maxSteps, state.databases().undoRecord()::drop);
-    return leftBytes >= 0 && meter.usedSteps() <= maxSteps;
+    meter.onCopyingStepsAbove(maxSteps, state.databases().undoRecord()::drop);
+    return leftBytes >= 0 && meter.copyingSteps() <= maxSteps;
   }
 
   /** Called when a logged item starts. */

@@ -70,10 +70,13 @@ public final class Meter {
   private long scriptHeapBytes;
   private long discardedBytes;
   private boolean rejected;
+  private long copyingSteps;
   private long thresholdSteps = Long.MAX_VALUE;
   private Runnable thresholdListener = () -> {};
 
   // Per command.
+  private long commandStartSteps;
+  private boolean copying;
   private long reservedBytes;
   private long commandCopiedBytes;
   private long commandSharedBytes;
@@ -169,14 +172,25 @@ public final class Meter {
     checkThreshold(steps);
   }
 
-  /** Runs the listener once, when the item announces more than this much work in all. */
-  public void onStepsAbove(long threshold, Runnable listener) {
+  /** Notes that the running command modifies a value whose changed parts are copied first. */
+  public void copiesOnWrite() {
+    copying = true;
+    checkThreshold(steps + reservedBytes / BYTES_PER_STEP);
+  }
+
+  /** Runs the listener once, when such commands of the item announce more than this much work. */
+  public void onCopyingStepsAbove(long threshold, Runnable listener) {
     thresholdSteps = threshold;
     thresholdListener = listener;
   }
 
+  /** The work of the item's commands that have called {@link #copiesOnWrite}. */
+  public long copyingSteps() {
+    return copying ? copyingSteps + steps - commandStartSteps : copyingSteps;
+  }
+
   private void checkThreshold(long announcedSteps) {
-    if (announcedSteps > thresholdSteps) {
+    if (copying && copyingSteps + announcedSteps - commandStartSteps > thresholdSteps) {
       thresholdSteps = Long.MAX_VALUE;
       thresholdListener.run();
     }
@@ -222,6 +236,8 @@ public final class Meter {
     scriptDepth = 0;
     discardedBytes = 0;
     rejected = false;
+    copying = false;
+    copyingSteps = 0;
     thresholdSteps = Long.MAX_VALUE;
     scriptHeapBytes = 0;
     resetCommand();
@@ -371,6 +387,9 @@ public final class Meter {
   }
 
   private void resetCommand() {
+    copyingSteps = copyingSteps();
+    copying = false;
+    commandStartSteps = steps;
     reservedBytes = 0;
     commandCopiedBytes = 0;
     commandSharedBytes = 0;

@@ -18,10 +18,15 @@ public final class CopyCosts {
 
   private CopyCosts() {}
 
+  /** Whether a copy shares the value's parts until they change. */
+  public static boolean isShared(Value value) {
+    return value.footprint() > UNSHARED_BYTES && !isOneArray(value);
+  }
+
   /** The memory that it takes before any write. */
   public static long initialBytes(Value value) {
     long bytes = value.footprint();
-    if (bytes <= UNSHARED_BYTES || isOneArray(value)) {
+    if (!isShared(value)) {
       return bytes;
     }
     long groups = value instanceof StreamValue stream ? stream.groups().size() : 0;

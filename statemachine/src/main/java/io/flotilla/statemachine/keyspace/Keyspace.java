@@ -1183,7 +1183,7 @@ public final class Keyspace {
 
   private void beforeModifying(byte[] key, KeyEntry entry) {
     beforeWrite(key, entry);
-    shared.undo.beforeModifying(this, key);
+    shared.undo.beforeModifying(this, key, entry);
   }
 
   private void beforeWrite(byte[] key, KeyEntry entry) {

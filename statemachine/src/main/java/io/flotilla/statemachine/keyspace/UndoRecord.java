@@ -26,7 +26,6 @@ public final class UndoRecord {
   private static final int EXPIRED_FIELD_BYTES = 8192;
 
   /** Limits the memory of a record. */
-  @FunctionalInterface
   public interface Limit {
     /**
      * Whether the record may grow to this size. Otherwise it is dropped.
@@ -34,6 +33,9 @@ public final class UndoRecord {
      * @param sharedBytes the most that changes to the saved values can add
      */
     boolean allows(long ownBytes, long sharedBytes);
+
+    /** Called before a command modifies a large value. It may drop the record. */
+    void beforeCopying();
   }
 
   /** One key before its first change. */
@@ -130,7 +132,11 @@ public final class UndoRecord {
   }
 
   /** Called after {@link #beforeWrite} if the stored value may then be modified in place. */
-  void beforeModifying(Keyspace keyspace, byte[] key) {
+  void beforeModifying(Keyspace keyspace, byte[] key, KeyEntry entry) {
+    // After RENAME, the value can be one that was saved under another key.
+    if (limit != null && !entry.isPacked() && CopyCosts.isShared(entry.value(keyspace.hash()))) {
+      limit.beforeCopying();
+    }
     Saved state = limit == null ? null : saved.get(new Saved(keyspace, key));
     if (state != null && state.isOriginal && state.value != null && state.checkpoint == null) {
       state.checkpoint = state.value.checkpoint();

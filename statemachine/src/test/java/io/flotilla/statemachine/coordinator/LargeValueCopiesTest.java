@@ -121,6 +121,28 @@ final class LargeValueCopiesTest extends ClusterScenarios {
         .contains("Pass that key in KEYS");
   }
 
+  @Test
+  void onlyChangesToALargeValueCountAgainstTheMemoryForUndoing() {
+    shard.run(Kind.LIST.build);
+    shard.budget = new EntryBudget(1 << 30, 1 << 30, 2 << 20, 1 << 30);
+    String work = "for i = 1, 20000 do redis.call('LLEN', 'b') redis.call('INCR', '{b}n') end ";
+    String script = work + "redis.call('LPOP', 'b') " + work + "return redis.call('INCR', 'a')";
+
+    assertThat(shard.run(0, transaction("EVAL \"" + script + "\" 1 b")))
+        .isEqualTo(Reply.NoReply.NEEDS_COORDINATOR);
+    assertThat(shown(shard.read("LLEN b"))).isEqualTo("6000");
+  }
+
+  @Test
+  void changesToARenamedValueCountAgainstTheMemoryForUndoing() {
+    shard.run(Kind.LIST.build);
+    shard.budget = new EntryBudget(1 << 30, 1 << 30, 2 << 20, 1 << 30);
+    String rewrite = "EVAL \"for i = 0, 5999 do redis.call('LSET', '{b}2', i, i) end\" 1 b";
+
+    assertThat(shown(shard.run(0, transaction("RENAME b {b}2", rewrite, OTHER_SHARD))))
+        .contains("Pass that key in KEYS");
+  }
+
   private void undo(List<String> lines) {
     String[] all = Stream.concat(lines.stream(), Stream.of(OTHER_SHARD)).toArray(String[]::new);
     assertThat(shard.run(0, transaction(all))).isEqualTo(Reply.NoReply.NEEDS_COORDINATOR);
