@@ -12,6 +12,11 @@
 
 FLOTILLA_AOT_OLDEST_JDK=25
 
+# With a cache, the JVM waits 100 times as long to compile a method that the training run did not compile, and 250 times as long to
+# optimize one that it did not optimize. That includes most of the code that runs once per log entry. Training gets the same flags, so
+# that a JDK that rejects them has no caches.
+aot_compiler_flags=(-XX:+UnlockDiagnosticVMOptions -XX:Tier0ProfileDelayFactor=1 -XX:Tier2ProfileDelayFactor=5)
+
 # aot_directory DIST JAVA_HOME: prints that JDK's cache directory, named by architecture and build because distributions get copied.
 aot_directory() {
   local key value version='' by=''
@@ -33,7 +38,7 @@ aot_flags() {
   local cache
   cache="$(aot_directory "$1" "$2")/$4.aot"
   if [ -f "$cache" ] && aot_has_its_jars "$1" "${cache%/*}/jars"; then
-    echo "-XX:AOTCache=$cache"
+    printf '%s\n' "-XX:AOTCache=$cache" "${aot_compiler_flags[@]}"
   elif [ "$4" = node ]; then
     echo "flotilla: no start-up cache for this JDK and these jars, so startup is slower; run \"$1/bin/flotilla train\" to create one" >&2
   fi
@@ -62,7 +67,7 @@ train_distribution() {
   fi
   # -UsePerfData: the build leaves nothing in the system's temporary directory.
   # -AOTAdapterCaching: adapters are machine code for this host's CPU, and the caches are copied to hosts with other CPUs.
-  local shared=(-XX:-UsePerfData -XX:+UnlockDiagnosticVMOptions -XX:-AOTAdapterCaching)
+  local shared=(-XX:-UsePerfData "${aot_compiler_flags[@]}" -XX:-AOTAdapterCaching)
   local node_flags=("${shared[@]}") cli_flags=("${shared[@]}") flag
   while IFS= read -r flag; do
     node_flags+=("$flag")
