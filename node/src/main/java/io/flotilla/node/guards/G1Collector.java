@@ -33,6 +33,9 @@ final class G1Collector implements HeapTrimmer.Collector, CollectorControl {
   /** Free space that a small heap keeps, so that it is not resized at every cycle under load. */
   private static final long SPARE_BYTES = 512L << 20;
 
+  /** Twice the young generation. With less free space, G1 runs one marking cycle after another. */
+  private static final long MIN_SPARE_BYTES = 128L << 20;
+
   /** The range of a heap's free space after a cycle, in percent of its committed size. */
   private record FreeRatios(int min, int max) {
     static final FreeRatios JVM_DEFAULT = new FreeRatios(40, 70);
@@ -41,8 +44,11 @@ final class G1Collector implements HeapTrimmer.Collector, CollectorControl {
 
     static FreeRatios forUsage(long usedBytes) {
       long spare = 100 * SPARE_BYTES / (usedBytes + SPARE_BYTES);
+      long minSpare = 100 * MIN_SPARE_BYTES / (usedBytes + MIN_SPARE_BYTES);
+      int min =
+          Math.clamp(spare * JVM_DEFAULT.min / JVM_DEFAULT.max, LARGE_HEAP.min, JVM_DEFAULT.min);
       return new FreeRatios(
-          Math.clamp(spare * JVM_DEFAULT.min / JVM_DEFAULT.max, LARGE_HEAP.min, JVM_DEFAULT.min),
+          Math.clamp(minSpare, min, JVM_DEFAULT.max),
           Math.clamp(spare, LARGE_HEAP.max, JVM_DEFAULT.max));
     }
   }

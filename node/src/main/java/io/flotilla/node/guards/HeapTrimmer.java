@@ -21,6 +21,9 @@ public final class HeapTrimmer {
   /** Several times the allocation rate of a node without clients. */
   private static final long MAX_IDLE_BYTES_PER_SECOND = 16L << 20;
 
+  /** A load that resumes after a shorter pause would need many cycles to grow the heap again. */
+  static final Duration MIN_IDLE_TIME = Duration.ofSeconds(10);
+
   /** Smaller changes, or those below a tenth of the heap, are not worth a marking cycle. */
   private static final long MIN_CHANGE_BYTES = 32L << 20;
 
@@ -62,6 +65,7 @@ public final class HeapTrimmer {
   private long trimmedHeapBytes;
   private long peakDataBytes;
   private long trimmedNanos;
+  private long busyNanos;
   private double averageRate;
   private double peakRate;
   private boolean trimming;
@@ -73,6 +77,7 @@ public final class HeapTrimmer {
     this.nanoTime = nanoTime;
     lastNanos = nanoTime.getAsLong();
     trimmedNanos = lastNanos - STEADY_LOAD_INTERVAL.toNanos();
+    busyNanos = trimmedNanos;
     lastAllocatedBytes = collector.allocatedBytes();
     trimmedHeapBytes = collector.committedBytes();
   }
@@ -90,7 +95,10 @@ public final class HeapTrimmer {
     long now = nanoTime.getAsLong();
     long allocated = collector.allocatedBytes();
     double rate = (allocated - lastAllocatedBytes) * 1e9 / Math.max(1, now - lastNanos);
-    boolean idle = rate <= MAX_IDLE_BYTES_PER_SECOND;
+    if (rate > MAX_IDLE_BYTES_PER_SECOND) {
+      busyNanos = now;
+    }
+    boolean idle = now - busyNanos >= MIN_IDLE_TIME.toNanos();
     averageRate += (rate - averageRate) / SMOOTHING_TICKS;
     peakRate = Math.max(peakRate, averageRate);
     lastNanos = now;

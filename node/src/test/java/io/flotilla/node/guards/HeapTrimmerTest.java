@@ -77,9 +77,11 @@ final class HeapTrimmerTest {
   void loadPostponesAndInterruptsTrimming() {
     collector.committed = 500 * MIB;
     assertThat(trimsUnderLoad()).isFalse();
-    assertThat(trimsWhenIdle()).isTrue();
+    assertThat(trimsWhenIdle()).isFalse();
+    assertThat(trimsAfter(HeapTrimmer.MIN_IDLE_TIME, 1)).isTrue();
     assertThat(trimsUnderLoad()).isFalse();
-    assertThat(trimsWhenIdle()).isTrue();
+    assertThat(trimsWhenIdle()).isFalse();
+    assertThat(trimsAfter(HeapTrimmer.MIN_IDLE_TIME, 1)).isTrue();
   }
 
   @Test
