@@ -41,6 +41,7 @@ public final class FailoverBenchmark implements Callable<Integer> {
   private static final double MAX_WORST_SECONDS = 1.5;
 
   @Mixin private Options options = new Options();
+  @Mixin private LocalReadsOption localReads = new LocalReadsOption();
 
   @Option(
       names = "--kills",
@@ -57,6 +58,7 @@ public final class FailoverBenchmark implements Callable<Integer> {
     List<Double> gaps = new ArrayList<>();
     try (Workspace workspace = new Workspace();
         FlotillaTarget flotilla = FlotillaTarget.start(workspace, SHARDS)) {
+      localReads.apply(flotilla, report);
       String[] keys =
           IntStream.range(0, SHARDS)
               .mapToObj(s -> keyOfSlot(flotilla.slotOf(s)))

@@ -11,6 +11,8 @@ import io.flotilla.bench.server.RedisPrograms;
 import io.flotilla.bench.server.RedisReplicaSet;
 import io.flotilla.bench.server.StolenTime;
 import io.flotilla.bench.server.Workspace;
+import io.flotilla.node.training.RepeatedRequest;
+import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -20,6 +22,7 @@ import java.util.Map;
 import java.util.TreeMap;
 import java.util.concurrent.Callable;
 import java.util.function.Supplier;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -55,6 +58,7 @@ final class LatencyBenchmark implements Callable<Integer> {
   private static final Duration WARM_UP_STEP = Duration.ofMillis(500);
 
   @Mixin private Options options = new Options();
+  @Mixin private LocalReadsOption localReads = new LocalReadsOption();
   @Mixin private LoadFilter only = new LoadFilter();
 
   @Option(
@@ -80,11 +84,12 @@ final class LatencyBenchmark implements Callable<Integer> {
   private boolean noRedis;
 
   @Option(
-      names = "--local-reads",
-      paramLabel = "MODE",
-      description = "This build's flotilla-local-reads. Default: ${DEFAULT-VALUE}.")
-  private String localReads = "off";
+      names = "--read-followers",
+      description =
+          "Read every node before each round, so that followers hold leases for up to 5 s.")
+  private boolean readsFollowers;
 
+  private List<Integer> readPorts = List.of();
   private final Map<String, Double> medians = new HashMap<>();
 
   /** A target, whose ports are those of its current leader and, except for Redis, a follower. */
@@ -121,7 +126,10 @@ final class LatencyBenchmark implements Callable<Integer> {
       if (redis != null) {
         servers.add(new Server("redis", redis::ports, true));
       }
-      ours.setLocalReads(localReads);
+      localReads.apply(ours, report);
+      if (readsFollowers) {
+        readPorts = IntStream.range(0, ours.nodes()).mapToObj(ours::plainPort).toList();
+      }
       servers.forEach(LatencyBenchmark::fill);
       warmUp(servers, LatencyRow.all(List.of(WARM_UP_RATE), roundTripMillis), options.warmUp());
       report.flag(
@@ -159,7 +167,7 @@ final class LatencyBenchmark implements Callable<Integer> {
   private Map<String, String> flags(@Nullable Path redisProgram) {
     Map<String, String> flags = options.flags();
     flags.put("seconds of warm-up of each row", Double.toString(rowWarmUp().toMillis() / 1e3));
-    flags.put("local reads", localReads);
+    flags.put("followers are read", Boolean.toString(readsFollowers));
     flags.put("round trip, ms", Double.toString(roundTripMillis));
     if (other != null) {
       flags.put("other", other.toString());
@@ -184,6 +192,14 @@ final class LatencyBenchmark implements Callable<Integer> {
       throw new BenchException(
           e.getMessage() + "; set FLOTILLA_REDIS_SERVER to Redis 7.2 or later, or use --no-redis",
           e);
+    }
+  }
+
+  private static void readOnce(int port) {
+    try {
+      RepeatedRequest.of(1, "GET key").run(port, Duration.ZERO);
+    } catch (IOException e) {
+      throw new BenchException("cannot read at port " + port + ": " + e.getMessage(), e);
     }
   }
 
@@ -241,6 +257,7 @@ final class LatencyBenchmark implements Callable<Integer> {
     }
 
     void addRound(long seed) {
+      readPorts.forEach(LatencyBenchmark::readOnce);
       int port = server.port(row);
       StolenTime before = StolenTime.now();
       LoadStats stats = server.run(row, options.measure(), seed);

@@ -42,6 +42,7 @@ final class ShardsBenchmark implements Callable<Integer> {
           new Load(Load.Kind.GET, CLIENTS, 16, KEYS));
 
   @Mixin private Options options = new Options();
+  @Mixin private LocalReadsOption localReads = new LocalReadsOption();
   @Mixin private LoadFilter only = new LoadFilter();
 
   @Option(
@@ -82,6 +83,7 @@ final class ShardsBenchmark implements Callable<Integer> {
               shards == DEFAULT_SHARDS ? List.of(ours, cluster, server) : List.of(ours, cluster);
           Retries retries = new Retries(ours::awaitHealthy);
           ours.awaitHealthy();
+          localReads.apply(ours, report);
           retries.run(() -> LoadRunner.fillAllSlots(ours, KEYS));
           retries.run(() -> runner.warmUp(ours, loads, options.warmUp()));
           loads.forEach(load -> compare(load, shards, targets, retries, report));
