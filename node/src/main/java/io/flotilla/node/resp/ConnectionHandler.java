@@ -29,6 +29,11 @@ public interface ConnectionHandler {
   /** Called when all data currently available from the socket has been delivered. */
   void readComplete();
 
+  /** Whether the replies so far may be sent with the next one, or else at the next tick. */
+  default boolean repliesMayWait() {
+    return false;
+  }
+
   /**
    * Called once when the client closes its output, so only already received requests remain. The
    * connection closes automatically after replying to them.

@@ -56,6 +56,9 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
   /** How much buffered input is decoded before the loop serves its other sockets. */
   private static final int CHUNKS_PER_PASS = (256 << 10) / ReadAhead.CHUNK_BYTES;
 
+  /** Replies of up to this size may wait for a later one, to save a write call. */
+  private static final int MAX_WAITING_BYTES = 4 << 10;
+
   /** Connection states. Transitions only go forward. */
   private enum State {
     /** Requests are decoded and replied to. */
@@ -159,6 +162,11 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
   public void channelReadComplete(ChannelHandlerContext ctx) {
     if (state == State.OPEN) {
       handler().readComplete();
+
+      if (handler().repliesMayWait() && output().finish() <= MAX_WAITING_BYTES) {
+        handler().flushed();
+        return;
+      }
     }
     flush();
   }
@@ -434,6 +442,7 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
     if (state == State.OPEN && handler != null && !handler.maySend(unsent)) {
       return;
     }
+
     boolean wasFull = output().isFull();
     output().flush();
     if (wasFull && !output().isFull()) {

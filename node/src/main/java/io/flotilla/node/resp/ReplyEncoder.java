@@ -52,7 +52,12 @@ final class ReplyEncoder {
   void write(Reply reply, Protocol protocol) {
     List<? extends Reply> elements = begin(reply, protocol);
     for (int i = 0, n = elements.size(); i < n; i++) {
-      write(elements.get(i), protocol);
+      Reply element = elements.get(i);
+      if (element instanceof Reply.Bulk bulk) {
+        bulk(bulk.bytes());
+      } else {
+        write(element, protocol);
+      }
     }
   }
 
@@ -191,9 +196,33 @@ final class ReplyEncoder {
   }
 
   private void bulk(byte[] bytes) {
-    header('$', bytes.length);
-    raw(bytes, 0, bytes.length);
-    endString();
+    if (bytes.length < 100) {
+      shortBulk(bytes);
+    } else {
+      header('$', bytes.length);
+      raw(bytes, 0, bytes.length);
+      endString();
+    }
+  }
+
+  /** Writes a string whose length has one or two digits, with a single check for space. */
+  private void shortBulk(byte[] bytes) {
+    int count = bytes.length;
+    reserve(count + HEADER_BYTES);
+    byte[] to = out;
+    int at = length;
+    to[at++] = '$';
+    if (count >= 10) {
+      to[at++] = DIGITS[2 * count];
+    }
+    to[at++] = DIGITS[2 * count + 1];
+    to[at++] = '\r';
+    to[at++] = '\n';
+    System.arraycopy(bytes, 0, to, at, count);
+    at += count;
+    to[at++] = '\r';
+    to[at++] = '\n';
+    length = at;
   }
 
   private void constant(byte[] bytes) {

@@ -61,7 +61,14 @@ final class ReplyParts {
     long left = bytes - ownLength(reply);
     List<? extends Reply> elements = elements(reply);
     for (int i = 0, n = elements.size(); i < n && left >= 0; i++) {
-      left = subtract(left, elements.get(i));
+      Reply element = elements.get(i);
+      if (element instanceof Reply.Bulk bulk) {
+        left -= FRAMING_BYTES + (long) bulk.bytes().length;
+      } else if (element instanceof Reply.Double) {
+        left -= FRAMING_BYTES;
+      } else {
+        left = subtract(left, element);
+      }
     }
     return left;
   }

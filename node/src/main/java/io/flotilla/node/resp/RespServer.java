@@ -14,6 +14,7 @@ import io.netty.channel.socket.nio.NioChannelOption;
 import io.netty.util.concurrent.GlobalEventExecutor;
 import java.io.IOException;
 import java.net.InetSocketAddress;
+import java.util.concurrent.TimeUnit;
 import jdk.net.ExtendedSocketOptions;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -31,6 +32,9 @@ public final class RespServer implements AutoCloseable {
   private static final int BACKLOG = 511;
 
   private static final int KEEPALIVE_PROBES = 3;
+
+  /** Keepalive takes four system calls, which a connection that closes sooner does not need. */
+  private static final long KEEPALIVE_DELAY_MILLIS = 100;
 
   /** Creates the handler for each new connection. Called on the connection's loop. */
   public interface Sessions {
@@ -181,7 +185,14 @@ public final class RespServer implements AutoCloseable {
       children.add(channel);
       int idleSeconds = options.sockets().keepAliveSeconds();
       if (idleSeconds > 0) {
-        keepAlive(channel.config(), loops.isEpoll(), idleSeconds);
+        var timer =
+            channel
+                .eventLoop()
+                .schedule(
+                    () -> keepAlive(channel.config(), loops.isEpoll(), idleSeconds),
+                    KEEPALIVE_DELAY_MILLIS,
+                    TimeUnit.MILLISECONDS);
+        var unused = channel.closeFuture().addListener(closed -> timer.cancel(false));
       }
       options.tls().accepted(channel, () -> serve(channel));
     }

@@ -62,6 +62,12 @@ final class ReplyQueue {
     return queue.isEmpty();
   }
 
+  /** Whether the next reply is that of an EXEC. */
+  boolean awaitsExec() {
+    ClientRequest first = queue.peekFirst();
+    return first != null && first.hasRun() && first.entry().isExec();
+  }
+
   /** Whether every earlier reply has been written. */
   @SuppressWarnings("ReferenceEquality") // identity is intended
   boolean isFirst(ClientRequest request) {

@@ -148,6 +148,12 @@ public final class Session implements ConnectionHandler, ConnectionListener {
     busyNanos = 0;
   }
 
+  /** A client that has sent EXEC has no use for OK and QUEUED before its result. */
+  @Override
+  public boolean repliesMayWait() {
+    return replyQueue.awaitsExec();
+  }
+
   /**
    * Records time that a command spent on the loop, so that a long pipeline of slow commands yields
    * to other sockets.

@@ -68,6 +68,9 @@ class RespServerTest {
     final Connection connection;
     final AtomicInteger seen = new AtomicInteger();
     final Deque<Long> held = new ArrayDeque<>();
+    final AtomicInteger ticks = new AtomicInteger();
+    volatile int ticksAtExec;
+    boolean repliesMayWait;
     volatile boolean inputEnded;
     volatile boolean closed;
 
@@ -78,6 +81,11 @@ class RespServerTest {
     @Override
     public void request(byte[][] argv, long cost) {
       seen.incrementAndGet();
+      if (Ascii.equalsIgnoreCase(argv[0], "EXEC")) {
+        repliesMayWait = true;
+        ticksAtExec = ticks.get();
+        return;
+      }
       if (Ascii.equalsIgnoreCase(argv[0], "HOLD")) {
         held.add(cost);
         return;
@@ -128,7 +136,14 @@ class RespServerTest {
     public void readComplete() {}
 
     @Override
-    public void tick() {}
+    public void tick() {
+      ticks.incrementAndGet();
+    }
+
+    @Override
+    public boolean repliesMayWait() {
+      return repliesMayWait;
+    }
 
     @Override
     public void closed() {
@@ -148,6 +163,26 @@ class RespServerTest {
     try (Socket client = connect(RequestMemoryLimit.of(new HeapPlan(1L << 30)))) {
       send(client, "*2\r\n$4\r\nECHO\r\n$1\r\na\r\nECHO b\r\nECHO \"c d\"\r\n");
       expect(client, "$1\r\na\r\n$1\r\nb\r\n$3\r\nc d\r\n");
+    }
+  }
+
+  @Test
+  void repliesThatMayWaitAreSentAtTheNextTick() throws IOException {
+    try (Socket client = connect(RequestMemoryLimit.of(new HeapPlan(1L << 30)))) {
+      send(client, "ECHO a\r\nEXEC\r\n");
+      expect(client, "$1\r\na\r\n");
+      assertThat(only().ticks).hasValueGreaterThan(only().ticksAtExec);
+    }
+  }
+
+  @Test
+  void shortStringsOfEveryLengthAreEncoded() throws IOException {
+    try (Socket client = connect(RequestMemoryLimit.of(new HeapPlan(1L << 30)))) {
+      for (int length = 0; length <= 101; length++) {
+        String bulk = "$" + length + "\r\n" + "x".repeat(length) + "\r\n";
+        send(client, "*2\r\n$4\r\nECHO\r\n" + bulk);
+        expect(client, bulk);
+      }
     }
   }
 
@@ -430,7 +465,7 @@ class RespServerTest {
               ? EpollChannelOption.TCP_KEEPIDLE
               : NioChannelOption.of(ExtendedSocketOptions.TCP_KEEPIDLE);
       NettyConnection connection = (NettyConnection) only().connection;
-      assertThat(connection.socket().config().getOption(idleSeconds)).isEqualTo(300);
+      await().until(() -> connection.socket().config().getOption(idleSeconds) == 300);
     }
   }
 
@@ -441,6 +476,7 @@ class RespServerTest {
       send(client, "ECHO a\r\n");
       expect(client, "$1\r\na\r\n");
       NettyConnection connection = (NettyConnection) only().connection;
+      await().until(() -> only().ticks.get() > 1);
       assertThat(connection.socket().config().getOption(ChannelOption.SO_KEEPALIVE)).isFalse();
     }
   }

@@ -17,6 +17,9 @@ import org.jspecify.annotations.Nullable;
  * no later command modifies in place.
  */
 public sealed class ReadContext permits WriteContext {
+  /** The most keys that one {@link #prefetch} covers. */
+  public static final int PREFETCHED_KEYS = 32;
+
   private static final int EXPIRED_FIELD_STEPS = 64;
 
   private final Databases databases;
@@ -219,5 +222,15 @@ public sealed class ReadContext permits WriteContext {
   /** Sets the client's database and rules. */
   public final void scope(Scope value) {
     scope = value;
+  }
+
+  /** Prefetches the keys at this position and at every further step. This affects only speed. */
+  public void prefetch(Arguments arguments, int from, int step) {
+    byte[][] keys =
+        new byte[Math.min(PREFETCHED_KEYS, Math.ceilDiv(arguments.count() - from, step))][];
+    for (int i = 0; i < keys.length; i++) {
+      keys[i] = arguments.at(from + i * step);
+    }
+    keyspace().prefetch(keys, keys.length);
   }
 }

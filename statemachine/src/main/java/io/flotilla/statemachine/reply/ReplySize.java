@@ -55,7 +55,11 @@ public final class ReplySize {
   private static long of(List<? extends Reply> elements) {
     long bytes = 0;
     for (Reply element : elements) {
-      bytes += of(element);
+      // Most elements are strings, and the recursive call is not inlined.
+      bytes +=
+          element instanceof Reply.Bulk bulk
+              ? ELEMENT_BYTES + (long) bulk.bytes().length
+              : of(element);
     }
     return bytes;
   }

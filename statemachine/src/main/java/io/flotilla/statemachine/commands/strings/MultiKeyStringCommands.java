@@ -70,6 +70,9 @@ final class MultiKeyStringCommands {
     @Nullable StringValue[] strings = new StringValue[arguments.count() - 1];
     long copiedBytes = 0;
     for (int i = 0; i < strings.length; i++) {
+      if (i % ReadContext.PREFETCHED_KEYS == 0) {
+        context.prefetch(arguments, i + 1, 1);
+      }
       if (context.readAny(arguments.at(i + 1)) instanceof StringValue string) {
         strings[i] = string;
         if (StringGetCommands.isShared(string)) {
