@@ -22,12 +22,18 @@ public final class PublishCommand implements Callable<Integer> {
 
   /** The benchmarks that are not part of {@code bin/bench all}, and their pages. */
   static final Map<String, Page> SEPARATE =
-      Map.of("applications", Tables.APPLICATIONS, "everyday", EverydayTables.PAGE);
+      Map.of(
+          "applications",
+          Tables.APPLICATIONS,
+          "everyday",
+          EverydayTables.PAGE,
+          "restore",
+          RestoreTable.PAGE);
 
   @Parameters(
       paramLabel = "FILE",
       description =
-          "The JSON file of `bin/bench all`, `applications` or `everyday`, relative to the repository's root.")
+          "The JSON file of `bin/bench all`, `applications`, `everyday` or `restore --against`, relative to the repository's root.")
   private Path file = Path.of(PUBLISHED);
 
   PublishCommand() {}

@@ -66,6 +66,28 @@ final class PublishTest {
   }
 
   @Test
+  void restoreShowsOurRowsAndTheTimeOfRedis() throws IOException {
+    ObjectNode report = ((ObjectNode) json).put("benchmark", "restore");
+    var rows = report.putArray("rows");
+    rows.addObject().put("target", "file").put("megabytes", 900);
+    rows.addObject().put("target", "redis-server").put("load_seconds", 12);
+    rows.addObject().put("target", "other").put("restore_seconds", 99);
+    int value = 0;
+    for (String command : List.of("restore_", "restore_from_")) {
+      for (String figure :
+          List.of("seconds", "megabytes_per_second", "speedup", "final_snapshot_seconds")) {
+        rows.addObject().put("target", "flotilla-3").put(command + figure, ++value);
+      }
+    }
+
+    assertThat(PublishCommand.render(new Run(report), ROOT).get(PAGE))
+        .contains(
+            "loads it in 12.0 s",
+            "| `restore FILE` | 1.0 | 2.0 | 3.0 | 4.0 |",
+            "| `restore --from` | 5.0 | 6.0 | 7.0 | 8.0 |");
+  }
+
+  @Test
   void everydayHasAColumnPerMode(@TempDir Path root) throws IOException {
     ObjectNode report = ((ObjectNode) json).put("benchmark", "everyday");
     report.set("flags", report.remove("benchmarks").at("/shards/flags"));
