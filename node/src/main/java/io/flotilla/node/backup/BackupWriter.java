@@ -102,7 +102,11 @@ final class BackupWriter {
 
   /** Appends serialized keys of the current shard. */
   void keys(ByteString keys) {
-    file.keys(keys.toByteArray(), 0, keys.size());
+    keys(keys.toByteArray(), keys.size());
+  }
+
+  void keys(byte[] keys, int length) {
+    file.keys(keys, 0, length);
   }
 
   /** Ends the current shard, which was read from the named node. */

@@ -10,6 +10,7 @@ import io.flotilla.proto.nodes.CutCount;
 import io.flotilla.proto.nodes.CutEffects;
 import io.flotilla.proto.nodes.CutPiece;
 import io.flotilla.statemachine.datatypes.ModuleValue;
+import io.flotilla.statemachine.datatypes.PackedPartWriter;
 import io.flotilla.statemachine.datatypes.Value;
 import io.flotilla.statemachine.expiry.Expirable;
 import io.flotilla.statemachine.keyspace.Databases;
@@ -185,7 +186,8 @@ public final class LocalBackupSnapshots implements AutoCloseable {
   static void countValue(
       CutCount.Builder count, int database, byte[] key, Value value, long expiresAtMillis) {
     countKey(count, expiresAtMillis);
-    countSize(count, database, value.bytesUpTo(Integer.MAX_VALUE), key.length + value.footprint());
+    countSize(
+        count, database, PackedPartWriter.maxRecordBytes(value), key.length + value.footprint());
     requireVersion(count, RdbVersion.of(value));
     count.setAmbiguousStreams(
         count.getAmbiguousStreams() || ListpackDialect.isAmbiguousStream(value));

@@ -1,6 +1,5 @@
 package io.flotilla.node.backup;
 
-import com.google.protobuf.UnsafeByteOperations;
 import io.flotilla.proto.admin.BackupReport;
 import io.flotilla.proto.admin.SlotRange;
 import io.flotilla.proto.metadata.MetadataState;
@@ -24,7 +23,7 @@ import java.util.List;
  * snapshots omit the {@link IndependentKeys}, which are only copied.
  */
 public final class OfflineBackup {
-  private static final int BUFFER_BYTES = 64 * 1024;
+  private static final int BUFFER_BYTES = 256 * 1024;
 
   /**
    * A shard's snapshot.
@@ -111,7 +110,7 @@ public final class OfflineBackup {
     return writer.end();
   }
 
-  /** The size of the largest value. Valid after {@link #write}. */
+  /** A bound on the size of what cannot be divided. Valid after {@link #write}. */
   public long largestValueBytes() {
     return parts.stream().mapToLong(part -> part.count.getLargestValueBytes()).max().orElse(0);
   }
@@ -158,7 +157,7 @@ public final class OfflineBackup {
     try (InputStream in = Files.newInputStream(part.snapshot.keysFile())) {
       byte[] buffer = new byte[BUFFER_BYTES];
       for (int read = in.read(buffer); read >= 0; read = in.read(buffer)) {
-        writer.keys(UnsafeByteOperations.unsafeWrap(buffer, 0, read));
+        writer.keys(buffer, read);
         doneBytes += read;
         progress.update(doneBytes, totalBytes, keys);
       }

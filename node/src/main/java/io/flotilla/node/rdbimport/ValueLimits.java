@@ -2,6 +2,7 @@ package io.flotilla.node.rdbimport;
 
 import io.flotilla.node.heap.HeapPlan;
 import io.flotilla.node.heap.HeapShare;
+import io.flotilla.statemachine.datatypes.PackedPartWriter;
 import io.flotilla.statemachine.datatypes.StreamId;
 import io.flotilla.statemachine.datatypes.StreamValue;
 import io.flotilla.statemachine.datatypes.StringValue;
@@ -52,6 +53,8 @@ public record ValueLimits(int maxCommandBytes, int maxElementBytes) {
   boolean isTooLong(Value value, int featureLevel) {
     long harmlessBytes = Math.max(maxCommandBytes, maxElementBytes / MAX_UNPACKED_RATIO);
     return value.bytesUpTo(harmlessBytes) > harmlessBytes
+        && MAX_UNPACKED_RATIO * PackedPartWriter.maxRecordBytes(value) + COMMAND_OVERHEAD_BYTES
+            > maxElementBytes
         && LargeValueSplitter.longest(value, featureLevel) + COMMAND_OVERHEAD_BYTES
             > maxElementBytes;
   }

@@ -108,7 +108,7 @@ public final class ByteSink {
     return this;
   }
 
-  /** Includes bytes that the caller has written to the {@link #array}. */
+  /** Includes bytes that the caller has written to the {@link #array}, or drops the last ones. */
   public void extendTo(int newSize) {
     size = newSize;
   }

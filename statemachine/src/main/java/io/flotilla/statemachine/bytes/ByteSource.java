@@ -162,6 +162,28 @@ public final class ByteSource {
     return raw;
   }
 
+  /** Reads this many bytes to the end of the sink. */
+  public void copyTo(ByteSink sink, int length) {
+    if (length <= buffer.remaining() && buffer.hasArray()) {
+      int at = buffer.position();
+      sink.shortRaw(buffer.array(), buffer.arrayOffset() + at, length);
+      buffer.position(at + length);
+    } else {
+      sink.raw(raw(length), 0, length);
+    }
+  }
+
+  /** Reads a {@link #block} that is an integer in the format of {@link Integers}. */
+  public long decimal() {
+    int length = count(1);
+    if (length == 0 || length > buffer.remaining() || !buffer.hasArray()) {
+      return Integers.parseStrict(raw(length));
+    }
+    int from = buffer.arrayOffset() + buffer.position();
+    buffer.position(buffer.position() + length);
+    return Integers.parseStrict(buffer.array(), from, from + length);
+  }
+
   /** Throws if any input remains. */
   public void end() {
     if (buffer.hasRemaining()) {

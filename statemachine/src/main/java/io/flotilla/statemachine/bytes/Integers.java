@@ -50,9 +50,13 @@ public final class Integers {
 
   /** Parses bytes that satisfy {@link #isStrict}. */
   public static long parseStrict(byte[] bytes) {
-    boolean negative = bytes[0] == '-';
+    return parseStrict(bytes, 0, bytes.length);
+  }
+
+  static long parseStrict(byte[] bytes, int from, int to) {
+    boolean negative = bytes[from] == '-';
     long value = 0;
-    for (int i = negative ? 1 : 0; i < bytes.length; i++) {
+    for (int i = negative ? from + 1 : from; i < to; i++) {
       value = value * 10 - (bytes[i] - '0'); // negative accumulation reaches Long.MIN_VALUE
     }
     return negative ? value : -value;

@@ -31,7 +31,8 @@ public final class PackedElement {
   private static final VarHandle INT =
       MethodHandles.byteArrayViewVarHandle(int[].class, ByteOrder.LITTLE_ENDIAN);
 
-  private static final int TINY_STRING = 63;
+  static final int TINY_STRING = 63;
+  static final int TINY_STRING_TAG = 0x80;
   private static final int SHORT_STRING = 4095;
   private static final int LONG_STRING_TAG = 0xf0;
   private static final int INT16_TAG = 0xf1;
@@ -80,7 +81,7 @@ public final class PackedElement {
     if (length <= TINY_STRING) {
       head = 1;
       packed = new byte[head + length];
-      packed[0] = (byte) (0x80 | length);
+      packed[0] = (byte) (TINY_STRING_TAG | length);
     } else if (length <= SHORT_STRING) {
       head = 2;
       packed = new byte[head + length];

@@ -1,6 +1,7 @@
 package io.flotilla.statemachine.datatypes;
 
 import io.flotilla.statemachine.bytes.ByteSink;
+import io.flotilla.statemachine.bytes.ByteSource;
 import io.flotilla.statemachine.bytes.ShortCopies;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -81,6 +82,24 @@ public final class PackedElements {
     byte[] packed = PackedElement.of(element);
     sink.raw(packed, 0, packed.length);
     count++;
+  }
+
+  /** Packs and appends the source's next block. Most short ones need no array of their own. */
+  public void pack(ByteSource source) {
+    int length = source.count(1);
+    if (length > PackedElement.TINY_STRING) {
+      pack(source.raw(length));
+      return;
+    }
+    int at = sink.size();
+    source.copyTo(sink.u8(PackedElement.TINY_STRING_TAG | length), length);
+    if (PackedElement.isCanonical(sink.array(), at, 1 + length)) {
+      count++;
+    } else {
+      byte[] element = PackedElement.bytes(sink.array(), at);
+      sink.extendTo(at);
+      pack(element);
+    }
   }
 
   /** The number of elements. */

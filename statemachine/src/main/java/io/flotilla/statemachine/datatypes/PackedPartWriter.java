@@ -49,6 +49,12 @@ public final class PackedPartWriter {
     };
   }
 
+  /** An upper bound on the packed size of any element, pair or stream entry. Decodes none. */
+  public static long maxRecordBytes(Value value) {
+    long bytes = value.bytesUpTo(Integer.MAX_VALUE);
+    return bytes > MAX_RECORD_BYTES && supports(value) ? MAX_RECORD_BYTES : bytes;
+  }
+
   private static boolean fits(Leaf[] leaves) {
     return leaves.length > 0
         && Arrays.stream(leaves).allMatch(leaf -> leaf.length() <= MAX_RECORD_BYTES);

@@ -11,7 +11,10 @@ final class ListpackBuilder implements PackedVisitor {
 
   private static final int UNCOUNTED = 0xffff;
 
-  private final ByteSink entries = new ByteSink(128);
+  /** A builder is reused for many values, and must not retain the buffer of a long element. */
+  private static final int MAX_RETAINED_BYTES = 256 * 1024;
+
+  private ByteSink entries = new ByteSink(128);
   private long count;
 
   /** See {@link ListpackDialect}. */
@@ -27,6 +30,11 @@ final class ListpackBuilder implements PackedVisitor {
   }
 
   void add(long number) {
+    if (number >= 0 && number <= Byte.MAX_VALUE) { // It is its own tag.
+      entries.u8((int) number).u8(1);
+      count++;
+      return;
+    }
     byte[] packed = PackedElement.ofInteger(number);
     packed(packed, 0, packed.length);
   }
@@ -72,6 +80,9 @@ final class ListpackBuilder implements PackedVisitor {
   }
 
   private void clear() {
+    if (entries.size() > MAX_RETAINED_BYTES) {
+      entries = new ByteSink(128);
+    }
     entries.clear();
     count = 0;
   }

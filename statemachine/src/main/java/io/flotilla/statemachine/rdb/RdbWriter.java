@@ -46,6 +46,9 @@ final class RdbWriter {
   private final ByteSink sink;
   private final @Nullable RdbSink output;
 
+  /** Empty between values. */
+  private final ListpackBuilder pack;
+
   /** Whether strings that are 32-bit integers get their short encoding. */
   boolean packsIntegers;
 
@@ -59,6 +62,11 @@ final class RdbWriter {
   }
 
   RdbWriter(ByteSink sink, @Nullable RdbSink output) {
+    this(sink, output, new ListpackBuilder());
+  }
+
+  private RdbWriter(ByteSink sink, @Nullable RdbSink output, ListpackBuilder pack) {
+    this.pack = pack;
     this.sink = sink;
     this.output = output;
   }
@@ -145,7 +153,7 @@ final class RdbWriter {
                 spill();
               });
         } else {
-          ListpackBuilder pack = new ListpackBuilder();
+
           set.forEach((member, score) -> {
             pack.add(member);
             pack.add(Ascii.bytes(Doubles.format(score)));
@@ -176,7 +184,7 @@ final class RdbWriter {
             spill();
           });
         } else {
-          ListpackBuilder pack = new ListpackBuilder();
+
           hash.forEachPacked(pack);
           pack.drainTo(this);
         }
@@ -276,17 +284,17 @@ final class RdbWriter {
   }
 
   private RdbWriter nested(ByteSink buffer, @Nullable RdbSink to) {
-    RdbWriter writer = new RdbWriter(buffer, to);
+    RdbWriter writer = new RdbWriter(buffer, to, pack);
     writer.dialect = dialect;
     return writer;
   }
 
   private long nodes(ListValue list) {
     long[] count = {0};
-    ListpackBuilder pack = new ListpackBuilder();
+
     list.forEachPacked((array, at, length) -> {
       if (!pack.isEmpty() && pack.bytes() + PackedElement.unpackedLength(array, at) > NODE_BYTES) {
-        node(pack);
+        endNode();
         count[0]++;
       }
       if (dialect != ListpackDialect.PADDED && ListpackDialect.isAmbiguous(length)) {
@@ -297,7 +305,7 @@ final class RdbWriter {
       }
     });
     if (!pack.isEmpty()) {
-      node(pack);
+      endNode();
       count[0]++;
     }
     return count[0];
@@ -310,7 +318,7 @@ final class RdbWriter {
     spill();
   }
 
-  private void node(ListpackBuilder pack) {
+  private void endNode() {
     length(CONTAINER_PACKED);
     pack.drainTo(this);
     spill();

@@ -3,7 +3,6 @@ package io.flotilla.statemachine.snapshot;
 import io.flotilla.statemachine.bytes.ByteSink;
 import io.flotilla.statemachine.bytes.ByteSource;
 import io.flotilla.statemachine.bytes.ByteSource.CorruptException;
-import io.flotilla.statemachine.bytes.Integers;
 import io.flotilla.statemachine.bytes.SipHash;
 import io.flotilla.statemachine.datatypes.ElementVisitor;
 import io.flotilla.statemachine.datatypes.HashValue;
@@ -68,6 +67,10 @@ final class ValueCodec {
 
   /** The index of a smaller sorted set fits in the CPU caches. */
   private static final int MIN_BULK_MEMBERS = 65_536;
+
+  // The initial size of a small value's buffer.
+  private static final int TYPICAL_ELEMENT_BYTES = 20;
+  private static final int MAX_INITIAL_BYTES = 8192;
 
   private ValueCodec() {}
 
@@ -244,9 +247,10 @@ final class ValueCodec {
 
   /** Reads all elements of a small value, whose array would otherwise grow again and again. */
   private static PackedElements elements(ByteSource source, long count) {
-    PackedElements elements = new PackedElements(256);
+    PackedElements elements =
+        new PackedElements((int) Math.min(count * TYPICAL_ELEMENT_BYTES, MAX_INITIAL_BYTES));
     for (long left = count; left > 0; left--) {
-      elements.pack(source.block());
+      elements.pack(source);
     }
     return elements;
   }
@@ -266,7 +270,7 @@ final class ValueCodec {
   private static long[] ascendingIntegers(ByteSource source) {
     long[] integers = new long[source.count(1)];
     for (int i = 0; i < integers.length; i++) {
-      integers[i] = Integers.parseStrict(source.block());
+      integers[i] = source.decimal();
       if (i > 0 && integers[i] <= integers[i - 1]) {
         throw new CorruptException("integer set is not in ascending order");
       }

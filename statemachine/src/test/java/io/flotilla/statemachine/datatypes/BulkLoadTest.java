@@ -41,6 +41,16 @@ final class BulkLoadTest {
 
   private final BareMachine shard = new BareMachine(TABLE);
 
+  @Test
+  void boundOnRecordsIgnoresTheirNumberButCoversALongOne() {
+    ListValue list = ListValue.restoring(true);
+    IntStream.range(0, 1000).forEach(i -> list.restore(new byte[1000]));
+    assertThat(PackedPartWriter.maxRecordBytes(list)).isBetween(1000L, 200_000L);
+
+    list.restore(new byte[300_000]);
+    assertThat(PackedPartWriter.maxRecordBytes(list)).isGreaterThan(300_000);
+  }
+
   /** Reading the value in between sorts it early, as a snapshot on one replica does. */
   @ParameterizedTest
   @ValueSource(booleans = {false, true})

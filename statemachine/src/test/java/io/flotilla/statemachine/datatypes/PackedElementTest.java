@@ -3,6 +3,9 @@ package io.flotilla.statemachine.datatypes;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.flotilla.statemachine.bytes.Ascii;
+import io.flotilla.statemachine.bytes.ByteSink;
+import io.flotilla.statemachine.bytes.ByteSource;
+import io.flotilla.statemachine.bytes.Integers;
 import java.util.Arrays;
 import java.util.Random;
 import net.jqwik.api.ForAll;
@@ -83,5 +86,27 @@ class PackedElementTest {
       assertThat(packed).hasSize(length + (length <= 63 ? 1 : length <= 4095 ? 2 : 5));
       assertThat(PackedElement.bytes(packed, 0)).isEqualTo(element);
     }
+  }
+
+  @Property
+  void blocksArePackedAndParsedInPlaceWhereverTheirChunksEnd(@ForAll long seed) {
+    Random random = new Random(seed);
+    byte[] element = Elements.any(random);
+    long number = random.nextLong() >> random.nextInt(Long.SIZE);
+    byte[] blocks =
+        new ByteSink(0).block(element).block(Integers.format(number)).block(element).toByteArray();
+    int split = random.nextInt(blocks.length + 1);
+    ByteSource source =
+        new ByteSource(
+            Arrays.copyOf(blocks, split), () -> Arrays.copyOfRange(blocks, split, blocks.length));
+    PackedElements elements = new PackedElements(random.nextInt(100));
+
+    elements.pack(source);
+    assertThat(source.decimal()).isEqualTo(number);
+    elements.pack(source);
+
+    assertThat(elements.unpack()).containsExactly(element, element);
+    assertThat(elements.count()).isEqualTo(2);
+    assertThat(elements.array()).startsWith(PackedElement.of(element));
   }
 }
