@@ -1,5 +1,6 @@
 package io.flotilla.statemachine.datatypes;
 
+import java.util.Arrays;
 import java.util.function.Consumer;
 import java.util.function.LongPredicate;
 import org.jspecify.annotations.Nullable;
@@ -582,6 +583,26 @@ public final class ListValue implements Value {
   /** Appends an element from a snapshot, ignoring the encoding limits. */
   public void restore(byte[] element) {
     pushRight(element);
+  }
+
+  /**
+   * Like {@link #restoreAll}, but faster, for the first listpack of a list. Returns false, and
+   * changes nothing, unless that is a valid {@link PlainListpack} that fits one leaf.
+   */
+  public boolean tryRestoreFirst(byte[] listpack) {
+    if (size() > 0 || listpack.length > LEAF_BYTES) {
+      return false;
+    }
+    PlainListpack cursor = new PlainListpack(listpack);
+    while (cursor.hasNext()) {
+      cursor.next();
+    }
+    if (!cursor.isComplete() || cursor.count == 0) {
+      return false;
+    }
+    byte[] entries = Arrays.copyOfRange(listpack, PlainListpack.HEADER_BYTES, cursor.at);
+    large().insertAfter(LeafSequence.NONE, Leaf.of(entries, cursor.count), 0);
+    return true;
   }
 
   /** Appends elements to a large list. */

@@ -162,12 +162,7 @@ final class StreamBlock {
   static int writeEntryHead(
       ByteSink sink, StreamId first, long ms, long seq, int pairs, boolean same) {
     long msDelta = ms - first.ms();
-    long storedSeq = msDelta == 0 ? seq - first.seq() : seq;
-    // the delta has only 62 bits: an ID that is farther ahead starts a new block (isFull)
-    sink.varint(msDelta << FLAG_BITS | (same ? 0 : OWN_FIELDS) | (storedSeq == 0 ? 0 : HAS_SEQ));
-    if (storedSeq != 0) {
-      sink.varint(storedSeq);
-    }
+    writeEntryId(sink, first, ms, seq, same);
     if (!same) {
       sink.varint(pairs);
     }
@@ -175,6 +170,16 @@ final class StreamBlock {
     int weight = 2 + integerWeight(msDelta) + integerWeight(seq - first.seq());
     weight += integerWeight(pairs + 3L + (same ? 0 : pairs + 1));
     return weight + (same ? 0 : integerWeight(pairs));
+  }
+
+  static void writeEntryId(ByteSink sink, StreamId first, long ms, long seq, boolean same) {
+    long msDelta = ms - first.ms();
+    long storedSeq = msDelta == 0 ? seq - first.seq() : seq;
+    // the delta has only 62 bits: an ID that is farther ahead starts a new block (isFull)
+    sink.varint(msDelta << FLAG_BITS | (same ? 0 : OWN_FIELDS) | (storedSeq == 0 ? 0 : HAS_SEQ));
+    if (storedSeq != 0) {
+      sink.varint(storedSeq);
+    }
   }
 
   private static int length(byte[][] packed, int from, int step) {

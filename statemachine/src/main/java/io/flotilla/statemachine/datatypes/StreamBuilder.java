@@ -78,6 +78,28 @@ public final class StreamBuilder {
     return false;
   }
 
+  /**
+   * Adds all entries of a Redis node if it is a valid {@link UniformStreamNode} that starts a
+   * block. Otherwise adds none and returns false.
+   */
+  public boolean tryAddNode(StreamId id, byte[] listpack) {
+    if (blockEntries > 0 && blockEntries == limits.streamNodeMaxEntries()) {
+      endBlock();
+    }
+    if (blockEntries > 0 || !accepts(id.ms(), id.seq())) {
+      return false;
+    }
+    Leaf full = new UniformStreamNode(id, listpack, block).convert(limits);
+    block.clear();
+    lastHasBlockFields = false;
+    if (full != null) {
+      stream.restore(full);
+      lastMs = StreamBlock.newest(full).ms();
+      lastSeq = StreamBlock.newest(full).seq();
+    }
+    return full != null;
+  }
+
   /** Approximately the {@link Value#footprint} of the stream so far. */
   public long footprint() {
     return stream.footprint() + block.size();

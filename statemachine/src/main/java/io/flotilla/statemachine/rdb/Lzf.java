@@ -25,23 +25,28 @@ final class Lzf {
 
   /** Decompresses the input, which must expand to exactly {@code length} bytes. */
   static byte[] expand(byte[] in, int length) {
-    check(length <= MAX_EXPANSION * in.length);
+    return expand(in, 0, in.length, length);
+  }
+
+  /** The same for a range of an array. */
+  static byte[] expand(byte[] in, int start, int end, int length) {
+    check(length <= MAX_EXPANSION * (end - start));
     byte[] out = new byte[length];
-    int at = 0;
+    int at = start;
     int to = 0;
-    while (at < in.length) {
+    while (at < end) {
       int head = in[at++] & 0xff;
       int count = head >>> 5;
       if (count == 0) {
         count = head + 1;
-        check(count <= in.length - at && count <= length - to);
+        check(count <= end - at && count <= length - to);
         ShortCopies.append(in, at, out, to, count);
         at += count;
       } else {
-        check(at < in.length);
+        check(at < end);
         if (count == LONG_MATCH_MARKER) {
           count += in[at++] & 0xff;
-          check(at < in.length);
+          check(at < end);
         }
         count += 2;
         int from = to - ((head & 0x1f) << 8) - (in[at++] & 0xff) - 1;
@@ -49,15 +54,20 @@ final class Lzf {
         if (to - from >= count) {
           ShortCopies.append(out, from, out, to, count);
         } else {
-          for (int i = 0; i < count; i++) {
-            out[to + i] = out[from + i]; // byte by byte: they overlap
-          }
+          repeat(out, from, to, count);
         }
       }
       to += count;
     }
     check(to == length);
     return out;
+  }
+
+  /** Copies byte by byte, because the ranges overlap. */
+  private static void repeat(byte[] out, int from, int to, int count) {
+    for (int i = 0; i < count; i++) {
+      out[to + i] = out[from + i];
+    }
   }
 
   private static void check(boolean condition) {

@@ -198,12 +198,12 @@ final class RdbReader {
       errors.check(node.length > 0, "empty quicklist node");
       if (container == CONTAINER_PLAIN) {
         list.restore(node);
-      } else if (second) {
+      } else if (!second) {
+        errors.runChecked(() -> PackedEncodings.ziplist(node, list::restore));
+      } else if (!list.tryRestoreFirst(node)) {
         errors.runChecked(() ->
             list.restoreAll(
                 PackedEncodings.listpack(node, RestoreMeter.UNLIMITED, source.acceptsUnpadded)));
-      } else {
-        errors.runChecked(() -> PackedEncodings.ziplist(node, list::restore));
       }
     }
     list.fit(limits);

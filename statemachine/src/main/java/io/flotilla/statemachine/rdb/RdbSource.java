@@ -8,6 +8,9 @@ import io.flotilla.statemachine.datatypes.StringValue;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.UncheckedIOException;
+import java.lang.invoke.MethodHandles;
+import java.lang.invoke.VarHandle;
+import java.nio.ByteOrder;
 import java.util.Arrays;
 import java.util.List;
 import java.util.function.Consumer;
@@ -37,6 +40,8 @@ final class RdbSource {
   private static final byte[] SKIPPED = {};
 
   private static final int BUFFER_BYTES = 64 * 1024;
+  private static final VarHandle DOUBLE =
+      MethodHandles.byteArrayViewVarHandle(double[].class, ByteOrder.LITTLE_ENDIAN);
 
   /** Null for a payload. */
   private final @Nullable InputStream in;
@@ -308,6 +313,12 @@ final class RdbSource {
       throw new CorruptException("compressed strings of " + expanded + " bytes");
     }
     announce(Math.max(size > maxStringBytes ? 0 : size, uncompressedSize));
+    if (size >= 0 && size <= Math.min(end - at, maxStringBytes)) {
+      position += size;
+      at += (int) size;
+      meter.stored(uncompressedSize);
+      return Lzf.expand(buffer, at - (int) size, at, (int) uncompressedSize);
+    }
     byte[] compressed = raw(size);
     meter.stored(uncompressedSize);
     return Lzf.expand(compressed, (int) uncompressedSize);
@@ -315,6 +326,11 @@ final class RdbSource {
 
   /** Reads an 8-byte binary score. */
   double score() {
+    if (end - at >= Long.BYTES) {
+      position += Long.BYTES;
+      at += Long.BYTES;
+      return (double) DOUBLE.get(buffer, at - Long.BYTES);
+    }
     return Double.longBitsToDouble(littleEndian(Long.BYTES));
   }
 

@@ -191,7 +191,11 @@ final class RdbStream {
     }
   }
 
+  @SuppressWarnings("ReferenceEquality") // UNLIMITED is a singleton
   private void node(StreamId id, byte[] packed) {
+    if (source.meter == RestoreMeter.UNLIMITED && builder.tryAddNode(id, packed)) {
+      return;
+    }
     Elements elements =
         new Elements(PackedEncodings.listpack(packed, source.meter, source.acceptsUnpadded));
     long entries = elements.number();

@@ -121,7 +121,7 @@ public final class UnindexedCollection {
   }
 
   private static void append(ByteSink page, byte[] packed) {
-    page.raw(packed, 0, packed.length);
+    page.shortRaw(packed, 0, packed.length);
   }
 
   /** Whether the members have distinct 64-bit hashes, which proves that they are distinct. */
