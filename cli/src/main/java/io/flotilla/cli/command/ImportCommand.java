@@ -4,6 +4,7 @@ import io.flotilla.cli.client.AdminSession;
 import io.flotilla.cli.client.CliContext;
 import io.flotilla.cli.client.CliException;
 import io.flotilla.cli.client.ExitCode;
+import io.flotilla.cli.client.HostPort;
 import io.flotilla.cli.output.OverallProgress;
 import io.flotilla.cli.rdb.CheckpointLocation;
 import io.flotilla.cli.rdb.DumpFile;
@@ -157,6 +158,9 @@ public class ImportCommand extends ClusterCommand {
   /** Whether the load applies the file's settings and users. */
   boolean appliesSharedState;
 
+  private @Nullable HostPort firstUploadNode;
+  private @Nullable HostPort lastUploadNode;
+
   public ImportCommand(CliContext context) {
     super(context);
   }
@@ -281,9 +285,20 @@ public class ImportCommand extends ClusterCommand {
         .check(dump, begin(), report);
   }
 
+  /** Tries the node of the check first, because its JVM has compiled the RDB reader by now. */
+  private AdminSession openForUpload() {
+    HostPort preferred = firstUploadNode;
+    firstUploadNode = null;
+    AdminSession session =
+        preferred == null
+            ? connection.open(context, RPC_TIMEOUT)
+            : connection.open(context, preferred, RPC_TIMEOUT);
+    lastUploadNode = session.endpoint();
+    return session;
+  }
+
   RdbUpload transfer() {
-    return new RdbUpload(
-        context, () -> connection.open(context, RPC_TIMEOUT), resumeCommand(), recovery);
+    return new RdbUpload(context, this::openForUpload, resumeCommand(), recovery);
   }
 
   /** Names the command that continues a stopped import with --resume. */
@@ -305,6 +320,7 @@ public class ImportCommand extends ClusterCommand {
     if (saved == null) {
       if (!isTrusted) {
         check(dump, report);
+        firstUploadNode = lastUploadNode;
       }
       saved =
           ImportCheckpoint.newBuilder()

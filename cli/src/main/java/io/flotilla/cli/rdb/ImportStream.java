@@ -58,7 +58,10 @@ public final class ImportStream implements ClientResponseObserver<ImportRequest,
     session.stream().importFile(this);
     ClientCallStreamObserver<ImportRequest> out = Objects.requireNonNull(requests);
     try {
-      out.onNext(ImportRequest.newBuilder().setBegin(begin).build());
+      out.onNext(
+          ImportRequest.newBuilder()
+              .setBegin(begin.toBuilder().setRereadable(file instanceof DumpFile))
+              .build());
       long offset = begin.getFrom().getOffset();
       while (await(out, onProgress)) {
         ByteBuffer bytes = file.read(offset, CHUNK_BYTES);

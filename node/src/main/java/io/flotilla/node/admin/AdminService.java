@@ -436,6 +436,7 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
                           output)
                       .withElementsUpTo(node.imports().elementBytesMax())
                       .withHeap(node.imports()::reserveHeap)
+                      .withFreeHeap(node.imports()::spareHeapBytes)
                       .withMemoryCheck(estimate -> {
                         MetadataState state = cluster.state().get();
                         return estimate.warnings(

@@ -7,18 +7,23 @@ import io.flotilla.proto.nodes.LoadRequest;
 import io.flotilla.proto.nodes.LoadResponse;
 import io.flotilla.proto.nodes.LoadVerdict;
 import io.flotilla.proto.nodes.LoadWork;
+import io.flotilla.statemachine.bytes.ByteSource;
 import io.flotilla.statemachine.bytes.SipHash;
 import io.flotilla.statemachine.commands.keys.BulkLoadCommands;
 import io.flotilla.statemachine.datatypes.Value;
 import io.flotilla.statemachine.keyspace.Databases;
 import io.flotilla.statemachine.rdb.DumpPayload;
+import java.nio.ByteBuffer;
 import java.util.ArrayList;
+import java.util.Iterator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Future;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 
@@ -38,6 +43,9 @@ final class KeyBatchLoader {
 
   static final int CALL_KEYS = 4_096;
 
+  /** Batches in flight. Every garbage collection on every replica must copy them. */
+  static final int MAX_BATCHES = 3;
+
   /** Size of one command for packed keys: about one log entry. */
   private static final long PACKED_COMMAND_BYTES = CALL_BYTES / 2;
 
@@ -50,7 +58,10 @@ final class KeyBatchLoader {
   static final class Item {
     final int database;
     final byte[] key;
-    final byte[] payload;
+
+    /** A range of an array; its position never changes. */
+    final ByteBuffer payload;
+
     final long expiresAtMillis;
     final String type;
     final long elements;
@@ -65,25 +76,47 @@ final class KeyBatchLoader {
         boolean packed,
         long expiresAtMillis,
         Value value) {
+      this(
+          database,
+          key,
+          ByteBuffer.wrap(payload),
+          packed,
+          expiresAtMillis,
+          value.type().toString(),
+          value.weight());
+    }
+
+    Item(
+        int database,
+        byte[] key,
+        ByteBuffer payload,
+        boolean packed,
+        long expiresAtMillis,
+        String type,
+        long elements) {
       this.packed = packed;
       this.database = database;
       this.key = key;
       this.payload = payload;
       this.expiresAtMillis = expiresAtMillis;
-      this.type = value.type().toString();
-      this.elements = value.weight();
+      this.type = type;
+      this.elements = elements;
+    }
+
+    byte[] copyPayload() {
+      return new ByteSource(payload).raw(payload.remaining());
     }
 
     Item withDumpPayload() {
       if (!packed) {
         return this;
       }
-      Value value = BulkLoadCommands.value(payload, ANY_HASH);
+      Value value = BulkLoadCommands.value(copyPayload(), ANY_HASH);
       return new Item(database, key, DumpPayload.of(value), false, expiresAtMillis, value);
     }
 
     long bytes() {
-      return key.length + payload.length + 64L;
+      return key.length + payload.remaining() + 64L;
     }
   }
 
@@ -92,6 +125,7 @@ final class KeyBatchLoader {
   private final ConflictPolicy conflicts;
   private final ExecutorService executor;
   private final Consumer<String> onWait;
+  private final Semaphore batchPermits = new Semaphore(MAX_BATCHES, /* fair= */ true);
 
   KeyBatchLoader(
       ShardLeaders leaders,
@@ -106,8 +140,48 @@ final class KeyBatchLoader {
     this.onWait = onWait;
   }
 
-  /** Loads and counts all keys of the batch, retrying across leader changes. */
-  void load(List<Item> batch, ImportCounters counters) {
+  /**
+   * Loads and counts all keys of the window, retrying across leader changes.
+   *
+   * @param onBatch runs on any thread after each acknowledged batch
+   */
+  void load(KeyWindow window, ImportCounters counters, Runnable onBatch) {
+    AtomicBoolean stopped = new AtomicBoolean();
+    List<Future<?>> lanes = new ArrayList<>();
+    try {
+      window
+          .lanes()
+          .forEach(
+              lane -> lanes.add(executor.submit(() -> loadLane(lane, counters, onBatch, stopped))));
+      lanes.forEach(ImportWaits::get);
+    } finally {
+      stopped.set(true);
+      lanes.forEach(lane -> lane.cancel(true));
+    }
+  }
+
+  private void loadLane(
+      Iterator<List<Item>> batches,
+      ImportCounters counters,
+      Runnable onBatch,
+      AtomicBoolean stopped) {
+    try {
+      while (batches.hasNext() && !stopped.get()) {
+        ImportWaits.acquire(batchPermits);
+        try {
+          loadBatch(batches.next(), counters);
+        } finally {
+          batchPermits.release();
+        }
+        onBatch.run();
+      }
+    } catch (RuntimeException e) {
+      stopped.set(true);
+      throw e;
+    }
+  }
+
+  private void loadBatch(List<Item> batch, ImportCounters counters) {
     List<Item> remaining = batch;
     StallDetector stall = new StallDetector(onWait);
     while (!remaining.isEmpty()) {
@@ -228,15 +302,16 @@ final class KeyBatchLoader {
     Item first = keys.getFirst();
     if (!first.packed) {
       return ImportBatch.restore(
-          first.key, first.payload, first.expiresAtMillis, conflicts.replaces());
+          first.key, first.copyPayload(), first.expiresAtMillis, conflicts.replaces());
     }
-    List<byte[]> arguments = new ArrayList<>(2 * keys.size());
+    List<byte[]> names = new ArrayList<>(keys.size());
+    List<ByteBuffer> payloads = new ArrayList<>(keys.size());
     for (Item item : keys) {
-      arguments.add(item.key);
-      arguments.add(item.payload);
+      names.add(item.key);
+      payloads.add(item.payload);
     }
     return ImportBatch.of(
-        List.<byte[][]>of(BulkLoadCommands.keys(arguments, conflicts.replaces())));
+        List.<byte[][]>of(BulkLoadCommands.keys(names, payloads, conflicts.replaces())));
   }
 
   private static void countPacked(
@@ -266,7 +341,7 @@ final class KeyBatchLoader {
       } else {
         conflicts.resolve(
             item.key,
-            LocalImportExecutor.fingerprint(item.withDumpPayload().payload),
+            LocalImportExecutor.fingerprint(item.withDumpPayload().copyPayload()),
             item.expiresAtMillis,
             current,
             counters);

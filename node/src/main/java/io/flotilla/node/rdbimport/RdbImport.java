@@ -17,7 +17,6 @@ import io.flotilla.statemachine.bytes.SipHash;
 import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.commands.keys.BulkLoadCommands;
 import io.flotilla.statemachine.datatypes.EncodingLimits;
-import io.flotilla.statemachine.datatypes.PackedValue;
 import io.flotilla.statemachine.datatypes.StreamValue;
 import io.flotilla.statemachine.datatypes.Value;
 import io.flotilla.statemachine.expiry.Expirable;
@@ -32,7 +31,6 @@ import java.io.FilterInputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -56,11 +54,11 @@ import java.util.function.Supplier;
  *                                        │        └─ all acknowledged ─▶ progress(end position)
  * </pre>
  *
- * <p><b>Small keys</b> ({@link KeyBatchLoader}) are collected into windows of a few megabytes; a
- * few windows are in flight while the next is read. A window's end position is reported only after
- * the shards' state machines have replied for all of its keys, so an import that is interrupted,
- * here or at the caller, resumes from the last reported position. Keys after that position may
- * already have been loaded, and are loaded again.
+ * <p><b>Small keys</b> ({@link KeyBatchLoader}) are collected into a {@link KeyWindow}; two windows
+ * are in flight while the next is read. A window's end position is reported only after the shards'
+ * state machines have replied for all of its keys, so an import that is interrupted, here or at the
+ * caller, resumes from the last reported position. Keys after that position may already have been
+ * loaded, and are loaded again.
  *
  * <p><b>Large keys</b> ({@link LargeKeyLoader}) are loaded one at a time. Later windows do not wait
  * for one that is sent in packed parts.
@@ -70,16 +68,14 @@ import java.util.function.Supplier;
  * check-only pass first.
  */
 public final class RdbImport {
-  /** Chunks between progress reports: a few megabytes. */
+  /** Chunks or batches between progress reports: a few megabytes. */
   private static final int CHUNKS_PER_HEARTBEAT = 16;
 
-  /** Window size: a few hundred milliseconds of work for a cluster. */
-  private static final long WINDOW_BYTES = 4 << 20;
-
-  private static final int WINDOW_KEYS = 24_576;
+  /** A window takes at most this fraction of the free heap. */
+  private static final int WINDOWS_PER_FREE_HEAP = 32;
 
   /** Windows and large keys in flight, so that the other shards need not wait for the slowest. */
-  private static final int MAX_RUNNING_LOADS = 3;
+  private static final int MAX_RUNNING_LOADS = 2;
 
   private static final String SETTING_PREFIX = "flotilla-setting:";
 
@@ -98,13 +94,6 @@ public final class RdbImport {
     void progress(ImportProgress progress);
   }
 
-  /** The keys read between two file positions. */
-  private static final class Window {
-    final List<Item> items = new ArrayList<>();
-    final ImportCounters counters = new ImportCounters();
-    long bytes;
-  }
-
   private final ImportBegin begin;
   private final ImportFilter filter;
 
@@ -120,7 +109,12 @@ public final class RdbImport {
   private final Output output;
 
   private final ImportCounters acknowledged = new ImportCounters();
-  private Window window = new Window();
+  private KeyWindow window = new KeyWindow(KeyWindow.MIN_BYTES);
+
+  /** The counts since the start of the window. */
+  private ImportCounters pending = new ImportCounters();
+
+  private LongSupplier freeHeapBytes = () -> 0;
   private ClusterStateImporter shared = (name, value) -> ClusterStateImporter.Kind.NONE;
   private boolean newUsers;
   private long lastDatabase;
@@ -196,6 +190,12 @@ public final class RdbImport {
   /** Sets the function that reserves heap if it fits, and releases a negative amount. */
   public RdbImport withHeap(LongPredicate reserve) {
     strings = new StringReservation(reserve);
+    return this;
+  }
+
+  /** Sets the source of the free heap's size, which limits the windows. */
+  public RdbImport withFreeHeap(LongSupplier bytes) {
+    freeHeapBytes = bytes;
     return this;
   }
 
@@ -301,7 +301,7 @@ public final class RdbImport {
   private void awaitUsers() {
     if (newUsers) {
       newUsers = false;
-      window.counters.unconfirmedBy(shared.awaitUsers());
+      pending.unconfirmedBy(shared.awaitUsers());
     }
   }
 
@@ -317,9 +317,9 @@ public final class RdbImport {
       filter.onAuxField(name, value);
       memory.onAuxField(name, value);
       ClusterStateImporter.Kind kind = shared.importField(name, value);
-      window.counters.shared(kind);
+      pending.shared(kind);
       if (kind == ClusterStateImporter.Kind.REJECTED_SETTING) {
-        window.counters.skipped(
+        pending.skipped(
             ImportLeftOutReason.IMPORT_LEFT_OUT_REASON_UNKNOWN_HERE,
             "settings that are unknown, invalid or need a higher feature level",
             begin.getSharedState(),
@@ -351,7 +351,7 @@ public final class RdbImport {
       }
       if (beginKey(database, key, expiresAtMillis)) {
         if (limits.isTooLong(value, featureLevel)) {
-          window.counters.tooLong(key);
+          pending.tooLong(key);
         } else {
           memory.add(target(database), key, value, featureLevel);
           if (begin.getCheckOnly()) {
@@ -377,8 +377,8 @@ public final class RdbImport {
         memory.add(target(database), key, collection.footprint());
         LargeValue value = new LargeValue.Listed(collection);
         if (begin.getCheckOnly()) {
-          window.counters.chunked();
-          window.counters.loaded(value.type(), value.elements());
+          pending.chunked();
+          pending.loaded(value.type(), value.elements());
         } else {
           importLargeKey(target(database), key, value, expiresAtMillis, reader.position());
         }
@@ -390,16 +390,16 @@ public final class RdbImport {
     private boolean beginKey(long database, byte[] key, long expiresAtMillis) {
       strings.releaseBuffer();
       awaitUsers();
-      if (merges && database != lastDatabase && !window.items.isEmpty()) {
+      if (merges && database != lastDatabase && !window.isEmpty()) {
         send(nextKeyPosition); // Retries reorder the keys of a window.
       }
       lastDatabase = database;
       if (!wanted(database)) {
-        window.counters.otherDatabase(database);
+        pending.otherDatabase(database);
       } else if (!filter.matches(key)) {
-        window.counters.otherName();
+        pending.otherName();
       } else if (expiresAtMillis != Expirable.NEVER && expiresAtMillis <= wallMillis.getAsLong()) {
-        window.counters.expired();
+        pending.expired();
       } else {
         return true;
       }
@@ -414,10 +414,10 @@ public final class RdbImport {
 
     @Override
     public void functions(byte[] library) {
-      window.counters.shared(ClusterStateImporter.Kind.LIBRARY);
+      pending.shared(ClusterStateImporter.Kind.LIBRARY);
       String reason = libraries.load(library);
       if (reason != null) {
-        window.counters.skipped(
+        pending.skipped(
             IMPORT_LEFT_OUT_REASON_UNKNOWN_HERE, "function libraries (" + reason + ")", true, null);
       }
     }
@@ -425,13 +425,13 @@ public final class RdbImport {
     @Override
     public void skipped(long database, byte[] key, String reason) {
       strings.releaseAll();
-      window.counters.skipped(IMPORT_LEFT_OUT_REASON_UNKNOWN_HERE, reason, true, key);
+      pending.skipped(IMPORT_LEFT_OUT_REASON_UNKNOWN_HERE, reason, true, key);
     }
 
     @Override
     public void damaged(long database, byte[] key, String problem) {
       strings.releaseAll();
-      window.counters.skipped(
+      pending.skipped(
           IMPORT_LEFT_OUT_REASON_DAMAGED,
           "keys whose value cannot be loaded: " + problem,
           true,
@@ -440,13 +440,12 @@ public final class RdbImport {
 
     @Override
     public void empty(long database, byte[] key) {
-      window.counters.skipped(
-          IMPORT_LEFT_OUT_REASON_EMPTY, "empty collections, as Redis does", false, key);
+      pending.skipped(IMPORT_LEFT_OUT_REASON_EMPTY, "empty collections, as Redis does", false, key);
     }
 
     @Override
     public void unfinishedMove() {
-      window.counters.skipped(
+      pending.skipped(
           IMPORT_LEFT_OUT_REASON_ELSEWHERE,
           "unfinished slot migrations to the node that wrote the file: some of their keys"
               + " are in the source node's file",
@@ -456,7 +455,7 @@ public final class RdbImport {
 
     @Override
     public void skippedOfModule(String module) {
-      window.counters.skipped(
+      pending.skipped(
           IMPORT_LEFT_OUT_REASON_UNKNOWN_HERE,
           "auxiliary data of the module " + module,
           false,
@@ -486,8 +485,8 @@ public final class RdbImport {
 
   private void maybeReportProgress(RdbFile.Position position) {
     if (begin.getCheckOnly() && position.offset() - reported.offset() >= PROGRESS_INTERVAL_BYTES) {
-      acknowledge(window.counters, position);
-      window = new Window();
+      acknowledge(pending, position);
+      pending = new ImportCounters();
     }
   }
 
@@ -542,9 +541,9 @@ public final class RdbImport {
   private void count(Value value) {
     if (ValueLimits.isLarge(value)
         || value.bytesUpTo(limits.maxCommandBytes()) > limits.maxCommandBytes()) {
-      window.counters.chunked();
+      pending.chunked();
     }
-    window.counters.loaded(value.type().toString(), value.weight());
+    pending.loaded(value.type().toString(), value.weight());
   }
 
   /**
@@ -561,22 +560,18 @@ public final class RdbImport {
   private void importKey(
       int database, byte[] key, Value value, long expiresAtMillis, RdbFile reader) {
     RdbFile.Position endPosition = reader.position();
-    PackedValue packed = packsValues() ? PackedValue.of(value) : null;
-    boolean isPacked =
-        packed != null && (long) key.length + packed.length() <= ValueLimits.LARGE_BYTES;
-    byte[] ready =
-        packed != null && isPacked
-            ? BulkLoadCommands.payload(packed, expiresAtMillis)
-            : reader.originalPayload(value);
+    byte[] packed =
+        packsValues()
+            ? BulkLoadCommands.payload(value, expiresAtMillis, ValueLimits.LARGE_BYTES - key.length)
+            : null;
+    byte[] ready = packed != null ? packed : reader.originalPayload(value);
     byte[] payload = ready != null ? ready : limits.wholePayload(value);
     if (payload == null) {
       importLargeKey(database, key, new LargeValue.Built(value), expiresAtMillis, endPosition);
       return;
     }
-    Item item = new Item(database, key, payload, isPacked, expiresAtMillis, value);
-    window.items.add(item);
-    window.bytes += item.bytes();
-    if (window.bytes >= WINDOW_BYTES || window.items.size() >= WINDOW_KEYS) {
+    window.add(new Item(database, key, payload, packed != null, expiresAtMillis, value));
+    if (window.isFull()) {
       send(endPosition);
     }
   }
@@ -607,10 +602,14 @@ public final class RdbImport {
   }
 
   private void send(RdbFile.Position end) {
-    List<Item> items = window.items;
-    ImportCounters counters = window.counters;
-    window = new Window();
+    KeyWindow keys = window;
+    window =
+        keys.next(begin.getRereadable() ? freeHeapBytes.getAsLong() / WINDOWS_PER_FREE_HEAP : 0);
+    ImportCounters counters = pending;
+    pending = new ImportCounters();
     var unused =
-        pipeline.submit(() -> smallKeys.load(items, counters), () -> acknowledge(counters, end));
+        pipeline.submit(
+            () -> smallKeys.load(keys, counters, this::heartbeat),
+            () -> acknowledge(counters, end));
   }
 }

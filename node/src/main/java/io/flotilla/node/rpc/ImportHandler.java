@@ -33,4 +33,7 @@ public interface ImportHandler {
   default boolean reserveHeap(long bytes) {
     return true;
   }
+
+  /** The heap that is neither used nor reserved. */
+  long spareHeapBytes();
 }

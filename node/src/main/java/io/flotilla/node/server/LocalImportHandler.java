@@ -104,4 +104,9 @@ final class LocalImportHandler implements ImportHandler {
   public boolean reserveHeap(long bytes) {
     return memory.reserveForImport(bytes);
   }
+
+  @Override
+  public long spareHeapBytes() {
+    return memory.spareBytes();
+  }
 }

@@ -162,6 +162,11 @@ public final class ByteSource {
     return raw;
   }
 
+  /** Passes this many bytes, which must be {@link #remaining}. */
+  public void skip(int length) {
+    buffer.position(buffer.position() + length);
+  }
+
   /** Reads this many bytes to the end of the sink. */
   public void copyTo(ByteSink sink, int length) {
     if (length <= buffer.remaining() && buffer.hasArray()) {

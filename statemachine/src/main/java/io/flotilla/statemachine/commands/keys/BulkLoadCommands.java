@@ -25,7 +25,6 @@ import io.flotilla.statemachine.reply.Reply;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Arrays;
-import java.util.Collections;
 import java.util.List;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
@@ -47,7 +46,10 @@ public final class BulkLoadCommands {
 
   private static final byte[] KEYS_NAME = Ascii.bytes("\0loadkeys");
   private static final byte[] PART_NAME = Ascii.bytes("\0loadpart");
-  private static final int FIRST_KEY = 2;
+  private static final int FIRST_KEY = 3;
+
+  /** One argument has the payloads of all keys, as blocks, so that it is copied as a whole. */
+  private static final int PAYLOADS = 2;
 
   /** The formats, at the index of their code. */
   private static final List<Format> FORMATS =
@@ -66,7 +68,7 @@ public final class BulkLoadCommands {
   /** A stream's entries are visited once, and its groups are rebuilt. */
   private static final int STREAM_BYTES_PER_STEP = 4;
 
-  /** The most that a key takes beyond its two arguments. */
+  /** The most that a key takes beyond its name and payload. */
   private static final int KEY_BYTES = 96;
 
   /** The most that an element takes beyond its bytes: a hash and an unpacked score. */
@@ -76,7 +78,7 @@ public final class BulkLoadCommands {
   private static final int PREFETCHED_KEYS = 32;
 
   private static final Command KEYS =
-      CommandSpec.write("LOADKEYS replace key value [key value ...]", BulkLoadCommands::loadKeys)
+      CommandSpec.write("LOADKEYS replace payloads key [key ...]", BulkLoadCommands::loadKeys)
           .flags(DENYOOM)
           .command();
   private static final Command PART =
@@ -126,26 +128,64 @@ public final class BulkLoadCommands {
 
   /** Returns the value in a {@link #payload}. */
   public static Value value(byte[] payload, SipHash hash) {
-    if (payload[0] == STREAM) {
-      ByteSource source = afterExpiry(payload);
+    return new Payload(payload, 0, payload.length).value(hash);
+  }
+
+  /** A {@link #payload} within an array. */
+  private static final class Payload {
+    private final byte[] array;
+    private final int from;
+    private final int to;
+
+    Payload(byte[] array, int from, int to) {
+      this.array = array;
+      this.from = from;
+      this.to = to;
+    }
+
+    static List<Payload> split(byte[] blocks) {
+      List<Payload> payloads = new ArrayList<>();
+      for (ByteSource source = new ByteSource(blocks); source.remaining() > 0; ) {
+        int length = source.count(1);
+        int from = blocks.length - source.remaining();
+        payloads.add(new Payload(blocks, from, from + length));
+        source.skip(length);
+      }
+      return payloads;
+    }
+
+    long expiresAtMillis() {
+      return (array[from + 1] == 0 ? 0 : sourceAt(from + 1).varint()) + Expirable.NEVER;
+    }
+
+    Value value(SipHash hash) {
+      if (array[from] != STREAM) {
+        return PackedValue.read(FORMATS.get(array[from]), array, contentAt(), to, hash);
+      }
+      ByteSource source = sourceAt(contentAt());
       source.varint();
       return StreamValue.read(source);
     }
-    int from = 1 + ByteSink.varintBytes(expiresAtMillis(payload) - Expirable.NEVER);
-    return PackedValue.read(FORMATS.get(payload[0]), payload, from, payload.length, hash);
-  }
 
-  private static ByteSource afterExpiry(byte[] payload) {
-    ByteSource source = new ByteSource(payload);
-    source.u8();
-    source.varint();
-    return source;
-  }
+    void reserveIfStream(Meter meter) {
+      if (array[from] == STREAM) {
+        long footprint = sourceAt(contentAt()).varint();
+        meter.store(Math.max(0, footprint - (to - from)));
+        meter.worked(footprint / STREAM_BYTES_PER_STEP);
+      }
+    }
 
-  private static long expiresAtMillis(byte[] payload) {
-    return payload[1] == 0
-        ? Expirable.NEVER
-        : new ByteSource(ByteBuffer.wrap(payload).position(1)).varint() + Expirable.NEVER;
+    ByteBuffer bytes() {
+      return ByteBuffer.wrap(array, from, to - from);
+    }
+
+    private int contentAt() {
+      return from + 1 + ByteSink.varintBytes(expiresAtMillis() - Expirable.NEVER);
+    }
+
+    private ByteSource sourceAt(int at) {
+      return new ByteSource(bytes().position(at));
+    }
   }
 
   /**
@@ -153,8 +193,28 @@ public final class BulkLoadCommands {
    * positions, from 0, of the existing keys that it did not replace.
    */
   public static byte[][] keys(List<byte[]> keysAndPayloads, boolean replace) {
-    List<byte[]> argv = new ArrayList<>(List.of(KEYS_NAME, Integers.format(replace ? 1 : 0)));
-    argv.addAll(keysAndPayloads);
+    List<byte[]> keys = new ArrayList<>();
+    List<ByteBuffer> payloads = new ArrayList<>();
+    for (int i = 0; i < keysAndPayloads.size(); i += 2) {
+      keys.add(keysAndPayloads.get(i));
+      payloads.add(ByteBuffer.wrap(keysAndPayloads.get(i + 1)));
+    }
+    return keys(keys, payloads, replace);
+  }
+
+  /** The same for payloads that are ranges of arrays. */
+  public static byte[][] keys(List<byte[]> keys, List<ByteBuffer> payloads, boolean replace) {
+    int bytes = 0;
+    for (ByteBuffer each : payloads) {
+      bytes += ByteSink.varintBytes(each.remaining()) + each.remaining();
+    }
+    ByteSink blocks = new ByteSink(bytes);
+    for (ByteBuffer each : payloads) {
+      blocks.block(each.array(), each.arrayOffset() + each.position(), each.remaining());
+    }
+    List<byte[]> argv =
+        new ArrayList<>(List.of(KEYS_NAME, Integers.format(replace ? 1 : 0), blocks.array()));
+    argv.addAll(keys);
     return argv.toArray(byte[][]::new);
   }
 
@@ -183,30 +243,33 @@ public final class BulkLoadCommands {
           : null;
     }
     List<byte[]> migrating = new ArrayList<>();
-    for (int i = FIRST_KEY; i < argv.length; i += 2) {
-      if (isMigrating.test(argv[i])) {
-        Collections.addAll(migrating, argv[i], argv[i + 1]);
+    List<ByteBuffer> payloads = new ArrayList<>();
+    int at = FIRST_KEY;
+    for (Payload payload : Payload.split(argv[PAYLOADS])) {
+      byte[] key = argv[at++];
+      if (isMigrating.test(key)) {
+        migrating.add(key);
+        payloads.add(payload.bytes());
       }
     }
-    return migrating.isEmpty() ? null : keys(migrating, arguments.integer(1) != 0);
+    return migrating.isEmpty() ? null : keys(migrating, payloads, arguments.integer(1) != 0);
   }
 
   private static Reply loadKeys(WriteContext context, Arguments arguments) {
     boolean replace = arguments.integer(1) != 0;
-    int count = (arguments.count() - FIRST_KEY) / 2;
+    List<Payload> payloads = Payload.split(arguments.at(PAYLOADS));
+    int count = payloads.size();
     context.meter().store((long) count * KEY_BYTES);
     context.meter().worked((long) count * KEY_STEPS);
-    for (int at = FIRST_KEY + 1; at < arguments.count(); at += 2) {
-      reserveIfStream(context.meter(), arguments.at(at));
-    }
+    payloads.forEach(payload -> payload.reserveIfStream(context.meter()));
     List<Reply> existing = new ArrayList<>();
     for (int i = 0; i < count; i++) {
-      int at = FIRST_KEY + 2 * i;
+      int at = FIRST_KEY + i;
       if (i % PREFETCHED_KEYS == 0) {
         prefetch(context, arguments, at, Math.min(PREFETCHED_KEYS, count - i));
       }
       if (replace || !context.exists(arguments.at(at))) {
-        store(context, arguments.at(at), arguments.at(at + 1));
+        store(context, arguments.at(at), payloads.get(i));
       } else {
         existing.add(Reply.integer(i));
       }
@@ -214,31 +277,23 @@ public final class BulkLoadCommands {
     return Reply.array(existing);
   }
 
-  private static void reserveIfStream(Meter meter, byte[] payload) {
-    if (payload[0] == STREAM) {
-      long footprint = afterExpiry(payload).varint();
-      meter.store(Math.max(0, footprint - payload.length));
-      meter.worked(footprint / STREAM_BYTES_PER_STEP);
-    }
-  }
-
   private static void prefetch(WriteContext context, Arguments arguments, int from, int count) {
     byte[][] keys = new byte[count][];
     for (int i = 0; i < count; i++) {
-      keys[i] = arguments.at(from + 2 * i);
+      keys[i] = arguments.at(from + i);
     }
     context.keyspace().prefetch(keys, count);
   }
 
-  private static void store(WriteContext context, byte[] key, byte[] payload) {
-    long expiresAtMillis = expiresAtMillis(payload);
+  private static void store(WriteContext context, byte[] key, Payload payload) {
+    long expiresAtMillis = payload.expiresAtMillis();
     if (expiresAtMillis != Expirable.NEVER && expiresAtMillis <= context.nowMillis()) {
       context.remove(key);
       return;
     }
     context.recreate(
         key,
-        value(payload, context.hash()),
+        payload.value(context.hash()),
         expiresAtMillis,
         () -> context.notifyEvent(NotificationClass.GENERIC, "restore", key));
   }
