@@ -56,6 +56,8 @@ final class KeyWindow {
     if (!types.contains(item.type)) {
       types.add(item.type);
     }
+    ByteBuffer payload = item.payload;
+    int from = payload.arrayOffset() + payload.position();
     index[count++] =
         (long) Databases.owningSlot(item.database, item.key) << Integer.SIZE | records.size();
     records
@@ -65,10 +67,7 @@ final class KeyWindow {
         .signed(item.expiresAtMillis)
         .u8(types.indexOf(item.type))
         .varint(item.elements)
-        .block(
-            item.payload.array(),
-            item.payload.arrayOffset() + item.payload.position(),
-            item.payload.remaining());
+        .block(payload.array(), from, payload.remaining());
   }
 
   private Item read(int offset) {
