@@ -24,12 +24,6 @@ import org.jspecify.annotations.Nullable;
  * <p>Confined to the shard loop.
  */
 final class ScriptRedirection implements UndoRecord.Limit {
-  /**
-   * Commands announce their steps before they write. For example, 40 steps of ZREM copy two leaves
-   * of 2 KiB and two branches of 8 KiB, 48 of LSET copy 16 KiB, and 2 of a sketch save one block.
-   */
-  private static final int COPIED_BYTES_PER_STEP = 512;
-
   private static final String NOT_UNDONE =
       "ERR Script attempted to access a key on another shard after more changes than the free"
           + " memory (-Xmx) can undo. Pass that key in KEYS";
@@ -105,7 +99,7 @@ final class ScriptRedirection implements UndoRecord.Limit {
     executor.meter().copiesOnWrite();
   }
 
-  /** If large values do not fit a second time, the work of changing them bounds what is copied. */
+  /** If large values do not fit a second time, the meter bounds the memory of their changes. */
   @Override
   public boolean allows(long ownBytes, long sharedBytes) {
     Meter meter = executor.meter();
@@ -113,9 +107,8 @@ final class ScriptRedirection implements UndoRecord.Limit {
     if (sharedBytes <= leftBytes) {
       return true;
     }
-    long maxSteps = leftBytes / COPIED_BYTES_PER_STEP;
-    meter.onCopyingStepsAbove(maxSteps, state.databases().undoRecord()::drop);
-    return leftBytes >= 0 && meter.copyingSteps() <= maxSteps;
+    meter.onDisplacedBytesAbove(leftBytes, state.databases().undoRecord()::drop);
+    return meter.displacedBytes() <= leftBytes;
   }
 
   /** Called when a logged item starts. */

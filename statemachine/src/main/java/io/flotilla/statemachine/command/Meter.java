@@ -43,6 +43,12 @@ public final class Meter {
   private static final long MAX_AMOUNT = 1L << 56;
 
   /**
+   * Commands announce their steps before they write. For example, 40 steps of ZREM copy two leaves
+   * of 2 KiB and two branches of 8 KiB, 48 of LSET copy 16 KiB, and 2 of a sketch save one block.
+   */
+  private static final int COPIED_BYTES_PER_STEP = 512;
+
+  /**
    * The limits of one item.
    *
    * @param freeBytes the total that it may add to the dataset
@@ -71,7 +77,8 @@ public final class Meter {
   private long discardedBytes;
   private boolean rejected;
   private long copyingSteps;
-  private long thresholdSteps = Long.MAX_VALUE;
+  private long storedBytes;
+  private long thresholdBytes = Long.MAX_VALUE;
   private Runnable thresholdListener = () -> {};
 
   // Per command.
@@ -95,7 +102,7 @@ public final class Meter {
     long wanted = reservedBytes + Math.min(bytes, MAX_AMOUNT);
     checkGrowth(wanted);
     reservedBytes = wanted;
-    checkThreshold(steps + wanted / BYTES_PER_STEP);
+    countStored(bytes);
   }
 
   /** Reserves all or part of a reply, with this many elements and total bytes. */
@@ -169,29 +176,38 @@ public final class Meter {
    */
   public void worked(long count) {
     steps = Math.min(steps + Math.clamp(count, 0, MAX_AMOUNT), MAX_AMOUNT);
-    checkThreshold(steps);
+    checkThreshold();
   }
 
   /** Notes that the running command modifies a value whose changed parts are copied first. */
   public void copiesOnWrite() {
     copying = true;
-    checkThreshold(steps + reservedBytes / BYTES_PER_STEP);
+    checkThreshold();
   }
 
-  /** Runs the listener once, when such commands of the item announce more than this much work. */
-  public void onCopyingStepsAbove(long threshold, Runnable listener) {
-    thresholdSteps = threshold;
+  /** Runs the listener once, before {@link #displacedBytes} exceeds the threshold. */
+  public void onDisplacedBytesAbove(long threshold, Runnable listener) {
+    thresholdBytes = threshold;
     thresholdListener = listener;
   }
 
-  /** The work of the item's commands that have called {@link #copiesOnWrite}. */
-  public long copyingSteps() {
-    return copying ? copyingSteps + steps - commandStartSteps : copyingSteps;
+  /**
+   * The most memory that the item needs in addition if the old contents of large values are kept:
+   * the copies of their changed parts, and whatever it has stored in place of deleted data.
+   */
+  public long displacedBytes() {
+    long announced = copying ? steps - commandStartSteps + reservedBytes / BYTES_PER_STEP : 0;
+    return storedBytes + product(copyingSteps + announced, COPIED_BYTES_PER_STEP);
   }
 
-  private void checkThreshold(long announcedSteps) {
-    if (copying && copyingSteps + announcedSteps - commandStartSteps > thresholdSteps) {
-      thresholdSteps = Long.MAX_VALUE;
+  private void countStored(long bytes) {
+    storedBytes = Math.min(storedBytes + Math.clamp(bytes, 0, MAX_AMOUNT), MAX_AMOUNT);
+    checkThreshold();
+  }
+
+  private void checkThreshold() {
+    if (thresholdBytes != Long.MAX_VALUE && displacedBytes() > thresholdBytes) {
+      thresholdBytes = Long.MAX_VALUE;
       thresholdListener.run();
     }
   }
@@ -238,7 +254,8 @@ public final class Meter {
     rejected = false;
     copying = false;
     copyingSteps = 0;
-    thresholdSteps = Long.MAX_VALUE;
+    storedBytes = 0;
+    thresholdBytes = Long.MAX_VALUE;
     scriptHeapBytes = 0;
     resetCommand();
   }
@@ -279,6 +296,7 @@ public final class Meter {
     worked(baseSteps);
     if (storedArgumentBytes > 0) {
       checkGrowth(storedArgumentBytes);
+      countStored(storedArgumentBytes);
     }
   }
 
@@ -290,6 +308,7 @@ public final class Meter {
    */
   public void endCommand(Reply reply, long netBytes) {
     grownBytes += netBytes;
+    countStored(netBytes - reservedBytes);
     if (scriptDepth == 0) {
       boolean reserved = replyReserved && !(reply instanceof Reply.Error);
       long size = reserved ? commandCopiedBytes : ReplySize.of(reply);
@@ -387,7 +406,7 @@ public final class Meter {
   }
 
   private void resetCommand() {
-    copyingSteps = copyingSteps();
+    copyingSteps += copying ? steps - commandStartSteps : 0;
     copying = false;
     commandStartSteps = steps;
     reservedBytes = 0;

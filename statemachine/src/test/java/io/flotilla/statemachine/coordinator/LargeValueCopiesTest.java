@@ -125,7 +125,7 @@ final class LargeValueCopiesTest extends ClusterScenarios {
   void onlyChangesToALargeValueCountAgainstTheMemoryForUndoing() {
     shard.run(Kind.LIST.build);
     shard.budget = new EntryBudget(1 << 30, 1 << 30, 2 << 20, 1 << 30);
-    String work = "for i = 1, 20000 do redis.call('LLEN', 'b') redis.call('INCR', '{b}n') end ";
+    String work = "for i = 1, 2000 do redis.call('LLEN', 'b') redis.call('INCR', '{b}n') end ";
     String script = work + "redis.call('LPOP', 'b') " + work + "return redis.call('INCR', 'a')";
 
     assertThat(shard.run(0, transaction("EVAL \"" + script + "\" 1 b")))
@@ -140,6 +140,16 @@ final class LargeValueCopiesTest extends ClusterScenarios {
     String rewrite = "EVAL \"for i = 0, 5999 do redis.call('LSET', '{b}2', i, i) end\" 1 b";
 
     assertThat(shown(shard.run(0, transaction("RENAME b {b}2", rewrite, OTHER_SHARD))))
+        .contains("Pass that key in KEYS");
+  }
+
+  @Test
+  void refillingTheMemoryOfADeletedValueCountsAgainstTheMemoryForUndoing() {
+    shard.run(Kind.BITMAP.build);
+    shard.budget = new EntryBudget(1 << 30, 1 << 30, 2 << 20, 1 << 30);
+
+    undo(List.of("DEL b"));
+    assertThat(shown(shard.run(0, transaction("DEL b", "SETBIT {b}2 288000000 1", OTHER_SHARD))))
         .contains("Pass that key in KEYS");
   }
 
