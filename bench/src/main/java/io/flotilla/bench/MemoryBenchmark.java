@@ -60,7 +60,7 @@ final class MemoryBenchmark implements Callable<Integer> {
 
   private static final Duration TIMEOUT = Duration.ofSeconds(60);
 
-  private static final Duration AFTER_LOAD = Duration.ofSeconds(5);
+  private static final Duration AFTER_LOAD = Duration.ofSeconds(15);
 
   /** Time for the kernel to reclaim memory that a process has released. */
   private static final Duration SETTLE = Duration.ofSeconds(2);

@@ -95,10 +95,8 @@ public final class HeapTrimmer {
     long now = nanoTime.getAsLong();
     long allocated = collector.allocatedBytes();
     double rate = (allocated - lastAllocatedBytes) * 1e9 / Math.max(1, now - lastNanos);
-    if (rate > MAX_IDLE_BYTES_PER_SECOND) {
-      busyNanos = now;
-    }
-    boolean idle = now - busyNanos >= MIN_IDLE_TIME.toNanos();
+    boolean idle = rate <= MAX_IDLE_BYTES_PER_SECOND;
+    busyNanos = idle ? busyNanos : now;
     averageRate += (rate - averageRate) / SMOOTHING_TICKS;
     peakRate = Math.max(peakRate, averageRate);
     lastNanos = now;
@@ -127,7 +125,9 @@ public final class HeapTrimmer {
       return false;
     }
     boolean countsGrowth =
-        rate <= peakRate * ENDED_LOAD_SHARE || elapsedNanos >= STEADY_LOAD_INTERVAL.toNanos();
+        lastNanos - busyNanos >= MIN_IDLE_TIME.toNanos()
+            && (rate <= peakRate * ENDED_LOAD_SHARE
+                || elapsedNanos >= STEADY_LOAD_INTERVAL.toNanos());
     long growth = countsGrowth ? collector.committedBytes() - trimmedHeapBytes : 0;
     long change = Math.max(growth, peakDataBytes - data);
     return change >= Math.max(MIN_CHANGE_BYTES, trimmedHeapBytes / 10);

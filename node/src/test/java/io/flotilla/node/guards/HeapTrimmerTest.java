@@ -112,4 +112,12 @@ final class HeapTrimmerTest {
     assertThat(trimsWhenIdle()).isFalse();
     assertThat(trimsAfter(HeapTrimmer.MIN_INTERVAL, 1)).isTrue();
   }
+
+  @Test
+  void deletedDataIsReturnedInAShortPause() {
+    dataBytes = 900 * MIB;
+    assertThat(trimsUnderLoad()).isFalse();
+    dataBytes = 0;
+    assertThat(trimsWhenIdle()).isTrue();
+  }
 }

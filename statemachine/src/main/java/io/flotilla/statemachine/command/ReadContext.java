@@ -231,6 +231,8 @@ public sealed class ReadContext permits WriteContext {
     for (int i = 0; i < keys.length; i++) {
       keys[i] = arguments.at(from + i * step);
     }
-    keyspace().prefetch(keys, keys.length);
+    if (keys.length > 1) {
+      keyspace().prefetch(keys, keys.length);
+    }
   }
 }
