@@ -575,7 +575,10 @@ final class CommandsTest {
     assertThat(executeAt7300("import", "dump.rdb", "--existing", "skip", "-o", "json")).isZero();
     assertThat(admin.files).containsExactly("0:a whole dump", "0:a whole dump");
     ImportBegin begin =
-        ImportBegin.newBuilder().setExisting(ImportExisting.IMPORT_EXISTING_SKIP).build();
+        ImportBegin.newBuilder()
+            .setRereadable(true)
+            .setExisting(ImportExisting.IMPORT_EXISTING_SKIP)
+            .build();
     assertThat(admin.requests).containsExactly(begin.toBuilder().setCheckOnly(true).build(), begin);
     JsonNode report = JSON.readTree(out.toString());
     assertThat(report.at("/counts/types/0/keys").asInt()).isEqualTo(3);
