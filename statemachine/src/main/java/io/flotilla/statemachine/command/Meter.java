@@ -48,6 +48,9 @@ public final class Meter {
    */
   private static final int COPIED_BYTES_PER_STEP = 512;
 
+  /** Up to this size, {@link #displacedBytes} counts only the growth that arguments have caused. */
+  private static final int SMALL_ARGUMENT_BYTES = 16 << 10;
+
   /**
    * The limits of one item.
    *
@@ -83,6 +86,7 @@ public final class Meter {
 
   // Per command.
   private long commandStartSteps;
+  private long storedBytesBeforeCommand;
   private boolean copying;
   private long reservedBytes;
   private long commandCopiedBytes;
@@ -296,7 +300,7 @@ public final class Meter {
     worked(baseSteps);
     if (storedArgumentBytes > 0) {
       checkGrowth(storedArgumentBytes);
-      countStored(storedArgumentBytes);
+      countStored(storedArgumentBytes > SMALL_ARGUMENT_BYTES ? storedArgumentBytes : 0);
     }
   }
 
@@ -308,7 +312,7 @@ public final class Meter {
    */
   public void endCommand(Reply reply, long netBytes) {
     grownBytes += netBytes;
-    countStored(netBytes - reservedBytes);
+    countStored(netBytes - (storedBytes - storedBytesBeforeCommand));
     if (scriptDepth == 0) {
       boolean reserved = replyReserved && !(reply instanceof Reply.Error);
       long size = reserved ? commandCopiedBytes : ReplySize.of(reply);
@@ -409,6 +413,7 @@ public final class Meter {
     copyingSteps += copying ? steps - commandStartSteps : 0;
     copying = false;
     commandStartSteps = steps;
+    storedBytesBeforeCommand = storedBytes;
     reservedBytes = 0;
     commandCopiedBytes = 0;
     commandSharedBytes = 0;

@@ -125,7 +125,7 @@ final class LargeValueCopiesTest extends ClusterScenarios {
   void onlyChangesToALargeValueCountAgainstTheMemoryForUndoing() {
     shard.run(Kind.LIST.build);
     shard.budget = new EntryBudget(1 << 30, 1 << 30, 2 << 20, 1 << 30);
-    String work = "for i = 1, 2000 do redis.call('LLEN', 'b') redis.call('INCR', '{b}n') end ";
+    String work = "for i = 1, 20000 do redis.call('LLEN', 'b') redis.call('INCR', '{b}n') end ";
     String script = work + "redis.call('LPOP', 'b') " + work + "return redis.call('INCR', 'a')";
 
     assertThat(shard.run(0, transaction("EVAL \"" + script + "\" 1 b")))
