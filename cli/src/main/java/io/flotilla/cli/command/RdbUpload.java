@@ -104,13 +104,20 @@ final class RdbUpload {
       DumpSource dump, @Nullable ImportCheckpointFile checkpoint, ImportCheckpoint saved) {
     ProgressTracker tracker = new ProgressTracker(dump, checkpoint, saved);
     try {
+      long failedOffset = -1;
+      long failedNanos = 0;
       while (true) {
         try (AdminSession session = sessions.get()) {
           new ImportStream().run(session, tracker.latest.getBegin(), dump, tracker.newListener());
           return tracker.latest;
         } catch (CliException e) {
+          // A window can take long, so the timeout starts at the first failure after any progress.
+          if (tracker.latest.getBegin().getFrom().getOffset() > failedOffset) {
+            failedOffset = tracker.latest.getBegin().getFrom().getOffset();
+            failedNanos = System.nanoTime();
+          }
           if (!isUnreachable(e)
-              || System.nanoTime() - tracker.lastProgressNanos > UNREACHABLE_TIMEOUT.toNanos()) {
+              || System.nanoTime() - failedNanos > UNREACHABLE_TIMEOUT.toNanos()) {
             throw stopped(e, tracker);
           }
           pause();
@@ -164,8 +171,7 @@ final class RdbUpload {
     private final @Nullable ImportCheckpointFile checkpoint;
     private final ProgressLine line;
     private ImportCheckpoint latest;
-    private long lastProgressNanos = System.nanoTime();
-    private long savedNanos = lastProgressNanos;
+    private long savedNanos = System.nanoTime();
     private String lastWait = "";
 
     ProgressTracker(
@@ -183,9 +189,7 @@ final class RdbUpload {
       ImportCheckpoint before = latest;
       return progress -> {
         ImportPlace position = progress.getPlace();
-        if (position.getOffset() > latest.getBegin().getFrom().getOffset()) {
-          lastProgressNanos = System.nanoTime();
-        }
+
         latest =
             before.toBuilder()
                 .setBegin(

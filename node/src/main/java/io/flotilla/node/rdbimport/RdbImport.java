@@ -561,7 +561,7 @@ public final class RdbImport {
       int database, byte[] key, Value value, long expiresAtMillis, RdbFile reader) {
     RdbFile.Position endPosition = reader.position();
     byte[] packed =
-        packsValues()
+        packsValues() && !limits.expandsTooMuch(value)
             ? BulkLoadCommands.payload(value, expiresAtMillis, ValueLimits.LARGE_BYTES - key.length)
             : null;
     byte[] ready = packed != null ? packed : reader.originalPayload(value);

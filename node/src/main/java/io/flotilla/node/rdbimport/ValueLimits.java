@@ -43,6 +43,17 @@ public record ValueLimits(int maxCommandBytes, int maxElementBytes) {
     return payload == null || payload.length + COMMAND_OVERHEAD_BYTES > payloadMax ? null : payload;
   }
 
+  /**
+   * Whether it is a stream that one DUMP cannot compare with an existing key. It can be small in
+   * memory, where its entries share their field names.
+   */
+  boolean expandsTooMuch(Value value) {
+    int maxBytes = Math.min(LARGE_STREAM_BYTES, maxCommandBytes);
+    return value instanceof StreamValue stream
+        && (double) stream.weight() * stream.footprint() * MAX_UNPACKED_RATIO > maxBytes
+        && hasEntriesOver(stream, maxBytes);
+  }
+
   /** The longest string to read from a file. */
   int maxStringBytes() {
     long heapShare = HeapPlan.ofProcess().bytes(HeapShare.IMPORTED_STRING);

@@ -539,6 +539,22 @@ final class RdbImportTest {
   }
 
   @Test
+  void compactStreamWithALargeDumpIsLoadedInPieces() throws IOException {
+    useLevel(FeatureLevel.BULK_LOADS);
+    FaultyShard source = new FaultyShard(0);
+    for (int i = 1; i <= 5_000; i++) {
+      source.call("XADD", "s", i + "-0", "f".repeat(1_000), "1");
+    }
+    FaultyShard shard = new FaultyShard(0);
+
+    ImportCounts counts =
+        run(shard, stream(file(source)), begin(ImportExisting.IMPORT_EXISTING_FAIL)).getCounts();
+
+    assertThat(counts.getInPieces()).isEqualTo(1);
+    assertThat(shard.call("XLEN", "s")).isEqualTo(Reply.integer(5_000));
+  }
+
+  @Test
   void checkLoadsNothingAndFindsOversizedElements() throws IOException {
     FaultyShard source = new FaultyShard(0);
     source.call("SET", "a", "v");
