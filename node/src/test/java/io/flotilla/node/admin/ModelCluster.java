@@ -308,6 +308,11 @@ final class ModelCluster implements AutoCloseable {
     }
 
     @Override
+    public long spareHeapBytes() {
+      return 0;
+    }
+
+    @Override
     public Identity identity() {
       return Identity.newBuilder()
           .setNodeId(node.getId())
