@@ -6,6 +6,7 @@ import io.flotilla.node.config.ConfigException;
 import io.flotilla.node.config.ConfigKeys;
 import io.flotilla.node.config.NodeConfig;
 import io.flotilla.node.diagnostics.RecentLog;
+import io.flotilla.node.metadata.HostAddresses;
 import io.flotilla.node.raft.Halt;
 import io.flotilla.node.recovery.CopyDetachment;
 import io.flotilla.node.recovery.DirectoryRecovery;
@@ -54,6 +55,7 @@ public final class Main {
 
   /** Runs a node until it is stopped. */
   public static void main(String[] arguments) {
+    HostAddresses.shortenJvmCache();
     List<String> args = new ArrayList<>();
     for (String argument : arguments) {
       args.addAll(List.of(argument.split("(?<=^--config)=", 2)));

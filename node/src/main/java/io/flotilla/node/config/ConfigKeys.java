@@ -265,7 +265,16 @@ public final class ConfigKeys {
               "admin.second-token-file",
               "",
               "File with a second token that this node accepts but does not use for its own calls.",
-              "Lets you rotate the token in a running cluster, one node at a time."));
+              "Lets you rotate the token without a restart: both files are reloaded when they"
+                  + " change, and this one may be missing or empty."));
+
+  public static final ConfigKey<List<HostPort>> PEERS_DISCOVERY_ADDRESS =
+      key(
+          ConfigKey.optionalEndpoint(
+              "peers.discovery-address",
+              "A load balancer in front of the peer ports of all nodes, ready or not. A starting node"
+                  + " tries it for the peers that it cannot reach at their own addresses.",
+              "Nodes that get new IP addresses together otherwise wait for DNS caches to expire."));
 
   public static final ConfigKey<PeerAuthentication> PEERS_AUTHENTICATION =
       key(

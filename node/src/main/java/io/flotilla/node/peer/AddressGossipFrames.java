@@ -27,7 +27,7 @@ public final class AddressGossipFrames {
   /** Uses this mesh, which must not have peers yet. */
   public AddressGossipFrames(PeerMesh mesh, PeerAddressBook addressBook) {
     this.addressBook = addressBook;
-    mesh.handle(FrameKind.ADDRESS_GOSSIP, (from, body, responder) -> onFrame(from, body));
+    mesh.handle(FrameKind.ADDRESS_GOSSIP, this::onFrame);
     mesh.onLinkUp(peer -> mesh.send(peer, FrameKind.ADDRESS_GOSSIP, frame(addressBook.gossip())));
     addressBook.onAnnouncement((node, addresses) ->
         mesh.broadcast(FrameKind.ADDRESS_GOSSIP, frame(Map.of(node, addresses))));
@@ -45,7 +45,7 @@ public final class AddressGossipFrames {
     return frame.build().toByteArray();
   }
 
-  private void onFrame(NodeId from, ByteBuffer body) {
+  private void onFrame(NodeId from, ByteBuffer body, FrameHandler.Responder responder) {
     Places frame;
     try {
       frame = Places.parseFrom(body);
@@ -62,6 +62,9 @@ public final class AddressGossipFrames {
             node.brief());
       } else if (node.equals(from)) {
         addressBook.announced(node, addresses);
+        if (responder instanceof InboundPeer connection) {
+          connection.advertises(addresses.peer().host());
+        }
       } else {
         addressBook.forwarded(node, addresses);
       }

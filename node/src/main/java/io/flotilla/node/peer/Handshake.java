@@ -42,6 +42,8 @@ record Handshake(
   static final String NO_PROOF =
       "no proof of the cluster secret: all nodes need the same admin.token-file";
 
+  static final String OTHER_NODE = "this is node ";
+
   static final String SUSPENDED = "this node's data directory may be out of date";
 
   byte[] hello(NodeId expected) {
@@ -94,7 +96,7 @@ record Handshake(
               + (hello.getClusterId().isEmpty() ? "none" : hello.getClusterId()));
     }
     if (!hello.getMeantNodeId().equals(self.hex())) {
-      return HelloResult.reject("this is node " + self + ", not " + hello.getMeantNodeId());
+      return HelloResult.reject(OTHER_NODE + self + ", not " + hello.getMeantNodeId());
     }
     if (hello.getProtocolVersion() < OLDEST_PROTOCOL_VERSION) {
       return HelloResult.reject(

@@ -2,6 +2,8 @@ package io.flotilla.node.peer;
 
 import com.google.protobuf.ByteString;
 import io.flotilla.statemachine.ids.NodeId;
+import java.net.InetSocketAddress;
+import java.net.SocketAddress;
 import java.nio.ByteBuffer;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
@@ -22,9 +24,9 @@ final class InboundPeer extends FrameChannel {
   private boolean authenticated;
   private @Nullable NodeId peer;
   private volatile @Nullable InboundLink link;
-  private String remoteAddress = "an unknown address";
+  private final @Nullable SocketAddress remoteAddress;
 
-  InboundPeer(PeerMesh mesh, String remoteAddress) {
+  InboundPeer(PeerMesh mesh, @Nullable SocketAddress remoteAddress) {
     super(mesh);
     this.remoteAddress = remoteAddress;
   }
@@ -32,6 +34,15 @@ final class InboundPeer extends FrameChannel {
   /** Null until the handshake has completed. Thread-safe. */
   @Nullable InboundLink link() {
     return link;
+  }
+
+  /**
+   * Records this connection's source as a possible address of the host that the peer advertises.
+   */
+  void advertises(String host) {
+    if (authenticated && peer != null && remoteAddress instanceof InetSocketAddress source) {
+      onClose(mesh().hosts().addSource(peer, host, source.getAddress()));
+    }
   }
 
   @Override

@@ -1,6 +1,8 @@
 package io.flotilla.node.peer;
 
 import com.google.protobuf.ByteString;
+import io.flotilla.node.peer.DialSequence.Route;
+import io.flotilla.node.peer.DialSequence.Target;
 import io.flotilla.node.peer.LinkStatus.State;
 import io.flotilla.node.tls.ClusterSecret;
 import io.flotilla.statemachine.ids.NodeId;
@@ -33,7 +35,8 @@ import org.slf4j.LoggerFactory;
  * </pre>
  *
  * <p>A peer that has moved may have several known addresses, some stale or reused by another node.
- * They are tried in order, and the handshake verifies the peer's identity.
+ * They are tried in order, each with a {@link DialSequence}, and the handshake verifies the peer's
+ * identity.
  *
  * <p>Backoff doubles from 50 ms to 2 s after each pass over all addresses, with jitter so that
  * nodes do not reconnect in lockstep; a successful connection resets it. A connection from the peer
@@ -51,6 +54,18 @@ final class OutboundPeer {
   /** Long enough that a permanently lost node costs almost nothing. */
   private static final long MAX_BACKOFF_MILLIS = 2_000;
 
+  /**
+   * The old address of a pod drops packets, so an attempt gives way to the next route this soon.
+   */
+  private static final long MIN_FALLBACK_MILLIS = 300;
+
+  private static final long MAX_FALLBACK_MILLIS = 60_000;
+
+  /** Doubles with each failed sequence, so that slow lookups and networks succeed eventually. */
+  private long fallbackMillis = MIN_FALLBACK_MILLIS;
+
+  private final DialSequence sequence;
+  private Route route = Route.ADVERTISED;
   private final PeerMesh mesh;
   private final NodeId peer;
 
@@ -81,6 +96,7 @@ final class OutboundPeer {
     }
     this.mesh = mesh;
     this.peer = peer;
+    this.sequence = new DialSequence(mesh, peer);
     this.addresses = addresses;
   }
 
@@ -168,33 +184,85 @@ final class OutboundPeer {
 
   // ------------------------------------------------------------------------------ connecting
 
-  /** Connects now if the link is waiting for its next attempt. */
+  /** Stops waiting, for the next attempt or for a stale address, because the peer is running. */
   void skipBackoff() {
+    fallbackMillis = MIN_FALLBACK_MILLIS;
     if (state == State.DOWN && !removed) {
       connect();
+    } else if (state == State.CONNECTING) {
+      scheduleFallback(attempt);
     }
   }
 
   void connect() {
-    long attemptId = ++attempt;
     setState(State.CONNECTING);
-    InetSocketAddress target = address();
+    dial(new Target(Route.ADVERTISED, address()));
+  }
+
+  private void dial(Target target) {
+    long attemptId = ++attempt;
+    route = target.route();
+    sequence.attempted(target);
+    scheduleFallback(attemptId);
+    if (route == Route.SOURCE) {
+      open(attemptId, target.address());
+      return;
+    }
+    String host = target.address().getHostString();
     mesh.dnsExecutor()
         .execute(() -> {
           try {
-            InetAddress found = InetAddress.getByName(target.getHostString());
-            mesh.onLoop(() -> connect(attemptId, new InetSocketAddress(found, target.getPort())));
+            InetAddress found = mesh.hosts().resolve(host).getFirst();
+            mesh.onLoop(
+                () -> open(attemptId, new InetSocketAddress(found, target.address().getPort())));
           } catch (UnknownHostException e) {
-            mesh.onLoop(() -> {
-              if (attemptId == attempt) {
-                down("unknown host " + target.getHostString());
-              }
-            });
+            mesh.onLoop(() -> failed(attemptId, "unknown host " + host));
           }
         });
   }
 
-  private void connect(long attemptId, InetSocketAddress target) {
+  private void scheduleFallback(long attemptId) {
+    mesh.schedule(
+        () -> {
+          if (link == null && sequence.next(address()) != null) {
+            failed(attemptId, "connection timed out");
+          }
+        },
+        TimeUnit.MILLISECONDS.toNanos(fallbackMillis));
+  }
+
+  /** Tries the next route if there is one. The status shows why the advertised address failed. */
+  private void failed(long attemptId, String reason) {
+    if (attemptId != attempt) {
+      return;
+    }
+    if (state == State.UP || mesh.isClosed()) {
+      down(reason);
+      return;
+    }
+    if (route == Route.ADVERTISED) {
+      lastError = reason;
+    }
+    Target next = sequence.next(address());
+    if (next == null) {
+      fallbackMillis = Math.min(MAX_FALLBACK_MILLIS, 2 * fallbackMillis);
+      down(lastError);
+    } else {
+      endAttempt();
+      dial(next);
+    }
+  }
+
+  private void endAttempt() {
+    attempt++;
+    Link old = link;
+    link = null;
+    if (old != null) {
+      old.closeChannel();
+    }
+  }
+
+  private void open(long attemptId, InetSocketAddress target) {
     if (attemptId != attempt) {
       return;
     }
@@ -205,20 +273,25 @@ final class OutboundPeer {
                   @Override
                   protected void initChannel(Channel channel) {
                     mesh.tls().connecting(channel);
-                    channel.pipeline().addLast(new Link(attemptId));
+                    channel.pipeline().addLast(new Link(attemptId, target.getAddress()));
                   }
                 });
     ChannelFuture connecting = bootstrap.connect(target);
     var unused =
         connecting.addListener(done -> {
-          if (!done.isSuccess() && attemptId == attempt) {
-            down("connection failed: " + done.cause().getMessage());
+          if (!done.isSuccess()) {
+            failed(attemptId, "connection failed: " + done.cause().getMessage());
           }
         });
   }
 
   private void up(Link newLink) {
     link = newLink;
+    sequence.connected();
+    fallbackMillis = MIN_FALLBACK_MILLIS;
+    if (route == Route.ADVERTISED || (route == Route.SOURCE && newLink.authenticated)) {
+      newLink.onClose(mesh.hosts().addLink(peer, address().getHostString(), newLink.ip));
+    }
     lastReceivedMillis = System.currentTimeMillis();
     lastReceivedNanos = System.nanoTime();
     setState(State.UP);
@@ -226,21 +299,20 @@ final class OutboundPeer {
     downLogged = false;
     mesh.counters().connected();
     log.info(
-        "{} to a peer is up: node={} address={}", mesh.linkName(), peer.brief(), hostAndPort());
+        "{} to a peer is up: node={} address={} ip={}",
+        mesh.linkName(),
+        peer.brief(),
+        hostAndPort(),
+        newLink.ip.getHostAddress());
     mesh.linkIsUp(peer);
   }
 
   private void down(String reason) {
-    attempt++;
     boolean wasUp = state == State.UP;
     boolean connectFailed = state == State.CONNECTING;
-    Link old = link;
-    link = null;
     lastError = reason;
     setState(State.DOWN);
-    if (old != null) {
-      old.closeChannel();
-    }
+    endAttempt();
     if (wasUp) {
       mesh.counters().disconnected();
       mesh.linkIsDown(peer);
@@ -276,15 +348,17 @@ final class OutboundPeer {
   /** The connection of one attempt. */
   private final class Link extends FrameChannel {
     private final long attemptId;
+    private final InetAddress ip;
     private final byte[] hello = mesh.handshake().hello(peer);
     private @Nullable HandshakeProofs proofs;
     private boolean authenticated;
     private boolean handshakeDone;
     private String reason = "closed by peer";
 
-    Link(long attemptId) {
+    Link(long attemptId, InetAddress ip) {
       super(OutboundPeer.this.mesh);
       this.attemptId = attemptId;
+      this.ip = ip;
     }
 
     @Override
@@ -330,7 +404,7 @@ final class OutboundPeer {
       authenticated = proofs != null && proofs.verify(HandshakeProofs.End.ACCEPTS, result.proof());
       if (result.error() != null || lacksProof()) {
         mesh().counters().rejected();
-        down(Objects.requireNonNullElse(result.error(), Handshake.NO_PROOF));
+        failed(attemptId, Objects.requireNonNullElse(result.error(), Handshake.NO_PROOF));
         return;
       }
       String refusal = mesh().handshake().history().verify(peer, result.lastSeen(), result.runs());
@@ -368,9 +442,7 @@ final class OutboundPeer {
 
     @Override
     void closed() {
-      if (attemptId == attempt) {
-        down(reason);
-      }
+      failed(attemptId, reason);
     }
 
     @Override

@@ -1,5 +1,6 @@
 package io.flotilla.node.peer;
 
+import io.flotilla.node.metadata.HostAddresses;
 import io.flotilla.node.resp.EventLoops;
 import io.flotilla.node.tls.ClusterSecret;
 import io.flotilla.node.tls.PortTls;
@@ -112,6 +113,8 @@ public final class PeerMesh implements AutoCloseable {
   private final WriteBufferWaterMark sendWatermark;
 
   private volatile boolean closed;
+  private volatile HostAddresses hosts = new HostAddresses();
+  private volatile @Nullable InetSocketAddress discoveryAddress;
 
   /** Does not connect until {@link #peers} or listen until {@link #listen}. */
   private PeerMesh(
@@ -139,8 +142,7 @@ public final class PeerMesh implements AutoCloseable {
                 new ChannelInitializer<Channel>() {
                   @Override
                   protected void initChannel(Channel channel) {
-                    InboundPeer peer =
-                        new InboundPeer(PeerMesh.this, String.valueOf(channel.remoteAddress()));
+                    InboundPeer peer = new InboundPeer(PeerMesh.this, channel.remoteAddress());
                     tls.accepted(channel, () -> channel.pipeline().addLast(peer));
                   }
                 })
@@ -202,7 +204,19 @@ public final class PeerMesh implements AutoCloseable {
    * @param name the name of its connections in the log
    */
   public PeerMesh secondary(String name) {
-    return new PeerMesh(handshake, loops, tls, frameBytesMax, name);
+    return new PeerMesh(handshake, loops, tls, frameBytesMax, name).withHosts(hosts);
+  }
+
+  /** Shares the node's knowledge of IP addresses with this mesh. Call before any other method. */
+  public PeerMesh withHosts(HostAddresses shared) {
+    hosts = shared;
+    shared.onSource(peer -> onLoop(() -> peerConnected(peer)));
+    return this;
+  }
+
+  /** Sets an address that leads to this mesh's port on any node. Call before {@link #peers}. */
+  public void setDiscoveryAddress(InetSocketAddress address) {
+    discoveryAddress = address;
   }
 
   // ------------------------------------------------------------------------------ public API
@@ -440,6 +454,9 @@ public final class PeerMesh implements AutoCloseable {
 
   /** Whether this rejection differs from the last one logged; a rejected peer keeps retrying. */
   boolean shouldLog(String rejection) {
+    if (discoveryAddress != null && rejection.startsWith(Handshake.OTHER_NODE)) {
+      return false; // Most connections to the discovery address reach another node than intended.
+    }
     boolean changed = !rejection.equals(lastRejection);
     lastRejection = rejection;
     return changed;
@@ -452,7 +469,7 @@ public final class PeerMesh implements AutoCloseable {
   /** Called when a peer has completed the handshake on a connection that it opened. */
   void peerConnected(NodeId peer) {
     OutboundPeer outbound = peers.get(peer);
-    if (outbound != null) {
+    if (outbound != null && !closed) {
       outbound.skipBackoff();
     }
   }
@@ -521,6 +538,14 @@ public final class PeerMesh implements AutoCloseable {
         .option(ChannelOption.CONNECT_TIMEOUT_MILLIS, CONNECT_TIMEOUT_MILLIS)
         .option(ChannelOption.ALLOCATOR, PooledByteBufAllocator.DEFAULT)
         .option(ChannelOption.WRITE_BUFFER_WATER_MARK, sendWatermark);
+  }
+
+  HostAddresses hosts() {
+    return hosts;
+  }
+
+  @Nullable InetSocketAddress discoveryAddress() {
+    return discoveryAddress;
   }
 
   Executor dnsExecutor() {

@@ -90,7 +90,8 @@ final class FaultMonitor implements AutoCloseable {
     for (FaultReport.Port port : List.of(FaultReport.Port.CLIENT, FaultReport.Port.PLAIN)) {
       clientPorts.put(
           port,
-          new ClientPortProbe((node, at) -> probes.probe(node, port, peers.dialer().at(node, at))));
+          new ClientPortProbe(
+              (node, at) -> probes.probe(node, port, peers.probeAddress(node, at))));
     }
     checks.every(FaultDetector.PERIOD, "checking the disk and links", this::tick);
   }

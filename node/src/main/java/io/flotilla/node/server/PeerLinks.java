@@ -1,6 +1,8 @@
 package io.flotilla.node.server;
 
 import io.flotilla.node.commands.NodeInfo;
+import io.flotilla.node.config.ConfigKeys;
+import io.flotilla.node.config.HostPort;
 import io.flotilla.node.config.NodeConfig;
 import io.flotilla.node.guards.FaultReport;
 import io.flotilla.node.guards.HealthReport;
@@ -9,6 +11,7 @@ import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.node.metadata.ClusterViewBuilder;
 import io.flotilla.node.metadata.ClusterViews;
 import io.flotilla.node.metadata.DataDirectory;
+import io.flotilla.node.metadata.HostAddresses;
 import io.flotilla.node.metadata.MembershipProbe;
 import io.flotilla.node.metadata.PeerAddressBook;
 import io.flotilla.node.metadata.PeerAddressBook.NodeAddresses;
@@ -85,6 +88,7 @@ final class PeerLinks {
   private final NodeShutdown shutdown;
   private final Dialer dialer;
   private final CopyGuard copyGuard;
+  private final HostAddresses hosts;
 
   PeerLinks(
       NodeConfig config,
@@ -94,7 +98,9 @@ final class PeerLinks {
       Dialer dialer,
       Node self,
       GrpcNodeClient nodeClient,
-      CopyGuard copyGuard) {
+      CopyGuard copyGuard,
+      HostAddresses hosts) {
+    this.hosts = hosts;
     this.copyGuard = copyGuard;
     this.config = config;
     this.directory = directory;
@@ -116,6 +122,9 @@ final class PeerLinks {
    * starts accepting their connections, so register the frame handlers first.
    */
   void connect(PeerMesh peerMesh, PeerMesh messageLinks, Membership membership, Router router) {
+    for (HostPort at : config.of(ConfigKeys.PEERS_DISCOVERY_ADDRESS)) {
+      peerMesh.setDiscoveryAddress(InetSocketAddress.createUnresolved(at.host(), at.port()));
+    }
     AddressGossipFrames unused = new AddressGossipFrames(peerMesh, addressBook);
     health =
         new HealthFrames(
@@ -321,8 +330,15 @@ final class PeerLinks {
     return copyGuard;
   }
 
-  Dialer dialer() {
-    return dialer;
+  /** Returns where to probe a node's port. A stale DNS answer is no fault of that node. */
+  InetSocketAddress probeAddress(NodeId node, InetSocketAddress advertised) {
+    return dialer.at(
+        node,
+        hosts
+            .verified(advertised.getHostString())
+            .map(
+                ip -> InetSocketAddress.createUnresolved(ip.getHostAddress(), advertised.getPort()))
+            .orElse(advertised));
   }
 
   private Map<NodeId, List<InetSocketAddress>> peerAddresses() {

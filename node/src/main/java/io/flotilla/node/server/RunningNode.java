@@ -30,6 +30,7 @@ import io.flotilla.node.heap.HeapPlan;
 import io.flotilla.node.metadata.ClusterJoin;
 import io.flotilla.node.metadata.ClusterViews;
 import io.flotilla.node.metadata.DataDirectory;
+import io.flotilla.node.metadata.HostAddresses;
 import io.flotilla.node.metadata.LeaderHints;
 import io.flotilla.node.metadata.MetadataClient;
 import io.flotilla.node.metadata.MetadataGroup;
@@ -133,6 +134,7 @@ public final class RunningNode implements AutoCloseable {
   private final HeapPlan heap = HeapPlan.ofProcess();
   private final ClusterViews views = new ClusterViews();
   private final LeaderHints hints = new LeaderHints();
+  private final HostAddresses hosts = new HostAddresses();
   private final DigestResults checks = new DigestResults();
   private final long incarnation = new SecureRandom().nextLong() & Long.MAX_VALUE;
   private final NodeRuntimeState state = new NodeRuntimeState();
@@ -281,7 +283,8 @@ public final class RunningNode implements AutoCloseable {
                   nodeId -> isKnown(views, nodeId)));
       shutdown = new NodeShutdown(self, directory);
       peers =
-          new PeerLinks(config, directory, views, shutdown, dialer, self, nodeClient, copyGuard);
+          new PeerLinks(
+              config, directory, views, shutdown, dialer, self, nodeClient, copyGuard, hosts);
       health =
           new NodeHealth(
               state,
@@ -769,16 +772,17 @@ public final class RunningNode implements AutoCloseable {
         listen,
         () ->
             PeerMesh.start(
-                membership::getClusterId,
-                directory.nodeId(),
-                incarnation,
-                config.of(listen).bindAddress(),
-                clientServer.loops(),
-                frameBytesMax,
-                entryBytesMax,
-                tls.peers(),
-                secret,
-                history));
+                    membership::getClusterId,
+                    directory.nodeId(),
+                    incarnation,
+                    config.of(listen).bindAddress(),
+                    clientServer.loops(),
+                    frameBytesMax,
+                    entryBytesMax,
+                    tls.peers(),
+                    secret,
+                    history)
+                .withHosts(hosts));
   }
 
   /**
