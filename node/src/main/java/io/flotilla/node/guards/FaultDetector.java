@@ -27,6 +27,9 @@ public final class FaultDetector {
   /** The interval between calls of {@link #tick}. */
   public static final Duration PERIOD = Duration.ofMillis(200);
 
+  /** Begins the description of {@link LeaderFitness#CUT_OFF}. */
+  public static final String CUT_OFF = "is cut off: ";
+
   /** How long a write must make no progress to count as a stall. */
   private static final Duration MIN_STALL = Duration.ofSeconds(2);
 
@@ -261,7 +264,7 @@ public final class FaultDetector {
           new Suspicion(
               group,
               LeaderFitness.CUT_OFF,
-              "is cut off: " + links.describe(voters, "other nodes"),
+              CUT_OFF + links.describe(voters, "other nodes"),
               withQuorum(peers(peer -> !peer.diskWaiting()), port)));
     }
 

@@ -195,8 +195,13 @@ final class FaultMonitor implements AutoCloseable {
             });
   }
 
-  private static void logChange(FaultDetector.Verdict verdict) {
-    if (verdict.cause().isFault()) {
+  private void logChange(FaultDetector.Verdict verdict) {
+    if (verdict.description().startsWith(FaultDetector.CUT_OFF) && !health.hasBeenReady()) {
+      log.warn(
+          "this node is still waiting for links after its start: {}. If its IP address has changed,"
+              + " DNS may still return the old one. See docs/operations.md#change-node-addresses",
+          verdict.description().substring(FaultDetector.CUT_OFF.length()));
+    } else if (verdict.cause().isFault()) {
       log.warn(
           "{} {}. See docs/troubleshooting.md#a-node-is-unfit-to-lead",
           verdict.fitness().isFault() ? "yielding leaderships because this node" : "this node",

@@ -46,6 +46,7 @@ final class NodeHealth {
   private final DataDirectory directory;
   private final ClusterJoin clusterJoin;
   private final PeerLinks peers;
+  private final FirstReadiness firstReadiness;
   private final DiskGuard disk;
   private final NodeMemory memory;
   private final BooleanSupplier plainPortClosed;
@@ -70,6 +71,7 @@ final class NodeHealth {
     this.directory = directory;
     this.clusterJoin = clusterJoin;
     this.peers = peers;
+    this.firstReadiness = new FirstReadiness(peers);
     this.disk = disk;
     this.memory = memory;
     this.plainPortClosed = plainPortClosed;
@@ -129,10 +131,17 @@ final class NodeHealth {
     // Shards serve without the metadata group, whose loss would make all nodes unready at once. It
     // counts only on a node without shards, to detect that the node is partitioned.
     GroupId ignored = observed.size() == 1 ? null : member.metadata().id();
+    String summary =
+        ReplicaReadiness.summarize(
+            problems.stream().filter(p -> !p.group().equals(ignored)).toList());
     return new Verdict(
         problems,
-        ReplicaReadiness.summarize(
-            problems.stream().filter(p -> !p.group().equals(ignored)).toList()));
+        summary.isEmpty() ? firstReadiness.check(member, problems, peerFaults, now) : summary);
+  }
+
+  /** Whether the node has been ready since it started. Never blocks. */
+  boolean hasBeenReady() {
+    return firstReadiness.isReached();
   }
 
   /** Evaluates if the last report is old or may be outdated. Called many times a second. */

@@ -7,6 +7,7 @@ import io.flotilla.node.config.NodeConfig;
 import io.flotilla.node.guards.FaultReport;
 import io.flotilla.node.guards.HealthReport;
 import io.flotilla.node.guards.LeaderFitness;
+import io.flotilla.node.guards.RejoinCheck;
 import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.node.metadata.ClusterViewBuilder;
 import io.flotilla.node.metadata.ClusterViews;
@@ -406,6 +407,23 @@ final class PeerLinks {
   /** Whether all links to the other node are up. */
   boolean isConnected(NodeId other) {
     return linkProblem(other) == null;
+  }
+
+  /** Returns the state of the links with another node, in both directions. */
+  RejoinCheck.Contact contact(NodeId other) {
+    if (isConnected(other)
+        && hasLinkFrom(mesh, other)
+        && (raftMesh == null || hasLinkFrom(raftMesh, other))) {
+      return RejoinCheck.Contact.LINKED;
+    }
+    if (!hasLinkFrom(mesh, other)) {
+      return RejoinCheck.Contact.NONE;
+    }
+    return healthOf(other) == null ? RejoinCheck.Contact.STARTING : RejoinCheck.Contact.REPORTING;
+  }
+
+  private static boolean hasLinkFrom(@Nullable PeerMesh mesh, NodeId other) {
+    return mesh != null && mesh.inboundLinks().stream().anyMatch(link -> link.node().equals(other));
   }
 
   /** Starts the exchange of fault reports. Call once, after the meshes are connected. */

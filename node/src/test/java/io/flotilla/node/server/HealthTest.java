@@ -110,6 +110,23 @@ final class HealthTest {
   }
 
   @Test
+  void restartedNodeIsReadyOnlyOnceEveryRunningVoterReachesIt() throws Exception {
+    try (NodeFirewall firewall = new NodeFirewall(nodes)) {
+      nodes.with("cluster.shards", "1").startAll();
+      for (String node : nodes.names()) {
+        awaitReadiness(node, "200 ready");
+      }
+      nodes.stop("n3");
+      firewall.rejectPeerConnections("n2", "n3");
+      nodes.start(List.of("n3"), nodes.names());
+      awaitReadiness("n3", "503 is waiting for links to and from n2");
+      awaitReadiness("n2", "200 ready");
+      firewall.heal();
+      awaitReadiness("n3", "200 ready");
+    }
+  }
+
+  @Test
   void nodeStartedWithoutQuorumServesButIsNotReady() throws Exception {
     nodes.startAll();
     RaftHost raft = Objects.requireNonNull(nodes.node("n1").member()).raft();
