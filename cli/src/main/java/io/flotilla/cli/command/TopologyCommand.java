@@ -32,6 +32,9 @@ public abstract class TopologyCommand extends ClusterCommand {
    */
   static final Duration TIMEOUT = Duration.ofMinutes(1);
 
+  /** The cluster waits half of this for a node that is starting. */
+  private static final Duration ADD_TIMEOUT = Duration.ofMinutes(2);
+
   private enum By {
     SLOTS,
     KEYS,
@@ -68,7 +71,8 @@ public abstract class TopologyCommand extends ClusterCommand {
     ReshapeRequest.Builder request =
         ReshapeRequest.newBuilder().setDryRun(dryRun).setBy(Measure.valueOf("MEASURE_" + by));
     buildRequest(request);
-    try (AdminSession session = connection.open(context, TIMEOUT);
+    try (AdminSession session =
+            connection.open(context, request.hasAddNodes() ? ADD_TIMEOUT : TIMEOUT);
         OperationWatcher watcher = new OperationWatcher(context, connection)) {
       if (request.hasRemoveNode()) {
         watcher.addFallbacks(
@@ -80,6 +84,12 @@ public abstract class TopologyCommand extends ClusterCommand {
       if (request.hasAddShard()) {
         ClusterStatus status = session.query(s -> s.status(StatusRequest.getDefaultInstance()));
         ShardCountWarning.print(context, status.getNodesList(), status.getShardsCount() + 1);
+      }
+      if (request.hasAddNodes() && !output.json()) {
+        for (var admin : request.getAddNodes().getAdminsList()) {
+          context.err().println("Waiting for the node at " + HostPort.of(admin) + " to respond.");
+        }
+        context.err().flush();
       }
       OperationStatus started = session.change(s -> s.reshape(request.build()));
       OperationStatus current = noWait ? started : watcher.awaitEnd(started);

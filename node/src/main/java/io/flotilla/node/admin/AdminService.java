@@ -382,7 +382,10 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
         other ->
             clients
                 .grpc()
-                .admin(admin(other), RpcHandlers.timeout(NodeReplacement.MEMBER_TIMEOUT))
+                .probe(
+                    admin(other),
+                    RpcHandlers.timeout(NodeReplacement.MEMBER_TIMEOUT),
+                    AdminGrpc::newBlockingStub)
                 .replaceNode(request)
                 .forEachRemaining(out::onNext));
     out.onCompleted();

@@ -130,7 +130,7 @@ final class LeaderTransfer {
       GrpcNodeClient nodeClient, Node leader, GroupId group, String to, Duration timeout) {
     HandOverRequest request =
         HandOverRequest.newBuilder().setGroupId(group.toString()).setToNodeId(to).build();
-    remote(leader.getName(), () -> nodeClient.node(admin(leader), timeout).handOver(request));
+    remote(leader.getName(), () -> nodeClient.request(admin(leader), timeout).handOver(request));
   }
 
   /**

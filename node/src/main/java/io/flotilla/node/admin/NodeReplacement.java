@@ -27,6 +27,7 @@ import io.flotilla.proto.metadata.ReplaceReplica;
 import io.flotilla.proto.metadata.RetireNode;
 import io.flotilla.proto.metadata.Shard;
 import io.flotilla.proto.nodes.ChangeMembersRequest;
+import io.flotilla.proto.nodes.GreetRequest;
 import io.flotilla.proto.nodes.Greeting;
 import io.flotilla.proto.nodes.LocalStatusRequest;
 import io.flotilla.proto.nodes.LocalStatusResponse;
@@ -155,7 +156,14 @@ final class NodeReplacement {
   private Greeting greetSuccessor(ClusterView.Endpoint admin, String oldNode) {
     try {
       return NodeRpcClient.remote(
-          admin.toString(), () -> nodeClient.greetWhenConnected(admin, CALL_TIMEOUT));
+          admin.toString(),
+          () ->
+              nodeClient
+                  .requestWhenStarted(
+                      admin,
+                      CALL_TIMEOUT,
+                      () -> reportWait("the new node at " + admin + " is not responding yet"))
+                  .greet(GreetRequest.getDefaultInstance()));
     } catch (AdminException e) {
       if (e.kind() != Kind.UNKNOWN_OUTCOME) {
         throw e;
@@ -356,7 +364,7 @@ final class NodeReplacement {
               "new",
               () ->
                   nodeClient
-                      .node(newAdmin, CALL_TIMEOUT)
+                      .request(newAdmin, CALL_TIMEOUT)
                       .openReplica(
                           OpenReplicaRequest.newBuilder().setGroupId(group.toString()).build()));
           swapVoter(group, leaderView, nextToLeave(leaderView, lost), newId);
@@ -561,7 +569,7 @@ final class NodeReplacement {
     try {
       LocalStatusResponse response =
           nodeClient
-              .node(NodeRpcClient.admin(node), CALL_TIMEOUT)
+              .probe(NodeRpcClient.admin(node), CALL_TIMEOUT)
               .localStatus(LocalStatusRequest.getDefaultInstance());
       return response.getNode().getNodeId().equals(node.getId()) ? response : null;
     } catch (StatusRuntimeException e) {
@@ -630,7 +638,7 @@ final class NodeReplacement {
         () -> {
           try {
             return nodeClient
-                .node(NodeRpcClient.admin(leaderView.leader()), MEMBER_TIMEOUT)
+                .request(NodeRpcClient.admin(leaderView.leader()), MEMBER_TIMEOUT)
                 .changeMembers(b.build());
           } catch (StatusRuntimeException e) {
             throw translateRejection(e);
@@ -674,7 +682,10 @@ final class NodeReplacement {
   }
 
   private void reportWait(GroupId group, String reason) {
-    String wait = named(group) + ": " + reason;
+    reportWait(named(group) + ": " + reason);
+  }
+
+  private void reportWait(String wait) {
     if (reportsWaits && !wait.equals(lastWait)) {
       lastWait = wait;
       progress.accept(ReplaceNodeProgress.newBuilder().setWaiting(wait).build());

@@ -157,7 +157,7 @@ final class RequestedSnapshots {
     try {
       b.setIndex(
           nodeClient
-              .node(admin(node), timeout)
+              .request(admin(node), timeout)
               .snapshot(SnapshotRequest.newBuilder().setGroupId(group.toString()).build())
               .getIndex());
     } catch (StatusRuntimeException e) {

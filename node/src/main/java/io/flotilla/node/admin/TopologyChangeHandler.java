@@ -20,6 +20,7 @@ import io.flotilla.proto.metadata.Node;
 import io.flotilla.proto.metadata.Operation;
 import io.flotilla.proto.metadata.Reshaping;
 import io.flotilla.proto.metadata.Shard;
+import io.flotilla.proto.nodes.GreetRequest;
 import io.flotilla.proto.nodes.Greeting;
 import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.metadata.TopologySteps;
@@ -28,9 +29,12 @@ import java.security.SecureRandom;
 import java.time.Duration;
 import java.util.List;
 import java.util.stream.Stream;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** Validates, plans and starts an operator's request to change nodes or shards. */
 final class TopologyChangeHandler {
+  private static final Logger log = LoggerFactory.getLogger(TopologyChangeHandler.class);
   private static final Duration GREETING_TIMEOUT = Duration.ofSeconds(5);
 
   private final SettingsHandler node;
@@ -51,13 +55,16 @@ final class TopologyChangeHandler {
 
   /** Returns the started operation. It has no number for a dry run or if there is nothing to do. */
   Operation run(ReshapeRequest request) {
-    MetadataState state = operations.newest();
-    checkPreconditions(state);
+    MetadataState before = operations.newest();
+    checkPreconditions(before);
     List<Node> namedNodes =
         request.getAddNodes().getAdminsList().stream()
-            .map(admin -> greet(admin, state))
+            .map(admin -> greet(admin, before))
             .distinct()
             .toList();
+    // The metadata may have changed during the wait for a starting node.
+    MetadataState state = namedNodes.isEmpty() ? before : operations.newest();
+    checkPreconditions(state);
     TopologyPlanner planner =
         new TopologyPlanner(
             state,
@@ -145,7 +152,13 @@ final class TopologyChangeHandler {
     ClusterView.Endpoint endpoint = new ClusterView.Endpoint(admin.getHost(), admin.getPort());
     Greeting greeting;
     try {
-      greeting = nodeClient.greetWhenConnected(endpoint, GREETING_TIMEOUT);
+      greeting =
+          nodeClient
+              .requestWhenStarted(
+                  endpoint,
+                  GREETING_TIMEOUT,
+                  () -> log.info("waiting for a node to add: address={}", endpoint))
+              .greet(GreetRequest.getDefaultInstance());
     } catch (StatusRuntimeException e) {
       throw new AdminException(
           RpcErrors.ofCall(e) instanceof MetadataRpc.RejectedException

@@ -242,7 +242,7 @@ public final class DivergenceDetector {
       try {
         DoubtResponse unused =
             nodeClient
-                .node(NodeRpcClient.admin(suspect), SUSPECT_TIMEOUT)
+                .request(NodeRpcClient.admin(suspect), SUSPECT_TIMEOUT)
                 .doubt(
                     DoubtRequest.newBuilder()
                         .setGroupId(group.toString())

@@ -74,7 +74,7 @@ public final class ReplicaDigests {
     try {
       response =
           nodeClient
-              .node(NodeRpcClient.admin(node), timeout)
+              .request(NodeRpcClient.admin(node), timeout)
               .replicaDigest(
                   ReplicaDigestRequest.newBuilder()
                       .setGroupId(group.toString())

@@ -128,7 +128,7 @@ public final class ReplicaVerification {
       Node leader = DisplayNames.node(state, nodeRpc.leader(cluster, groupId).node().hex());
       at =
           nodeClient
-              .node(admin(leader), timeout)
+              .request(admin(leader), timeout)
               .check(CheckRequest.newBuilder().setGroupId(group).setCheckId(checkId).build());
     } catch (StatusRuntimeException e) {
       return b.setVerdict(VerifyVerdict.VERIFY_VERDICT_INCOMPLETE)

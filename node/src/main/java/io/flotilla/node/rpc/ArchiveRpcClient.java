@@ -27,7 +27,6 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.ExecutorService;
-import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import java.util.function.LongSupplier;
 import java.util.function.ObjLongConsumer;
@@ -168,8 +167,6 @@ public final class ArchiveRpcClient implements ArchiveCluster {
   }
 
   private ArchivingBlockingStub stub(Node node, Duration timeout) {
-    clients.grpc().resetBackoff(NodeRpcClient.admin(node));
-    return ArchivingGrpc.newBlockingStub(clients.grpc().channel(NodeRpcClient.admin(node)))
-        .withDeadlineAfter(timeout.toNanos(), TimeUnit.NANOSECONDS);
+    return clients.grpc().probe(NodeRpcClient.admin(node), timeout, ArchivingGrpc::newBlockingStub);
   }
 }

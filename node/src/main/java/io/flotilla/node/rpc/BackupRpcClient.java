@@ -51,7 +51,7 @@ public final class BackupRpcClient implements BackupRpc {
   private <R> R invoke(Node node, Duration timeout, Function<NodeLinkBlockingStub, R> call)
       throws IOException {
     try {
-      return call.apply(nodeClient.node(NodeRpcClient.admin(node), timeout));
+      return call.apply(nodeClient.probe(NodeRpcClient.admin(node), timeout));
     } catch (StatusRuntimeException e) {
       throw failure(node, e);
     }
@@ -71,7 +71,8 @@ public final class BackupRpcClient implements BackupRpc {
     Context.CancellableContext context = Context.current().fork().withCancellation();
     Context before = context.attach();
     try {
-      Iterator<M> messages = call.apply(nodeClient.node(NodeRpcClient.admin(node), STREAM_TIMEOUT));
+      Iterator<M> messages =
+          call.apply(nodeClient.probe(NodeRpcClient.admin(node), STREAM_TIMEOUT));
       while (hasNext(node, messages, context)) {
         output.accept(messages.next());
       }

@@ -1,7 +1,9 @@
 package io.flotilla.node.rpc;
 
 import io.flotilla.node.metadata.ClusterView.Endpoint;
+import io.flotilla.node.metadata.HostAddresses;
 import io.flotilla.node.metadata.MetadataRpc;
+import io.flotilla.node.metadata.RetryBudget;
 import io.flotilla.node.tls.GrpcTls;
 import io.flotilla.node.tls.PortTls;
 import io.flotilla.proto.admin.AdminGrpc;
@@ -12,16 +14,14 @@ import io.flotilla.proto.nodes.AdoptRequest;
 import io.flotilla.proto.nodes.AdoptResponse;
 import io.flotilla.proto.nodes.GreetRequest;
 import io.flotilla.proto.nodes.Greeting;
-import io.flotilla.proto.nodes.LoadRequest;
-import io.flotilla.proto.nodes.LoadResponse;
 import io.flotilla.proto.nodes.NodeLinkGrpc;
+import io.flotilla.proto.nodes.NodeLinkGrpc.NodeLinkBlockingStub;
 import io.flotilla.proto.nodes.ProposeRequest;
 import io.flotilla.proto.peer.CallingNode;
 import io.grpc.CallOptions;
 import io.grpc.Channel;
 import io.grpc.ClientCall;
 import io.grpc.ClientInterceptor;
-import io.grpc.ConnectivityState;
 import io.grpc.ForwardingClientCall;
 import io.grpc.ManagedChannel;
 import io.grpc.Metadata;
@@ -29,19 +29,35 @@ import io.grpc.MethodDescriptor;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import io.grpc.netty.NettyChannelBuilder;
+import io.grpc.stub.AbstractStub;
 import io.grpc.stub.ClientCalls;
 import java.time.Duration;
+import java.util.Collections;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Function;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
  * gRPC client for other nodes' admin ports. Opens one channel per endpoint on first use and keeps
  * it until the node stops.
+ *
+ * <p>A channel whose last connection attempt failed rejects calls until it has reconnected. Every
+ * call therefore starts a new attempt, and is one of two kinds:
+ *
+ * <ul>
+ *   <li>A {@linkplain #probe probe} fails at once. It is for callers that poll, ask all nodes, or
+ *       retry at another node. The methods of {@link MetadataRpc} are probes.
+ *   <li>A {@linkplain #request request} first waits for the connection. It is for work that only
+ *       this node can do.
+ * </ul>
+ *
+ * <p>Neither is sent twice, so a later rejection cannot hide an unknown outcome.
  *
  * <p>Calls are rare, so nothing is tuned. Futures complete on virtual threads.
  */
@@ -58,37 +74,84 @@ public final class GrpcNodeClient implements MetadataRpc, AutoCloseable {
   public static final Metadata.Key<byte[]> CALLING_NODE =
       Metadata.Key.of("flotilla-node-bin", Metadata.BINARY_BYTE_MARSHALLER);
 
+  /** Covers a reconnection, yet reports a dead node long before a deadline of minutes or hours. */
+  private static final Duration RECONNECT_WAIT = Duration.ofSeconds(3);
+
+  /** Covers the start of a JVM, and a DNS cache that has not seen the new node yet. */
+  private static final Duration START_WAIT = Duration.ofMinutes(1);
+
   private final Supplier<CallingNode> self;
-  private final @Nullable String token;
+  private final Supplier<@Nullable String> token;
+  private final HostAddresses hosts;
   private final ExecutorService executor;
   private final PortTls tls;
-  private final Map<Endpoint, ManagedChannel> channels = new ConcurrentHashMap<>();
+  private final Map<Endpoint, NodeChannel> channels = new ConcurrentHashMap<>();
 
   public GrpcNodeClient(@Nullable String token, ExecutorService executor, PortTls tls) {
-    this(token, executor, tls, CallingNode::getDefaultInstance);
+    this(() -> token, executor, tls, CallingNode::getDefaultInstance, new HostAddresses());
   }
 
   /** Creates a client whose calls identify this node. */
   public GrpcNodeClient(
-      @Nullable String token, ExecutorService executor, PortTls tls, Supplier<CallingNode> self) {
+      Supplier<@Nullable String> token,
+      ExecutorService executor,
+      PortTls tls,
+      Supplier<CallingNode> self,
+      HostAddresses hosts) {
+    this.hosts = hosts;
     this.self = self;
     this.token = token;
     this.tls = tls;
     this.executor = executor;
+    hosts.onVerifiedChange(this::dropConnections);
   }
 
-  /** Sends an import batch to a shard's leader. */
-  LoadResponse load(Endpoint admin, LoadRequest request, Duration timeout) {
-    resetBackoff(admin);
-    return node(admin, timeout).load(request);
+  private void dropConnections(String host) {
+    channels.forEach((to, channel) -> {
+      if (to.host().equals(host)) {
+        channel.dropConnection();
+      }
+    });
   }
 
-  /** Reconnects immediately to a node that was down, because gRPC's backoff grows to minutes. */
-  public void resetBackoff(Endpoint admin) {
-    ManagedChannel channel = channel(admin);
-    if (channel.getState(false) == ConnectivityState.TRANSIENT_FAILURE) {
-      channel.resetConnectBackoff();
+  /** Returns a stub for one call that fails at once if the node is known to be unreachable. */
+  public NodeLinkBlockingStub probe(Endpoint admin, Duration timeout) {
+    return probe(admin, timeout, NodeLinkGrpc::newBlockingStub);
+  }
+
+  /** The same for another service. */
+  public <S extends AbstractStub<S>> S probe(
+      Endpoint admin, Duration timeout, Function<Channel, S> service) {
+    return service
+        .apply(channel(admin).connect())
+        .withDeadlineAfter(timeout.toNanos(), TimeUnit.NANOSECONDS);
+  }
+
+  /** Waits for a node that is reconnecting, within the timeout, and returns a stub for one call. */
+  public NodeLinkBlockingStub request(Endpoint admin, Duration timeout) {
+    NodeLinkBlockingStub stub = probe(admin, timeout);
+    channel(admin)
+        .awaitReconnection(
+            Collections.min(List.of(RECONNECT_WAIT, RpcHandlers.timeout(timeout).dividedBy(2))));
+    return stub;
+  }
+
+  /**
+   * Like {@link #request}, for a node that may still be starting. The wait takes at most half of
+   * the calling operator's time, and precedes the timeout.
+   *
+   * @param onWait runs if the node cannot be reached right away
+   */
+  public NodeLinkBlockingStub requestWhenStarted(
+      Endpoint admin, Duration timeout, Runnable onWait) {
+    RetryBudget budget =
+        new RetryBudget(RpcHandlers.timeout(START_WAIT.multipliedBy(2)).dividedBy(2));
+    if (!channel(admin)
+        .await(Collections.min(List.of(NodeChannel.ATTEMPT_PERIOD, budget.remaining())))) {
+      onWait.run();
+      boolean unused = channel(admin).await(budget.remaining()); // The call reports a failure.
     }
+    return probe(admin, RpcHandlers.downstreamTimeout(timeout));
   }
 
   /** Completes with whether the port responds, even with a rejection. Does not block. */
@@ -96,8 +159,9 @@ public final class GrpcNodeClient implements MetadataRpc, AutoCloseable {
     return CompletableFuture.supplyAsync(
         () -> {
           try {
-            resetBackoff(admin);
-            var unused = admin(admin, timeout).identify(IdentifyRequest.getDefaultInstance());
+            var unused =
+                probe(admin, timeout, AdminGrpc::newBlockingStub)
+                    .identify(IdentifyRequest.getDefaultInstance());
             return true;
           } catch (StatusRuntimeException e) {
             Status.Code code = e.getStatus().getCode();
@@ -107,13 +171,12 @@ public final class GrpcNodeClient implements MetadataRpc, AutoCloseable {
         executor);
   }
 
-  public ManagedChannel channel(Endpoint to) {
-    return channels.computeIfAbsent(to, this::open);
+  private NodeChannel channel(Endpoint to) {
+    return channels.computeIfAbsent(to, any -> new NodeChannel(open(to)));
   }
 
   private ManagedChannel open(Endpoint to) {
-    NettyChannelBuilder channel =
-        NettyChannelBuilder.forTarget(HostNameResolver.target(to)).usePlaintext();
+    NettyChannelBuilder channel = HostNameResolver.channelTo(to, hosts).usePlaintext();
     GrpcTls.install(tls, channel);
     return channel
         .maxInboundMessageSize(MAX_MESSAGE_BYTES)
@@ -122,29 +185,9 @@ public final class GrpcNodeClient implements MetadataRpc, AutoCloseable {
         .build();
   }
 
-  public NodeLinkGrpc.NodeLinkBlockingStub node(Endpoint admin, Duration timeout) {
-    return NodeLinkGrpc.newBlockingStub(channel(admin))
-        .withDeadlineAfter(timeout.toNanos(), TimeUnit.NANOSECONDS);
-  }
-
-  public AdminGrpc.AdminBlockingStub admin(Endpoint admin, Duration timeout) {
-    return AdminGrpc.newBlockingStub(channel(admin))
-        .withDeadlineAfter(timeout.toNanos(), TimeUnit.NANOSECONDS);
-  }
-
   @Override
   public CompletableFuture<Greeting> greet(Endpoint admin, GreetRequest request, Duration timeout) {
-    resetBackoff(admin);
     return call(admin, NodeLinkGrpc.getGreetMethod(), request, timeout);
-  }
-
-  /**
-   * Greets a node that may have just started. Waits for the connection, because a channel whose
-   * last attempt failed rejects other calls until it has reconnected.
-   */
-  public Greeting greetWhenConnected(Endpoint admin, Duration timeout) {
-    resetBackoff(admin);
-    return node(admin, timeout).withWaitForReady().greet(GreetRequest.getDefaultInstance());
   }
 
   @Override
@@ -156,7 +199,6 @@ public final class GrpcNodeClient implements MetadataRpc, AutoCloseable {
   @Override
   public CompletableFuture<MetadataVerdict> propose(
       Endpoint admin, MetadataEntry entry, Duration timeout) {
-    resetBackoff(admin);
     return call(
         admin,
         NodeLinkGrpc.getProposeMethod(),
@@ -170,7 +212,7 @@ public final class GrpcNodeClient implements MetadataRpc, AutoCloseable {
     CallOptions options =
         CallOptions.DEFAULT.withDeadlineAfter(timeout.toNanos(), TimeUnit.NANOSECONDS);
     ClientCalls.asyncUnaryCall(
-        channel(to).newCall(method, options),
+        channel(to).connect().newCall(method, options),
         request,
         new io.grpc.stub.StreamObserver<R>() {
           @Override
@@ -193,10 +235,10 @@ public final class GrpcNodeClient implements MetadataRpc, AutoCloseable {
 
   @Override
   public void close() {
-    channels.values().forEach(ManagedChannel::shutdownNow);
+    channels.values().forEach(NodeChannel::close);
   }
 
-  private record WithHeaders(@Nullable String token, Supplier<CallingNode> self)
+  private record WithHeaders(Supplier<@Nullable String> token, Supplier<CallingNode> self)
       implements ClientInterceptor {
     @Override
     public <Q, R> ClientCall<Q, R> interceptCall(
@@ -204,8 +246,9 @@ public final class GrpcNodeClient implements MetadataRpc, AutoCloseable {
       return new ForwardingClientCall.SimpleForwardingClientCall<>(next.newCall(method, options)) {
         @Override
         public void start(Listener<R> listener, Metadata headers) {
-          if (token != null) {
-            headers.put(AUTHORIZATION, "Bearer " + token);
+          String current = token.get();
+          if (current != null) {
+            headers.put(AUTHORIZATION, "Bearer " + current);
           }
           headers.put(CALLING_NODE, self.get().toByteArray());
           super.start(listener, headers);

@@ -1,26 +1,34 @@
 package io.flotilla.node.rpc;
 
 import io.flotilla.node.metadata.ClusterView.Endpoint;
+import io.flotilla.node.metadata.HostAddresses;
 import io.grpc.EquivalentAddressGroup;
 import io.grpc.NameResolver;
 import io.grpc.NameResolverProvider;
 import io.grpc.NameResolverRegistry;
 import io.grpc.Status;
 import io.grpc.StatusOr;
+import io.grpc.netty.NettyChannelBuilder;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.URI;
 import java.net.UnknownHostException;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.Executor;
+import java.util.concurrent.atomic.AtomicBoolean;
 
 /**
- * Resolves host names that gRPC rejects but the OS accepts, such as {@code flotilla_a} from Docker
- * Compose. Names are resolved again after each lost connection.
+ * Resolves a channel's endpoint through {@link HostAddresses}. gRPC's own resolver keeps an answer
+ * for 30 s, and rejects names such as {@code flotilla_a} from Docker Compose.
  */
 final class HostNameResolver extends NameResolverProvider {
   private static final String SCHEME = "host";
+  private static final NameResolver.Args.Key<Target> TARGET =
+      NameResolver.Args.Key.create("target");
+
+  private record Target(Endpoint endpoint, HostAddresses hosts) {}
 
   static {
     NameResolverRegistry.getDefaultRegistry().register(new HostNameResolver());
@@ -28,11 +36,10 @@ final class HostNameResolver extends NameResolverProvider {
 
   private HostNameResolver() {}
 
-  /** Returns the gRPC target string for the endpoint. */
-  static String target(Endpoint endpoint) {
-    String host = endpoint.host();
-    String hostPort = (host.indexOf(':') >= 0 ? "[" + host + "]" : host) + ":" + endpoint.port();
-    return URI.create("//" + hostPort).getHost() != null ? hostPort : SCHEME + ":///" + hostPort;
+  /** Returns the builder of a channel that uses this resolver. */
+  static NettyChannelBuilder channelTo(Endpoint endpoint, HostAddresses hosts) {
+    return NettyChannelBuilder.forTarget(SCHEME + ":///node")
+        .setNameResolverArg(TARGET, new Target(endpoint, hosts));
   }
 
   @Override
@@ -53,31 +60,31 @@ final class HostNameResolver extends NameResolverProvider {
 
   @Override
   public NameResolver newNameResolver(URI target, NameResolver.Args args) {
-    String hostPort = target.getPath().substring(1);
-    int colon = hostPort.lastIndexOf(':');
     Executor executor = args.getOffloadExecutor();
     return new Lookup(
-        hostPort.substring(0, colon),
-        Integer.parseInt(hostPort.substring(colon + 1)),
-        executor == null ? Runnable::run : executor);
+        Objects.requireNonNull(args.getArg(TARGET)), executor == null ? Runnable::run : executor);
   }
 
   /** Resolver for one channel. */
   private static final class Lookup extends NameResolver {
     private final String host;
     private final int port;
+    private final HostAddresses hosts;
     private final Executor executor;
+    private final AtomicBoolean resolving = new AtomicBoolean();
     private volatile @org.jspecify.annotations.Nullable Listener2 listener;
 
-    Lookup(String host, int port, Executor executor) {
-      this.host = host;
-      this.port = port;
+    Lookup(Target target, Executor executor) {
+      this.host = target.endpoint.host();
+      this.port = target.endpoint.port();
+      this.hosts = target.hosts;
       this.executor = executor;
     }
 
     @Override
     public String getServiceAuthority() {
-      return "flotilla";
+      String hostPort = (host.indexOf(':') >= 0 ? "[" + host + "]" : host) + ":" + port;
+      return URI.create("//" + hostPort).getHost() != null ? hostPort : "flotilla";
     }
 
     @Override
@@ -88,7 +95,10 @@ final class HostNameResolver extends NameResolverProvider {
 
     @Override
     public void refresh() {
-      executor.execute(this::resolve);
+      // Each call to an unconnected node refreshes. Lookups must not accumulate while DNS hangs.
+      if (resolving.compareAndSet(false, true)) {
+        executor.execute(this::resolve);
+      }
     }
 
     private void resolve() {
@@ -99,7 +109,7 @@ final class HostNameResolver extends NameResolverProvider {
       ResolutionResult.Builder result = ResolutionResult.newBuilder();
       try {
         List<EquivalentAddressGroup> found = new ArrayList<>();
-        for (InetAddress address : InetAddress.getAllByName(host)) {
+        for (InetAddress address : hosts.resolve(host)) {
           found.add(new EquivalentAddressGroup(new InetSocketAddress(address, port)));
         }
         result.setAddressesOrError(StatusOr.fromValue(found));
@@ -107,6 +117,7 @@ final class HostNameResolver extends NameResolverProvider {
         result.setAddressesOrError(
             StatusOr.fromStatus(Status.UNAVAILABLE.withDescription("unknown host " + host)));
       }
+      resolving.set(false);
       resultListener.onResult(result.build());
     }
 

@@ -117,7 +117,7 @@ public final class LeaderRpcClient implements ClusterAccess {
     return nodeId.equals(node.identity().getNodeId())
         ? node.status()
         : nodeClient
-            .node(
+            .probe(
                 NodeRpcClient.admin(DisplayNames.node(metadata(), nodeId)),
                 NodeRpcClient.STATUS_TIMEOUT)
             .localStatus(LocalStatusRequest.getDefaultInstance());
@@ -153,7 +153,7 @@ public final class LeaderRpcClient implements ClusterAccess {
         return imports.load(request, timeout);
       }
       Node leaderNode = DisplayNames.node(cluster.state().get(), leader.node().hex());
-      return nodeClient.load(NodeRpcClient.admin(leaderNode), request, timeout);
+      return nodeClient.probe(NodeRpcClient.admin(leaderNode), timeout).load(request);
     } catch (AdminException e) {
       boolean unknown = e.kind() == Kind.UNKNOWN_OUTCOME || e.kind() == Kind.INTERNAL;
       return ImportBatch.allFailed(

@@ -82,9 +82,8 @@ public final class MigrationRpcClient implements MigrationRpc {
       }
       ClusterView.Endpoint endpoint =
           NodeRpcClient.admin(DisplayNames.node(metadata(), leader.node().hex()));
-      nodeClient.resetBackoff(endpoint);
       return nodeClient
-          .node(endpoint, timeout)
+          .probe(endpoint, timeout)
           .takeStep(
               TakeStepRequest.newBuilder().setGroupId(shard.getGroupId()).setStep(step).build());
     } catch (AdminException e) {
@@ -106,7 +105,7 @@ public final class MigrationRpcClient implements MigrationRpc {
           nodes,
           each ->
               nodeClient
-                  .node(NodeRpcClient.admin(each), NodeRpcClient.STATUS_TIMEOUT)
+                  .probe(NodeRpcClient.admin(each), NodeRpcClient.STATUS_TIMEOUT)
                   .weigh(request));
     } catch (InterruptedException stopping) {
       Thread.currentThread().interrupt();

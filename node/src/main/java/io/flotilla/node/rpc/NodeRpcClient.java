@@ -5,6 +5,7 @@ import io.flotilla.node.consensus.ShardLog.LeaderHint;
 import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.node.metadata.MetadataRpc;
 import io.flotilla.node.rpc.AdminException.Kind;
+import io.flotilla.proto.admin.AdminGrpc;
 import io.flotilla.proto.admin.IdentifyRequest;
 import io.flotilla.proto.admin.Identity;
 import io.flotilla.proto.console.HistoryRequest;
@@ -97,20 +98,19 @@ public final class NodeRpcClient {
   public Collection<NodeHistory> histories(MetadataState state, HistoryRequest request)
       throws InterruptedException {
     return callAll(
-            state.getNodesList(), n -> nodeClient.node(admin(n), STATUS_TIMEOUT).history(request))
+            state.getNodesList(), n -> nodeClient.probe(admin(n), STATUS_TIMEOUT).history(request))
         .values();
   }
 
   private LocalStatusResponse localStatus(Node n) {
-    nodeClient.resetBackoff(admin(n));
     return nodeClient
-        .node(admin(n), STATUS_TIMEOUT)
+        .probe(admin(n), STATUS_TIMEOUT)
         .localStatus(LocalStatusRequest.getDefaultInstance());
   }
 
   private Identity identify(Node n) {
     return nodeClient
-        .admin(admin(n), STATUS_TIMEOUT)
+        .probe(admin(n), STATUS_TIMEOUT, AdminGrpc::newBlockingStub)
         .identify(IdentifyRequest.getDefaultInstance());
   }
 

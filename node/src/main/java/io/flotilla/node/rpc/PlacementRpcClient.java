@@ -38,8 +38,7 @@ public final class PlacementRpcClient implements PlacementRpc {
   }
 
   private NodeLinkGrpc.NodeLinkBlockingStub stub(Node node) {
-    nodeClient.resetBackoff(NodeRpcClient.admin(node));
-    return nodeClient.node(NodeRpcClient.admin(node), TIMEOUT);
+    return nodeClient.probe(NodeRpcClient.admin(node), TIMEOUT);
   }
 
   @Override

@@ -41,9 +41,8 @@ public final class RebuildRpcClient {
     List<String> failures = new ArrayList<>();
     for (Node node : nodes) {
       try {
-        nodeClient.resetBackoff(NodeRpcClient.admin(node));
         RebuildReplicaResponse done =
-            nodeClient.node(NodeRpcClient.admin(node), TIMEOUT).rebuildReplica(request);
+            nodeClient.probe(NodeRpcClient.admin(node), TIMEOUT).rebuildReplica(request);
         return new LogPosition(done.getTerm(), done.getIndex());
       } catch (StatusRuntimeException e) {
         if (e.getStatus().getCode() == Status.Code.UNIMPLEMENTED) {

@@ -11,7 +11,6 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.concurrent.TimeUnit;
 
 /** Collects the state of transactions across shards from all nodes. */
 public final class TransactionRpcClient {
@@ -41,9 +40,11 @@ public final class TransactionRpcClient {
   }
 
   private TransactionReport listLocal(Node node, ListLocalTransactionsRequest request) {
-    nodeClient.resetBackoff(NodeRpcClient.admin(node));
-    return TransactionsGrpc.newBlockingStub(nodeClient.channel(NodeRpcClient.admin(node)))
-        .withDeadlineAfter(NodeRpcClient.STATUS_TIMEOUT.toNanos(), TimeUnit.NANOSECONDS)
+    return nodeClient
+        .probe(
+            NodeRpcClient.admin(node),
+            NodeRpcClient.STATUS_TIMEOUT,
+            TransactionsGrpc::newBlockingStub)
         .listLocal(request);
   }
 

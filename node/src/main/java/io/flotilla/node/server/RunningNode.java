@@ -272,7 +272,9 @@ public final class RunningNode implements AutoCloseable {
       LocalBackupSnapshots backupSnapshots =
           resources.push(new LocalBackupSnapshots(memory::reserveForImport));
       CopyGuard copyGuard = new CopyGuard(directory);
-      nodeClient = resources.push(new GrpcNodeClient(token, calls, tls.admin(), copyGuard::self));
+      nodeClient =
+          resources.push(
+              new GrpcNodeClient(() -> token, calls, tls.admin(), copyGuard::self, hosts));
       clusterJoin =
           resources.push(
               new ClusterJoin(

@@ -14,6 +14,7 @@ import io.flotilla.node.metadata.ClusterViews;
 import io.flotilla.node.metadata.FakeLog;
 import io.flotilla.node.metadata.MetadataClient;
 import io.flotilla.node.rpc.ClusterContext;
+import io.flotilla.proto.admin.AdminGrpc;
 import io.flotilla.proto.admin.AdminGrpc.AdminBlockingStub;
 import io.flotilla.proto.admin.ClusterStatus;
 import io.flotilla.proto.admin.DrainRequest;
@@ -49,6 +50,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -83,7 +85,10 @@ class AdminServiceTest {
     entryNode.clients.joined(
         new ClusterContext(ModelCluster.METADATA, cluster::state, cluster.hints, client));
     admin =
-        cluster.nodeClient.admin(new Endpoint("127.0.0.1", entryNode.port), Duration.ofSeconds(30));
+        cluster.nodeClient.probe(
+            new Endpoint("127.0.0.1", entryNode.port),
+            Duration.ofSeconds(30),
+            AdminGrpc::newBlockingStub);
   }
 
   @AfterEach
@@ -425,7 +430,8 @@ class AdminServiceTest {
         .clients
         .joined(Objects.requireNonNull(cluster.process(N1).clients.context()));
     cluster.kill(ModelCluster.id(9));
-    assertThatThrownBy(() -> admin.replaceNode(request).next())
+    assertThatThrownBy(
+            () -> admin.withDeadlineAfter(8, TimeUnit.SECONDS).replaceNode(request).next())
         .hasMessageContaining("First start the replacement for n1");
   }
 
@@ -460,8 +466,10 @@ class AdminServiceTest {
   @Test
   void snapshotTimeoutIsSlightlyBelowCallerDeadline() {
     AdminBlockingStub longTimeout =
-        cluster.nodeClient.admin(
-            new Endpoint("127.0.0.1", cluster.process(N1).port), Duration.ofMinutes(10));
+        cluster.nodeClient.probe(
+            new Endpoint("127.0.0.1", cluster.process(N1).port),
+            Duration.ofMinutes(10),
+            AdminGrpc::newBlockingStub);
     assertThat(longTimeout.takeSnapshot(TakeSnapshotRequest.getDefaultInstance()).getResultsList())
         .allMatch(r -> r.getError().isEmpty());
     assertThat(cluster.process(N2).snapshotTimeout)
@@ -471,8 +479,10 @@ class AdminServiceTest {
   @Test
   void nodeWithoutClusterServesOnlyIdentify() {
     AdminBlockingStub unformed =
-        cluster.nodeClient.admin(
-            new Endpoint("127.0.0.1", cluster.process(N2).port), Duration.ofSeconds(30));
+        cluster.nodeClient.probe(
+            new Endpoint("127.0.0.1", cluster.process(N2).port),
+            Duration.ofSeconds(30),
+            AdminGrpc::newBlockingStub);
     assertThat(unformed.identify(IdentifyRequest.getDefaultInstance()).getName()).isEqualTo("n2");
     assertRejected(
         Status.Code.FAILED_PRECONDITION, () -> unformed.status(StatusRequest.getDefaultInstance()));

@@ -18,6 +18,8 @@ import io.flotilla.proto.metadata.RegisterNode;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Future;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -97,17 +99,31 @@ class NodeReplacementTest {
   }
 
   @Test
-  void reachesNewNodeRightAfterFailedConnectionToItsAddress() throws Exception {
+  void waitsForNewNodeThatIsStartingAndReportsThat() throws Exception {
     try (ModelCluster cluster = new ModelCluster()) {
       int port = cluster.process(LOST).port;
       cluster.kill(LOST);
-      assertThatThrownBy(() -> replace(cluster, "n2", 0))
-          .hasMessageContaining("First start the replacement for n2")
-          .hasMessageNotContaining("deadline");
+      CompletableFuture<String> firstWait = new CompletableFuture<>();
+      NodeReplacement replacement =
+          new NodeReplacement(
+              ModelCluster.METADATA,
+              cluster::state,
+              cluster.hints,
+              cluster.nodeClient,
+              cluster::change,
+              progress -> firstWait.complete(progress.getWaiting()));
+      Future<?> started =
+          cluster.executor.submit(() -> {
+            firstWait.get();
+            return cluster.start(FRESH, "n2", port);
+          });
 
-      cluster.start(FRESH, "n2", port);
-      replace(cluster, "n2", 0);
+      replacement.run(
+          ReplaceNodeRequest.newBuilder().setOldNode("n2").setReportWaits(true).build());
 
+      started.get();
+      assertThat(firstWait)
+          .isCompletedWithValue("the new node at 127.0.0.1:" + port + " is not responding yet");
       assertReplaced(cluster, FRESH);
     }
   }

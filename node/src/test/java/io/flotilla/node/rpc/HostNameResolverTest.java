@@ -4,36 +4,45 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.flotilla.node.metadata.ClusterView.Endpoint;
+import io.flotilla.node.metadata.HostAddresses;
 import io.flotilla.proto.admin.AdminGrpc;
 import io.flotilla.proto.admin.IdentifyRequest;
 import io.flotilla.testing.TestTimeouts;
 import io.grpc.ManagedChannel;
 import io.grpc.StatusRuntimeException;
-import io.grpc.netty.NettyChannelBuilder;
+import java.net.UnknownHostException;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /**
  * Docker Compose generates host names with underscores, and a peer with such a name must not crash
  * a node.
  */
 final class HostNameResolverTest {
-  @Test
-  void resolvesOnlyNamesThatGrpcRejects() {
-    assertThat(HostNameResolver.target(new Endpoint("db-1.example.com", 7300)))
-        .isEqualTo("db-1.example.com:7300");
-    assertThat(HostNameResolver.target(new Endpoint("::1", 7300))).isEqualTo("[::1]:7300");
-    assertThat(HostNameResolver.target(new Endpoint("flotilla_a", 7300)))
-        .isEqualTo("host:///flotilla_a:7300");
+  @ParameterizedTest
+  @CsvSource({"db-1.example.com, db-1.example.com:7300", "::1, [::1]:7300", "flotilla_a, flotilla"})
+  void authorityIsTheEndpointUnlessGrpcRejectsIt(String host, String authority) {
+    ManagedChannel channel = channelTo(host);
+    try {
+      assertThat(channel.authority()).isEqualTo(authority);
+    } finally {
+      channel.shutdownNow();
+    }
+  }
+
+  private static ManagedChannel channelTo(String host) {
+    HostAddresses none =
+        new HostAddresses(name -> {
+          throw new UnknownHostException(name);
+        });
+    return HostNameResolver.channelTo(new Endpoint(host, 7300), none).usePlaintext().build();
   }
 
   @Test
   void unknownHostFailsOnlyTheCall() {
-    ManagedChannel channel =
-        NettyChannelBuilder.forTarget(
-                HostNameResolver.target(new Endpoint("no_such_host.invalid", 7300)))
-            .usePlaintext()
-            .build();
+    ManagedChannel channel = channelTo("no_such_host.invalid");
     try {
       assertThatThrownBy(() ->
               AdminGrpc.newBlockingStub(channel)

@@ -8,6 +8,7 @@ import static org.awaitility.Awaitility.await;
 import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.node.metadata.DataDirectory;
 import io.flotilla.node.metadata.HistoryFile;
+import io.flotilla.node.metadata.HostAddresses;
 import io.flotilla.node.metadata.MetadataGroup;
 import io.flotilla.node.recovery.CopyDetachment;
 import io.flotilla.node.rpc.GrpcNodeClient;
@@ -132,7 +133,11 @@ final class CopiedClusterTest {
     try (ExecutorService executor = Executors.newVirtualThreadPerTaskExecutor();
         GrpcNodeClient client =
             new GrpcNodeClient(
-                null, executor, PortTls.PLAIN, copy.node("n1").peers().copyGuard()::self)) {
+                () -> null,
+                executor,
+                PortTls.PLAIN,
+                copy.node("n1").peers().copyGuard()::self,
+                new HostAddresses())) {
       for (String name : List.of("n1", "n2")) {
         var admin = new ClusterView.Endpoint("127.0.0.1", original.port(name, "admin"));
         assertThatThrownBy(
