@@ -2,6 +2,7 @@ package io.flotilla.node.config;
 
 import java.io.IOException;
 import java.nio.charset.CharacterCodingException;
+import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.text.Normalizer;
@@ -620,5 +621,17 @@ public final class NodeConfig {
                   + " send it as a token"));
     }
     return line;
+  }
+
+  /** Like {@link #secret}, but also null if the file is missing or blank. */
+  public @Nullable String optionalSecret(ConfigKey<String> key) throws ConfigException {
+    try {
+      if (Files.notExists(ConfigPaths.parse(of(key)))) {
+        return null;
+      }
+    } catch (IllegalArgumentException e) {
+      throw new ConfigException(of(key), List.of(key + " is not a valid path: " + e.getMessage()));
+    }
+    return fileText(key).isBlank() ? null : secret(key);
   }
 }

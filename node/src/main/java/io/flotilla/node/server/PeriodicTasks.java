@@ -20,6 +20,7 @@ import io.flotilla.node.timing.Activity;
 import io.flotilla.node.timing.BlockingTask;
 import io.flotilla.node.timing.Ticker;
 import io.flotilla.node.tls.NodeTls;
+import io.flotilla.node.tls.TokenFiles;
 import io.flotilla.proto.identity.Membership;
 import io.flotilla.proto.metadata.MetadataState;
 import io.flotilla.proto.metadata.Node;
@@ -99,10 +100,11 @@ final class PeriodicTasks {
     this.sessions = sessions;
   }
 
-  /** Starts reloading changed TLS certificates. Runs from before the ports open. */
-  static Ticker startCertificateReload(NodeTls tls) {
+  /** Starts reloading changed TLS certificates and tokens. Runs from before the ports open. */
+  static Ticker startCredentialReload(NodeTls tls, TokenFiles tokens) {
     Ticker ticker = Ticker.start("flotilla-certificates", new Activity());
     ticker.every(HOUSEKEEPING_PERIOD, "reading certificates", tls::reloadIfChanged);
+    ticker.every(HOUSEKEEPING_PERIOD, "reading tokens", tokens::reloadIfChanged);
     return ticker;
   }
 

@@ -74,6 +74,7 @@ import io.flotilla.node.timing.Activity;
 import io.flotilla.node.timing.Ticker;
 import io.flotilla.node.tls.ClusterSecret;
 import io.flotilla.node.tls.NodeTls;
+import io.flotilla.node.tls.TokenFiles;
 import io.flotilla.node.transactions.NodeCoordinator;
 import io.flotilla.proto.identity.Membership;
 import io.flotilla.proto.metadata.Node;
@@ -236,7 +237,6 @@ public final class RunningNode implements AutoCloseable {
       }
       tls = new NodeTls(config);
       secret = ClusterSecret.of(config);
-      String token = secret.exists() ? secret.tokens().getFirst() : null;
       directory =
           resources.push(
               DataDirectory.open(
@@ -265,8 +265,8 @@ public final class RunningNode implements AutoCloseable {
       ScheduledExecutorService access =
           Executors.newSingleThreadScheduledExecutor(Thread.ofVirtual().factory());
       resources.<AutoCloseable>push(access::shutdownNow);
-      if (tls.hasCertificates()) {
-        resources.push(PeriodicTasks.startCertificateReload(tls));
+      if (tls.hasCertificates() || secret.exists()) {
+        resources.push(PeriodicTasks.startCredentialReload(tls, new TokenFiles(config, secret)));
       }
       users = new LocalAclUsers(self.getId(), directory.loadUsers(), directory::saveUsers, access);
       LocalBackupSnapshots backupSnapshots =
@@ -274,7 +274,7 @@ public final class RunningNode implements AutoCloseable {
       CopyGuard copyGuard = new CopyGuard(directory);
       nodeClient =
           resources.push(
-              new GrpcNodeClient(() -> token, calls, tls.admin(), copyGuard::self, hosts));
+              new GrpcNodeClient(secret::ownToken, calls, tls.admin(), copyGuard::self, hosts));
       clusterJoin =
           resources.push(
               new ClusterJoin(

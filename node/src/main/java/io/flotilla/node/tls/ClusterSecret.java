@@ -12,9 +12,7 @@ import java.security.GeneralSecurityException;
 import java.security.MessageDigest;
 import java.time.Duration;
 import java.util.List;
-import java.util.Objects;
 import java.util.concurrent.atomic.AtomicLong;
-import java.util.stream.Stream;
 import javax.crypto.Mac;
 import javax.crypto.spec.SecretKeySpec;
 import org.jspecify.annotations.Nullable;
@@ -35,7 +33,7 @@ public final class ClusterSecret {
 
   private static final String ALGORITHM = "HmacSHA256";
 
-  private final List<String> tokens;
+  private volatile List<String> tokens;
   private final PeerAuthentication mode;
   private final AtomicLong rejections = new AtomicLong();
   private final LogThrottle logThrottle = new LogThrottle(Duration.ofSeconds(10));
@@ -50,12 +48,7 @@ public final class ClusterSecret {
 
   /** Reads the files that the settings name. */
   public static ClusterSecret of(NodeConfig config) throws ConfigException {
-    List<String> tokens =
-        Stream.of(
-                config.secret(ConfigKeys.ADMIN_TOKEN_FILE),
-                config.secret(ConfigKeys.ADMIN_SECOND_TOKEN_FILE))
-            .filter(Objects::nonNull)
-            .toList();
+    List<String> tokens = TokenFiles.read(config);
     boolean loopbackOnly =
         config.of(ConfigKeys.LISTEN_RAFT).isLoopback()
             && config.of(ConfigKeys.LISTEN_PEER).isLoopback();
@@ -74,8 +67,18 @@ public final class ClusterSecret {
   }
 
   /** Returns the accepted tokens; the first is this node's own. */
-  public List<String> tokens() {
+  List<String> tokens() {
     return tokens;
+  }
+
+  /** Replaces the tokens for later calls and handshakes. Must not change {@link #exists}. */
+  void setTokens(List<String> next) {
+    tokens = List.copyOf(next);
+  }
+
+  /** Returns the token for this node's calls; null if there is none. */
+  public @Nullable String ownToken() {
+    return exists() ? tokens.getFirst() : null;
   }
 
   /** Whether an Authorization header has one of the tokens, by a constant-time comparison. */

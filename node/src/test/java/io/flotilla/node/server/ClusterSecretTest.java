@@ -38,7 +38,7 @@ final class ClusterSecretTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"links", "grpc"})
-  void newClusterRequiresTokenAndAcceptsSecondToken(String transport) throws Exception {
+  void newClusterRequiresTokenAcceptsSecondTokenAndReloadsBoth(String transport) throws Exception {
     try (NodesInProcess nodes =
         new NodesInProcess(directory, 2)
             .with("cluster.shards", "1")
@@ -62,6 +62,15 @@ final class ClusterSecretTest {
             .as("persisted for the next startup")
             .isGreaterThanOrEqualTo(2);
       }
+
+      // Both nodes read both files. The restarted n2 then accepts only what n1 has reloaded.
+      Files.writeString(directory.resolve("old"), "third");
+      Files.writeString(directory.resolve("new"), "third");
+      await().until(() -> !nodes.node("n1").secret().acceptsBearer("Bearer old"));
+      nodes.stop("n2");
+      nodes.start(List.of("n2"), nodes.names());
+      awaitWrite(nodes);
+      assertThat(nodes.node("n2").secret().rejections()).isZero();
     }
   }
 }

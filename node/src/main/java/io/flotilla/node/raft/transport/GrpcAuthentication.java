@@ -5,12 +5,17 @@ import java.nio.charset.StandardCharsets;
 import java.util.List;
 import org.apache.ratis.conf.Parameters;
 import org.apache.ratis.grpc.GrpcConfigKeys;
+import org.apache.ratis.thirdparty.io.grpc.CallOptions;
+import org.apache.ratis.thirdparty.io.grpc.Channel;
+import org.apache.ratis.thirdparty.io.grpc.ClientCall;
+import org.apache.ratis.thirdparty.io.grpc.ClientInterceptor;
 import org.apache.ratis.thirdparty.io.grpc.ForwardingServerCallListener.SimpleForwardingServerCallListener;
 import org.apache.ratis.thirdparty.io.grpc.Grpc;
 import org.apache.ratis.thirdparty.io.grpc.InternalConfigurator;
 import org.apache.ratis.thirdparty.io.grpc.InternalConfiguratorRegistry;
 import org.apache.ratis.thirdparty.io.grpc.ManagedChannelBuilder;
 import org.apache.ratis.thirdparty.io.grpc.Metadata;
+import org.apache.ratis.thirdparty.io.grpc.MethodDescriptor;
 import org.apache.ratis.thirdparty.io.grpc.ServerCall;
 import org.apache.ratis.thirdparty.io.grpc.ServerCallHandler;
 import org.apache.ratis.thirdparty.io.grpc.ServerInterceptor;
@@ -41,9 +46,7 @@ public final class GrpcAuthentication implements ServerInterceptor {
               public void configureChannelBuilder(ManagedChannelBuilder<?> channel) {
                 ClusterSecret own = processSecret;
                 if (own.exists()) {
-                  Metadata headers = new Metadata();
-                  headers.put(HEADER, own.proof(STATEMENT));
-                  channel.intercept(MetadataUtils.newAttachHeadersInterceptor(headers));
+                  channel.intercept(new WithProof(own));
                 }
               }
             }));
@@ -98,5 +101,17 @@ public final class GrpcAuthentication implements ServerInterceptor {
         "a Raft RPC from " + call.getAttributes().get(Grpc.TRANSPORT_ATTR_REMOTE_ADDR));
     return Status.UNAUTHENTICATED.withDescription(
         "no proof of the cluster secret: see admin.token-file");
+  }
+
+  /** Computes the proof for each call, because the token can change while a channel is open. */
+  private record WithProof(ClusterSecret secret) implements ClientInterceptor {
+    @Override
+    public <Q, R> ClientCall<Q, R> interceptCall(
+        MethodDescriptor<Q, R> method, CallOptions options, Channel next) {
+      Metadata headers = new Metadata();
+      headers.put(HEADER, secret.proof(STATEMENT));
+      return MetadataUtils.newAttachHeadersInterceptor(headers)
+          .interceptCall(method, options, next);
+    }
   }
 }
