@@ -362,6 +362,29 @@ final class CommandsTest {
     assertThat(err.toString()).contains("ASCII").doesNotContain("s3cr");
   }
 
+  @Test
+  void findsInstalledNodeAndSendsItsTokenNowhereElse() throws IOException {
+    assertThat(executeAt7300("slots")).isZero();
+    environment.clear();
+    Path token = directory.resolve("token");
+    Files.writeString(
+        Files.createDirectory(directory.resolve("etc")).resolve("node.yaml"),
+        "listen:\n  # admin: 127.0.0.1:1\n  admin: 0.0.0.0:7300\nadmin:\n  token-file: " + token);
+    assertThat(execute("slots")).isEqualTo(ExitCode.USAGE.number());
+    assertThat(err.toString()).contains(token.toString(), "sudo").doesNotContain("flotilla up");
+
+    Files.writeString(token, "installed\n");
+    tokens.clear();
+    assertThat(execute("slots")).isZero();
+    assertThat(tokens).containsOnly("Bearer installed");
+
+    tokens.clear();
+    assertThat(execute("slots", "-e", "127.0.0.1:7300")).isZero();
+    assertThat(execute("init", "127.0.0.1:7300")).isZero();
+    assertThat(tokens).doesNotContain("Bearer installed");
+    assertThat(execute("slots", "--dir", "misspelled")).isEqualTo(ExitCode.UNREACHABLE.number());
+  }
+
   /** gRPC accepts only valid DNS names, but Docker Compose generates names with underscores. */
   @Test
   void resolvesNonDnsHostNames() {

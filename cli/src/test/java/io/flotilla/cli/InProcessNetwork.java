@@ -52,7 +52,8 @@ final class InProcessNetwork implements AutoCloseable {
             environment,
             directory,
             Terminal.PLAIN,
-            endpoint -> InProcessChannelBuilder.forName(prefix + endpoint).build());
+            endpoint -> InProcessChannelBuilder.forName(prefix + endpoint).build(),
+            directory.resolve("etc/node.yaml"));
     return Flotilla.commandLine(context).execute(args);
   }
 

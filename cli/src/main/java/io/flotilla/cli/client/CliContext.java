@@ -12,6 +12,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.Map;
 import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A command's access to its environment. Tests substitute their own.
@@ -22,6 +23,7 @@ import java.util.function.Function;
  * @param workingDirectory the base for relative paths
  * @param terminal the capabilities of standard output
  * @param channels creates a channel to an admin endpoint without connecting
+ * @param nodeFile where a package installs the settings of this host's node; null to look for none
  */
 public record CliContext(
     PrintWriter out,
@@ -29,10 +31,22 @@ public record CliContext(
     Map<String, String> environment,
     Path workingDirectory,
     Terminal terminal,
-    Function<HostPort, ManagedChannel> channels) {
+    Function<HostPort, ManagedChannel> channels,
+    @Nullable Path nodeFile) {
 
   /** Far more than the digests of a thousand shards need. A larger response indicates a bug. */
   private static final int MAX_RESPONSE_BYTES = 64 << 20;
+
+  /** Creates a context that ignores an installed node. */
+  public CliContext(
+      PrintWriter out,
+      PrintWriter err,
+      Map<String, String> environment,
+      Path workingDirectory,
+      Terminal terminal,
+      Function<HostPort, ManagedChannel> channels) {
+    this(out, err, environment, workingDirectory, terminal, channels, null);
+  }
 
   /** Returns the context of this process. */
   public static CliContext ofProcess() {
@@ -42,7 +56,8 @@ public record CliContext(
         System.getenv(),
         Path.of("").toAbsolutePath(),
         Terminal.detect(System.getenv()),
-        endpoint -> channel(endpoint, InsecureChannelCredentials.create()));
+        endpoint -> channel(endpoint, InsecureChannelCredentials.create()),
+        Path.of("/etc/flotilla/node.yaml"));
   }
 
   public static ManagedChannel channel(HostPort endpoint, ChannelCredentials credentials) {

@@ -99,7 +99,7 @@ public final class ChangeCommands {
               .setShards(shards)
               .setReplicas(replicas)
               .build();
-      try (AdminSession session = connection.open(context, admins.getFirst(), TIMEOUT)) {
+      try (AdminSession session = connection.openArgument(context, admins.getFirst(), TIMEOUT)) {
         InitResponse response = session.change(s -> s.init(request));
         ViewCommands.show(
             context,

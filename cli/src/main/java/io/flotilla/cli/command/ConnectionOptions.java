@@ -6,6 +6,7 @@ import io.flotilla.cli.client.CliContext;
 import io.flotilla.cli.client.CliException;
 import io.flotilla.cli.client.ExitCode;
 import io.flotilla.cli.client.HostPort;
+import io.flotilla.cli.local.InstalledNode;
 import io.flotilla.cli.local.LocalCluster;
 import io.flotilla.cli.local.LocalClusterPlan;
 import io.flotilla.cli.local.LocalTls;
@@ -18,6 +19,7 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.InvalidPathException;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -37,7 +39,8 @@ final class ConnectionOptions {
       paramLabel = "HOST:PORT",
       description =
           "Admin endpoint of any node. Repeatable or comma-separated; the first node to respond is used."
-              + " Default: FLOTILLA_ENDPOINTS (comma-separated), or the local cluster in --dir.")
+              + " Default: FLOTILLA_ENDPOINTS (comma-separated), the local cluster in --dir, or"
+              + " the node of /etc/flotilla/node.yaml.")
   private List<HostPort> endpoints = new ArrayList<>();
 
   @Option(
@@ -72,6 +75,8 @@ final class ConnectionOptions {
               + " file. Default: FLOTILLA_CACERT, the CA of a local cluster that requires TLS, or no TLS.")
   private @Nullable String caFile;
 
+  private boolean endpointInArguments;
+
   /** Opens a session with the first node that responds. */
   AdminSession open(CliContext context) {
     return open(context, DEFAULT_TIMEOUT);
@@ -89,12 +94,21 @@ final class ConnectionOptions {
         List.of(endpoint), token(context), timeout(defaultTimeout), channels(context));
   }
 
+  /** Opens a session with a node of any cluster, which must not get the installed node's token. */
+  AdminSession openArgument(CliContext context, HostPort endpoint, Duration defaultTimeout) {
+    endpointInArguments = true;
+    return open(context, endpoint, defaultTimeout);
+  }
+
   private Function<HostPort, ManagedChannel> channels(CliContext context) {
     boolean local =
         endpoints.isEmpty()
             && (directory != null
                 || context.environment().getOrDefault("FLOTILLA_ENDPOINTS", "").isBlank());
-    return channels(context, caFile, local ? localCluster(context) : null);
+    InstalledNode installed = installedNode(context);
+    return installed != null
+        ? channels(context, caFile(context, installed), null)
+        : channels(context, caFile, local ? localCluster(context) : null);
   }
 
   /** Uses the CA of the option, the environment or the local cluster, in that order. */
@@ -142,11 +156,15 @@ final class ConnectionOptions {
     return cleaned;
   }
 
-  /** Reads the token file of a node configured by the same environment, as in its container. */
-  private static String tokenOfNode(CliContext context) {
+  /**
+   * Reads the token file of a node configured by the same environment, as in its container, or of
+   * the installed node.
+   */
+  private String tokenOfNode(CliContext context) {
     String file = context.environment().getOrDefault("FLOTILLA_SET_ADMIN_TOKEN_FILE", "");
     if (file.isBlank()) {
-      return "";
+      InstalledNode installed = installedNode(context);
+      return installed == null ? "" : installed.token();
     }
     try (Stream<String> lines = Files.lines(context.workingDirectory().resolve(file.strip()))) {
       return lines.findFirst().orElse("");
@@ -176,6 +194,10 @@ final class ConnectionOptions {
             ExitCode.USAGE, "bad-endpoints", "FLOTILLA_ENDPOINTS: " + e.getMessage() + ".", e);
       }
     }
+    InstalledNode installed = installedNode(context);
+    if (installed != null) {
+      return List.of(installed.adminEndpoint(!caFile(context, installed).isBlank()));
+    }
     LocalClusterPlan plan = localCluster(context).read();
     if (plan == null) {
       throw new CliException(
@@ -191,5 +213,25 @@ final class ConnectionOptions {
 
   boolean hasTimeout() {
     return timeout != null;
+  }
+
+  /** Returns this host's node, unless anything else names a cluster. */
+  private @Nullable InstalledNode installedNode(CliContext context) {
+    Path file = context.nodeFile();
+    boolean named =
+        !endpoints.isEmpty()
+            || endpointInArguments
+            || directory != null
+            || context.environment().containsKey("FLOTILLA_DIR")
+            || !context.environment().getOrDefault("FLOTILLA_ENDPOINTS", "").isBlank();
+    return file == null || named || localCluster(context).read() != null
+        ? null
+        : InstalledNode.find(file);
+  }
+
+  private String caFile(CliContext context, InstalledNode installed) {
+    String given =
+        caFile == null ? context.environment().getOrDefault("FLOTILLA_CACERT", "") : caFile;
+    return given.isBlank() ? installed.caFile() : given;
   }
 }
