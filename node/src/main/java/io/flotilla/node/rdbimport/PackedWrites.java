@@ -5,6 +5,7 @@ import io.flotilla.proto.nodes.LoadWork;
 import io.flotilla.statemachine.commands.keys.BulkLoadCommands;
 import io.flotilla.statemachine.datatypes.Value;
 import io.flotilla.statemachine.keyspace.Databases;
+import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -24,7 +25,8 @@ final class PackedWrites<T> {
   /** The keys of one command. */
   static final class Group<T> {
     final List<T> keys = new ArrayList<>();
-    private final List<byte[]> arguments = new ArrayList<>();
+    private final List<byte[]> names = new ArrayList<>();
+    private final List<ByteBuffer> payloads = new ArrayList<>();
     private final int database;
     private long bytes;
 
@@ -34,10 +36,10 @@ final class PackedWrites<T> {
 
     FencedShards.Routed work() {
       LoadWork work =
-          ImportBatch.of(List.<byte[][]>of(BulkLoadCommands.keys(arguments, /* replace= */ true)));
+          ImportBatch.of(
+              List.<byte[][]>of(BulkLoadCommands.keys(names, payloads, /* replace= */ true)));
       return new FencedShards.Routed(
-          Databases.owningSlot(database, arguments.getFirst()),
-          ImportBatch.inDatabase(database, work));
+          Databases.owningSlot(database, names.getFirst()), ImportBatch.inDatabase(database, work));
     }
   }
 
@@ -64,8 +66,8 @@ final class PackedWrites<T> {
       groups.add(group);
     }
     group.keys.add(key);
-    group.arguments.add(name);
-    group.arguments.add(payload);
+    group.names.add(name);
+    group.payloads.add(ByteBuffer.wrap(payload));
     group.bytes += name.length + payload.length;
     return true;
   }

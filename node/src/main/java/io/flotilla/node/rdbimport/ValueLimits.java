@@ -34,10 +34,7 @@ public record ValueLimits(int maxCommandBytes, int maxElementBytes) {
 
   /** Returns the payload for one RESTORE, or null if the value must be sent in chunks. */
   byte @Nullable [] wholePayload(Value value) {
-    int payloadMax =
-        value instanceof StreamValue
-            ? Math.min(LARGE_STREAM_BYTES, maxCommandBytes)
-            : maxCommandBytes;
+    int payloadMax = value instanceof StreamValue ? maxStreamBytes() : maxCommandBytes;
     byte[] payload =
         isLarge(value) || hasEntriesOver(value, payloadMax) ? null : DumpPayload.of(value);
     return payload == null || payload.length + COMMAND_OVERHEAD_BYTES > payloadMax ? null : payload;
@@ -48,10 +45,14 @@ public record ValueLimits(int maxCommandBytes, int maxElementBytes) {
    * memory, where its entries share their field names.
    */
   boolean expandsTooMuch(Value value) {
-    int maxBytes = Math.min(LARGE_STREAM_BYTES, maxCommandBytes);
+    int maxBytes = maxStreamBytes();
     return value instanceof StreamValue stream
         && (double) stream.weight() * stream.footprint() * MAX_UNPACKED_RATIO > maxBytes
         && hasEntriesOver(stream, maxBytes);
+  }
+
+  private int maxStreamBytes() {
+    return Math.min(LARGE_STREAM_BYTES, maxCommandBytes);
   }
 
   /** The longest string to read from a file. */

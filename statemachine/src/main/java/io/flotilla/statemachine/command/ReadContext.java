@@ -224,12 +224,11 @@ public sealed class ReadContext permits WriteContext {
     scope = value;
   }
 
-  /** Prefetches the keys at this position and at every further step. This affects only speed. */
-  public void prefetch(Arguments arguments, int from, int step) {
-    byte[][] keys =
-        new byte[Math.min(PREFETCHED_KEYS, Math.ceilDiv(arguments.count() - from, step))][];
+  /** Prefetches the next keys from this position on. This affects only speed. */
+  public void prefetch(Arguments arguments, int from) {
+    byte[][] keys = new byte[Math.min(PREFETCHED_KEYS, arguments.count() - from)][];
     for (int i = 0; i < keys.length; i++) {
-      keys[i] = arguments.at(from + i * step);
+      keys[i] = arguments.at(from + i);
     }
     if (keys.length > 1) {
       keyspace().prefetch(keys, keys.length);

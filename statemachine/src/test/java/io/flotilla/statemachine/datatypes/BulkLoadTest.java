@@ -21,7 +21,9 @@ import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.snapshot.TransferCodec;
 import io.flotilla.statemachine.transcripts.BareMachine;
 import io.flotilla.statemachine.transcripts.Notation;
+import java.nio.ByteBuffer;
 import java.util.Arrays;
+import java.util.Collections;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Objects;
@@ -131,7 +133,10 @@ final class BulkLoadTest {
     IntStream.range(0, 100).forEach(i -> call(shard, "XGROUP CREATE k g" + i + " 0"));
     Value stream = valueOf("XADD k 1 f v");
     byte[][] load =
-        BulkLoadCommands.keys(List.of(Ascii.bytes("copy"), payload(stream, Expirable.NEVER)), true);
+        BulkLoadCommands.keys(
+            List.of(Ascii.bytes("copy")),
+            List.of(ByteBuffer.wrap(payload(stream, Expirable.NEVER))),
+            true);
 
     shard.budget(new EntryBudget(stream.footprint() / 2, 1 << 20, 1 << 20, 1 << 20));
     assertThat(shard.execute(load)).isEqualTo(Meter.OUT_OF_MEMORY);
@@ -225,7 +230,9 @@ final class BulkLoadTest {
         BulkLoadCommands.payload(
             Objects.requireNonNull(PackedValue.of(StringValue.of(KEY))), Expirable.NEVER);
     return BulkLoadCommands.keys(
-        Stream.of(names).flatMap(name -> Stream.of(Ascii.bytes(name), payload)).toList(), false);
+        Stream.of(names).map(Ascii::bytes).toList(),
+        Collections.nCopies(names.length, ByteBuffer.wrap(payload)),
+        false);
   }
 
   private long addPart(long version, String hex) {

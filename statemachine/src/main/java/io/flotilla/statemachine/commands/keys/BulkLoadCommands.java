@@ -13,6 +13,7 @@ import io.flotilla.statemachine.command.CommandSpec;
 import io.flotilla.statemachine.command.CommandTable;
 import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.command.Meter;
+import io.flotilla.statemachine.command.ReadContext;
 import io.flotilla.statemachine.command.WriteContext;
 import io.flotilla.statemachine.datatypes.PackedParts;
 import io.flotilla.statemachine.datatypes.PackedValue;
@@ -75,7 +76,6 @@ public final class BulkLoadCommands {
   private static final int ELEMENT_BYTES = 14;
 
   private static final int KEY_STEPS = 64;
-  private static final int PREFETCHED_KEYS = 32;
 
   private static final Command KEYS =
       CommandSpec.write("LOADKEYS replace payloads key [key ...]", BulkLoadCommands::loadKeys)
@@ -192,17 +192,6 @@ public final class BulkLoadCommands {
    * The command that stores keys of one shard, as a RESTORE for each would. It replies with the
    * positions, from 0, of the existing keys that it did not replace.
    */
-  public static byte[][] keys(List<byte[]> keysAndPayloads, boolean replace) {
-    List<byte[]> keys = new ArrayList<>();
-    List<ByteBuffer> payloads = new ArrayList<>();
-    for (int i = 0; i < keysAndPayloads.size(); i += 2) {
-      keys.add(keysAndPayloads.get(i));
-      payloads.add(ByteBuffer.wrap(keysAndPayloads.get(i + 1)));
-    }
-    return keys(keys, payloads, replace);
-  }
-
-  /** The same for payloads that are ranges of arrays. */
   public static byte[][] keys(List<byte[]> keys, List<ByteBuffer> payloads, boolean replace) {
     int bytes = 0;
     for (ByteBuffer each : payloads) {
@@ -265,8 +254,8 @@ public final class BulkLoadCommands {
     List<Reply> existing = new ArrayList<>();
     for (int i = 0; i < count; i++) {
       int at = FIRST_KEY + i;
-      if (i % PREFETCHED_KEYS == 0) {
-        prefetch(context, arguments, at, Math.min(PREFETCHED_KEYS, count - i));
+      if (i % ReadContext.PREFETCHED_KEYS == 0) {
+        context.prefetch(arguments, at);
       }
       if (replace || !context.exists(arguments.at(at))) {
         store(context, arguments.at(at), payloads.get(i));
@@ -275,14 +264,6 @@ public final class BulkLoadCommands {
       }
     }
     return Reply.array(existing);
-  }
-
-  private static void prefetch(WriteContext context, Arguments arguments, int from, int count) {
-    byte[][] keys = new byte[count][];
-    for (int i = 0; i < count; i++) {
-      keys[i] = arguments.at(from + i);
-    }
-    context.keyspace().prefetch(keys, count);
   }
 
   private static void store(WriteContext context, byte[] key, Payload payload) {

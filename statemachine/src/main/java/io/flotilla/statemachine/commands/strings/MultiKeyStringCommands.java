@@ -71,7 +71,7 @@ final class MultiKeyStringCommands {
     long copiedBytes = 0;
     for (int i = 0; i < strings.length; i++) {
       if (i % ReadContext.PREFETCHED_KEYS == 0) {
-        context.prefetch(arguments, i + 1, 1);
+        context.prefetch(arguments, i + 1);
       }
       if (context.readAny(arguments.at(i + 1)) instanceof StringValue string) {
         strings[i] = string;
