@@ -100,6 +100,10 @@ public final class ChangeCommands {
               .setReplicas(replicas)
               .build();
       try (AdminSession session = connection.openArgument(context, admins.getFirst(), TIMEOUT)) {
+        if (admins.size() > 1 && !output.json()) {
+          context.err().println("Waiting for all " + admins.size() + " nodes to respond.");
+          context.err().flush();
+        }
         InitResponse response = session.change(s -> s.init(request));
         ViewCommands.show(
             context,

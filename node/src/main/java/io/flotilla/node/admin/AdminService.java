@@ -97,6 +97,8 @@ import java.util.concurrent.ExecutorService;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Supplier;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Admin service for cluster-wide operations, implemented by calling the nodes involved.
@@ -106,6 +108,7 @@ import java.util.function.Supplier;
  * NodeRpcService}, so there is a single code path.
  */
 public final class AdminService extends AdminGrpc.AdminImplBase {
+  private static final Logger log = LoggerFactory.getLogger(AdminService.class);
 
   /** Node id for failures on the called node itself, which needs no identification. */
   private static final String THIS_NODE = "";
@@ -245,6 +248,15 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
           if (admins.isEmpty()) {
             throw new AdminException(
                 Kind.INVALID, "no-nodes", "init needs the admin endpoints of all initial nodes");
+          }
+          if (clients.context() == null) {
+            // The CLI calls the first node, which need not reach its own advertised address.
+            for (ClusterView.Endpoint other : admins.subList(1, admins.size())) {
+              clients
+                  .grpc()
+                  .awaitStart(
+                      other, () -> log.info("waiting for an initial node: address={}", other));
+            }
           }
           FormationPlan plan =
               node.membership().init(admins, request.getShards(), request.getReplicas());

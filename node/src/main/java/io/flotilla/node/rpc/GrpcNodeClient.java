@@ -80,6 +80,9 @@ public final class GrpcNodeClient implements MetadataRpc, AutoCloseable {
   /** Covers the start of a JVM, and a DNS cache that has not seen the new node yet. */
   private static final Duration START_WAIT = Duration.ofMinutes(1);
 
+  /** A shorter wait is not worth reporting. */
+  private static final Duration SILENT_WAIT = Duration.ofSeconds(1);
+
   private final Supplier<CallingNode> self;
   private final Supplier<@Nullable String> token;
   private final HostAddresses hosts;
@@ -144,14 +147,20 @@ public final class GrpcNodeClient implements MetadataRpc, AutoCloseable {
    */
   public NodeLinkBlockingStub requestWhenStarted(
       Endpoint admin, Duration timeout, Runnable onWait) {
+    awaitStart(admin, onWait);
+    return probe(admin, RpcHandlers.downstreamTimeout(timeout));
+  }
+
+  /** Performs only the wait of {@link #requestWhenStarted}. The next call reports a failure. */
+  public void awaitStart(Endpoint admin, Runnable onWait) {
     RetryBudget budget =
         new RetryBudget(RpcHandlers.timeout(START_WAIT.multipliedBy(2)).dividedBy(2));
-    if (!channel(admin)
-        .await(Collections.min(List.of(NodeChannel.ATTEMPT_PERIOD, budget.remaining())))) {
+    // An earlier connection may lead to another node, which has reused this name's old IP address.
+    channel(admin).dropConnection();
+    if (!channel(admin).await(Collections.min(List.of(SILENT_WAIT, budget.remaining())))) {
       onWait.run();
-      boolean unused = channel(admin).await(budget.remaining()); // The call reports a failure.
+      boolean unused = channel(admin).await(budget.remaining());
     }
-    return probe(admin, RpcHandlers.downstreamTimeout(timeout));
   }
 
   /** Completes with whether the port responds, even with a rejection. Does not block. */

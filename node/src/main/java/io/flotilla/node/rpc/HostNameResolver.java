@@ -90,6 +90,16 @@ final class HostNameResolver extends NameResolverProvider {
     @Override
     public void start(Listener2 resultListener) {
       listener = resultListener;
+      // Calls to a linked node must not wait for a DNS server that is down.
+      hosts
+          .verified(host)
+          .ifPresent(ip ->
+              resultListener.onResult(
+                  ResolutionResult.newBuilder()
+                      .setAddressesOrError(
+                          StatusOr.fromValue(
+                              List.of(new EquivalentAddressGroup(new InetSocketAddress(ip, port)))))
+                      .build()));
       refresh();
     }
 

@@ -12,7 +12,7 @@ import java.util.List;
 /** The connection to one admin port, and the waits for it. Thread-safe. */
 final class NodeChannel {
   /** The interval between connection attempts while a caller waits. */
-  static final Duration ATTEMPT_PERIOD = Duration.ofMillis(250);
+  private static final Duration ATTEMPT_PERIOD = Duration.ofMillis(250);
 
   /** For this long after a failed wait, a command with a call per shard does not repeat it. */
   private static final Duration PRESUMED_DOWN = Duration.ofSeconds(10);

@@ -1,5 +1,6 @@
 package io.flotilla.node.rpc;
 
+import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
@@ -18,6 +19,7 @@ import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.UnknownHostException;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -30,9 +32,10 @@ final class GrpcNodeClientTest {
   private static final InetAddress LOOPBACK = InetAddress.getLoopbackAddress();
 
   private final AtomicBoolean inDns = new AtomicBoolean();
+  private volatile CompletableFuture<Boolean> dnsResponds = CompletableFuture.completedFuture(true);
   private final HostAddresses hosts =
       new HostAddresses(host -> {
-        if (!inDns.get()) {
+        if (dnsResponds.join() && !inDns.get()) {
           throw new UnknownHostException(host);
         }
         return new InetAddress[] {LOOPBACK};
@@ -58,6 +61,7 @@ final class GrpcNodeClientTest {
 
   @AfterEach
   void close() {
+    dnsResponds.complete(true);
     client.close();
     server.shutdownNow();
     executor.shutdownNow();
@@ -70,9 +74,22 @@ final class GrpcNodeClientTest {
   }
 
   @Test
+  void startingNodeIsResolvedAgainAlthoughItsNameHasConnection() {
+    inDns.set(true);
+    assertStatus(client.request(admin, TestTimeouts.WAIT), "UNIMPLEMENTED");
+    inDns.set(false);
+    assertStatus(
+        client.requestWhenStarted(admin, TestTimeouts.WAIT, () -> inDns.set(true)),
+        "UNIMPLEMENTED");
+    assertThat(inDns).as("the wait was reported").isTrue();
+  }
+
+  @Test
   void usesAddressOfLinkOnlyWhileItIsUp() {
+    dnsResponds = new CompletableFuture<>();
     Runnable linkDown = hosts.addLink(new NodeId("a".repeat(40)), admin.host(), LOOPBACK);
     assertStatus(client.request(admin, TestTimeouts.WAIT), "UNIMPLEMENTED");
+    dnsResponds.complete(true);
     linkDown.run();
     await()
         .untilAsserted(() -> assertStatus(client.probe(admin, TestTimeouts.WAIT), "UNAVAILABLE"));
