@@ -10,16 +10,28 @@ import java.util.Set;
  * @param plainPortClosed whether it has a plain port that accepts no clients; false below feature
  *     level 3
  * @param unhealthy the groups whose replica has a {@link ReplicaReadiness.Problem}
+ * @param hasBeenReady whether it has been ready since it started; false from older versions
  */
 public record HealthReport(
-    LeaderFitness fitness, boolean outOfDisk, boolean plainPortClosed, Set<GroupId> unhealthy) {
+    LeaderFitness fitness,
+    boolean outOfDisk,
+    boolean plainPortClosed,
+    Set<GroupId> unhealthy,
+    boolean hasBeenReady) {
   public HealthReport {
     unhealthy = Set.copyOf(unhealthy);
   }
 
+  /** Creates the report of a node that is not known to have been ready. */
+  public HealthReport(
+      LeaderFitness fitness, boolean outOfDisk, boolean plainPortClosed, Set<GroupId> unhealthy) {
+    this(fitness, outOfDisk, plainPortClosed, unhealthy, false);
+  }
+
   /** Returns this report with the given fitness, if that is worse. */
   public HealthReport withFitnessAtMost(LeaderFitness limit) {
-    return new HealthReport(fitness.worst(limit), outOfDisk, plainPortClosed, unhealthy);
+    return new HealthReport(
+        fitness.worst(limit), outOfDisk, plainPortClosed, unhealthy, hasBeenReady);
   }
 
   /** The assumed report of a node that sends none, as older versions do. */

@@ -8,15 +8,15 @@ import java.util.Map;
  * Finds the voters with which a started node needs links before it is first ready. An orchestrator
  * then stops the next node, and the remaining ones must form a quorum.
  *
- * <p>A voter that is down or still loading is not awaited. It is not ready itself, which stops a
- * rollout, and it makes the same check later.
+ * <p>A voter that is down or still loading is awaited only if its group has no spare voter, and
+ * another node accepts the clients meanwhile. A bare quorum can therefore start from cold.
  */
 public final class RejoinCheck {
   /** Nodes report every second, so after this long the absence of a report is evidence. */
   static final Duration REPORT_WAIT = Duration.ofSeconds(3);
 
   /** Without any report, this node is overloaded, or its peers run a version that sends none. */
-  private static final Duration FIRST_REPORT_WAIT = Duration.ofSeconds(15);
+  private static final Duration FIRST_REPORT_WAIT = Duration.ofSeconds(45);
 
   /** This node's links with another. */
   public enum Contact {
@@ -32,8 +32,13 @@ public final class RejoinCheck {
 
   private RejoinCheck() {}
 
+  /** Whether a group keeps a quorum if it loses one more voter than the missing ones. */
+  public static boolean hasSpareVoter(int voters, int missing) {
+    return 2 * (voters - missing - 1) > voters;
+  }
+
   /**
-   * Whether this node must wait for the voter.
+   * Whether the voter is running, or may be, and lacks a link with this node.
    *
    * @param reports the recent reports of all other nodes
    * @param waited for how long this node has been ready apart from this check

@@ -50,6 +50,7 @@ final class FrameCodec {
   // The flags of a health report.
   private static final int OUT_OF_DISK = 1;
   private static final int PLAIN_PORT_CLOSED = 2;
+  private static final int HAS_BEEN_READY = 4;
 
   private FrameCodec() {}
 
@@ -241,7 +242,8 @@ final class FrameCodec {
         .put(
             (byte)
                 ((report.outOfDisk() ? OUT_OF_DISK : 0)
-                    | (report.plainPortClosed() ? PLAIN_PORT_CLOSED : 0)))
+                    | (report.plainPortClosed() ? PLAIN_PORT_CLOSED : 0)
+                    | (report.hasBeenReady() ? HAS_BEEN_READY : 0)))
         .putShort((short) count);
     report.unhealthy().forEach(group -> put(out, group));
     return out.array();
@@ -257,7 +259,11 @@ final class FrameCodec {
       }
       requireEnd(in);
       return new HealthReport(
-          fitness, (flags & OUT_OF_DISK) != 0, (flags & PLAIN_PORT_CLOSED) != 0, unhealthy);
+          fitness,
+          (flags & OUT_OF_DISK) != 0,
+          (flags & PLAIN_PORT_CLOSED) != 0,
+          unhealthy,
+          (flags & HAS_BEEN_READY) != 0);
     } catch (BufferUnderflowException e) {
       throw truncated(FrameKind.HEALTH);
     }

@@ -1,8 +1,10 @@
 package io.flotilla.node.peer;
 
 import io.flotilla.node.guards.HealthReport;
+import io.flotilla.node.guards.LeaderFitness;
 import io.flotilla.statemachine.ids.NodeId;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import org.jspecify.annotations.Nullable;
 
@@ -14,6 +16,7 @@ import org.jspecify.annotations.Nullable;
 public final class HealthFrames {
   private final PeerMesh mesh;
   private final Map<NodeId, HealthReport> received = new ConcurrentHashMap<>();
+  private final Set<NodeId> readyAtFirstReport = ConcurrentHashMap.newKeySet();
   private volatile @Nullable HealthReport own;
 
   /**
@@ -26,7 +29,10 @@ public final class HealthFrames {
     mesh.handle(
         FrameKind.HEALTH,
         (from, body, responder) -> {
-          received.put(from, FrameCodec.health(body));
+          HealthReport report = FrameCodec.health(body);
+          if (received.put(from, report) == null && report.hasBeenReady()) {
+            readyAtFirstReport.add(from);
+          }
           onChange.run();
         });
     mesh.onLinkUp(peer -> {
@@ -37,6 +43,7 @@ public final class HealthFrames {
     });
     mesh.onLinkDown(peer -> {
       received.remove(peer);
+      readyAtFirstReport.remove(peer);
       onChange.run();
     });
   }
@@ -45,6 +52,16 @@ public final class HealthFrames {
   public void broadcast(HealthReport report) {
     own = report;
     mesh.broadcast(FrameKind.HEALTH, FrameCodec.health(report));
+  }
+
+  /** Whether a peer was ready before it connected to this node, and still accepts clients. */
+  public boolean hasPeerThatWasReadyFirst() {
+    return readyAtFirstReport.stream()
+        .map(received::get)
+        .anyMatch(report ->
+            report != null
+                && report.fitness() != LeaderFitness.DRAINED
+                && report.fitness() != LeaderFitness.STOPPING);
   }
 
   /** Whether no latest report has a problem. */

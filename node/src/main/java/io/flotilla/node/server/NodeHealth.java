@@ -116,7 +116,8 @@ final class NodeHealth {
             fitness(),
             disk.isCritical(),
             plainPortClosed.getAsBoolean(),
-            problems.stream().map(Problem::group).collect(Collectors.toSet()));
+            problems.stream().map(Problem::group).collect(Collectors.toSet()),
+            hasBeenReady());
     if (!report.equals(sent) || Ticks.occurred(sentNanos, now, REPORT_EVERY.toNanos())) {
       sent = report;
       sentNanos = now;

@@ -422,6 +422,12 @@ final class PeerLinks {
     return healthOf(other) == null ? RejoinCheck.Contact.STARTING : RejoinCheck.Contact.REPORTING;
   }
 
+  /** Whether the cluster was serving before this node connected, unlike in a cold start. */
+  boolean hasPeerThatWasReadyFirst() {
+    HealthFrames frames = health;
+    return frames != null && frames.hasPeerThatWasReadyFirst();
+  }
+
   private static boolean hasLinkFrom(@Nullable PeerMesh mesh, NodeId other) {
     return mesh != null && mesh.inboundLinks().stream().anyMatch(link -> link.node().equals(other));
   }

@@ -9,7 +9,7 @@ import java.time.Duration;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
 
-/** A started node waits for the voters that run, and only for those. */
+/** A started node waits for the voters that run, and for those that a quorum may need. */
 final class RejoinCheckTest {
   private static final NodeId VOTER = new NodeId("a".repeat(40));
   private static final NodeId WITNESS = new NodeId("b".repeat(40));
@@ -20,6 +20,14 @@ final class RejoinCheckTest {
         contact,
         Map.of(WITNESS, new FaultReport(LeaderFitness.FIT, false, 0, unreachableFromWitness)),
         RejoinCheck.REPORT_WAIT);
+  }
+
+  @Test
+  void spareVoterIsOneBeyondTheQuorum() {
+    assertThat(RejoinCheck.hasSpareVoter(3, 1)).isFalse();
+    assertThat(RejoinCheck.hasSpareVoter(4, 1)).isFalse();
+    assertThat(RejoinCheck.hasSpareVoter(5, 1)).isTrue();
+    assertThat(RejoinCheck.hasSpareVoter(5, 2)).isFalse();
   }
 
   @Test

@@ -15,6 +15,7 @@ import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
 import java.net.http.HttpResponse.BodyHandlers;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.Future;
@@ -124,6 +125,21 @@ final class HealthTest {
       firewall.heal();
       awaitReadiness("n3", "200 ready");
     }
+  }
+
+  @Test
+  void restartedNodeAwaitsDeadVoterWhileAnotherNodeAcceptsClients() throws Exception {
+    nodes.with("cluster.shards", "1").startAll();
+    awaitReadiness("n1", "200 ready");
+    nodes.stop("n3");
+    nodes.stop("n2");
+    nodes.start(List.of("n2"), nodes.names());
+    await()
+        .during(Duration.ofSeconds(5)) // longer than the wait for the reports about n3
+        .until(() -> get("n2", "/health/ready"), "503 is waiting for links to and from n3"::equals);
+    awaitReadiness("n1", "200 ready");
+    int unused = nodes.node("n1").drain(false);
+    awaitReadiness("n2", "200 ready");
   }
 
   @Test
