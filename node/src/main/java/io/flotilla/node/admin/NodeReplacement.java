@@ -6,6 +6,7 @@ import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.node.metadata.ClusterViewBuilder;
 import io.flotilla.node.metadata.LeaderHints;
 import io.flotilla.node.metadata.NodeRecords;
+import io.flotilla.node.metadata.RetryBudget;
 import io.flotilla.node.rpc.AdminException;
 import io.flotilla.node.rpc.AdminException.Kind;
 import io.flotilla.node.rpc.DisplayNames;
@@ -86,10 +87,10 @@ final class NodeReplacement {
 
   private static final Duration CALL_TIMEOUT = Duration.ofSeconds(5);
 
-  /** Polling interval and attempt limit when waiting for a leader or for a replica to open. */
+  /** Polling interval and time limit when waiting for a leader or for a replica to open. */
   private static final Duration POLL_INTERVAL = Duration.ofMillis(100);
 
-  private static final int MAX_POLLS = 150;
+  private static final Duration POLL_TIMEOUT = Duration.ofSeconds(15);
 
   /** Delay between attempts at a step; about the duration of an election. */
   private static final Duration RETRY_PAUSE = Duration.ofMillis(500);
@@ -142,12 +143,10 @@ final class NodeReplacement {
   }
 
   /** Changes the metadata and waits until this node has applied the change. */
-  private void change(MetadataEntry.Builder entry) throws InterruptedException {
+  private void change(MetadataEntry.Builder entry) {
     ApplyResult result = change.apply(entry.build());
-    for (int i = 0; i < MAX_POLLS && state.get().getVersion() < result.version(); i++) {
-      Thread.sleep(POLL_INTERVAL);
-    }
-    if (state.get().getVersion() < result.version()) {
+    if (!new RetryBudget(POLL_TIMEOUT)
+        .retryUntil(() -> state.get().getVersion() >= result.version())) {
       throw new AdminException(
           Kind.UNAVAILABLE, "behind", "this node is behind the metadata group; retry");
     }
@@ -528,7 +527,8 @@ final class NodeReplacement {
 
   /** Waits until a leader reports its group's membership. */
   private LeaderView leaderView(GroupId group) throws InterruptedException {
-    for (int i = 0; i < MAX_POLLS; i++) {
+    RetryBudget budget = new RetryBudget(POLL_TIMEOUT);
+    do {
       for (Node candidate : candidates(group)) {
         LocalStatusResponse response = maybeStatus(candidate);
         if (response == null) {
@@ -543,8 +543,7 @@ final class NodeReplacement {
         }
       }
       reportWait(group, "it has no reachable leader");
-      Thread.sleep(POLL_INTERVAL);
-    }
+    } while (budget.awaitRetry(POLL_INTERVAL));
     throw new AdminException(
         Kind.UNAVAILABLE,
         "no-leader",
@@ -578,7 +577,8 @@ final class NodeReplacement {
   }
 
   private void awaitReplica(String nodeId, GroupId group) throws InterruptedException {
-    for (int i = 0; i < MAX_POLLS; i++) {
+    RetryBudget budget = new RetryBudget(POLL_TIMEOUT);
+    do {
       Node node = DisplayNames.maybeNode(state.get(), nodeId);
       LocalStatusResponse response = node == null ? null : maybeStatus(node);
       if (response != null
@@ -587,8 +587,7 @@ final class NodeReplacement {
         return;
       }
       reportWait(group, "the new node is opening its replica");
-      Thread.sleep(POLL_INTERVAL);
-    }
+    } while (budget.awaitRetry(POLL_INTERVAL));
     throw new AdminException(
         Kind.UNAVAILABLE, "not-open", "the new node has not opened group " + group);
   }

@@ -1,5 +1,6 @@
 package io.flotilla.node.admin;
 
+import io.flotilla.node.metadata.RetryBudget;
 import io.flotilla.node.rpc.AdminException;
 import io.flotilla.node.rpc.AdminException.Kind;
 import io.flotilla.proto.admin.ClusterStatus;
@@ -97,17 +98,16 @@ final class UpgradeFinalizer {
 
   /** Waits until all shards have reached the level, and returns those that did not in time. */
   private List<Integer> awaitShards(int level) throws Exception {
-    long startNanos = System.nanoTime();
+    RetryBudget budget = new RetryBudget(SHARD_TIMEOUT);
     while (true) {
       List<Integer> behind =
           cluster.call().getShardsList().stream()
               .filter(shard -> levelOf(shard.getGroup()) < level)
               .map(ShardStatus::getNumber)
               .toList();
-      if (behind.isEmpty() || System.nanoTime() - startNanos >= SHARD_TIMEOUT.toNanos()) {
+      if (behind.isEmpty() || !budget.awaitRetry(POLL_INTERVAL)) {
         return behind;
       }
-      Thread.sleep(POLL_INTERVAL);
     }
   }
 

@@ -18,14 +18,49 @@ public final class RetryBudget {
   /** Well below the election timeout, yet long enough that polling does not load a node. */
   private static final Duration MAX_BACKOFF = Duration.ofMillis(32);
 
+  /** The passage of time, which tests replace. */
+  interface Time {
+    Time SYSTEM =
+        new Time() {
+          @Override
+          public long nanoTime() {
+            return System.nanoTime();
+          }
+
+          @Override
+          public void sleep(Duration time) throws InterruptedException {
+            Thread.sleep(time);
+          }
+        };
+
+    long nanoTime();
+
+    void sleep(Duration time) throws InterruptedException;
+  }
+
+  private final Time time;
   private final long deadlineNanos;
 
-  public RetryBudget(Duration time) {
-    deadlineNanos = System.nanoTime() + time.toNanos();
+  public RetryBudget(Duration limit) {
+    this(limit, Time.SYSTEM);
+  }
+
+  RetryBudget(Duration limit, Time time) {
+    this.time = time;
+    deadlineNanos = time.nanoTime() + limit.toNanos();
   }
 
   public Duration remaining() {
-    return Duration.ofNanos(Math.max(0, deadlineNanos - System.nanoTime()));
+    return Duration.ofNanos(Math.max(0, deadlineNanos - time.nanoTime()));
+  }
+
+  /** Pauses before another attempt, or returns false if the budget has run out. */
+  public boolean awaitRetry(Duration pause) throws InterruptedException {
+    if (remaining().isZero()) {
+      return false;
+    }
+    time.sleep(pause);
+    return true;
   }
 
   /**
@@ -35,11 +70,10 @@ public final class RetryBudget {
   public boolean retryUntil(BooleanSupplier attempt) {
     Duration backoff = INITIAL_BACKOFF;
     while (!attempt.getAsBoolean()) {
-      if (remaining().isZero()) {
-        return false;
-      }
       try {
-        Thread.sleep(backoff);
+        if (!awaitRetry(backoff)) {
+          return false;
+        }
       } catch (InterruptedException stopping) {
         Thread.currentThread().interrupt();
         return false;
