@@ -84,7 +84,7 @@ final class RestoreBenchmark implements Callable<Integer> {
     return 0;
   }
 
-  private static void restart(FlotillaTarget cluster, String name, Report report) {
+  static void restart(FlotillaTarget cluster, String name, Report report) {
     List<ProcessHandle> nodes = cluster.processes();
     nodes.forEach(ProcessHandle::destroyForcibly);
     Workspace.await(

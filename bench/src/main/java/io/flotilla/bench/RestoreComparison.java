@@ -50,14 +50,28 @@ final class RestoreComparison {
           other.flotilla("archive", "start", archive);
           other.flotilla("archive", "sync");
         },
+        this::measureParts,
         "restore",
         file.toString(),
         "--checkpoint",
         checkpoint);
-    compare("restore_from", other -> {}, "restore", "--from", archive);
+    compare("restore_from", other -> {}, own -> {}, "restore", "--from", archive);
   }
 
-  private void compare(String name, Consumer<FlotillaTarget> afterOther, String... command) {
+  /** Times what even a load that bypassed the log would do: read the file, and load snapshots. */
+  private void measureParts(FlotillaTarget cluster) {
+    report.addResult(
+        cluster.name(),
+        "check_seconds",
+        seconds(() -> cluster.flotilla("restore", file.toString(), "--check")));
+    RestoreBenchmark.restart(cluster, "restart_from_snapshots", report);
+  }
+
+  private void compare(
+      String name,
+      Consumer<FlotillaTarget> afterOther,
+      Consumer<FlotillaTarget> afterOwn,
+      String... command) {
     double otherSeconds;
     try (Workspace workspace = new Workspace();
         FlotillaTarget other = FlotillaTarget.start(workspace, SHARDS, "other", otherLauncher)) {
@@ -67,6 +81,7 @@ final class RestoreComparison {
     try (Workspace workspace = new Workspace();
         FlotillaTarget own = FlotillaTarget.start(workspace, SHARDS)) {
       report.addResult(own.name(), name + "_speedup", otherSeconds / measure(own, name, command));
+      afterOwn.accept(own);
     }
   }
 
