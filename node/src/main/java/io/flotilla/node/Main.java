@@ -43,6 +43,10 @@ public final class Main {
   private static final java.util.logging.Logger RATIS_GRPC_LOGGER =
       java.util.logging.Logger.getLogger("org.apache.ratis.thirdparty");
 
+  /** Warns outside the log's format at every failed lookup, which the failed call also reports. */
+  private static final java.util.logging.Logger GRPC_CHANNEL_LOGGER =
+      java.util.logging.Logger.getLogger("io.grpc.internal.ManagedChannelImpl");
+
   /**
    * Flag added by {@code flotilla unsafe-recover}: recover the directory instead of running a node.
    */
@@ -100,6 +104,7 @@ public final class Main {
     }
     RecentLog.attach();
     RATIS_GRPC_LOGGER.setLevel(java.util.logging.Level.WARNING);
+    GRPC_CHANNEL_LOGGER.setLevel(java.util.logging.Level.SEVERE);
     if (copyName != null) {
       exit(new CopyDetachment(config, copyName, sameAddresses).run(System.out, System.err));
       return;
