@@ -17,6 +17,7 @@ import io.flotilla.cli.command.DetachCopyCommand;
 import io.flotilla.cli.command.DownCommand;
 import io.flotilla.cli.command.FollowCommand;
 import io.flotilla.cli.command.ImportCommand;
+import io.flotilla.cli.command.MembershipCommand;
 import io.flotilla.cli.command.MigrationCommand;
 import io.flotilla.cli.command.NodeCommand;
 import io.flotilla.cli.command.OperationCommands;
@@ -121,6 +122,8 @@ final class Flotilla implements Runnable {
                     .addSubcommand(new TopologyCommand.AddNodes(context))
                     .addSubcommand(new TopologyCommand.RemoveNode(context))
                     .addSubcommand(new NodeCommand.Replace(context))
+                    .addSubcommand(new MembershipCommand.Join(context))
+                    .addSubcommand(new MembershipCommand.Trim(context))
                     .addSubcommand(new NodeCommand.Drain(context))
                     .addSubcommand(new NodeCommand.Undrain(context))
                     .addSubcommand(new NodeCommand.Stop(context)))

@@ -1,0 +1,270 @@
+package io.flotilla.cli.command;
+
+import io.flotilla.cli.client.AdminSession;
+import io.flotilla.cli.client.CliContext;
+import io.flotilla.cli.client.CliException;
+import io.flotilla.cli.client.ExitCode;
+import io.flotilla.cli.client.HostPort;
+import io.flotilla.cli.membership.MembershipPlanner;
+import io.flotilla.cli.membership.MembershipStep;
+import io.flotilla.cli.output.StepViews;
+import io.flotilla.cli.output.TerminalText;
+import io.flotilla.proto.admin.ClusterStatus;
+import io.flotilla.proto.admin.IdentifyRequest;
+import io.flotilla.proto.admin.Identity;
+import io.flotilla.proto.admin.OperationState;
+import io.flotilla.proto.admin.OperationStatus;
+import io.flotilla.proto.admin.ReplaceNodeProgress;
+import io.flotilla.proto.admin.ReplaceNodeRequest;
+import io.flotilla.proto.admin.ReshapeRequest;
+import io.flotilla.proto.admin.StatusRequest;
+import java.security.Security;
+import java.time.Duration;
+import java.util.Iterator;
+import java.util.concurrent.Callable;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/**
+ * Base class for the commands that execute the steps of {@link MembershipPlanner}. They plan again
+ * after any failure, including an unknown outcome, because each step follows from the status.
+ */
+public abstract class MembershipCommand implements Callable<Integer> {
+  /** Each attempt queries every node. */
+  private static final Duration RETRY_PAUSE = Duration.ofSeconds(2);
+
+  /** Limits the wait for a member whose host has died. The next attempt resumes the replacement. */
+  private static final Duration REPLACE_TIMEOUT = Duration.ofMinutes(5);
+
+  final CliContext context;
+  @Mixin ConnectionOptions connection = new ConnectionOptions();
+
+  @Option(
+      names = "--retry-for",
+      paramLabel = "TIME",
+      description = "Fail if no step completes for this long. Default: retry forever.")
+  private @Nullable Duration retryFor;
+
+  /** Whether the previous step was a successful change. */
+  boolean changed;
+
+  private boolean changeAttempted;
+  private String lastMessage = "";
+
+  private MembershipCommand(CliContext context) {
+    this.context = context;
+  }
+
+  abstract MembershipStep plan(ClusterStatus status);
+
+  abstract String result();
+
+  /** Called after the command has waited for another caller's operation. */
+  void afterOtherOperation() throws InterruptedException {}
+
+  @Override
+  public Integer call() throws InterruptedException {
+    // A recreated pod has a new IP address, and the JVM would keep the old one for 30 s.
+    Security.setProperty("networkaddress.cache.ttl", "1");
+    Security.setProperty("networkaddress.cache.negative.ttl", "1");
+    long progressNanos = System.nanoTime();
+    boolean done = false;
+    while (!done) {
+      try {
+        done = takeStep();
+        progressNanos = System.nanoTime();
+      } catch (CliException e) {
+        if (!shouldRetry(e, progressNanos)) {
+          throw changeAttempted
+              ? new CliException(ExitCode.PARTIALLY_APPLIED, e.reason(), e.userMessage(), e)
+              : e;
+        }
+        changed = false;
+        report("waiting: " + e.userMessage());
+        Thread.sleep(RETRY_PAUSE);
+      }
+    }
+    context.out().println(result());
+    return ExitCode.OK.number();
+  }
+
+  private boolean shouldRetry(CliException e, long progressNanos) {
+    return e.exitCode() != ExitCode.USAGE
+        && !e.reason().equals("needs-operator")
+        && !e.reason().equals("no-cluster-named")
+        && (retryFor == null
+            || Duration.ofNanos(System.nanoTime() - progressNanos).compareTo(retryFor) < 0);
+  }
+
+  /** Returns whether the command is complete. */
+  private boolean takeStep() throws InterruptedException {
+    ClusterStatus status;
+    HostPort member;
+    try (AdminSession session = connection.open(context)) {
+      status = session.query(s -> s.status(StatusRequest.getDefaultInstance()));
+      member = session.endpoint();
+    }
+    switch (plan(status)) {
+      case MembershipStep.Done() -> {
+        return true;
+      }
+      case MembershipStep.Wait(String reason) ->
+          throw new CliException(ExitCode.REFUSED, "not-healthy", reason + ".");
+      case MembershipStep.Refuse(String reason) ->
+          throw new CliException(ExitCode.REFUSED, "needs-operator", reason + ".");
+      case MembershipStep.Replace(ReplaceNodeRequest request) -> {
+        replace(member, request);
+        changed = true;
+      }
+      case MembershipStep.Reshape(ReshapeRequest request) ->
+          changed = reshape(member, request, status);
+    }
+    return false;
+  }
+
+  private void replace(HostPort member, ReplaceNodeRequest request) {
+    report("replacing the earlier node named " + request.getOldNode());
+    try (AdminSession session = connection.open(context, member, REPLACE_TIMEOUT)) {
+      changeAttempted = true;
+      session.change(s -> {
+        Iterator<ReplaceNodeProgress> progress = s.replaceNode(request);
+        progress.forEachRemaining(each ->
+            report(
+                each.getWaiting().isEmpty() ? each.getMessage() : "waiting: " + each.getWaiting()));
+        return progress;
+      });
+    }
+  }
+
+  /** Returns false if it waited for another operation instead, which outdates the request. */
+  private boolean reshape(HostPort member, ReshapeRequest request, ClusterStatus status)
+      throws InterruptedException {
+    try (AdminSession session = connection.open(context, member, TopologyCommand.TIMEOUT);
+        OperationWatcher watcher = new OperationWatcher(context, connection)) {
+      watcher.addFallbacks(status.getNodesList(), connection);
+      for (OperationStatus other : watcher.list(false).getOperationsList()) {
+        if (OperationWatcher.isRunning(other) && !other.getAutomatic()) {
+          report("waiting: operation " + other.getNumber() + " is running.");
+          report(StepViews.summary(watcher.awaitEnd(other)));
+          afterOtherOperation();
+          return false;
+        }
+      }
+      changeAttempted = true;
+      OperationStatus ended = watcher.awaitEnd(session.change(s -> s.reshape(request)));
+      if (ended.getState() != OperationState.OPERATION_STATE_DONE) {
+        throw new CliException(
+            ExitCode.PARTIALLY_APPLIED, "not-finished", StepViews.summary(ended).strip());
+      }
+      report(StepViews.summary(ended));
+      return true;
+    }
+  }
+
+  private void report(String message) {
+    if (!message.equals(lastMessage)) {
+      lastMessage = message;
+      context.err().println(TerminalText.line(message.strip()));
+      context.err().flush();
+    }
+  }
+
+  /** {@code flotilla node join}. */
+  @Command(
+      name = "join",
+      description = {
+        "Make a running node a member, unless it is one. For unattended use.",
+        "An empty node replaces the unreachable member with its name and address, or else is"
+            + " added. The command waits until the cluster exists and every group has a quorum."
+      })
+  public static final class Join extends MembershipCommand {
+    private static final Duration NODE_TIMEOUT = Duration.ofSeconds(5);
+
+    @Parameters(
+        index = "0",
+        paramLabel = "HOST:PORT",
+        description = "The admin endpoint that the node advertises.")
+    private HostPort admin = new HostPort("", 0);
+
+    public Join(CliContext context) {
+      super(context);
+    }
+
+    @Override
+    MembershipStep plan(ClusterStatus status) {
+      try (AdminSession session = connection.open(context, admin, NODE_TIMEOUT)) {
+        Identity node = session.query(s -> s.identify(IdentifyRequest.getDefaultInstance()));
+        // A cached DNS record can lead to another node.
+        return HostPort.of(node.getAdmin()).equals(admin)
+            ? MembershipPlanner.join(node, status, changed)
+            : new MembershipStep.Wait(
+                "the node at " + admin + " advertises " + HostPort.of(node.getAdmin()));
+      }
+    }
+
+    @Override
+    String result() {
+      return "The node at " + admin + " is a member.";
+    }
+  }
+
+  /** {@code flotilla node trim}. */
+  @Command(
+      name = "trim",
+      description = {
+        "Remove the highest-numbered nodes, before their pods are deleted.",
+        "It removes one at a time, and only while the remaining nodes are healthy. A cluster with"
+            + " one shard per node also loses a shard with each running node."
+      })
+  public static final class Trim extends MembershipCommand {
+    @Parameters(
+        index = "0",
+        paramLabel = "PREFIX",
+        description = "Selects the nodes named PREFIX-0, PREFIX-1 and so on.")
+    private String prefix = "";
+
+    @Parameters(
+        index = "1",
+        paramLabel = "COUNT",
+        description = "Nodes with this number or a higher one are removed.")
+    private int count;
+
+    @Option(
+        names = "--min-shards",
+        paramLabel = "N",
+        description = "Keep at least this many shards. Default: 1.")
+    private int minShards = 1;
+
+    public Trim(CliContext context) {
+      super(context);
+    }
+
+    @Override
+    public Integer call() throws InterruptedException {
+      if (count < 1 || minShards < 1) {
+        throw new CliException(
+            ExitCode.USAGE, "bad-count", "COUNT and --min-shards must be at least 1.");
+      }
+      return super.call();
+    }
+
+    @Override
+    MembershipStep plan(ClusterStatus status) {
+      return MembershipPlanner.trim(prefix, count, minShards, status);
+    }
+
+    /** Lets waiting nodes join first. Otherwise they would join as their pods are deleted. */
+    @Override
+    void afterOtherOperation() throws InterruptedException {
+      Thread.sleep(RETRY_PAUSE.multipliedBy(3));
+    }
+
+    @Override
+    String result() {
+      return "No member is named " + prefix + "-" + count + " or higher.";
+    }
+  }
+}
