@@ -32,9 +32,12 @@
         <include>deploy/compose.yaml</include>
         <include>deploy/kubernetes.yaml</include>
         <include>deploy/helm/flotilla/**</include>
-        <include>deploy/monitoring/**</include>
         <include>deploy/systemd/**</include>
       </includes>
+    </fileSet>
+    <fileSet>
+      <directory>${project.basedir}/deploy/helm/flotilla/monitoring</directory>
+      <outputDirectory>deploy/monitoring</outputDirectory>
     </fileSet>
   </fileSets>
 </assembly>

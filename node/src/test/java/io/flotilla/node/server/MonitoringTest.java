@@ -34,7 +34,7 @@ import org.snakeyaml.engine.v2.api.LoadSettings;
 
 /**
  * An alert on a renamed metric silently never fires, so a real Prometheus scrapes real nodes and
- * evaluates every expression in deploy/monitoring.
+ * evaluates every expression in deploy/helm/flotilla/monitoring.
  */
 @Tag("cluster")
 @Tag("soak")
