@@ -249,4 +249,36 @@ final class InstallationTest {
       container.destroyForcibly();
     }
   }
+
+  @Test
+  void onlyLaterPodErasesNodeThatIsStillRetired() throws Exception {
+    Path volume = Files.createDirectory(scratch.resolve("volume"));
+    Path data = Files.createFile(volume.resolve("data"));
+    Path lostAndFound = Files.createDirectory(volume.resolve("lost+found"));
+
+    runPod("removed", 3600, 77);
+    runPod("removed", 0, 77);
+    runPod("failing", 0, 1);
+    runPod("later", 0, 77);
+    assertThat(data).exists();
+
+    runPod("later", 0, 0);
+    assertThat(data).doesNotExist();
+    assertThat(lostAndFound).exists();
+  }
+
+  /** Runs the entry point, as the chart does, with a node that exits with this code. */
+  private void runPod(String pod, int uptimeSeconds, int exitCode) throws Exception {
+    writeProgram(dist.resolve("bin/flotilla"), "exit " + exitCode);
+    Path entrypoint = dist.resolve("container/entrypoint");
+    writeProgram(entrypoint, Files.readString(Script.ROOT.resolve("deploy/entrypoint")));
+    Map<String, String> environment =
+        Map.of(
+            "SECONDS", Integer.toString(uptimeSeconds),
+            "FLOTILLA_JOIN", "unused:36379",
+            "FLOTILLA_SET_NODE_DIRECTORY", scratch.resolve("volume").toString(),
+            "TMPDIR", Files.createDirectories(scratch.resolve(pod)).toString());
+    Script container = Script.run(scratch, environment, "bash", entrypoint.toString(), "node");
+    assertThat(container.exitCode()).as(container.err()).isEqualTo(exitCode);
+  }
 }
