@@ -23,6 +23,18 @@ spec:
   ports:
     - { name: http, port: 46379 }
 ---
+# A new pod finds its peers through this constant address while DNS still has their old ones.
+apiVersion: v1
+kind: Service
+metadata:
+  name: flotilla-discovery
+  labels: { app.kubernetes.io/name: flotilla }
+spec:
+  publishNotReadyAddresses: true
+  selector: { app.kubernetes.io/name: flotilla }
+  ports:
+    - { name: peer, port: 26379 }
+---
 # Cluster and Sentinel clients discover the addresses of the individual nodes through this address. Plain clients stay connected to it.
 apiVersion: v1
 kind: Service
@@ -97,6 +109,8 @@ spec:
             - name: FLOTILLA_SET_NODE_ZONE
               valueFrom: { fieldRef: { fieldPath: "metadata.labels['topology.kubernetes.io/zone']" } }
             - { name: FLOTILLA_SET_ADMIN_TOKEN_FILE, value: /etc/flotilla/secrets/token }
+            - { name: FLOTILLA_DEFAULT_ADMIN_SECOND_TOKEN_FILE, value: /etc/flotilla/secrets/second-token }
+            - { name: FLOTILLA_DEFAULT_PEERS_DISCOVERY_ADDRESS, value: "flotilla-discovery.$(NAMESPACE).svc:26379" }
             - { name: FLOTILLA_SET_CLIENT_PASSWORD_FILE, value: /etc/flotilla/secrets/password }
             # - { name: FLOTILLA_SET_LISTEN_PLAIN, value: "0.0.0.0:6380" }
             # - { name: FLOTILLA_SET_LISTEN_SENTINEL, value: "0.0.0.0:26380" }
@@ -114,6 +128,9 @@ spec:
               memory: 2Gi
             requests:
               cpu: "1"
+          # The Services stop sending new connections before the node closes its ports.
+          lifecycle:
+            preStop: { exec: { command: [sleep, "2"] } }
           startupProbe:
             httpGet: { path: /health/live, port: http, scheme: HTTP }
             periodSeconds: 2

@@ -7,14 +7,18 @@ fullnameOverride: ""
 image:
   repository: flotilla
   tag: dev
+  # For example sha256:0123…. It takes precedence over the tag.
+  digest: ""
   pullPolicy: IfNotPresent
 imagePullSecrets: []
 
-# Number of pods. Run `flotilla node add` after you raise it, and `flotilla node remove` before you lower it.
+# Number of pods. Without cluster.manageMembers, run `flotilla node add` after you raise it, and `flotilla node trim` before you lower it.
 replicaCount: 3
 
-# These values apply once, when the cluster is formed.
 cluster:
+  # Makes replicaCount the cluster's size: new pods join, members are removed before their pods, and an empty pod replaces its predecessor.
+  manageMembers: false
+  # The remaining values apply once, when the cluster is formed.
   # Number of pods that form the cluster. Do not raise it afterward.
   initialMembers: 3
   # Forms the cluster without `flotilla init`, and again if all initial members lose their volumes. Turn it off after the installation.
@@ -28,8 +32,16 @@ cluster:
 # Local reads assume that no node's clocks stop while others run, as in a paused virtual machine.
 localReads: ""
 
+# The memory for keys on each node, such as 512mb or 0 for no limit, and the eviction policy, such as allkeys-lru (docs/memory.md).
+# Empty leaves the cluster's setting.
+maxmemory: ""
+maxmemoryPolicy: ""
+
+# Gives cluster clients the pods' IPv4 addresses instead of their names, which DNS caches resolve to a deleted pod for a while.
+advertisePodIP: false
+
 auth:
-  # An existing Secret with the keys `token` and `password`. Default: the name of the StatefulSet.
+  # An existing Secret with the keys `token` and `password`, and `second-token` during a rotation. Default: the name of the StatefulSet.
   secretName: ""
 
 # The memory request defaults to the limit. There is no CPU limit, because a throttled leader can lose its leadership.
@@ -115,6 +127,11 @@ settings: {}
 # Time for a node to open its HTTP port, and to stop. The latter must exceed the node setting stop.drain-millis.
 startupTimeoutSeconds: 120
 terminationGracePeriodSeconds: 60
+# How long a deleted pod keeps serving, until Services and load balancers send it no new connections. It counts toward the grace period.
+stopDelaySeconds: 2
+
+# A pod's name. Stops ALL nodes, and mounts that pod's volume in a recovery pod (docs/kubernetes.md#recover-from-quorum-loss).
+recoverFrom: ""
 
 podSecurityContext:
   runAsNonRoot: true
@@ -128,3 +145,11 @@ podLabels: {}
 nodeSelector: {}
 tolerations: []
 priorityClassName: ""
+# A podAntiAffinity here replaces that of spread.hosts.
+affinity: {}
+
+# Additions to the node's container and pod, in Kubernetes's syntax.
+extraEnv: []
+extraVolumeMounts: []
+extraVolumes: []
+extraContainers: []

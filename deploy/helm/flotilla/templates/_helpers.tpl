@@ -11,6 +11,10 @@ have only this label. Its value therefore tells releases apart, in place of the 
 app.kubernetes.io/name: {{ include "flotilla.name" . }}
 {{- end }}
 
+{{- define "flotilla.image" -}}
+{{ with .Values.image }}{{ .repository }}{{ if .digest }}@{{ .digest }}{{ else }}:{{ .tag }}{{ end }}{{ end }}
+{{- end }}
+
 {{- define "flotilla.authSecret" -}}
 {{ .Values.auth.secretName | default (include "flotilla.name" .) }}
 {{- end }}
@@ -40,9 +44,59 @@ app.kubernetes.io/name: {{ include "flotilla.name" . }}
 {{- end }}
 {{- end }}
 
+{{/*
+The admin endpoints at which hooks and new pods find the cluster. They do not depend on replicaCount, so that scaling restarts no pod. There
+are at least three, for a cluster that has grown from one pod.
+*/}}
+{{- define "flotilla.contacts" -}}
+{{- $name := include "flotilla.name" . }}
+{{- range $ordinal := until (int (max 3 .Values.cluster.initialMembers)) }}
+  {{- if $ordinal }},{{ end }}{{ $name }}-{{ $ordinal }}.{{ $name }}-nodes.{{ $.Release.Namespace }}.svc:36379
+{{- end }}
+{{- end }}
+
+{{/* One line for each cluster setting among the values. The policy comes first, so that a new limit does not apply with the old policy. */}}
+{{- define "flotilla.configCommands" -}}
+{{- with .Values.localReads }}
+flotilla config set flotilla-local-reads {{ . }}
+{{- end }}
+{{- with .Values.maxmemoryPolicy }}
+flotilla config set maxmemory-policy {{ . }}
+{{- end }}
+{{- if not (kindIs "invalid" .Values.maxmemory) }}
+{{- with include "flotilla.settingValue" .Values.maxmemory }}
+flotilla config set maxmemory {{ . }}
+{{- end }}
+{{- end }}
+{{- end }}
+
 {{/* The text of a value under `settings`. Helm reads numbers as floats, and would print a million as 1e+06. */}}
 {{- define "flotilla.settingValue" -}}
 {{ if kindIs "slice" . }}{{ join "," . }}{{ else if kindIs "float64" . }}{{ int64 . }}{{ else }}{{ . }}{{ end }}
+{{- end }}
+
+{{/* The installed StatefulSet's pod counts and its nodes' variables, as JSON. Empty before the installation and in `helm template`. */}}
+{{- define "flotilla.installed" -}}
+{{- $installed := dict }}
+{{- with lookup "apps/v1" "StatefulSet" .Release.Namespace (include "flotilla.name" .) }}
+  {{- $_ := set $installed "replicas" .spec.replicas }}
+  {{- $_ := set $installed "ready" .status.readyReplicas }}
+  {{- range (first .spec.template.spec.containers).env }}{{ $_ := set $installed .name .value }}{{ end }}
+{{- end }}
+{{- toJson $installed }}
+{{- end }}
+
+{{- define "flotilla.validateMembership" -}}
+{{- if and .Values.cluster.autoInit (gt (int .Values.replicaCount) (int .Values.cluster.initialMembers)) }}
+  {{- fail "set cluster.autoInit=false to scale up, because initial members that lose their volumes would form a second cluster" }}
+{{- end }}
+{{- if eq (get .Values.settings "raft.transport") "grpc" }}
+  {{- fail "cluster.manageMembers requires the default raft.transport" }}
+{{- end }}
+{{- $installed := include "flotilla.installed" . | fromJson }}
+{{- if and $installed.replicas (not $installed.FLOTILLA_JOIN) (gt (int .Values.replicaCount) (int $installed.replicas)) }}
+  {{- fail "enable cluster.manageMembers first and then raise replicaCount, because a rollback would not remove the new members" }}
+{{- end }}
 {{- end }}
 
 {{/* Rejects conflicting values, with clearer messages than the schema could give. */}}
@@ -57,6 +111,9 @@ app.kubernetes.io/name: {{ include "flotilla.name" . }}
 {{- end }}
 {{- if gt (int .Values.cluster.replicasPerShard) (int .Values.cluster.initialMembers) }}
   {{- fail "cluster.replicasPerShard must not exceed cluster.initialMembers" }}
+{{- end }}
+{{- if .Values.cluster.manageMembers }}
+  {{- include "flotilla.validateMembership" . }}
 {{- end }}
 {{- if and .Values.sentinel.enabled (not .Values.plain.enabled) }}
   {{- fail "sentinel.enabled requires plain.enabled" }}
@@ -75,7 +132,25 @@ app.kubernetes.io/name: {{ include "flotilla.name" . }}
 {{- if hasKey .Values.podLabels "app.kubernetes.io/name" }}
   {{- fail "podLabels must not contain app.kubernetes.io/name, which selects the pods" }}
 {{- end }}
+{{- if and .Values.advertisePodIP .Values.tls.enabled (ne .Values.tls.clients "off") }}
+  {{- fail "advertisePodIP cannot be used with TLS for clients, because the certificate has no pod's IP address" }}
+{{- end }}
+{{- if ge (int .Values.stopDelaySeconds) (int (.Values.terminationGracePeriodSeconds | default 30)) }}
+  {{- fail "stopDelaySeconds must be less than terminationGracePeriodSeconds" }}
+{{- end }}
+{{- with .Values.recoverFrom }}
+  {{- if not (regexMatch (printf "^%s-[0-9]+$" $name) .) }}
+    {{- fail (printf "recoverFrom must name a pod, such as %s-0" $name) }}
+  {{- end }}
+  {{- if $.Values.cluster.autoInit }}
+    {{- fail "recoverFrom requires cluster.autoInit=false, because pods with empty volumes must not form a cluster" }}
+  {{- end }}
+{{- end }}
 {{- range $key, $_ := .Values.settings }}
+  {{- if not (regexMatch `^[a-z-]+\.[a-z-]+$` $key) }}
+    {{- $advice := "For cluster settings, use the values maxmemory, maxmemoryPolicy and localReads, or `flotilla config set`" }}
+    {{- fail (printf "settings takes node settings such as log.format, and %s is none. %s" $key $advice) }}
+  {{- end }}
   {{- if regexMatch `^(node|cluster|listen|advertise|tls)\.|\.(password|token)-file$` $key }}
     {{- fail (printf "settings must not contain %s, which the chart manages" $key) }}
   {{- end }}

@@ -12,6 +12,18 @@ spec:
   ports:
     - { name: http, port: 46379 }
 ---
+# A new pod finds its peers through this constant address while DNS still has their old ones.
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ $name }}-discovery
+  labels: { {{ include "flotilla.selector" . }} }
+spec:
+  publishNotReadyAddresses: true
+  selector: { {{ include "flotilla.selector" . }} }
+  ports:
+    - { name: peer, port: 26379 }
+---
 # Cluster and Sentinel clients discover the addresses of the individual nodes through this address. Plain clients stay connected to it.
 apiVersion: v1
 kind: Service
