@@ -121,6 +121,24 @@ serviceMonitor:
   # The labels by which your Prometheus selects ServiceMonitors.
   labels: {}
 
+# The alert rules, for the Prometheus Operator. They and the dashboard cover all clusters, so enable them in one release only.
+prometheusRule:
+  enabled: false
+  labels: {}
+
+# A ConfigMap for Grafana's dashboard sidecar.
+dashboard:
+  enabled: false
+  # Default: { grafana_dashboard: "1" }
+  labels: {}
+
+# Restricts the Raft and peer ports to the nodes, and the admin port to them and to pods labeled flotilla/admin-of=NAME_OF_STATEFULSET.
+networkPolicy:
+  enabled: false
+  # The sources, as in a NetworkPolicy's `from`, that may reach the client ports and the HTTP port. Default: the pods of this namespace.
+  clients: []
+  monitoring: []
+
 # Other node settings, by their keys in docs/reference/config.md. For example: { log.format: json, sentinel.names: [jobs, cache] }
 settings: {}
 
