@@ -1,4 +1,4 @@
-# Values that enable every optional part of the chart, for deploy/helm/check.
+# Values that enable optional parts of the chart, for deploy/helm/check. soak-values.yaml has those that need a kubelet.
 imagePullSecrets: [{ name: registry }]
 replicaCount: 4
 cluster: { replicasPerShard: 3 }

@@ -57,6 +57,7 @@ final class TestTiersTest {
     checkout.stub("path/micromamba", "exit 1");
     maven(0, 0);
     checkout.stub("bin/conformance", "echo \"conformance $* install=$FLOTILLA_INSTALL\"");
+    checkout.stub("deploy/helm/soak", "echo \"kubernetes install=$FLOTILLA_INSTALL\"");
     checkout.stub("path/docker", "exit 0");
     checkout.stub("path/id", "echo 0");
     checkout.stub("path/apt-get", "exit 1");
@@ -202,7 +203,8 @@ final class TestTiersTest {
   void otherTiersInstallOnlyInCiOrOnRequest() throws Exception {
     assertThat(run("", "--integration").out()).contains("conformance --fast install=no");
     assertThat(run("true", "--integration").out()).contains("conformance --fast install=yes");
-    assertThat(run("", "--soak --install").out()).contains("conformance --timing install=yes");
+    assertThat(run("", "--soak --install").out())
+        .contains("conformance --timing install=yes", "kubernetes install=yes");
   }
 
   @Test
