@@ -252,9 +252,9 @@ final class InstallationTest {
 
   @Test
   void onlyLaterPodErasesNodeThatIsStillRetired() throws Exception {
-    Path volume = Files.createDirectory(scratch.resolve("volume"));
-    Path data = Files.createFile(volume.resolve("data"));
-    Path lostAndFound = Files.createDirectory(volume.resolve("lost+found"));
+    Path data = createVolume();
+    Path lostAndFound = Files.createDirectory(data.resolveSibling("lost+found"));
+    setClusterStatus("c0ffee", 7);
 
     runPod("removed", 3600, 77);
     runPod("removed", 0, 77);
@@ -267,9 +267,45 @@ final class InstallationTest {
     assertThat(lostAndFound).exists();
   }
 
+  @ParameterizedTest
+  @CsvSource({"c0ffee, 8", "c0ffee, 3", "decade, 0"})
+  void retiredDataIsKeptUnlessItsOwnClusterServes(String clusterId, int statusExitCode)
+      throws Exception {
+    Path data = createVolume();
+    setClusterStatus(clusterId, statusExitCode);
+
+    runPod("pod", 0, 77);
+    runPod("pod", 0, 77);
+    assertThat(data).exists();
+  }
+
+  @Test
+  void erasureThatHasNotBegunEndsWithItsPod() throws Exception {
+    Path data = createVolume();
+    setClusterStatus("c0ffee", 0);
+
+    runPod("before-recovery", 0, 77);
+    runPod("after-recovery", 0, 0);
+    assertThat(data).exists();
+  }
+
+  /** Returns the volume's identity file. */
+  private Path createVolume() throws Exception {
+    return Files.writeString(
+        Files.createDirectory(scratch.resolve("volume")).resolve("node.identity"),
+        "FLID\0c0ffee\0");
+  }
+
+  private void setClusterStatus(String clusterId, int exitCode) throws Exception {
+    writeProgram(
+        dist.resolve("bin/flotilla-status"),
+        "echo '{ \"cluster_id\" : \"" + clusterId + "\" }'; exit " + exitCode);
+  }
+
   /** Runs the entry point, as the chart does, with a node that exits with this code. */
   private void runPod(String pod, int uptimeSeconds, int exitCode) throws Exception {
-    writeProgram(dist.resolve("bin/flotilla"), "exit " + exitCode);
+    writeProgram(
+        dist.resolve("bin/flotilla"), "[ $1 != status ] || exec \"$0-status\"; exit " + exitCode);
     Path entrypoint = dist.resolve("container/entrypoint");
     writeProgram(entrypoint, Files.readString(Script.ROOT.resolve("deploy/entrypoint")));
     Map<String, String> environment =
