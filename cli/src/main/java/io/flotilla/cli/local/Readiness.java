@@ -59,9 +59,18 @@ public final class Readiness {
     return problems;
   }
 
+  /** Whether the node serves, but stays unready until someone restores the cluster's redundancy. */
+  private static boolean needsOperator(
+      NodeStatus node, ClusterStatus status, Set<String> nodeNames) {
+    return node.getNotReady().startsWith("has not finished replacing")
+        || (node.getNotReady().startsWith("is waiting for links")
+            && status.getNodesList().stream()
+                .anyMatch(other -> !other.getReachable() && !nodeNames.contains(other.getName())));
+  }
+
   private static List<String> problemsOf(
       NodeStatus node, ClusterStatus status, Set<String> nodeNames) {
-    if (!node.getNotReady().isEmpty()) {
+    if (!node.getNotReady().isEmpty() && !needsOperator(node, status, nodeNames)) {
       return List.of(node.getName() + " is not ready: " + node.getNotReady());
     }
     List<String> problems = new ArrayList<>();

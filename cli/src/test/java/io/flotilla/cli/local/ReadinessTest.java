@@ -97,4 +97,21 @@ final class ReadinessTest {
             .build();
     assertThat(Readiness.isSettled(status)).isFalse();
   }
+
+  @Test
+  void waitsForLinksOnlyWhileAllNodesRun() {
+    ClusterStatus.Builder status = Examples.healthy().toBuilder();
+    status.getNodesBuilder(1).setNotReady("is waiting for links to and from n3");
+    assertThat(Readiness.problems(status.build(), ALL)).hasSize(1);
+
+    status.getNodesBuilder(2).setReachable(false);
+    assertThat(Readiness.problems(status.build(), Set.of("n1", "n2"))).isEmpty();
+  }
+
+  @Test
+  void doesNotWaitForInterruptedReplacement() {
+    ClusterStatus.Builder status = Examples.healthy().toBuilder();
+    status.getNodesBuilder(1).setNotReady("has not finished replacing n2~1234");
+    assertThat(Readiness.problems(status.build(), ALL)).isEmpty();
+  }
 }

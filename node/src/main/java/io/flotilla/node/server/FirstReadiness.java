@@ -22,6 +22,8 @@ import org.jspecify.annotations.Nullable;
  * The conditions that a node must meet once after it starts, so that another node may stop when
  * this one is ready. Later they do not apply: one node's fault must not make the others unready.
  *
+ * <p>{@code flotilla up} recognizes the reasons about links and replacements by their first words.
+ *
  * <p>Guarded by its {@link NodeHealth}.
  */
 final class FirstReadiness {
