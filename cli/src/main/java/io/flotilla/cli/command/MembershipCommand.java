@@ -21,6 +21,7 @@ import io.flotilla.proto.admin.StatusRequest;
 import java.security.Security;
 import java.time.Duration;
 import java.util.Iterator;
+import java.util.Set;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
@@ -39,7 +40,11 @@ public abstract class MembershipCommand implements Callable<Integer> {
   /** Limits the wait for a member whose host has died. The next attempt resumes the replacement. */
   private static final Duration REPLACE_TIMEOUT = Duration.ofMinutes(5);
 
+  private static final Set<String> PERMANENT_FAILURES =
+      Set.of("needs-operator", "no-cluster-named", "old-level", "transport");
+
   final CliContext context;
+
   @Mixin ConnectionOptions connection = new ConnectionOptions();
 
   @Option(
@@ -93,8 +98,7 @@ public abstract class MembershipCommand implements Callable<Integer> {
 
   private boolean shouldRetry(CliException e, long progressNanos) {
     return e.exitCode() != ExitCode.USAGE
-        && !e.reason().equals("needs-operator")
-        && !e.reason().equals("no-cluster-named")
+        && !PERMANENT_FAILURES.contains(e.reason())
         && (retryFor == null
             || Duration.ofNanos(System.nanoTime() - progressNanos).compareTo(retryFor) < 0);
   }
@@ -156,8 +160,11 @@ public abstract class MembershipCommand implements Callable<Integer> {
       changeAttempted = true;
       OperationStatus ended = watcher.awaitEnd(session.change(s -> s.reshape(request)));
       if (ended.getState() != OperationState.OPERATION_STATE_DONE) {
+        boolean canceled = ended.getState() == OperationState.OPERATION_STATE_CANCELLED;
         throw new CliException(
-            ExitCode.PARTIALLY_APPLIED, "not-finished", StepViews.summary(ended).strip());
+            ExitCode.PARTIALLY_APPLIED,
+            canceled ? "needs-operator" : "not-finished",
+            StepViews.summary(ended).strip());
       }
       report(StepViews.summary(ended));
       return true;

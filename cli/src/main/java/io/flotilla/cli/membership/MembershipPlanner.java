@@ -100,7 +100,8 @@ public final class MembershipPlanner {
                 Comparator.comparing(NodeStatus::getReachable)
                     .thenComparingInt(node -> -ordinal(prefix, node)))
             .toList();
-    if (surplus.isEmpty()) {
+    // A node that is cut off from the metadata group may not know the newest members.
+    if (surplus.isEmpty() && !status.getMetadata().getLeaderId().isEmpty()) {
       return new Done();
     }
     if (lacksLeader(status)) {

@@ -128,6 +128,12 @@ final class MembershipPlannerTest {
     assertThat(trim(3, 1)).isEqualTo("done");
   }
 
+  @Test
+  void trimDistrustsMemberListWithoutMetadataLeader() {
+    cluster.clearMetadata();
+    assertThat(trim(5, 1)).startsWith("wait").contains("quorum");
+  }
+
   private NodeStatus.Builder node(int ordinal) {
     return cluster.getNodesBuilder(ordinal);
   }
