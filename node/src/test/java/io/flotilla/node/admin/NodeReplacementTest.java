@@ -15,11 +15,15 @@ import io.flotilla.proto.metadata.MetadataEntry;
 import io.flotilla.proto.metadata.MetadataState;
 import io.flotilla.proto.metadata.Node;
 import io.flotilla.proto.metadata.RegisterNode;
+import io.grpc.Context;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.TimeUnit;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -331,7 +335,12 @@ class NodeReplacementTest {
       assertRejected("same-node", () -> replace(cluster, "n2", 0));
       assertRejected("incomplete", () -> replace(cluster, "", 1));
       assertRejected("unknown-node", () -> replace(cluster, "n7", 0));
-      assertRejected("node-failed", () -> replace(cluster, "n2", 1));
+      // The wait for a node that may be starting takes half of the caller's time.
+      try (ScheduledExecutorService timer = Executors.newSingleThreadScheduledExecutor();
+          Context.CancellableContext call =
+              Context.current().withDeadlineAfter(12, TimeUnit.SECONDS, timer)) {
+        call.run(() -> assertRejected("node-failed", () -> replace(cluster, "n2", 1)));
+      }
       assertThat(cluster.state()).isEqualTo(before);
     }
   }

@@ -1,7 +1,6 @@
 package io.flotilla.node.server;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.awaitility.Awaitility.await;
 
 import io.flotilla.node.metadata.ClusterView.Shard;
 import io.flotilla.proto.admin.AdminGrpc;
@@ -10,12 +9,8 @@ import io.flotilla.proto.admin.ReplaceNodeProgress;
 import io.flotilla.proto.admin.ReplaceNodeRequest;
 import io.flotilla.proto.admin.ReplaceNodeState;
 import io.flotilla.statemachine.ids.NodeId;
-import io.flotilla.testing.TestTimeouts;
 import io.grpc.ManagedChannel;
 import io.grpc.ManagedChannelBuilder;
-import java.net.ConnectException;
-import java.net.InetAddress;
-import java.net.Socket;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -44,7 +39,7 @@ final class ReplacedNodeTest {
       NodeId old = new NodeId(nodes.node("n2").self().getId());
       nodes.add("n4");
       Future<RunningNode> fresh = nodes.startAsync("n4", List.of());
-      awaitListening(nodes.port("n4", "admin"));
+
       List<ReplaceNodeProgress> progress = replace(nodes);
       assertThat(progress.getLast().getState()).isEqualTo(ReplaceNodeState.REPLACE_NODE_STATE_DONE);
       NodeId id = new NodeId(progress.getLast().getNewNodeId());
@@ -56,14 +51,6 @@ final class ReplacedNodeTest {
         assertThat(shards).filteredOn(s -> s.replicas().contains(id)).hasSize(2);
       }
     }
-  }
-
-  /** The replacement starts in the background, and the call fails at once if it is not there. */
-  private static void awaitListening(int port) {
-    await()
-        .atMost(TestTimeouts.WAIT)
-        .ignoreException(ConnectException.class)
-        .untilAsserted(() -> new Socket(InetAddress.getLoopbackAddress(), port).close());
   }
 
   private static List<ReplaceNodeProgress> replace(NodesInProcess nodes) throws Exception {
