@@ -7,6 +7,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BiFunction;
+import java.util.function.Function;
 
 /**
  * Finds the nodes whose client port, or whose plain port, has become unreachable (decision 0032).
@@ -56,6 +57,21 @@ public final class ClientPortProbe {
   public ClientPortProbe(
       BiFunction<NodeId, InetSocketAddress, CompletableFuture<Outcome>> connect) {
     this.connect = connect;
+  }
+
+  /** Tries the addresses of one port in order, until an attempt does not fail. */
+  public static CompletableFuture<Outcome> tryEach(
+      List<InetSocketAddress> addresses,
+      Function<InetSocketAddress, CompletableFuture<Outcome>> attempt) {
+    CompletableFuture<Outcome> result = CompletableFuture.completedFuture(Outcome.FAILED);
+    for (InetSocketAddress address : addresses) {
+      result =
+          result.thenCompose(last ->
+              last == Outcome.FAILED
+                  ? attempt.apply(address)
+                  : CompletableFuture.completedFuture(last));
+    }
+    return result;
   }
 
   /** Returns those of these nodes that are unreachable. Call every {@link FaultDetector#PERIOD}. */

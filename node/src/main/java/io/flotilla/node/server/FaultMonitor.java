@@ -90,8 +90,9 @@ final class FaultMonitor implements AutoCloseable {
     for (FaultReport.Port port : List.of(FaultReport.Port.CLIENT, FaultReport.Port.PLAIN)) {
       clientPorts.put(
           port,
-          new ClientPortProbe(
-              (node, at) -> probes.probe(node, port, peers.probeAddress(node, at))));
+          new ClientPortProbe((node, at) ->
+              ClientPortProbe.tryEach(
+                  peers.probeAddresses(node, at), address -> probes.probe(node, port, address))));
     }
     checks.every(FaultDetector.PERIOD, "checking the disk and links", this::tick);
   }

@@ -331,15 +331,19 @@ final class PeerLinks {
     return copyGuard;
   }
 
-  /** Returns where to probe a node's port. A stale DNS answer is no fault of that node. */
-  InetSocketAddress probeAddress(NodeId node, InetSocketAddress advertised) {
-    return dialer.at(
-        node,
-        hosts
-            .verified(advertised.getHostString())
-            .map(
-                ip -> InetSocketAddress.createUnresolved(ip.getHostAddress(), advertised.getPort()))
-            .orElse(advertised));
+  /**
+   * Returns where to probe a node's port, in order. The address of its links comes first, because a
+   * stale DNS answer is no fault of that node.
+   */
+  List<InetSocketAddress> probeAddresses(NodeId node, InetSocketAddress advertised) {
+    return Stream.concat(
+            hosts.verified(advertised.getHostString()).stream()
+                .map(ip ->
+                    InetSocketAddress.createUnresolved(ip.getHostAddress(), advertised.getPort())),
+            Stream.of(advertised))
+        .map(address -> dialer.at(node, address))
+        .distinct()
+        .toList();
   }
 
   private Map<NodeId, List<InetSocketAddress>> peerAddresses() {

@@ -9,6 +9,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Function;
 import org.junit.jupiter.api.Test;
 
 final class ClientPortProbeTest {
@@ -70,5 +71,20 @@ final class ClientPortProbeTest {
 
   private static InetSocketAddress at(int port) {
     return InetSocketAddress.createUnresolved("localhost", port);
+  }
+
+  @Test
+  void portFailsOnlyIfAllItsAddressesFail() {
+    InetSocketAddress open = InetSocketAddress.createUnresolved("open", 1);
+    InetSocketAddress closed = InetSocketAddress.createUnresolved("closed", 1);
+    Function<InetSocketAddress, CompletableFuture<Outcome>> attempt =
+        address ->
+            CompletableFuture.completedFuture(
+                address.equals(open) ? Outcome.REACHED : Outcome.FAILED);
+
+    assertThat(ClientPortProbe.tryEach(List.of(closed, open, closed), attempt))
+        .isCompletedWithValue(Outcome.REACHED);
+    assertThat(ClientPortProbe.tryEach(List.of(closed, closed), attempt))
+        .isCompletedWithValue(Outcome.FAILED);
   }
 }
