@@ -22,6 +22,7 @@
     <module>proto</module>
     <module>chaos-tests/test-support</module>
     <module>statemachine</module>
+    <module>search</module>
     <module>node/ratis</module>
     <module>node</module>
     <module>cli</module>
@@ -43,6 +44,7 @@
     <jackson.version>3.2.4</jackson.version>
     <jspecify.version>1.0.1</jspecify.version>
     <logback.version>1.6.6</logback.version>
+    <lucene.version>10.6.0</lucene.version>
     <micrometer.version>1.17.2</micrometer.version>
     <netty.version>4.2.21.Final</netty.version>
     <commons-compress.version>1.28.0</commons-compress.version>
@@ -120,6 +122,11 @@
       <dependency>
         <groupId>io.flotilla</groupId>
         <artifactId>statemachine</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>io.flotilla</groupId>
+        <artifactId>search</artifactId>
         <version>${project.version}</version>
       </dependency>
       <dependency>
@@ -226,6 +233,21 @@
         <groupId>com.google.re2j</groupId>
         <artifactId>re2j</artifactId>
         <version>${re2j.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>org.apache.lucene</groupId>
+        <artifactId>lucene-core</artifactId>
+        <version>${lucene.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>org.apache.lucene</groupId>
+        <artifactId>lucene-memory</artifactId>
+        <version>${lucene.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>org.apache.lucene</groupId>
+        <artifactId>lucene-analysis-common</artifactId>
+        <version>${lucene.version}</version>
       </dependency>
       <dependency>
         <groupId>org.apache.commons</groupId>

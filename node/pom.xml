@@ -23,6 +23,10 @@
     </dependency>
     <dependency>
       <groupId>io.flotilla</groupId>
+      <artifactId>search</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>io.flotilla</groupId>
       <artifactId>ratis-server-patched</artifactId>
     </dependency>
     <dependency>
@@ -222,7 +226,7 @@
             <configuration>
               <rules>
                 <bannedDependencies>
-                  <message>node may depend only on the statemachine and proto modules.</message>
+                  <message>node may depend only on the search, statemachine and proto modules.</message>
                   <excludes>
                     <exclude>io.flotilla:cli</exclude>
                     <exclude>io.flotilla:chaos-tests</exclude>

@@ -13,7 +13,7 @@
 # Prints the inputs of a distribution. Directories are included so that a deleted file is detected.
 distribution_sources() {
   printf '%s\n' "$1/pom.xml" "$1/bin" "$1"/deploy/package/{common,program}.xml
-  for module in proto statemachine node/ratis node cli; do
+  for module in proto statemachine search node/ratis node cli; do
     printf '%s\n' "$1/$module/pom.xml" "$1/$module/src/main"
   done
 }
@@ -46,7 +46,7 @@ has_packaged_jars() {
   for module in node cli; do
     cmp -s "$1/$module/target/assembly/flotilla-$module.jar" "$dist/flotilla-$module.jar" || return 1
   done
-  for jar in "$1"/node/target/assembly/lib/{proto,statemachine,ratis-server-patched}-*.jar; do
+  for jar in "$1"/node/target/assembly/lib/{proto,statemachine,search,ratis-server-patched}-*.jar; do
     cmp -s "$jar" "$dist/lib/${jar##*/}" || return 1
   done
 }
@@ -99,7 +99,7 @@ merge_assemblies() {
 
 # replace_source_links DIST: turns the manual's links to files that are not distributed into plain text.
 replace_source_links() {
-  local omitted='(\.ci|\.github|bench|chaos-tests|cli|node|proto|statemachine)/|deploy/(Dockerfile|package|testcontainers)' page text
+  local omitted='(\.ci|\.github|bench|chaos-tests|cli|node|proto|search|statemachine)/|deploy/(Dockerfile|package|testcontainers)' page text
   while IFS= read -r page; do
     text="$(sed -E "s#\[([^]]*)\]\((\.\./)*(($omitted)[^)]*)\)#\1 (\3 in the source tree)#g" "$page")" || return 1
     printf '%s\n' "$text" >"$page" || return 1

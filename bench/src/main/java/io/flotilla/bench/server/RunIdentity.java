@@ -32,6 +32,8 @@ public final class RunIdentity {
           "proto/src/main",
           "statemachine/pom.xml",
           "statemachine/src/main",
+          "search/pom.xml",
+          "search/src/main",
           "node/ratis/pom.xml",
           "node/ratis/src/main",
           "node/pom.xml",

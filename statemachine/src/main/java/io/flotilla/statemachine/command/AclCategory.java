@@ -34,7 +34,8 @@ public enum AclCategory {
   CUCKOO(FeatureLevel.PROBABILISTIC_TYPES),
   CMS(FeatureLevel.PROBABILISTIC_TYPES),
   TOPK(FeatureLevel.PROBABILISTIC_TYPES),
-  TDIGEST(FeatureLevel.PROBABILISTIC_TYPES);
+  TDIGEST(FeatureLevel.PROBABILISTIC_TYPES),
+  SEARCH(FeatureLevel.SEARCH);
 
   private final int level;
 

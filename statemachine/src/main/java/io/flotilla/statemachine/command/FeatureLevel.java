@@ -218,6 +218,9 @@ public final class FeatureLevel {
   /** From this level on, payloads may have any RDB version, and the listpacks of Redis 8.8. */
   public static final int NEWER_PAYLOADS = 5;
 
+  /** From this level on, the metadata can define search indexes. */
+  public static final int SEARCH = 5;
+
   /** The newest level that this version supports. */
   public static final int NEWEST = 5;
 
