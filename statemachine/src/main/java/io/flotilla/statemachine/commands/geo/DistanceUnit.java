@@ -5,7 +5,7 @@ import io.flotilla.statemachine.command.CommandException;
 import io.flotilla.statemachine.reply.Reply;
 
 /** Distance unit and its length in meters. */
-enum DistanceUnit {
+public enum DistanceUnit {
   M(1),
   KM(1000),
   FT(0.3048),
@@ -18,6 +18,11 @@ enum DistanceUnit {
 
   DistanceUnit(double meters) {
     this.meters = meters;
+  }
+
+  /** Converts a distance in this unit to meters. */
+  public double toMeters(double distance) {
+    return distance * meters;
   }
 
   /** Parses the unit at the given argument index. */

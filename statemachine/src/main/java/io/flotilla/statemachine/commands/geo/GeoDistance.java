@@ -8,8 +8,10 @@ package io.flotilla.statemachine.commands.geo;
  * bit. The difference never shows in the four decimals of a reply, but STOREDIST stores full
  * precision.
  */
-final class GeoDistance {
-  private static final double RADIUS_METERS = 6372797.560856;
+public final class GeoDistance {
+  /** The radius of the Earth in Redis. */
+  public static final double RADIUS_METERS = 6372797.560856;
+
   private static final double RADIANS_PER_DEGREE = StrictMath.PI / 180;
 
   private GeoDistance() {}
@@ -38,7 +40,7 @@ final class GeoDistance {
   }
 
   /** Meters between two positions. */
-  static double meters(
+  public static double meters(
       double longitude, double latitude, double otherLongitude, double otherLatitude) {
     double v = StrictMath.sin((radians(otherLongitude) - radians(longitude)) / 2);
     if (v == 0) {

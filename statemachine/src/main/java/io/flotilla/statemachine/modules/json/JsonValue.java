@@ -30,7 +30,8 @@ public final class JsonValue implements ModuleValue {
   /** Estimates what all updates have copied or dropped. It affects only the pace of snapshots. */
   private long replacedBytes;
 
-  JsonValue(JsonNode root) {
+  /** Creates a value with this document. */
+  public JsonValue(JsonNode root) {
     this.root = root.detached();
   }
 
@@ -39,7 +40,8 @@ public final class JsonValue implements ModuleValue {
     return OVERHEAD_BYTES + bytes + (bytes > SMALL_BYTES ? bytes / TREE_OVERHEAD_FRACTION : 0);
   }
 
-  JsonNode root() {
+  /** The current document. */
+  public JsonNode root() {
     return root;
   }
 

@@ -1,0 +1,10 @@
+package io.flotilla.search.schema;
+
+/** The type of an indexed field. */
+public enum FieldType {
+  TAG,
+  NUMERIC,
+  TEXT,
+  GEO,
+  VECTOR
+}
