@@ -36,6 +36,7 @@ import picocli.CommandLine.Mixin;
       TransactionsBenchmark.class,
       ApplicationsBenchmark.class,
       EverydayBenchmark.class,
+      SearchBenchmark.class,
       ColdBenchmark.class,
       JmhBenchmark.class
     })

@@ -28,12 +28,16 @@ public final class PublishCommand implements Callable<Integer> {
           "everyday",
           EverydayTables.PAGE,
           "restore",
-          RestoreTable.PAGE);
+          RestoreTable.PAGE,
+          "search",
+          SearchTable.page("search"),
+          "search-large",
+          SearchTable.page("search-large"));
 
   @Parameters(
       paramLabel = "FILE",
       description =
-          "The JSON file of `bin/bench all`, `applications`, `everyday` or `restore --against`, relative to the repository's root.")
+          "The JSON file of `bin/bench all`, `applications`, `everyday`, `search` or `restore --against`, relative to the repository's root.")
   private Path file = Path.of(PUBLISHED);
 
   PublishCommand() {}

@@ -88,6 +88,30 @@ final class PublishTest {
   }
 
   @Test
+  void searchNamesItsVectorsAndHasATablePerSize() throws IOException {
+    ObjectNode report = (ObjectNode) json;
+    report
+        .putObject("flags")
+        .put("arguments", "search")
+        .put("shards", "3")
+        .put("seconds per measurement", "4.0")
+        .put("vectors", "wiki.fvecs");
+    ObjectNode row = report.putArray("rows").addObject().put("documents", "9");
+    report.withArray("/rows").add(row.deepCopy().put("measure", "Restart").put("flotilla", 12.34));
+    row.put("measure", "recall").put("flotilla", 0.95).put("lucene", 0.9);
+
+    for (String name : List.of("search", "search-large")) {
+      assertThat(PublishCommand.render(new Run(report.put("benchmark", name)), ROOT).get(PAGE))
+          .containsSubsequence(
+              "writes this: " + name + " -->",
+              "Vectors: wiki.fvecs.",
+              "| recall | 9 | 0.950 | 0.900 |",
+              "| Restart | 9 | 12.3 | n/a |",
+              "end of " + name + " -->");
+    }
+  }
+
+  @Test
   void everydayHasAColumnPerMode(@TempDir Path root) throws IOException {
     ObjectNode report = ((ObjectNode) json).put("benchmark", "everyday");
     report.set("flags", report.remove("benchmarks").at("/shards/flags"));
