@@ -20,6 +20,7 @@ import io.flotilla.chaos.workload.LockCheck;
 import io.flotilla.chaos.workload.PinnedWorkload;
 import io.flotilla.chaos.workload.ProbeWorkload;
 import io.flotilla.chaos.workload.RawClient;
+import io.flotilla.chaos.workload.SearchWorkload;
 import io.flotilla.chaos.workload.SlotsWorkload;
 import io.flotilla.chaos.workload.Workload;
 import io.flotilla.chaos.workload.Workloads;
@@ -356,10 +357,12 @@ final class ChaosRun {
     return false;
   }
 
-  /** Probes and requests across shards use database 0, whose keys reach every shard. */
+  /** Probes, indexes and requests across shards use database 0, whose keys reach every shard. */
   private int databaseOf(Workload workload) {
     int position = plan.workloads().indexOf(workload.name());
-    return position < 0 || crossShardWorkloads.contains(workload)
+    return position < 0
+            || workload instanceof SearchWorkload
+            || crossShardWorkloads.contains(workload)
         ? 0
         : DATABASES.get(Math.floorMod(plan.seed() + position, DATABASES.size()));
   }

@@ -74,7 +74,7 @@ record ReleaseRun(
               3,
               Duration.ofMinutes(7),
               names("kill pause isolate lossy transfer snapshot clock-jump memory-limit reshape"),
-              names("append bank pipeline multi-key persist lease backup slots")),
+              names("append bank pipeline multi-key persist lease search backup slots")),
           // Without clock faults, so that each exported point is also checked against its time.
           new ReleaseRun(
               "archive",
