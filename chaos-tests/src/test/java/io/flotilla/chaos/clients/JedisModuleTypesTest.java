@@ -51,7 +51,7 @@ final class JedisModuleTypesTest {
   void everyTypeWorksOnEveryShard(boolean plain, RedisProtocol protocol) {
     cluster.awaitSettled();
     try (UnifiedJedis jedis =
-        plain ? plainClient(0, protocol) : JedisTest.client(cluster, protocol)) {
+        plain ? plainClient(cluster, 0, protocol) : JedisTest.client(cluster, protocol)) {
       for (String tag : List.of("{a}", "{b}", "{c}")) {
         String prefix = tag + plain + protocol;
         json(jedis, prefix + "json");
@@ -130,7 +130,7 @@ final class JedisModuleTypesTest {
 
   @Test
   void transactionCombinesTypes() {
-    try (UnifiedJedis jedis = plainClient(1, RedisProtocol.RESP3);
+    try (UnifiedJedis jedis = plainClient(cluster, 1, RedisProtocol.RESP3);
         AbstractTransaction transaction = jedis.multi()) {
       transaction.jsonSet("{t}order", "{\"total\":1.5}");
       Response<Object> total = transaction.jsonNumIncrBy("{t}order", Path2.of("$.total"), 1);
@@ -149,7 +149,7 @@ final class JedisModuleTypesTest {
     String file = directory.resolve("backup.rdb").toString();
     String slot = "" + JedisClusterCRC16.getSlot("b");
     int leader = cluster.leaderOf(2);
-    try (UnifiedJedis jedis = plainClient((leader + 1) % 3, RedisProtocol.RESP3)) {
+    try (UnifiedJedis jedis = plainClient(cluster, (leader + 1) % 3, RedisProtocol.RESP3)) {
       jedis.jsonSet("{b}document", document);
       jedis.bfReserve("{b}filter", 0.01, 10_000_000);
       jedis.bfMAdd("{b}filter", ITEMS);
@@ -182,7 +182,7 @@ final class JedisModuleTypesTest {
     return result.output();
   }
 
-  private UnifiedJedis plainClient(int node, RedisProtocol protocol) {
+  static UnifiedJedis plainClient(ProcessCluster cluster, int node, RedisProtocol protocol) {
     var address = cluster.client(node);
     return RedisClient.builder()
         .hostAndPort(

@@ -7,6 +7,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 
@@ -16,31 +17,32 @@ final class NodeJs {
 
   private NodeJs() {}
 
-  /** Installs a package in the directory, or skips the test if that is impossible. */
-  static void install(Path directory, String npmPackage) throws IOException, InterruptedException {
+  /** Installs packages in the directory, or skips the test if that is impossible. */
+  static void install(Path directory, String... packages) throws IOException, InterruptedException {
     Path output = directory.resolve("npm.out");
+    List<String> command =
+        new ArrayList<>(
+            List.of(
+                "npm",
+                "install",
+                "--prefix=.",
+                "--cache=npm-cache",
+                "--ignore-scripts",
+                "--omit=optional",
+                "--no-audit",
+                "--no-fund",
+                "--prefer-offline",
+                "--fetch-retries=0"));
+    command.addAll(List.of(packages));
     Process npm;
     try {
-      npm =
-          start(
-              List.of(
-                  "npm",
-                  "install",
-                  "--prefix=.",
-                  "--cache=npm-cache",
-                  "--ignore-scripts",
-                  "--omit=optional",
-                  "--no-audit",
-                  "--no-fund",
-                  "--prefer-offline",
-                  "--fetch-retries=0",
-                  npmPackage),
-              output);
+      npm = start(command, output);
     } catch (IOException missing) {
       npm = abort("npm is not installed");
     }
     try {
-      assumeTrue(succeeds(npm), "npm cannot get " + npmPackage + ": " + Files.readString(output));
+      assumeTrue(
+          succeeds(npm), "npm cannot get " + List.of(packages) + ": " + Files.readString(output));
     } finally {
       npm.destroyForcibly();
     }

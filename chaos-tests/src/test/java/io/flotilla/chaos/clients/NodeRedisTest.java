@@ -15,7 +15,7 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("cluster")
 @Tag("soak")
 final class NodeRedisTest {
-  private static final String NODE_REDIS = "redis@6.4.0";
+  static final String NODE_REDIS = "redis@6.4.0";
   private static final Path APPLICATION = Path.of("src/test/resources/node-redis/types.js");
 
   @Test
