@@ -57,7 +57,7 @@ final class LaggingNode {
   /** Returns the first or last index in a node's log files, by group. */
   private Map<String, Long> logs(int owner, boolean first) {
     Map<String, Long> found = new TreeMap<>();
-    try (Stream<Path> files = Files.walk(cluster.dataOf(owner))) {
+    try (Stream<Path> files = Files.walk(cluster.dataOf(owner).resolve("raft"))) {
       for (Path file : files.toList()) {
         Matcher name = FIRST.matcher(file.getFileName().toString());
         Path current = file.getParent();

@@ -11,6 +11,7 @@ enum StoredFile {
   SNAPSHOT(".*/sm/[^/]+"),
   VOTE(".*/current/raft-meta(\\.tmp)?"),
   MEMBERSHIP(".*/current/raft-meta\\.conf"),
+  INDEX(".*/search/[^/]+/\\d+/[^/]+"),
   OTHER(".*");
 
   private final String paths;
