@@ -52,6 +52,24 @@ public final class MetadataLimits {
    */
   public static final int MAX_DELETED_LIBRARIES = 64;
 
+  /** Search indexes. Every replica has a directory and open files for each. */
+  public static final int MAX_SEARCH_INDEXES = 128;
+
+  /** Aliases of all search indexes together. */
+  public static final int MAX_SEARCH_ALIASES = 1024;
+
+  /** Bytes of an index's name or alias. Some libraries derive it from a qualified class name. */
+  public static final int MAX_SEARCH_NAME_BYTES = 1024;
+
+  /**
+   * Total bytes of all index definitions. They are replicated in one entry, like the libraries, and
+   * are part of every metadata record in an archive. A typical definition has less than 1 KiB.
+   */
+  public static final int MAX_SEARCH_BYTES = 1024 * 1024;
+
+  /** Changes of the search indexes that are remembered, for requesters whose reply was lost. */
+  public static final int MAX_SEARCH_CHANGES = 64;
+
   /**
    * Number of settings, users and libraries, each. Far above normal use, and low enough to keep
    * snapshots small.

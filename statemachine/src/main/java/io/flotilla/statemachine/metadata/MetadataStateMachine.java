@@ -36,13 +36,14 @@ import java.util.NavigableMap;
  *   shards           number → id, group, replicas, preferred and recorded leader, epoch
  *   owner[16384]     slot → shard number               ownerEpoch[16384]: epoch of the assignment
  *   migrations       id → slots, from, to, COPY | COMMITTED | ABORTED
- *   operations, settings, users, libraries, the named master, the live migration
+ *   operations, settings, users, libraries, search indexes, the named master, the live migration
  * </pre>
  *
  * <p>This class dispatches entries and owns the cluster's identity and feature level. Every other
  * kind of state belongs to a class that validates and applies its changes: {@link NodeRegistry},
  * {@link ShardRegistry}, {@link MigrationRegistry}, {@link SettingRegistry}, {@link UserRegistry},
- * {@link LibraryRegistry}, and {@link Operations} with {@link TopologyChanges}.
+ * {@link LibraryRegistry}, {@link SearchIndexRegistry}, and {@link Operations} with {@link
+ * TopologyChanges}.
  *
  * <p><b>Changes.</b> An entry is one change. It is fully validated, then applied atomically, and
  * returns an {@link ApplyResult}. Every change is idempotent: a repeat returns {@code Already}.
@@ -88,6 +89,7 @@ public final class MetadataStateMachine {
   private final ArchiveRegistry archive = new ArchiveRegistry(results);
   private final UserRegistry users = new UserRegistry(results);
   private final LibraryRegistry libraries = new LibraryRegistry(results);
+  private final SearchIndexRegistry searchIndexes = new SearchIndexRegistry(results);
   private final TopologyChanges topologyChanges = new TopologyChanges(this, shards, operations);
 
   /** Creates the state machine of an unformed cluster, ignoring check results. */
@@ -163,6 +165,9 @@ public final class MetadataStateMachine {
       case PUT_LIVE_MIGRATION ->
           liveMigration.put(index, entry.getPutLiveMigration(), featureLevel);
       case PUT_ARCHIVE -> archive.put(index, entry.getPutArchive(), featureLevel);
+      case REPLACE_SEARCH_INDEXES ->
+          searchIndexes.replaceAll(
+              index, entry.getReplaceSearchIndexes(), featureLevel, liveMigration.fence().run());
       case CHANGE_NOT_SET ->
           throw new IllegalStateException(
               "metadata entry "
@@ -356,6 +361,7 @@ public final class MetadataStateMachine {
     archive.save(b);
     users.save(b);
     libraries.save(b);
+    searchIndexes.save(b);
     return b.build();
   }
 
@@ -382,6 +388,7 @@ public final class MetadataStateMachine {
     m.archive.restore(state);
     m.users.restore(state);
     m.libraries.restore(state);
+    m.searchIndexes.restore(state);
     return m;
   }
 

@@ -208,6 +208,26 @@ final class MetadataGoldenTest {
               .build());
       h.add(MetadataEntry.newBuilder().setPutArchive(ArchiveRegistryTest.config(1, 7)).build());
     }
+    if (level >= 5) {
+      for (int n = 1; n <= 4; n++) {
+        Node.Builder node = Clusters.node(n, false).toBuilder().setFeatureLevel(5);
+        h.add(
+            MetadataEntry.newBuilder()
+                .setUpdateNode(UpdateNode.newBuilder().setNode(node))
+                .build());
+      }
+      h.add(
+          MetadataEntry.newBuilder()
+              .setRaiseFeatureLevel(RaiseFeatureLevel.newBuilder().setLevel(5))
+              .build());
+      MetadataEntry.Builder create =
+          SearchIndexRegistryTest.replace(0, 9, SearchIndexRegistryTest.index(7, "idx", "alias"))
+              .toBuilder();
+      create
+          .getReplaceSearchIndexesBuilder()
+          .setMigrationRun(LiveMigrationRegistryTest.copying(1).getRun());
+      h.add(create.build());
+    }
     return h;
   }
 
@@ -221,7 +241,7 @@ final class MetadataGoldenTest {
   }
 
   @ParameterizedTest
-  @ValueSource(ints = {1, 2, 3, 4})
+  @ValueSource(ints = {1, 2, 3, 4, 5})
   void entriesAndSnapshotMatchGoldenBytes(int level) throws IOException {
     MetadataStateMachine machine = new MetadataStateMachine();
     List<String> lines = new ArrayList<>();
@@ -240,7 +260,7 @@ final class MetadataGoldenTest {
   }
 
   @ParameterizedTest
-  @ValueSource(ints = {1, 2, 3, 4})
+  @ValueSource(ints = {1, 2, 3, 4, 5})
   void goldenBytesAreStillReadable(int level) throws Exception {
     List<String> lines = golden(level);
     MetadataStateMachine machine = new MetadataStateMachine();

@@ -1,0 +1,106 @@
+package io.flotilla.statemachine.metadata;
+
+import com.google.protobuf.ByteString;
+import io.flotilla.proto.metadata.MetadataState;
+import io.flotilla.proto.metadata.ReplaceSearchIndexes;
+import io.flotilla.proto.metadata.SearchIndex;
+import io.flotilla.statemachine.command.FeatureLevel;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Set;
+import java.util.TreeSet;
+import org.jspecify.annotations.Nullable;
+
+/** The search indexes in the metadata: names, aliases and definitions, which are opaque here. */
+public final class SearchIndexRegistry {
+  private static final Comparator<ByteString> NAME_ORDER =
+      ByteString.unsignedLexicographicalComparator();
+
+  private final ApplyResultFactory results;
+  private final List<Long> changes = new ArrayList<>();
+  private List<SearchIndex> indexes = List.of();
+
+  SearchIndexRegistry(ApplyResultFactory results) {
+    this.results = results;
+  }
+
+  ApplyResult replaceAll(
+      long index, ReplaceSearchIndexes request, int featureLevel, int migrationRun) {
+    if (featureLevel < FeatureLevel.SEARCH) {
+      return results.invalid("search indexes require feature level " + FeatureLevel.SEARCH);
+    }
+    String error =
+        request.getChange() == 0 ? "a change requires an ID" : validate(request.getIndexesList());
+    if (error != null) {
+      return results.invalid(error);
+    }
+    if (changes.contains(request.getChange())) {
+      return results.already();
+    }
+    if (request.getIfLastChange() != lastChange(changes)) {
+      return results.conflict("the search indexes have changed");
+    }
+    if (request.getMigrationRun() != migrationRun) {
+      return results.conflict("a live migration has started or ended");
+    }
+    indexes =
+        request.getIndexesList().stream()
+            .sorted(Comparator.comparing(SearchIndex::getName, NAME_ORDER))
+            .toList();
+    changes.add(request.getChange());
+    if (changes.size() > MetadataLimits.MAX_SEARCH_CHANGES) {
+      changes.removeFirst();
+    }
+    return results.applied(index);
+  }
+
+  /** The {@code if_last_change} of the change that follows these. */
+  public static long lastChange(List<Long> changes) {
+    return changes.isEmpty() ? 0 : changes.getLast();
+  }
+
+  /** Returns why a cluster cannot have these indexes together, or null if it can. */
+  public static @Nullable String validate(List<SearchIndex> all) {
+    if (all.size() > MetadataLimits.MAX_SEARCH_INDEXES) {
+      return "a cluster can have at most " + MetadataLimits.MAX_SEARCH_INDEXES + " search indexes";
+    }
+    List<ByteString> names = new ArrayList<>();
+    all.forEach(each -> names.addAll(each.getAliasesList()));
+    if (names.size() > MetadataLimits.MAX_SEARCH_ALIASES) {
+      return "a cluster can have at most " + MetadataLimits.MAX_SEARCH_ALIASES + " index aliases";
+    }
+    all.forEach(each -> names.add(each.getName()));
+    Set<ByteString> distinct = new TreeSet<>(NAME_ORDER);
+    for (ByteString name : names) {
+      if (name.isEmpty() || name.size() > MetadataLimits.MAX_SEARCH_NAME_BYTES) {
+        return "the name or alias of an index must have 1 to "
+            + MetadataLimits.MAX_SEARCH_NAME_BYTES
+            + " bytes";
+      }
+      if (!distinct.add(name)) {
+        return "the names and aliases of indexes must be unique";
+      }
+    }
+    if (all.stream().mapToLong(SearchIndex::getId).filter(id -> id > 0).distinct().count()
+        < all.size()) {
+      return "the IDs of indexes must be positive and unique";
+    }
+    if (all.stream().mapToLong(SearchIndex::getSerializedSize).sum()
+        > MetadataLimits.MAX_SEARCH_BYTES) {
+      return "the definitions of all search indexes must not exceed "
+          + MetadataLimits.MAX_SEARCH_BYTES
+          + " bytes";
+    }
+    return null;
+  }
+
+  void save(MetadataState.Builder state) {
+    state.addAllSearchIndexes(indexes).addAllSearchChanges(changes);
+  }
+
+  void restore(MetadataState state) {
+    indexes = state.getSearchIndexesList();
+    changes.addAll(state.getSearchChangesList());
+  }
+}
