@@ -14,8 +14,11 @@ public enum SearchLimit {
   /** Bounds all recursion. */
   DEPTH(64, "levels of nesting"),
   TERMS(10_000, "terms in a query or expression"),
-  /** Bounds the automaton of one term, whose construction cannot be interrupted. */
-  PATTERN_BYTES(256, "bytes in a fuzzy term or wildcard pattern"),
+  /** Matching a phrase against one document cannot be interrupted. */
+  PHRASE_WORDS(256, "words in a phrase"),
+  DOCUMENT_BYTES(64 << 20, "bytes in a document"),
+  /** Lucene holds all terms of a document on the heap. */
+  DOCUMENT_TERMS(500_000, "words, tags and numbers in a document"),
   RESULTS(1_000_000, "results (offset + count)"),
   PROPERTIES(1024, "properties in a request"),
   STEPS(256, "steps in an aggregation");
@@ -36,8 +39,13 @@ public enum SearchLimit {
   /** Returns the amount, or throws the client's error if it exceeds this limit. */
   public int check(long amount) {
     if (amount > max) {
-      throw new CommandException("Limit exceeded: at most " + max + " " + unit);
+      throw exceeded();
     }
     return (int) amount;
+  }
+
+  /** The error for exceeding this limit. */
+  public CommandException exceeded() {
+    return new CommandException("Limit exceeded: at most " + max + " " + unit);
   }
 }

@@ -4,6 +4,7 @@ import static java.util.Objects.requireNonNull;
 
 import io.flotilla.search.common.ArgumentCursor;
 import io.flotilla.search.common.SearchErrors;
+import io.flotilla.search.common.Utf8;
 import io.flotilla.statemachine.command.CommandException;
 import java.util.Arrays;
 import java.util.Collections;
@@ -32,6 +33,19 @@ public record FieldDefinition(
   /** Whether the field has this flag. */
   public boolean has(FieldFlag flag) {
     return flags.contains(flag);
+  }
+
+  /** Whether its strings are sorted and grouped in lower case. */
+  public boolean sortsInLowerCase() {
+    return has(FieldFlag.SORTABLE)
+        && !has(FieldFlag.UNF)
+        && !has(FieldFlag.CASESENSITIVE)
+        && path.json() == null;
+  }
+
+  /** The indexed form of a tag or a word. */
+  public String normalize(String term) {
+    return has(FieldFlag.CASESENSITIVE) ? term : Utf8.lower(term);
   }
 
   /** The options of a VECTOR field. */

@@ -3,7 +3,7 @@ package io.flotilla.search.schema;
 /** An option of a field that has no value, in the order in which {@code FT.INFO} lists them. */
 public enum FieldFlag {
   CASESENSITIVE,
-  /** Any field can be sorted. With this flag, strings sort in lower case, unless it is UNF. */
+  /** Any field can be sorted. See {@link FieldDefinition#sortsInLowerCase}. */
   SORTABLE,
   UNF,
   NOSTEM,

@@ -1,0 +1,99 @@
+package io.flotilla.search.index;
+
+import static org.apache.lucene.search.DocIdSetIterator.NO_MORE_DOCS;
+
+import io.flotilla.search.document.Fingerprint;
+import io.flotilla.search.document.Layout;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import org.apache.lucene.index.BinaryDocValues;
+import org.apache.lucene.index.DocValues;
+import org.apache.lucene.index.IndexReader;
+import org.apache.lucene.index.LeafReaderContext;
+import org.apache.lucene.index.PostingsEnum;
+import org.apache.lucene.index.Terms;
+import org.apache.lucene.index.TermsEnum;
+import org.apache.lucene.util.Bits;
+import org.apache.lucene.util.BytesRef;
+import org.jspecify.annotations.Nullable;
+
+/** Finds the documents of keys in one reader. Not thread-safe. */
+final class KeyLookup {
+  /** A live document, numbered within the whole reader. */
+  record Found(int doc, Fingerprint fingerprint) {}
+
+  /** Receives a document and its ID, which is valid during the call. */
+  interface Visitor {
+    void visit(BytesRef id, int doc) throws IOException;
+  }
+
+  /** The largest first, because it most likely has a key. */
+  private final List<SegmentIds> segments = new ArrayList<>();
+
+  KeyLookup(IndexReader reader) throws IOException {
+    for (LeafReaderContext leaf : reader.leaves()) {
+      segments.add(new SegmentIds(leaf));
+    }
+    segments.sort(Comparator.comparingInt(segment -> -segment.leaf.reader().numDocs()));
+  }
+
+  @Nullable Found find(BytesRef id) throws IOException {
+    for (SegmentIds segment : segments) {
+      int doc = segment.ids.seekExact(id) ? segment.liveDoc() : NO_MORE_DOCS;
+      if (doc != NO_MORE_DOCS) {
+        return new Found(segment.leaf.docBase + doc, segment.fingerprint(doc));
+      }
+    }
+    return null;
+  }
+
+  /** Visits the live documents in an inclusive range of slots. */
+  void forEach(int firstSlot, int lastSlot, Visitor visitor) throws IOException {
+    BytesRef end = Layout.firstId(lastSlot + 1);
+    for (SegmentIds segment : segments) {
+      if (segment.ids.seekCeil(Layout.firstId(firstSlot)) == TermsEnum.SeekStatus.END) {
+        continue;
+      }
+      for (BytesRef id = segment.ids.term();
+          id != null && id.compareTo(end) < 0;
+          id = segment.ids.next()) {
+        int doc = segment.liveDoc();
+        if (doc != NO_MORE_DOCS) {
+          visitor.visit(id, segment.leaf.docBase + doc);
+        }
+      }
+    }
+  }
+
+  private static final class SegmentIds {
+    final LeafReaderContext leaf;
+    final TermsEnum ids;
+    private @Nullable PostingsEnum postings;
+    private @Nullable BinaryDocValues fingerprints;
+
+    SegmentIds(LeafReaderContext leaf) throws IOException {
+      this.leaf = leaf;
+      this.ids = Terms.getTerms(leaf.reader(), Layout.ID).iterator();
+    }
+
+    int liveDoc() throws IOException {
+      postings = ids.postings(postings, PostingsEnum.NONE);
+      Bits live = leaf.reader().getLiveDocs();
+      int doc = postings.nextDoc();
+      while (doc != NO_MORE_DOCS && live != null && !live.get(doc)) {
+        doc = postings.nextDoc();
+      }
+      return doc;
+    }
+
+    Fingerprint fingerprint(int doc) throws IOException {
+      if (fingerprints == null || fingerprints.docID() > doc) {
+        fingerprints = DocValues.getBinary(leaf.reader(), Layout.FINGERPRINT);
+      }
+      fingerprints.advanceExact(doc);
+      return Fingerprint.decode(fingerprints.binaryValue());
+    }
+  }
+}

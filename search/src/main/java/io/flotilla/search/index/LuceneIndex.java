@@ -1,0 +1,242 @@
+package io.flotilla.search.index;
+
+import static java.util.Objects.requireNonNull;
+
+import io.flotilla.search.document.DocumentMapper;
+import io.flotilla.search.document.Fingerprint;
+import io.flotilla.search.document.Layout;
+import io.flotilla.search.document.SourceValue;
+import io.flotilla.search.schema.IndexDefinition;
+import io.flotilla.statemachine.bytes.SlotSet;
+import io.flotilla.statemachine.datatypes.Value;
+import java.io.Closeable;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.concurrent.TimeUnit;
+import org.apache.lucene.document.Document;
+import org.apache.lucene.index.DirectoryReader;
+import org.apache.lucene.index.IndexWriter;
+import org.apache.lucene.index.IndexWriterConfig;
+import org.apache.lucene.index.Term;
+import org.apache.lucene.util.BytesRef;
+import org.apache.lucene.util.IOUtils;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * One replica's index: a cache of the keyspace in a Lucene directory.
+ *
+ * <p>Only one thread at a time may use it, and that thread must not be interrupted. After any
+ * exception, the caller must {@link #abort} it.
+ */
+public final class LuceneIndex implements Closeable {
+  /** Bounds the indexing that is repeated after a crash. */
+  private static final long COMMIT_INTERVAL_NANOS = TimeUnit.MINUTES.toNanos(1);
+
+  private static final long IDLE_NANOS = TimeUnit.SECONDS.toNanos(3);
+
+  private final IndexDefinition definition;
+  private final IndexResources resources;
+  private final IndexResources.Account heap;
+  private final IndexFiles files;
+  private final DocumentMapper mapper;
+  private final MergePlanner planner;
+  private final MergeRunner merges;
+  private final IndexWriter writer;
+  private Overlay overlay;
+  private @Nullable Reconciliation reconciliation;
+  private volatile IndexStats stats;
+  private boolean changedSinceMaintenance = true;
+  private long changedAtNanos;
+  private @Nullable Long commitAtNanos;
+  private boolean isClosed;
+
+  private LuceneIndex(IndexFiles files, IndexDefinition definition, IndexResources resources)
+      throws IOException {
+    this.definition = definition;
+    this.resources = resources;
+    this.files = files;
+    mapper = new DocumentMapper(definition);
+    planner = new MergePlanner(definition, resources);
+    merges = new MergeRunner(resources, planner);
+    writer =
+        new IndexWriter(
+            files,
+            new IndexWriterConfig(null)
+                .setCodec(VectorFormat.codec(definition))
+                .setMergePolicy(planner)
+                .setMergeScheduler(merges)
+                .setUseCompoundFile(false)
+                .setMaxFullFlushMergeWaitMillis(0)
+                .setCommitOnClose(false));
+    try {
+      writer.setLiveCommitData(IndexFiles.commitData(definition).entrySet(), false);
+      overlay = new Overlay(DirectoryReader.open(writer));
+      stats = count(overlay);
+    } catch (IOException | RuntimeException e) {
+      IOUtils.closeWhileHandlingException(merges::stop, writer, files);
+      throw e;
+    }
+    heap = resources.new Account();
+  }
+
+  /** Opens an index. It is empty if its files are damaged, or of another version or definition. */
+  public static LuceneIndex open(
+      Path directory, IndexDefinition definition, IndexResources resources) throws IOException {
+    return new LuceneIndex(
+        IndexFiles.open(directory, definition, resources), definition, resources);
+  }
+
+  /**
+   * Indexes a key's current value, unless it is unchanged. Null or another type deletes the key.
+   */
+  public void put(byte[] key, @Nullable Value value) throws IOException {
+    BytesRef id = Layout.id(key);
+    Fingerprint reconciled = reconciliation == null ? null : reconciliation.mark(id);
+    if (value == null || value.isEmpty() || !definition.dataType().holds(value)) {
+      delete(id);
+      return;
+    }
+    SourceValue source = SourceValue.of(value);
+    if (source.fingerprint().equals(reconciled)) {
+      return;
+    }
+    Overlay.Entry entry = overlay.find(id);
+    if (source.fingerprint().equals(entry.fingerprint())) {
+      return;
+    }
+    Document document = mapper.map(id, key, source);
+    if (document == null) {
+      delete(id);
+      return;
+    }
+    writer.updateDocument(entry.fingerprint() == null ? null : new Term(Layout.ID, id), document);
+    overlay.replace(id, entry, source, document);
+    changedSinceMaintenance = true;
+    limitHeap();
+  }
+
+  private void delete(BytesRef id) throws IOException {
+    Overlay.Entry entry = overlay.find(id);
+    if (entry.fingerprint() != null) {
+      writer.deleteDocuments(new Term(Layout.ID, id));
+      overlay.delete(id, entry);
+      changedSinceMaintenance = true;
+      limitHeap();
+    }
+  }
+
+  /** Starts to compare these slots with the keyspace, and abandons any earlier comparison. */
+  public void beginReconciliation(SlotSet slots) throws IOException {
+    reopen();
+    Reconciliation abandoned = reconciliation;
+    reconciliation = new Reconciliation(overlay.reader(), slots);
+    IOUtils.close(abandoned);
+  }
+
+  /**
+   * Like {@link #put}, for a key that the scan of a reconciliation found in ascending slot order.
+   */
+  public void putScanned(byte[] key, Value value) throws IOException {
+    put(key, value);
+  }
+
+  /** Deletes the documents in the reconciled slots whose keys were not put since the beginning. */
+  public void endReconciliation() throws IOException {
+    try (Reconciliation finished = requireNonNull(reconciliation)) {
+      reconciliation = null;
+      finished.sweep(this::delete);
+    }
+    reopen();
+    stats = count(overlay);
+  }
+
+  /** Returns a view of everything that was put so far, which the caller must close. */
+  public IndexView view() throws IOException {
+    if (!overlay.isSearchable()) {
+      reopen();
+    }
+    try (IndexView view = overlay.view()) {
+      limitHeap();
+      return view.retain();
+    }
+  }
+
+  /**
+   * Empties the overlay, starts merges and commits when that is due. Call it about once a second.
+   *
+   * @return false if it need not be called again before the next change
+   */
+  public boolean maintain(long nowNanos) throws IOException {
+    merges.checkFailure();
+    if (changedSinceMaintenance) {
+      changedSinceMaintenance = false;
+      changedAtNanos = nowNanos;
+    }
+    boolean isIdle = nowNanos - changedAtNanos >= IDLE_NANOS;
+    planner.setIdle(isIdle);
+    writer.maybeMerge();
+    // Read before reopening, so that the result of the last merge is not missed.
+    boolean isMerging = merges.isBusy() || resources.areMergesPaused();
+    if (commitAtNanos != null && nowNanos - commitAtNanos >= 0) {
+      commitAtNanos = null;
+      writer.commit();
+    }
+    reopen();
+    stats = count(overlay);
+    if (commitAtNanos == null && writer.hasUncommittedChanges()) {
+      commitAtNanos = nowNanos + COMMIT_INTERVAL_NANOS;
+    }
+    return !isIdle || isMerging || commitAtNanos != null;
+  }
+
+  /** The size at the last maintenance or reconciliation. Any thread may call this. */
+  public IndexStats stats() {
+    return stats;
+  }
+
+  private static IndexStats count(Overlay overlay) throws IOException {
+    try (IndexView view = overlay.view()) {
+      return view.stats();
+    }
+  }
+
+  private void limitHeap() throws IOException {
+    heap.update(writer.ramBytesUsed() + overlay.heapBytes(), files.ramBytesUsed());
+    if (heap.mustFlush()) {
+      reopen();
+    }
+  }
+
+  private void reopen() throws IOException {
+    DirectoryReader reader = DirectoryReader.openIfChanged(overlay.reader(), writer);
+    if (reader != null) {
+      Overlay previous = overlay;
+      overlay = new Overlay(reader);
+      files.flushed(previous.valueBytes());
+      previous.close();
+    }
+    heap.update(0, files.ramBytesUsed());
+  }
+
+  /** Commits and closes the index. Merges are aborted. */
+  @Override
+  public void close() throws IOException {
+    try {
+      if (!isClosed) {
+        merges.stop();
+        writer.commit();
+      }
+    } finally {
+      abort();
+    }
+  }
+
+  /** Closes the index without a commit. Never throws. */
+  public void abort() {
+    if (!isClosed) {
+      isClosed = true;
+      IOUtils.closeWhileHandlingException(
+          merges::stop, reconciliation, overlay, writer, files, heap::close);
+    }
+  }
+}
