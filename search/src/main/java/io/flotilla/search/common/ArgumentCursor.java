@@ -21,6 +21,11 @@ public final class ArgumentCursor {
     this.arguments = arguments;
   }
 
+  /** Starts at the first of these arguments. */
+  public static ArgumentCursor of(String option, List<String> arguments) {
+    return new ArgumentCursor(option, arguments.stream().map(Ascii::bytes).toList());
+  }
+
   /** Whether an argument is left. */
   public boolean hasNext() {
     return position < arguments.size();
@@ -75,6 +80,11 @@ public final class ArgumentCursor {
       }
     }
     throw invalid("expected one of " + EnumSet.allOf(type) + ", got " + SearchErrors.quoted(name));
+  }
+
+  /** Reads an optional ASC or DESC. */
+  public boolean nextIsDescending() {
+    return !accept("ASC") && accept("DESC");
   }
 
   /** Reads a count and that many arguments. */

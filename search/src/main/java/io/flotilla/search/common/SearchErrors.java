@@ -23,6 +23,16 @@ public final class SearchErrors {
     return new CommandException("Unknown " + kind + " " + quoted(name));
   }
 
+  /** The error for a property that a request cannot read. */
+  public static CommandException notLoaded(String property) {
+    return new CommandException("Property " + quoted(property) + " not loaded nor in schema");
+  }
+
+  /** The error for two results of the same name. */
+  public static CommandException duplicateProperty(String property) {
+    return new CommandException("Property " + quoted(property) + " specified more than once");
+  }
+
   /** Quotes the start of a client's text. */
   public static String quoted(String text) {
     return "`"

@@ -11,6 +11,7 @@ public enum SearchLimit {
   CANDIDATES(3200, "candidates (EF_CONSTRUCTION or EF_RUNTIME)"),
   NEIGHBORS(10_000, "nearest neighbors"),
   QUERY_BYTES(1 << 20, "bytes in a query or expression"),
+  PARAMETER_BYTES(1 << 20, "bytes in all uses of parameters"),
   /** Bounds all recursion. */
   DEPTH(64, "levels of nesting"),
   TERMS(10_000, "terms in a query or expression"),

@@ -61,6 +61,14 @@ public final class TextCursor {
     return true;
   }
 
+  /** Reads this token if it follows, and if the next character after any spaces matches. */
+  public boolean acceptBefore(String token, IntPredicate matches) {
+    int start = position;
+    boolean follows = accept(token) && matches.test(peek());
+    position = follows ? position : start;
+    return follows;
+  }
+
   /** Reads a required token. */
   public void expect(String token) {
     if (!accept(token)) {

@@ -7,6 +7,7 @@ import io.flotilla.search.schema.FieldDefinition;
 import io.flotilla.search.schema.IndexDefinition;
 import io.flotilla.search.schema.Property;
 import java.io.IOException;
+import java.util.function.BiConsumer;
 import org.apache.lucene.index.BinaryDocValues;
 import org.apache.lucene.index.CodecReader;
 import org.apache.lucene.index.DocValues;
@@ -100,6 +101,15 @@ public final class DocumentReader {
               : new HashContent(readStored());
     }
     return content;
+  }
+
+  /** Visits all names and values of the content. */
+  public void forEachField(BiConsumer<byte[], byte[]> visitor) throws IOException {
+    content()
+        .forEach((name, value) -> {
+          budget.memory(2L * Datum.OVERHEAD_BYTES + name.length + value.length);
+          visitor.accept(name, value);
+        });
   }
 
   /** The reason why the current key could not be indexed. */

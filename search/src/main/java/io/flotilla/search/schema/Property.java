@@ -8,6 +8,11 @@ import org.jspecify.annotations.Nullable;
  * @param field the field of the schema that it names, if any
  */
 public record Property(FieldPath path, @Nullable FieldDefinition field) {
+  /** Removes the optional {@code @} before a property's name. */
+  public static String name(String argument) {
+    return argument.startsWith("@") ? argument.substring(1) : argument;
+  }
+
   /** Whether it is the document's key. */
   public boolean isKey() {
     return field == null && path.identifier().equals(FieldPath.KEY);

@@ -1,0 +1,140 @@
+package io.flotilla.search.aggregate;
+
+import io.flotilla.search.common.Budget;
+import io.flotilla.search.common.Page;
+import io.flotilla.search.common.Parts;
+import io.flotilla.search.expression.Datum;
+import io.flotilla.search.match.Selection;
+import io.flotilla.search.match.ShardSearch;
+import io.flotilla.statemachine.reply.Reply;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A parsed aggregation. Immutable.
+ *
+ * <p>The shards run the steps up to the first that collects rows. The client's node merges its
+ * states, and runs the rest. KNN is such a step, because only the nearest of all shards count. A
+ * pipeline that has none before its LIMIT or its end gets a sort by key, so that paging is stable.
+ */
+public final class Pipeline {
+  /**
+   * The result.
+   *
+   * @param total the number of rows before the final SORTBY and LIMIT
+   */
+  public record Result(long total, List<Reply> rows) {}
+
+  private final Selection selection;
+  private final boolean needsScores;
+  private final Columns columns;
+  private final List<Step.PerRow> shardSteps = new ArrayList<>();
+  private final Step.Collecting mergedStep;
+  private final List<Step> finalSteps;
+
+  Pipeline(
+      Selection selection,
+      boolean needsScores,
+      Columns columns,
+      List<Step> parsed,
+      @Nullable SortStep nearest) {
+    this.selection = selection;
+    this.needsScores = needsScores;
+    this.columns = columns;
+    List<Step> steps = withSortLimits(parsed);
+    if (nearest != null) {
+      steps.addFirst(nearest);
+    }
+    while (!steps.isEmpty() && steps.getFirst() instanceof Step.PerRow) {
+      shardSteps.add((Step.PerRow) steps.removeFirst());
+    }
+    boolean collects = !steps.isEmpty() && steps.getFirst() instanceof Step.Collecting;
+    mergedStep =
+        collects
+            ? (Step.Collecting) steps.removeFirst()
+            : new SortStep(List.of(), neededRows(steps));
+    finalSteps = steps;
+  }
+
+  /** As in Redis, a SORTBY without a MAX or a later LIMIT keeps ten rows. */
+  private static List<Step> withSortLimits(List<Step> parsed) {
+    List<Step> steps = new ArrayList<>();
+    for (Step step : parsed.reversed()) {
+      if (step instanceof SortStep sort && sort.limit() == SortStep.UNLIMITED) {
+        boolean hasLimit = steps.stream().anyMatch(Step.Limit.class::isInstance);
+        steps.addFirst(
+            new SortStep(sort.keys(), hasLimit ? neededRows(steps) : Page.DEFAULT.end()));
+      } else {
+        steps.addFirst(step);
+      }
+    }
+    return steps;
+  }
+
+  /** The number of rows that can affect the result of these steps. */
+  private static int neededRows(List<Step> steps) {
+    Step next =
+        steps.stream().filter(step -> !(step instanceof Step.Apply)).findFirst().orElse(null);
+    return next instanceof Step.Limit limit ? limit.page().end() : SortStep.UNLIMITED;
+  }
+
+  /** Returns one shard's number of rows, and its state of the merged step. */
+  public Reply runOnShard(ShardSearch shard) throws IOException {
+    Budget budget = shard.budget();
+    Step.State state = mergedStep.start(columns.width(), budget);
+    long[] total = {0};
+    shard.forEach(
+        selection,
+        needsScores,
+        hit -> {
+          budget.work(10L * columns.width());
+          Datum[] row = columns.read(hit);
+          for (Step.PerRow step : shardSteps) {
+            if (!step.process(row, budget)) {
+              return;
+            }
+          }
+          total[0]++;
+          state.add(row);
+        });
+    return Reply.array(Reply.integer(total[0]), Reply.array(state.encode()));
+  }
+
+  /** Merges the shards' parts, and runs the remaining steps. */
+  public Result merge(List<Reply> parts, Budget budget) {
+    Step.State merged = mergedStep.start(columns.width(), budget);
+    parts.forEach(part -> Parts.list(Parts.at(part, 1)).forEach(merged::merge));
+    List<Datum[]> rows = merged.finish();
+    long total =
+        mergedStep instanceof GroupStep || selection.nearest() != null
+            ? rows.size()
+            : Parts.sum(parts, 0);
+    for (Step step : finalSteps) {
+      rows = run(step, rows, budget);
+      total = step instanceof GroupStep || step instanceof Step.Filter ? rows.size() : total;
+    }
+    return new Result(total, rows.stream().map(row -> columns.print(row, budget)).toList());
+  }
+
+  private List<Datum[]> run(Step step, List<Datum[]> rows, Budget budget) {
+    return switch (step) {
+      case Step.Limit limit -> limit.page().of(rows);
+      case Step.PerRow perRow ->
+          rows.stream()
+              .filter(row -> {
+                boolean isKept = perRow.process(row, budget);
+                budget.releaseScratch();
+                budget.hold(step instanceof Step.Apply apply ? row[apply.column()].bytes() : 0);
+                return isKept;
+              })
+              .toList();
+      case Step.Collecting collecting -> {
+        Step.State state = collecting.start(columns.width(), budget);
+        rows.forEach(state::add);
+        yield state.finish();
+      }
+    };
+  }
+}

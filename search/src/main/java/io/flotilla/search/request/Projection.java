@@ -1,0 +1,82 @@
+package io.flotilla.search.request;
+
+import io.flotilla.search.common.ArgumentCursor;
+import io.flotilla.search.common.Budget;
+import io.flotilla.search.common.SearchLimit;
+import io.flotilla.search.document.DocumentReader;
+import io.flotilla.search.expression.FieldsReply;
+import io.flotilla.search.match.Hit;
+import io.flotilla.search.match.Selection;
+import io.flotilla.search.match.VectorTarget;
+import io.flotilla.search.schema.IndexDefinition;
+import io.flotilla.search.schema.Property;
+import io.flotilla.statemachine.bytes.Ascii;
+import io.flotilla.statemachine.reply.Reply;
+import java.io.IOException;
+import java.util.LinkedHashMap;
+import java.util.Map;
+import org.apache.lucene.util.BytesRef;
+import org.jspecify.annotations.Nullable;
+
+/** The fields that FT.SEARCH returns for each document. Immutable. */
+final class Projection {
+  private final Map<String, VectorTarget> distances = new LinkedHashMap<>();
+  private final Map<String, Property> properties = new LinkedHashMap<>();
+  private final boolean returnsAll;
+
+  /** Without RETURN, it selects the distances, the SORTBY field and the whole value. */
+  Projection(
+      IndexDefinition definition,
+      Selection selection,
+      @Nullable String sortBy,
+      @Nullable ArgumentCursor returned) {
+    Budget budget = Budget.forParsing();
+    returnsAll = returned == null;
+    if (returned == null) {
+      distances.putAll(selection.distances());
+      if (sortBy != null && !distances.containsKey(sortBy)) {
+        properties.put(sortBy, definition.property(sortBy, budget));
+      }
+      return;
+    }
+    for (int count = 1; returned.hasNext(); count++) {
+      SearchLimit.PROPERTIES.check(count);
+      String identifier = returned.next();
+      String name = returned.accept("AS") ? returned.next() : identifier;
+      VectorTarget target = selection.distances().get(identifier);
+      if (target == null) {
+        properties.put(name, definition.property(identifier, budget));
+      } else {
+        distances.put(name, target);
+      }
+    }
+    properties.keySet().removeAll(distances.keySet());
+  }
+
+  Reply read(Hit hit, Budget budget) throws IOException {
+    FieldsReply fields = new FieldsReply(budget);
+    DocumentReader document = hit.document();
+    for (Map.Entry<String, VectorTarget> distance : distances.entrySet()) {
+      fields.add(distance.getKey(), hit.distance(distance.getValue()));
+    }
+    for (Map.Entry<String, Property> entry : properties.entrySet()) {
+      Property property = entry.getValue();
+      byte[] text =
+          property.isKey()
+              ? BytesRef.deepCopyOf(document.key()).bytes
+              : document.content().text(property.path(), budget);
+      if (text != null) {
+        fields.add(Ascii.bytes(entry.getKey()), Reply.bulk(text));
+      }
+    }
+    if (returnsAll) {
+      document.forEachField((name, value) -> {
+        String text = Ascii.text(name);
+        if (!distances.containsKey(text) && !properties.containsKey(text)) {
+          fields.add(name, Reply.bulk(value));
+        }
+      });
+    }
+    return fields.build();
+  }
+}

@@ -1,0 +1,67 @@
+package io.flotilla.search.request;
+
+import io.flotilla.search.common.ArgumentCursor;
+import io.flotilla.search.common.Page;
+import io.flotilla.search.match.Selection;
+import io.flotilla.search.query.QueryOptions;
+import io.flotilla.search.query.QueryParser;
+import io.flotilla.search.schema.IndexDefinition;
+import io.flotilla.search.schema.Property;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The arguments of FT.SEARCH.
+ *
+ * @param sortBy the name of a field or a distance; null for the order of relevance
+ * @param projection null if the reply has only keys
+ */
+record SearchOptions(
+    Selection selection,
+    @Nullable String sortBy,
+    boolean descending,
+    Page page,
+    @Nullable Projection projection,
+    boolean withScores,
+    boolean withSortKeys,
+    long timeoutMillis) {
+  static SearchOptions parse(IndexDefinition definition, ArgumentCursor in) {
+    String query = in.next();
+    QueryOptions options = new QueryOptions(definition);
+    String sortBy = null;
+    boolean descending = false;
+    Page page = Page.DEFAULT;
+    ArgumentCursor returned = null;
+    boolean noContent = false;
+    boolean withScores = false;
+    boolean withSortKeys = false;
+    while (in.hasNext()) {
+      String option = in.nextOption();
+      switch (option) {
+        case "SORTBY" -> {
+          sortBy = Property.name(in.next());
+          descending = in.nextIsDescending();
+        }
+        case "LIMIT" -> page = Page.parse(in);
+        case "RETURN" -> returned = in.nextCounted();
+        case "NOCONTENT" -> noContent = true;
+        case "WITHSCORES" -> withScores = true;
+        case "WITHSORTKEYS" -> withSortKeys = true;
+        default -> options.parse(option, in);
+      }
+    }
+    Selection selection = QueryParser.parse(query, options);
+    Projection projection =
+        noContent || (returned != null && !returned.hasNext())
+            ? null
+            : new Projection(definition, selection, sortBy, returned);
+    return new SearchOptions(
+        selection,
+        sortBy,
+        descending,
+        page,
+        projection,
+        withScores,
+        withSortKeys,
+        options.timeoutMillis());
+  }
+}
