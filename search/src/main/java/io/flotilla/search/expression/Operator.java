@@ -46,7 +46,7 @@ enum Operator {
       case PLUS -> calculate(a, b, Double::sum);
       case MINUS -> calculate(a, b, (x, y) -> x - y);
       case TIMES -> calculate(a, b, (x, y) -> x * y);
-      case DIVIDE -> calculate(a, b, (x, y) -> x / y);
+      case DIVIDE -> calculate(a, b, (x, y) -> y == 0 ? Double.NaN : x / y);
       case MODULO -> calculate(a, b, (x, y) -> x % y);
       case POWER -> calculate(a, b, Operator::power);
     };

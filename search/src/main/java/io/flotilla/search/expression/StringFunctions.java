@@ -26,6 +26,9 @@ final class StringFunctions {
     String text = values[0].text();
     long offset = (int) values[1].number();
     long length = (int) values[2].number();
+    if (offset < -text.length()) {
+      return Datum.of("");
+    }
     int from = Math.clamp(offset < 0 ? text.length() + offset : offset, 0, text.length());
     int to = Math.clamp(length + (length < 0 ? text.length() : from), from, text.length());
     return Datum.of(text.substring(from, to));

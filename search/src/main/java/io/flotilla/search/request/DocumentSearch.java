@@ -14,6 +14,7 @@ import io.flotilla.search.match.Selection;
 import io.flotilla.search.match.ShardSearch;
 import io.flotilla.search.match.VectorTarget;
 import io.flotilla.search.schema.FieldDefinition;
+import io.flotilla.search.schema.FieldFlag;
 import io.flotilla.search.schema.IndexDefinition;
 import io.flotilla.statemachine.bytes.Doubles;
 import io.flotilla.statemachine.bytes.SlotSet;
@@ -151,19 +152,31 @@ final class DocumentSearch implements SearchRequest {
     return first.sorted();
   }
 
+  /** Redis marks a number as a string if it comes from a whole hash instead of the index. */
+  private Reply sortKey(Datum value) {
+    String sortBy = options.sortBy();
+    if (sortBy == null || !value.exists()) {
+      return Reply.NIL;
+    }
+    if (!(value instanceof Datum.Numeric)) {
+      return Reply.bulk("$" + value.text());
+    }
+    FieldDefinition field = definition.field(sortBy);
+    boolean isWholeHash =
+        !definition.options().isJson()
+            && options.projection() != null
+            && options.projection().returnsAll();
+    boolean isString = isWholeHash && field != null && !field.has(FieldFlag.SORTABLE);
+    return Reply.bulk((isString ? "$" : "#") + Doubles.format(value.number()));
+  }
+
   private MapReply print(Row row) {
     MapReply result = new MapReply().put("id", row.key);
     if (options.withScores()) {
       result.put("score", new Reply.Double(row.score));
     }
     if (options.withSortKeys()) {
-      String sortKey =
-          row.rank instanceof Datum.Numeric number
-              ? "#" + Doubles.format(number.value())
-              : "$" + row.rank.text();
-      result.put(
-          "sortkey",
-          options.sortBy() != null && row.rank.exists() ? Reply.bulk(sortKey) : Reply.NIL);
+      result.put("sortkey", sortKey(row.rank));
     }
     return options.projection() == null ? result : result.put(ResultsReply.FIELDS, row.fields);
   }

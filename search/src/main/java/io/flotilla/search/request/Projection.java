@@ -53,6 +53,10 @@ final class Projection {
     properties.keySet().removeAll(distances.keySet());
   }
 
+  boolean returnsAll() {
+    return returnsAll;
+  }
+
   Reply read(Hit hit, Budget budget) throws IOException {
     FieldsReply fields = new FieldsReply(budget);
     DocumentReader document = hit.document();

@@ -14,7 +14,8 @@ public record Language(String name) {
   /** The default language. */
   public static final Language ENGLISH = new Language("english");
 
-  private static final Set<String> NAMES =
+  /** The names of all languages. */
+  public static final Set<String> NAMES =
       Set.of(
           """
           arabic armenian basque catalan danish dutch english finnish french german greek hindi
