@@ -76,6 +76,7 @@ final class ArchitectureTest {
           "routing",
           "rpc",
           "scripts",
+          "search",
           "sentinel",
           "server",
           "session",
@@ -99,6 +100,8 @@ final class ArchitectureTest {
   private static final List<Library> LIBRARIES =
       List.of(
           new Library("Ratis", List.of("org.apache.ratis.."), List.of("raft")),
+          new Library(
+              "search", List.of("io.flotilla.search..", "org.apache.lucene.."), List.of("search")),
           new Library("AWS SDK", List.of("software.amazon.."), List.of("archive.store")),
           new Library("Netty", List.of("io.netty.."), List.of("resp", "peer", "tls")),
           new Library("gRPC", List.of("io.grpc.."), List.of("admin", "rpc", "consistency", "tls")));
@@ -112,7 +115,7 @@ final class ArchitectureTest {
 
   /** Packages that depend on the session and are used only by the wiring and the command table. */
   private static final List<String> FEATURES =
-      List.of("blocking", "pubsub", "scripts", "tracking", "acl");
+      List.of("blocking", "pubsub", "scripts", "tracking", "acl", "search");
 
   private static List<ForbiddenDependencies> forbiddenDependencies(String root) {
     List<ForbiddenDependencies> all = new ArrayList<>(forbiddenCoreDependencies(root));

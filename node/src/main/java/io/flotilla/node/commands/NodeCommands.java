@@ -6,6 +6,7 @@ import io.flotilla.node.clusterwide.PeerQueries;
 import io.flotilla.node.clusterwide.SharedValues;
 import io.flotilla.node.pubsub.PubSubCommands;
 import io.flotilla.node.scripts.ScriptCommands;
+import io.flotilla.node.search.NodeSearch;
 import io.flotilla.node.sentinel.SentinelTable;
 import io.flotilla.node.session.ClusterScanCommand;
 import io.flotilla.node.session.CommandFeature;
@@ -28,7 +29,10 @@ public final class NodeCommands {
   /** Command groups of the features that have their own packages. */
   private static final List<List<CommandGroup>> FEATURES =
       List.of(
-          ScriptCommands.COMMAND_GROUPS, PubSubCommands.COMMAND_GROUPS, AclEnforcer.COMMAND_GROUPS);
+          ScriptCommands.COMMAND_GROUPS,
+          PubSubCommands.COMMAND_GROUPS,
+          AclEnforcer.COMMAND_GROUPS,
+          NodeSearch.COMMAND_GROUPS);
 
   private NodeCommands() {}
 

@@ -60,6 +60,23 @@ public final class UnsupportedCommands implements SessionContext.Unsupported {
     register(
         "Raft detects failures, not gossip; see 'flotilla status'",
         "cluster|count-failure-reports");
+    register("create a second index, and switch to it with FT.ALIASUPDATE", "ft.alter");
+    register("use FT.SEARCH with a filter and KNN", "ft.hybrid");
+    register("SLOWLOG shows slow queries", "ft.explain", "ft.explaincli", "ft.profile");
+    register("pass DIALECT and TIMEOUT with each query", "ft.config");
+    register(
+        "use a prefix query instead of suggestions",
+        "ft.sugadd",
+        "ft.sugdel",
+        "ft.sugget",
+        "ft.suglen");
+    register(
+        "use a fuzzy query instead of spelling correction",
+        "ft.spellcheck",
+        "ft.dictadd",
+        "ft.dictdel",
+        "ft.dictdump");
+    register("list the synonyms in the query", "ft.synupdate", "ft.syndump");
     register("there are no loadable modules", "module|load", "module|loadex", "module|unload");
     // Only while the command table hides them.
     register(

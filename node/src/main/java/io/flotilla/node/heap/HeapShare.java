@@ -29,6 +29,10 @@ public enum HeapShare {
   /** Ratis's index of the entries that are retained for the archive. */
   ARCHIVE_INDEX(Scope.NODE, 20),
 
+  /** The writers, dirty keys and captured values of search indexes. */
+  SEARCH_INDEXING(Scope.NODE, 16),
+  /** The rows, groups and cursors of searches. The limit falls as the heap fills. */
+  SEARCH_RESULTS(Scope.NODE, 8, 0, 1024),
   /** Locks, copies and commit records, above which no further transaction is evaluated. */
   TRANSACTIONS(Scope.REPLICA, 8),
 

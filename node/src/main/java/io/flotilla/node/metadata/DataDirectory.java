@@ -44,6 +44,7 @@ import org.slf4j.LoggerFactory;
  *   node.history    see {@link HistoryFile}
  *   applying/       one file per group: the entry that is being applied
  *   raft/           one directory per group
+ *   search/         search indexes, which are rebuilt if they are missing
  * </pre>
  *
  * <p><b>Why the node id is random, not configured.</b> A voter that forgot its vote can elect a
@@ -240,6 +241,11 @@ public final class DataDirectory implements AutoCloseable {
   /** Where replicas record the entry that they are applying. */
   public Path applyMarkers() {
     return directory.resolve(APPLYING);
+  }
+
+  /** The directory of the search indexes, which may not exist. */
+  public Path search() {
+    return directory.resolve("search");
   }
 
   /** The cluster that the node belongs to, if any. */

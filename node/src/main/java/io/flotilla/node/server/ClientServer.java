@@ -51,6 +51,7 @@ import io.flotilla.node.resp.SocketSettings;
 import io.flotilla.node.routing.Router;
 import io.flotilla.node.rpc.ClusterClients;
 import io.flotilla.node.scripts.ScriptCommands;
+import io.flotilla.node.search.NodeSearch;
 import io.flotilla.node.session.ClientRegistry;
 import io.flotilla.node.session.CommandFeature;
 import io.flotilla.node.session.SessionContext;
@@ -97,6 +98,7 @@ final class ClientServer {
   private final TrackingTable plainTracked;
   private final RedirectLinks redirects = new RedirectLinks();
   private final BlockingCommands blocking;
+  private final NodeSearch search;
   private final WriteAdmission admission;
   private final NodeMemory memory;
   private final NodeConfig config;
@@ -175,6 +177,13 @@ final class ClientServer {
             NodeCommands.names(table),
             () -> sessionContext().settings().password(),
             ClusterUsers.TIMEOUT);
+    search =
+        new NodeSearch(
+            nodeInfo.self(),
+            rpc.leaders(),
+            () -> sessionContext().router().table(),
+            heap,
+            memory::freeHeapBytes);
     access = new AclEnforcer(nodeUsers, users, queries, ClientList::line);
     sessionContext =
         new SessionContext(
@@ -281,6 +290,7 @@ final class ClientServer {
         monitors,
         new ScriptCommands(rpc.leaders(), ScriptCommands.TIMEOUT),
         blocking,
+        search,
         new PubSubCommands(broker, messages, plainRelay, plainPubSub, queries),
         new TrackingCommands(tracked, plainTracked, redirects),
         new SlotMoveCommands(new SlotOperations(rpc.migration(), System::currentTimeMillis)));
@@ -306,6 +316,7 @@ final class ClientServer {
     // Answers return over the dedicated connections, so a large one delays no ReadIndex round.
     PeerCalls outgoing = new PeerCalls(links);
     queries.connect(sessionContext, calls, outgoing);
+    search.connect(calls, outgoing);
     redirects.connect(sessionContext, calls, outgoing, links);
     shared.connect(sessionContext, links, loops().home());
     monitors.connect(sessionContext, links, loops().home());
@@ -408,6 +419,10 @@ final class ClientServer {
     public @Nullable Reply largeRequestRejection() {
       return 2 * requestMemory.heldBytes() > memory.freeHeapBytes() ? Meter.OUT_OF_MEMORY : null;
     }
+  }
+
+  NodeSearch search() {
+    return search;
   }
 
   ClusterUsers users() {

@@ -21,7 +21,9 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.BooleanSupplier;
+import java.util.function.Supplier;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -52,6 +54,7 @@ final class NodeHealth {
   private final BooleanSupplier plainPortClosed;
   private volatile @Nullable HealthReport sent;
   private long sentNanos;
+  private volatile Supplier<Set<GroupId>> restoringIndexes = Set::of;
   private volatile FaultDetector.Verdict faults = FaultDetector.Verdict.HEALTHY;
   private volatile Map<NodeId, FaultReport> peerFaults = Map.of();
 
@@ -111,12 +114,14 @@ final class NodeHealth {
     List<ReplicaReadiness.Observation> observed =
         member.observeReplicas(views.get(), peers::isConnected);
     List<Problem> problems = replicas.update(observed, now);
+    Set<GroupId> restoring = restoringIndexes.get();
     HealthReport report =
         new HealthReport(
             fitness(),
             disk.isCritical(),
             plainPortClosed.getAsBoolean(),
-            problems.stream().map(Problem::group).collect(Collectors.toSet()),
+            Stream.concat(problems.stream().map(Problem::group), restoring.stream())
+                .collect(Collectors.toSet()),
             hasBeenReady());
     if (!report.equals(sent) || Ticks.occurred(sentNanos, now, REPORT_EVERY.toNanos())) {
       sent = report;
@@ -135,9 +140,21 @@ final class NodeHealth {
     String summary =
         ReplicaReadiness.summarize(
             problems.stream().filter(p -> !p.group().equals(ignored)).toList());
+    // When all nodes start together, their keys must not wait for the indexes.
+    if (summary.isEmpty()
+        && !restoring.isEmpty()
+        && !hasBeenReady()
+        && peers.hasPeerThatWasReadyFirst()) {
+      summary = "has not caught up with its search indexes";
+    }
     return new Verdict(
         problems,
         summary.isEmpty() ? firstReadiness.check(member, problems, peerFaults, now) : summary);
+  }
+
+  /** Sets the source of the shards that should not be led here yet, because searches would wait. */
+  void setRestoringIndexes(Supplier<Set<GroupId>> shards) {
+    restoringIndexes = shards;
   }
 
   /** Whether the node has been ready since it started. Never blocks. */

@@ -63,6 +63,7 @@ import io.flotilla.node.rpc.ClusterClients;
 import io.flotilla.node.rpc.ClusterContext;
 import io.flotilla.node.rpc.GrpcNodeClient;
 import io.flotilla.node.rpc.LocalNode;
+import io.flotilla.node.search.LocalIndexes;
 import io.flotilla.node.sentinel.MasterMonitor;
 import io.flotilla.node.server.PeerLinks.Dialer;
 import io.flotilla.node.session.ClientRegistry;
@@ -160,6 +161,7 @@ public final class RunningNode implements AutoCloseable {
   private final NodeTls tls;
   private final ClusterSecret secret;
   private final LocalAclUsers users;
+  private final DiskGuard disk;
   private final NodeHealth health;
   private final LeadershipEvacuation evacuation;
   private final NodeMemory memory;
@@ -242,7 +244,7 @@ public final class RunningNode implements AutoCloseable {
               DataDirectory.open(
                   config.of(ConfigKeys.NODE_DIRECTORY), ConfigCheck.nodeName(config)));
       self = SettingsMapping.self(config, directory.nodeId());
-      DiskGuard disk =
+      disk =
           new DiskGuard(
               directory.path(),
               config.of(ConfigKeys.DISK_REFUSE_WRITES_PERCENT),
@@ -578,6 +580,9 @@ public final class RunningNode implements AutoCloseable {
     ClusterContext cluster = new ClusterContext(metadataId, metadata::state, hints, client);
     rpc.joined(cluster);
     resources.push(archive.start());
+    LocalIndexes indexes =
+        resources.push(clientServer.search().start(shards, directory, disk, tasks));
+    health.setRestoringIndexes(indexes::restoringShards);
     if (config.of(ConfigKeys.RAFT_TRANSPORT) == RaftTransport.LINKS) {
       resources.push(
           new PlacementTasks(

@@ -370,6 +370,10 @@ final class ShardProposer {
     if (batch == null || checkingAdmission || uncountedStrands > 0) {
       return null;
     }
+    if (shard.writeThrottle().delays(batch.createdNanos)) {
+      armTimer(WriteThrottle.RECHECK_NANOS);
+      return null;
+    }
     long now = nanoTime.getAsLong();
     boolean gated = !window.isPaced() && gate.isGated(now) && queue.hasOnlySmallOpenBatch();
     if (gated ? !gate.mayPropose() : lingers(now)) {

@@ -95,6 +95,7 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
   final ReplyRecording recording;
   final ChunkedCommandSender chunkSender;
   final ShardLeases leases;
+  private final WriteThrottle writeThrottle;
 
   private final LocalShards node;
   private final ShardLog log;
@@ -156,6 +157,7 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
     this.settings = node.settings;
     this.counters = node.counters;
     this.rounds = rounds;
+    this.writeThrottle = new WriteThrottle(home, node.clocks.nanoTime(), settings);
     this.checkResults = checks;
     this.recording = new ReplyRecording(table);
     this.progress = node.progress().open(log);
@@ -332,6 +334,10 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
             ? freezer.freeze(step)
             : propose(timestamp -> new LogEntry.Move(timestamp, step)))
         .thenCompose(applied ->
+            step.hasCopy() && !step.getCopy().hasSealedAtMillis()
+                ? writeThrottle.delay(applied)
+                : CompletableFuture.completedFuture(applied))
+        .thenCompose(applied ->
             onLoop(now ->
                 step.hasOpen()
                         && now.replicatedTimeMillis() - events.flushedMillis < AFTER_FLUSH_MILLIS
@@ -443,6 +449,10 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
   /** The source of copies of its keys. */
   public ReplicaCopies copies() {
     return copies;
+  }
+
+  public WriteThrottle writeThrottle() {
+    return writeThrottle;
   }
 
   public LocalReader localReader() {
@@ -1001,15 +1011,28 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
 
   /** Runs the query on the shard loop, where the future also completes. */
   public <T> CompletableFuture<T> onLoop(StateQuery<T> query) {
+    return runQuery(query, false);
+  }
+
+  /** Like {@link #onLoop}, but uses the caller's thread if the loop is idle. */
+  public <T> CompletableFuture<T> onLoopOrHere(StateQuery<T> query) {
+    return runQuery(query, true);
+  }
+
+  private <T> CompletableFuture<T> runQuery(StateQuery<T> query, boolean mayRunHere) {
     CompletableFuture<T> result = new CompletableFuture<>();
+    Runnable task =
+        () -> {
+          try {
+            result.complete(query.apply(machine));
+          } catch (RuntimeException e) {
+            result.completeExceptionally(e);
+          }
+        };
     try {
-      loop.execute(() -> {
-        try {
-          result.complete(query.apply(machine));
-        } catch (RuntimeException e) {
-          result.completeExceptionally(e);
-        }
-      });
+      if (!mayRunHere || !loop.tryRun(task)) {
+        loop.execute(task);
+      }
     } catch (RejectedExecutionException e) {
       result.completeExceptionally(e);
     }

@@ -74,6 +74,8 @@ final class HeapPlanTest {
       case RESENT_MESSAGES -> "Pub/Sub messages for other nodes";
       case LOG_BLOCK_POOL -> "Free log buffers";
       case ARCHIVE_INDEX -> "Index of the archive's backlog";
+      case SEARCH_INDEXING -> "Indexing for search";
+      case SEARCH_RESULTS -> "Results and cursors of searches";
       case TRANSACTIONS -> "Locks, copies and commit records";
       case KEPT_REPLIES -> "Replies kept for plain clients";
       case EFFECTS -> "The writes of one request across shards";

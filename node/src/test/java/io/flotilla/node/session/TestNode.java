@@ -49,6 +49,7 @@ import io.flotilla.node.resp.SocketTransport;
 import io.flotilla.node.routing.Router;
 import io.flotilla.node.scripts.MachineCluster;
 import io.flotilla.node.scripts.ScriptCommands;
+import io.flotilla.node.search.NodeSearch;
 import io.flotilla.node.session.stats.SlotLoad;
 import io.flotilla.node.shard.InMemoryShard;
 import io.flotilla.node.shard.LocalShard;
@@ -196,6 +197,8 @@ public final class TestNode implements AutoCloseable, NodeInfo {
         new BlockingCommands(MAX_WAITING_BYTES, queries),
         new PubSubCommands(broker, new ToOthers(), relay, plainPubSub, queries),
         new TrackingCommands(tracked, new TrackingTable(1 << 20), new RedirectLinks()),
+        new NodeSearch(
+            A, cluster, () -> context.router().table(), HeapPlan.ofProcess(), () -> Long.MAX_VALUE),
         new SlotMoveCommands(new SlotOperations(moves, () -> 0)));
   }
 

@@ -773,6 +773,26 @@ final class ShardReplicaTest {
   }
 
   @Test
+  void throttledWriteWaitsForTheBacklogButNotForever() {
+    lead();
+    boolean[] backlog = {true};
+    shard.writeThrottle().engageWhile(() -> backlog[0]);
+    Client client = client().send(Request.Kind.WRITE, "INCR", "n");
+    advance(400);
+    applyAll();
+    assertThat(client.received).isEmpty();
+    advance(101);
+    applyAll();
+    assertThat(client.received).containsExactly("INCR 1");
+    client.send(Request.Kind.WRITE, "INCR", "n");
+    applyAll();
+    backlog[0] = false;
+    advance(3);
+    applyAll();
+    assertThat(client.received).containsExactly("INCR 1", "INCR 2");
+  }
+
+  @Test
   void withdrawnDeferredBlockedClientPopsNothing() {
     leadWithBudget(3);
     Client second = deferSecondWorker("BLPOP q 0");

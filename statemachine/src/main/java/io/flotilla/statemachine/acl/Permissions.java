@@ -92,6 +92,21 @@ public final class Permissions {
         .anyMatch(each -> each.readsAllKeys() && each.denial(user, command, argv, budget) == null);
   }
 
+  /**
+   * Whether one selector allows this command and reading, or also writing, all keys with these
+   * prefixes.
+   */
+  public boolean allowsWithPrefixes(
+      Command command, byte[][] argv, List<byte[]> prefixes, boolean write) {
+    AclCheckBudget budget = AclCheckBudget.of(prefixes.toArray(byte[][]::new));
+    return all
+        || selectors.stream()
+            .anyMatch(each ->
+                each.denial(user, command, argv, AclCheckBudget.of(argv)) == null
+                    && prefixes.stream()
+                        .allMatch(prefix -> each.allowsPrefix(prefix, write, budget)));
+  }
+
   /** Fails a SORT with patterns unless the user may read every key. */
   public void checkSortPatterns(Command command, byte[][] argv) {
     if (!allowsAll() && !allowsWithAnyKeyRead(command, argv)) {

@@ -189,6 +189,17 @@ public final class Selector {
     return false;
   }
 
+  /** A pattern that matches a prefix and ends with a wildcard matches every key with it. */
+  boolean allowsPrefix(byte[] prefix, boolean write, AclCheckBudget budget) {
+    return allKeys
+        || keys.values().stream()
+            .anyMatch(each ->
+                each.read()
+                    && (each.write() || !write)
+                    && (each.glob().isEverything()
+                        || (budget.matches(each.glob(), prefix) && each.glob().endsWithStar())));
+  }
+
   /** A pattern must be literally equal to one of the user's patterns. */
   boolean allowsChannel(byte[] name, boolean isPattern, AclCheckBudget budget) {
     if (allChannels) {

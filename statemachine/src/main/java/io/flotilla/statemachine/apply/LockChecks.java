@@ -18,6 +18,8 @@ import io.flotilla.statemachine.transactions.Operation;
 import io.flotilla.statemachine.transactions.StepCodec;
 import io.flotilla.statemachine.transactions.TransactionId;
 import io.flotilla.statemachine.transactions.TransactionStep;
+import java.util.List;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -63,6 +65,17 @@ public final class LockChecks {
   /** A number that changes whenever an entry releases locks. */
   public long releases() {
     return state.transactions.releases();
+  }
+
+  /** The attempts that have locked a whole database, or one of the selected keys in it. */
+  public List<TransactionId> holdersOf(int database, Predicate<byte[]> keys) {
+    return state.transactions.holders().stream()
+        .filter(holder ->
+            (holder.databases >> database & 1) != 0
+                || holder.keys.stream()
+                    .anyMatch(key -> key.database() == database && keys.test(key.key())))
+        .map(holder -> holder.id)
+        .toList();
   }
 
   /** Whether this attempt holds locks on the shard. */

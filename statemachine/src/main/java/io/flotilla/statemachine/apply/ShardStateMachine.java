@@ -20,6 +20,7 @@ import io.flotilla.statemachine.keyspace.EvictionSampler;
 import io.flotilla.statemachine.keyspace.Keyspace;
 import io.flotilla.statemachine.keyspace.MemorySettings;
 import io.flotilla.statemachine.keyspace.NotificationConfig;
+import io.flotilla.statemachine.keyspace.StoredValues;
 import io.flotilla.statemachine.log.BatchItem;
 import io.flotilla.statemachine.log.EntryBudget;
 import io.flotilla.statemachine.log.EntryCodec;
@@ -112,6 +113,7 @@ public final class ShardStateMachine {
 
   private ShardState state = new ShardState();
   private Databases databases = state.databases();
+  private final StoredValues storedValues = new StoredValues(databases);
 
   /**
    * Creates an empty state machine.
@@ -294,6 +296,7 @@ public final class ShardStateMachine {
     databases.accessStats().settings(state.settings.memory(state.featureLevel));
     databases.countPackedSizes(state.featureLevel >= FeatureLevel.PACKED_SIZES);
     databases.exactWatch(state.featureLevel >= FeatureLevel.EXACT_WATCH);
+    storedValues.rebind(databases);
     executor.rebind(state);
     deduplicator.rebind(state);
     blocking.rebind(state);
@@ -584,6 +587,11 @@ public final class ShardStateMachine {
   /** Prefetches the keys of the recorded commands together. */
   public void prefetch() {
     prefetchHints.prefetch(databases);
+  }
+
+  /** The source of the search indexes. */
+  public StoredValues storedValues() {
+    return storedValues;
   }
 
   /** The shard's slot migration handler. */

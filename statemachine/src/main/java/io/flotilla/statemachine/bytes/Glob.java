@@ -48,6 +48,15 @@ public final class Glob {
     return pattern.length == 1 && pattern[0] == '*';
   }
 
+  /** Whether its last token is a star, rather than an escaped one or part of a class. */
+  public boolean endsWithStar() {
+    int at = 0;
+    while (at < pattern.length - 1) {
+      at = Math.abs(step(at, (byte) 0));
+    }
+    return at < pattern.length && pattern[at] == '*';
+  }
+
   /** Whether the pattern matches the whole of these bytes. */
   public boolean matches(byte[] bytes) {
     return matches(bytes, steps -> {});

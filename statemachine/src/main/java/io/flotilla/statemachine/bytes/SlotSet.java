@@ -3,6 +3,7 @@ package io.flotilla.statemachine.bytes;
 import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.List;
+import java.util.function.BiConsumer;
 import java.util.function.BiFunction;
 import java.util.function.IntPredicate;
 import java.util.function.ToIntFunction;
@@ -76,6 +77,28 @@ public final class SlotSet {
   /** Returns the slots that match the predicate. */
   public SlotSet where(IntPredicate test) {
     return of(stream().filter(test));
+  }
+
+  /** Returns the slots that are in either set. */
+  public SlotSet union(SlotSet other) {
+    return other.isEmpty() ? this : combine(other, BitSet::or);
+  }
+
+  /** Returns the slots that are in both sets. */
+  public SlotSet intersection(SlotSet other) {
+    return combine(other, BitSet::and);
+  }
+
+  /** Returns the slots that the other set lacks. */
+  public SlotSet minus(SlotSet other) {
+    return combine(other, BitSet::andNot);
+  }
+
+  private SlotSet combine(SlotSet other, BiConsumer<BitSet, BitSet> operation) {
+    BitSet result = new BitSet(); // Cloning may modify the original.
+    result.or(bits);
+    operation.accept(result, other.bits);
+    return new SlotSet(result);
   }
 
   /** Returns the maximal ranges in ascending order, each built from its first and last slot. */

@@ -143,6 +143,10 @@ public final class Databases {
     shared.changeListener = listener;
   }
 
+  void storeListener(StoredValues.@Nullable Listener listener) {
+    shared.storeListener = listener;
+  }
+
   /**
    * Exchanges the keys of two databases, neither of which may have hidden slots. Blocked clients
    * stay with their number, and running walks with their keys.
@@ -158,6 +162,9 @@ public final class Databases {
     keyspaces[one].replaceDatabase(one);
     keyspaces[other].replaceDatabase(other);
     shared.events.cleared();
+    if (shared.storeListener != null && (one == FIRST || other == FIRST)) {
+      shared.storeListener.replaced();
+    }
     KeyChangeListener listener = shared.changeListener;
     return listener == null ? 0 : listener.replaced(one) + listener.replaced(other);
   }

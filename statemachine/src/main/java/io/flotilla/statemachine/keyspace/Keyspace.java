@@ -534,6 +534,7 @@ public final class Keyspace {
     long oldSaved = entry.savedBytes();
     int oldClass = entry.sizeClass();
     int accessBits = entry.accessBits();
+    reportStored(key, entry); // for its old type
     entry.store(key, value, words, shared.pagePool);
     entry.accessBits(accessBits);
     entry.version(version);
@@ -1134,6 +1135,7 @@ public final class Keyspace {
     locate(key);
     SlotTable table = table(locatedSlot);
     KeyRange range = entry.range;
+    reportStored(key, entry);
     if (shared.exactWatch && !shared.undo.defersTombstone(this, key, versionOf(entry))) {
       shared.tombstones.add(database, locatedHash, versionOf(entry));
     }
@@ -1161,6 +1163,7 @@ public final class Keyspace {
 
   /** Changes a key's expiration time, and indexes the earliest of that and its field TTLs. */
   private void schedule(byte[] key, KeyEntry entry, long oldExpiresAt, long expiresAt) {
+    reportStored(key, entry); // Every new value and TTL gets here.
     long due = expiresAt;
     long fieldExpiresAt = entry.fieldExpiresAtMillis();
     if (fieldExpiresAt != Expirable.NEVER) {
@@ -1194,7 +1197,16 @@ public final class Keyspace {
     }
   }
 
+  private void reportStored(byte[] key, KeyEntry entry) {
+    if (shared.storeListener != null && database == Databases.FIRST) {
+      shared.storeListener.changed(key, entry.type());
+    }
+  }
+
   private void vacate(int slot) {
+    if (shared.storeListener != null && database == Databases.FIRST && table(slot).size > 0) {
+      shared.storeListener.cleared(slot);
+    }
     walks.dropped(table(slot));
     tables[slot] = null;
     onlyRanges[slot] = null;

@@ -33,6 +33,7 @@ final class SharedKeyspaceState {
 
   KeyspaceEventListener events = KeyspaceEventListener.NO_OP;
   @Nullable KeyChangeListener changeListener;
+  StoredValues.@Nullable Listener storeListener;
 
   boolean countsPackedSizes;
   boolean exactWatch;

@@ -1,0 +1,208 @@
+package io.flotilla.node.search;
+
+import io.flotilla.node.consensus.GroupId;
+import io.flotilla.node.guards.DiskGuard;
+import io.flotilla.node.heap.HeapShare;
+import io.flotilla.node.metadata.DataDirectory;
+import io.flotilla.node.metadata.RetryBudget;
+import io.flotilla.node.shard.LocalShards;
+import io.flotilla.node.shard.ShardReplica;
+import io.flotilla.search.index.IndexResources;
+import io.flotilla.search.replica.IndexStatus;
+import io.flotilla.search.replica.IndexerMemory;
+import io.flotilla.search.replica.ReplicaIndex;
+import io.flotilla.search.replica.ShardIndexer;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Gives each local replica the indexes that the metadata defines, in {@code search/GROUP/ID}. A
+ * node that has never had an index starts no thread and loads no class of Lucene. Thread-safe.
+ */
+public final class LocalIndexes implements AutoCloseable {
+  private static final Logger log = LoggerFactory.getLogger(LocalIndexes.class);
+
+  /** The time for the last commits. Without them, the next start indexes a minute of writes. */
+  private static final Duration CLOSE_TIMEOUT = Duration.ofSeconds(5);
+
+  final LocalShards shards;
+
+  private final IndexCatalog catalog;
+  private final DataDirectory directory;
+  private final DiskGuard disk;
+  private final long halfBytes;
+  private final IndexerMemory memory;
+  private final Map<GroupId, IndexerThread> threads = new ConcurrentHashMap<>();
+
+  /** The metadata version when each replica caught up. All replicas build later indexes at once. */
+  private final Map<ShardReplica, Long> firstVersions = new ConcurrentHashMap<>();
+
+  private @Nullable IndexResources resources;
+  private boolean closed;
+
+  LocalIndexes(IndexCatalog catalog, LocalShards shards, DataDirectory directory, DiskGuard disk) {
+    this.catalog = catalog;
+    this.shards = shards;
+    this.directory = directory;
+    this.disk = disk;
+    this.halfBytes = shards.heap().bytes(HeapShare.SEARCH_INDEXING) / 2;
+    this.memory = new IndexerMemory(halfBytes);
+  }
+
+  /** Follows the current replicas and definitions. Does no I/O. */
+  synchronized void update() {
+    if (closed) {
+      return;
+    }
+    threads.values().stream().filter(each -> !isOpen(each.replica)).forEach(IndexerThread::stop);
+    threads.values().removeIf(each -> each.awaitStopped(Duration.ZERO));
+    firstVersions.keySet().removeIf(replica -> !isOpen(replica));
+    IndexCatalog.Contents contents = catalog.current();
+    for (ShardReplica replica : shards.shards()) {
+      // Comparing an index with a keyspace that replays its log would delete and redo its
+      // documents.
+      if (replica.hasCaughtUp() && contents.version() > 0) {
+        firstVersions.putIfAbsent(replica, contents.version());
+        if (!contents.indexes().isEmpty()) {
+          threads.computeIfAbsent(replica.group(), group -> start(replica));
+        }
+      }
+    }
+    threads.values().forEach(each -> each.indexer.define(contents.definitions()));
+  }
+
+  private boolean isOpen(ShardReplica replica) {
+    return replica.equals(shards.shard(replica.group()));
+  }
+
+  private IndexerThread start(ShardReplica replica) {
+    if (resources == null) {
+      resources = new IndexResources(halfBytes, disk::isNearlyLow);
+    }
+    IndexerThread thread =
+        new IndexerThread(replica, pathOf(replica.group()), disk, resources, memory);
+    thread.start();
+    return thread;
+  }
+
+  private Path pathOf(GroupId group) {
+    return directory.search().resolve(group.uuid().toString());
+  }
+
+  /** The thread of a replica that should have this index; null if it is not running yet. */
+  @Nullable IndexerThread threadOf(GroupId group, long indexId) {
+    if (find(group, indexId) == null) {
+      update();
+    }
+    return threads.get(group);
+  }
+
+  private @Nullable ReplicaIndex find(GroupId group, long indexId) {
+    IndexerThread thread = threads.get(group);
+    return thread == null ? null : thread.indexer.index(indexId);
+  }
+
+  private IndexStatus statusOf(ShardReplica replica, Index index) {
+    ReplicaIndex local = find(replica.group(), index.id());
+    return local == null ? IndexStatus.CLOSED : local.status();
+  }
+
+  List<ReplicaIndexStatus> status() {
+    List<ReplicaIndexStatus> all = new ArrayList<>();
+    for (Index index : catalog.all()) {
+      for (ShardReplica replica : shards.shards()) {
+        IndexStatus status = statusOf(replica, index);
+        all.add(
+            new ReplicaIndexStatus(
+                replica.group(),
+                index.definition().name(),
+                status.stats().documents(),
+                status.stats().failures(),
+                status.stats().fileBytes(),
+                status.progress(),
+                status.pendingKeys(),
+                status.rebuilds(),
+                status.error()));
+      }
+    }
+    return all;
+  }
+
+  /**
+   * The shards whose new or restarted replica cannot serve searches yet. An index that has failed
+   * does not count, because it might never recover.
+   */
+  public Set<GroupId> restoringShards() {
+    Set<GroupId> groups = new HashSet<>();
+    for (Index index : catalog.all()) {
+      for (ShardReplica replica : shards.shards()) {
+        IndexStatus status = statusOf(replica, index);
+        if (index.id() <= firstVersions.getOrDefault(replica, Long.MAX_VALUE)
+            && status.isRestoring()
+            && status.error().isEmpty()) {
+          groups.add(replica.group());
+        }
+      }
+    }
+    return groups;
+  }
+
+  /** Deletes the files of removed replicas, and of indexes dropped while the node was down. */
+  void deleteUnusedFiles() {
+    IndexCatalog.Contents contents = catalog.current();
+    try {
+      for (Path shard : children(directory.search())) {
+        boolean isHeld =
+            Stream.concat(directory.groups().keySet().stream(), threads.keySet().stream())
+                .anyMatch(group -> pathOf(group).equals(shard));
+        for (Path path : isHeld ? children(shard) : List.of(shard)) {
+          if (!isHeld || isDropped(path.getFileName().toString(), contents)) {
+            ShardIndexer.deleteFiles(path);
+          }
+        }
+      }
+    } catch (IOException | UncheckedIOException e) {
+      log.debug("cannot delete unused index files; retrying later", e);
+    }
+  }
+
+  private static boolean isDropped(String name, IndexCatalog.Contents contents) {
+    long id = name.matches("\\d{1,18}") ? Long.parseLong(name) : Long.MAX_VALUE;
+    return id <= contents.version() && !contents.definitions().containsKey(id);
+  }
+
+  private static List<Path> children(Path parent) throws IOException {
+    if (!Files.isDirectory(parent)) {
+      return List.of();
+    }
+    try (Stream<Path> paths = Files.list(parent)) {
+      return paths.toList();
+    }
+  }
+
+  @Override
+  public void close() throws IOException {
+    synchronized (this) {
+      closed = true;
+    }
+    RetryBudget budget = new RetryBudget(CLOSE_TIMEOUT);
+    threads.values().forEach(IndexerThread::stop);
+    threads.values().removeIf(each -> each.awaitStopped(budget.remaining()));
+    if (resources != null) {
+      resources.close();
+    }
+  }
+}

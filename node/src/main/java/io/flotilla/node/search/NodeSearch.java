@@ -1,0 +1,172 @@
+package io.flotilla.node.search;
+
+import io.flotilla.node.clusterwide.ClusterAccess;
+import io.flotilla.node.clusterwide.MetadataEditor;
+import io.flotilla.node.guards.DiskGuard;
+import io.flotilla.node.heap.HeapPlan;
+import io.flotilla.node.heap.HeapShare;
+import io.flotilla.node.metadata.DataDirectory;
+import io.flotilla.node.peer.PeerCalls;
+import io.flotilla.node.routing.RouteTable;
+import io.flotilla.node.search.ResultMemory.Reservation;
+import io.flotilla.node.session.CommandFeature;
+import io.flotilla.node.session.CommandRegistry;
+import io.flotilla.node.shard.LocalShards;
+import io.flotilla.node.timing.Ticker;
+import io.flotilla.search.request.SearchResult;
+import io.flotilla.statemachine.bytes.ByteSink;
+import io.flotilla.statemachine.command.AclCategory;
+import io.flotilla.statemachine.command.CommandGroup;
+import io.flotilla.statemachine.ids.NodeId;
+import io.flotilla.statemachine.reply.Reply;
+import java.time.Duration;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.Executor;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.ThreadPoolExecutor;
+import java.util.concurrent.TimeUnit;
+import java.util.function.LongSupplier;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/** The search feature of one node. Thread-safe. */
+public final class NodeSearch implements CommandFeature {
+  /** The commands that the node handles. */
+  public static final List<CommandGroup> COMMAND_GROUPS =
+      List.of(CommandGroup.of("search", AclCategory.SEARCH, List.of(QueryCommands.SPECS)));
+
+  /** How long a changed definition waits for another node. */
+  private static final Duration PROPAGATION_TIMEOUT = Duration.ofSeconds(2);
+
+  /** More than one per core, so that a few slow queries do not hold up the quick ones. */
+  private static final int SEARCHERS_PER_CORE = 4;
+
+  final ResultMemory memory;
+  final SearchCalls calls;
+  final Cursors cursors;
+
+  private final ClusterAccess cluster;
+  private final Supplier<RouteTable> routes;
+  private final IndexCatalog catalog;
+  private volatile @Nullable LocalIndexes indexes;
+
+  /** Creates the commands. No shard on this node serves them before {@link #start}. */
+  public NodeSearch(
+      NodeId self,
+      ClusterAccess cluster,
+      Supplier<RouteTable> routes,
+      HeapPlan heap,
+      LongSupplier freeHeapBytes) {
+    this.cluster = cluster;
+    this.routes = routes;
+    this.catalog = new IndexCatalog(cluster::metadata);
+    this.memory = new ResultMemory(heap.bytes(HeapShare.SEARCH_RESULTS), freeHeapBytes);
+    this.calls = new SearchCalls(self, memory);
+    this.cursors = new Cursors(self, memory, System::nanoTime);
+    calls.serve(SearchCalls.Service.QUERY, (body, reservation) -> QueryCall.Part.NONE.toReply());
+    calls.serve(
+        SearchCalls.Service.AWAIT_VERSION,
+        (body, reservation) ->
+            Reply.yesNo(catalog.awaitVersion(body.varint(), PROPAGATION_TIMEOUT)));
+  }
+
+  @Override
+  public void bind(CommandRegistry.Bindings bindings) {
+    new QueryCommands(this, new MetadataEditor(cluster)).bind(bindings);
+  }
+
+  /** Starts exchanging calls with the other nodes. */
+  public void connect(PeerCalls incoming, PeerCalls outgoing) {
+    calls.connect(incoming, outgoing);
+  }
+
+  /** Starts indexing the local replicas. The caller must close the result before them. */
+  public LocalIndexes start(
+      LocalShards shards, DataDirectory directory, DiskGuard disk, Ticker tasks) {
+    LocalIndexes local = new LocalIndexes(catalog, shards, directory, disk);
+    Executor searchers = newSearchers();
+    indexes = local;
+    calls.serve(
+        SearchCalls.Service.QUERY,
+        (body, reservation) ->
+            new ShardQuery(QueryCall.decode(body), reservation)
+                .run(catalog, local, searchers)
+                .toReply());
+    tasks.every(
+        Duration.ofMillis(200),
+        Duration.ofSeconds(5),
+        "updating the search indexes",
+        local::update);
+    tasks.every(
+        Duration.ofSeconds(10),
+        "deleting unused cursors and index files",
+        () -> {
+          cursors.expire();
+          local.deleteUnusedFiles();
+        });
+    return local;
+  }
+
+  /** Its threads end when they are idle. A client has at most one task per shard in its queue. */
+  private static Executor newSearchers() {
+    int threads = SEARCHERS_PER_CORE * Runtime.getRuntime().availableProcessors();
+    ThreadPoolExecutor pool =
+        new ThreadPoolExecutor(
+            threads,
+            threads,
+            10,
+            TimeUnit.SECONDS,
+            new LinkedBlockingQueue<>(),
+            Thread.ofPlatform().daemon().name("flotilla-search-", 1).factory());
+    pool.allowCoreThreadTimeOut(true);
+    return pool;
+  }
+
+  /** The condition of each index on each local replica. */
+  public List<ReplicaIndexStatus> status() {
+    LocalIndexes local = indexes;
+    return local == null ? List.of() : local.status();
+  }
+
+  IndexCatalog catalog() {
+    return catalog;
+  }
+
+  Set<NodeId> nodes() {
+    return routes.get().view().nodes().keySet();
+  }
+
+  /** Runs a query on all shards. Blocks, and throws the client's error. */
+  SearchResult run(Index index, byte[][] argv, boolean resp3) {
+    try (Reservation reservation = memory.new Reservation()) {
+      long version = catalog.current().version();
+      return new ClusterQuery(routes, calls, index, version, argv, reservation).run(resp3);
+    }
+  }
+
+  /** Like {@link #run}, for a query without a cursor. Returns its RESP2 reply. */
+  Reply query(Index index, byte[][] argv) {
+    return ((SearchResult.Complete) run(index, argv, false)).reply();
+  }
+
+  /** Blocks until the nodes that respond have applied a metadata version. */
+  void awaitVersionOnPeers(long metadataVersion) {
+    ByteSink body = new ByteSink(16).varint(metadataVersion);
+    try (Reservation reservation = memory.new Reservation();
+        ExecutorService threads = Executors.newVirtualThreadPerTaskExecutor()) {
+      for (NodeId node : nodes()) {
+        var unused =
+            threads.submit(() ->
+                calls.call(
+                    node,
+                    SearchCalls.Service.AWAIT_VERSION,
+                    body,
+                    PROPAGATION_TIMEOUT,
+                    reservation));
+      }
+    }
+  }
+}

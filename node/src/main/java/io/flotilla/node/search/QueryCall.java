@@ -1,0 +1,90 @@
+package io.flotilla.node.search;
+
+import io.flotilla.node.consensus.GroupId;
+import io.flotilla.node.metadata.ClusterView;
+import io.flotilla.statemachine.bytes.ByteSink;
+import io.flotilla.statemachine.bytes.ByteSource;
+import io.flotilla.statemachine.bytes.SlotSet;
+import io.flotilla.statemachine.reply.Reply;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.UUID;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A request for one shard's part of a query.
+ *
+ * @param version a metadata version in which the name in {@code argv} refers to the index
+ * @param slots the slots that the caller expects on the shard, and has no result for yet
+ */
+@SuppressWarnings("ArrayRecordComponent") // never compared
+record QueryCall(
+    GroupId group, long indexId, long version, long timeoutNanos, SlotSet slots, byte[][] argv) {
+  /** The error if the name no longer refers to that index. */
+  static final Reply.Error INDEX_CHANGED =
+      Reply.error("TRYAGAIN The index was dropped or replaced during the search");
+
+  /** The partial result for some of the requested slots. */
+  record Part(SlotSet slots, Reply result) {
+    /** The response of a node that cannot serve any of them now. */
+    static final Part NONE = new Part(SlotSet.NONE, Reply.NIL);
+
+    Reply toReply() {
+      return Reply.array(Reply.bulk(write(slots, new ByteSink(16)).toByteArray()), result);
+    }
+
+    static Part of(@Nullable Reply reply) {
+      if (!(reply instanceof Reply.Array array)) {
+        return NONE;
+      }
+      Reply.Bulk slots = (Reply.Bulk) array.elements().getFirst();
+      return new Part(readSlots(new ByteSource(slots.bytes())), array.elements().getLast());
+    }
+  }
+
+  ByteSink encode() {
+    ByteSink sink =
+        new ByteSink(256)
+            .u64(group.uuid().getMostSignificantBits())
+            .u64(group.uuid().getLeastSignificantBits())
+            .varint(indexId)
+            .varint(version)
+            .varint(timeoutNanos);
+    write(slots, sink).varint(argv.length);
+    Arrays.stream(argv).forEach(sink::block);
+    return sink;
+  }
+
+  static QueryCall decode(ByteSource source) {
+    QueryCall call =
+        new QueryCall(
+            new GroupId(new UUID(source.u64(), source.u64())),
+            source.varint(),
+            source.varint(),
+            source.varint(),
+            readSlots(source),
+            new byte[source.count(1)][]);
+    Arrays.setAll(call.argv, i -> source.block());
+    return call;
+  }
+
+  private static ByteSink write(SlotSet slots, ByteSink sink) {
+    List<ClusterView.SlotRange> ranges = slots.ranges(ClusterView.SlotRange::new);
+    sink.varint(ranges.size());
+    ranges.forEach(range -> sink.varint(range.first()).varint(range.last()));
+    return sink;
+  }
+
+  private static SlotSet readSlots(ByteSource source) {
+    List<ClusterView.SlotRange> ranges = new ArrayList<>();
+    for (int left = source.count(2); left > 0; left--) {
+      ranges.add(new ClusterView.SlotRange((int) source.varint(), (int) source.varint()));
+    }
+    return slotsOf(ranges);
+  }
+
+  static SlotSet slotsOf(List<ClusterView.SlotRange> ranges) {
+    return SlotSet.of(ranges, ClusterView.SlotRange::first, ClusterView.SlotRange::last);
+  }
+}

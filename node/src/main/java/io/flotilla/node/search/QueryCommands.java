@@ -1,0 +1,209 @@
+package io.flotilla.node.search;
+
+import io.flotilla.node.clusterwide.ClusterWideCommand;
+import io.flotilla.node.clusterwide.MetadataEditor;
+import io.flotilla.node.metadata.RetryBudget;
+import io.flotilla.node.resp.Protocol;
+import io.flotilla.node.search.ResultMemory.Reservation;
+import io.flotilla.node.session.ClientRequest;
+import io.flotilla.node.session.CommandRegistry;
+import io.flotilla.node.session.CommandRunner;
+import io.flotilla.node.session.Session;
+import io.flotilla.search.request.SearchResult;
+import io.flotilla.statemachine.acl.Permissions;
+import io.flotilla.statemachine.bytes.Ascii;
+import io.flotilla.statemachine.bytes.ByteSink;
+import io.flotilla.statemachine.command.Command;
+import io.flotilla.statemachine.command.CommandException;
+import io.flotilla.statemachine.command.CommandFlag;
+import io.flotilla.statemachine.command.CommandSpec;
+import io.flotilla.statemachine.command.FeatureLevel;
+import io.flotilla.statemachine.ids.NodeId;
+import io.flotilla.statemachine.reply.Reply;
+import java.time.Duration;
+import java.util.List;
+import java.util.Locale;
+import java.util.function.Function;
+
+/** The commands that read an index. Any node handles them for the whole cluster, at either port. */
+final class QueryCommands {
+  static final List<CommandSpec> SPECS =
+      List.of(
+          spec("FT.SEARCH index query [option [option ...]]", "1.0.0")
+              .summary("Returns the documents that match a query.")
+              .complexity("O(N) where N is the number of matches"),
+          spec("FT.AGGREGATE index query [option [option ...]]", "1.1.0")
+              .summary("Groups, transforms and sorts the documents that match a query.")
+              .complexity("O(N) where N is the number of matches"),
+          spec("FT.INFO index", "1.0.0")
+              .summary("Returns the definition and statistics of an index.")
+              .complexity("O(N) where N is the number of shards"),
+          spec("FT.TAGVALS index field", "1.0.0")
+              .summary("Returns the distinct values of a tag field.")
+              .complexity("O(N) where N is the number of values"),
+          spec("FT.CURSOR action index cursor [COUNT count]", "1.1.0")
+              .summary("Reads (READ) or deletes (DEL) the remaining rows of an aggregation.")
+              .complexity("O(N) where N is the number of rows"));
+
+  private static final Duration TIMEOUT = Duration.ofSeconds(5);
+  private static final int MAX_ECHOED_NAME = 256;
+
+  private final NodeSearch search;
+  private final MetadataEditor metadata;
+
+  /** A command, with the state of its session when it started. */
+  @SuppressWarnings("ArrayRecordComponent") // never compared
+  private record Call(Command command, byte[][] argv, Permissions permissions, boolean resp3) {}
+
+  QueryCommands(NodeSearch search, MetadataEditor metadata) {
+    this.search = search;
+    this.metadata = metadata;
+  }
+
+  private static CommandSpec spec(String syntax, String since) {
+    return CommandSpec.node(syntax)
+        .since(since)
+        .level(FeatureLevel.SEARCH)
+        .flags(CommandFlag.READONLY);
+  }
+
+  void bind(CommandRegistry.Bindings bindings) {
+    for (String name : List.of("ft.search", "ft.aggregate", "ft.info", "ft.tagvals")) {
+      bindings.run(name, new Runner(this::query));
+    }
+    bindings.run("ft.cursor", new Runner(this::cursor));
+    search.calls.serve(
+        SearchCalls.Service.CURSOR,
+        (body, memory) ->
+            search.cursors.read(
+                new Cursors.Owner(Ascii.text(body.block()), body.varint()),
+                body.signed(),
+                body.signed(),
+                body.u8() == 1));
+  }
+
+  /** Starts after the connection's earlier commands have ended, and holds back its later ones. */
+  private record Runner(Function<Call, Reply> work) implements CommandRunner {
+    @Override
+    public void run(Session session, ClientRequest request) {
+      Call call =
+          new Call(
+              request.entry().command(),
+              request.arguments(),
+              session.context().registry().authenticator().permissions(session),
+              session.client().protocol() == Protocol.RESP3);
+      long startNanos = session.context().nanoTime();
+      new ClusterWideCommand(target(), argv -> work.apply(call))
+          .start(
+              session,
+              call.argv,
+              reply -> {
+                request.addExecutionTime(session.context().nanoTime() - startNanos);
+                request.complete(reply);
+              });
+    }
+
+    @Override
+    public Target target() {
+      return Target.NODE;
+    }
+
+    @Override
+    public Ordering ordering() {
+      return Ordering.IN_ORDER;
+    }
+  }
+
+  private Reply query(Call call) {
+    try {
+      return queryOnce(call);
+    } catch (CommandException e) {
+      if (!e.reply().equals(QueryCall.INDEX_CHANGED)) {
+        throw e;
+      }
+      var unused = metadata.latest(new RetryBudget(TIMEOUT));
+      return queryOnce(call);
+    }
+  }
+
+  private Reply queryOnce(Call call) {
+    Index index = resolve(call, call.argv[1]);
+    return switch (search.run(index, call.argv, call.resp3)) {
+      case SearchResult.Complete complete -> complete.reply();
+      case SearchResult.Cursor rows ->
+          search.cursors.open(
+              new Cursors.Owner(call.permissions.user(), index.id()), rows, call.resp3);
+    };
+  }
+
+  private Index resolve(Call call, byte[] argument) {
+    String name = Ascii.text(argument);
+    Index index = search.catalog().find(name);
+    if (index == null) {
+      var unused = metadata.latest(new RetryBudget(TIMEOUT));
+      index = search.catalog().find(name);
+    }
+    if (index == null) {
+      throw new CommandException(
+          call.command.fullName().equals("ft.info")
+              ? "Unknown index name"
+              : name.substring(0, Math.min(name.length(), MAX_ECHOED_NAME)) + ": no such index");
+    }
+    index.requireAccess(call.permissions, call.command, call.argv, false);
+    return index;
+  }
+
+  private Reply cursor(Call call) {
+    long count = cursorCount(call.argv);
+    long id = number(call.argv[3], "Bad cursor ID");
+    ByteSink body =
+        new ByteSink(64)
+            .block(Ascii.bytes(call.permissions.user()))
+            .varint(resolve(call, call.argv[2]).id())
+            .signed(id)
+            .signed(count)
+            .u8(call.resp3 ? 1 : 0);
+    for (NodeId node : search.nodes()) {
+      Reply reply = Cursors.mayHave(node, id) ? readCursorOn(node, body) : Reply.NIL;
+      if (!reply.equals(Reply.NIL)) {
+        return reply;
+      }
+    }
+    throw new CommandException(
+        count == Cursors.DELETE ? "Cursor does not exist" : "Cursor not found, id: " + id);
+  }
+
+  /** Rows may be lost with a failed call, so the error is not one that clients retry. */
+  private Reply readCursorOn(NodeId node, ByteSink body) {
+    try (Reservation memory = search.memory.new Reservation()) {
+      Reply reply = search.calls.call(node, SearchCalls.Service.CURSOR, body, TIMEOUT, memory);
+      if (reply == null) {
+        throw new CommandException(
+            "Cursor is lost: its node did not respond; repeat the aggregation");
+      }
+      return reply;
+    }
+  }
+
+  private static long cursorCount(byte[][] argv) {
+    String action = Ascii.text(argv[1]).toUpperCase(Locale.ROOT);
+    if (argv.length == 4 && (action.equals("READ") || action.equals("DEL"))) {
+      return action.equals("DEL") ? Cursors.DELETE : 0;
+    }
+    if (argv.length == 6
+        && action.equals("READ")
+        && Ascii.text(argv[4]).equalsIgnoreCase("COUNT")) {
+      return number(argv[5], "Bad value for COUNT");
+    }
+    throw new CommandException(
+        "Syntax error: expected READ index cursor [COUNT count], or DEL index cursor");
+  }
+
+  private static long number(byte[] argument, String error) {
+    String text = Ascii.text(argument);
+    if (!text.matches("\\d{1,18}")) {
+      throw new CommandException(error);
+    }
+    return Long.parseLong(text);
+  }
+}

@@ -1,0 +1,223 @@
+package io.flotilla.node.search;
+
+import static java.util.Objects.requireNonNull;
+
+import io.flotilla.node.clusterwide.PeerQueries;
+import io.flotilla.node.peer.PeerCalls;
+import io.flotilla.node.search.ResultMemory.Reservation;
+import io.flotilla.statemachine.bytes.ByteSink;
+import io.flotilla.statemachine.bytes.ByteSource;
+import io.flotilla.statemachine.command.CommandException;
+import io.flotilla.statemachine.ids.NodeId;
+import io.flotilla.statemachine.log.ReplyCodec;
+import io.flotilla.statemachine.reply.Reply;
+import io.flotilla.statemachine.reply.ReplySize;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.time.Duration;
+import java.util.Arrays;
+import java.util.Map;
+import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.ThreadLocalRandom;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Blocking calls to the search services of any node, this one included. The caller fetches a large
+ * response in chunks, so it never fills the link that it shares with Pub/Sub.
+ *
+ * <pre>
+ *   CALL  := service:u8 body     → transfer:u64 length:u32 heapBytes:u64 chunk
+ *   FETCH := transfer:u64        → chunk
+ * </pre>
+ *
+ * <p>The chunks form a reply in the format of {@link ReplyCodec}. Thread-safe.
+ */
+final class SearchCalls {
+  private static final Logger log = LoggerFactory.getLogger(SearchCalls.class);
+  private static final PeerCalls.Subject CALL = new PeerCalls.Subject(60, "SEARCH_CALL");
+  private static final PeerCalls.Subject FETCH = new PeerCalls.Subject(61, "SEARCH_FETCH");
+  private static final int FIRST_CHUNK_BYTES = 32 << 10;
+  private static final int CHUNK_BYTES = 256 << 10;
+  private static final int MAX_FETCHES = 8;
+
+  /** A response is discarded if its caller fetches nothing for this long. */
+  private static final Duration FETCH_TIMEOUT = Duration.ofSeconds(5);
+
+  /** The kinds of call. Each number is a wire value and is never reused. */
+  enum Service {
+    QUERY(1),
+    CURSOR(2),
+    AWAIT_VERSION(3);
+
+    private final int number;
+
+    Service(int number) {
+      this.number = number;
+    }
+  }
+
+  /** Serves a call on a virtual thread. A {@link CommandException} reaches the caller. */
+  interface Handler {
+    Reply handle(ByteSource body, Reservation memory);
+  }
+
+  private final NodeId self;
+  private final ResultMemory memory;
+  private final Map<Integer, Handler> handlers = new ConcurrentHashMap<>();
+  private final Map<Long, BlockingQueue<CompletableFuture<byte[]>>> transfers =
+      new ConcurrentHashMap<>();
+  private final Semaphore fetches = new Semaphore(MAX_FETCHES, true);
+  private volatile @Nullable PeerCalls peers;
+
+  SearchCalls(NodeId self, ResultMemory memory) {
+    this.self = self;
+    this.memory = memory;
+  }
+
+  void serve(Service service, Handler handler) {
+    handlers.put(service.number, handler);
+  }
+
+  void connect(PeerCalls incoming, PeerCalls outgoing) {
+    incoming.register(CALL, (from, body) -> onCall(body));
+    incoming.register(FETCH, (from, body) -> onFetch(body.getLong()));
+    peers = outgoing;
+  }
+
+  /** Returns the service's reply, or null if the node did not respond. */
+  @Nullable Reply call(
+      NodeId node, Service service, ByteSink body, Duration timeout, Reservation reservation) {
+    byte[] request =
+        new ByteSink(1 + body.size())
+            .u8(service.number)
+            .raw(body.array(), 0, body.size())
+            .toByteArray();
+    Reply reply;
+    try {
+      reply =
+          node.equals(self)
+              ? handle(request, reservation)
+              : receive(node, send(node, CALL, request, timeout), reservation);
+    } catch (CompletionException unreachable) {
+      return null;
+    }
+    if (reply instanceof Reply.Error error) {
+      throw new CommandException(error);
+    }
+    return reply;
+  }
+
+  private Reply receive(NodeId node, byte[] first, Reservation reservation) {
+    ByteBuffer header = ByteBuffer.wrap(first);
+    byte[] transfer = PeerQueries.element(header.getLong());
+    int length = header.getInt();
+    reservation.add(length + header.getLong());
+    ByteBuffer encoded = ByteBuffer.allocate(length).put(header);
+    while (encoded.hasRemaining()) {
+      fetches.acquireUninterruptibly();
+      try {
+        encoded.put(send(node, FETCH, transfer, FETCH_TIMEOUT));
+      } finally {
+        fetches.release();
+      }
+    }
+    Reply reply = ReplyCodec.decode(new ByteSource(encoded.array()));
+    reservation.add(-length);
+    return reply;
+  }
+
+  private byte[] send(NodeId node, PeerCalls.Subject subject, byte[] body, Duration timeout) {
+    PeerCalls connected = peers;
+    if (connected == null) {
+      throw new CompletionException(new IOException("the node has no peers yet"));
+    }
+    return connected.call(node, subject, body.length, out -> out.put(body), timeout).join();
+  }
+
+  private Reply handle(byte[] request, Reservation reservation) {
+    try {
+      ByteSource body = new ByteSource(request);
+      return requireNonNull(handlers.get(body.u8())).handle(body, reservation);
+    } catch (CommandException e) {
+      return e.reply();
+    } catch (RuntimeException e) {
+      return unexpected(e).reply();
+    }
+  }
+
+  /** Logs a failure that is not the client's fault, and returns the client's error. */
+  static CommandException unexpected(Throwable cause) {
+    log.error("a search failed unexpectedly; no data is affected", cause);
+    return new CommandException("ERR The search failed; see the logs of the shards' leaders");
+  }
+
+  private CompletableFuture<byte[]> onCall(ByteBuffer body) {
+    byte[] request = new byte[body.remaining()];
+    body.get(request);
+    CompletableFuture<byte[]> first = new CompletableFuture<>();
+    Thread.startVirtualThread(() -> {
+      try (Reservation reservation = memory.new Reservation()) {
+        reservation.add(2L * request.length);
+        Reply reply = handle(request, reservation);
+        if (!(reply instanceof Reply.Error)) {
+          reservation.add(ReplySize.of(reply));
+        }
+        respond(reply, first);
+      } catch (CommandException outOfMemory) {
+        respond(outOfMemory.reply(), first);
+      }
+    });
+    return first;
+  }
+
+  private void respond(Reply reply, CompletableFuture<byte[]> first) {
+    long heapBytes = ReplySize.of(reply);
+    ByteSink encoded = new ByteSink(Math.toIntExact(heapBytes));
+    ReplyCodec.encode(reply, encoded, encoded::block);
+    long transfer = ThreadLocalRandom.current().nextLong();
+    BlockingQueue<CompletableFuture<byte[]>> requests = new LinkedBlockingQueue<>();
+    transfers.put(transfer, requests);
+    int sent = Math.min(encoded.size(), FIRST_CHUNK_BYTES);
+    first.complete(
+        ByteBuffer.allocate(2 * Long.BYTES + Integer.BYTES + sent)
+            .putLong(transfer)
+            .putInt(encoded.size())
+            .putLong(heapBytes)
+            .put(encoded.array(), 0, sent)
+            .array());
+    try {
+      for (; sent < encoded.size(); sent += CHUNK_BYTES) {
+        CompletableFuture<byte[]> next =
+            requests.poll(FETCH_TIMEOUT.toNanos(), TimeUnit.NANOSECONDS);
+        if (next == null) {
+          return;
+        }
+        next.complete(
+            Arrays.copyOfRange(
+                encoded.array(), sent, Math.min(encoded.size(), sent + CHUNK_BYTES)));
+      }
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    } finally {
+      transfers.remove(transfer);
+    }
+  }
+
+  private CompletableFuture<byte[]> onFetch(long transfer) {
+    BlockingQueue<CompletableFuture<byte[]>> requests = transfers.get(transfer);
+    if (requests == null) {
+      return CompletableFuture.failedFuture(new IOException("the response has expired"));
+    }
+    CompletableFuture<byte[]> chunk = new CompletableFuture<>();
+    requests.add(chunk);
+    return chunk;
+  }
+}

@@ -1,0 +1,133 @@
+package io.flotilla.node.search;
+
+import io.flotilla.node.search.QueryCall.Part;
+import io.flotilla.node.search.ResultMemory.Reservation;
+import io.flotilla.search.replica.IndexStatus;
+import io.flotilla.search.replica.ReplicaIndex;
+import io.flotilla.search.replica.ShardView;
+import io.flotilla.search.request.RequestLimits;
+import io.flotilla.search.request.SearchRequest;
+import io.flotilla.statemachine.bytes.Ascii;
+import io.flotilla.statemachine.command.CommandException;
+import io.flotilla.statemachine.reply.Reply;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.time.Duration;
+import java.util.concurrent.CancellationException;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Executor;
+import java.util.concurrent.Future;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import org.jspecify.annotations.Nullable;
+
+/** One shard's part of a query, on its leader: a read index, then a view, then Lucene. */
+final class ShardQuery {
+
+  /** How long a request that can describe an unfinished index waits for it. */
+  private static final long BUILD_WAIT_NANOS = TimeUnit.SECONDS.toNanos(1);
+
+  private final QueryCall call;
+  private final Reservation memory;
+  private final long deadlineNanos;
+
+  ShardQuery(QueryCall call, Reservation memory) {
+    this.call = call;
+    this.memory = memory;
+    this.deadlineNanos = System.nanoTime() + call.timeoutNanos();
+  }
+
+  /** Blocks until it has a result, or throws the client's error. */
+  Part run(IndexCatalog catalog, LocalIndexes indexes, Executor searchers) {
+    CompletableFuture<Long> readIndex = indexes.shards.confirmedIndex(call.group());
+    if (!catalog.awaitVersion(call.version(), Duration.ofNanos(call.timeoutNanos()))) {
+      return Part.NONE;
+    }
+    Index index = catalog.find(Ascii.text(call.argv()[1]));
+    if (index == null || index.id() != call.indexId()) {
+      throw new CommandException(QueryCall.INDEX_CHANGED);
+    }
+    SearchRequest request = SearchRequest.parse(index.definition(), call.argv());
+    IndexerThread thread = indexes.threadOf(call.group(), index.id());
+    ReplicaIndex local = thread == null ? null : thread.indexer.index(index.id());
+    if (thread == null || local == null) {
+      return Part.NONE;
+    }
+    // The stages run where the previous one ends, so this thread wakes only for the result.
+    CompletableFuture<ShardView> view = new CompletableFuture<>();
+    var unused =
+        readIndex.whenComplete((confirmed, notLeader) -> {
+          if (notLeader == null) {
+            local.requestView(confirmed, call.slots(), view);
+            thread.wake();
+          } else {
+            view.cancel(false);
+          }
+        });
+    CompletableFuture<Part> part =
+        view.thenApplyAsync(opened -> search(request, opened, local), searchers);
+    try {
+      return await(part, view, request, local);
+    } finally {
+      view.cancel(false);
+    }
+  }
+
+  private Part await(
+      Future<Part> part, Future<ShardView> view, SearchRequest request, ReplicaIndex local) {
+    while (true) {
+      Part result = poll(part, Math.min(BUILD_WAIT_NANOS, deadlineNanos - System.nanoTime()));
+      if (result != null) {
+        return result;
+      }
+      IndexStatus status = local.status();
+      boolean isBuilding = !view.isDone() && status.progress() < 1;
+      Reply early = isBuilding ? request.whileIndexing(status.stats(), status.progress()) : null;
+      if (early != null) {
+        return new Part(call.slots(), early);
+      }
+      if (System.nanoTime() - deadlineNanos >= 0) {
+        throw new CommandException(
+            isBuilding
+                ? Reply.error(
+                    "LOADING The index is being built ("
+                        + (int) (100 * status.progress())
+                        + "% of one shard)")
+                : RequestLimits.TIMEOUT);
+      }
+    }
+  }
+
+  /** Waits for a part, and returns null if it takes longer. */
+  static @Nullable Part poll(Future<Part> part, long nanos) {
+    try {
+      return part.get(nanos, TimeUnit.NANOSECONDS);
+    } catch (TimeoutException pending) {
+      return null;
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+      throw new CommandException("CLUSTERDOWN The node is shutting down");
+    } catch (ExecutionException e) {
+      if (e.getCause() instanceof CancellationException) {
+        return Part.NONE;
+      }
+      throw e.getCause() instanceof CommandException error ? error : SearchCalls.unexpected(e);
+    }
+  }
+
+  private Part search(SearchRequest request, ShardView view, ReplicaIndex local) {
+    try (view) {
+      if (System.nanoTime() - deadlineNanos >= 0) {
+        throw new CommandException(RequestLimits.TIMEOUT);
+      }
+      RequestLimits limits = new RequestLimits(System::nanoTime, deadlineNanos, memory::add);
+      return view.slots().isEmpty()
+          ? Part.NONE
+          : new Part(view.slots(), request.runOnShard(view.index(), view.excluded(), limits));
+    } catch (IOException | UncheckedIOException | InternalError e) {
+      local.reportUnreadable(new IOException("a query cannot read the index: " + e, e));
+      return Part.NONE;
+    }
+  }
+}

@@ -1,0 +1,75 @@
+package io.flotilla.node.search;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.flotilla.node.search.ResultMemory.Reservation;
+import io.flotilla.search.request.SearchResult;
+import io.flotilla.statemachine.ids.NodeId;
+import io.flotilla.statemachine.reply.Reply;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.LongStream;
+import org.junit.jupiter.api.Test;
+
+/** The limits of cursors, and the memory that they share with searches. */
+final class CursorsTest {
+  private static final NodeId NODE = new NodeId("f".repeat(40));
+  private static final Cursors.Owner OWNER = new Cursors.Owner("default", 1);
+  private static final long MIB = 1 << 20;
+
+  private long nanos;
+  private long freeHeapBytes = Long.MAX_VALUE;
+  private final ResultMemory memory = new ResultMemory(8 * MIB, () -> freeHeapBytes);
+  private final Cursors cursors = new Cursors(NODE, memory, () -> nanos);
+
+  /** An endless result that replies with its ID. */
+  private record Rows(long bytes, long maxIdleMillis, boolean isExhausted)
+      implements SearchResult.Cursor {
+    @Override
+    public Reply read(long count, long cursorId, boolean resp3) {
+      return Reply.integer(cursorId);
+    }
+  }
+
+  private long open(long bytes) {
+    return ((Reply.Int) cursors.open(OWNER, new Rows(bytes, 1000, false), false)).value();
+  }
+
+  @Test
+  void idNamesItsNodeAndFitsIntoADouble() {
+    long id = open(1);
+    assertThat(id).isBetween(1L, 1L << 53);
+    assertThat(Cursors.mayHave(NODE, id)).isTrue();
+    assertThat(Cursors.mayHave(new NodeId("e".repeat(40)), id)).isFalse();
+  }
+
+  @Test
+  void idleCursorExpiresAndReleasesItsMemory() {
+    long id = open(5 * MIB);
+    for (int i = 0; i < 3; i++) {
+      nanos += TimeUnit.MILLISECONDS.toNanos(900);
+      assertThat(cursors.read(OWNER, id, 0, false)).isEqualTo(Reply.integer(id));
+    }
+    assertThatThrownBy(() -> open(2 * MIB)).hasMessageStartingWith("OOM");
+    nanos += TimeUnit.MILLISECONDS.toNanos(1100);
+    assertThat(cursors.read(OWNER, id, 0, false)).isEqualTo(Reply.NIL);
+    assertThat(open(5 * MIB)).isPositive();
+  }
+
+  @Test
+  void numberOfCursorsIsLimited() {
+    long[] ids = LongStream.range(0, 128).map(this::open).toArray();
+    assertThatThrownBy(() -> open(1)).hasMessageStartingWith("Too many cursors");
+    assertThat(cursors.read(OWNER, ids[0], Cursors.DELETE, false)).isEqualTo(Reply.OK);
+    assertThat(open(1)).isPositive();
+  }
+
+  @Test
+  void fullHeapAllowsOnlySmallResults() {
+    freeHeapBytes = 0;
+    try (Reservation search = memory.new Reservation()) {
+      search.add(MIB / 2);
+      assertThatThrownBy(() -> search.add(MIB)).hasMessageStartingWith("OOM");
+    }
+  }
+}

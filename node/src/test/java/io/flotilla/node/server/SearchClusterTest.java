@@ -1,0 +1,245 @@
+package io.flotilla.node.server;
+
+import static java.util.Objects.requireNonNull;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import io.flotilla.node.metadata.ClusterView;
+import io.flotilla.node.shard.ShardReplica;
+import io.flotilla.statemachine.apply.ShardStateMachine;
+import io.flotilla.statemachine.bytes.Ascii;
+import io.flotilla.statemachine.reply.Reply;
+import io.flotilla.statemachine.transcripts.Notation;
+import io.flotilla.statemachine.transcripts.RespConnection;
+import java.io.File;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.function.Function;
+import java.util.function.IntFunction;
+import java.util.function.LongSupplier;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.MethodOrderer;
+import org.junit.jupiter.api.Order;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestInstance;
+import org.junit.jupiter.api.TestMethodOrder;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Queries on three nodes with three shards. Each test has its own index and prefix. */
+@Tag("cluster")
+@TestMethodOrder(MethodOrderer.OrderAnnotation.class)
+@TestInstance(TestInstance.Lifecycle.PER_CLASS)
+@SuppressWarnings("NullAway.Init") // initialized before the tests
+final class SearchClusterTest {
+  private NodesInProcess nodes;
+
+  @BeforeAll
+  void start(@TempDir Path directory) throws InterruptedException {
+    nodes =
+        new NodesInProcess(directory, 3)
+            .with("cluster.shards", "3")
+            .withStableLeaders()
+            .withPlainPorts();
+    nodes.startAll();
+  }
+
+  @AfterAll
+  void stop() {
+    nodes.close();
+  }
+
+  private RespConnection connect(String node, String port) {
+    return new RespConnection(nodes.port(node, port), Duration.ofSeconds(90));
+  }
+
+  private static Reply call(RespConnection client, String line) {
+    return client.call(Notation.arguments(line));
+  }
+
+  private static List<? extends Reply> elements(Reply reply) {
+    assertThat(reply).isInstanceOf(Reply.Array.class);
+    return ((Reply.Array) reply).elements();
+  }
+
+  private static void create(RespConnection client, String name, int documents, String body) {
+    assertThat(call(client, "FT.CREATE %s PREFIX 1 %s: SCHEMA n NUMERIC".formatted(name, name)))
+        .isEqualTo(Reply.OK);
+    for (int i = 0; i < documents; i++) {
+      client.send(Notation.arguments("HSET %s:%d n %d body %s".formatted(name, i, i, body)));
+    }
+    client.flush();
+    for (int i = 0; i < documents; i++) {
+      assertThat(client.receive()).isEqualTo(Reply.integer(2));
+    }
+  }
+
+  private static void assertFindsAll(RespConnection client, String name, int documents) {
+    List<? extends Reply> reply =
+        elements(
+            call(client, "FT.SEARCH " + name + " * NOCONTENT SORTBY n LIMIT 0 9999 TIMEOUT 60000"));
+    assertThat(reply.stream().skip(1).map(key -> Ascii.text(((Reply.Bulk) key).bytes())))
+        .containsExactlyElementsOf(
+            IntStream.range(0, documents).mapToObj(i -> name + ":" + i).toList());
+    assertThat(reply.getFirst()).isEqualTo(Reply.integer(documents));
+  }
+
+  private Stream<ShardReplica> replicas(String node) {
+    return requireNonNull(nodes.node(node).member()).shards().shards().stream();
+  }
+
+  @Test
+  void pipelinedSearchSeesEarlierWritesAndNoLaterOnes() {
+    try (RespConnection client = connect("n2", "plain")) {
+      create(client, "order", 0, "");
+      for (int i = 0; i < 50; i++) {
+        client.send(Notation.arguments("HSET order:" + i + " n 1"));
+        client.send(Notation.arguments("FT.SEARCH order * LIMIT 0 0 TIMEOUT 60000"));
+      }
+      client.flush();
+      for (int i = 1; i <= 50; i++) {
+        assertThat(client.receive()).isEqualTo(Reply.ONE);
+        assertThat(client.receive()).isEqualTo(Reply.array(Reply.integer(i)));
+      }
+    }
+  }
+
+  @Test
+  void searchesAddNoLogEntries() {
+    try (RespConnection writer = connect("n1", "plain");
+        RespConnection client = connect("n3", "client")) {
+      create(writer, "reads", 10, "x");
+      LongSupplier entries =
+          () ->
+              replicas("n1")
+                  .mapToLong(each -> each.onLoop(ShardStateMachine::appliedIndex).join())
+                  .sum();
+      long before = entries.getAsLong();
+      for (int i = 0; i < 100; i++) {
+        assertFindsAll(client, "reads", 10);
+      }
+      assertThat(entries.getAsLong() - before)
+          .as("the setup's last entries at most")
+          .isLessThan(30);
+    }
+  }
+
+  @Test
+  void resultCanExceedAFrameBetweenNodes() {
+    String body = "x".repeat(500_000);
+    try (RespConnection client = connect("n1", "plain")) {
+      create(client, "{large}", 12, body);
+    }
+    for (String node : nodes.names()) {
+      try (RespConnection client = connect(node, "client")) {
+        List<? extends Reply> reply =
+            elements(call(client, "FT.SEARCH {large} * RETURN 1 body LIMIT 0 99 TIMEOUT 60000"));
+        assertThat(reply).hasSize(25);
+        assertThat(((Reply.Bulk) elements(reply.getLast()).getLast()).bytes())
+            .isEqualTo(Ascii.bytes(body));
+      }
+    }
+  }
+
+  @Test
+  void cursorWorksAtAnyNodeForItsUserOnly() {
+    try (RespConnection first = connect("n1", "plain");
+        RespConnection second = connect("n2", "client")) {
+      create(first, "rows", 5, "x");
+      Reply opened =
+          call(
+              first,
+              "FT.AGGREGATE rows * TIMEOUT 60000 LOAD 1 @n SORTBY 2 @n ASC WITHCURSOR COUNT 2");
+      String read = "FT.CURSOR READ rows " + ((Reply.Int) elements(opened).getLast()).value();
+      call(first, "ACL SETUSER other on nopass ~* +@search");
+      assertThat(call(first, "AUTH other any")).isEqualTo(Reply.OK);
+      assertThat(Notation.inline(call(first, read))).contains("Cursor not found");
+      assertThat(Notation.inline(call(second, read + " COUNT 1")))
+          .contains("\"2\"")
+          .doesNotContain("\"3\"");
+      assertThat(elements(call(second, read + " COUNT 9")).getLast()).isEqualTo(Reply.ZERO);
+      assertThat(Notation.inline(call(second, read))).contains("Cursor not found");
+    }
+  }
+
+  @Test
+  void userNeedsOneSelectorForTheCommandAndEveryKeyOfThePrefix() {
+    List<String> allowed =
+        List.of("~acl:*", "%R~a*", "%R~*", "~?c[k-m]*", "-@all (+ft.search ~acl:*)");
+    List<String> denied = List.of("~acl:", "~acl:1*", "%W~acl:*", "~acl[:*", "~*:", "(+get ~*)");
+    try (RespConnection admin = connect("n1", "plain");
+        RespConnection user = connect("n1", "client")) {
+      create(admin, "acl", 1, "x");
+      for (String rules : Stream.concat(allowed.stream(), denied.stream()).toList()) {
+        assertThat(call(admin, "ACL SETUSER u reset on nopass +@search " + rules))
+            .isEqualTo(Reply.OK);
+        call(user, "AUTH u any");
+        assertThat(Notation.inline(call(user, "FT.SEARCH acl * TIMEOUT 60000")))
+            .as(rules)
+            .contains(allowed.contains(rules) ? "acl:0" : "NOPERM");
+      }
+    }
+  }
+
+  @Test
+  void documentsAppearOnceWhileSlotsMove() {
+    IntFunction<ClusterView.Shard> owner =
+        slot -> requireNonNull(nodes.node("n1").views().get().shardOf(slot));
+    Function<ClusterView.Shard, String> leader =
+        shard ->
+            nodes.names().stream()
+                .filter(node ->
+                    replicas(node)
+                        .anyMatch(each -> each.isLeading() && each.group().equals(shard.group())))
+                .findAny()
+                .orElse("");
+    await()
+        .until(() ->
+            nodes.names().stream()
+                .allMatch(node -> replicas(node).anyMatch(ShardReplica::isLeading)));
+    ClusterView.Shard destination = owner.apply(16_000);
+    try (RespConnection client = connect("n3", "plain");
+        RespConnection admin = connect(leader.apply(owner.apply(0)), "client")) {
+      create(client, "moves", 500, "x");
+      String target = nodes.node(leader.apply(destination)).self().getId();
+      assertThat(call(admin, "CLUSTER MIGRATESLOTS SLOTSRANGE 0 4000 NODE " + target))
+          .isEqualTo(Reply.OK);
+      while (!owner.apply(4000).id().equals(destination.id())) {
+        assertFindsAll(client, "moves", 500);
+      }
+      assertFindsAll(client, "moves", 500);
+    }
+  }
+
+  @Test
+  @Order(Integer.MAX_VALUE)
+  void restartedNodeCatchesUpAndDeletesDroppedIndexes() throws InterruptedException {
+    try (RespConnection client = connect("n1", "plain")) {
+      create(client, "kept", 30, "x");
+      create(client, "dropped", 30, "x");
+      int indexes = elements(call(client, "FT._LIST")).size();
+      await().until(() -> indexDirectories("n2") == 3L * indexes);
+      nodes.stop("n2");
+      call(client, "DEL kept:28 kept:29");
+      assertThat(call(client, "FT.DROPINDEX dropped")).isEqualTo(Reply.OK);
+      assertFindsAll(client, "kept", 28);
+      nodes.start(List.of("n2"), nodes.names());
+      await().until(() -> replicas("n2").anyMatch(ShardReplica::isLeading));
+      assertFindsAll(client, "kept", 28);
+      await().until(() -> indexDirectories("n2") == 3L * (indexes - 1));
+    }
+  }
+
+  private long indexDirectories(String node) {
+    Function<File, Stream<File>> children =
+        parent -> Stream.ofNullable(parent.listFiles()).flatMap(Stream::of);
+    return children
+        .apply(nodes.directory(node).resolve("search").toFile())
+        .flatMap(children)
+        .count();
+  }
+}

@@ -1,0 +1,44 @@
+package io.flotilla.search.replica;
+
+import io.flotilla.search.schema.IndexDefinition;
+import io.flotilla.statemachine.apply.ShardStateMachine;
+import io.flotilla.statemachine.datatypes.Value;
+import io.flotilla.statemachine.keyspace.StoredValues;
+import java.util.ArrayList;
+import java.util.List;
+
+/** A bounded number of values, copied in one task on the shard loop at the replicated time. */
+final class Capture {
+  final List<StoredValues.Copy> copies = new ArrayList<>();
+
+  private final ShardStateMachine machine;
+  private final IndexDefinition definition;
+  private final int maxKeys;
+  private long bytesLeft;
+  private long firstDueMillis = Long.MAX_VALUE;
+
+  Capture(ShardStateMachine machine, IndexDefinition definition, int maxKeys, long maxBytes) {
+    this.machine = machine;
+    this.definition = definition;
+    this.maxKeys = maxKeys;
+    this.bytesLeft = maxBytes;
+  }
+
+  boolean isFull() {
+    return copies.size() >= maxKeys || bytesLeft < 0;
+  }
+
+  void add(byte[] key) {
+    StoredValues.Copy copy =
+        machine.storedValues().copy(key, definition.dataType(), machine.replicatedTimeMillis());
+    Value value = copy.value();
+    copies.add(copy);
+    bytesLeft -= key.length + (value == null ? 0 : value.footprint());
+    firstDueMillis = Math.min(firstDueMillis, copy.dueMillis());
+  }
+
+  /** The earliest expiration time in its values. */
+  long firstDueMillis() {
+    return firstDueMillis;
+  }
+}

@@ -1,0 +1,152 @@
+package io.flotilla.search.replica;
+
+import io.flotilla.search.index.LuceneIndex;
+import io.flotilla.search.schema.IndexDefinition;
+import io.flotilla.statemachine.apply.ShardStateMachine;
+import io.flotilla.statemachine.bytes.SlotSet;
+import io.flotilla.statemachine.datatypes.Value;
+import io.flotilla.statemachine.keyspace.StoredValues;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Applies the changes of a keyspace to one open index, and serves its {@link ViewRequest}s.
+ *
+ * <p>Invariant: between steps, a document equals its key's value unless the key or its slot is
+ * among the {@link PendingChanges}, the slot is being scanned, or part of the value has expired. A
+ * capture that leaves none of these is the linearization point of the requests that it admits.
+ *
+ * <p>Confined to the indexer's thread, which waits for its tasks on the shard loop.
+ */
+final class IndexUpdater {
+  /** Keys per capture: about half a millisecond on the shard loop. */
+  private static final int PASS_KEYS = 512;
+
+  /** The same while a search waits, because that needs one capture of all dirty keys. */
+  private static final int SEARCH_PASS_KEYS = 16_384;
+
+  private static final long PASS_BYTES = 1 << 20;
+
+  final LuceneIndex index;
+
+  private final IndexDefinition definition;
+  private final IndexerHost host;
+  private final IndexerMemory memory;
+  private final PendingChanges pending;
+  private final Backlog backlog;
+  private final Expirations expirations;
+  private @Nullable SlotScan scan;
+
+  /**
+   * The result of a task on the shard loop.
+   *
+   * @param stored the slots of which the index may have documents
+   */
+  private record Pass(
+      Capture capture, List<ViewRequest> admitted, SlotSet served, SlotSet stored) {}
+
+  IndexUpdater(
+      LuceneIndex index,
+      IndexDefinition definition,
+      IndexerHost host,
+      IndexerMemory memory,
+      PendingChanges pending,
+      Backlog backlog) {
+    this.index = index;
+    this.definition = definition;
+    this.host = host;
+    this.memory = memory;
+    this.pending = pending;
+    this.backlog = backlog;
+    this.expirations = new Expirations(definition, host);
+  }
+
+  /** The completed fraction of the running reconciliation; 1 if there is none. */
+  double progress() {
+    return scan == null ? 1 : scan.progress();
+  }
+
+  boolean hasDirtySlots() {
+    return !dirtySlots().isEmpty();
+  }
+
+  private SlotSet dirtySlots() {
+    return scan == null ? pending.slots() : pending.slots().union(scan.slots);
+  }
+
+  /** Compares the next keys of the dirty slots with their documents. */
+  void reconcile() throws IOException {
+    if (scan == null) {
+      scan = new SlotScan(pending.takeSlots(), definition);
+      index.beginReconciliation(scan.slots);
+    }
+    SlotScan running = scan;
+    Capture capture =
+        host.onLoop(machine -> running.advance(machine.storedValues(), smallCapture(machine)));
+    expirations.record(capture);
+    for (StoredValues.Copy copy : capture.copies) {
+      Value value = copy.value();
+      if (value == null) {
+        index.put(copy.key(), null);
+      } else {
+        index.putScanned(copy.key(), value);
+      }
+    }
+    if (running.isDone()) {
+      index.endReconciliation();
+      scan = null;
+    }
+  }
+
+  /** Indexes the next dirty keys, and completes the requests that need not wait any longer. */
+  void update(List<ViewRequest> requests) throws IOException {
+    Pass pass = host.onLoop(machine -> capture(machine, requests));
+    long startNanos = host.nanoTime();
+    for (StoredValues.Copy copy : pass.capture.copies) {
+      index.put(copy.key(), copy.value());
+    }
+    backlog.recordIndexed(pass.capture.copies.size(), host.nanoTime() - startNanos);
+    for (ViewRequest request : pass.admitted) {
+      SlotSet slots = request.slots.intersection(pass.served);
+      ShardView view = new ShardView(index.view(), slots, pass.stored.minus(slots));
+      if (!request.result.complete(view)) {
+        view.close();
+      }
+    }
+  }
+
+  private Pass capture(ShardStateMachine machine, List<ViewRequest> requests) {
+    SlotSet served = machine.moves().served().served();
+    SlotSet dirty = dirtySlots();
+    List<ViewRequest> admitted = new ArrayList<>();
+    if (dirty.intersection(served).isEmpty()) {
+      requests.stream()
+          .filter(each -> each.isApplied(machine, definition, host))
+          .forEach(admitted::add);
+    }
+    Capture capture =
+        admitted.isEmpty()
+            ? smallCapture(machine)
+            : new Capture(machine, definition, SEARCH_PASS_KEYS, memory.captureBytes());
+    while (pending.keyCount() > 0 && !capture.isFull()) {
+      capture.add(pending.takeKey());
+    }
+    expirations.record(capture);
+    backlog.recordCapture(!admitted.isEmpty() && pending.keyCount() > 0, host.nanoTime());
+    if (pending.keyCount() > 0) {
+      admitted.clear();
+    } else if (!admitted.isEmpty()) {
+      long wantedMillis = admitted.stream().mapToLong(each -> each.nowMillis).max().orElseThrow();
+      long servedMillis = expirations.addDueKeys(machine, capture, wantedMillis);
+      admitted.removeIf(each -> each.nowMillis > servedMillis);
+    }
+    SlotSet stored = served.union(dirty).union(machine.moves().hiddenSlots());
+    return new Pass(capture, admitted, served, stored);
+  }
+
+  private Capture smallCapture(ShardStateMachine machine) {
+    return new Capture(machine, definition, PASS_KEYS, Math.min(PASS_BYTES, memory.captureBytes()));
+  }
+}

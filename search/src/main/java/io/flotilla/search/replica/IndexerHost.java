@@ -1,0 +1,32 @@
+package io.flotilla.search.replica;
+
+import io.flotilla.statemachine.apply.ShardStateMachine;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Function;
+
+/** The replica and the node of a {@link ShardIndexer}. Thread-safe. */
+public interface IndexerHost {
+  /**
+   * Runs a function with exclusive access to the state machine, and waits for it.
+   *
+   * @throws java.util.concurrent.CancellationException if the replica has closed
+   */
+  <T> T onLoop(Function<ShardStateMachine, T> function);
+
+  /** The leader's time, in Unix milliseconds. Called on the shard loop. */
+  long nowMillis();
+
+  /** Proposes an entry that advances the replicated clock to at least this time. Never blocks. */
+  CompletableFuture<?> advanceClock(long millis);
+
+  long nanoTime();
+
+  /** Whether the remaining disk space must be left to the Raft logs. */
+  boolean isDiskFull();
+
+  /** Requests a {@link ShardIndexer#step} soon. Called during writes, so it must be cheap. */
+  void changed();
+
+  /** Reports that an index has been discarded and will be rebuilt. */
+  void failed(String index, Throwable cause);
+}

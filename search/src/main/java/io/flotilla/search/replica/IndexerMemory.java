@@ -1,0 +1,29 @@
+package io.flotilla.search.replica;
+
+import java.util.concurrent.atomic.AtomicLong;
+
+/** The heap limits of all indexers of a node, apart from those of Lucene. Thread-safe. */
+public final class IndexerMemory {
+  /** Captures are short-lived, so only a few shards have a full one at a time. */
+  private static final int CONCURRENT_CAPTURES = 3;
+
+  private final long halfBytes;
+  private final AtomicLong dirtyBytes = new AtomicLong();
+
+  /** Divides the memory equally between dirty keys and captures. */
+  public IndexerMemory(long bytes) {
+    this.halfBytes = bytes / 2;
+  }
+
+  long captureBytes() {
+    return halfBytes / CONCURRENT_CAPTURES;
+  }
+
+  boolean hasRoomForDirtyKeys() {
+    return dirtyBytes.get() < halfBytes;
+  }
+
+  void addDirtyBytes(long bytes) {
+    dirtyBytes.addAndGet(bytes);
+  }
+}

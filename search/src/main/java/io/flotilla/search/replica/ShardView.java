@@ -1,0 +1,17 @@
+package io.flotilla.search.replica;
+
+import io.flotilla.search.index.IndexView;
+import io.flotilla.statemachine.bytes.SlotSet;
+
+/**
+ * An index as of one position in its shard's log.
+ *
+ * @param slots the requested slots that the shard served at that position
+ * @param excluded the other slots of which the index may have documents
+ */
+public record ShardView(IndexView index, SlotSet slots, SlotSet excluded) implements AutoCloseable {
+  @Override
+  public void close() {
+    index.close();
+  }
+}

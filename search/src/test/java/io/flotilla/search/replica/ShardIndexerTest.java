@@ -1,0 +1,156 @@
+package io.flotilla.search.replica;
+
+import static io.flotilla.search.replica.SimulatedReplica.HASHES;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.flotilla.statemachine.bytes.SlotSet;
+import io.flotilla.statemachine.coordinator.DisturbedCluster;
+import io.flotilla.statemachine.reply.Reply;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Random;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** What a search waits for, and how an index fails. The tag {a} is on shard 2, {b} on shard 0. */
+final class ShardIndexerTest {
+  private final DisturbedCluster cluster = new DisturbedCluster(new Random(1), () -> {});
+  private final SimulatedReplica replica;
+
+  ShardIndexerTest(@TempDir Path root) {
+    replica = new SimulatedReplica(cluster, 2, root, 64 << 20);
+    cluster.run("HSET d:{a}1 n 1");
+    replica.settle();
+  }
+
+  @AfterEach
+  void close() throws IOException {
+    replica.close();
+  }
+
+  private CompletableFuture<ShardView> request() {
+    CompletableFuture<ShardView> view = replica.request(HASHES, SlotSet.ALL);
+    replica.settle();
+    return view;
+  }
+
+  private Set<String> keysOf(CompletableFuture<ShardView> view) {
+    replica.settle();
+    return SimulatedReplica.search(HASHES, view.resultNow(), "*").keySet();
+  }
+
+  private void writeMany(int count, String call) {
+    assertThat(
+            cluster.run(
+                "EVAL \"for i = 1, %d do redis.call(%s) end\" 1 {a}".formatted(count, call)))
+        .isEqualTo(Reply.NIL);
+  }
+
+  @Test
+  void searchWaitsForItsReadIndex() {
+    CompletableFuture<ShardView> view = new CompletableFuture<>();
+    replica.index(HASHES).requestView(cluster.leader(2).appliedIndex() + 1, SlotSet.ALL, view);
+    replica.settle();
+    cluster.run("HSET d:{a}2 n 1");
+    assertThat(keysOf(view)).containsExactly("d:{a}1", "d:{a}2");
+  }
+
+  @Test
+  void searchWaitsForATransactionThatCommittedOnAnotherShard() {
+    List<CompletableFuture<ShardView>> views = new ArrayList<>();
+    cluster.runTransaction(
+        List.of("SET {b} 1", "HSET d:{a}2 n 1"),
+        () -> {
+          views.add(request());
+          assertThat(views.getFirst()).isNotDone();
+        });
+    assertThat(keysOf(views.getFirst())).containsExactly("d:{a}1", "d:{a}2");
+  }
+
+  @Test
+  void searchIgnoresLocksOnOtherKeys() {
+    cluster.runTransaction(
+        List.of("SET {b} 1", "SET {a} 1"),
+        () -> {
+          assertThat(cluster.leader(2).locks().isEmpty()).isFalse();
+          assertThat(keysOf(request())).containsExactly("d:{a}1");
+        });
+  }
+
+  @Test
+  void expiredKeyDisappearsOnlyAfterATimeEntry() {
+    cluster.run("PEXPIRE d:{a}1 10");
+    cluster.advance(11);
+    CompletableFuture<ShardView> view = request();
+    assertThat(view).isNotDone();
+    replica.applyClockEntry();
+    assertThat(keysOf(view)).isEmpty();
+  }
+
+  @Test
+  void indexWithoutTtlsDoesNotWaitForTheSweep() {
+    writeMany(10_000, "'SET', 'd:{a}s' .. i, 1, 'PX', 10");
+    assertThat(replica.index(HASHES).status().pendingKeys()).isZero();
+    cluster.advance(11);
+    assertThat(keysOf(request())).containsExactly("d:{a}1");
+  }
+
+  @Test
+  void snapshotReplacesTheDocuments() {
+    Runnable install = cluster.snapshot(2);
+    cluster.run("RENAME d:{a}1 d:{a}2");
+    assertThat(keysOf(request())).containsExactly("d:{a}2");
+    install.run();
+    assertThat(replica.index(HASHES).status().isRestoring()).isTrue();
+    assertThat(keysOf(request())).containsExactly("d:{a}1");
+  }
+
+  @Test
+  void backlogDelaysWritesOnlyWhileTheIndexerMakesProgress() {
+    writeMany(9000, "'HSET', 'd:{a}' .. i, 'n', i");
+    assertThat(replica.indexer.isBacklogged()).isTrue();
+    replica.nanos += TimeUnit.SECONDS.toNanos(4);
+    assertThat(replica.indexer.isBacklogged()).isFalse();
+    replica.indexer.step();
+    assertThat(replica.indexer.isBacklogged()).isTrue();
+    replica.indexer.step();
+    assertThat(replica.indexer.isBacklogged()).isFalse();
+    replica.restart(); // The scan of one large slot takes many captures.
+    assertThat(keysOf(request())).hasSize(9000);
+  }
+
+  @Test
+  void failedIndexIsRebuiltWithBackoffOnceThereIsSpace() {
+    replica.index(HASHES).reportUnreadable(new IOException("bad sector"));
+    replica.diskFull = true;
+    assertThat(request().exceptionNow()).hasMessageStartingWith("LOADING");
+    assertThat(replica.index(HASHES).status().error()).contains("bad sector");
+    assertThat(replica.directory.resolve("1")).doesNotExist();
+    assertThat(cluster.run("HSET d:{a}2 n 1")).isEqualTo(Reply.ONE);
+    for (int second = 0; second < 14; second++) {
+      replica.nanos += TimeUnit.SECONDS.toNanos(1);
+      replica.settle();
+    }
+    assertThat(replica.failures).as("failures after 0, 1, 3 and 7 s").hasSize(4);
+    replica.diskFull = false;
+    replica.nanos += TimeUnit.SECONDS.toNanos(1);
+    assertThat(keysOf(request())).containsExactly("d:{a}1", "d:{a}2");
+    assertThat(replica.index(HASHES).status().error()).isEmpty();
+  }
+
+  @Test
+  void droppedIndexCancelsItsSearchesAndDeletesItsFiles() {
+    CompletableFuture<ShardView> view = replica.request(HASHES, SlotSet.ALL);
+    replica.indexer.define(Map.of());
+    replica.settle();
+    assertThat(view).isCancelled();
+    assertThat(replica.directory).isEmptyDirectory();
+  }
+}

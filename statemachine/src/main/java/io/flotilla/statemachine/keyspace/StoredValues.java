@@ -1,0 +1,116 @@
+package io.flotilla.statemachine.keyspace;
+
+import io.flotilla.statemachine.datatypes.DataType;
+import io.flotilla.statemachine.datatypes.HashValue;
+import io.flotilla.statemachine.datatypes.Value;
+import io.flotilla.statemachine.expiry.Expirable;
+import java.util.List;
+import java.util.OptionalLong;
+import java.util.function.BiPredicate;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The values of database 0, and their changes, for a cache outside the replicated state. Hidden
+ * slots are included. Nothing here changes the keyspace or counts as an access.
+ *
+ * <p>Confined to the shard loop.
+ */
+public final class StoredValues {
+  /** Called in the middle of a write, so it must neither throw nor read the keyspace. */
+  public interface Listener {
+    /** Called when a key gains or loses a value of this type, or that value or its TTL changes. */
+    void changed(byte[] key, DataType<?> type);
+
+    /** Called when all keys of a slot are deleted. */
+    void cleared(int slot);
+
+    /** Called when all keys are replaced. */
+    void replaced();
+  }
+
+  /**
+   * A key at one point in time.
+   *
+   * @param value may be passed to another thread; null if it is absent or has another type
+   * @param dueMillis when the key or its first field expires; {@link Long#MAX_VALUE} if never
+   */
+  @SuppressWarnings("ArrayRecordComponent") // never compared
+  public record Copy(byte[] key, @Nullable Value value, long dueMillis) {}
+
+  private @Nullable Listener listener;
+  private Databases databases;
+
+  public StoredValues(Databases databases) {
+    this.databases = databases;
+  }
+
+  /** Sets the listener; null for none. */
+  public void listen(@Nullable Listener newListener) {
+    listener = newListener;
+    databases.storeListener(newListener);
+  }
+
+  /** Switches to these databases. */
+  public void rebind(Databases current) {
+    if (!current.equals(databases)) {
+      databases.storeListener(null);
+      databases = current;
+      current.storeListener(listener);
+      if (listener != null) {
+        listener.replaced();
+      }
+    }
+  }
+
+  /** Copies a key without whatever has expired at this time. */
+  public Copy copy(byte[] key, DataType<?> type, long nowMillis) {
+    KeyEntry entry = keyspace().find(key);
+    if (entry == null
+        || !entry.type().equals(type)
+        || orMax(entry.keyExpiresAtMillis()) <= nowMillis) {
+      return new Copy(key, null, Long.MAX_VALUE);
+    }
+    Value stored = entry.value(keyspace().hash());
+    Value value = entry.isPacked() ? stored : stored.copy();
+    long dueMillis = orMax(entry.dueMillis());
+    if (dueMillis <= nowMillis && value instanceof HashValue hash) {
+      hash.removeExpired(nowMillis, Long.MAX_VALUE);
+    }
+    return new Copy(key, value.isEmpty() ? null : value, dueMillis);
+  }
+
+  /**
+   * Visits a slot's keys in hash order until the visitor declines one.
+   *
+   * @return the hash from which to continue; empty at the end of the slot
+   */
+  public OptionalLong scan(int slot, long fromHash, BiPredicate<byte[], DataType<?>> visitor) {
+    Keyspace keyspace = keyspace();
+    KeyRange range = keyspace.maybeRange(slot, fromHash);
+    int index = range == null ? 0 : range.firstAtLeast(fromHash, new byte[0], keyspace.hash());
+    while (range != null) {
+      for (; index < range.size; index++) {
+        KeyEntry entry = range.at(index);
+        if (!visitor.test(entry.key(), entry.type())) {
+          return OptionalLong.of(keyspace.hashOf(entry.key()));
+        }
+      }
+      range = keyspace.table(slot).after(range);
+      index = 0;
+    }
+    return OptionalLong.empty();
+  }
+
+  /** See {@link Keyspace#due}. Hidden slots are left out. */
+  public List<byte[]> due(long nowMillis, int limit) {
+    return keyspace().expiryIndex().due(nowMillis, limit);
+  }
+
+  private Keyspace keyspace() {
+    return databases.at(Databases.FIRST);
+  }
+
+  private static long orMax(long expiresAtMillis) {
+    return expiresAtMillis == Expirable.NEVER ? Long.MAX_VALUE : expiresAtMillis;
+  }
+}
