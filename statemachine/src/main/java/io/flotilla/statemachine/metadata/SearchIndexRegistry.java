@@ -44,8 +44,17 @@ public final class SearchIndexRegistry {
     if (request.getMigrationRun() != migrationRun) {
       return results.conflict("a live migration has started or ended");
     }
+    List<Long> newIds =
+        request.getIndexesList().stream()
+            .filter(each -> !exists(each))
+            .map(SearchIndex::getId)
+            .toList();
+    if (!newIds.isEmpty() && !newIds.equals(List.of(0L))) {
+      return results.invalid("a change may create one index, which must have no ID");
+    }
     indexes =
         request.getIndexesList().stream()
+            .map(each -> each.getId() == 0 ? each.toBuilder().setId(index).build() : each)
             .sorted(Comparator.comparing(SearchIndex::getName, NAME_ORDER))
             .toList();
     changes.add(request.getChange());
@@ -53,6 +62,14 @@ public final class SearchIndexRegistry {
       changes.removeFirst();
     }
     return results.applied(index);
+  }
+
+  private boolean exists(SearchIndex index) {
+    return indexes.stream()
+        .anyMatch(each ->
+            each.getId() == index.getId()
+                && each.getName().equals(index.getName())
+                && each.getArgumentsList().equals(index.getArgumentsList()));
   }
 
   /** The {@code if_last_change} of the change that follows these. */
@@ -82,11 +99,7 @@ public final class SearchIndexRegistry {
         return "the names and aliases of indexes must be unique";
       }
     }
-    if (all.stream().mapToLong(SearchIndex::getId).filter(id -> id > 0).distinct().count()
-        < all.size()) {
-      return "the IDs of indexes must be positive and unique";
-    }
-    if (all.stream().mapToLong(SearchIndex::getSerializedSize).sum()
+    if (all.stream().mapToLong(each -> each.toBuilder().clearId().build().getSerializedSize()).sum()
         > MetadataLimits.MAX_SEARCH_BYTES) {
       return "the definitions of all search indexes must not exceed "
           + MetadataLimits.MAX_SEARCH_BYTES

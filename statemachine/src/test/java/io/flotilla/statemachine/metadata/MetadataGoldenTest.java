@@ -221,7 +221,7 @@ final class MetadataGoldenTest {
               .setRaiseFeatureLevel(RaiseFeatureLevel.newBuilder().setLevel(5))
               .build());
       MetadataEntry.Builder create =
-          SearchIndexRegistryTest.replace(0, 9, SearchIndexRegistryTest.index(7, "idx", "alias"))
+          SearchIndexRegistryTest.replace(0, 9, SearchIndexRegistryTest.index(0, "idx", "alias"))
               .toBuilder();
       create
           .getReplaceSearchIndexesBuilder()

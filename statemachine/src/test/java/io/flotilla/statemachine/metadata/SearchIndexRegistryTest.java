@@ -49,16 +49,17 @@ final class SearchIndexRegistryTest {
 
   @Test
   void firstOfTwoConcurrentChangesWins() {
-    apply(replace(0, 1, index(1, "b"), index(2, "a")));
+    apply(replace(0, 7, index(0, "b")));
+    apply(replace(7, 8, index(1, "b"), index(0, "a")));
 
-    assertThat(apply(replace(0, 2, index(3, "c")))).isInstanceOf(ApplyResult.Conflict.class);
+    assertThat(apply(replace(7, 9, index(0, "c")))).isInstanceOf(ApplyResult.Conflict.class);
     assertThat(machine.state().getSearchIndexesList())
         .containsExactly(index(2, "a"), index(1, "b"));
   }
 
   @Test
   void lateCopyNeverRecreatesADroppedIndex() {
-    MetadataEntry create = replace(0, 1, index(1, "a"));
+    MetadataEntry create = replace(0, 1, index(0, "a"));
     apply(create);
     for (int change = 1; change <= MetadataLimits.MAX_SEARCH_CHANGES; change++) {
       assertThat(apply(create)).isInstanceOf(ApplyResult.Already.class);
@@ -76,7 +77,7 @@ final class SearchIndexRegistryTest {
         MetadataEntry.newBuilder()
             .setPutLiveMigration(LiveMigrationRegistryTest.copying(1))
             .build());
-    MetadataEntry.Builder entry = replace(0, 1, index(1, "a")).toBuilder();
+    MetadataEntry.Builder entry = replace(0, 1, index(0, "a")).toBuilder();
 
     assertThat(apply(entry.build())).isInstanceOf(ApplyResult.Conflict.class);
     entry
@@ -87,22 +88,22 @@ final class SearchIndexRegistryTest {
 
   @Test
   void invalidSetsAreRejected() {
-    assertInvalid("aliases of indexes must be unique", index(1, "a", "b"), index(2, "b"));
-    assertInvalid("IDs", index(1, "a"), index(1, "b"));
-    assertInvalid("IDs", index(0, "a"));
+    assertInvalid("aliases of indexes must be unique", index(0, "a", "b"), index(2, "b"));
+    assertInvalid("one index", index(0, "a"), index(0, "b"));
+    assertInvalid("no ID", index(1, "a"));
     assertInvalid("1 to 1024 bytes", index(1, ""));
-    assertInvalid("1 to 1024 bytes", index(1, "a", "x".repeat(1025)));
+    assertInvalid("1 to 1024 bytes", index(0, "a", "x".repeat(1025)));
     assertInvalid(
         "1024 index aliases",
-        index(1, "a", IntStream.range(0, 1025).mapToObj(i -> "a" + i).toArray(String[]::new)));
+        index(0, "a", IntStream.range(0, 1025).mapToObj(i -> "a" + i).toArray(String[]::new)));
     assertInvalid(
         "128 search indexes",
         IntStream.rangeClosed(1, 129).mapToObj(i -> index(i, "a" + i)).toArray(SearchIndex[]::new));
     assertInvalid(
         "1048576 bytes",
-        index(1, "a").toBuilder().addArguments(ByteString.copyFrom(new byte[1 << 20])).build());
+        index(0, "a").toBuilder().addArguments(ByteString.copyFrom(new byte[1 << 20])).build());
     machine = atLevel(FeatureLevel.SEARCH - 1);
-    assertInvalid("feature level 5", index(1, "a"));
+    assertInvalid("feature level 5", index(0, "a"));
   }
 
   private void assertInvalid(String reason, SearchIndex... indexes) {
