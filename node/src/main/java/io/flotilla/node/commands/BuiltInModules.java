@@ -4,12 +4,14 @@ import io.flotilla.node.session.SessionContext;
 import io.flotilla.statemachine.command.AclCategory;
 import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.datatypes.RedisModule;
-import io.flotilla.statemachine.modules.ModuleTypes;
 import io.flotilla.statemachine.reply.Reply;
+import java.util.Arrays;
 import java.util.Collections;
 import java.util.List;
 
-/** Presents the module types as the modules of Redis 8.8, by which clients detect them. */
+/**
+ * Presents the module types and search as the modules of Redis 8.8, by which clients detect them.
+ */
 final class BuiltInModules {
   private static final int VERSION = 80800;
 
@@ -34,7 +36,7 @@ final class BuiltInModules {
 
   /** Whether a command belongs to an available module with this name. */
   static boolean hasCommand(int featureLevel, String name, Command command) {
-    return ModuleTypes.modulesAt(featureLevel).stream()
+    return availableAt(featureLevel).stream()
         .filter(module -> module.redisName().equals(name))
         .anyMatch(module -> !Collections.disjoint(categories(module), command.categories()));
   }
@@ -42,6 +44,7 @@ final class BuiltInModules {
   private static List<AclCategory> categories(RedisModule module) {
     return switch (module) {
       case JSON -> List.of(AclCategory.JSON);
+      case SEARCH -> List.of(AclCategory.SEARCH);
       case BLOOM ->
           List.of(
               AclCategory.BLOOM,
@@ -53,7 +56,13 @@ final class BuiltInModules {
   }
 
   private static List<RedisModule> available(SessionContext context) {
-    return ModuleTypes.modulesAt(context.router().table().view().featureLevel());
+    return availableAt(context.router().table().view().featureLevel());
+  }
+
+  private static List<RedisModule> availableAt(int featureLevel) {
+    return Arrays.stream(RedisModule.values())
+        .filter(module -> categories(module).getFirst().isAvailableAt(featureLevel))
+        .toList();
   }
 
   private static Reply describe(RedisModule module) {

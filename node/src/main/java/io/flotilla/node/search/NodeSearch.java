@@ -36,7 +36,9 @@ import org.jspecify.annotations.Nullable;
 public final class NodeSearch implements CommandFeature {
   /** The commands that the node handles. */
   public static final List<CommandGroup> COMMAND_GROUPS =
-      List.of(CommandGroup.of("search", AclCategory.SEARCH, List.of(QueryCommands.SPECS)));
+      List.of(
+          CommandGroup.of("search", AclCategory.SEARCH, List.of(QueryCommands.SPECS)),
+          IndexCommands.GROUP);
 
   /** How long a changed definition waits for another node. */
   private static final Duration PROPAGATION_TIMEOUT = Duration.ofSeconds(2);
@@ -75,6 +77,7 @@ public final class NodeSearch implements CommandFeature {
 
   @Override
   public void bind(CommandRegistry.Bindings bindings) {
+    new IndexCommands(cluster, this).bind(bindings);
     new QueryCommands(this, new MetadataEditor(cluster)).bind(bindings);
   }
 

@@ -146,6 +146,13 @@ public final class BoundCommand {
     return (target == Target.KEYS || target == Target.SLOT) && !changes;
   }
 
+  /** Whether it empties database 0 if this database is selected. */
+  boolean flushesFirstDatabase(int selected) {
+    return target == Target.SHARDS
+        && (command.fullName().equals("flushall")
+            || (selected == 0 && command.fullName().equals("flushdb")));
+  }
+
   boolean isExec() {
     return exec;
   }

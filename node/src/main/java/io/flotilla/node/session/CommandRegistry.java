@@ -33,6 +33,7 @@ public final class CommandRegistry {
     private final Map<String, ScriptCommand> scriptCommands = new HashMap<>();
     private @Nullable Authenticator authenticator;
     private PauseExemption pauseExemption = (command, argv, recheck) -> false;
+    private FlushListener flushListener = (session, callback) -> callback.complete(Reply.OK);
 
     /**
      * Binds a command that runs once all earlier replies of the connection are ready. Use it for
@@ -98,6 +99,12 @@ public final class CommandRegistry {
       return this;
     }
 
+    /** Sets the listener that completes flushes. */
+    public Bindings flushListener(FlushListener value) {
+      flushListener = value;
+      return this;
+    }
+
     /** Adds a CLIENT LIST or KILL filter for this uppercase keyword, replacing any built-in one. */
     public Bindings clientFilter(String keyword, ClientFilter filter) {
       clientFilters.put(keyword, filter);
@@ -118,6 +125,7 @@ public final class CommandRegistry {
   private final Map<String, ScriptCommand> scriptCommands;
   private final Authenticator authenticator;
   private final PauseExemption pauseExemption;
+  private final FlushListener flushListener;
   private final Map<String, ClientFilter> clientFilters;
   private final Map<String, LongSupplier> gauges;
 
@@ -140,6 +148,7 @@ public final class CommandRegistry {
     }
     authenticator = Objects.requireNonNull(bindings.authenticator, "no authenticator is bound");
     pauseExemption = bindings.pauseExemption;
+    flushListener = bindings.flushListener;
     clientFilters = Map.copyOf(bindings.clientFilters);
     gauges = Map.copyOf(bindings.gauges);
     entryCommands = Map.copyOf(bindings.entryCommands);
@@ -173,6 +182,10 @@ public final class CommandRegistry {
   /** The authenticator. */
   public Authenticator authenticator() {
     return authenticator;
+  }
+
+  FlushListener flushListener() {
+    return flushListener;
   }
 
   PauseExemption pauseExemption() {

@@ -10,6 +10,7 @@ import io.flotilla.node.metadata.ClusterView.Shard;
 import io.flotilla.node.routing.Route;
 import io.flotilla.node.routing.RouteTable;
 import io.flotilla.node.session.SessionPauseReasons.Reason;
+import io.flotilla.node.shard.Request;
 import io.flotilla.node.shard.hooks.ClientTrackingListener;
 import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.reply.Reply;
@@ -116,7 +117,20 @@ final class ForwardingShardAccess extends ShardAccess {
     if (shard != null) {
       Route.Local route = new Route.Local(shard, true);
       request.setRoute(slot, route);
-      submitRouted(request, route, null);
+      if (request.entry().flushesFirstDatabase(request.database())) {
+        submit(
+            new SubRequest(
+                session,
+                shard,
+                slot,
+                Request.Kind.WRITE,
+                request.entry().command(),
+                request.arguments(),
+                request,
+                reply -> ShardFanOut.complete(session, request, reply)));
+      } else {
+        submitRouted(request, route, null);
+      }
       return;
     }
     session.hold(true); // It may be repeated, and later commands must not overtake it.
@@ -125,7 +139,7 @@ final class ForwardingShardAccess extends ShardAccess {
         request,
         /* repeatAny= */ true,
         reply -> {
-          request.complete(reply);
+          ShardFanOut.complete(session, request, reply);
           session.hold(false);
         });
   }

@@ -189,7 +189,12 @@ final class LocalShardAccess extends ShardAccess {
 
   @Override
   void runKeyless(ClientRequest request, ShardFanOut fanOut) {
-    fanOut.fanOut(session, request, /* repeatAny= */ false, request::complete);
+    boolean hasShards = !coveredShards(context.router().table()).isEmpty();
+    fanOut.fanOut(
+        session,
+        request,
+        /* repeatAny= */ false,
+        hasShards ? reply -> ShardFanOut.complete(session, request, reply) : request::complete);
   }
 
   @Override

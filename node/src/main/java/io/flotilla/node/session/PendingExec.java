@@ -49,6 +49,9 @@ final class PendingExec {
   private int nextCommand;
   private boolean startingCommand;
 
+  /** The database of the next command. A SELECT after EXEC may have changed the session's. */
+  private int database;
+
   /** The node commands that have started and not yet replied. */
   private int running;
 
@@ -73,6 +76,7 @@ final class PendingExec {
     this.pendingExecs = pendingExecs;
     this.checkedPermissions = session.permissions();
     this.exec = exec;
+    this.database = exec.database();
     this.commands = commands;
     this.access = access;
     this.plan = plan;
@@ -174,9 +178,10 @@ final class PendingExec {
         each.addExecutionTime(nanosAt(nextShardReply));
         Reply reply = shardReplies.get(nextShardReply++);
         if (PlainTransactionRoute.isSelect(each.entry()) && !(reply instanceof Reply.Error)) {
-          session.client().database(DatabaseArguments.parse(each.arguments()[1]));
+          database = DatabaseArguments.parse(each.arguments()[1]);
+          session.client().database(database);
         }
-        onReply(i, reply);
+        onShardCommandReply(i, reply);
       } else if (plan.hasEntryCommand(i)) {
         long startNanos = context.nanoTime();
         runOnNode(i, each, shardReplies.get(nextShardReply++));
@@ -242,12 +247,7 @@ final class PendingExec {
     NodeCommand.ReplyCallback callback =
         reply -> {
           nodeReplyBytes += limited ? ReplySize.of(reply) - AWAITED_REPLY_BYTES : 0;
-          running--;
-          onReply(at, reply);
-          if (paused) {
-            paused = false;
-            session.connection().loop().execute(this::run);
-          }
+          onAwaitedReply(at, reply);
         };
     if (command.entry().command().fullName().equals("client|pause")) {
       exec.markPausesClients();
@@ -265,6 +265,24 @@ final class PendingExec {
       part.finish(session, command, fromShard, callback);
     }
     startingCommand = false;
+  }
+
+  private void onShardCommandReply(int at, Reply reply) {
+    if (commands.get(at).entry().flushesFirstDatabase(database) && Reply.OK.equals(reply)) {
+      running++;
+      context.registry().flushListener().onFlushed(session, last -> onAwaitedReply(at, last));
+    } else {
+      onReply(at, reply);
+    }
+  }
+
+  private void onAwaitedReply(int at, Reply reply) {
+    running--;
+    onReply(at, reply);
+    if (paused) {
+      paused = false;
+      session.connection().loop().execute(this::run);
+    }
   }
 
   /** The time of the entry's command at this position, which must increase with each call. */

@@ -42,6 +42,15 @@ final class ShardFanOut implements CommandRunner {
     session.shards().runKeyless(request, this);
   }
 
+  /** Completes a command with the merged reply of its shards. */
+  static void complete(Session session, ClientRequest request, Reply reply) {
+    if (request.entry().flushesFirstDatabase(request.database()) && Reply.OK.equals(reply)) {
+      session.context().registry().flushListener().onFlushed(session, request);
+    } else {
+      request.complete(reply);
+    }
+  }
+
   /**
    * Sends the command to the shards, and again if slots have moved meanwhile and it reads keys.
    *

@@ -264,6 +264,10 @@ public final class CommandSpec {
                 || !(spec.find() instanceof KeySpec.Find.Range))) {
       all.add(CommandFlag.MOVABLEKEYS);
     }
+    if (categories.contains(AclCategory.SEARCH)) {
+      // Indexes are not replicated, so a log entry must not depend on them.
+      all.addAll(List.of(CommandFlag.NO_MULTI, CommandFlag.NOSCRIPT));
+    }
     return all;
   }
 

@@ -1,9 +1,10 @@
 package io.flotilla.statemachine.datatypes;
 
-/** The Redis modules whose data types Flotilla has built in. */
+/** The Redis modules that Flotilla has built in. */
 public enum RedisModule {
   BLOOM("bf"),
-  JSON("ReJSON");
+  JSON("ReJSON"),
+  SEARCH("search");
 
   private final String redisName;
 

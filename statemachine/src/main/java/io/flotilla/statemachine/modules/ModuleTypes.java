@@ -2,7 +2,6 @@ package io.flotilla.statemachine.modules;
 
 import io.flotilla.statemachine.datatypes.DataType;
 import io.flotilla.statemachine.datatypes.ModuleType;
-import io.flotilla.statemachine.datatypes.RedisModule;
 import io.flotilla.statemachine.modules.bloom.BloomType;
 import io.flotilla.statemachine.modules.cms.CountMinType;
 import io.flotilla.statemachine.modules.cuckoo.CuckooType;
@@ -37,11 +36,6 @@ public final class ModuleTypes {
     return Stream.<DataType<?>>concat(
             DataType.CORE.stream(), at(featureLevel).stream().map(ModuleType::dataType))
         .toList();
-  }
-
-  /** The modules whose types exist at this feature level. */
-  public static List<RedisModule> modulesAt(int featureLevel) {
-    return at(featureLevel).stream().map(ModuleType::module).distinct().sorted().toList();
   }
 
   /** Returns the type with this snapshot tag, or null if there is none. */

@@ -1,0 +1,260 @@
+package io.flotilla.node.search;
+
+import static io.flotilla.statemachine.command.CommandFlag.DENYOOM;
+import static io.flotilla.statemachine.command.CommandFlag.READONLY;
+import static io.flotilla.statemachine.command.CommandFlag.WRITE;
+
+import com.google.protobuf.ByteString;
+import com.google.protobuf.UnsafeByteOperations;
+import io.flotilla.node.clusterwide.ClusterAccess;
+import io.flotilla.node.clusterwide.ClusterWideCommand;
+import io.flotilla.node.clusterwide.MultiStepChange;
+import io.flotilla.node.session.ClientRequest;
+import io.flotilla.node.session.CommandRegistry;
+import io.flotilla.node.session.CommandRunner;
+import io.flotilla.node.session.CommandRunner.Target;
+import io.flotilla.node.session.KeyDeletion;
+import io.flotilla.node.session.NodeCommand;
+import io.flotilla.node.session.Session;
+import io.flotilla.proto.metadata.SearchIndex;
+import io.flotilla.search.schema.IndexDefinition;
+import io.flotilla.statemachine.acl.Permissions;
+import io.flotilla.statemachine.bytes.Ascii;
+import io.flotilla.statemachine.command.AclCategory;
+import io.flotilla.statemachine.command.CommandException;
+import io.flotilla.statemachine.command.CommandGroup;
+import io.flotilla.statemachine.command.CommandSpec;
+import io.flotilla.statemachine.command.FeatureLevel;
+import io.flotilla.statemachine.command.RedisErrors;
+import io.flotilla.statemachine.keyspace.Databases;
+import io.flotilla.statemachine.reply.Reply;
+import java.util.Arrays;
+import java.util.List;
+import java.util.function.Consumer;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
+
+/** The commands that define indexes and aliases. Any node handles them for the whole cluster. */
+final class IndexCommands {
+  static final CommandGroup GROUP =
+      CommandGroup.of(
+          "search",
+          AclCategory.SEARCH,
+          List.of(
+              List.of(
+                  spec("FT.CREATE index [ON <HASH | JSON>] [PREFIX count prefix [prefix ...]] [option ...] SCHEMA field type [option ...] [field type [option ...] ...]")
+                      .summary("Creates a search index on every shard.")
+                      .flags(WRITE, DENYOOM)
+                      .arity(-2),
+                  spec("FT.DROPINDEX index [DD]")
+                      .since("2.0.0")
+                      .summary("Deletes an index, and with DD its documents.")
+                      .complexity("O(N) where N is the number of deleted documents")
+                      .flags(WRITE)
+                      .categories(AclCategory.DANGEROUS),
+                  spec("FT.DROP index [KEEPDOCS]")
+                      .summary("Deletes an index, and without KEEPDOCS its documents.")
+                      .complexity("O(N) where N is the number of deleted documents")
+                      .flags(WRITE)
+                      .categories(AclCategory.DANGEROUS),
+                  spec("FT._LIST").since("2.0.0").summary("Lists the indexes.").flags(READONLY),
+                  spec("FT.ALIASADD alias index")
+                      .summary("Adds an alias to an index.")
+                      .flags(WRITE),
+                  spec("FT.ALIASUPDATE alias index")
+                      .summary("Adds an alias to an index, or moves it from another one.")
+                      .flags(WRITE),
+                  spec("FT.ALIASDEL alias").summary("Deletes an alias.").flags(WRITE))));
+
+  private static final String UNKNOWN_INDEX = "Unknown index name";
+
+  /** A request, with the state that its session had when it started. */
+  private record Call(
+      Session session, ClientRequest request, Permissions permissions, int database) {
+    ByteString argument(int position) {
+      return UnsafeByteOperations.unsafeWrap(request.arguments()[position]);
+    }
+
+    void requireAccess(Index index, boolean write) {
+      index.requireAccess(permissions, request.entry().command(), request.arguments(), write);
+    }
+
+    boolean mayRead(Index index) {
+      return index.isReadableBy(permissions, request.entry().command(), request.arguments());
+    }
+
+    /** Returns the index if it exists and the user may read all of its keys. */
+    Index require(@Nullable SearchIndex stored, String errorIfMissing) {
+      if (stored == null) {
+        throw new CommandException(errorIfMissing);
+      }
+      Index index = IndexSet.parse(stored);
+      requireAccess(index, /* write= */ false);
+      return index;
+    }
+  }
+
+  private record Runner(Function<Call, Reply> work) implements CommandRunner {
+    @Override
+    public void run(Session session, ClientRequest request) {
+      Permissions permissions = session.context().registry().authenticator().permissions(session);
+      Call call = new Call(session, request, permissions, session.client().database());
+      new ClusterWideCommand(target(), argv -> work.apply(call)).run(session, request);
+    }
+
+    @Override
+    public Target target() {
+      return Target.NODE;
+    }
+
+    @Override
+    public Ordering ordering() {
+      return Ordering.IN_ORDER;
+    }
+  }
+
+  private final ClusterAccess cluster;
+  private final ClusterIndexes indexes;
+  private final NodeSearch search;
+
+  IndexCommands(ClusterAccess cluster, NodeSearch search) {
+    this.cluster = cluster;
+    this.indexes = new ClusterIndexes(cluster, 0);
+    this.search = search;
+  }
+
+  private static CommandSpec spec(String syntax) {
+    return CommandSpec.node(syntax)
+        .level(FeatureLevel.SEARCH)
+        .complexity("O(N) where N is the size in bytes of all index definitions");
+  }
+
+  void bind(CommandRegistry.Bindings bindings) {
+    bindings
+        .run("ft.create", new Runner(this::create))
+        .run("ft.dropindex", new Runner(call -> drop(call, hasOption(call, "DD"))))
+        .run("ft.drop", new Runner(call -> drop(call, !hasOption(call, "KEEPDOCS"))))
+        .run("ft._list", new Runner(this::list))
+        .run("ft.aliasadd", new Runner(call -> setAlias(call, /* mayMove= */ false)))
+        .run("ft.aliasupdate", new Runner(call -> setAlias(call, /* mayMove= */ true)))
+        .run("ft.aliasdel", new Runner(this::deleteAlias))
+        .flushListener(this::dropAll);
+  }
+
+  private Reply create(Call call) {
+    if (call.database() != Databases.FIRST) {
+      return Reply.error("Cannot create index on db != 0");
+    }
+    byte[][] argv = call.request().arguments();
+    List<byte[]> arguments = Arrays.asList(argv).subList(2, argv.length);
+    call.requireAccess(
+        new Index(0, IndexDefinition.parse(Ascii.text(argv[1]), arguments), List.of()),
+        /* write= */ false);
+    SearchIndex index =
+        SearchIndex.newBuilder()
+            .setName(call.argument(1))
+            .addAllArguments(arguments.stream().map(ByteString::copyFrom).toList())
+            .build();
+    change(set -> {
+      if (set.find(index.getName()) != null) {
+        throw new CommandException("Index already exists");
+      }
+      set.define(index);
+    });
+    return Reply.OK;
+  }
+
+  /** redis-py sends an empty argument in place of a missing option. */
+  private static boolean hasOption(Call call, String option) {
+    byte[][] argv = call.request().arguments();
+    if (argv.length > 3) {
+      throw new CommandException(
+          RedisErrors.wrongArity(call.request().entry().command().fullName()));
+    }
+    boolean present = argv.length == 3 && argv[2].length > 0;
+    if (present && !Ascii.equalsIgnoreCase(argv[2], option)) {
+      throw new CommandException("Unknown argument: expected " + option);
+    }
+    return present;
+  }
+
+  /** Deletes the documents first, so that a retry completes an interrupted command. */
+  private Reply drop(Call call, boolean withDocuments) {
+    if (!withDocuments) {
+      change(set -> set.remove(call.require(set.find(call.argument(1)), UNKNOWN_INDEX).id()));
+      return Reply.OK;
+    }
+    Index index = call.require(indexes.read().find(call.argument(1)), UNKNOWN_INDEX);
+    call.requireAccess(index, /* write= */ true);
+    if (call.database() != Databases.FIRST) {
+      return Reply.error("Cannot delete the documents of an index on db != 0");
+    }
+    MultiStepChange steps = new MultiStepChange();
+    new DocumentDeletion(
+            argv -> search.query(index, argv),
+            keys -> KeyDeletion.run(call.session(), call.request(), keys),
+            steps)
+        .run(index.definition().name());
+    steps.change(() -> change(set -> set.remove(index.id())));
+    return Reply.OK;
+  }
+
+  private void dropAll(Session session, NodeCommand.ReplyCallback callback) {
+    if (cluster.metadata().getSearchIndexesCount() == 0) {
+      callback.complete(Reply.OK);
+    } else {
+      new ClusterWideCommand(Target.NODE, argv -> dropAll())
+          .start(session, new byte[][] {Ascii.bytes("FLUSHALL")}, callback);
+    }
+  }
+
+  private Reply dropAll() {
+    try {
+      change(set -> set.retainNames(List.of()));
+      return Reply.OK;
+    } catch (CommandException e) {
+      return Reply.error(
+          "TIMEOUT partially applied: the keys are deleted, but the search indexes may remain: "
+              + e.reply().text());
+    }
+  }
+
+  private Reply list(Call call) {
+    return new Reply.Set(
+        indexes.read().all().stream()
+            .filter(index -> call.mayRead(IndexSet.parse(index)))
+            .map(index -> Reply.bulk(index.getName().toByteArray()))
+            .toList());
+  }
+
+  private Reply setAlias(Call call, boolean mayMove) {
+    ByteString alias = call.argument(1);
+    change(set -> {
+      call.require(set.named(call.argument(2)), UNKNOWN_INDEX + " (or name is an alias itself)");
+      if (set.named(alias) != null) {
+        throw new CommandException("Alias conflicts with an existing index name");
+      }
+      SearchIndex previous = set.withAlias(alias);
+      if (previous != null) {
+        if (!mayMove) {
+          throw new CommandException("Alias already exists");
+        }
+        call.requireAccess(IndexSet.parse(previous), /* write= */ false);
+      }
+      set.setAlias(alias, call.argument(2));
+    });
+    return Reply.OK;
+  }
+
+  private Reply deleteAlias(Call call) {
+    change(set -> {
+      call.require(set.withAlias(call.argument(1)), "Alias does not exist");
+      set.setAlias(call.argument(1), null);
+    });
+    return Reply.OK;
+  }
+
+  private void change(Consumer<IndexSet> edit) {
+    search.awaitVersionOnPeers(indexes.change(edit));
+  }
+}

@@ -1,0 +1,180 @@
+package io.flotilla.node.search;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.flotilla.node.metadata.MetadataUnavailableException;
+import io.flotilla.node.session.RespClient;
+import io.flotilla.node.session.TestNode;
+import io.flotilla.proto.metadata.MetadataEntry;
+import io.flotilla.proto.metadata.SearchIndex;
+import io.flotilla.statemachine.command.FeatureLevel;
+import io.flotilla.statemachine.metadata.ApplyResult;
+import java.util.List;
+import java.util.function.Function;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+final class IndexCommandsTest {
+  private final TestNode node = TestNode.leading(1);
+  private final RespClient client = node.connect();
+
+  @AfterEach
+  void close() {
+    client.close();
+    node.close();
+  }
+
+  private void create(String name) {
+    client.expect("FT.CREATE " + name + " PREFIX 1 " + name + ": SCHEMA f TAG", "OK");
+  }
+
+  private List<SearchIndex> stored() {
+    return node.cluster.metadata().getSearchIndexesList();
+  }
+
+  private void assertError(String command, String text) {
+    assertThat(client.call(command)).isEqualTo("(error) " + text);
+  }
+
+  @Test
+  void recreatedIndexHasANewId() {
+    create("a");
+    long id = stored().getFirst().getId();
+    assertError("FT.CREATE a SCHEMA g TEXT", "Index already exists");
+    assertError("FT.DROPINDEX a DX", "Unknown argument: expected DD");
+    client.expect("FT.DROP a KEEPDOCS", "OK");
+    assertError("FT.DROPINDEX a", "Unknown index name");
+    create("a");
+
+    assertThat(stored().getFirst().getId()).isNotEqualTo(id);
+  }
+
+  @Test
+  void invalidDefinitionIsNotStored() {
+    assertThat(client.call("FT.CREATE a SCHEMA f GEOSHAPE")).contains("GEOSHAPE");
+    assertThat(client.call("FT.CREATE " + "n".repeat(1025) + " SCHEMA f TAG")).contains("bytes");
+    assertThat(stored()).isEmpty();
+  }
+
+  @Test
+  void aliasesShareTheNamesOfIndexesAndEndWithThem() {
+    create("a");
+    create("b");
+    client.expect("FT.ALIASADD x a", "OK");
+    assertError("FT.ALIASADD x b", "Alias already exists");
+    assertError("FT.ALIASADD y x", "Unknown index name (or name is an alias itself)");
+    assertError("FT.ALIASUPDATE a b", "Alias conflicts with an existing index name");
+    assertError("FT.CREATE x SCHEMA f TAG", "Index already exists");
+    client.expect("FT.ALIASUPDATE x b", "OK").expect("FT.DROPINDEX x", "OK");
+    assertError("FT.ALIASDEL x", "Alias does not exist");
+    client.expect("FT.ALIASUPDATE x a", "OK").expect("FT.ALIASDEL x", "OK");
+
+    client.expect("FT._LIST", "[\"a\"]");
+    assertThat(stored().getFirst().getAliasesList()).isEmpty();
+  }
+
+  @Test
+  void userNeedsAccessToEveryPrefix() {
+    create("a");
+    create("b");
+    client.expect("FT.ALIASADD x b", "OK");
+    client.expect("ACL SETUSER u on nopass %R~a:* +@search", "OK").expect("AUTH u any", "OK");
+
+    client.expect("FT._LIST", "[\"a\"]");
+    for (String denied :
+        List.of(
+            "FT.CREATE c SCHEMA f TAG",
+            "FT.CREATE c PREFIX 2 a: b: SCHEMA f TAG",
+            "FT.DROPINDEX x",
+            "FT.DROPINDEX a DD",
+            "FT.DROP a",
+            "FT.ALIASADD y b",
+            "FT.ALIASUPDATE x a",
+            "FT.ALIASDEL x")) {
+      assertThat(client.call(denied)).as(denied).contains("NOPERM");
+    }
+    create("a:1");
+    client.expect("FT.DROPINDEX a", "OK");
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"FT._LIST", "FT.DROPINDEX a", "FT.SEARCH a *", "FT.CURSOR READ a 1"})
+  void transactionsAndScriptsRejectSearch(String command) {
+    assertThat(client.call("EVAL return(redis.call(unpack(ARGV))) 0 " + command))
+        .contains("not allowed from script");
+    client.expect("MULTI", "OK");
+    assertError(command, "ERR Command not allowed inside a transaction");
+  }
+
+  @Test
+  void olderLevelHasNoSearch() {
+    assertThat(List.of("MODULE LIST", "HELLO", "ACL CAT"))
+        .allMatch(command -> client.call(command).contains("search"));
+    node.featureLevel = FeatureLevel.SEARCH - 1;
+    node.publish(1);
+
+    assertThat(List.of("MODULE LIST", "HELLO", "ACL CAT"))
+        .noneMatch(command -> client.call(command).contains("search"));
+    assertThat(client.call("ACL CAT search")).contains("Unknown category");
+    assertThat(client.call("ACL CAT write")).doesNotContain("ft.");
+    assertThat(client.call("FT._LIST")).contains("unknown command");
+  }
+
+  @Test
+  void repeatedProposalSucceedsOnce() {
+    node.cluster.proposer =
+        entry -> {
+          node.cluster.commit(entry);
+          return node.cluster.commit(entry);
+        };
+    create("a");
+    client.expect("FT.DROPINDEX a", "OK");
+
+    assertThat(node.cluster.metadata().getSearchChangesList()).hasSize(2);
+  }
+
+  @Test
+  void concurrentCreationWinsEvenWithTheSameDefinition() {
+    node.cluster.proposer =
+        entry -> {
+          if (entry.hasReplaceSearchIndexes()) {
+            MetadataEntry.Builder other = entry.toBuilder();
+            other.getReplaceSearchIndexesBuilder().setChange(7);
+            node.cluster.commit(other.build());
+          }
+          return node.cluster.commit(entry);
+        };
+
+    assertError("FT.CREATE a SCHEMA f TAG", "Index already exists");
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"FLUSHALL", "FLUSHDB"})
+  void flushDropsDefinitionsExceptInAScript(String flush) {
+    create("a");
+    assertError(flush + " NOW", "ERR syntax error");
+    client.expect("EVAL return(redis.call(ARGV[1])) 0 " + flush, "OK");
+    assertThat(stored()).hasSize(1);
+
+    client.pipeline(flush, "FT.CREATE a SCHEMA f TAG", "MULTI", flush, "PING", "EXEC", "FT._LIST");
+
+    List.of("OK", "OK", "OK", "QUEUED", "QUEUED", "[OK, PONG]", "[]").forEach(client::expectNext);
+  }
+
+  @Test
+  void flushNeedsTheMetadataGroupOnlyIfThereAreIndexes() {
+    Function<MetadataEntry, ApplyResult> unavailable =
+        entry -> {
+          throw new MetadataUnavailableException(false, "no leader");
+        };
+    node.cluster.proposer = unavailable;
+    client.expect("FLUSHALL", "OK");
+    node.cluster.proposer = node.cluster::commit;
+    create("a");
+    node.cluster.proposer = unavailable;
+
+    assertThat(client.call("FLUSHALL")).contains("TIMEOUT partially applied");
+  }
+}
