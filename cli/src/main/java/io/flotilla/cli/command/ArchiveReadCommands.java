@@ -110,7 +110,7 @@ public final class ArchiveReadCommands {
       description = {
         "Write the data of an earlier time from an archive to a backup file. Needs no cluster.",
         "The file is like one from `flotilla backup`: Redis and `flotilla restore` can read"
-            + " it, and it has the settings, ACL users and function libraries of that time."
+            + " it, and it has the settings, ACL users, search indexes and function libraries of that time."
             + " Transactions are whole. Keys have their original expiration times.",
         "Exits with 0 only if the file is complete, and with 12 if the archive lacks the"
             + " requested time or is damaged."

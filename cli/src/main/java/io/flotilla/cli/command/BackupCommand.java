@@ -36,7 +36,7 @@ import picocli.CommandLine.Parameters;
       "The backup contains every write acknowledged before that point. It can be read"
           + " by `flotilla restore`, RDB tools, and Redis 7.0 or later (7.4 if hash fields"
           + " have TTLs, 8.8 if streams use XNACK or idempotent XADD)."
-          + " It also contains function libraries, and the cluster's settings"
+          + " It also contains function libraries, and the cluster's search indexes, settings"
           + " and ACL users, which other readers ignore. Protect it as you would a password"
           + " file.",
       "An existing FILE is replaced only after the new backup is complete and on"
@@ -323,6 +323,11 @@ public final class BackupCommand extends ClusterCommand {
               report.getSettings(),
               report.getUsers(),
               report.getLibraries()));
+    }
+    if (report.getSearchIndexes() > 0) {
+      text.append("Includes the definitions of ")
+          .append(report.getSearchIndexes())
+          .append(" search indexes.\n");
     }
     text.append(
         String.format(

@@ -87,6 +87,7 @@ final class ImportReports {
         .addAllUsersUnconfirmedBy(one.getUsersUnconfirmedByList())
         .addAllUsersUnconfirmedBy(other.getUsersUnconfirmedByList())
         .setLibraries(one.getLibraries() + other.getLibraries())
+        .setSearchIndexes(one.getSearchIndexes() + other.getSearchIndexes())
         .build();
   }
 
@@ -166,6 +167,11 @@ final class ImportReports {
           appliedSharedState
               ? "Its settings and users were applied.\n"
               : "Its settings and users were not applied: the cluster keeps its own.\n");
+    }
+    if (counts.getSearchIndexes() > 0) {
+      text.append("Search indexes: ")
+          .append(counts.getSearchIndexes())
+          .append(report.getCheckedOnly() ? ".\n" : ". `flotilla status` shows their progress.\n");
     }
     for (String node : counts.getUsersUnconfirmedByList()) {
       text.append("Node ")

@@ -45,7 +45,8 @@ import picocli.CommandLine.Spec;
     description = {
       "Restore a backup, or any Redis RDB file, into a running cluster with any"
           + " number of shards.",
-      "Function libraries are restored with the keys. An empty cluster also gets the"
+      "Function libraries and search indexes are restored with the keys."
+          + " An empty cluster also gets the"
           + " backup's settings and ACL users. Restoring into a cluster that has keys"
           + " requires --existing. Use - as FILE to read standard input; the cluster must"
           + " then be empty, because a pipe cannot be validated first.",
@@ -88,6 +89,8 @@ public final class RestoreCommand extends ImportCommand {
   /** Whether this cluster wrote the archive. Its users and settings are then the newer ones. */
   private boolean isOwnArchive;
 
+  private boolean restoresFlushedIndexes;
+
   @Spec private CommandSpec spec = CommandSpec.create();
 
   @Option(
@@ -95,7 +98,7 @@ public final class RestoreCommand extends ImportCommand {
       paramLabel = "GLOB",
       description =
           "Restore only keys that match this KEYS-style pattern, for example 'user:17:*'."
-              + " Repeatable. Settings, users and function libraries are not restored.")
+              + " Repeatable. Settings, users, function libraries and search indexes are not restored.")
   private List<String> patterns = new ArrayList<>();
 
   @Option(
@@ -167,7 +170,8 @@ public final class RestoreCommand extends ImportCommand {
     ImportBegin.Builder begin =
         super.begin().toBuilder()
             .setDeadlines(ttlMode().message)
-            .setMomentMillis(restoreTimeMillis);
+            .setMomentMillis(restoreTimeMillis)
+            .setSearchIndexes(restoresFlushedIndexes);
     begin.setKeepDatabases(!selectsDatabases());
     patterns.forEach(pattern -> begin.addMatching(ByteString.copyFromUtf8(pattern)));
     return begin.build();
@@ -303,6 +307,7 @@ public final class RestoreCommand extends ImportCommand {
   private void selectFlushedData(List<Integer> flushedDatabases) {
     if (patterns.isEmpty()) {
       patterns = List.of("*");
+      restoresFlushedIndexes = true;
     }
     if (!flushedDatabases.isEmpty() && !keepDatabases && !selectsDatabases()) {
       keepDatabases = true;

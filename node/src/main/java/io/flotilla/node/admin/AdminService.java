@@ -29,6 +29,7 @@ import io.flotilla.node.rpc.NodeRpcClient;
 import io.flotilla.node.rpc.RpcHandlers;
 import io.flotilla.node.rpc.StreamingResponse;
 import io.flotilla.node.scripts.LibraryImport;
+import io.flotilla.node.search.IndexImport;
 import io.flotilla.proto.admin.AdminGrpc;
 import io.flotilla.proto.admin.BackupPart;
 import io.flotilla.proto.admin.BackupRequest;
@@ -463,6 +464,7 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
                       .withClusterState(
                           clusterStateImporter(cluster, begin),
                           new LibraryImport(clients.leaders(), begin))
+                      .withIndexes(new IndexImport(clients.leaders(), begin))
                       .run(file);
               if (!begin.getCheckOnly()) {
                 executor.execute(

@@ -14,8 +14,8 @@ import java.util.concurrent.Executor;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Uploads each change of shards, users, settings and libraries, and each sync, while this node
- * leads the metadata group. Changes wait in a queue, so that they keep their times through an
+ * Uploads each change of shards, users, settings, libraries and indexes, and each sync, while this
+ * node leads the metadata group. Changes wait in a queue, so that they keep their times through an
  * outage of the store. Each record names the previous one, unless changes may have been lost in
  * between, so that a recovery can tell. Thread-safe.
  */
@@ -70,6 +70,7 @@ final class MetadataRecorder {
         state.getUsersList(),
         state.getSettingsList(),
         state.getLibrariesList(),
+        state.getSearchIndexesList(),
         state.getFeatureLevel(),
         state.getArchive().getSyncedList());
   }

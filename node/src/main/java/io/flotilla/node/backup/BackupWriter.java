@@ -1,10 +1,12 @@
 package io.flotilla.node.backup;
 
 import com.google.protobuf.ByteString;
+import io.flotilla.node.rdbimport.IndexLoader;
 import io.flotilla.proto.admin.BackupReport;
 import io.flotilla.proto.admin.BackupShard;
 import io.flotilla.proto.metadata.Library;
 import io.flotilla.proto.metadata.MetadataState;
+import io.flotilla.proto.metadata.SearchIndex;
 import io.flotilla.proto.metadata.Setting;
 import io.flotilla.proto.metadata.User;
 import io.flotilla.proto.nodes.CutCount;
@@ -25,6 +27,7 @@ final class BackupWriter {
   private final boolean oldListpacks;
   private boolean unpaddedStreams;
   private long shardStartBytes;
+  private List<SearchIndex> indexes = List.of();
 
   BackupWriter(RdbSink output, boolean oldListpacks) {
     this.oldListpacks = oldListpacks;
@@ -65,7 +68,9 @@ final class BackupWriter {
         .setKeys(keys)
         .setSettings(metadata.getSettingsCount())
         .setUsers(metadata.getUsersCount())
-        .setLibraries(metadata.getLibrariesCount());
+        .setLibraries(metadata.getLibrariesCount())
+        .setSearchIndexes(metadata.getSearchIndexesCount());
+    indexes = metadata.getSearchIndexesList();
     file.begin(rdb.number);
     writeAuxFields(metadata, snapshotMillis, rdb.oldestRedis, version);
     file.sizes(keys, keysWithTtl);
@@ -123,8 +128,11 @@ final class BackupWriter {
     shardStartBytes = file.bytes();
   }
 
-  /** Writes the trailer. */
+  /** Writes the trailer. The indexes follow the keys, so that indexing does not slow a restore. */
   BackupReport end() {
+    for (SearchIndex index : indexes) {
+      file.aux(IndexLoader.AUX_FIELD, index.toBuilder().clearId().build().toByteArray());
+    }
     for (BackupShard shard : report.getShardsList()) {
       file.aux(
           "flotilla-shard:" + shard.getNumber(),

@@ -41,6 +41,7 @@ import org.slf4j.LoggerFactory;
  *   {@value #SETTING_PREFIX}NAME, {@value #USER_PREFIX}NAME                 cluster-wide state
  *   function libraries                                       as Redis writes them
  *   keys of shard 0, of shard 1, …
+ *   flotilla-search-index                                    one for each index
  *   flotilla-shard:N                                         index, keys
  *   255 crc64
  * </pre>

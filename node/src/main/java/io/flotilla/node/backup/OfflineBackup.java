@@ -80,7 +80,7 @@ public final class OfflineBackup {
   /**
    * Writes the file. Call only once.
    *
-   * @param metadata supplies the settings, users and libraries
+   * @param metadata supplies the settings, users, libraries and search indexes
    * @param version the Flotilla version
    */
   public BackupReport write(

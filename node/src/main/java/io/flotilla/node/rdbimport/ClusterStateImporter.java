@@ -13,7 +13,8 @@ public interface ClusterStateImporter {
     /** A setting that CONFIG SET would reject in this cluster. It was not imported. */
     REJECTED_SETTING,
     USER,
-    LIBRARY
+    LIBRARY,
+    SEARCH_INDEX
   }
 
   /** Imports a field and returns when done. */

@@ -33,6 +33,7 @@ final class ImportCounters {
   private long users;
   private final Set<String> unconfirmedBy = new TreeSet<>();
   private long libraries;
+  private long searchIndexes;
 
   synchronized void loaded(String type, long elements) {
     long[] counts = types.computeIfAbsent(type, t -> new long[2]);
@@ -103,6 +104,7 @@ final class ImportCounters {
       case SETTING -> settings++;
       case USER -> users++;
       case LIBRARY -> libraries++;
+      case SEARCH_INDEX -> searchIndexes++;
       case NONE, REJECTED_SETTING -> {
         return;
       }
@@ -127,6 +129,7 @@ final class ImportCounters {
     users += other.getUsers();
     unconfirmedBy(other.getUsersUnconfirmedByList());
     libraries += other.getLibraries();
+    searchIndexes += other.getSearchIndexes();
     other.getLeftOutList().forEach(this::skipped);
   }
 
@@ -144,6 +147,7 @@ final class ImportCounters {
             .setUsers(users)
             .addAllUsersUnconfirmedBy(unconfirmedBy)
             .setLibraries(libraries)
+            .setSearchIndexes(searchIndexes)
             .addAllLeftOut(skipped.values());
     types.forEach((type, counts) ->
         b.addTypes(

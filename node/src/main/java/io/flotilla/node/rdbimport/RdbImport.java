@@ -34,6 +34,7 @@ import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutorService;
@@ -79,6 +80,9 @@ public final class RdbImport {
 
   private static final String SETTING_PREFIX = "flotilla-setting:";
 
+  /** The module types under which RediSearch and valkey-search store their definitions. */
+  private static final Set<String> SEARCH_MODULES = Set.of("ft_index0", "Vk-Search");
+
   /** In check-only mode, progress is reported after this many bytes. */
   private static final long PROGRESS_INTERVAL_BYTES = 8 << 20;
 
@@ -119,6 +123,7 @@ public final class RdbImport {
   private boolean newUsers;
   private long lastDatabase;
   private LibraryLoader libraries = text -> "no library loader is configured";
+  private IndexLoader indexes = field -> "no index loader is configured";
   private Future<?> largeLoad = CompletableFuture.completedFuture(null);
 
   /** The cluster's settings with those that the file has restored. Packed values follow them. */
@@ -178,6 +183,12 @@ public final class RdbImport {
   public RdbImport withClusterState(ClusterStateImporter importer, LibraryLoader loader) {
     libraries = loader;
     shared = importer;
+    return this;
+  }
+
+  /** Sets the handler for a backup's search indexes. */
+  public RdbImport withIndexes(IndexLoader loader) {
+    indexes = loader;
     return this;
   }
 
@@ -334,6 +345,21 @@ public final class RdbImport {
         redisVersion = Ascii.text(value);
       } else if (name.equals("valkey-ver")) {
         redisVersion = "Valkey " + Ascii.text(value);
+      } else if (name.equals(IndexLoader.AUX_FIELD)) {
+        searchIndex(value);
+      }
+    }
+
+    private void searchIndex(byte[] field) {
+      if (!wanted(Databases.FIRST) || (begin.getMatchingCount() > 0 && !begin.getSearchIndexes())) {
+        return;
+      }
+      String reason = indexes.load(field);
+      if (reason == null) {
+        pending.shared(ClusterStateImporter.Kind.SEARCH_INDEX);
+      } else {
+        pending.skipped(
+            IMPORT_LEFT_OUT_REASON_UNKNOWN_HERE, "search indexes (" + reason + ")", true, null);
       }
     }
 
@@ -457,7 +483,11 @@ public final class RdbImport {
     public void skippedOfModule(String module) {
       pending.skipped(
           IMPORT_LEFT_OUT_REASON_UNKNOWN_HERE,
-          "auxiliary data of the module " + module,
+          "auxiliary data of the module "
+              + module
+              + (SEARCH_MODULES.contains(module)
+                  ? ": any search indexes must be created again with FT.CREATE"
+                  : ""),
           false,
           null);
     }

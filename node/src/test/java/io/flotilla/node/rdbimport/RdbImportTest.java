@@ -47,6 +47,7 @@ import java.io.InputStream;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Base64;
 import java.util.Iterator;
 import java.util.List;
 import java.util.Locale;
@@ -634,6 +635,29 @@ final class RdbImportTest {
       assertThat(reports.getLast().getCounts().getUsersUnconfirmedByList()).containsExactly("n3");
       assertThat(shard.content()).hasSize(key.isEmpty() ? 0 : 1);
     }
+  }
+
+  @Test
+  void loadsTheKeysOfAFileWithRediSearchsData() throws IOException {
+    // A module ID is its name in Base64, followed by ten bits of version.
+    String moduleId = Ascii.text(Base64.getUrlDecoder().decode("ft_index0AA"));
+    String auxiliary = "\u00f7\u0081" + moduleId + "\u0002\u0001\u0005\u0003idx\u0000";
+    FaultyShard shard = new FaultyShard(0);
+    List<ImportProgress> reports = new ArrayList<>();
+
+    new RdbImport(
+            ImportBegin.getDefaultInstance(),
+            shard,
+            () -> VIEW,
+            COMMAND_BYTES,
+            () -> NOW,
+            executor,
+            reports::add)
+        .run(new ByteArrayInputStream(file(shard, auxiliary, "\u0000\u0001k\u0001v")));
+
+    assertThat(shard.content()).hasSize(1);
+    assertThat(reports.getLast().getCounts().getLeftOut(0).getWhat())
+        .contains("must be created again with FT.CREATE");
   }
 
   @Test

@@ -9,6 +9,7 @@ import io.flotilla.proto.archive.BaseManifest;
 import io.flotilla.proto.archive.BaseShard;
 import io.flotilla.proto.archive.MetadataRecord;
 import io.flotilla.proto.metadata.MetadataState;
+import io.flotilla.proto.metadata.SearchIndex;
 import io.flotilla.proto.metadata.Shard;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -310,5 +311,20 @@ final class Catalog {
       }
     }
     return ofBase;
+  }
+
+  /** Reads the last search indexes that existed during a period after this base. */
+  List<SearchIndex> lastIndexesBetween(Timeline timeline, long fromMillis, long toMillis)
+      throws RecoveryException {
+    MetadataState ofBase = timeline.manifest().getMetadata();
+    for (MetadataKey key : records.reversed()) {
+      if (key.version() > ofBase.getVersion() && key.timeMillis() <= toMillis) {
+        List<SearchIndex> indexes = readRecord(key).getMetadata().getSearchIndexesList();
+        if (!indexes.isEmpty() || key.timeMillis() < fromMillis) {
+          return indexes;
+        }
+      }
+    }
+    return ofBase.getSearchIndexesList();
   }
 }

@@ -15,9 +15,9 @@ import java.util.TreeMap;
 import java.util.stream.Collectors;
 
 /**
- * Finds changes of users, settings and libraries that have no record, because it was deleted, or
- * was lost with its leader during an outage of the store. Later records, bases and log segments
- * show that there was such a change, but not when.
+ * Finds changes of indexes, users, settings and libraries that have no record, because it was
+ * deleted, or was lost with its leader during an outage of the store. Later records, bases and log
+ * segments show that there was such a change, but not when.
  */
 final class MetadataHistory {
   private record State(long timeMillis, int checksum) {}
@@ -60,7 +60,7 @@ final class MetadataHistory {
         .filter(later -> later.checksum() != own.checksum())
         .findFirst()
         .map(changed ->
-            "the users, settings and function libraries may be outdated. They are those of "
+            "the search indexes, users, settings and function libraries may be outdated. They are those of "
                 + reporter.time(own.timeMillis())
                 + ", and the archive lacks a change between then and about "
                 + reporter.time(changed.timeMillis()));

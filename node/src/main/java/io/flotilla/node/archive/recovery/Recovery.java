@@ -6,6 +6,7 @@ import io.flotilla.node.backup.IndependentKeys;
 import io.flotilla.node.backup.OfflineBackup;
 import io.flotilla.proto.admin.BackupReport;
 import io.flotilla.proto.metadata.MetadataState;
+import io.flotilla.proto.metadata.SearchIndex;
 import io.flotilla.proto.nodes.CutCount;
 import io.flotilla.proto.recovery.ArchiveExport;
 import io.flotilla.proto.recovery.RecoveryTarget;
@@ -42,6 +43,9 @@ final class Recovery {
 
   /** A metadata record has the time at which another node noticed the change. */
   private static final long METADATA_DELAY_MILLIS = 30_000;
+
+  /** The archive corrects only clocks that are further off than this. */
+  private static final long MAX_CLOCK_ERROR_MILLIS = 5_000;
 
   private final Catalog catalog;
   private final Reporter reporter;
@@ -90,6 +94,8 @@ final class Recovery {
       MetadataState written =
           metadata.toBuilder()
               .setFeatureLevel(encodingLevel.orElse(metadata.getFeatureLevel()))
+              .clearSearchIndexes()
+              .addAllSearchIndexes(searchIndexes(plan, metadata))
               .build();
       List<Replayed> shards = replay(plan, written);
       warnIfOutdated(metadata, plan);
@@ -103,6 +109,19 @@ final class Recovery {
         Files.deleteIfExists(keysFile(log));
       }
     }
+  }
+
+  /** A flush drops the indexes after the keys, but a slow clock can date that record before it. */
+  private List<SearchIndex> searchIndexes(Plan plan, MetadataState metadata)
+      throws RecoveryException {
+    boolean dropped =
+        plan.flushNumber() != 0
+            && metadata.getSearchChangesCount() > 0
+            && (plan.flushedDatabases().isEmpty() || plan.flushedDatabases().contains(0));
+    return dropped
+        ? catalog.lastIndexesBetween(
+            plan.timeline(), plan.timeMillis() - MAX_CLOCK_ERROR_MILLIS, plan.timeMillis())
+        : metadata.getSearchIndexesList();
   }
 
   /** Only the logs show a change that follows the last record and the last base. */

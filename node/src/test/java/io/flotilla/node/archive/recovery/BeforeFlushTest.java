@@ -7,12 +7,15 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.entry;
 import static org.assertj.core.api.Assertions.tuple;
 
+import com.google.protobuf.ByteString;
+import io.flotilla.node.rdbimport.IndexLoader;
 import io.flotilla.proto.recovery.ArchiveListing.Flush;
 import java.io.IOException;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Flushes are numbered as their user sent them, and a recovery stops just before one. */
@@ -48,6 +51,35 @@ final class BeforeFlushTest extends ArchiveFixture {
         .extracting(Flush::getNumber, Flush::getTimeMillis, Flush::getCommand, Flush::getShardsList)
         .containsExactly(tuple(1, time(0), "FLUSHALL", List.of(0, 1, 2)));
     assertThat(archive.export(LAST_FLUSH)).isEqualTo(Map.of("{b}", "1", "{c}", "2", "{a}", "1"));
+  }
+
+  @ParameterizedTest
+  @CsvSource({"21, true", "17, true", "14, false"})
+  void indexesReturnEvenIfASlowClockDatedTheirDrop(int dropSeconds, boolean recovered)
+      throws IOException {
+    cluster.base();
+    fill("1");
+    cluster.at(5);
+    cluster
+        .metadata
+        .addSearchChanges(1)
+        .addSearchIndexesBuilder()
+        .setName(ByteString.copyFromUtf8("idx"));
+    cluster.uploadMetadata();
+    cluster.at(20);
+    flushOneByOne(0);
+    cluster.at(dropSeconds);
+    cluster.metadata.addSearchChanges(2).clearSearchIndexes();
+    cluster.uploadMetadata();
+    cluster.at(30);
+    cluster.upload();
+
+    archive.export(LAST_FLUSH);
+    assertThat(archive.fields.containsKey(IndexLoader.AUX_FIELD)).isEqualTo(recovered);
+    archive.export(Recoveries.at(10));
+    assertThat(archive.fields.get(IndexLoader.AUX_FIELD)).contains("idx");
+    archive.export(Recoveries.LATEST);
+    assertThat(archive.fields).doesNotContainKey(IndexLoader.AUX_FIELD);
   }
 
   @Test
