@@ -3,11 +3,13 @@ package io.flotilla.chaos.follow;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.flotilla.testing.redis.RespSocket;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.net.Socket;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Semaphore;
@@ -21,6 +23,7 @@ final class Relay implements AutoCloseable {
   private final Set<Socket> sockets = ConcurrentHashMap.newKeySet();
   private final AtomicReference<@Nullable String> trigger = new AtomicReference<>();
   private final Semaphore releases = new Semaphore(0);
+  private final Map<String, String> simulated = new ConcurrentHashMap<>();
   private final int sourcePort;
   private volatile Runnable beforeInfo = () -> {};
   private volatile String heldText = "";
@@ -52,6 +55,13 @@ final class Relay implements AutoCloseable {
   /** Runs an action before each INFO, with which every round starts. */
   void beforeEachInfo(Runnable action) {
     beforeInfo = action;
+  }
+
+  /** Makes the source reply to a command that it lacks, with the value of a Lua expression. */
+  void simulate(String command, String reply) {
+    simulated.put(
+        RespSocket.encode(command.split(" ", -1)),
+        RespSocket.encode("EVAL_RO", "return " + reply, "0"));
   }
 
   void awaitHeld() {
@@ -111,7 +121,12 @@ final class Relay implements AutoCloseable {
           armed = false;
           releases.acquireUninterruptibly();
         }
-        to.getOutputStream().write(buffer, 0, count);
+        String script = simulated.get(text);
+        if (script == null) {
+          to.getOutputStream().write(buffer, 0, count);
+        } else {
+          to.getOutputStream().write(script.getBytes(ISO_8859_1));
+        }
       }
     } catch (IOException closed) {
       sockets.remove(from);

@@ -99,7 +99,7 @@ public final class FollowCommand extends ClusterCommand {
   @Option(
       names = "--replace",
       description =
-          "Start even if the cluster is not empty. Its keys and function libraries are overwritten, or deleted if the source does not have them.")
+          "Start even if the cluster is not empty. Its keys, function libraries and search indexes are overwritten, or deleted if the source does not have them.")
   private boolean replace;
 
   @Option(

@@ -33,7 +33,8 @@ final class CompatibilityCheck {
   /** Commands of replicas, operators and this tool. */
   private static final Pattern ADMINISTRATIVE =
       Pattern.compile(
-          "(p?sync|replconf|replicaof|slaveof|failover|cluster|module|debug|restore-asking)(\\|.*)?");
+          "(p?sync|replconf|replicaof|slaveof|failover|cluster|module|debug|restore-asking)(\\|.*)?"
+              + "|(_ft\\.|ft\\._|search\\.).*|ft\\.info");
 
   /** Flotilla knows these commands, but only to explain what replaces them. */
   private static final Pattern REJECTED = Pattern.compile("acl\\|load|hotkeys.*");
@@ -108,6 +109,7 @@ final class CompatibilityCheck {
     databases(state);
     commandsAndClocks(status, master, used);
     scripts(status, used);
+    indexes();
     settings(master);
     replication(status, state);
     state
@@ -307,6 +309,16 @@ final class CompatibilityCheck {
       block(
           Blocker.UNSTOPPABLE_SCRIPTS,
           "Before Redis 7.0, scripts can write although the source refuses writes. Those writes would be lost. Stop the writers yourself and pass --writes-stopped.");
+    }
+  }
+
+  private void indexes() throws IOException {
+    int count = new IndexCopier(source, target, mapping).read().definitions().size();
+    if (count > 0) {
+      report.addFindings(
+          "Search indexes ("
+              + count
+              + ") are copied without their aliases, which the source cannot list. Add those with FT.ALIASADD after the cut-over.");
     }
   }
 

@@ -10,6 +10,7 @@ import io.flotilla.proto.follow.DescribeTargetRequest;
 import io.flotilla.proto.follow.KeyPage;
 import io.flotilla.proto.follow.KeyProblem;
 import io.flotilla.proto.follow.SourceValue;
+import io.flotilla.proto.follow.SyncIndexesRequest;
 import io.flotilla.proto.follow.SyncLibrariesRequest;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -78,6 +79,9 @@ final class DataCheck {
                       .addAllPayloads(source.libraries()))
               .getProblemsList());
     }
+    problems.setIndexes(
+        new IndexCopier(source, target, options.databases())
+            .sync(SyncIndexesRequest.newBuilder().setCheckOnly(true)));
     if (!options.skipInvalid()) {
       problems.requireNone(ExitCode.REFUSED);
     }

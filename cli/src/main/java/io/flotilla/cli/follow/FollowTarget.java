@@ -18,6 +18,8 @@ import io.flotilla.proto.follow.GetMigrationRequest;
 import io.flotilla.proto.follow.KeyPage;
 import io.flotilla.proto.follow.ScanKeysRequest;
 import io.flotilla.proto.follow.SetFenceRequest;
+import io.flotilla.proto.follow.SyncIndexesRequest;
+import io.flotilla.proto.follow.SyncIndexesResponse;
 import io.flotilla.proto.follow.SyncKeysRequest;
 import io.flotilla.proto.follow.SyncKeysResponse;
 import io.flotilla.proto.follow.SyncLibrariesRequest;
@@ -103,9 +105,14 @@ final class FollowTarget implements AutoCloseable {
         .sum();
   }
 
-  /** Counts the function libraries that a migration from this source would replace. */
-  int countLibraries(RedisSource source) throws IOException {
-    return source.isRedis7() ? describe(DescribeTargetRequest.newBuilder()).getLibraries() : 0;
+  /**
+   * Counts the function libraries and search indexes that a migration from this source would
+   * replace.
+   */
+  int countDefinitions(RedisSource source, DatabaseMapping mapping) throws IOException {
+    int libraries =
+        source.isRedis7() ? describe(DescribeTargetRequest.newBuilder()).getLibraries() : 0;
+    return libraries + new IndexCopier(source, this, mapping).countReplaced();
   }
 
   boolean recordsMigrations() throws IOException {
@@ -204,6 +211,10 @@ final class FollowTarget implements AutoCloseable {
 
   SyncLibrariesResponse syncLibraries(SyncLibrariesRequest.Builder request) throws IOException {
     return call(stub -> stub.syncLibraries(request.setMigrationRun(run).build()));
+  }
+
+  SyncIndexesResponse syncIndexes(SyncIndexesRequest.Builder request) throws IOException {
+    return call(stub -> stub.syncIndexes(request.setMigrationRun(run).build()));
   }
 
   KeyPage scan(ScanKeysRequest request) throws IOException {

@@ -10,6 +10,7 @@ import io.flotilla.cli.redis.SlotOrder;
 import io.flotilla.proto.follow.FollowCheckpoint;
 import io.flotilla.proto.follow.KeyName;
 import io.flotilla.proto.follow.StreamPosition;
+import io.flotilla.proto.follow.SyncIndexesRequest;
 import io.flotilla.proto.follow.SyncLibrariesRequest;
 import java.io.IOException;
 import java.time.Duration;
@@ -75,7 +76,7 @@ final class Follower implements AutoCloseable {
 
   private Stopwatch lag = new Stopwatch();
   private boolean roundWasComplete;
-  private long librariesVersion;
+  private long definitionsVersion;
   private long cleanedUpToFence;
   private int scansStarted;
 
@@ -332,8 +333,17 @@ final class Follower implements AutoCloseable {
               + count
               + " were copied. If this repeats, reduce the writes or add shards and CPUs.");
     }
-    long version = changes.librariesVersion();
-    if (version != librariesVersion && source.isRedis7()) {
+    copyDefinitions(fence, /* alwaysCompareIndexes= */ !mayPostpone);
+    copiedUpTo = positions;
+    roundWasComplete = complete;
+    if (complete) {
+      lag = started;
+    }
+  }
+
+  private void copyDefinitions(long fence, boolean alwaysCompareIndexes) throws IOException {
+    long version = changes.definitionsVersion();
+    if (version != definitionsVersion && source.isRedis7()) {
       problems.setLibraries(
           target
               .syncLibraries(
@@ -341,13 +351,13 @@ final class Follower implements AutoCloseable {
                       .setFence(fence)
                       .addAllPayloads(source.libraries()))
               .getProblemsList());
-      librariesVersion = version;
     }
-    copiedUpTo = positions;
-    roundWasComplete = complete;
-    if (complete) {
-      lag = started;
+    if (version != definitionsVersion || alwaysCompareIndexes) {
+      problems.setIndexes(
+          new IndexCopier(source, target, options.databases())
+              .sync(SyncIndexesRequest.newBuilder().setFence(fence)));
     }
+    definitionsVersion = version;
   }
 
   private void copyAndRemove(Set<KeyName> keys) throws IOException {

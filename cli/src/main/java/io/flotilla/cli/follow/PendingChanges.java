@@ -27,7 +27,7 @@ final class PendingChanges implements ChangeListener {
   private final Set<Integer> otherWrittenDatabases = new TreeSet<>();
   private Set<KeyName> keys = new LinkedHashSet<>();
   private long bytes;
-  private long librariesVersion = 1;
+  private long definitionsVersion = 1;
   private @Nullable String scanCause;
 
   PendingChanges(DatabaseMapping mapping, long maxBytes, Map<String, Long> multiSlotWrites) {
@@ -74,12 +74,12 @@ final class PendingChanges implements ChangeListener {
   @Override
   public synchronized void unknownKeysChanged(String cause) {
     scanCause = cause;
-    librariesVersion++;
+    definitionsVersion++;
   }
 
   @Override
-  public synchronized void librariesChanged() {
-    librariesVersion++;
+  public synchronized void definitionsChanged() {
+    definitionsVersion++;
   }
 
   @Override
@@ -116,9 +116,9 @@ final class PendingChanges implements ChangeListener {
     return cause;
   }
 
-  /** A number that increases whenever the libraries may have changed. */
-  synchronized long librariesVersion() {
-    return librariesVersion;
+  /** A number that increases whenever the libraries or indexes may have changed. */
+  synchronized long definitionsVersion() {
+    return definitionsVersion;
   }
 
   /** The source's databases in which keys have changed. */

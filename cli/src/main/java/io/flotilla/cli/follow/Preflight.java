@@ -173,7 +173,9 @@ final class Preflight {
       throw refused(
           "old-level", "--keep-databases needs feature level 3. Run `flotilla upgrade finalize`.");
     }
-    recorded.requireConsent(target.countKeys(options.databases()), target.countLibraries(source));
+    recorded.requireConsent(
+        target.countKeys(options.databases()),
+        target.countDefinitions(source, options.databases()));
     recorded.requireNoAddedKeys(recorded.countAddedKeys(target));
     List<String> shortages =
         options.skipMemoryCheck()

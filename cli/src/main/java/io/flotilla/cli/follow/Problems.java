@@ -15,7 +15,7 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/** The keys and libraries that currently cannot be made equal to the source's. */
+/** The keys, libraries and indexes that currently cannot be made equal to the source's. */
 final class Problems {
   /** Further keys are only counted, until the next full scan. */
   private static final int MAX_TRACKED_BYTES = 8 << 20;
@@ -27,6 +27,7 @@ final class Problems {
   private final Consumer<String> warnings;
   private final Map<KeyName, KeyProblem> keys = new LinkedHashMap<>();
   private List<String> libraries = List.of();
+  private List<String> indexes = List.of();
   private long trackedBytes;
   private long untracked;
   private boolean hasUntrackedUnreadable;
@@ -55,10 +56,18 @@ final class Problems {
   }
 
   void setLibraries(List<String> reasons) {
+    libraries = warnOfNew("function library ", reasons, libraries);
+  }
+
+  void setIndexes(List<String> reasons) {
+    indexes = warnOfNew("search index ", reasons, indexes);
+  }
+
+  private List<String> warnOfNew(String kind, List<String> reasons, List<String> previous) {
     List<String> current =
-        reasons.stream().map(reason -> "function library " + TerminalText.line(reason)).toList();
-    current.stream().filter(each -> !libraries.contains(each)).forEach(this::warn);
-    libraries = current;
+        reasons.stream().map(reason -> kind + TerminalText.line(reason)).toList();
+    current.stream().filter(each -> !previous.contains(each)).forEach(this::warn);
+    return current;
   }
 
   private void warn(String problem) {
@@ -85,14 +94,14 @@ final class Problems {
   }
 
   long count() {
-    return keyCount() + libraries.size();
+    return keyCount() + libraries.size() + indexes.size();
   }
 
   /** Describes the first problems, and counts the rest. */
   List<String> lines() {
     Stream<String> shown =
         Stream.concat(
-                libraries.stream(),
+                Stream.concat(libraries.stream(), indexes.stream()),
                 keys.entrySet().stream()
                     .map(each -> describe(each.getKey(), each.getValue().getReason())))
             .limit(MAX_SHOWN);

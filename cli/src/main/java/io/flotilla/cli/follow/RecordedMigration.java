@@ -88,13 +88,14 @@ record RecordedMigration(LiveMigration latest, RedisSource source, FollowOptions
   }
 
   /** Throws unless a new migration may start in a cluster with this data. */
-  void requireConsent(long keys, int libraries) {
+  void requireConsent(long keys, int definitions) {
     boolean sameUrl = latest.getSource().equals(source.connector().url().toString());
     boolean repeated = sameUrl && latest.getState() == State.STATE_CUT_OVER;
-    if (allowsOverwriting() || (keys + libraries == 0 && !isCopying() && !repeated)) {
+    if (allowsOverwriting() || (keys + definitions == 0 && !isCopying() && !repeated)) {
       return;
     }
-    String data = "(keys: " + keys + ", function libraries: " + libraries + ")";
+    String data =
+        "(keys: " + keys + ", function libraries and search indexes: " + definitions + ")";
     String consent =
         " To overwrite the cluster's data and delete whatever the source does not have, pass "
             + (exists() ? "--replace-migration " + latest.getId() : "--replace")

@@ -18,7 +18,8 @@ public interface ChangeListener {
   /** Any key may have changed. */
   void unknownKeysChanged(String cause);
 
-  void librariesChanged();
+  /** A function library or a search index may have changed. */
+  void definitionsChanged();
 
   /** A command, transaction or script used keys of several slots. */
   void multiSlotWrite(int database, String command);

@@ -6,6 +6,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.Set;
+import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /** Extracts the names of the changed keys from a replication stream. Values are skipped. */
@@ -18,6 +19,10 @@ final class ChangeParser {
 
   /** These write to another database than the selected one. */
   private static final Set<String> CROSS_DATABASE = Set.of("move", "copy");
+
+  /** Changes of search indexes, including their internal forms such as FT._CREATEIFNX. */
+  private static final Pattern INDEX_CHANGE =
+      Pattern.compile("_?ft\\._?(create|alter|alias|drop).*");
 
   /** The heap that an argument takes besides its bytes. */
   private static final int ARGUMENT_OVERHEAD_BYTES = 64;
@@ -79,6 +84,9 @@ final class ChangeParser {
     commandDeletes = HOUSEKEEPING.contains(name) && !name.equals("pfcount");
     if (WITHOUT_DATA.contains(name)) {
       readKeys(command.size(), count, null);
+    } else if (name.contains("ft.") && INDEX_CHANGE.matcher(name).matches()) {
+      readKeys(command.size(), count, null);
+      indexChanged(name);
     } else if (range != null) {
       readKeys(command.size(), count, range);
     } else if (readArguments(command, count)) {
@@ -146,7 +154,7 @@ final class ChangeParser {
           listener.multiSlotWrite(database, "MULTI or a script");
         }
       }
-      case "function" -> listener.librariesChanged();
+      case "function" -> listener.definitionsChanged();
       case "flushdb" -> listener.databaseFlushed(database);
       case "flushall", "swapdb" -> unknownKeys(name);
       case "eval", "evalsha" -> // A script can write keys that it does not declare.
@@ -164,6 +172,14 @@ final class ChangeParser {
           unknownKeys(name);
         }
       }
+    }
+  }
+
+  private void indexChanged(String command) {
+    if (command.contains("drop")) {
+      unknownKeys(command); // It may have deleted the documents.
+    } else {
+      listener.definitionsChanged();
     }
   }
 

@@ -42,8 +42,8 @@ final class ChangeParserTest {
         }
 
         @Override
-        public void librariesChanged() {
-          events.add("libraries");
+        public void definitionsChanged() {
+          events.add("definitions");
         }
 
         @Override
@@ -76,6 +76,17 @@ final class ChangeParserTest {
   }
 
   @Test
+  void onlyDroppingAnIndexNeedsAScan() throws IOException {
+    assertThat(
+            parse(
+                "FT._CREATEIFNX i SCHEMA f TAG",
+                "FT.ALTER i SCHEMA ADD g TAG",
+                "_FT._DROPINDEXIFX i DD",
+                "FT.SUGDEL key"))
+        .containsExactly("definitions", "definitions", "scan", "2:key");
+  }
+
+  @Test
   void onlyWritesToCopiedDatabasesCount() throws IOException {
     assertThat(parse("MSET a 1", "SELECT 9", "DEL expired", "MSET b 1", "MOVE b 2"))
         .containsExactly("2:a", "9:expired", "9:b", "other 9", "2:b", "9:b", "other 9");
@@ -92,7 +103,7 @@ final class ChangeParserTest {
                 "PUBLISH a b",
                 "FLUSHDB",
                 "FUNCTION FLUSH"))
-        .containsExactly("1:a", "2:a", "5:db", "flushed 4", "libraries");
+        .containsExactly("1:a", "2:a", "5:db", "flushed 4", "definitions");
   }
 
   @Test

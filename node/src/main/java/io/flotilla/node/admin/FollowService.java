@@ -18,6 +18,7 @@ import io.flotilla.node.rpc.ImportHandler;
 import io.flotilla.node.rpc.LeaderRpcClient;
 import io.flotilla.node.rpc.RpcHandlers;
 import io.flotilla.node.scripts.LibrarySync;
+import io.flotilla.node.search.IndexSync;
 import io.flotilla.proto.admin.Measure;
 import io.flotilla.proto.admin.MigrationStatus;
 import io.flotilla.proto.follow.CountKeysRequest;
@@ -29,6 +30,8 @@ import io.flotilla.proto.follow.KeyCounts;
 import io.flotilla.proto.follow.KeyPage;
 import io.flotilla.proto.follow.ScanKeysRequest;
 import io.flotilla.proto.follow.SetFenceRequest;
+import io.flotilla.proto.follow.SyncIndexesRequest;
+import io.flotilla.proto.follow.SyncIndexesResponse;
 import io.flotilla.proto.follow.SyncKeysRequest;
 import io.flotilla.proto.follow.SyncKeysResponse;
 import io.flotilla.proto.follow.SyncLibrariesRequest;
@@ -85,7 +88,11 @@ final class FollowService extends FollowGrpc.FollowImplBase {
           if (request.getMigrationRun() != 0) {
             migrations.requireCurrent(request.getMigrationRun(), state);
           }
-          return TargetDescription.newBuilder()
+          TargetDescription.Builder description = TargetDescription.newBuilder();
+          if (state.getFeatureLevel() >= FeatureLevel.SEARCH) {
+            description.setSearchIndexes(state.getSearchIndexesCount());
+          }
+          return description
               .setRecordsMigrations(state.getFeatureLevel() >= FeatureLevel.LIVE_MIGRATIONS)
               .setDatabases(databases(state))
               .setLibraries(state.getLibrariesCount())
@@ -197,6 +204,17 @@ final class FollowService extends FollowGrpc.FollowImplBase {
                     request,
                     () ->
                         writer(state, request.getFence(), request.getMigrationRun()).checkFence()));
+  }
+
+  @Override
+  public void syncIndexes(SyncIndexesRequest request, StreamObserver<SyncIndexesResponse> out) {
+    respond(
+        out,
+        state ->
+            IndexSync.run(
+                leaders,
+                request,
+                () -> writer(state, request.getFence(), request.getMigrationRun()).checkFence()));
   }
 
   @Override

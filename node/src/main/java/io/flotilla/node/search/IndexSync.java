@@ -1,0 +1,71 @@
+package io.flotilla.node.search;
+
+import com.google.protobuf.ByteString;
+import io.flotilla.node.clusterwide.ClusterAccess;
+import io.flotilla.proto.follow.SyncIndexesRequest;
+import io.flotilla.proto.follow.SyncIndexesResponse;
+import io.flotilla.proto.metadata.SearchIndex;
+import io.flotilla.statemachine.command.CommandException;
+import java.util.List;
+
+/** Replaces the cluster's indexes with those of another server or cluster. */
+public final class IndexSync {
+  private IndexSync() {}
+
+  /**
+   * Runs the request. Indexes that cannot be created are skipped and reported.
+   *
+   * @param checkFence throws if the request is obsolete; runs inside the compare-and-set
+   */
+  public static SyncIndexesResponse run(
+      ClusterAccess cluster, SyncIndexesRequest request, Runnable checkFence) {
+    SyncIndexesResponse.Builder response = SyncIndexesResponse.newBuilder();
+    List<SearchIndex> wanted = List.of();
+    for (SearchIndex index : request.getIndexesList()) {
+      try {
+        IndexImport.check(index, cluster.metadata());
+        wanted = with(wanted, index);
+      } catch (CommandException e) {
+        response.addProblems(IndexImport.describe(index, e));
+      }
+    }
+    if (!request.getCheckOnly()) {
+      replace(new ClusterIndexes(cluster, request.getMigrationRun()), wanted, checkFence);
+    }
+    return response.build();
+  }
+
+  private static List<SearchIndex> with(List<SearchIndex> others, SearchIndex index) {
+    IndexSet set = new IndexSet(others);
+    if (set.named(index.getName()) != null) {
+      throw new CommandException("ERR the masters have different definitions of it");
+    }
+    set.define(index);
+    set.validate();
+    return set.all();
+  }
+
+  private static void replace(
+      ClusterIndexes indexes, List<SearchIndex> wanted, Runnable checkFence) {
+    try {
+      IndexSet current = indexes.read();
+      List<ByteString> unchanged =
+          wanted.stream().filter(current::hasDefinition).map(SearchIndex::getName).toList();
+      indexes.change(set -> {
+        checkFence.run();
+        set.retainNames(unchanged);
+      });
+      for (SearchIndex index : wanted) {
+        if (!unchanged.contains(index.getName())) {
+          indexes.change(set -> {
+            checkFence.run();
+            set.setAlias(index.getName(), null);
+            set.define(index);
+          });
+        }
+      }
+    } catch (CommandException e) {
+      throw IndexImport.noProgress(e);
+    }
+  }
+}
