@@ -45,14 +45,14 @@ final class CostlyRequestsTest {
   /** None of them has a match, and most have so few terms that only their scans read the clock. */
   static Stream<String> slowQueries() {
     return Stream.of(
-        "x ".repeat(9999) + "-x",
+        "x ".repeat(9998) + "-x",
         "*q*|".repeat(100) + "q",
         "%%%qqqqqqqq%%%|".repeat(100) + "q",
         "%%abcdefghijklmnopqrstuvwxyz%%|".repeat(9999) + "q",
         "w'*" + "a?".repeat(5000) + "b*'",
         "x -\"" + "x ".repeat(20) + '"',
         "@v:[VECTOR_RANGE 0 $v]|".repeat(50) + "q",
-        "@n:[1 3998] ".repeat(9999) + "-x");
+        "@n:[1 3998] ".repeat(9998) + "-x");
   }
 
   @ParameterizedTest(name = "{index}")

@@ -23,11 +23,15 @@ import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Random;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.apache.lucene.index.LeafReaderContext;
 import org.apache.lucene.index.SegmentReader;
 import org.apache.lucene.store.FSDirectory;
@@ -76,6 +80,28 @@ final class LuceneIndexTest {
 
       assertThat(search(view, "FT.SEARCH i *"))
           .containsExactly("2", "a", "t", "old", "b", "t", "old");
+    }
+  }
+
+  @Test
+  void threadsShareAViewWhileWritesContinue() throws Exception {
+    for (int i = 0; i < 50; i++) {
+      put("k" + i, "t", "t" + i, "n", "1", "x", "some words");
+      index.view().close();
+    }
+    String query = "FT.SEARCH i word*@n:[1] SORTBY t LIMIT 0 50";
+    List<String> expected = search(query);
+    try (IndexView view = index.view();
+        ExecutorService threads = Executors.newFixedThreadPool(4)) {
+      List<Future<List<String>>> results =
+          Stream.generate(() -> threads.submit(() -> search(view, query))).limit(100).toList();
+      for (int i = 0; i < 50; i++) {
+        put("k" + i);
+        maintain(1);
+      }
+      for (Future<List<String>> result : results) {
+        assertThat(result.get()).startsWith("50").isEqualTo(expected);
+      }
     }
   }
 

@@ -15,6 +15,7 @@ import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.reply.Reply;
 import java.io.IOException;
 import java.util.ArrayList;
+import java.util.BitSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -30,6 +31,10 @@ final class Columns {
   private final Budget parsing = Budget.forParsing();
   private final List<Load> loads = new ArrayList<>();
   private final Map<String, Integer> visible = new LinkedHashMap<>();
+
+  /** The columns that a step reads. The others are only printed. */
+  private final BitSet used = new BitSet();
+
   private int width;
   private boolean isGrouped;
 
@@ -38,7 +43,7 @@ final class Columns {
 
   Columns(IndexDefinition definition) {
     this.definition = definition;
-    load(hit -> Datum.of(Layout.text(hit.document().key())));
+    use(load(hit -> Datum.of(Layout.text(hit.document().key()))));
   }
 
   int width() {
@@ -89,7 +94,7 @@ final class Columns {
     String name = Property.name(property);
     Integer column = visible.get(name);
     if (column != null) {
-      return column;
+      return use(column);
     }
     FieldDefinition field = definition.field(name);
     if (isGrouped || (field == null && allFields == NONE && !name.equals(FieldPath.KEY))) {
@@ -97,9 +102,16 @@ final class Columns {
     }
     return define(
         name,
-        field == null || allFields != NONE
-            ? loadProperty(name)
-            : load(hit -> hit.document().sortValue(field)));
+        use(
+            field == null || allFields != NONE
+                ? loadProperty(name)
+                : load(hit -> hit.document().sortValue(field))));
+  }
+
+  /** Records that a step reads this column. */
+  int use(int column) {
+    used.set(column);
+    return column;
   }
 
   /** Replaces all properties with those of the groups. */
@@ -110,12 +122,13 @@ final class Columns {
     visible.putAll(properties);
   }
 
-  Datum[] read(Hit hit) throws IOException {
-    Datum[] row = Rows.empty(width);
+  /** Loads either the columns that steps read, or the others. */
+  void read(Hit hit, Datum[] row, boolean isUsed) throws IOException {
     for (Load load : loads) {
-      row[load.column] = load.source.apply(hit);
+      if (used.get(load.column) == isUsed) {
+        row[load.column] = load.source.apply(hit);
+      }
     }
-    return row;
   }
 
   /** Returns the names and values that the client receives. */

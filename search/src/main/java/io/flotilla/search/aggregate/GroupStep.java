@@ -35,6 +35,11 @@ record GroupStep(List<Integer> columns, Map<Integer, Reducer> reducers) implemen
       this.budget = budget;
     }
 
+    @Override
+    public boolean keeps(Datum[] row) {
+      return false;
+    }
+
     /** A row with lists belongs to one group for each combination of their items. */
     @Override
     public void add(Datum[] row) {

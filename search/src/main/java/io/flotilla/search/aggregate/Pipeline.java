@@ -90,13 +90,17 @@ public final class Pipeline {
         needsScores,
         hit -> {
           budget.work(10L * columns.width());
-          Datum[] row = columns.read(hit);
+          Datum[] row = Rows.empty(columns.width());
+          columns.read(hit, row, true);
           for (Step.PerRow step : shardSteps) {
             if (!step.process(row, budget)) {
               return;
             }
           }
           total[0]++;
+          if (state.keeps(row)) {
+            columns.read(hit, row, false);
+          }
           state.add(row);
         });
     return Reply.array(Reply.integer(total[0]), Reply.array(state.encode()));

@@ -87,7 +87,7 @@ public final class PipelineParser {
   }
 
   private SortStep byDistance(Selection.Nearest nearest) {
-    int column = columns.load(hit -> hit.distance(nearest.target()));
+    int column = columns.use(columns.load(hit -> hit.distance(nearest.target())));
     return new SortStep(List.of(new SortStep.Key(column, false)), nearest.count());
   }
 

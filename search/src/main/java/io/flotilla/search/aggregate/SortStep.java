@@ -18,6 +18,12 @@ record SortStep(List<Key> keys, int limit) implements Step.Collecting {
     TopK<Datum[]> first = new TopK<>(limit, (a, b) -> compare(a, b, budget), Rows::bytes, budget);
     return new Step.State() {
       @Override
+      public boolean keeps(Datum[] row) {
+        Datum[] last = first.threshold();
+        return last == null ? limit > 0 : compare(row, last, budget) < 0;
+      }
+
+      @Override
       public void add(Datum[] row) {
         first.offer(row);
       }

@@ -22,6 +22,9 @@ sealed interface Step {
 
   /** The state of a collecting step. */
   interface State {
+    /** Whether the row itself would be kept, so that its other columns must be loaded. */
+    boolean keeps(Datum[] row);
+
     void add(Datum[] row);
 
     /** The state as items for another node. */

@@ -84,6 +84,9 @@ public final class DocumentReader {
 
   /** The factor from SCORE or SCORE_FIELD. */
   public double scoreFactor() throws IOException {
+    if (definition.scorePath() == null) {
+      return definition.options().score();
+    }
     if (scores == null) {
       scores = DocValues.getNumeric(leaf.reader(), Layout.SCORE);
     }

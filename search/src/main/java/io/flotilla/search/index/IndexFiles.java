@@ -82,7 +82,8 @@ final class IndexFiles extends NRTCachingDirectory {
     if (!resources.mayCacheFiles()) {
       return false;
     }
-    return context.mergeInfo() == null && context.flushInfo() == null
+    boolean hasUnknownSize = context.mergeInfo() == null && context.flushInfo() == null;
+    return hasUnknownSize
         ? expectsSmallSegment
             && ramBytesUsed() < MAX_CACHE_MIB << 20
             && !name.contains(IndexFileNames.SEGMENTS)

@@ -58,6 +58,10 @@ public final class IndexResources implements Closeable {
     return pool;
   }
 
+  long heapBytes() {
+    return 3 * partBytes;
+  }
+
   boolean areMergesPaused() {
     return mergesPaused.getAsBoolean();
   }

@@ -1,5 +1,6 @@
 package io.flotilla.search.index;
 
+import static java.util.Objects.requireNonNullElse;
 import static org.apache.lucene.search.DocIdSetIterator.NO_MORE_DOCS;
 
 import io.flotilla.search.document.Fingerprint;
@@ -7,12 +8,15 @@ import io.flotilla.search.document.Layout;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import org.apache.lucene.index.BinaryDocValues;
+import org.apache.lucene.index.DirectoryReader;
 import org.apache.lucene.index.DocValues;
-import org.apache.lucene.index.IndexReader;
 import org.apache.lucene.index.LeafReaderContext;
 import org.apache.lucene.index.PostingsEnum;
+import org.apache.lucene.index.SegmentReader;
 import org.apache.lucene.index.Terms;
 import org.apache.lucene.index.TermsEnum;
 import org.apache.lucene.util.Bits;
@@ -29,19 +33,30 @@ final class KeyLookup {
     void visit(BytesRef id, int doc) throws IOException;
   }
 
-  /** The largest first, because it most likely has a key. */
+  /** The smallest first, because their filters make a miss cheap. */
   private final List<SegmentIds> segments = new ArrayList<>();
 
-  KeyLookup(IndexReader reader) throws IOException {
+  private final Map<String, IdFilter> filters = new HashMap<>();
+
+  /** Creates a lookup that shares the filters of the segments that an earlier one has too. */
+  KeyLookup(DirectoryReader reader, @Nullable KeyLookup earlier) throws IOException {
     for (LeafReaderContext leaf : reader.leaves()) {
-      segments.add(new SegmentIds(leaf));
+      String name = ((SegmentReader) leaf.reader()).getSegmentName();
+      IdFilter filter =
+          requireNonNullElse(earlier == null ? null : earlier.filters.get(name), new IdFilter());
+      filters.put(name, filter);
+      segments.add(new SegmentIds(leaf, filter));
     }
-    segments.sort(Comparator.comparingInt(segment -> -segment.leaf.reader().numDocs()));
+    segments.sort(Comparator.comparingInt(segment -> segment.leaf.reader().maxDoc()));
   }
 
   @Nullable Found find(BytesRef id) throws IOException {
+    long[] hash = IdFilter.hash(id);
     for (SegmentIds segment : segments) {
-      int doc = segment.ids.seekExact(id) ? segment.liveDoc() : NO_MORE_DOCS;
+      int doc =
+          segment.filter.mayContain(segment.leaf.reader(), hash) && segment.ids.seekExact(id)
+              ? segment.liveDoc()
+              : NO_MORE_DOCS;
       if (doc != NO_MORE_DOCS) {
         return new Found(segment.leaf.docBase + doc, segment.fingerprint(doc));
       }
@@ -70,10 +85,12 @@ final class KeyLookup {
   private static final class SegmentIds {
     final LeafReaderContext leaf;
     final TermsEnum ids;
+    final IdFilter filter;
     private @Nullable PostingsEnum postings;
     private @Nullable BinaryDocValues fingerprints;
 
-    SegmentIds(LeafReaderContext leaf) throws IOException {
+    SegmentIds(LeafReaderContext leaf, IdFilter filter) throws IOException {
+      this.filter = filter;
       this.leaf = leaf;
       this.ids = Terms.getTerms(leaf.reader(), Layout.ID).iterator();
     }

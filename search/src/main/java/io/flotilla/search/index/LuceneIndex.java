@@ -32,6 +32,9 @@ public final class LuceneIndex implements Closeable {
   /** Bounds the indexing that is repeated after a crash. */
   private static final long COMMIT_INTERVAL_NANOS = TimeUnit.MINUTES.toNanos(1);
 
+  /** An index is idle once it has had fewer changes per second for {@link #IDLE_NANOS}. */
+  private static final int BUSY_CHANGES = 100;
+
   private static final long IDLE_NANOS = TimeUnit.SECONDS.toNanos(3);
 
   private final IndexDefinition definition;
@@ -45,8 +48,8 @@ public final class LuceneIndex implements Closeable {
   private Overlay overlay;
   private @Nullable Reconciliation reconciliation;
   private volatile IndexStats stats;
-  private boolean changedSinceMaintenance = true;
-  private long changedAtNanos;
+  private long changesSinceMaintenance = BUSY_CHANGES;
+  private long busyAtNanos;
   private @Nullable Long commitAtNanos;
   private boolean isClosed;
 
@@ -70,7 +73,7 @@ public final class LuceneIndex implements Closeable {
                 .setCommitOnClose(false));
     try {
       writer.setLiveCommitData(IndexFiles.commitData(definition).entrySet(), false);
-      overlay = new Overlay(DirectoryReader.open(writer));
+      overlay = new Overlay(DirectoryReader.open(writer), null);
       stats = count(overlay);
     } catch (IOException | RuntimeException e) {
       IOUtils.closeWhileHandlingException(merges::stop, writer, files);
@@ -111,7 +114,7 @@ public final class LuceneIndex implements Closeable {
     }
     writer.updateDocument(entry.fingerprint() == null ? null : new Term(Layout.ID, id), document);
     overlay.replace(id, entry, source, document);
-    changedSinceMaintenance = true;
+    changesSinceMaintenance++;
     limitHeap();
   }
 
@@ -120,7 +123,7 @@ public final class LuceneIndex implements Closeable {
     if (entry.fingerprint() != null) {
       writer.deleteDocuments(new Term(Layout.ID, id));
       overlay.delete(id, entry);
-      changedSinceMaintenance = true;
+      changesSinceMaintenance++;
       limitHeap();
     }
   }
@@ -129,7 +132,7 @@ public final class LuceneIndex implements Closeable {
   public void beginReconciliation(SlotSet slots) throws IOException {
     reopen();
     Reconciliation abandoned = reconciliation;
-    reconciliation = new Reconciliation(overlay.reader(), slots);
+    reconciliation = overlay.reconcile(slots);
     IOUtils.close(abandoned);
   }
 
@@ -168,11 +171,11 @@ public final class LuceneIndex implements Closeable {
    */
   public boolean maintain(long nowNanos) throws IOException {
     merges.checkFailure();
-    if (changedSinceMaintenance) {
-      changedSinceMaintenance = false;
-      changedAtNanos = nowNanos;
+    if (changesSinceMaintenance >= BUSY_CHANGES) {
+      busyAtNanos = nowNanos;
     }
-    boolean isIdle = nowNanos - changedAtNanos >= IDLE_NANOS;
+    changesSinceMaintenance = 0;
+    boolean isIdle = nowNanos - busyAtNanos >= IDLE_NANOS;
     planner.setIdle(isIdle);
     writer.maybeMerge();
     // Read before reopening, so that the result of the last merge is not missed.
@@ -211,7 +214,7 @@ public final class LuceneIndex implements Closeable {
     DirectoryReader reader = DirectoryReader.openIfChanged(overlay.reader(), writer);
     if (reader != null) {
       Overlay previous = overlay;
-      overlay = new Overlay(reader);
+      overlay = new Overlay(reader, previous);
       files.flushed(previous.valueBytes());
       previous.close();
     }

@@ -1,5 +1,6 @@
 package io.flotilla.search.index;
 
+import io.flotilla.search.schema.FieldDefinition;
 import io.flotilla.search.schema.FieldType;
 import io.flotilla.search.schema.IndexDefinition;
 import io.flotilla.search.schema.VectorOptions;
@@ -15,34 +16,47 @@ import org.jspecify.annotations.Nullable;
 
 /** Lucene's tiered merge policy, with pauses and with additional merges that build graphs. */
 final class MergePlanner extends FilterMergePolicy {
-  /** A merge builds its graphs on the heap. */
-  private static final int MAX_SEGMENT_MIB = 512;
+  private static final long MIN_SEGMENT_LIMIT = 16 << 20;
+  private static final long MAX_SEGMENT_LIMIT = 512 << 20;
 
   private static final double FLOOR_SEGMENT_MIB = 0.05;
   private static final long LONG_MERGE_BYTES = 32 << 20;
 
-  /** The documents that may lack a graph while writes continue. */
+  /** The documents that may lack a graph while the index is busy. */
   private static final int MAX_SCANNED_DOCUMENTS = 20_000;
 
   private final IndexResources resources;
   private final boolean needsGraphs;
+  private final long maxSegmentBytes;
   private volatile boolean isIdle;
 
   MergePlanner(IndexDefinition definition, IndexResources resources) {
-    super(
-        new TieredMergePolicy()
-            .setFloorSegmentMB(FLOOR_SEGMENT_MIB)
-            .setMaxMergedSegmentMB(MAX_SEGMENT_MIB));
-    setNoCFSRatio(0);
-    this.resources = resources;
-    this.needsGraphs =
+    super(new TieredMergePolicy().setFloorSegmentMB(FLOOR_SEGMENT_MIB));
+    List<VectorOptions> graphs =
         definition.fields().stream()
-            .anyMatch(field ->
-                field.type() == FieldType.VECTOR
-                    && field.vector().algorithm() == VectorOptions.Algorithm.HNSW);
+            .filter(field -> field.type() == FieldType.VECTOR)
+            .map(FieldDefinition::vector)
+            .filter(vector -> vector.algorithm() == VectorOptions.Algorithm.HNSW)
+            .toList();
+    this.resources = resources;
+    this.needsGraphs = !graphs.isEmpty();
+    this.maxSegmentBytes =
+        graphs.stream()
+            .mapToLong(graph -> segmentLimit(graph, resources.heapBytes()))
+            .min()
+            .orElse(MAX_SEGMENT_LIMIT);
+    ((TieredMergePolicy) in).setMaxMergedSegmentMB(maxSegmentBytes / 0x1p20).setNoCFSRatio(0);
   }
 
-  /** Sets whether writes have stopped, so that even a small graph is worth building. */
+  /** The size of a segment whose graph, which a merge builds on the heap, takes these bytes. */
+  private static long segmentLimit(VectorOptions vector, long heapBytes) {
+    long heapPerVector = 100 + 2L * vector.links() * (Integer.BYTES + Float.BYTES);
+    long filePerVector = 100 + 2L * vector.dimensions() * Float.BYTES;
+    return Math.clamp(
+        heapBytes / heapPerVector * filePerVector, MIN_SEGMENT_LIMIT, MAX_SEGMENT_LIMIT);
+  }
+
+  /** Sets whether writes are rare, so that even a small graph is worth building. */
   void setIdle(boolean idle) {
     isIdle = idle;
   }
@@ -73,7 +87,7 @@ final class MergePlanner extends FilterMergePolicy {
       if (VectorFormat.hasGraphs(segment.info) || context.getMergingSegments().contains(segment)) {
         continue;
       }
-      if (bytes + segment.sizeInBytes() > MAX_SEGMENT_MIB << 20) {
+      if (bytes + segment.sizeInBytes() > maxSegmentBytes) {
         isFull = true;
       } else {
         scanned.add(segment);

@@ -2,6 +2,7 @@ package io.flotilla.search.index;
 
 import io.flotilla.search.document.Fingerprint;
 import io.flotilla.search.document.SourceValue;
+import io.flotilla.statemachine.bytes.SlotSet;
 import java.io.Closeable;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -61,9 +62,9 @@ final class Overlay implements Closeable {
   private @Nullable IndexView view;
 
   /** Takes over one reference to the reader. */
-  Overlay(DirectoryReader reader) throws IOException {
+  Overlay(DirectoryReader reader, @Nullable Overlay previous) throws IOException {
     this.reader = reader;
-    this.lookup = new KeyLookup(reader);
+    this.lookup = new KeyLookup(reader, previous == null ? null : previous.lookup);
     for (LeafReaderContext leaf : reader.leaves()) {
       fileBytes += ((SegmentReader) leaf.reader()).getSegmentInfo().sizeInBytes();
     }
@@ -71,6 +72,11 @@ final class Overlay implements Closeable {
 
   DirectoryReader reader() {
     return reader;
+  }
+
+  /** Starts a reconciliation of the reader, which must include all changes. */
+  Reconciliation reconcile(SlotSet slots) throws IOException {
+    return new Reconciliation(reader, new KeyLookup(reader, lookup), slots);
   }
 
   Entry find(BytesRef id) throws IOException {

@@ -21,10 +21,10 @@ final class Reconciliation implements Closeable {
   private final KeyLookup lookup;
   private final FixedBitSet marked;
 
-  Reconciliation(DirectoryReader reader, SlotSet slots) throws IOException {
+  Reconciliation(DirectoryReader reader, KeyLookup lookup, SlotSet slots) {
     this.reader = reader;
     this.slots = slots;
-    this.lookup = new KeyLookup(reader);
+    this.lookup = lookup;
     this.marked = new FixedBitSet(reader.maxDoc());
     reader.incRef();
   }

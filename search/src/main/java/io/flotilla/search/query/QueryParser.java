@@ -80,6 +80,7 @@ public final class QueryParser {
     if (next == '@') {
       return in.nested(this::fieldOperand);
     }
+    in.countTerm();
     Clause inner = in.nested(() -> operand(scope));
     return next == '-' ? inner.negated() : inner.optional();
   }

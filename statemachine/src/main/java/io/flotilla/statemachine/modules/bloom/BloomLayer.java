@@ -4,7 +4,7 @@ import io.flotilla.statemachine.modules.sketch.PagedTable;
 import java.util.function.UnaryOperator;
 
 /** One plain Bloom filter. Probe i of an item is bit (a + i·b) mod bits, with unsigned numbers. */
-final class BloomLayer {
+public final class BloomLayer {
   final LayerShape shape;
   final PagedTable bitmap;
   long items;
@@ -20,6 +20,11 @@ final class BloomLayer {
     this(shape, items, new PagedTable((int) shape.bytes()));
   }
 
+  /** Creates an empty filter that has this false-positive rate when it is full. */
+  public static BloomLayer withCapacity(int capacity, double error) {
+    return new BloomLayer(LayerShape.optimal(capacity, error), 0);
+  }
+
   BloomLayer withTable(UnaryOperator<PagedTable> mapping) {
     return new BloomLayer(shape, items, mapping.apply(bitmap));
   }
@@ -29,7 +34,8 @@ final class BloomLayer {
     return Math.max(0, shape.capacity() - items);
   }
 
-  boolean contains(long a, long b) {
+  /** Whether the item with these two hashes may have been added. */
+  public boolean contains(long a, long b) {
     for (int i = 0; i < shape.probes(); i++) {
       long bit = Long.remainderUnsigned(a + i * b, shape.bits());
       if ((bitmap.getByte((int) (bit >>> 3)) & mask(bit)) == 0) {
@@ -39,7 +45,8 @@ final class BloomLayer {
     return true;
   }
 
-  void add(long a, long b) {
+  /** Adds the item with these two hashes. */
+  public void add(long a, long b) {
     for (int i = 0; i < shape.probes(); i++) {
       long bit = Long.remainderUnsigned(a + i * b, shape.bits());
       int at = (int) (bit >>> 3);
