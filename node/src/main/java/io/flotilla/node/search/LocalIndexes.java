@@ -1,5 +1,6 @@
 package io.flotilla.node.search;
 
+import java.io.InputStream;
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.guards.DiskGuard;
 import io.flotilla.node.heap.HeapShare;
@@ -160,7 +161,13 @@ public final class LocalIndexes implements AutoCloseable {
     return groups;
   }
 
-  /** Deletes the files of removed replicas, and of indexes dropped while the node was down. */
+  /** Opens a file for {@link #scrub}. */
+public interface Opener { InputStream open(Path file) throws IOException; }
+
+/** See {@link ShardIndexer#scrub}. */
+public void scrub(Opener opener) { threads.values().forEach(each -> each.indexer.scrub(opener::open)); }
+
+/** Deletes the files of removed replicas, and of indexes dropped while the node was down. */
   void deleteUnusedFiles() {
     IndexCatalog.Contents contents = catalog.current();
     try {

@@ -605,9 +605,8 @@ public final class RunningNode implements AutoCloseable {
         .start(
             Duration.ofSeconds(config.of(ConfigKeys.DISK_SCRUB_INTERVAL_SECONDS)),
             (long) config.of(ConfigKeys.DISK_SCRUB_MEBIBYTES_PER_SECOND) << 20,
-            scrub ->
-                directory.scrub((file, content) ->
-                    scrub.restore(file, content, () -> DataDirectory.rewrite(file, content))));
+            scrub -> { directory.scrub((file, content) ->
+                    scrub.restore(file, content, () -> DataDirectory.rewrite(file, content))); indexes.scrub(scrub::open); });
     awaitReady(newMember);
     if (plainPort != null) {
       resources.push(plainPort).open(shutdown, nonBlocking);

@@ -1,5 +1,6 @@
 package io.flotilla.search.replica;
 
+import java.util.Objects;
 import io.flotilla.search.index.IndexResources;
 import io.flotilla.search.index.IndexStats;
 import io.flotilla.search.index.LuceneIndex;
@@ -88,7 +89,10 @@ public final class ReplicaIndex {
     host.changed();
   }
 
-  public IndexStatus status() {
+  void scrub(IndexScrub.Opener opener) { IndexUpdater open = updater;
+ try { if (open != null) { IndexScrub.verify(directory, opener); } } catch (IOException e) { if (Objects.equals(open, updater)) { reportUnreadable(e); } } }
+
+public IndexStatus status() {
     IndexUpdater open = updater;
     IndexStats stats = open == null ? IndexStatus.CLOSED.stats() : open.index.stats();
     return new IndexStatus(stats, progress, restoring, pending.keyCount(), rebuilds.get(), error);

@@ -1,5 +1,7 @@
 package io.flotilla.search.replica;
 
+import java.nio.file.Files;
+import java.io.ByteArrayInputStream;
 import static io.flotilla.search.replica.SimulatedReplica.HASHES;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -146,7 +148,13 @@ final class ShardIndexerTest {
   }
 
   @Test
-  void droppedIndexCancelsItsSearchesAndDeletesItsFiles() {
+void scrubFindsAFlippedBit() throws IOException {
+ replica.restart(); replica.settle(); replica.indexer.scrub(Files::newInputStream); replica.settle();
+ assertThat(replica.failures).isEmpty();
+ replica.indexer.scrub(file -> { byte[] content = Files.readAllBytes(file); content[content.length / 2] ^= 1; return new ByteArrayInputStream(content); });
+ replica.settle(); assertThat(replica.index(HASHES).status().error()).contains("checksum"); }
+
+@Test void droppedIndexCancelsItsSearchesAndDeletesItsFiles() {
     CompletableFuture<ShardView> view = replica.request(HASHES, SlotSet.ALL);
     replica.indexer.define(Map.of());
     replica.settle();
