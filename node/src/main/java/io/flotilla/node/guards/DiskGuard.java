@@ -84,6 +84,12 @@ public final class DiskGuard {
     return low || (usedPercent > 0 && usedPercent >= lowPercent - marginPercent);
   }
 
+  /** Roughly what can be written before the first threshold is reached. */
+  public long headroomBytes() {
+    return Math.max(
+        0, (long) (freeBytes * (lowPercent - usedPercent) / Math.max(1, 100 - usedPercent)));
+  }
+
   /** Whether the second threshold has been reached. */
   public boolean isCritical() {
     return critical;

@@ -11,13 +11,15 @@ import java.util.Set;
  *     level 3
  * @param unhealthy the groups whose replica has a {@link ReplicaReadiness.Problem}
  * @param hasBeenReady whether it has been ready since it started; false from older versions
+ * @param restoresIndexes whether searches would wait if it became a leader
  */
 public record HealthReport(
     LeaderFitness fitness,
     boolean outOfDisk,
     boolean plainPortClosed,
     Set<GroupId> unhealthy,
-    boolean hasBeenReady) {
+    boolean hasBeenReady,
+    boolean restoresIndexes) {
   public HealthReport {
     unhealthy = Set.copyOf(unhealthy);
   }
@@ -25,13 +27,13 @@ public record HealthReport(
   /** Creates the report of a node that is not known to have been ready. */
   public HealthReport(
       LeaderFitness fitness, boolean outOfDisk, boolean plainPortClosed, Set<GroupId> unhealthy) {
-    this(fitness, outOfDisk, plainPortClosed, unhealthy, false);
+    this(fitness, outOfDisk, plainPortClosed, unhealthy, false, false);
   }
 
   /** Returns this report with the given fitness, if that is worse. */
   public HealthReport withFitnessAtMost(LeaderFitness limit) {
     return new HealthReport(
-        fitness.worst(limit), outOfDisk, plainPortClosed, unhealthy, hasBeenReady);
+        fitness.worst(limit), outOfDisk, plainPortClosed, unhealthy, hasBeenReady, restoresIndexes);
   }
 
   /** The assumed report of a node that sends none, as older versions do. */

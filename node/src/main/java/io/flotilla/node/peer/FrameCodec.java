@@ -51,6 +51,7 @@ final class FrameCodec {
   private static final int OUT_OF_DISK = 1;
   private static final int PLAIN_PORT_CLOSED = 2;
   private static final int HAS_BEEN_READY = 4;
+  private static final int RESTORES_INDEXES = 8;
 
   private FrameCodec() {}
 
@@ -243,7 +244,8 @@ final class FrameCodec {
             (byte)
                 ((report.outOfDisk() ? OUT_OF_DISK : 0)
                     | (report.plainPortClosed() ? PLAIN_PORT_CLOSED : 0)
-                    | (report.hasBeenReady() ? HAS_BEEN_READY : 0)))
+                    | (report.hasBeenReady() ? HAS_BEEN_READY : 0)
+                    | (report.restoresIndexes() ? RESTORES_INDEXES : 0)))
         .putShort((short) count);
     report.unhealthy().forEach(group -> put(out, group));
     return out.array();
@@ -263,7 +265,8 @@ final class FrameCodec {
           (flags & OUT_OF_DISK) != 0,
           (flags & PLAIN_PORT_CLOSED) != 0,
           unhealthy,
-          (flags & HAS_BEEN_READY) != 0);
+          (flags & HAS_BEEN_READY) != 0,
+          (flags & RESTORES_INDEXES) != 0);
     } catch (BufferUnderflowException e) {
       throw truncated(FrameKind.HEALTH);
     }

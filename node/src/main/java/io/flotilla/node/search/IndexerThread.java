@@ -117,8 +117,8 @@ final class IndexerThread implements IndexerHost {
   }
 
   @Override
-  public boolean isDiskFull() {
-    return disk.isCritical();
+  public long diskHeadroomBytes() {
+    return disk.headroomBytes();
   }
 
   @Override

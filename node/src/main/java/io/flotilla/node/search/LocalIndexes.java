@@ -1,6 +1,5 @@
 package io.flotilla.node.search;
 
-import java.io.InputStream;
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.guards.DiskGuard;
 import io.flotilla.node.heap.HeapShare;
@@ -14,15 +13,14 @@ import io.flotilla.search.replica.IndexerMemory;
 import io.flotilla.search.replica.ReplicaIndex;
 import io.flotilla.search.replica.ShardIndexer;
 import java.io.IOException;
+import java.io.InputStream;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -48,9 +46,6 @@ public final class LocalIndexes implements AutoCloseable {
   private final IndexerMemory memory;
   private final Map<GroupId, IndexerThread> threads = new ConcurrentHashMap<>();
 
-  /** The metadata version when each replica caught up. All replicas build later indexes at once. */
-  private final Map<ShardReplica, Long> firstVersions = new ConcurrentHashMap<>();
-
   private @Nullable IndexResources resources;
   private boolean closed;
 
@@ -70,16 +65,13 @@ public final class LocalIndexes implements AutoCloseable {
     }
     threads.values().stream().filter(each -> !isOpen(each.replica)).forEach(IndexerThread::stop);
     threads.values().removeIf(each -> each.awaitStopped(Duration.ZERO));
-    firstVersions.keySet().removeIf(replica -> !isOpen(replica));
+
     IndexCatalog.Contents contents = catalog.current();
     for (ShardReplica replica : shards.shards()) {
       // Comparing an index with a keyspace that replays its log would delete and redo its
       // documents.
-      if (replica.hasCaughtUp() && contents.version() > 0) {
-        firstVersions.putIfAbsent(replica, contents.version());
-        if (!contents.indexes().isEmpty()) {
-          threads.computeIfAbsent(replica.group(), group -> start(replica));
-        }
+      if (replica.hasCaughtUp() && !contents.indexes().isEmpty()) {
+        threads.computeIfAbsent(replica.group(), group -> start(replica));
       }
     }
     threads.values().forEach(each -> each.indexer.define(contents.definitions()));
@@ -142,32 +134,24 @@ public final class LocalIndexes implements AutoCloseable {
     return all;
   }
 
-  /**
-   * The shards whose new or restarted replica cannot serve searches yet. An index that has failed
-   * does not count, because it might never recover.
-   */
-  public Set<GroupId> restoringShards() {
-    Set<GroupId> groups = new HashSet<>();
-    for (Index index : catalog.all()) {
-      for (ShardReplica replica : shards.shards()) {
-        IndexStatus status = statusOf(replica, index);
-        if (index.id() <= firstVersions.getOrDefault(replica, Long.MAX_VALUE)
-            && status.isRestoring()
-            && status.error().isEmpty()) {
-          groups.add(replica.group());
-        }
-      }
-    }
-    return groups;
+  /** Whether a replica cannot serve searches yet. A failed index does not count: it might never. */
+  public boolean isRestoring() {
+    return catalog.all().stream()
+        .flatMap(index -> shards.shards().stream().map(replica -> statusOf(replica, index)))
+        .anyMatch(status -> status.isRestoring() && status.error().isEmpty());
   }
 
   /** Opens a file for {@link #scrub}. */
-public interface Opener { InputStream open(Path file) throws IOException; }
+  public interface Opener {
+    InputStream open(Path file) throws IOException;
+  }
 
-/** See {@link ShardIndexer#scrub}. */
-public void scrub(Opener opener) { threads.values().forEach(each -> each.indexer.scrub(opener::open)); }
+  /** See {@link ShardIndexer#scrub}. */
+  public void scrub(Opener opener) {
+    threads.values().forEach(each -> each.indexer.scrub(opener::open));
+  }
 
-/** Deletes the files of removed replicas, and of indexes dropped while the node was down. */
+  /** Deletes the files of removed replicas, and of indexes dropped while the node was down. */
   void deleteUnusedFiles() {
     IndexCatalog.Contents contents = catalog.current();
     try {

@@ -22,7 +22,6 @@ import io.flotilla.statemachine.reply.Reply;
 import java.time.Duration;
 import java.util.List;
 import java.util.Set;
-import java.util.concurrent.Executor;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.LinkedBlockingQueue;
@@ -90,7 +89,7 @@ public final class NodeSearch implements CommandFeature {
   public LocalIndexes start(
       LocalShards shards, DataDirectory directory, DiskGuard disk, Ticker tasks) {
     LocalIndexes local = new LocalIndexes(catalog, shards, directory, disk);
-    Executor searchers = newSearchers();
+    ThreadPoolExecutor searchers = newSearchers();
     indexes = local;
     calls.serve(
         SearchCalls.Service.QUERY,
@@ -114,7 +113,7 @@ public final class NodeSearch implements CommandFeature {
   }
 
   /** Its threads end when they are idle. A client has at most one task per shard in its queue. */
-  private static Executor newSearchers() {
+  private static ThreadPoolExecutor newSearchers() {
     int threads = SEARCHERS_PER_CORE * Runtime.getRuntime().availableProcessors();
     ThreadPoolExecutor pool =
         new ThreadPoolExecutor(

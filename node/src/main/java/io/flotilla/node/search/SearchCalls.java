@@ -46,7 +46,7 @@ final class SearchCalls {
   private static final PeerCalls.Subject FETCH = new PeerCalls.Subject(61, "SEARCH_FETCH");
   private static final int FIRST_CHUNK_BYTES = 32 << 10;
   private static final int CHUNK_BYTES = 256 << 10;
-  private static final int MAX_FETCHES = 8;
+  private static final int MAX_FETCHES_PER_NODE = 8;
 
   /** A response is discarded if its caller fetches nothing for this long. */
   private static final Duration FETCH_TIMEOUT = Duration.ofSeconds(5);
@@ -74,7 +74,7 @@ final class SearchCalls {
   private final Map<Integer, Handler> handlers = new ConcurrentHashMap<>();
   private final Map<Long, BlockingQueue<CompletableFuture<byte[]>>> transfers =
       new ConcurrentHashMap<>();
-  private final Semaphore fetches = new Semaphore(MAX_FETCHES, true);
+  private final Map<NodeId, Semaphore> fetchesByNode = new ConcurrentHashMap<>();
   private volatile @Nullable PeerCalls peers;
 
   SearchCalls(NodeId self, ResultMemory memory) {
@@ -122,6 +122,8 @@ final class SearchCalls {
     reservation.add(length + header.getLong());
     ByteBuffer encoded = ByteBuffer.allocate(length).put(header);
     while (encoded.hasRemaining()) {
+      Semaphore fetches =
+          fetchesByNode.computeIfAbsent(node, absent -> new Semaphore(MAX_FETCHES_PER_NODE, true));
       fetches.acquireUninterruptibly();
       try {
         encoded.put(send(node, FETCH, transfer, FETCH_TIMEOUT));

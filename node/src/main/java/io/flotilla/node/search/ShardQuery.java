@@ -16,10 +16,11 @@ import java.time.Duration;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
-import java.util.concurrent.Executor;
 import java.util.concurrent.Future;
+import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
 
 /** One shard's part of a query, on its leader: a read index, then a view, then Lucene. */
@@ -31,6 +32,7 @@ final class ShardQuery {
   private final QueryCall call;
   private final Reservation memory;
   private final long deadlineNanos;
+  private volatile boolean abandoned;
 
   ShardQuery(QueryCall call, Reservation memory) {
     this.call = call;
@@ -39,7 +41,7 @@ final class ShardQuery {
   }
 
   /** Blocks until it has a result, or throws the client's error. */
-  Part run(IndexCatalog catalog, LocalIndexes indexes, Executor searchers) {
+  Part run(IndexCatalog catalog, LocalIndexes indexes, ThreadPoolExecutor searchers) {
     CompletableFuture<Long> readIndex = indexes.shards.confirmedIndex(call.group());
     if (!catalog.awaitVersion(call.version(), Duration.ofNanos(call.timeoutNanos()))) {
       return Part.NONE;
@@ -65,12 +67,23 @@ final class ShardQuery {
             view.cancel(false);
           }
         });
+    AtomicReference<@Nullable Runnable> queued = new AtomicReference<>();
     CompletableFuture<Part> part =
-        view.thenApplyAsync(opened -> search(request, opened, local), searchers);
+        view.thenApplyAsync(
+            opened -> search(request, opened, local),
+            task -> {
+              queued.set(task);
+              searchers.execute(task);
+            });
     try {
       return await(part, view, request, local);
     } finally {
+      abandoned = true;
       view.cancel(false);
+      Runnable task = queued.get();
+      if (task != null && !part.isDone() && searchers.remove(task)) {
+        task.run(); // It only closes its view.
+      }
     }
   }
 
@@ -118,7 +131,7 @@ final class ShardQuery {
 
   private Part search(SearchRequest request, ShardView view, ReplicaIndex local) {
     try (view) {
-      if (System.nanoTime() - deadlineNanos >= 0) {
+      if (abandoned) {
         throw new CommandException(RequestLimits.TIMEOUT);
       }
       RequestLimits limits = new RequestLimits(System::nanoTime, deadlineNanos, memory::add);

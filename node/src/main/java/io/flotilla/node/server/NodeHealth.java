@@ -10,6 +10,7 @@ import io.flotilla.node.guards.NodeMemory;
 import io.flotilla.node.guards.ReplicaReadiness;
 import io.flotilla.node.guards.ReplicaReadiness.Problem;
 import io.flotilla.node.metadata.ClusterJoin;
+import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.node.metadata.ClusterViews;
 import io.flotilla.node.metadata.DataDirectory;
 import io.flotilla.node.rpc.DisplayNames;
@@ -21,9 +22,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.BooleanSupplier;
-import java.util.function.Supplier;
 import java.util.stream.Collectors;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -54,7 +53,7 @@ final class NodeHealth {
   private final BooleanSupplier plainPortClosed;
   private volatile @Nullable HealthReport sent;
   private long sentNanos;
-  private volatile Supplier<Set<GroupId>> restoringIndexes = Set::of;
+  private volatile BooleanSupplier restoresIndexes = () -> false;
   private volatile FaultDetector.Verdict faults = FaultDetector.Verdict.HEALTHY;
   private volatile Map<NodeId, FaultReport> peerFaults = Map.of();
 
@@ -114,15 +113,15 @@ final class NodeHealth {
     List<ReplicaReadiness.Observation> observed =
         member.observeReplicas(views.get(), peers::isConnected);
     List<Problem> problems = replicas.update(observed, now);
-    Set<GroupId> restoring = restoringIndexes.get();
+
     HealthReport report =
         new HealthReport(
             fitness(),
             disk.isCritical(),
             plainPortClosed.getAsBoolean(),
-            Stream.concat(problems.stream().map(Problem::group), restoring.stream())
-                .collect(Collectors.toSet()),
-            hasBeenReady());
+            problems.stream().map(Problem::group).collect(Collectors.toSet()),
+            hasBeenReady(),
+            restoresIndexes.getAsBoolean());
     if (!report.equals(sent) || Ticks.occurred(sentNanos, now, REPORT_EVERY.toNanos())) {
       sent = report;
       sentNanos = now;
@@ -142,7 +141,7 @@ final class NodeHealth {
             problems.stream().filter(p -> !p.group().equals(ignored)).toList());
     // When all nodes start together, their keys must not wait for the indexes.
     if (summary.isEmpty()
-        && !restoring.isEmpty()
+        && report.restoresIndexes()
         && !hasBeenReady()
         && peers.hasPeerThatWasReadyFirst()) {
       summary = "has not caught up with its search indexes";
@@ -152,9 +151,9 @@ final class NodeHealth {
         summary.isEmpty() ? firstReadiness.check(member, problems, peerFaults, now) : summary);
   }
 
-  /** Sets the source of the shards that should not be led here yet, because searches would wait. */
-  void setRestoringIndexes(Supplier<Set<GroupId>> shards) {
-    restoringIndexes = shards;
+  /** See {@link HealthReport#restoresIndexes}. */
+  void setRestoresIndexes(BooleanSupplier condition) {
+    restoresIndexes = condition;
   }
 
   /** Whether the node has been ready since it started. Never blocks. */
@@ -167,6 +166,7 @@ final class NodeHealth {
     HealthReport last = sent;
     if (last == null
         || !last.unhealthy().isEmpty()
+        || last.restoresIndexes()
         || last.fitness() != fitness()
         || last.plainPortClosed() != plainPortClosed.getAsBoolean()
         || Ticks.occurred(sentNanos, System.nanoTime(), REPORT_EVERY.toNanos())) {
@@ -264,11 +264,27 @@ final class NodeHealth {
    * group also accepts a target that is less fit than itself.
    */
   @Nullable String transferObstacle(ClusterMember member, GroupId group, NodeId target) {
+    if (reportOf(member, target).restoresIndexes() && canServeSearchesElsewhere(member, group)) {
+      return "has not caught up with its search indexes";
+    }
     LeaderFitness theirs = reportOf(member, target).fitness();
     LeaderFitness worstAccepted =
         member.mustLeave(views.get().shard(group)) ? LeaderFitness.DRAINED : fitness();
     return worstAccepted.isBetterThan(theirs)
         ? theirs.description()
         : problemOf(member, group, target);
+  }
+
+  /** Whether a fit voter has its indexes. Otherwise they must not keep a leader from leaving. */
+  private boolean canServeSearchesElsewhere(ClusterMember member, GroupId group) {
+    ClusterView.Shard shard = views.get().shard(group);
+    return shard != null
+        && shard.replicas().stream()
+            .filter(node -> reportOf(member, node).fitness() == LeaderFitness.FIT)
+            .anyMatch(node ->
+                node.equals(directory.nodeId())
+                    ? !restoresIndexes.getAsBoolean()
+                    : !reportOf(member, node).restoresIndexes()
+                        && problemOf(member, group, node) == null);
   }
 }

@@ -582,7 +582,7 @@ public final class RunningNode implements AutoCloseable {
     resources.push(archive.start());
     LocalIndexes indexes =
         resources.push(clientServer.search().start(shards, directory, disk, tasks));
-    health.setRestoringIndexes(indexes::restoringShards);
+    health.setRestoresIndexes(indexes::isRestoring);
     if (config.of(ConfigKeys.RAFT_TRANSPORT) == RaftTransport.LINKS) {
       resources.push(
           new PlacementTasks(
@@ -605,8 +605,11 @@ public final class RunningNode implements AutoCloseable {
         .start(
             Duration.ofSeconds(config.of(ConfigKeys.DISK_SCRUB_INTERVAL_SECONDS)),
             (long) config.of(ConfigKeys.DISK_SCRUB_MEBIBYTES_PER_SECOND) << 20,
-            scrub -> { directory.scrub((file, content) ->
-                    scrub.restore(file, content, () -> DataDirectory.rewrite(file, content))); indexes.scrub(scrub::open); });
+            scrub -> {
+              directory.scrub((file, content) ->
+                  scrub.restore(file, content, () -> DataDirectory.rewrite(file, content)));
+              indexes.scrub(scrub::open);
+            });
     awaitReady(newMember);
     if (plainPort != null) {
       resources.push(plainPort).open(shutdown, nonBlocking);

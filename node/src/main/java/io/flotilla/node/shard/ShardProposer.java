@@ -71,6 +71,7 @@ final class ShardProposer {
   private final Map<Long, WriteBatch> pending = new HashMap<>();
   private final BatchChain chain;
   private int inFlight;
+  private long lastProposedNanos;
   private boolean proposing;
   private boolean checkingAdmission;
 
@@ -370,7 +371,7 @@ final class ShardProposer {
     if (batch == null || checkingAdmission || uncountedStrands > 0) {
       return null;
     }
-    if (shard.writeThrottle().delays(batch.createdNanos)) {
+    if (shard.writeThrottle().delays(batch, lastProposedNanos)) {
       armTimer(WriteThrottle.RECHECK_NANOS);
       return null;
     }
@@ -389,6 +390,7 @@ final class ShardProposer {
       return null;
     }
     window.proposed(now);
+    lastProposedNanos = now;
     if (gated) {
       gate.proposed(now);
     }

@@ -12,17 +12,18 @@ import java.util.function.LongSupplier;
 public final class WriteThrottle {
   static final long RECHECK_NANOS = 2_000_000;
 
+  /** The shard proposes at least this often. */
   private static final long MAX_DELAY_NANOS = 500_000_000;
 
   private final ConnectionLoop home;
   private final LongSupplier nanoTime;
-  private final long maxDelayNanos;
+  private final long maxQueuedNanos;
   private volatile BooleanSupplier engaged = () -> false;
 
   WriteThrottle(ConnectionLoop home, LongSupplier nanoTime, ProposalSettings settings) {
     this.home = home;
     this.nanoTime = nanoTime;
-    this.maxDelayNanos = Math.min(MAX_DELAY_NANOS, settings.waitDeadlineNanos() / 4);
+    this.maxQueuedNanos = settings.waitDeadlineNanos() / 2;
   }
 
   /** Sets the condition, which must be quick and take no lock. */
@@ -30,9 +31,15 @@ public final class WriteThrottle {
     engaged = condition;
   }
 
-  /** Whether work that has been waiting since this time should keep waiting. */
-  boolean delays(long sinceNanos) {
-    return engaged.getAsBoolean() && nanoTime.getAsLong() - sinceNanos < maxDelayNanos;
+  /** Whether the first batch should keep waiting, given when the previous one was proposed. */
+  boolean delays(WriteBatch batch, long proposedNanos) {
+    return delays(proposedNanos)
+        && !batch.admitted
+        && nanoTime.getAsLong() - batch.createdNanos < maxQueuedNanos;
+  }
+
+  private boolean delays(long sinceNanos) {
+    return engaged.getAsBoolean() && nanoTime.getAsLong() - sinceNanos < MAX_DELAY_NANOS;
   }
 
   /** Returns a future that has the value after the delay. */

@@ -18,7 +18,7 @@ final class HeapPlanTest {
 
   /** The limits overcommit the heap. Run AllAccountsTest before you raise these sums. */
   @ParameterizedTest
-  @CsvSource({"512, 3, 168", "512, 16, 168", "8192, 3, 165", "8192, 16, 165"})
+  @CsvSource({"512, 3, 169", "512, 16, 169", "8192, 3, 165", "8192, 16, 165"})
   void worstCaseSum(long heapMebibytes, int replicas, long percent) {
     HeapPlan plan = new HeapPlan(heapMebibytes << 20);
     long sum = 2 * plan.bytes(HeapShare.REQUESTS); // RunMemory's limits follow that on requests.

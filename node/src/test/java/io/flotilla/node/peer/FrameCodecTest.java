@@ -59,7 +59,9 @@ final class FrameCodecTest {
   private static final HealthReport PORT_CLOSED =
       new HealthReport(LeaderFitness.DRAINED, false, true, Set.of());
   private static final HealthReport READY =
-      new HealthReport(LeaderFitness.FIT, false, false, Set.of(), true);
+      new HealthReport(LeaderFitness.FIT, false, false, Set.of(), true, false);
+  private static final HealthReport RESTORING =
+      new HealthReport(LeaderFitness.FIT, false, false, Set.of(), false, true);
 
   private static final String GROUP_HEX = "0102030405060708090a0b0c0d0e0f10";
 
@@ -68,6 +70,7 @@ final class FrameCodecTest {
         golden(FrameCodec.health(HEALTH), "04010001" + GROUP_HEX, FrameCodec::health, HEALTH),
         golden(FrameCodec.health(PORT_CLOSED), "04020000", FrameCodec::health, PORT_CLOSED),
         golden(FrameCodec.health(READY), "00040000", FrameCodec::health, READY),
+        golden(FrameCodec.health(RESTORING), "00080000", FrameCodec::health, RESTORING),
         golden(
             FrameCodec.memory(MEMORY),
             "0000000000000009000000000000000700000000000000080000000000000001"

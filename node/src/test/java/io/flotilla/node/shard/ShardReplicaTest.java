@@ -775,21 +775,24 @@ final class ShardReplicaTest {
   @Test
   void throttledWriteWaitsForTheBacklogButNotForever() {
     lead();
+    Client client = client().send(Request.Kind.WRITE, "INCR", "n");
+    applyAll();
     boolean[] backlog = {true};
     shard.writeThrottle().engageWhile(() -> backlog[0]);
-    Client client = client().send(Request.Kind.WRITE, "INCR", "n");
+    client.send(Request.Kind.WRITE, "INCR", "n");
+    runLoops();
     advance(400);
     applyAll();
-    assertThat(client.received).isEmpty();
+    assertThat(client.received).hasSize(1);
     advance(101);
     applyAll();
-    assertThat(client.received).containsExactly("INCR 1");
+    assertThat(client.received).hasSize(2);
     client.send(Request.Kind.WRITE, "INCR", "n");
-    applyAll();
+    runLoops();
     backlog[0] = false;
     advance(3);
     applyAll();
-    assertThat(client.received).containsExactly("INCR 1", "INCR 2");
+    assertThat(client.received).hasSize(3);
   }
 
   @Test

@@ -22,6 +22,10 @@ final class Backlog {
   /** Records a capture, and whether a search waits for the keys that did not fit into it. */
   void recordCapture(boolean searchWaits, long nowNanos) {
     delaysSearch = searchWaits;
+    recordProgress(nowNanos);
+  }
+
+  void recordProgress(long nowNanos) {
     capturedNanos = nowNanos;
   }
 

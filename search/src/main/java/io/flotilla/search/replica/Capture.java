@@ -10,6 +10,7 @@ import java.util.List;
 /** A bounded number of values, copied in one task on the shard loop at the replicated time. */
 final class Capture {
   final List<StoredValues.Copy> copies = new ArrayList<>();
+  final long timeMillis;
 
   private final ShardStateMachine machine;
   private final IndexDefinition definition;
@@ -19,6 +20,7 @@ final class Capture {
 
   Capture(ShardStateMachine machine, IndexDefinition definition, int maxKeys, long maxBytes) {
     this.machine = machine;
+    this.timeMillis = machine.replicatedTimeMillis();
     this.definition = definition;
     this.maxKeys = maxKeys;
     this.bytesLeft = maxBytes;
@@ -29,8 +31,7 @@ final class Capture {
   }
 
   void add(byte[] key) {
-    StoredValues.Copy copy =
-        machine.storedValues().copy(key, definition.dataType(), machine.replicatedTimeMillis());
+    StoredValues.Copy copy = machine.storedValues().copy(key, definition.dataType(), timeMillis);
     Value value = copy.value();
     copies.add(copy);
     bytesLeft -= key.length + (value == null ? 0 : value.footprint());

@@ -20,6 +20,7 @@ final class Expirations {
   /** No indexed value expires earlier, so an index without TTLs ignores those of other keys. */
   private long firstDueMillis = Long.MAX_VALUE;
 
+  private long tooManyAtIndex = -1;
   private CompletableFuture<?> clockEntry = CompletableFuture.completedFuture(true);
 
   Expirations(IndexDefinition definition, IndexerHost host) {
@@ -44,8 +45,12 @@ final class Expirations {
     if (firstDueMillis > millis) {
       return millis;
     }
+    if (machine.appliedIndex() == tooManyAtIndex) {
+      return -1;
+    }
     List<byte[]> due = machine.storedValues().due(millis, MAX_DUE_KEYS);
     if (due.size() >= MAX_DUE_KEYS) {
+      tooManyAtIndex = machine.appliedIndex();
       return -1;
     }
     List<byte[]> covered = due.stream().filter(definition::covers).toList();

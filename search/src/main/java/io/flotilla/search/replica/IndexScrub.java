@@ -1,21 +1,23 @@
 package io.flotilla.search.replica;
 
-import java.io.IOException;
-import java.util.List;
-import java.nio.file.NoSuchFileException;
 import java.io.DataInputStream;
-import java.nio.file.Path;
-import java.util.Collection;
+import java.io.FileNotFoundException;
+import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.util.Collection;
+import java.util.List;
+import java.util.zip.CRC32;
+import java.util.zip.CheckedInputStream;
 import org.apache.lucene.index.SegmentInfos;
 import org.apache.lucene.store.Directory;
 import org.apache.lucene.store.FSDirectory;
-import java.io.FileNotFoundException;
-import java.util.zip.CheckedInputStream;
-import java.util.zip.CRC32;
 
-/** Verifies the committed files of an open index. Lucene itself does so only when it merges them. */
+/**
+ * Verifies the committed files of an open index. Lucene itself does so only when it merges them.
+ */
 public final class IndexScrub {
   private static final int BUFFER_BYTES = 64 << 10;
 

@@ -87,7 +87,7 @@ final class IndexUpdater {
         host.onLoop(machine -> running.advance(machine.storedValues(), smallCapture(machine)));
     expirations.record(capture);
     for (StoredValues.Copy copy : capture.copies) {
-      Value value = copy.value();
+      Value value = copy.withoutExpired(capture.timeMillis);
       if (value == null) {
         index.put(copy.key(), null);
       } else {
@@ -105,7 +105,7 @@ final class IndexUpdater {
     Pass pass = host.onLoop(machine -> capture(machine, requests));
     long startNanos = host.nanoTime();
     for (StoredValues.Copy copy : pass.capture.copies) {
-      index.put(copy.key(), copy.value());
+      index.put(copy.key(), copy.withoutExpired(pass.capture.timeMillis));
     }
     backlog.recordIndexed(pass.capture.copies.size(), host.nanoTime() - startNanos);
     for (ViewRequest request : pass.admitted) {

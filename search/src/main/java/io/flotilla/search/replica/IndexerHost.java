@@ -21,8 +21,8 @@ public interface IndexerHost {
 
   long nanoTime();
 
-  /** Whether the remaining disk space must be left to the Raft logs. */
-  boolean isDiskFull();
+  /** The disk space that can be used before the node rejects writes. */
+  long diskHeadroomBytes();
 
   /** Requests a {@link ShardIndexer#step} soon. Called during writes, so it must be cheap. */
   void changed();

@@ -1,5 +1,6 @@
 package io.flotilla.search.replica;
 
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 
 /** The heap limits of all indexers of a node, apart from those of Lucene. Thread-safe. */
@@ -8,6 +9,7 @@ public final class IndexerMemory {
   private static final int CONCURRENT_CAPTURES = 3;
 
   private final long halfBytes;
+  private final AtomicInteger indexes = new AtomicInteger();
   private final AtomicLong dirtyBytes = new AtomicLong();
 
   /** Divides the memory equally between dirty keys and captures. */
@@ -19,8 +21,13 @@ public final class IndexerMemory {
     return halfBytes / CONCURRENT_CAPTURES;
   }
 
-  boolean hasRoomForDirtyKeys() {
-    return dirtyBytes.get() < halfBytes;
+  /** Half is shared and half is divided, so an index that lags cannot make the others overflow. */
+  boolean hasRoomForDirtyKeys(long ownBytes) {
+    return dirtyBytes.get() < halfBytes / 2 || ownBytes * indexes.get() < halfBytes / 2;
+  }
+
+  void addIndexes(int count) {
+    indexes.addAndGet(count);
   }
 
   void addDirtyBytes(long bytes) {

@@ -20,7 +20,9 @@ final class PendingChanges {
   private final IndexerMemory memory;
   private final SequencedSet<ByteBuffer> keys = new LinkedHashSet<>();
   private final BitSet slots = new BitSet();
+  private long keyBytes;
   private volatile int keyCount;
+  private volatile boolean overflowed;
 
   PendingChanges(IndexerMemory memory) {
     this.memory = memory;
@@ -35,11 +37,11 @@ final class PendingChanges {
     if (keys.contains(name)) {
       return;
     }
-    if (memory.hasRoomForDirtyKeys()) {
+    if (memory.hasRoomForDirtyKeys(keyBytes)) {
       keys.add(name);
-      keyCount = keys.size();
-      memory.addDirtyBytes((long) KEY_OVERHEAD_BYTES + key.length);
+      count(key, 1);
     } else {
+      overflowed = true;
       slots.set(HashSlot.of(key));
     }
   }
@@ -59,8 +61,7 @@ final class PendingChanges {
   /** Removes the oldest key, which must exist. */
   synchronized byte[] takeKey() {
     byte[] key = keys.removeFirst().array();
-    keyCount = keys.size();
-    memory.addDirtyBytes(-((long) KEY_OVERHEAD_BYTES + key.length));
+    count(key, -1);
     return key;
   }
 
@@ -76,5 +77,24 @@ final class PendingChanges {
 
   int keyCount() {
     return keyCount;
+  }
+
+  private void count(byte[] key, long sign) {
+    long bytes = sign * (KEY_OVERHEAD_BYTES + key.length);
+    keyCount = keys.size();
+    keyBytes += bytes;
+    memory.addDirtyBytes(bytes);
+  }
+
+  /** Whether slots are dirty, or being reconciled, because the keys exceeded their memory. */
+  boolean hasOverflowed() {
+    return overflowed;
+  }
+
+  /** Records that the slots from {@link #takeSlots} are no longer dirty. */
+  synchronized void onReconciled() {
+    if (slots.isEmpty()) {
+      overflowed = false;
+    }
   }
 }

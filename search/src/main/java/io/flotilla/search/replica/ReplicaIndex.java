@@ -1,6 +1,5 @@
 package io.flotilla.search.replica;
 
-import java.util.Objects;
 import io.flotilla.search.index.IndexResources;
 import io.flotilla.search.index.IndexStats;
 import io.flotilla.search.index.LuceneIndex;
@@ -11,6 +10,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Objects;
 import java.util.Queue;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
@@ -34,7 +34,8 @@ public final class ReplicaIndex {
 
   final IndexDefinition definition;
   final PendingChanges pending;
-  final Backlog backlog = new Backlog();
+
+  private final Backlog backlog = new Backlog();
 
   private final Path directory;
   private final IndexerHost host;
@@ -50,6 +51,7 @@ public final class ReplicaIndex {
   private final AtomicLong rebuilds = new AtomicLong();
 
   // Confined to the indexer's thread.
+  private long builtBytes;
   private long backoffNanos;
   private long failedNanos;
   private long maintainedNanos;
@@ -67,6 +69,7 @@ public final class ReplicaIndex {
     this.resources = resources;
     this.memory = memory;
     this.pending = new PendingChanges(memory);
+    memory.addIndexes(1);
     this.failedNanos = host.nanoTime();
     this.maintainedNanos = failedNanos;
   }
@@ -89,13 +92,29 @@ public final class ReplicaIndex {
     host.changed();
   }
 
-  void scrub(IndexScrub.Opener opener) { IndexUpdater open = updater;
- try { if (open != null) { IndexScrub.verify(directory, opener); } } catch (IOException e) { if (Objects.equals(open, updater)) { reportUnreadable(e); } } }
+  void scrub(IndexScrub.Opener opener) {
+    IndexUpdater open = updater;
+    try {
+      if (open != null) {
+        IndexScrub.verify(directory, opener);
+      }
+    } catch (IOException e) {
+      if (Objects.equals(open, updater)) {
+        reportUnreadable(e);
+      }
+    }
+  }
 
-public IndexStatus status() {
+  public IndexStatus status() {
     IndexUpdater open = updater;
     IndexStats stats = open == null ? IndexStatus.CLOSED.stats() : open.index.stats();
     return new IndexStatus(stats, progress, restoring, pending.keyCount(), rebuilds.get(), error);
+  }
+
+  /** Keys that overflowed into dirty slots count as a backlog, unless searches wait anyway. */
+  boolean isBacklogged() {
+    int keys = pending.hasOverflowed() && !restoring ? Integer.MAX_VALUE : pending.keyCount();
+    return backlog.isExceeded(keys, host.nanoTime());
   }
 
   void replaced() {
@@ -110,7 +129,12 @@ public IndexStatus status() {
         return work(open());
       } catch (CancellationException replicaClosed) {
         throw replicaClosed;
-      } catch (IOException | RuntimeException | InternalError | StackOverflowError e) {
+      } catch (IOException
+          | RuntimeException
+          | InternalError
+          | StackOverflowError
+          | LinkageError
+          | AssertionError e) {
         fail(e); // A mapped file reports an I/O error as an InternalError.
       }
     }
@@ -123,12 +147,12 @@ public IndexStatus status() {
   private IndexUpdater open() throws IOException {
     IndexUpdater open = updater;
     if (open == null) {
-      requireDiskSpace();
       readFailure = null;
       Files.createDirectories(directory);
       LuceneIndex index = LuceneIndex.open(directory, definition, resources);
       open = new IndexUpdater(index, definition, host, memory, pending, backlog);
       updater = open;
+      builtBytes = index.stats().fileBytes();
     }
     return open;
   }
@@ -137,6 +161,9 @@ public IndexStatus status() {
     IOException unreadable = readFailure;
     if (unreadable != null) {
       throw unreadable;
+    }
+    if (!restoring) {
+      builtBytes = open.index.stats().fileBytes();
     }
     boolean hasChanges = pending.keyCount() > 0;
     if (open.hasDirtySlots()) {
@@ -164,20 +191,20 @@ public IndexStatus status() {
   }
 
   private void reconcile(IndexUpdater open) throws IOException {
-    requireDiskSpace();
     open.reconcile();
     needsMaintenance = true;
     progress = open.progress();
-    if (progress == 1) {
+    backlog.recordProgress(host.nanoTime());
+    // A build may take half of the headroom, so that it does not make the node reject writes.
+    if (restoring && open.index.stats().fileBytes() - builtBytes > host.diskHeadroomBytes()) {
+      throw new IOException("the disk has too little space for the index");
+    }
+    if (progress == 1 && !pending.slots().equals(SlotSet.ALL)) {
       restoring = false;
       error = "";
     }
-  }
-
-  /** Only a build needs this check, because a node stops accepting writes before it is full. */
-  private void requireDiskSpace() throws IOException {
-    if (restoring && host.isDiskFull()) {
-      throw new IOException("the disk is nearly full");
+    if (progress == 1) {
+      pending.onReconciled();
     }
   }
 
@@ -217,6 +244,7 @@ public IndexStatus status() {
   /** Closes the index, and either commits its files for the next start or deletes them. */
   void close(boolean keepFiles) {
     closed = true;
+    memory.addIndexes(-1);
     failRequests(new CancellationException());
     IndexUpdater open = updater;
     try {

@@ -69,12 +69,14 @@ public final class ShardIndexer implements AutoCloseable {
   }
 
   /** Reads the files of all indexes on the calling thread, and has the damaged ones rebuilt. */
-public void scrub(IndexScrub.Opener opener) { all.forEach(each -> each.scrub(opener)); }
+  public void scrub(IndexScrub.Opener opener) {
+    all.forEach(each -> each.scrub(opener));
+  }
 
-/** Whether writes should wait, because they arrive faster than they are indexed. */
+  /** Whether writes should wait, because they arrive faster than they are indexed. */
   public boolean isBacklogged() {
     for (ReplicaIndex each : all) {
-      if (each.backlog.isExceeded(each.pending.keyCount(), host.nanoTime())) {
+      if (each.isBacklogged()) {
         return true;
       }
     }

@@ -1,14 +1,14 @@
 package io.flotilla.search.replica;
 
-import java.nio.file.Files;
-import java.io.ByteArrayInputStream;
 import static io.flotilla.search.replica.SimulatedReplica.HASHES;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.flotilla.statemachine.bytes.SlotSet;
 import io.flotilla.statemachine.coordinator.DisturbedCluster;
 import io.flotilla.statemachine.reply.Reply;
+import java.io.ByteArrayInputStream;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -129,6 +129,17 @@ final class ShardIndexerTest {
   }
 
   @Test
+  void overflowOfDirtyKeysDelaysWritesUntilItIsReconciled(@TempDir Path root) throws IOException {
+    try (SimulatedReplica small = new SimulatedReplica(cluster, 2, root, 1000)) {
+      small.settle();
+      writeMany(50, "'HSET', 'd:{a}' .. i, 'n', i");
+      assertThat(small.indexer.isBacklogged()).isTrue();
+      small.settle();
+      assertThat(small.indexer.isBacklogged()).isFalse();
+    }
+  }
+
+  @Test
   void failedIndexIsRebuiltWithBackoffOnceThereIsSpace() {
     replica.index(HASHES).reportUnreadable(new IOException("bad sector"));
     replica.diskFull = true;
@@ -148,13 +159,23 @@ final class ShardIndexerTest {
   }
 
   @Test
-void scrubFindsAFlippedBit() throws IOException {
- replica.restart(); replica.settle(); replica.indexer.scrub(Files::newInputStream); replica.settle();
- assertThat(replica.failures).isEmpty();
- replica.indexer.scrub(file -> { byte[] content = Files.readAllBytes(file); content[content.length / 2] ^= 1; return new ByteArrayInputStream(content); });
- replica.settle(); assertThat(replica.index(HASHES).status().error()).contains("checksum"); }
+  void scrubFindsAFlippedBit() throws IOException {
+    replica.restart();
+    replica.settle();
+    replica.indexer.scrub(Files::newInputStream);
+    replica.settle();
+    assertThat(replica.failures).isEmpty();
+    replica.indexer.scrub(file -> {
+      byte[] content = Files.readAllBytes(file);
+      content[content.length / 2] ^= 1;
+      return new ByteArrayInputStream(content);
+    });
+    replica.settle();
+    assertThat(replica.index(HASHES).status().error()).contains("checksum");
+  }
 
-@Test void droppedIndexCancelsItsSearchesAndDeletesItsFiles() {
+  @Test
+  void droppedIndexCancelsItsSearchesAndDeletesItsFiles() {
     CompletableFuture<ShardView> view = replica.request(HASHES, SlotSet.ALL);
     replica.indexer.define(Map.of());
     replica.settle();

@@ -151,8 +151,8 @@ final class SimulatedReplica implements IndexerHost, AutoCloseable {
   }
 
   @Override
-  public boolean isDiskFull() {
-    return diskFull;
+  public long diskHeadroomBytes() {
+    return diskFull ? 0 : Long.MAX_VALUE;
   }
 
   @Override

@@ -35,7 +35,15 @@ public final class StoredValues {
    * @param dueMillis when the key or its first field expires; {@link Long#MAX_VALUE} if never
    */
   @SuppressWarnings("ArrayRecordComponent") // never compared
-  public record Copy(byte[] key, @Nullable Value value, long dueMillis) {}
+  public record Copy(byte[] key, @Nullable Value value, long dueMillis) {
+    /** Removes the expired fields from the value, which can take long, and returns the rest. */
+    public @Nullable Value withoutExpired(long nowMillis) {
+      if (dueMillis <= nowMillis && value instanceof HashValue hash) {
+        hash.removeExpired(nowMillis, Long.MAX_VALUE);
+      }
+      return value == null || value.isEmpty() ? null : value;
+    }
+  }
 
   private @Nullable Listener listener;
   private Databases databases;
@@ -62,7 +70,7 @@ public final class StoredValues {
     }
   }
 
-  /** Copies a key without whatever has expired at this time. */
+  /** Copies a key, unless it has expired at this time. */
   public Copy copy(byte[] key, DataType<?> type, long nowMillis) {
     KeyEntry entry = keyspace().find(key);
     if (entry == null
@@ -71,12 +79,7 @@ public final class StoredValues {
       return new Copy(key, null, Long.MAX_VALUE);
     }
     Value stored = entry.value(keyspace().hash());
-    Value value = entry.isPacked() ? stored : stored.copy();
-    long dueMillis = orMax(entry.dueMillis());
-    if (dueMillis <= nowMillis && value instanceof HashValue hash) {
-      hash.removeExpired(nowMillis, Long.MAX_VALUE);
-    }
-    return new Copy(key, value.isEmpty() ? null : value, dueMillis);
+    return new Copy(key, entry.isPacked() ? stored : stored.copy(), orMax(entry.dueMillis()));
   }
 
   /**
