@@ -166,6 +166,19 @@ final class LuceneIndexTest {
   }
 
   @Test
+  void reconciliationHandlesManyKeysInOneSlot() throws IOException {
+    for (int i = 0; i < 3000; i++) {
+      put("{s}" + i, "t", "x");
+    }
+    index.beginReconciliation(SlotSet.ALL);
+    for (int i = 0; i < 3000; i += 2) {
+      index.putScanned(Ascii.bytes("{s}" + i), SimulatedShards.hash("t", "x"));
+    }
+    index.endReconciliation();
+    assertThat(index.stats().documents()).isEqualTo(1500);
+  }
+
+  @Test
   void maintenanceCommitsAfterAMinuteAndThenEnds() throws IOException {
     put("committed", "t", "x");
     assertThat(maintain(1)).isTrue();

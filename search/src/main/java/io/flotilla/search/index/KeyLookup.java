@@ -28,9 +28,9 @@ final class KeyLookup {
   /** A live document, numbered within the whole reader. */
   record Found(int doc, Fingerprint fingerprint) {}
 
-  /** Receives a document and its ID, which is valid during the call. */
+  /** Receives a document and its ID, and returns whether to continue. */
   interface Visitor {
-    void visit(BytesRef id, int doc) throws IOException;
+    boolean visit(BytesRef id, Found document) throws IOException;
   }
 
   /** The smallest first, because their filters make a miss cheap. */
@@ -53,12 +53,12 @@ final class KeyLookup {
   @Nullable Found find(BytesRef id) throws IOException {
     long[] hash = IdFilter.hash(id);
     for (SegmentIds segment : segments) {
-      int doc =
+      Found found =
           segment.filter.mayContain(segment.leaf.reader(), hash) && segment.ids.seekExact(id)
-              ? segment.liveDoc()
-              : NO_MORE_DOCS;
-      if (doc != NO_MORE_DOCS) {
-        return new Found(segment.leaf.docBase + doc, segment.fingerprint(doc));
+              ? segment.current()
+              : null;
+      if (found != null) {
+        return found;
       }
     }
     return null;
@@ -74,9 +74,9 @@ final class KeyLookup {
       for (BytesRef id = segment.ids.term();
           id != null && id.compareTo(end) < 0;
           id = segment.ids.next()) {
-        int doc = segment.liveDoc();
-        if (doc != NO_MORE_DOCS) {
-          visitor.visit(id, segment.leaf.docBase + doc);
+        Found found = segment.current();
+        if (found != null && !visitor.visit(BytesRef.deepCopyOf(id), found)) {
+          return;
         }
       }
     }
@@ -95,17 +95,18 @@ final class KeyLookup {
       this.ids = Terms.getTerms(leaf.reader(), Layout.ID).iterator();
     }
 
-    int liveDoc() throws IOException {
+    /** The live document of the current ID, if any. */
+    @Nullable Found current() throws IOException {
       postings = ids.postings(postings, PostingsEnum.NONE);
       Bits live = leaf.reader().getLiveDocs();
       int doc = postings.nextDoc();
       while (doc != NO_MORE_DOCS && live != null && !live.get(doc)) {
         doc = postings.nextDoc();
       }
-      return doc;
+      return doc == NO_MORE_DOCS ? null : new Found(leaf.docBase + doc, fingerprint(doc));
     }
 
-    Fingerprint fingerprint(int doc) throws IOException {
+    private Fingerprint fingerprint(int doc) throws IOException {
       if (fingerprints == null || fingerprints.docID() > doc) {
         fingerprints = DocValues.getBinary(leaf.reader(), Layout.FINGERPRINT);
       }

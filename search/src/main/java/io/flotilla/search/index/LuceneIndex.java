@@ -7,6 +7,7 @@ import io.flotilla.search.document.Fingerprint;
 import io.flotilla.search.document.Layout;
 import io.flotilla.search.document.SourceValue;
 import io.flotilla.search.schema.IndexDefinition;
+import io.flotilla.statemachine.bytes.HashSlot;
 import io.flotilla.statemachine.bytes.SlotSet;
 import io.flotilla.statemachine.datatypes.Value;
 import java.io.Closeable;
@@ -140,6 +141,7 @@ public final class LuceneIndex implements Closeable {
    * Like {@link #put}, for a key that the scan of a reconciliation found in ascending slot order.
    */
   public void putScanned(byte[] key, Value value) throws IOException {
+    requireNonNull(reconciliation).prefetch(HashSlot.of(key));
     put(key, value);
   }
 
