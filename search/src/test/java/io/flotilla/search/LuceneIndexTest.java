@@ -3,7 +3,6 @@ package io.flotilla.search;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import io.flotilla.search.common.SearchLimit;
 import io.flotilla.search.index.IndexResources;
 import io.flotilla.search.index.IndexStats;
 import io.flotilla.search.index.IndexView;
@@ -224,10 +223,9 @@ final class LuceneIndexTest {
   @Test
   void failuresAreCountedWhileTheirKeysAreInvalid() throws IOException {
     put("number", "n", "one");
-    put("words", "x", "x ".repeat(SearchLimit.DOCUMENT_TERMS.max() + 1));
-    put("bytes", "other", "x".repeat(SearchLimit.DOCUMENT_BYTES.max()));
-    index.close();
-    open();
+    put("words", "x", "x ".repeat(500_001));
+    put("other", "n", "");
+    maintain(1);
     assertThat(index.stats())
         .extracting(IndexStats::documents, IndexStats::failures)
         .containsExactly(0L, 3L);
@@ -240,16 +238,39 @@ final class LuceneIndexTest {
   }
 
   @Test
-  void mergesWaitForTheEndOfAPause() throws IOException {
-    mergesPaused.set(true);
-    for (int i = 0; i < 30; i++) {
-      put("k" + i, "t", "x");
+  void valueThatIsTooLargeForTheHeapIsIndexedOnceTheHeapHasGrown() throws IOException {
+    for (int mebibytes : List.of(2, 8)) {
+      index.close();
+      resources.close();
+      resources = new IndexResources((long) mebibytes << 20, mergesPaused::get);
+      open();
+      put("bytes", "other", "x".repeat(2 << 20));
+      put("words", "x", "x ".repeat(50_000));
       maintain(1);
+      assertThat(List.of(index.stats().documents(), index.stats().failures()))
+          .isEqualTo(mebibytes == 2 ? List.of(0L, 2L) : List.of(2L, 0L));
     }
-    assertThat(segments(leaf -> true)).isEqualTo(30);
+  }
+
+  @Test
+  void onlyLargeMergesWaitForTheEndOfAPause() throws IOException {
+    mergesPaused.set(true);
+    byte[] large = new byte[3 << 20];
+    random.nextBytes(large);
+    for (int i = 0; i < 80; i++) {
+      put("k" + i, "other", i < 12 ? Ascii.text(large) : "small");
+      maintain(0);
+    }
+    await().pollInSameThread().until(() -> maintain(0) && segments(leaf -> true) < 45);
+    assertThat(segments(leaf -> true)).isGreaterThan(12);
+    for (int i = 12; i < 80; i++) {
+      put("k" + i);
+    }
+    maintain(0);
+    assertThat(segments(leaf -> true)).isEqualTo(12);
     mergesPaused.set(false);
     await().pollInSameThread().until(() -> !maintain(60));
-    assertThat(segments(leaf -> true)).isLessThan(15);
+    assertThat(segments(leaf -> true)).isLessThan(12);
   }
 
   @Test

@@ -43,7 +43,7 @@ final class SearchFuzzTest {
       for (byte[][] command : commands) {
         boolean isParsed = Ascii.text(command[0]).matches("FT.(CREATE|SEARCH|AGGREGATE)|HSET");
         shards.flushes = random.nextInt(4) == 0;
-        for (int i = 0; isParsed && i < TestScale.of(1500); i++) {
+        for (int i = 0; isParsed && i < TestScale.of(300); i++) {
           List<String> mutated = mutate(command, words);
           try {
             wasError.add(

@@ -50,6 +50,7 @@ final class ShardQuery {
     if (index == null || index.id() != call.indexId()) {
       throw new CommandException(QueryCall.INDEX_CHANGED);
     }
+    memory.add(SearchRequest.parsedBytes(call.argv()));
     SearchRequest request = SearchRequest.parse(index.definition(), call.argv());
     IndexerThread thread = indexes.threadOf(call.group(), index.id());
     ReplicaIndex local = thread == null ? null : thread.indexer.index(index.id());

@@ -33,6 +33,11 @@ public final class SearchErrors {
     return new CommandException("Property " + quoted(property) + " specified more than once");
   }
 
+  /** The error for an amount above its limit. */
+  public static CommandException limitExceeded(long max, String unit) {
+    return new CommandException("Limit exceeded: at most " + max + " " + unit);
+  }
+
   /** Quotes the start of a client's text. */
   public static String quoted(String text) {
     return "`"

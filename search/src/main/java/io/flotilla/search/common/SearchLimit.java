@@ -1,7 +1,5 @@
 package io.flotilla.search.common;
 
-import io.flotilla.statemachine.command.CommandException;
-
 /** The limits of definitions and requests. {@code docs/reference/limits.md} lists them. */
 public enum SearchLimit {
   DEFINITION_BYTES(64 << 10, "bytes in an index definition"),
@@ -17,9 +15,7 @@ public enum SearchLimit {
   TERMS(10_000, "terms in a query or expression"),
   /** Matching a phrase against one document cannot be interrupted. */
   PHRASE_WORDS(256, "words in a phrase"),
-  DOCUMENT_BYTES(64 << 20, "bytes in a document"),
-  /** Lucene holds all terms of a document on the heap. */
-  DOCUMENT_TERMS(500_000, "words, tags and numbers in a document"),
+
   RESULTS(1_000_000, "results (offset + count)"),
   PROPERTIES(1024, "properties in a request"),
   STEPS(256, "steps in an aggregation");
@@ -40,13 +36,8 @@ public enum SearchLimit {
   /** Returns the amount, or throws the client's error if it exceeds this limit. */
   public int check(long amount) {
     if (amount > max) {
-      throw exceeded();
+      throw SearchErrors.limitExceeded(max, unit);
     }
     return (int) amount;
-  }
-
-  /** The error for exceeding this limit. */
-  public CommandException exceeded() {
-    return new CommandException("Limit exceeded: at most " + max + " " + unit);
   }
 }

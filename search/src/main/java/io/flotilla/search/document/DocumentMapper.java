@@ -2,7 +2,6 @@ package io.flotilla.search.document;
 
 import io.flotilla.search.common.Budget;
 import io.flotilla.search.common.SearchErrors;
-import io.flotilla.search.common.SearchLimit;
 import io.flotilla.search.expression.Datum;
 import io.flotilla.search.schema.FieldDefinition;
 import io.flotilla.search.schema.FieldPath;
@@ -26,16 +25,14 @@ import org.jspecify.annotations.Nullable;
 
 /** Builds the Lucene documents of one index. Not thread-safe. */
 public final class DocumentMapper {
-  /** A few seconds for the paths and the filter of one document. */
-  private static final long MAX_STEPS = 200_000_000;
-
-  private static final long MAX_BYTES = 2L * SearchLimit.DOCUMENT_BYTES.max();
+  private final DocumentLimits limits;
 
   private final IndexDefinition definition;
   private final Map<Language, Stemmer> stemmers = new HashMap<>();
 
   /** Creates a mapper for this definition. */
-  public DocumentMapper(IndexDefinition definition) {
+  public DocumentMapper(IndexDefinition definition, DocumentLimits limits) {
+    this.limits = limits;
     this.definition = definition;
   }
 
@@ -47,9 +44,9 @@ public final class DocumentMapper {
     Content content = value.content();
     Document document;
     try {
-      Budget budget = Budget.fixed(MAX_STEPS, MAX_BYTES);
+      Budget budget = limits.newBudget();
       if (content == null) {
-        throw SearchLimit.DOCUMENT_BYTES.exceeded();
+        throw SearchErrors.limitExceeded(limits.valueBytes(), "bytes in a document");
       }
       if (!passesFilter(key, content, budget)) {
         return null;
@@ -90,7 +87,10 @@ public final class DocumentMapper {
     Document document = new Document();
     FieldMapper fields =
         new FieldMapper(
-            document, options.stopWords(), stemmers.computeIfAbsent(language, Stemmer::new));
+            document,
+            options.stopWords(),
+            stemmers.computeIfAbsent(language, Stemmer::new),
+            limits.terms());
     for (FieldDefinition field : definition.fields()) {
       try {
         fields.add(field, content, budget);

@@ -2,7 +2,7 @@ package io.flotilla.search.document;
 
 import io.flotilla.search.common.Budget;
 import io.flotilla.search.common.GeoPoint;
-import io.flotilla.search.common.SearchLimit;
+import io.flotilla.search.common.SearchErrors;
 import io.flotilla.search.expression.Datum;
 import io.flotilla.search.schema.FieldDefinition;
 import io.flotilla.search.schema.FieldFlag;
@@ -28,9 +28,11 @@ final class FieldMapper {
   private final Document document;
   private final Set<String> stopWords;
   private final Stemmer stemmer;
+  private final int maxTerms;
   private int terms;
 
-  FieldMapper(Document document, Set<String> stopWords, Stemmer stemmer) {
+  FieldMapper(Document document, Set<String> stopWords, Stemmer stemmer, int maxTerms) {
+    this.maxTerms = maxTerms;
     this.document = document;
     this.stopWords = stopWords;
     this.stemmer = stemmer;
@@ -140,6 +142,8 @@ final class FieldMapper {
   }
 
   private void countTerm() {
-    SearchLimit.DOCUMENT_TERMS.check(++terms);
+    if (++terms > maxTerms) {
+      throw SearchErrors.limitExceeded(maxTerms, "words, tags and numbers in a document");
+    }
   }
 }

@@ -1,7 +1,6 @@
 package io.flotilla.search.document;
 
 import io.flotilla.search.common.Budget;
-import io.flotilla.search.common.SearchLimit;
 import io.flotilla.search.expression.Datum;
 import io.flotilla.search.schema.FieldDefinition;
 import io.flotilla.search.schema.FieldPath;
@@ -120,8 +119,7 @@ record JsonContent(JsonNode root, BytesRef encoded) implements Content {
     for (Match match : select(path, budget)) {
       JsonNode node = match.node();
       if (node.kind() == JsonKind.ARRAY) {
-        SearchLimit.DOCUMENT_TERMS.check((long) elements.size() + node.count());
-        budget.work(node.count());
+        budget.memory((long) Datum.OVERHEAD_BYTES * node.count());
         for (MemberCursor cursor = node.members(0); cursor.next(); ) {
           elements.add(cursor.value());
         }

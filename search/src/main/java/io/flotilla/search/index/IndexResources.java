@@ -27,6 +27,10 @@ public final class IndexResources implements Closeable {
 
   private static final int IDLE_THREAD_SECONDS = 30;
 
+  /** Held while a large value is indexed, which needs several times its size beyond the budget. */
+  final Object largeValueLock = new Object();
+
+  private final long heapBytes;
   private final long partBytes;
   private final BooleanSupplier mergesPaused;
   private final AtomicInteger accounts = new AtomicInteger();
@@ -35,9 +39,10 @@ public final class IndexResources implements Closeable {
   private final ExecutorService shortMerges = threads("search-merge-");
   private final ExecutorService longMerges = threads("search-long-merge-");
 
-  /** Creates the resources. Threads start on demand, and no merge is planned during a pause. */
+  /** Creates the resources. Threads start on demand, and a pause stops only large merges. */
   public IndexResources(long heapBytes, BooleanSupplier mergesPaused) {
     LUCENE_LOGGER.setLevel(Level.OFF);
+    this.heapBytes = heapBytes;
     this.partBytes = heapBytes / 3;
     this.mergesPaused = mergesPaused;
   }
@@ -59,7 +64,7 @@ public final class IndexResources implements Closeable {
   }
 
   long heapBytes() {
-    return 3 * partBytes;
+    return heapBytes;
   }
 
   boolean areMergesPaused() {

@@ -2,6 +2,7 @@ package io.flotilla.search.index;
 
 import static java.util.Objects.requireNonNull;
 
+import io.flotilla.search.document.DocumentLimits;
 import io.flotilla.search.document.DocumentMapper;
 import io.flotilla.search.document.Fingerprint;
 import io.flotilla.search.document.Layout;
@@ -38,7 +39,11 @@ public final class LuceneIndex implements Closeable {
 
   private static final long IDLE_NANOS = TimeUnit.SECONDS.toNanos(3);
 
+  /** A value is large if its size times the number of fields, which may all index it, is this. */
+  private static final long LARGE_VALUE_BYTES = 256 << 10;
+
   private final IndexDefinition definition;
+  private final DocumentLimits limits;
   private final IndexResources resources;
   private final IndexResources.Account heap;
   private final IndexFiles files;
@@ -59,7 +64,8 @@ public final class LuceneIndex implements Closeable {
     this.definition = definition;
     this.resources = resources;
     this.files = files;
-    mapper = new DocumentMapper(definition);
+    limits = DocumentLimits.forHeapShare(resources.heapBytes());
+    mapper = new DocumentMapper(definition, limits);
     planner = new MergePlanner(definition, resources);
     merges = new MergeRunner(resources, planner);
     writer =
@@ -74,6 +80,8 @@ public final class LuceneIndex implements Closeable {
                 .setCommitOnClose(false));
     try {
       writer.setLiveCommitData(IndexFiles.commitData(definition).entrySet(), false);
+      // The next reconciliation tries these keys again, because the heap may have grown.
+      writer.deleteDocuments(Layout.FAILED);
       overlay = new Overlay(DirectoryReader.open(writer), null);
       stats = count(overlay);
     } catch (IOException | RuntimeException e) {
@@ -98,9 +106,18 @@ public final class LuceneIndex implements Closeable {
     Fingerprint reconciled = reconciliation == null ? null : reconciliation.mark(id);
     if (value == null || value.isEmpty() || !definition.dataType().holds(value)) {
       delete(id);
-      return;
+    } else if (SourceValue.sizeOf(value) * definition.fields().size() < LARGE_VALUE_BYTES) {
+      replace(id, key, value, reconciled);
+    } else {
+      synchronized (resources.largeValueLock) {
+        replace(id, key, value, reconciled);
+      }
     }
-    SourceValue source = SourceValue.of(value);
+  }
+
+  private void replace(BytesRef id, byte[] key, Value value, @Nullable Fingerprint reconciled)
+      throws IOException {
+    SourceValue source = SourceValue.of(value, limits);
     if (source.fingerprint().equals(reconciled)) {
       return;
     }

@@ -20,6 +20,7 @@ final class MergePlanner extends FilterMergePolicy {
   private static final long MAX_SEGMENT_LIMIT = 512 << 20;
 
   private static final double FLOOR_SEGMENT_MIB = 0.05;
+  private static final long SMALL_MERGE_BYTES = 16 << 20;
   private static final long LONG_MERGE_BYTES = 32 << 20;
 
   /** The documents that may lack a graph while the index is busy. */
@@ -71,10 +72,29 @@ final class MergePlanner extends FilterMergePolicy {
   public @Nullable MergeSpecification findMerges(
       MergeTrigger trigger, SegmentInfos segments, MergeContext context) throws IOException {
     if (resources.areMergesPaused()) {
-      return null;
+      return onlySmall(super.findMerges(trigger, segments, context));
     }
     MergeSpecification graph = needsGraphs ? findGraphMerge(segments, context) : null;
     return graph == null ? super.findMerges(trigger, segments, context) : graph;
+  }
+
+  /** Small merges continue during a pause, because a process can map only so many files. */
+  private static @Nullable MergeSpecification onlySmall(@Nullable MergeSpecification planned)
+      throws IOException {
+    if (planned == null) {
+      return null;
+    }
+    MergeSpecification small = new MergeSpecification();
+    for (OneMerge merge : planned.merges) {
+      long bytes = 0;
+      for (SegmentCommitInfo segment : merge.segments) {
+        bytes += segment.sizeInBytes();
+      }
+      if (bytes < SMALL_MERGE_BYTES) {
+        small.add(merge);
+      }
+    }
+    return small;
   }
 
   private @Nullable MergeSpecification findGraphMerge(SegmentInfos segments, MergeContext context)

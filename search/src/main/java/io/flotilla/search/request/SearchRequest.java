@@ -1,6 +1,7 @@
 package io.flotilla.search.request;
 
 import io.flotilla.search.common.ArgumentCursor;
+import io.flotilla.search.common.SearchLimit;
 import io.flotilla.search.index.IndexStats;
 import io.flotilla.search.index.IndexView;
 import io.flotilla.search.query.QueryOptions;
@@ -32,6 +33,17 @@ public interface SearchRequest {
       case "FT.TAGVALS" -> TagValues.parse(definition, in.next());
       default -> throw new IllegalArgumentException("not a search request: " + command);
     };
+  }
+
+  /** An upper estimate of the heap that {@link #parse} and its result need. */
+  static long parsedBytes(byte[][] argv) {
+    long bytes = 0;
+    for (byte[] argument : argv) {
+      // Patterns are copied several times, and every second byte may start a term.
+      bytes +=
+          12L * argument.length + 320L * Math.min(1 + argument.length / 2, SearchLimit.TERMS.max());
+    }
+    return bytes;
   }
 
   /** The time for the whole request: positive, and at most an hour. */
