@@ -16,6 +16,7 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.IntStream;
 
 /** An index of hashes in a cluster, queried at the first node's plain port. Closing keeps it. */
@@ -25,10 +26,13 @@ public final class ClusterIndex implements MeasuredIndex {
   /** Graphs of a million vectors take hours when three replicas share two cores. */
   private static final Duration SETTLE_TIMEOUT = Duration.ofHours(6);
 
-  private static final Duration IDLE_PERIOD = Duration.ofSeconds(3);
+  /** Longer than an index waits after its last write before it builds a graph. */
+  private static final Duration IDLE_PERIOD = Duration.ofSeconds(6);
+
+  private static final Duration SAMPLE_PERIOD = Duration.ofSeconds(2);
 
   /** More than three idle nodes use, and less than one merge. */
-  private static final double IDLE_CORES = 0.6;
+  private static final double IDLE_CORES = 0.75;
 
   private static final int PIPELINE = 200;
 
@@ -106,22 +110,23 @@ public final class ClusterIndex implements MeasuredIndex {
   }
 
   @Override
-  public void settle() {
-    awaitIdle(cluster);
+  public long settle() {
+    return awaitIdle(cluster);
   }
 
-  static void awaitIdle(FlotillaTarget cluster) {
+  static long awaitIdle(FlotillaTarget cluster) {
     cluster.awaitHealthy();
     List<ProcessHandle> nodes = cluster.processes();
-    Workspace.await(
-        "the nodes are idle",
-        SETTLE_TIMEOUT,
-        () -> {
-          double before = ProcessStats.totalCpuSeconds(nodes);
-          Workspace.pause(IDLE_PERIOD);
-          return ProcessStats.totalCpuSeconds(nodes) - before
-              < IDLE_CORES * IDLE_PERIOD.toSeconds();
-        });
+    AtomicLong busyAtNanos = new AtomicLong(System.nanoTime());
+    Workspace.await("the nodes are idle", SETTLE_TIMEOUT, () -> {
+      double before = ProcessStats.totalCpuSeconds(nodes);
+      Workspace.pause(SAMPLE_PERIOD);
+      if (ProcessStats.totalCpuSeconds(nodes) - before > IDLE_CORES * SAMPLE_PERIOD.toSeconds()) {
+        busyAtNanos.set(System.nanoTime());
+      }
+      return System.nanoTime() - busyAtNanos.get() >= IDLE_PERIOD.toNanos();
+    });
+    return busyAtNanos.get();
   }
 
   @Override

@@ -44,8 +44,7 @@ public final class IndexMeasurement {
     index.load();
     figures.put(
         "Writes per second, until searchable", corpus.size() * 1e9 / (System.nanoTime() - start));
-    index.settle();
-    figures.put("From the first write until idle, s", (System.nanoTime() - start) / 1e9);
+    figures.put("From the first write until idle, s", (index.settle() - start) / 1e9);
     figures.put(
         "File bytes per document of " + Math.round(corpus.valueBytes()) + " bytes",
         (double) index.fileBytes() / corpus.size());

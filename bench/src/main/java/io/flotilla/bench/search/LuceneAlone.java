@@ -86,10 +86,11 @@ public final class LuceneAlone implements MeasuredIndex {
   }
 
   @Override
-  public void settle() throws IOException {
+  public long settle() throws IOException {
     merges.sync();
     writer.commit();
     refresh();
+    return System.nanoTime();
   }
 
   @Override

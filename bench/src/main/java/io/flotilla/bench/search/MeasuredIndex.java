@@ -12,8 +12,8 @@ public interface MeasuredIndex extends Closeable {
   /** Writes each document with its number as its ID, and returns once all are searchable. */
   void load() throws IOException;
 
-  /** Waits until the background work has ended. */
-  void settle() throws IOException;
+  /** Waits until the background work has ended, and returns the {@code nanoTime} of its end. */
+  long settle() throws IOException;
 
   /** Returns the size of one copy of the index. */
   long fileBytes() throws IOException;
