@@ -71,6 +71,11 @@ public final class PipelineParser {
     return true;
   }
 
+  /** Whether the pipeline has ADDSCORES. */
+  public boolean addsScores() {
+    return addsScores;
+  }
+
   /** Completes the pipeline for this query. */
   public Pipeline build(Selection selection) {
     computed = new HashSet<>(selection.distances().keySet());

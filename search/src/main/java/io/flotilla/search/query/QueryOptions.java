@@ -72,11 +72,7 @@ public final class QueryOptions {
       case "FILTER" ->
           restrict(Ranges.numeric(scope(List.of(in.next()), true), in.next(), in.next()));
       case "GEOFILTER" -> restrict(Ranges.circle(scope(List.of(in.next()), true), in));
-      case "SCORER" -> {
-        if (!in.accept("BM25") && !in.accept("BM25STD")) {
-          throw SearchErrors.unsupported("SCORER " + SearchErrors.quoted(in.next()));
-        }
-      }
+      case "SCORER" -> requireSupportedScorer(in.next());
       case "WITHCOUNT", "WITHOUTCOUNT" -> {}
       case "HIGHLIGHT",
           "SUMMARIZE",
@@ -89,6 +85,13 @@ public final class QueryOptions {
           "FORMAT" ->
           throw SearchErrors.unsupported(option);
       default -> throw in.unknown();
+    }
+  }
+
+  /** Throws unless this names the scorer that Lucene uses. */
+  public static void requireSupportedScorer(String scorer) {
+    if (!scorer.equalsIgnoreCase("BM25") && !scorer.equalsIgnoreCase("BM25STD")) {
+      throw SearchErrors.unsupported("SCORER " + SearchErrors.quoted(scorer));
     }
   }
 

@@ -30,13 +30,20 @@ record Aggregation(
     QueryOptions options = new QueryOptions(definition);
     PipelineParser steps = new PipelineParser(definition, options::parameter);
     RowCursor.Options cursor = null;
+    String scorer = null;
     while (in.hasNext()) {
       String option = in.nextOption();
       if (option.equals("WITHCURSOR")) {
         cursor = RowCursor.Options.parse(in);
+      } else if (option.equals("SCORER")) {
+        scorer = in.next();
       } else if (!steps.parse(option, in)) {
         options.parse(option, in);
       }
+    }
+    // redis-py names TFIDF in every aggregation, even if it uses no scores.
+    if (scorer != null && steps.addsScores()) {
+      QueryOptions.requireSupportedScorer(scorer);
     }
     return new Aggregation(
         definition,
