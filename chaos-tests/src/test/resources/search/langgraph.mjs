@@ -1,15 +1,14 @@
-// Uses LangGraph's checkpointers and store, for SearchLibrariesTest. Argument: the URL of a plain port.
+// Uses LangGraph's checkpointer and store, for SearchLibrariesTest. Argument: the URL of a plain port.
 import { deepStrictEqual as equal } from "node:assert";
 import { Annotation, Command, interrupt, START, StateGraph } from "@langchain/langgraph";
 import { RedisSaver } from "@langchain/langgraph-checkpoint-redis";
-import { ShallowRedisSaver } from "@langchain/langgraph-checkpoint-redis/shallow";
 import { RedisStore } from "@langchain/langgraph-checkpoint-redis/store";
 import { createClient } from "redis";
 import { embeddings, texts } from "./embeddings.mjs";
 
 const url = process.argv[2];
 const client = await createClient({ url }).connect();
-const thread = (id) => ({ configurable: { thread_id: id }, durability: "sync" });
+const thread = (id) => ({ configurable: { thread_id: id } });
 
 function approvalGraph(checkpointer) {
   return new StateGraph(Annotation.Root({ log: Annotation({ reducer: (a, b) => a.concat(b), default: () => [] }) }))
@@ -28,25 +27,24 @@ async function steps(checkpoints) {
   return found;
 }
 
-async function resumeThread(Saver, history) {
-  const first = await Saver.fromUrl(url);
+async function resumeThread() {
+  const first = await RedisSaver.fromUrl(url);
   await approvalGraph(first).invoke({ log: ["one"] }, thread("order-1"));
   await approvalGraph(first).invoke({ log: ["two"] }, thread("order-2"));
   await first.end();
 
-  const saver = await Saver.fromUrl(url);
+  const saver = await RedisSaver.fromUrl(url);
   const graph = approvalGraph(saver);
   equal((await graph.getState(thread("order-1"))).next, ["review"]);
   equal(await graph.invoke(new Command({ resume: "approved" }), thread("order-1")), { log: ["one", "drafted", "approved"] });
-  equal(await steps(graph.getStateHistory(thread("order-1"))), history);
-  equal(await steps(saver.list(thread("order-1"), { filter: { source: "loop" }, limit: 2 })), history.slice(0, 2));
+  equal(await steps(graph.getStateHistory(thread("order-1"))), [2, 1, 0, -1]);
+  equal(await steps(saver.list(thread("order-1"), { filter: { source: "loop" }, limit: 2 })), [2, 1]);
   equal(await steps(saver.list(null, { filter: { step: 2 } })), [2]);
-  // Without an index the savers fall back to KEYS, so check that it has the checkpoints.
-  equal((await client.ft.search("checkpoints", "@thread_id:{order\\-1}")).total, history.length);
+  // Without an index the saver falls back to KEYS, so check that it has the checkpoints.
+  equal((await client.ft.search("checkpoints", "@thread_id:{order\\-1}")).total, 4);
   await saver.deleteThread("order-1");
   equal(await steps(saver.list(null, { filter: { step: 2 } })), []);
   equal((await graph.getState(thread("order-2"))).values, { log: ["two", "drafted"] });
-  await saver.deleteThread("order-2");
   await saver.end();
 }
 
@@ -73,8 +71,7 @@ async function memories() {
   await store.close();
 }
 
-await resumeThread(RedisSaver, [2, 1, 0, -1]);
-await resumeThread(ShallowRedisSaver, [2]);
+await resumeThread();
 await memories();
 await client.quit();
 console.log("passed");

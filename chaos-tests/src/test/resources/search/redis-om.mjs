@@ -17,7 +17,7 @@ const oslo = { longitude: 10.75, latitude: 59.91 };
 const bergen = { longitude: 5.32, latitude: 60.39 };
 const boats = {
   a: { owner: "ada@example.com", title: "Wooden sailing boat", price: 900, sold: false, labels: ["old", "sail"], harbor: oslo },
-  b: { owner: "Zoë Berg", title: "boat for sailing", price: 2500.5, sold: true, labels: ["sail"], harbor: bergen },
+  b: { owner: "Zoë Berg", title: "Boat for sailing", price: 2500.5, sold: true, labels: ["sail"], harbor: bergen },
   c: { owner: "Zoë Berg", title: "Fishing trawler", price: 40000, sold: false, labels: ["motor"], listed: new Date("2024-05-01") },
 };
 

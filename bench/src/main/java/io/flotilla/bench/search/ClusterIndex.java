@@ -118,14 +118,18 @@ public final class ClusterIndex implements MeasuredIndex {
     cluster.awaitHealthy();
     List<ProcessHandle> nodes = cluster.processes();
     AtomicLong busyAtNanos = new AtomicLong(System.nanoTime());
-    Workspace.await("the nodes are idle", SETTLE_TIMEOUT, () -> {
-      double before = ProcessStats.totalCpuSeconds(nodes);
-      Workspace.pause(SAMPLE_PERIOD);
-      if (ProcessStats.totalCpuSeconds(nodes) - before > IDLE_CORES * SAMPLE_PERIOD.toSeconds()) {
-        busyAtNanos.set(System.nanoTime());
-      }
-      return System.nanoTime() - busyAtNanos.get() >= IDLE_PERIOD.toNanos();
-    });
+    Workspace.await(
+        "the nodes are idle",
+        SETTLE_TIMEOUT,
+        () -> {
+          double before = ProcessStats.totalCpuSeconds(nodes);
+          Workspace.pause(SAMPLE_PERIOD);
+          if (ProcessStats.totalCpuSeconds(nodes) - before
+              > IDLE_CORES * SAMPLE_PERIOD.toSeconds()) {
+            busyAtNanos.set(System.nanoTime());
+          }
+          return System.nanoTime() - busyAtNanos.get() >= IDLE_PERIOD.toNanos();
+        });
     return busyAtNanos.get();
   }
 
