@@ -35,6 +35,23 @@ final class TableViewsTest {
   }
 
   @Test
+  void statusListsSearchIndexes() {
+    ClusterStatus.Builder status = Examples.status().toBuilder();
+    status
+        .addSearchIndexesBuilder()
+        .setName("a")
+        .setPercentBuilt(100)
+        .setDocuments(7)
+        .setIndexingFailures(2);
+    status.addSearchIndexesBuilder().setName("b").setPercentBuilt(40).setFileBytes(2048);
+    status.addSearchIndexesBuilder().setName("c").setFailedReplicas(1).setDocumentsUnknown(true);
+    assertThat(VIEWS.status(status.build()))
+        .containsPattern("a +built +7 +2 ")
+        .containsPattern("b +40% built .* KiB")
+        .containsPattern("c +failing +- +- ");
+  }
+
+  @Test
   void unknownFiguresAreNotShownAsZero() {
     ClusterStatus.Builder status = Examples.status().toBuilder();
     status.getNodesBuilder(0).clearHeapMaxBytes().clearHeapUsedBytes().clearDiskFreeBytes();

@@ -86,6 +86,18 @@ final class ConsoleTest {
   }
 
   @Test
+  void searchIndexesAreShownAsText() throws IOException {
+    browser.logIn(cluster.consoleUrl(2));
+    try (RespSocket client = new RespSocket(cluster.port(1, Listener.PLAIN), TestTimeouts.WAIT)) {
+      client.call("FT.CREATE", "<img>", "PREFIX", "1", "indexed:", "SCHEMA", "f", "TAG");
+      awaitText("#indexes .badge.ok", "built");
+      assertThat(browser.texts("#indexes tbody th")).containsExactly("<img>");
+      client.call("FT.DROPINDEX", "<img>");
+      await().until(() -> browser.texts("#indexes").isEmpty());
+    }
+  }
+
+  @Test
   void killedLeaderIsShownInTheWordsOfStatus() {
     browser.logIn(cluster.consoleUrl(1));
     await()

@@ -11,6 +11,7 @@ import io.flotilla.proto.admin.NodeStatus;
 import io.flotilla.proto.admin.ReplicaDigest;
 import io.flotilla.proto.admin.ReplicaRole;
 import io.flotilla.proto.admin.ReplicaStatus;
+import io.flotilla.proto.admin.SearchIndexStatus;
 import io.flotilla.proto.admin.Setting;
 import io.flotilla.proto.admin.SettingScope;
 import io.flotilla.proto.admin.ShardStatus;
@@ -97,7 +98,41 @@ public final class TableViews {
     }
     text.append('\n').append(nodes(status.getNodesList()));
     text.append('\n').append(shards(status.getShardsList()));
+    if (status.getSearchIndexesCount() > 0) {
+      text.append('\n').append(indexes(status.getSearchIndexesList()));
+    }
     return text.toString();
+  }
+
+  private String indexes(List<SearchIndexStatus> indexes) {
+    Table table =
+        new Table()
+            .column("INDEX", 0)
+            .column("STATE", 0)
+            .number("DOCUMENTS", 0)
+            .number("FAILURES", 1)
+            .number("PENDING", 3)
+            .number("FILES", 2);
+    for (SearchIndexStatus index : indexes) {
+      boolean known = !index.getDocumentsUnknown();
+      table.row(
+          index.getName(),
+          indexState(index),
+          known ? index.getDocuments() : CellFormat.DASH,
+          known ? index.getIndexingFailures() : CellFormat.DASH,
+          index.getPendingKeys(),
+          CellFormat.bytes(index.getFileBytes()));
+    }
+    return table.render(terminal);
+  }
+
+  private static Table.Cell indexState(SearchIndexStatus index) {
+    if (index.getFailedReplicas() > 0) {
+      return new Table.Cell("failing", CellStyle.BAD);
+    }
+    return index.getPercentBuilt() < 100
+        ? new Table.Cell(index.getPercentBuilt() + "% built", CellStyle.PLAIN)
+        : new Table.Cell("built", CellStyle.GOOD);
   }
 
   public String nodes(List<NodeStatus> nodes) {

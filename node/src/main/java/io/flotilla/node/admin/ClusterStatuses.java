@@ -192,6 +192,8 @@ final class ClusterStatuses {
         .addAllWarnings(CopyWarnings.of(responses.values()))
         .addAllWarnings(LeaderZoneWarnings.of(state, shards))
         .addAllWarnings(ArchiveWarnings.of(responses.values()))
+        .addAllWarnings(IndexStatuses.warnings(responses.values()))
+        .addAllSearchIndexes(IndexStatuses.of(state, shards, responses))
         .setLeaderZone(ClusterSettings.LEADER_ZONE.in(state))
         .setEpoch(state.getEpoch())
         .setFeatureLevel(state.getFeatureLevel())

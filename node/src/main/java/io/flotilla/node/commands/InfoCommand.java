@@ -139,6 +139,7 @@ final class InfoCommand {
     sections.put(
         "keysizes",
         (report, out) -> out.append(KeyCounts.keySizeLines(report.dataset().databases())));
+    sections.put("search", (report, out) -> SearchInfo.write(nodeInfo.searchIndexes(), out));
     sections.put("raft", this::raft);
   }
 

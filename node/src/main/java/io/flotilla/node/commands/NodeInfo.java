@@ -1,6 +1,7 @@
 package io.flotilla.node.commands;
 
 import io.flotilla.node.backup.Persistence;
+import io.flotilla.proto.admin.SearchIndexStatus;
 import io.flotilla.statemachine.apply.DatabaseSize;
 import io.flotilla.statemachine.apply.ScriptCounts;
 import io.flotilla.statemachine.apply.ShardStats;
@@ -79,6 +80,9 @@ public interface NodeInfo {
 
   /** Returns the local replicas, ordered by shard number. */
   List<Replica> replicas();
+
+  /** Each search index, summed over this node's replicas. */
+  List<SearchIndexStatus> searchIndexes();
 
   /** Returns the memory statistics for INFO. */
   Memory memory();

@@ -185,6 +185,7 @@ final class ClientServer {
             heap,
             memory::freeHeapBytes);
     access = new AclEnforcer(nodeUsers, users, queries, ClientList::line);
+    node.setSearchStatus(search::status);
     sessionContext =
         new SessionContext(
             connections,

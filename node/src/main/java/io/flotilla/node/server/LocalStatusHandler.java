@@ -111,7 +111,8 @@ final class LocalStatusHandler implements StatusHandler {
     LocalStatusResponse.Builder b =
         LocalStatusResponse.newBuilder()
             .setUsersVersion(users.enforcedVersion())
-            .setArchiveLagMillis(state.archiveLagMillis());
+            .setArchiveLagMillis(state.archiveLagMillis())
+            .addAllSearchIndexes(state.searchIndexes());
     Runtime runtime = Runtime.getRuntime();
     NodeStatus.Builder node =
         NodeStatus.newBuilder()

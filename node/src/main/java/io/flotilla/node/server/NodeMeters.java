@@ -130,6 +130,7 @@ final class NodeMeters implements AutoCloseable {
     leaderWaits(clientServer);
     forwarding(clientServer.sessionContext());
     transactions.registerNode();
+    new SearchMeters(metrics, nodeInfo::searchIndexes).register();
     Map<String, ToLongFunction<String>> commandGroups = new TreeMap<>();
     for (BoundCommand entry : clientServer.sessionContext().registry().entries()) {
       commandGroups.put(entry.command().group(), f -> 0);

@@ -2,13 +2,18 @@ package io.flotilla.node.server;
 
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.raft.storage.LoadProgress;
+import io.flotilla.node.search.IndexReports;
+import io.flotilla.node.search.ReplicaIndexStatus;
 import io.flotilla.node.shard.ShardReplica;
 import io.flotilla.node.shard.hooks.ShardSize;
 import io.flotilla.node.transactions.NodeCoordinator;
 import io.flotilla.proto.admin.NodePhase;
+import io.flotilla.proto.nodes.LocalStatusResponse.LocalIndex;
+import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -28,6 +33,7 @@ final class NodeRuntimeState {
   private volatile @Nullable ClusterMember member;
   private volatile boolean draining;
   private volatile LongSupplier archiveLag = () -> 0;
+  private volatile Supplier<List<ReplicaIndexStatus>> searchStatus = List::of;
 
   NodePhase phase() {
     return phase;
@@ -95,6 +101,14 @@ final class NodeRuntimeState {
 
   long archiveLagMillis() {
     return archiveLag.getAsLong();
+  }
+
+  void setSearchStatus(Supplier<List<ReplicaIndexStatus>> status) {
+    searchStatus = status;
+  }
+
+  List<LocalIndex> searchIndexes() {
+    return searchStatus.get().stream().map(IndexReports::of).toList();
   }
 
   void setCoordinator(NodeCoordinator value) {

@@ -13,9 +13,11 @@ import io.flotilla.node.metadata.ClusterViews;
 import io.flotilla.node.metadata.LeaderZone;
 import io.flotilla.node.peer.PeerCounters;
 import io.flotilla.node.raft.GroupStatus;
+import io.flotilla.node.search.IndexReports;
 import io.flotilla.node.shard.LocalShards;
 import io.flotilla.node.shard.ShardReplica;
 import io.flotilla.proto.admin.NodePhase;
+import io.flotilla.proto.admin.SearchIndexStatus;
 import io.flotilla.proto.metadata.MetadataEntry;
 import io.flotilla.proto.metadata.PutSetting;
 import io.flotilla.statemachine.apply.ScriptCounts;
@@ -312,6 +314,11 @@ final class RunningNodeInfo implements NodeInfo {
   @Override
   public Persistence persistence() {
     return persistence;
+  }
+
+  @Override
+  public List<SearchIndexStatus> searchIndexes() {
+    return IndexReports.totals(state.searchIndexes());
   }
 
   @Override

@@ -5,6 +5,7 @@ import { renderCharts } from "./charts.js";
 import { askForToken, showConnected, showDisconnected } from "./connection.js";
 import { renderEvents } from "./events.js";
 import { History, SAMPLE_MILLIS } from "./history.js";
+import { renderIndexes } from "./indexes.js";
 import { initLoad, periodSeconds, renderLoad } from "./load.js";
 import { renderMigration } from "./migration.js";
 import { renderNodes } from "./nodes.js";
@@ -32,6 +33,7 @@ function drawState() {
     renderNodes(state.status);
     renderReplicas(state.status);
     renderSlots(state);
+    renderIndexes(state.status.search_indexes);
     renderTransactions(state.transactions);
     renderOperations(state.operations);
   }

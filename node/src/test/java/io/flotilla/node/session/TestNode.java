@@ -57,6 +57,7 @@ import io.flotilla.node.tls.PortTls;
 import io.flotilla.node.tracking.RedirectLinks;
 import io.flotilla.node.tracking.TrackingCommands;
 import io.flotilla.node.tracking.TrackingTable;
+import io.flotilla.proto.admin.SearchIndexStatus;
 import io.flotilla.proto.metadata.MetadataState;
 import io.flotilla.statemachine.apply.DatabaseSize;
 import io.flotilla.statemachine.apply.ScriptCounts;
@@ -559,6 +560,11 @@ public final class TestNode implements AutoCloseable, NodeInfo {
   @Override
   public ScriptCounts scripts() {
     return ScriptCounts.NONE;
+  }
+
+  @Override
+  public List<SearchIndexStatus> searchIndexes() {
+    return List.of();
   }
 
   @Override
