@@ -3,6 +3,7 @@ package io.flotilla.node.acl;
 import io.flotilla.statemachine.command.AclCategory;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Set;
 import java.util.function.Predicate;
 import java.util.regex.Pattern;
 
@@ -23,6 +24,8 @@ final class AbsentNames {
               + "|ar(count|del|delrange|get|getrange|grep|info|insert|lastitems|len|mget|mset|next"
               + "|op|ring|scan|seek|set)"
               + "|v(add|card|dim|emb|getattr|info|ismember|links|randmember|range|rem|setattr|sim)");
+
+  private static final Set<String> CONTAINERS_WITHOUT_HELP = Set.of("ft.config", "ft.cursor");
 
   private final Predicate<String> isCommand;
 
@@ -63,6 +66,8 @@ final class AbsentNames {
     }
     String command = name.split("\\|", -1)[0];
     // After a command without subcommands, the bar introduces a first argument.
-    return !isCommand.test(command) || isCommand.test(command + "|help");
+    return !isCommand.test(command)
+        || isCommand.test(command + "|help")
+        || CONTAINERS_WITHOUT_HELP.contains(command);
   }
 }

@@ -180,7 +180,7 @@ final class AclCommands {
         ? Reply.error("ERR Unknown category '" + Ascii.text(argv[2]) + "'")
         : bulkArray(
             session.context().registry().table().all().stream()
-                .filter(each -> each.categories().contains(category))
+                .filter(each -> each.isAvailableAt(level) && each.categories().contains(category))
                 .map(Command::fullName));
   }
 

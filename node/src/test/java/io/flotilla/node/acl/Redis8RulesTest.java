@@ -65,7 +65,7 @@ final class Redis8RulesTest {
     String file = "user u +@all -flushal -config|new +select|0 (+@SEARCH +my.module|get)";
 
     assertThat(unmatched(load(file)))
-        .containsExactly("u -flushal -config|new +@search +my.module|get");
+        .containsExactly("u -flushal -config|new +@timeseries +my.module|get");
   }
 
   @Test
@@ -115,8 +115,10 @@ final class Redis8RulesTest {
 
   @Test
   void setuserAcceptsNamesOfRedis8ButNoMisspelling() {
-    client.expect("ACL SETUSER u +@json -@search +JSON.GET -ft.config|set +arget", "OK");
-    assertThat(client.call("ACL LIST")).contains("+@json -@search +json.get -ft.config|set +arget");
+    client.expect(
+        "ACL SETUSER u +@json -@search +JSON.GET -ft.config|set -ft.cursor|gc +arget", "OK");
+    assertThat(client.call("ACL LIST"))
+        .contains("+@json -@search +json.get -ft.config|set -ft.cursor|gc +arget");
     assertThat(client.call("ACL SETUSER u -flushal")).endsWith("category name in ACL");
     assertThat(client.call("ACL SETUSER u -@jsn")).endsWith("category name in ACL");
   }
