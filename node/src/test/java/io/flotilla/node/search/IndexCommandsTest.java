@@ -46,6 +46,7 @@ final class IndexCommandsTest {
     assertError("FT.DROPINDEX a DX", "Unknown argument: expected DD");
     client.expect("FT.DROP a KEEPDOCS", "OK");
     assertError("FT.DROPINDEX a", "Unknown index name");
+    assertError("FT.INFO a", "Unknown index name");
     create("a");
 
     assertThat(stored().getFirst().getId()).isNotEqualTo(id);
@@ -100,7 +101,15 @@ final class IndexCommandsTest {
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"FT._LIST", "FT.DROPINDEX a", "FT.SEARCH a *", "FT.CURSOR READ a 1"})
+  @ValueSource(
+      strings = {
+        "FT._LIST",
+        "FT.DROPINDEX a",
+        "FT.SEARCH a *",
+        "FT.INFO a",
+        "FT.TAGVALS a f",
+        "FT.CURSOR READ a 1"
+      })
   void transactionsAndScriptsRejectSearch(String command) {
     assertThat(client.call("EVAL return(redis.call(unpack(ARGV))) 0 " + command))
         .contains("not allowed from script");

@@ -54,6 +54,7 @@ public final class CommandFacts {
   private static final List<AclCategory> MODULE_CATEGORIES =
       List.of(
           AclCategory.JSON,
+          AclCategory.SEARCH,
           AclCategory.BLOOM,
           AclCategory.CUCKOO,
           AclCategory.CMS,

@@ -1,0 +1,55 @@
+package io.flotilla.node.search;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.flotilla.node.clusterwide.MultiStepChange;
+import io.flotilla.statemachine.bytes.Ascii;
+import io.flotilla.statemachine.reply.Reply;
+import java.util.List;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+final class DocumentDeletionTest {
+  private final Set<String> documents = new TreeSet<>();
+  private int successfulBatches = Integer.MAX_VALUE;
+
+  private Reply search(byte[][] argv) {
+    Stream<Reply> keys =
+        documents.stream()
+            .limit(Long.parseLong(Ascii.text(argv[argv.length - 1])))
+            .map(Reply::bulk);
+    return Reply.array(Stream.concat(Stream.of(Reply.integer(documents.size())), keys).toList());
+  }
+
+  private Reply delete(List<byte[]> keys) {
+    if (successfulBatches-- <= 0) {
+      return Reply.error("CLUSTERDOWN no leader");
+    }
+    assertThat(keys.stream().mapToInt(key -> key.length).sum()).isLessThan(1 << 20);
+    keys.forEach(key -> documents.remove(Ascii.text(key)));
+    return Reply.integer(keys.size());
+  }
+
+  private void run() {
+    new DocumentDeletion(this::search, this::delete, new MultiStepChange()).run("idx");
+  }
+
+  @ParameterizedTest
+  @CsvSource({"10000, 1", "20001, 1", "30, 100000"})
+  void retryCompletesAnInterruptedDeletion(int keys, int keyBytes) {
+    IntStream.range(0, keys).forEach(i -> documents.add(i + "k".repeat(keyBytes)));
+    successfulBatches = 0;
+    assertThatThrownBy(this::run).hasMessageStartingWith("CLUSTERDOWN");
+    successfulBatches = 1;
+    assertThatThrownBy(this::run).hasMessageStartingWith("TIMEOUT partially applied");
+
+    successfulBatches = Integer.MAX_VALUE;
+    run();
+    assertThat(documents).isEmpty();
+  }
+}
