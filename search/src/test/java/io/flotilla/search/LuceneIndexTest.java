@@ -257,16 +257,19 @@ final class LuceneIndexTest {
     mergesPaused.set(true);
     byte[] large = new byte[3 << 20];
     random.nextBytes(large);
-    for (int i = 0; i < 80; i++) {
-      put("k" + i, "other", i < 12 ? Ascii.text(large) : "small");
+    for (int i = 0; i < 30; i++) {
+      put("k" + i, "other", "small");
       maintain(0);
     }
-    await().pollInSameThread().until(() -> maintain(0) && segments(leaf -> true) < 45);
-    assertThat(segments(leaf -> true)).isGreaterThan(12);
-    for (int i = 12; i < 80; i++) {
-      put("k" + i);
+    await().pollInSameThread().until(() -> maintain(0) && segments(leaf -> true) < 20);
+    index.abort();
+    open();
+    for (int i = 0; i < 12; i++) {
+      put("k" + i, "other", Ascii.text(large));
+      maintain(0);
     }
-    maintain(0);
+    index.close();
+    open();
     assertThat(segments(leaf -> true)).isEqualTo(12);
     mergesPaused.set(false);
     await().pollInSameThread().until(() -> !maintain(60));
