@@ -15,6 +15,9 @@ final class ResultMemory {
   /** A reservation grows in steps of at least this size, so that most rows share no counter. */
   private static final long STEP_BYTES = 4096;
 
+  /** Larger reservations must leave an eighth of the limit to those of up to this size. */
+  private static final long SMALL_BYTES = 256 << 10;
+
   private final long maxBytes;
   private final LongSupplier freeHeapBytes;
   private final AtomicLong usedBytes = new AtomicLong();
@@ -42,7 +45,8 @@ final class ResultMemory {
       long missing = neededBytes + bytes - heldBytes;
       if (missing > 0 || missing < -2 * STEP_BYTES) {
         long change = missing + STEP_BYTES;
-        if (usedBytes.addAndGet(change) > limitBytes() && change > 0) {
+        long limit = heldBytes + change > SMALL_BYTES ? limitBytes() / 8 * 7 : limitBytes();
+        if (usedBytes.addAndGet(change) > limit && change > 0) {
           usedBytes.addAndGet(-change);
           throw new CommandException(EXCEEDED);
         }

@@ -1,6 +1,7 @@
 package io.flotilla.node.search;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatCode;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.flotilla.node.search.ResultMemory.Reservation;
@@ -8,6 +9,7 @@ import io.flotilla.search.request.SearchResult;
 import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.IntStream;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.Test;
 
@@ -70,6 +72,16 @@ final class CursorsTest {
     try (Reservation search = memory.new Reservation()) {
       search.add(MIB / 2);
       assertThatThrownBy(() -> search.add(MIB)).hasMessageStartingWith("OOM");
+    }
+  }
+
+  @Test
+  void largeSearchLeavesMemoryForSmallOnes() {
+    try (Reservation large = memory.new Reservation();
+        Reservation small = memory.new Reservation()) {
+      assertThatThrownBy(() -> IntStream.range(0, 9000).forEach(row -> large.add(1024)))
+          .hasMessageStartingWith("OOM");
+      assertThatCode(() -> small.add(100_000)).doesNotThrowAnyException();
     }
   }
 }
