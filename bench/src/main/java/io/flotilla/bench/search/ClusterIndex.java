@@ -138,7 +138,7 @@ public final class ClusterIndex implements MeasuredIndex {
     List<String> info =
         call("FT.INFO", corpus.name()).elements().stream().map(RespFrame::text).toList();
     return Math.round(
-        Double.parseDouble(info.get(info.indexOf("total_index_memory_sz_mb") + 1)) * (1 << 20));
+        Double.parseDouble(info.get(info.indexOf("+total_index_memory_sz_mb") + 1)) * (1 << 20));
   }
 
   @Override
