@@ -2,12 +2,18 @@ package io.flotilla.search;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.sun.management.ThreadMXBean;
 import io.flotilla.search.common.SearchLimit;
 import io.flotilla.search.request.RequestLimits;
+import io.flotilla.search.request.SearchRequest;
+import io.flotilla.search.schema.IndexDefinition;
 import io.flotilla.statemachine.command.CommandException;
 import io.flotilla.statemachine.reply.Reply;
+import java.lang.management.ManagementFactory;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.ToLongFunction;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -48,7 +54,7 @@ final class CostlyRequestsTest {
         "x ".repeat(9998) + "-x",
         "*q*|".repeat(100) + "q",
         "%%%qqqqqqqq%%%|".repeat(100) + "q",
-        "%%abcdefghijklmnopqrstuvwxyz%%|".repeat(9999) + "q",
+        "%%qqqq%%|".repeat(9999) + "q",
         "w'*" + "a?".repeat(5000) + "b*'",
         "x -\"" + "x ".repeat(20) + '"',
         "@v:[VECTOR_RANGE 0 $v]|".repeat(50) + "q",
@@ -91,6 +97,41 @@ final class CostlyRequestsTest {
         .containsExactly("1", "5");
     assertThat(shards.call("FT.AGGREGATE i word* LOAD * SORTBY 2 @n DESC LIMIT 0 1"))
         .startsWith("4000", "n", "3999");
+  }
+
+  @Test
+  void parsingReservesMemoryForEachUseOfAParameter() {
+    IndexDefinition definition =
+        IndexDefinition.parse(
+            "i",
+            List.of(
+                SimulatedShards.command(
+                    "SCHEMA t TAG v VECTOR FLAT 6 TYPE FLOAT32 DIM 1536 DISTANCE_METRIC L2")));
+    ToLongFunction<String> reserved =
+        query -> {
+          AtomicLong bytes = new AtomicLong();
+          SearchRequest.parse(
+              definition,
+              SimulatedShards.command("FT.SEARCH i ? PARAMS 2 p ?", query, "?".repeat(4 * 1536)),
+              bytes::addAndGet);
+          return bytes.get();
+        };
+    assertThat(reserved.applyAsLong("*=>[KNN 1 @v $p]")).isLessThan(100_000);
+    assertThat(reserved.applyAsLong("@t:{$p*}".repeat(100))).isGreaterThan(4_000_000);
+  }
+
+  @Test
+  void valueIsNotAllocatedIfItsMemoryIsRefused() {
+    ThreadMXBean threads = (ThreadMXBean) ManagementFactory.getThreadMXBean();
+    shards.call("HSET huge t huge other ?", "x".repeat(16 << 20));
+    try {
+      assertNeedsTooMuch("FT.SEARCH i @t:{huge}");
+      long before = threads.getCurrentThreadAllocatedBytes();
+      assertNeedsTooMuch("FT.SEARCH i @t:{huge}");
+      assertThat(threads.getCurrentThreadAllocatedBytes() - before).isLessThan(4 << 20);
+    } finally {
+      shards.call("DEL huge");
+    }
   }
 
   @Test

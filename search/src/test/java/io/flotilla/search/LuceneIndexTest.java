@@ -115,6 +115,17 @@ final class LuceneIndexTest {
   }
 
   @Test
+  void smallValueWithManyTermsDoesNotStayInTheOverlay() throws IOException {
+    redefine(
+        "SCHEMA"
+            + IntStream.range(0, 256)
+                .mapToObj(" x AS x%d TEXT"::formatted)
+                .collect(Collectors.joining()));
+    put("a", "x", "x ".repeat(500));
+    assertThat(segments(leaf -> leaf.reader() instanceof SegmentReader)).isOne();
+  }
+
+  @Test
   void exhaustedHeapFlushesTheWriter() throws IOException {
     close();
     resources = new IndexResources(1, () -> true);

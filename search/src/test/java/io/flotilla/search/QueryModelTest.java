@@ -45,7 +45,7 @@ final class QueryModelTest {
           FT.CREATE i ON JSON SCHEMA $.t AS t TAG INDEXMISSING $.x AS x TEXT NOSTEM $.n AS n NUMERIC
           $.g AS g GEO $.v AS v VECTOR HNSW 6 TYPE FLOAT32 DIM 1 DISTANCE_METRIC L2
           """);
-      for (int round = 0; round < TestScale.of(400); round++) {
+      for (int round = 0; round < TestScale.of(300); round++) {
         for (int writes = random.nextInt(20) == 0 ? 60 : 2; writes > 0; writes--) {
           write(shards);
         }

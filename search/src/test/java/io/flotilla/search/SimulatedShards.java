@@ -157,7 +157,7 @@ final class SimulatedShards implements Subject, AutoCloseable {
   }
 
   private Reply search(byte[][] argv) throws IOException {
-    SearchRequest request = SearchRequest.parse(requireNonNull(definition), argv);
+    SearchRequest request = SearchRequest.parse(requireNonNull(definition), argv, limits.reserve());
     if (flushes) {
       advance(0);
     }

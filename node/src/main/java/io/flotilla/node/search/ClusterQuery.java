@@ -75,8 +75,7 @@ final class ClusterQuery {
     this.version = version;
     this.argv = argv;
     this.memory = memory;
-    memory.add(SearchRequest.parsedBytes(argv));
-    this.request = SearchRequest.parse(index.definition(), argv);
+    this.request = SearchRequest.parse(index.definition(), argv, memory::add);
     this.deadlineNanos = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(request.timeoutMillis());
   }
 

@@ -50,8 +50,7 @@ final class ShardQuery {
     if (index == null || index.id() != call.indexId()) {
       throw new CommandException(QueryCall.INDEX_CHANGED);
     }
-    memory.add(SearchRequest.parsedBytes(call.argv()));
-    SearchRequest request = SearchRequest.parse(index.definition(), call.argv());
+    SearchRequest request = SearchRequest.parse(index.definition(), call.argv(), memory::add);
     IndexerThread thread = indexes.threadOf(call.group(), index.id());
     ReplicaIndex local = thread == null ? null : thread.indexer.index(index.id());
     if (thread == null || local == null) {

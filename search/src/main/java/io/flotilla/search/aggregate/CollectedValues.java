@@ -2,6 +2,7 @@ package io.flotilla.search.aggregate;
 
 import io.flotilla.search.common.Budget;
 import io.flotilla.search.expression.Datum;
+import java.math.BigDecimal;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Collections;
@@ -38,7 +39,14 @@ record CollectedValues(
   static Datum quantile(Collection<Datum> values, double fraction) {
     double[] numbers =
         values.stream().mapToDouble(Datum::number).filter(x -> !Double.isNaN(x)).sorted().toArray();
-    int rank = Math.max(1, (int) Math.ceil(fraction * numbers.length));
+    int rank =
+        Math.max(
+            1,
+            (int)
+                Math.ceil(
+                    BigDecimal.valueOf(fraction)
+                        .multiply(BigDecimal.valueOf(numbers.length))
+                        .doubleValue()));
     return Datum.of(numbers.length == 0 ? Double.NaN : numbers[rank - 1]);
   }
 

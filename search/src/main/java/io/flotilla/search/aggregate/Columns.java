@@ -28,7 +28,7 @@ final class Columns {
   private static final int NONE = -1;
 
   private final IndexDefinition definition;
-  private final Budget parsing = Budget.forParsing();
+  private final Budget parsing;
   private final List<Load> loads = new ArrayList<>();
   private final Map<String, Integer> visible = new LinkedHashMap<>();
 
@@ -41,7 +41,8 @@ final class Columns {
   /** For {@code LOAD *}, the column with a list of alternating names and values. */
   private int allFields = NONE;
 
-  Columns(IndexDefinition definition) {
+  Columns(IndexDefinition definition, Budget parsing) {
+    this.parsing = parsing;
     this.definition = definition;
     use(load(hit -> Datum.of(Layout.text(hit.document().key()))));
   }

@@ -58,12 +58,12 @@ public final class Pipeline {
     finalSteps = steps;
   }
 
-  /** As in Redis, a SORTBY without a MAX or a later LIMIT keeps ten rows. */
+  /** As in Redis, a SORTBY without a MAX or any LIMIT keeps ten rows. */
   private static List<Step> withSortLimits(List<Step> parsed) {
     List<Step> steps = new ArrayList<>();
     for (Step step : parsed.reversed()) {
       if (step instanceof SortStep sort && sort.limit() == SortStep.UNLIMITED) {
-        boolean hasLimit = steps.stream().anyMatch(Step.Limit.class::isInstance);
+        boolean hasLimit = parsed.stream().anyMatch(Step.Limit.class::isInstance);
         steps.addFirst(
             new SortStep(sort.keys(), hasLimit ? neededRows(steps) : Page.DEFAULT.end()));
       } else {

@@ -1,9 +1,11 @@
 package io.flotilla.search.aggregate;
 
 import io.flotilla.search.common.ArgumentCursor;
+import io.flotilla.search.common.Budget;
 import io.flotilla.search.common.Page;
 import io.flotilla.search.common.SearchErrors;
 import io.flotilla.search.common.SearchLimit;
+import io.flotilla.search.common.TextCursor;
 import io.flotilla.search.common.Utf8;
 import io.flotilla.search.expression.Datum;
 import io.flotilla.search.expression.Expression;
@@ -25,6 +27,7 @@ public final class PipelineParser {
   private record Reduce(String name, List<String> arguments, String alias) {}
 
   private final Columns columns;
+  private final Budget budget;
   private final UnaryOperator<String> parameters;
   private final List<Runnable> unresolved = new ArrayList<>();
   private final List<Step> steps = new ArrayList<>();
@@ -33,8 +36,10 @@ public final class PipelineParser {
   private long expressionBytes;
 
   /** Starts an empty pipeline. The function returns the value of a parameter. */
-  public PipelineParser(IndexDefinition definition, UnaryOperator<String> parameters) {
-    this.columns = new Columns(definition);
+  public PipelineParser(
+      IndexDefinition definition, UnaryOperator<String> parameters, Budget budget) {
+    this.budget = budget;
+    this.columns = new Columns(definition, budget);
     this.parameters = parameters;
   }
 
@@ -99,7 +104,7 @@ public final class PipelineParser {
   private Expression expression(String text) {
     expressionBytes += text.length();
     SearchLimit.QUERY_BYTES.check(expressionBytes);
-    return ExpressionParser.parse(text, columns::resolve, parameters);
+    return ExpressionParser.parse(new TextCursor(text, budget), columns::resolve, parameters);
   }
 
   private Runnable load(ArgumentCursor in) {
@@ -119,7 +124,11 @@ public final class PipelineParser {
         keys.add(new SortStep.Key(columns.resolve(in.next()), in.nextIsDescending()));
         SearchLimit.PROPERTIES.check(keys.size());
       }
-      steps.add(new SortStep(keys, max == 0 ? SortStep.UNLIMITED : max));
+      // Query builders send these two in either order.
+      boolean followsLimit = !steps.isEmpty() && steps.getLast() instanceof Step.Limit;
+      steps.add(
+          steps.size() - (followsLimit ? 1 : 0),
+          new SortStep(keys, max == 0 ? SortStep.UNLIMITED : max));
     };
   }
 

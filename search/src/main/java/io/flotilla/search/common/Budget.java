@@ -10,6 +10,8 @@ public final class Budget implements JsonBudget {
   /** About 0.1 ms of work. */
   private static final int STEPS_PER_CHECK = 10_000;
 
+  private static final long MAX_PARSING_STEPS = 10_000_000;
+
   private final LongConsumer checkSteps;
   private final LongConsumer reserve;
   private long steps;
@@ -35,9 +37,14 @@ public final class Budget implements JsonBudget {
         bytes -> require(held.addAndGet(bytes) <= maxBytes, "memory"));
   }
 
-  /** Creates the budget for parsing the JSON paths of one command. */
-  public static Budget forParsing() {
-    return fixed(10_000_000, 16 << 20);
+  /** Creates the budget for parsing a definition. */
+  public static Budget forDefinition() {
+    return fixed(MAX_PARSING_STEPS, 16 << 20);
+  }
+
+  /** Creates the budget for parsing a request, before its deadline is known. */
+  public static Budget forParsing(LongConsumer reserve) {
+    return new Budget(steps -> require(steps <= MAX_PARSING_STEPS, "work"), reserve);
   }
 
   private static void require(boolean isWithinLimit, String resource) {

@@ -9,17 +9,24 @@ public final class TextCursor {
   /** The character after the last one. */
   public static final int END = -1;
 
+  /** The heap for each byte of parsed text. A pattern is copied several times. */
+  public static final long BYTES_PER_CHARACTER = 12;
+
+  private static final int BYTES_PER_TERM = 320;
   private static final int CONTEXT_LENGTH = 20;
 
   private final String text;
+  private final Budget budget;
   private int position;
   private int depth;
   private int terms;
 
-  /** Starts at the beginning of Latin-1 text. */
-  public TextCursor(String text) {
+  /** Starts at the beginning of Latin-1 text. The budget receives the memory of its parsed form. */
+  public TextCursor(String text, Budget budget) {
     SearchLimit.QUERY_BYTES.check(text.length());
+    budget.hold(BYTES_PER_CHARACTER * text.length());
     this.text = text;
+    this.budget = budget;
   }
 
   /** The character at this distance, which may be a space. */
@@ -137,6 +144,7 @@ public final class TextCursor {
   /** Counts a term towards the limit. */
   public void countTerm() {
     SearchLimit.TERMS.check(++terms);
+    budget.hold(BYTES_PER_TERM);
   }
 
   /** The syntax error at the current position. */

@@ -46,5 +46,5 @@ public sealed interface Content permits HashContent, JsonContent {
   float @Nullable [] vector(FieldDefinition field, Budget budget);
 
   /** Visits the names and values that a client receives unless it selects some. */
-  void forEach(BiConsumer<byte[], byte[]> visitor);
+  void forEach(Budget budget, BiConsumer<byte[], byte[]> visitor);
 }

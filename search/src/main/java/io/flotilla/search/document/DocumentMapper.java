@@ -64,6 +64,13 @@ public final class DocumentMapper {
     return document;
   }
 
+  /** The number of terms and other values in a document. */
+  public static long countTerms(Document document) {
+    return document.getFields().stream()
+        .mapToLong(field -> field instanceof WordsField words ? words.terms() : 1)
+        .sum();
+  }
+
   private boolean passesFilter(byte[] key, Content content, Budget budget) {
     IndexDefinition.Filter filter = definition.filter();
     if (filter == null) {
@@ -104,6 +111,9 @@ public final class DocumentMapper {
         .filter(Double::isFinite)
         .ifPresent(score -> document.add(new DoubleDocValuesField(Layout.SCORE, score)));
     document.add(new StoredField(Layout.STORED, content.encoded()));
+    if (content.encoded().length > Layout.LARGE_BYTES) {
+      document.add(new StringField(Layout.LARGE.field(), Layout.LARGE.bytes(), Field.Store.NO));
+    }
     return document;
   }
 

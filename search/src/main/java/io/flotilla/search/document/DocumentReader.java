@@ -100,7 +100,7 @@ public final class DocumentReader {
     if (content == null) {
       content =
           definition.options().isJson()
-              ? JsonContent.decode(readStored())
+              ? JsonContent.decode(readStored(), budget)
               : new HashContent(readStored());
     }
     return content;
@@ -109,10 +109,12 @@ public final class DocumentReader {
   /** Visits all names and values of the content. */
   public void forEachField(BiConsumer<byte[], byte[]> visitor) throws IOException {
     content()
-        .forEach((name, value) -> {
-          budget.memory(2L * Datum.OVERHEAD_BYTES + name.length + value.length);
-          visitor.accept(name, value);
-        });
+        .forEach(
+            budget,
+            (name, value) -> {
+              budget.memory(2L * Datum.OVERHEAD_BYTES);
+              visitor.accept(name, value);
+            });
   }
 
   /** The reason why the current key could not be indexed. */
@@ -181,15 +183,16 @@ public final class DocumentReader {
   private BytesRef readStored() throws IOException {
     nearbyReads += doc - lastStoredDoc <= 2 ? 1 : 0;
     lastStoredDoc = doc;
-    if (nearbyReads == SEQUENTIAL_READS && leaf.reader() instanceof CodecReader segment) {
+    // A whole block is decompressed before its memory can be reserved, so it must be small.
+    if (nearbyReads == SEQUENTIAL_READS
+        && leaf.reader() instanceof CodecReader segment
+        && segment.docFreq(Layout.LARGE) == 0) {
       stored = segment.getFieldsReader().getMergeInstance();
       nearbyReads++;
     } else if (stored == null) {
       stored = leaf.reader().storedFields();
     }
-    BytesRef bytes = stored.document(doc).getBinaryValue(Layout.STORED);
     budget.work(STORED_READ_STEPS);
-    budget.memory(bytes.length);
-    return bytes;
+    return StoredBytes.read(stored, doc, budget);
   }
 }

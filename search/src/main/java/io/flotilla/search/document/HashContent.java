@@ -33,9 +33,10 @@ record HashContent(BytesRef encoded) implements Content {
       in.skipBytes(length);
       if (Arrays.equals(
           encoded.bytes, in.getPosition() - length, in.getPosition(), name, 0, name.length)) {
-        byte[] value = block(in);
-        budget.memory(value.length);
-        return value;
+        int start = in.getPosition();
+        budget.memory(in.readVInt());
+        in.setPosition(start);
+        return block(in);
       }
     }
     return null;
@@ -62,7 +63,8 @@ record HashContent(BytesRef encoded) implements Content {
   }
 
   @Override
-  public void forEach(BiConsumer<byte[], byte[]> visitor) {
+  public void forEach(Budget budget, BiConsumer<byte[], byte[]> visitor) {
+    budget.memory(2L * encoded.length);
     for (ByteArrayDataInput in = input(); !in.eof(); ) {
       visitor.accept(block(in), block(in));
     }

@@ -35,7 +35,8 @@ record JsonContent(JsonNode root, BytesRef encoded) implements Content {
     return new JsonContent(root, new BytesRef(sink.array(), 0, sink.size()));
   }
 
-  static JsonContent decode(BytesRef encoded) {
+  static JsonContent decode(BytesRef encoded, Budget budget) {
+    budget.memory(2L * encoded.length);
     ByteBuffer bytes = ByteBuffer.wrap(encoded.bytes, encoded.offset, encoded.length);
     return new JsonContent(PackedStream.decode(new ByteSource(bytes)), encoded);
   }
@@ -109,7 +110,8 @@ record JsonContent(JsonNode root, BytesRef encoded) implements Content {
   }
 
   @Override
-  public void forEach(BiConsumer<byte[], byte[]> visitor) {
+  public void forEach(Budget budget, BiConsumer<byte[], byte[]> visitor) {
+    budget.memory(2 * root.textLength());
     visitor.accept(ROOT_NAME, JsonWriter.text(root));
   }
 

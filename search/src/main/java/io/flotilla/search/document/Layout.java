@@ -28,6 +28,11 @@ public final class Layout {
   /** Marks a key that could not be indexed. Its document has no fields of the schema. */
   public static final Term FAILED = new Term("state", "failed");
 
+  /** Marks a stored value of more than {@link #LARGE_BYTES}. */
+  static final Term LARGE = new Term("state", "large");
+
+  static final int LARGE_BYTES = 128 << 10;
+
   /** A doc value with the key. */
   static final String KEY = "key";
 

@@ -36,6 +36,10 @@ final class WordsField extends Field {
     nextIncrement = 1;
   }
 
+  int terms() {
+    return tokens.size();
+  }
+
   void endValue() {
     nextIncrement = VALUE_GAP;
   }

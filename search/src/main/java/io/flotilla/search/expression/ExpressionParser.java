@@ -16,8 +16,8 @@ public final class ExpressionParser {
   private final UnaryOperator<String> parameters;
 
   private ExpressionParser(
-      String text, ToIntFunction<String> columns, UnaryOperator<String> parameters) {
-    this.in = new TextCursor(text);
+      TextCursor text, ToIntFunction<String> columns, UnaryOperator<String> parameters) {
+    this.in = text;
     this.columns = columns;
     this.parameters = parameters;
   }
@@ -29,7 +29,7 @@ public final class ExpressionParser {
    * @param parameters returns the value of a parameter, or throws
    */
   public static Expression parse(
-      String text, ToIntFunction<String> columns, UnaryOperator<String> parameters) {
+      TextCursor text, ToIntFunction<String> columns, UnaryOperator<String> parameters) {
     ExpressionParser parser = new ExpressionParser(text, columns, parameters);
     Expression expression = parser.chain(0);
     parser.in.expectEnd();

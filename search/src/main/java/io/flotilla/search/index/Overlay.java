@@ -1,5 +1,6 @@
 package io.flotilla.search.index;
 
+import io.flotilla.search.document.DocumentMapper;
 import io.flotilla.search.document.Fingerprint;
 import io.flotilla.search.document.SourceValue;
 import io.flotilla.statemachine.bytes.SlotSet;
@@ -34,8 +35,11 @@ final class Overlay implements Closeable {
   /** The first blocks of a {@code MemoryIndex}. */
   private static final int MEMORY_INDEX_BYTES = 72 << 10;
 
-  /** The heap size of a document, as a multiple of its value's size. */
-  private static final int DOCUMENT_EXPANSION = 12;
+  /** A term in a document and in its {@code MemoryIndex}. */
+  private static final int TERM_BYTES = 160;
+
+  /** The copies of a value in those two. */
+  private static final int VALUE_COPIES = 4;
 
   /** The state of one key. */
   static final class Entry {
@@ -107,7 +111,10 @@ final class Overlay implements Closeable {
     entry.fingerprint = value.fingerprint();
     entry.document = isSearchable() ? document : null;
     valueBytes += value.bytes();
-    bytes += isSearchable() ? (long) value.bytes() * DOCUMENT_EXPANSION : 0;
+    bytes +=
+        isSearchable()
+            ? (long) value.bytes() * VALUE_COPIES + DocumentMapper.countTerms(document) * TERM_BYTES
+            : 0;
   }
 
   /** Whether the changes are few enough for {@link #view}. */

@@ -1,6 +1,7 @@
 package io.flotilla.search.query;
 
 import io.flotilla.search.common.ArgumentCursor;
+import io.flotilla.search.common.Budget;
 import io.flotilla.search.common.SearchErrors;
 import io.flotilla.search.common.SearchLimit;
 import io.flotilla.search.common.TextCursor;
@@ -31,6 +32,7 @@ public final class QueryOptions {
   private final IndexDefinition definition;
   private final Map<String, String> parameters = new HashMap<>();
   private final List<Clause> restrictions = new ArrayList<>();
+  private final Budget budget;
   private Scope defaultScope;
   private Language language;
   private Set<String> stopWords;
@@ -41,7 +43,8 @@ public final class QueryOptions {
   private long substitutedBytes;
 
   /** Starts with the defaults of an index. */
-  public QueryOptions(IndexDefinition definition) {
+  public QueryOptions(IndexDefinition definition, Budget budget) {
+    this.budget = budget;
     this.definition = definition;
     this.defaultScope = new Scope(definition.fields(), false, false);
     this.language = definition.options().language();
@@ -123,6 +126,7 @@ public final class QueryOptions {
     }
     substitutedBytes += value.length();
     SearchLimit.PARAMETER_BYTES.check(substitutedBytes);
+    budget.hold(TextCursor.BYTES_PER_CHARACTER * value.length());
     return value;
   }
 
@@ -145,6 +149,10 @@ public final class QueryOptions {
       }
     }
     return new Scope(fields, true, isStrict);
+  }
+
+  Budget budget() {
+    return budget;
   }
 
   Scope defaultScope() {

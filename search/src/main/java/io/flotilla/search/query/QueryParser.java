@@ -31,7 +31,7 @@ public final class QueryParser {
   private final VectorParser vectors;
 
   private QueryParser(String query, QueryOptions options) {
-    this.in = new TextCursor(query);
+    this.in = new TextCursor(query, options.budget());
     this.options = options;
     this.text = new TextParser(in, options);
     this.vectors = new VectorParser(in, options);

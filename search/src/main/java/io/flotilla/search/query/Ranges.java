@@ -43,7 +43,7 @@ final class Ranges {
             .filter(in::accept)
             .findFirst()
             .orElseThrow(() -> in.error("expected :"));
-    String bound = (operator.length() == 1 ? "(" : "") + value(in, options);
+    String bound = (operator.length() == 1 ? "(" : "") + Doubles.format(number(value(in, options)));
     Clause range =
         numeric(
             scope,

@@ -43,6 +43,8 @@ record TextParser(TextCursor in, QueryOptions options) {
   }
 
   private Clause wordOrAffix(Scope scope) {
+    // Omitting a parameter would let its value remove a condition.
+    boolean isLiteral = in.peek() != '$';
     boolean anyStart = in.accept("*");
     String word = word();
     boolean anyEnd = in.ahead(0) == '*';
@@ -55,7 +57,7 @@ record TextParser(TextCursor in, QueryOptions options) {
     }
     String stem = options.stem(word);
     Clause clause = scope.any(FieldType.TEXT, field -> FieldClauses.word(field, word, stem));
-    return options.stopWords().contains(word) ? Clause.OMITTED : clause;
+    return isLiteral && options.stopWords().contains(word) ? Clause.OMITTED : clause;
   }
 
   private Clause phrase(Scope scope) {

@@ -3,6 +3,7 @@ package io.flotilla.search.request;
 import io.flotilla.search.aggregate.Pipeline;
 import io.flotilla.search.aggregate.PipelineParser;
 import io.flotilla.search.common.ArgumentCursor;
+import io.flotilla.search.common.Budget;
 import io.flotilla.search.index.IndexView;
 import io.flotilla.search.match.ShardSearch;
 import io.flotilla.search.query.QueryOptions;
@@ -25,10 +26,10 @@ record Aggregation(
     RowCursor.@Nullable Options cursor,
     long timeoutMillis)
     implements SearchRequest {
-  static Aggregation parse(IndexDefinition definition, ArgumentCursor in) {
+  static Aggregation parse(IndexDefinition definition, ArgumentCursor in, Budget budget) {
     String query = in.next();
-    QueryOptions options = new QueryOptions(definition);
-    PipelineParser steps = new PipelineParser(definition, options::parameter);
+    QueryOptions options = new QueryOptions(definition, budget);
+    PipelineParser steps = new PipelineParser(definition, options::parameter, budget);
     RowCursor.Options cursor = null;
     String scorer = null;
     while (in.hasNext()) {

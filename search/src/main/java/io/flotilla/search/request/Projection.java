@@ -29,8 +29,8 @@ final class Projection {
       IndexDefinition definition,
       Selection selection,
       @Nullable String sortBy,
-      @Nullable ArgumentCursor returned) {
-    Budget budget = Budget.forParsing();
+      @Nullable ArgumentCursor returned,
+      Budget budget) {
     returnsAll = returned == null;
     if (returned == null) {
       distances.putAll(selection.distances());

@@ -1,6 +1,7 @@
 package io.flotilla.search.request;
 
 import io.flotilla.search.common.ArgumentCursor;
+import io.flotilla.search.common.Budget;
 import io.flotilla.search.common.Page;
 import io.flotilla.search.match.Selection;
 import io.flotilla.search.query.QueryOptions;
@@ -24,9 +25,9 @@ record SearchOptions(
     boolean withScores,
     boolean withSortKeys,
     long timeoutMillis) {
-  static SearchOptions parse(IndexDefinition definition, ArgumentCursor in) {
+  static SearchOptions parse(IndexDefinition definition, ArgumentCursor in, Budget budget) {
     String query = in.next();
-    QueryOptions options = new QueryOptions(definition);
+    QueryOptions options = new QueryOptions(definition, budget);
     String sortBy = null;
     boolean descending = false;
     Page page = Page.DEFAULT;
@@ -53,7 +54,7 @@ record SearchOptions(
     Projection projection =
         noContent || (returned != null && !returned.hasNext())
             ? null
-            : new Projection(definition, selection, sortBy, returned);
+            : new Projection(definition, selection, sortBy, returned, budget);
     return new SearchOptions(
         selection,
         sortBy,

@@ -1,7 +1,8 @@
 package io.flotilla.search.request;
 
 import io.flotilla.search.common.ArgumentCursor;
-import io.flotilla.search.common.SearchLimit;
+import io.flotilla.search.common.Budget;
+import io.flotilla.search.expression.Datum;
 import io.flotilla.search.index.IndexStats;
 import io.flotilla.search.index.IndexView;
 import io.flotilla.search.query.QueryOptions;
@@ -13,6 +14,8 @@ import java.io.IOException;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Locale;
+import java.util.function.LongConsumer;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -22,28 +25,29 @@ import org.jspecify.annotations.Nullable;
  * client's error, a timeout or a lack of memory with a {@code CommandException}.
  */
 public interface SearchRequest {
-  /** Parses a whole command, whose second argument names this index. */
+  /** Parses a command without accounting for its memory. */
   static SearchRequest parse(IndexDefinition definition, byte[][] argv) {
+    return parse(definition, argv, bytes -> {});
+  }
+
+  /**
+   * Parses a whole command, whose second argument names this index.
+   *
+   * @param reserve receives the memory of the parsed request, as in {@link RequestLimits}
+   */
+  static SearchRequest parse(IndexDefinition definition, byte[][] argv, LongConsumer reserve) {
+    Budget budget = Budget.forParsing(reserve);
+    budget.hold(Stream.of(argv).mapToLong(each -> 2L * (Datum.OVERHEAD_BYTES + each.length)).sum());
     String command = Ascii.text(argv[0]).toUpperCase(Locale.ROOT);
     ArgumentCursor in = new ArgumentCursor(command, Arrays.asList(argv).subList(2, argv.length));
     return switch (command) {
-      case "FT.SEARCH" -> new DocumentSearch(definition, SearchOptions.parse(definition, in));
-      case "FT.AGGREGATE" -> Aggregation.parse(definition, in);
+      case "FT.SEARCH" ->
+          new DocumentSearch(definition, SearchOptions.parse(definition, in, budget));
+      case "FT.AGGREGATE" -> Aggregation.parse(definition, in, budget);
       case "FT.INFO" -> new IndexInfo(definition);
       case "FT.TAGVALS" -> TagValues.parse(definition, in.next());
       default -> throw new IllegalArgumentException("not a search request: " + command);
     };
-  }
-
-  /** An upper estimate of the heap that {@link #parse} and its result need. */
-  static long parsedBytes(byte[][] argv) {
-    long bytes = 0;
-    for (byte[] argument : argv) {
-      // Patterns are copied several times, and every second byte may start a term.
-      bytes +=
-          12L * argument.length + 320L * Math.min(1 + argument.length / 2, SearchLimit.TERMS.max());
-    }
-    return bytes;
   }
 
   /** The time for the whole request: positive, and at most an hour. */

@@ -4,6 +4,7 @@ import io.flotilla.search.common.ArgumentCursor;
 import io.flotilla.search.common.Budget;
 import io.flotilla.search.common.SearchErrors;
 import io.flotilla.search.common.SearchLimit;
+import io.flotilla.search.common.TextCursor;
 import io.flotilla.search.expression.Expression;
 import io.flotilla.search.expression.ExpressionParser;
 import io.flotilla.statemachine.bytes.Ascii;
@@ -37,7 +38,7 @@ public final class IndexDefinition {
     this.name = name;
     this.arguments = arguments;
     ArgumentCursor in = new ArgumentCursor("FT.CREATE", arguments);
-    Budget budget = Budget.forParsing();
+    Budget budget = Budget.forDefinition();
     options = IndexOptions.parse(in);
     prefixes = options.prefixes().stream().map(Ascii::bytes).toList();
     parseFields(in, budget);
@@ -79,7 +80,7 @@ public final class IndexDefinition {
     List<Property> properties = new ArrayList<>();
     Expression expression =
         ExpressionParser.parse(
-            text,
+            new TextCursor(text, budget),
             property -> {
               properties.add(property(property, budget));
               return properties.size() - 1;
