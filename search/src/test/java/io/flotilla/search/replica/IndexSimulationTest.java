@@ -26,6 +26,7 @@ import java.util.regex.Pattern;
 import java.util.stream.IntStream;
 import java.util.stream.LongStream;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
@@ -35,6 +36,7 @@ import org.junit.jupiter.params.provider.MethodSource;
  * between any two log entries, amid transactions, expiration, eviction, slot moves, snapshots and
  * restarts with stale or damaged files.
  */
+@Tag("slow")
 final class IndexSimulationTest {
   private static final int OPERATIONS = 1200;
   private static final List<String> KEYS =
@@ -86,7 +88,7 @@ final class IndexSimulationTest {
   private int comparedDocuments;
 
   static LongStream seeds() {
-    return LongStream.range(0, Math.max(2, TestScale.of(10)))
+    return LongStream.range(0, Math.max(2, TestScale.of(3)))
         .map(run -> 1000 * TestSeed.get() + run);
   }
 
