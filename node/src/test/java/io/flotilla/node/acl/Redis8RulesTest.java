@@ -62,7 +62,7 @@ final class Redis8RulesTest {
 
   @Test
   void importReportsAnyUnknownNameButNoFirstArgument() {
-    String file = "user u +@all -flushal -config|new +select|0 (+@SEARCH +my.module|get)";
+    String file = "user u +@all -flushal -config|new +select|0 (+@TimeSeries +my.module|get)";
 
     assertThat(unmatched(load(file)))
         .containsExactly("u -flushal -config|new +@timeseries +my.module|get");
