@@ -5,6 +5,7 @@ import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.command.CommandException;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.function.Function;
 import java.util.stream.Stream;
@@ -14,6 +15,9 @@ final class DocumentDeletion {
   /** Keys per search. Every search visits all remaining documents, so pages are large. */
   private static final int PAGE_KEYS = 10_000;
 
+  /** Above the default, because the index may still be building, and DD has no such option. */
+  private static final int SEARCH_TIMEOUT_MILLIS = 60_000;
+
   /** Limits of one DEL, which locks its keys if they span shards. */
   private static final int BATCH_KEYS = 500;
 
@@ -22,6 +26,7 @@ final class DocumentDeletion {
   private final Function<byte[][], Reply> search;
   private final Function<List<byte[]>, Reply> delete;
   private final MultiStepChange steps;
+  private int pageKeys = PAGE_KEYS;
 
   /**
    * Creates a deletion.
@@ -40,30 +45,67 @@ final class DocumentDeletion {
 
   /** Blocks until every document that existed at the start is deleted. */
   void run(String index) {
-    byte[][] query =
-        Stream.of("FT.SEARCH", index, "*", "NOCONTENT", "LIMIT", "0", "" + PAGE_KEYS)
-            .map(Ascii::bytes)
-            .toArray(byte[][]::new);
     List<byte[]> page = new ArrayList<>();
     do {
       page.clear();
       steps.step(() -> {
-        Reply.Array found = (Reply.Array) orThrow(search.apply(query));
-        found.elements().stream().skip(1).forEach(key -> page.add(((Reply.Bulk) key).bytes()));
+        page.addAll(nextPage(index));
         return false;
       });
-      deleteInBatches(page);
-    } while (page.size() == PAGE_KEYS);
+      deleteInBatches(index, page);
+    } while (page.size() == pageKeys);
   }
 
-  private void deleteInBatches(List<byte[]> keys) {
+  /** Shrinks the pages if necessary, because deleting must work while memory is short. */
+  private List<byte[]> nextPage(String index) {
+    while (true) {
+      try {
+        return find(index, List.of());
+      } catch (CommandException e) {
+        if (pageKeys == 1 || !e.reply().code().equals("OOM")) {
+          throw e;
+        }
+        pageKeys /= 2;
+      }
+    }
+  }
+
+  /** Returns a page of documents, from among these keys if there are any. */
+  private List<byte[]> find(String index, List<byte[]> among) {
+    List<byte[]> argv = new ArrayList<>();
+    Stream.of(
+            "FT.SEARCH",
+            index,
+            "*",
+            "LIMIT",
+            0,
+            pageKeys,
+            "NOCONTENT",
+            "TIMEOUT",
+            SEARCH_TIMEOUT_MILLIS)
+        .forEachOrdered(argument -> argv.add(Ascii.bytes(argument.toString())));
+    if (!among.isEmpty()) {
+      Collections.addAll(argv, Ascii.bytes("INKEYS"), Ascii.bytes("" + among.size()));
+      argv.addAll(among);
+    }
+    Reply.Array found = (Reply.Array) orThrow(search.apply(argv.toArray(byte[][]::new)));
+    return found.elements().stream().skip(1).map(key -> ((Reply.Bulk) key).bytes()).toList();
+  }
+
+  /** Spares the keys that have left the index since their page was read. */
+  private boolean deleteDocumentsAmong(String index, List<byte[]> keys) {
+    List<byte[]> documents = find(index, keys);
+    return !documents.isEmpty() && !orThrow(delete.apply(documents)).equals(Reply.ZERO);
+  }
+
+  private void deleteInBatches(String index, List<byte[]> keys) {
     int first = 0;
     long bytes = 0;
     for (int end = 1; end <= keys.size(); end++) {
       bytes += keys.get(end - 1).length;
       if (end == keys.size() || end - first == BATCH_KEYS || bytes >= BATCH_BYTES) {
         List<byte[]> batch = keys.subList(first, end);
-        steps.step(() -> !orThrow(delete.apply(batch)).equals(Reply.ZERO));
+        steps.step(() -> deleteDocumentsAmong(index, batch));
         first = end;
         bytes = 0;
       }

@@ -210,7 +210,8 @@ final class IndexCommands {
 
   private Reply dropAll() {
     try {
-      change(set -> set.retainNames(List.of()));
+      List<SearchIndex> flushed = indexes.read().all(); // A retry must spare newer indexes.
+      change(set -> flushed.forEach(index -> set.remove(index.getId())));
       return Reply.OK;
     } catch (CommandException e) {
       return Reply.error(

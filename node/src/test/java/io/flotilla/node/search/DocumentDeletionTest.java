@@ -5,24 +5,34 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.flotilla.node.clusterwide.MultiStepChange;
 import io.flotilla.statemachine.bytes.Ascii;
+import io.flotilla.statemachine.command.CommandException;
 import io.flotilla.statemachine.reply.Reply;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.function.Function;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 final class DocumentDeletionTest {
   private final Set<String> documents = new TreeSet<>();
   private int successfulBatches = Integer.MAX_VALUE;
+  private int maxRows = Integer.MAX_VALUE;
 
   private Reply search(byte[][] argv) {
-    Stream<Reply> keys =
-        documents.stream()
-            .limit(Long.parseLong(Ascii.text(argv[argv.length - 1])))
-            .map(Reply::bulk);
+    long limit = Long.parseLong(Ascii.text(argv[5]));
+    if (limit > maxRows) {
+      throw new CommandException("OOM too many rows");
+    }
+    List<String> arguments = Stream.of(argv).map(Ascii::text).toList();
+    int among = arguments.indexOf("INKEYS");
+    Stream<String> candidates =
+        among < 0 ? documents.stream() : arguments.stream().skip(among + 2L);
+    Stream<Reply> keys = candidates.filter(documents::contains).limit(limit).map(Reply::bulk);
     return Reply.array(Stream.concat(Stream.of(Reply.integer(documents.size())), keys).toList());
   }
 
@@ -37,6 +47,32 @@ final class DocumentDeletionTest {
 
   private void run() {
     new DocumentDeletion(this::search, this::delete, new MultiStepChange()).run("idx");
+  }
+
+  @Test
+  void pagesShrinkWhileMemoryIsShort() {
+    IntStream.range(0, 100).forEach(i -> documents.add("k" + i));
+    maxRows = 0;
+    assertThatThrownBy(this::run).hasMessageStartingWith("OOM");
+    maxRows = 10;
+    run();
+    assertThat(documents).isEmpty();
+  }
+
+  @Test
+  void keyThatLeavesTheIndexBeforeItsBatchIsKept() {
+    IntStream.range(0, 1000).forEach(i -> documents.add("k" + i));
+    List<String> deleted = new ArrayList<>();
+    Function<List<byte[]>, Reply> delete =
+        keys -> {
+          documents.remove("k999");
+          keys.forEach(key -> deleted.add(Ascii.text(key)));
+          return delete(keys);
+        };
+
+    new DocumentDeletion(this::search, delete, new MultiStepChange()).run("idx");
+
+    assertThat(deleted).hasSize(999).doesNotContain("k999");
   }
 
   @ParameterizedTest

@@ -173,6 +173,22 @@ final class IndexCommandsTest {
   }
 
   @Test
+  void retriedFlushSparesANewerIndex() {
+    create("a");
+    node.cluster.proposer =
+        entry -> {
+          if (entry.hasReplaceSearchIndexes()) {
+            node.cluster.proposer = node.cluster::commit;
+            new ClusterIndexes(node.cluster, 0)
+                .change(set -> set.define(IndexImportTest.index("b", "TAG")));
+          }
+          return node.cluster.commit(entry);
+        };
+
+    client.expect("FLUSHALL", "OK").expect("FT._LIST", "[\"b\"]");
+  }
+
+  @Test
   void flushNeedsTheMetadataGroupOnlyIfThereAreIndexes() {
     Function<MetadataEntry, ApplyResult> unavailable =
         entry -> {
