@@ -89,8 +89,6 @@ public final class RestoreCommand extends ImportCommand {
   /** Whether this cluster wrote the archive. Its users and settings are then the newer ones. */
   private boolean isOwnArchive;
 
-  private boolean restoresFlushedIndexes;
-
   @Spec private CommandSpec spec = CommandSpec.create();
 
   @Option(
@@ -98,7 +96,8 @@ public final class RestoreCommand extends ImportCommand {
       paramLabel = "GLOB",
       description =
           "Restore only keys that match this KEYS-style pattern, for example 'user:17:*'."
-              + " Repeatable. Settings, users, function libraries and search indexes are not restored.")
+              + " Repeatable. Settings, users and function libraries are not restored,"
+              + " and search indexes only with '*'.")
   private List<String> patterns = new ArrayList<>();
 
   @Option(
@@ -170,8 +169,7 @@ public final class RestoreCommand extends ImportCommand {
     ImportBegin.Builder begin =
         super.begin().toBuilder()
             .setDeadlines(ttlMode().message)
-            .setMomentMillis(restoreTimeMillis)
-            .setSearchIndexes(restoresFlushedIndexes);
+            .setMomentMillis(restoreTimeMillis);
     begin.setKeepDatabases(!selectsDatabases());
     patterns.forEach(pattern -> begin.addMatching(ByteString.copyFromUtf8(pattern)));
     return begin.build();
@@ -307,7 +305,6 @@ public final class RestoreCommand extends ImportCommand {
   private void selectFlushedData(List<Integer> flushedDatabases) {
     if (patterns.isEmpty()) {
       patterns = List.of("*");
-      restoresFlushedIndexes = true;
     }
     if (!flushedDatabases.isEmpty() && !keepDatabases && !selectsDatabases()) {
       keepDatabases = true;

@@ -5,6 +5,7 @@ import static io.flotilla.proto.admin.ImportLeftOutReason.IMPORT_LEFT_OUT_REASON
 import static io.flotilla.proto.admin.ImportLeftOutReason.IMPORT_LEFT_OUT_REASON_EMPTY;
 import static io.flotilla.proto.admin.ImportLeftOutReason.IMPORT_LEFT_OUT_REASON_UNKNOWN_HERE;
 
+import com.google.protobuf.ByteString;
 import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.node.rdbimport.KeyBatchLoader.Item;
 import io.flotilla.proto.admin.ImportBegin;
@@ -351,7 +352,10 @@ public final class RdbImport {
     }
 
     private void searchIndex(byte[] field) {
-      if (!wanted(Databases.FIRST) || (begin.getMatchingCount() > 0 && !begin.getSearchIndexes())) {
+      boolean allKeys =
+          begin.getMatchingCount() == 0
+              || begin.getMatchingList().contains(ByteString.copyFromUtf8("*"));
+      if (!allKeys || !wanted(Databases.FIRST)) {
         return;
       }
       String reason = indexes.load(field);

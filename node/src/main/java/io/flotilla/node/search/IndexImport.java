@@ -23,9 +23,13 @@ public final class IndexImport implements IndexLoader {
   private final ClusterAccess cluster;
   private final ImportBegin options;
 
+  /** In a check, the indexes that the cluster would have by now. */
+  private List<SearchIndex> checked;
+
   public IndexImport(ClusterAccess cluster, ImportBegin options) {
     this.cluster = cluster;
     this.options = options;
+    this.checked = cluster.metadata().getSearchIndexesList();
   }
 
   @Override
@@ -43,7 +47,12 @@ public final class IndexImport implements IndexLoader {
   private @Nullable String load(SearchIndex index) {
     try {
       check(index, cluster.metadata());
-      if (!options.getCheckOnly()) {
+      if (options.getCheckOnly()) {
+        IndexSet next = new IndexSet(checked);
+        add(index, next);
+        next.validate();
+        checked = next.all();
+      } else {
         new ClusterIndexes(cluster, 0).change(set -> add(index, set));
       }
       return null;
@@ -80,10 +89,11 @@ public final class IndexImport implements IndexLoader {
       set.setAlias(name, null);
       set.define(index);
     }
-    if (set.named(name) != null) {
+    if (set.hasDefinition(index)) {
       for (ByteString alias : index.getAliasesList()) {
         SearchIndex owner = set.find(alias);
         if (owner == null || (!owner.getName().equals(name) && mayReplace(alias))) {
+          set.remove(alias);
           set.setAlias(alias, name);
         }
       }

@@ -84,6 +84,10 @@ final class IndexSet {
     byName.values().removeIf(index -> index.getId() == id);
   }
 
+  void remove(ByteString name) {
+    byName.remove(name);
+  }
+
   void retainNames(Collection<ByteString> names) {
     byName.keySet().retainAll(names);
   }

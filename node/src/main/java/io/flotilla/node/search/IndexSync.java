@@ -1,6 +1,5 @@
 package io.flotilla.node.search;
 
-import com.google.protobuf.ByteString;
 import io.flotilla.node.clusterwide.ClusterAccess;
 import io.flotilla.proto.follow.SyncIndexesRequest;
 import io.flotilla.proto.follow.SyncIndexesResponse;
@@ -49,14 +48,12 @@ public final class IndexSync {
       ClusterIndexes indexes, List<SearchIndex> wanted, Runnable checkFence) {
     try {
       IndexSet current = indexes.read();
-      List<ByteString> unchanged =
-          wanted.stream().filter(current::hasDefinition).map(SearchIndex::getName).toList();
       indexes.change(set -> {
         checkFence.run();
-        set.retainNames(unchanged);
+        set.retainNames(wanted.stream().map(SearchIndex::getName).toList());
       });
       for (SearchIndex index : wanted) {
-        if (!unchanged.contains(index.getName())) {
+        if (!current.hasDefinition(index)) {
           indexes.change(set -> {
             checkFence.run();
             set.setAlias(index.getName(), null);

@@ -12,6 +12,7 @@ import io.flotilla.proto.admin.ImportExisting;
 import io.flotilla.proto.metadata.MetadataState;
 import io.flotilla.proto.metadata.SearchIndex;
 import io.flotilla.statemachine.command.FeatureLevel;
+import io.flotilla.statemachine.metadata.MetadataLimits;
 import java.util.List;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -55,7 +56,7 @@ final class IndexImportTest {
     assertThat(load(index("b", "TAG", "x"))).contains("named \"x\"; see --existing");
 
     options.setExisting(ImportExisting.IMPORT_EXISTING_SKIP);
-    assertThat(load(index("a", "TEXT"))).isNull();
+    assertThat(load(index("a", "TEXT", "y"))).isNull();
     assertThat(load(index("b", "TAG", "x"))).isNull();
     assertThat(withoutIds(cluster)).containsExactly(index("a", "TAG", "x"), index("b", "TAG"));
 
@@ -63,6 +64,8 @@ final class IndexImportTest {
     load(index("a", "TEXT"));
     load(index("b", "TAG", "x"));
     assertThat(withoutIds(cluster)).containsExactly(index("a", "TEXT"), index("b", "TAG", "x"));
+    load(index("b", "TAG", "a"));
+    assertThat(withoutIds(cluster)).containsExactly(index("b", "TAG", "a", "x"));
   }
 
   @Test
@@ -74,6 +77,18 @@ final class IndexImportTest {
     cluster.seen = state -> state.setFeatureLevel(FeatureLevel.SEARCH - 1);
     assertThat(load(index("a", "TAG"))).contains("upgrade finalize");
     assertThat(withoutIds(cluster)).isEmpty();
+  }
+
+  @Test
+  void checkFindsConflictsAndExceededTotals() {
+    load(index("a", "TAG"));
+    IndexImport check = new IndexImport(cluster, options.setCheckOnly(true).build());
+
+    assertThat(check.load(index("a", "TEXT").toByteArray())).contains("--existing");
+    for (int i = 1; i < MetadataLimits.MAX_SEARCH_INDEXES; i++) {
+      assertThat(check.load(index("a" + i, "TAG").toByteArray())).isNull();
+    }
+    assertThat(check.load(index("b", "TAG").toByteArray())).contains("at most 128");
   }
 
   @Test

@@ -4,6 +4,7 @@ import static io.flotilla.node.search.IndexImportTest.index;
 import static io.flotilla.node.search.IndexImportTest.withoutIds;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.google.protobuf.ByteString;
 import io.flotilla.node.scripts.MachineCluster;
 import io.flotilla.proto.follow.SyncIndexesRequest;
 import io.flotilla.proto.metadata.MetadataState;
@@ -25,10 +26,12 @@ final class IndexSyncTest {
   @Test
   void onlyChangedIndexesAreRebuilt() {
     sync(index("a", "TAG"), index("b", "TAG"), index("c", "TAG"));
+    new ClusterIndexes(cluster, 0)
+        .change(set -> set.setAlias(ByteString.copyFromUtf8("x"), ByteString.copyFromUtf8("b")));
     MetadataState before = cluster.metadata();
 
     assertThat(sync(index("a", "TAG"), index("b", "TEXT"))).isEmpty();
-    assertThat(withoutIds(cluster)).containsExactly(index("a", "TAG"), index("b", "TEXT"));
+    assertThat(withoutIds(cluster)).containsExactly(index("a", "TAG"), index("b", "TEXT", "x"));
     assertThat(cluster.metadata().getSearchIndexes(0)).isEqualTo(before.getSearchIndexes(0));
     assertThat(cluster.metadata().getSearchIndexes(1).getId())
         .isNotEqualTo(before.getSearchIndexes(1).getId());

@@ -118,10 +118,16 @@ final class Recovery {
         plan.flushNumber() != 0
             && metadata.getSearchChangesCount() > 0
             && (plan.flushedDatabases().isEmpty() || plan.flushedDatabases().contains(0));
-    return dropped
-        ? catalog.lastIndexesBetween(
-            plan.timeline(), plan.timeMillis() - MAX_CLOCK_ERROR_MILLIS, plan.timeMillis())
-        : metadata.getSearchIndexesList();
+    List<SearchIndex> indexes =
+        dropped
+            ? catalog.lastIndexesBetween(
+                plan.timeline(), plan.timeMillis() - MAX_CLOCK_ERROR_MILLIS, plan.timeMillis())
+            : metadata.getSearchIndexesList();
+    if (!indexes.equals(metadata.getSearchIndexesList())) {
+      reporter.warn(
+          "search indexes that were dropped just before the flush are recovered too, because the clocks may differ");
+    }
+    return indexes;
   }
 
   /** Only the logs show a change that follows the last record and the last base. */

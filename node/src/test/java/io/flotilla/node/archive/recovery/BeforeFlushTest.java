@@ -76,6 +76,8 @@ final class BeforeFlushTest extends ArchiveFixture {
 
     archive.export(LAST_FLUSH);
     assertThat(archive.fields.containsKey(IndexLoader.AUX_FIELD)).isEqualTo(recovered);
+    assertThat(archive.notices.toString().contains("recovered too"))
+        .isEqualTo(recovered && dropSeconds < 20);
     archive.export(Recoveries.at(10));
     assertThat(archive.fields.get(IndexLoader.AUX_FIELD)).contains("idx");
     archive.export(Recoveries.LATEST);
