@@ -184,7 +184,7 @@ public final class LuceneIndex implements Closeable {
   }
 
   /**
-   * Empties the overlay, starts merges and commits when that is due. Call it about once a second.
+   * Empties the overlay, starts merges and commits when that is due. Call it every few seconds.
    *
    * @return false if it need not be called again before the next change
    */

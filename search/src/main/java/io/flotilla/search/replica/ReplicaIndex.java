@@ -29,6 +29,9 @@ public final class ReplicaIndex {
   private static final long SECOND_NANOS = 1_000_000_000;
   private static final long MAX_BACKOFF_NANOS = 300 * SECOND_NANOS;
 
+  /** Each maintenance writes a segment, so it is rarer while keys keep changing. */
+  private static final long BUSY_MAINTENANCE_NANOS = 5 * SECOND_NANOS;
+
   /** How often a request checks whether the entries that it waits for have been applied. */
   private static final long RECHECK_NANOS = 500_000;
 
@@ -55,6 +58,7 @@ public final class ReplicaIndex {
   private long backoffNanos;
   private long failedNanos;
   private long maintainedNanos;
+  private long changedNanos;
   private boolean needsMaintenance;
 
   ReplicaIndex(
@@ -72,6 +76,7 @@ public final class ReplicaIndex {
     memory.addIndexes(1);
     this.failedNanos = host.nanoTime();
     this.maintainedNanos = failedNanos;
+    this.changedNanos = failedNanos;
   }
 
   /**
@@ -174,7 +179,12 @@ public final class ReplicaIndex {
       requests.removeIf(each -> each.result.isDone());
       needsMaintenance = true;
     }
-    if (needsMaintenance && host.nanoTime() - maintainedNanos >= SECOND_NANOS) {
+    if (hasChanges) {
+      changedNanos = host.nanoTime();
+    }
+    boolean isBusy = !restoring && host.nanoTime() - changedNanos < SECOND_NANOS;
+    if (needsMaintenance
+        && host.nanoTime() - maintainedNanos >= (isBusy ? BUSY_MAINTENANCE_NANOS : SECOND_NANOS)) {
       maintainedNanos = host.nanoTime();
       needsMaintenance = open.index.maintain(maintainedNanos);
     }
