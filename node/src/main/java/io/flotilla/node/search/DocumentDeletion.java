@@ -8,6 +8,7 @@ import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.function.Function;
+import java.util.function.Supplier;
 import java.util.stream.Stream;
 
 /** Deletes the documents of an index in batches, for {@code FT.DROPINDEX DD}. Not atomic. */
@@ -23,8 +24,15 @@ final class DocumentDeletion {
 
   private static final int BATCH_BYTES = 256 << 10;
 
+  private static final int MAX_ATTEMPTS_PER_KEY = 32;
+
+  /** See {@link io.flotilla.node.session.KeyDeletion#run}. */
+  interface Deleter {
+    Reply apply(List<byte[]> watched, Supplier<List<byte[]>> selection);
+  }
+
   private final Function<byte[][], Reply> search;
-  private final Function<List<byte[]>, Reply> delete;
+  private final Deleter delete;
   private final MultiStepChange steps;
   private int pageKeys = PAGE_KEYS;
 
@@ -32,12 +40,8 @@ final class DocumentDeletion {
    * Creates a deletion.
    *
    * @param search runs FT.SEARCH on the index, and returns its RESP2 reply
-   * @param delete runs DEL
    */
-  DocumentDeletion(
-      Function<byte[][], Reply> search,
-      Function<List<byte[]>, Reply> delete,
-      MultiStepChange steps) {
+  DocumentDeletion(Function<byte[][], Reply> search, Deleter delete, MultiStepChange steps) {
     this.search = search;
     this.delete = delete;
     this.steps = steps;
@@ -93,9 +97,31 @@ final class DocumentDeletion {
   }
 
   /** Spares the keys that have left the index since their page was read. */
-  private boolean deleteDocumentsAmong(String index, List<byte[]> keys) {
-    List<byte[]> documents = find(index, keys);
-    return !documents.isEmpty() && !orThrow(delete.apply(documents)).equals(Reply.ZERO);
+  private void deleteDocumentsAmong(String index, List<byte[]> keys) {
+    for (int attempt = 0; attempt < MAX_ATTEMPTS_PER_KEY; attempt++) {
+      if (tryDelete(index, keys)) {
+        return;
+      }
+      if (keys.size() > 1) {
+        deleteDocumentsAmong(index, keys.subList(0, keys.size() / 2));
+        deleteDocumentsAmong(index, keys.subList(keys.size() / 2, keys.size()));
+        return;
+      }
+    }
+    steps.step(() -> {
+      throw new CommandException("TRYAGAIN a document keeps changing; stop its writers first");
+    });
+  }
+
+  /** Returns false if one of the keys changed in the meantime. */
+  private boolean tryDelete(String index, List<byte[]> keys) {
+    boolean[] aborted = {false};
+    steps.step(() -> {
+      Reply reply = orThrow(delete.apply(keys, () -> find(index, keys)));
+      aborted[0] = reply.equals(Reply.NIL_ARRAY);
+      return !aborted[0] && !reply.equals(Reply.ZERO);
+    });
+    return !aborted[0];
   }
 
   private void deleteInBatches(String index, List<byte[]> keys) {
@@ -104,8 +130,7 @@ final class DocumentDeletion {
     for (int end = 1; end <= keys.size(); end++) {
       bytes += keys.get(end - 1).length;
       if (end == keys.size() || end - first == BATCH_KEYS || bytes >= BATCH_BYTES) {
-        List<byte[]> batch = keys.subList(first, end);
-        steps.step(() -> deleteDocumentsAmong(index, batch));
+        deleteDocumentsAmong(index, keys.subList(first, end));
         first = end;
         bytes = 0;
       }

@@ -192,7 +192,7 @@ final class IndexCommands {
     MultiStepChange steps = new MultiStepChange();
     new DocumentDeletion(
             argv -> search.query(index, argv),
-            keys -> KeyDeletion.run(call.session(), call.request(), keys),
+            (keys, selection) -> KeyDeletion.run(call.session(), call.request(), keys, selection),
             steps)
         .run(index.definition().name());
     steps.change(() -> change(set -> set.remove(index.id())));

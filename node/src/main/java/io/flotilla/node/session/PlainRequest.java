@@ -42,7 +42,7 @@ final class PlainRequest implements ForwardedRequest {
     }
     boolean differs =
         request.clientRequest().entry().command().has(CommandTrait.DIFFERS_WHEN_LOGGED);
-    return request.scanSlots != null || differs ? Kind.UNLOGGED_READ : Kind.READ;
+    return request.scanSlots != null || differs || isWatch() ? Kind.UNLOGGED_READ : Kind.READ;
   }
 
   @Override
@@ -74,7 +74,7 @@ final class PlainRequest implements ForwardedRequest {
   @Override
   public boolean needsCoordinator() {
     BoundCommand entry = request.clientRequest().entry();
-    if (entry.staysInOneSlot() || entry.isWatch() || request.slot == ShardRequest.NO_SLOT) {
+    if (entry.staysInOneSlot() || isWatch() || request.slot == ShardRequest.NO_SLOT) {
       return false;
     }
     if (isCoordinatedAtClusterPort()) {
@@ -91,7 +91,11 @@ final class PlainRequest implements ForwardedRequest {
 
   /** No shard runs a request across slots by the cluster port's rules, even if it has all keys. */
   private boolean isCoordinatedAtClusterPort() {
-    return !request.session.isPlain() && !request.clientRequest().entry().isWatch();
+    return !request.session.isPlain() && !isWatch();
+  }
+
+  private boolean isWatch() {
+    return request.readsVersions || request.clientRequest().entry().isWatch();
   }
 
   @Override

@@ -40,6 +40,9 @@ abstract class ShardRequest extends Request {
   /** For each key that it watches, the shard that issued the version. */
   List<ShardId> watchedShards = List.of();
 
+  /** Whether it is part of a {@link SplitWatch}, which need not come from a WATCH command. */
+  boolean readsVersions;
+
   private final boolean usesKeys;
 
   /** The calls denied to its scripts; reported with the reply. */

@@ -32,10 +32,14 @@ final class SplitWatch {
    *
    * @param callback receives OK and the versions, or an error
    */
-  SplitWatch(Session session, ClientRequest request, BiConsumer<Reply, List<Watch>> callback) {
+  SplitWatch(
+      Session session,
+      ClientRequest request,
+      byte[][] argv,
+      BiConsumer<Reply, List<Watch>> callback) {
     this.request = request;
     this.callback = callback;
-    byte[][] argv = request.arguments();
+
     Map<Integer, List<byte[]>> bySlot = new LinkedHashMap<>();
     for (int i = 1; i < argv.length; i++) {
       bySlot
@@ -56,10 +60,11 @@ final class SplitWatch {
             owner == null ? requireNonNull(request.route()).shard() : owner,
             slot,
             Kind.READ,
-            request.entry().command(),
+            session.context().registry().command(argv),
             argv,
             request,
             versions -> onReply(parts.get(position), argv, versions)));
+    parts.getLast().readsVersions = true;
   }
 
   /** Submits the reads shard by shard, so that those of one shard share a run. */

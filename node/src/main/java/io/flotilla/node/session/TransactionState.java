@@ -282,6 +282,7 @@ final class TransactionState {
       new SplitWatch(
               session,
               request,
+              request.arguments(),
               (reply, watches) -> {
                 onVersions(more, watches);
                 request.complete(reply);

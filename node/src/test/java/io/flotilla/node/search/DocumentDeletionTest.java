@@ -11,7 +11,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import java.util.TreeSet;
-import java.util.function.Function;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
@@ -46,7 +45,9 @@ final class DocumentDeletionTest {
   }
 
   private void run() {
-    new DocumentDeletion(this::search, this::delete, new MultiStepChange()).run("idx");
+    new DocumentDeletion(
+            this::search, (watched, selection) -> delete(selection.get()), new MultiStepChange())
+        .run("idx");
   }
 
   @Test
@@ -63,8 +64,9 @@ final class DocumentDeletionTest {
   void keyThatLeavesTheIndexBeforeItsBatchIsKept() {
     IntStream.range(0, 1000).forEach(i -> documents.add("k" + i));
     List<String> deleted = new ArrayList<>();
-    Function<List<byte[]>, Reply> delete =
-        keys -> {
+    DocumentDeletion.Deleter delete =
+        (watched, selection) -> {
+          List<byte[]> keys = selection.get();
           documents.remove("k999");
           keys.forEach(key -> deleted.add(Ascii.text(key)));
           return delete(keys);
@@ -87,5 +89,17 @@ final class DocumentDeletionTest {
     successfulBatches = Integer.MAX_VALUE;
     run();
     assertThat(documents).isEmpty();
+  }
+
+  @Test
+  void keyThatKeepsChangingEndsTheDeletionWithAnError() {
+    documents.addAll(List.of("a", "b", "hot"));
+    DocumentDeletion.Deleter delete =
+        (watched, selection) ->
+            Ascii.text(watched.getLast()).equals("hot") ? Reply.NIL_ARRAY : delete(selection.get());
+    assertThatThrownBy(
+            () -> new DocumentDeletion(this::search, delete, new MultiStepChange()).run("idx"))
+        .hasMessageContainingAll("partially applied", "keeps changing");
+    assertThat(documents).containsExactly("hot");
   }
 }

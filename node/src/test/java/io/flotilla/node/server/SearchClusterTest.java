@@ -29,6 +29,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.TestMethodOrder;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Queries on three nodes with three shards. Each test has its own index and prefix. */
 @Tag("cluster")
@@ -182,6 +184,23 @@ final class SearchClusterTest {
             .as(rules)
             .contains(allowed.contains(rules) ? "acl:0" : "NOPERM");
       }
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"plain", "client"})
+  void droppingDocumentsSparesKeysThatBecomeStrings(String port) {
+    try (RespConnection writer = connect("n1", "plain");
+        RespConnection dropper = connect("n2", port)) {
+      create(writer, port, 400, "x");
+      assertFindsAll(dropper, port, 400);
+      dropper.send(Notation.arguments("FT.DROPINDEX " + port + " DD"));
+      dropper.flush();
+      for (int i = 0; i < 100; i++) {
+        assertThat(call(writer, "SET " + port + ":" + i + " kept")).isEqualTo(Reply.OK);
+      }
+      assertThat(dropper.receive()).isEqualTo(Reply.OK);
+      assertThat(elements(call(writer, "KEYS " + port + ":*")).size()).isEqualTo(100);
     }
   }
 
