@@ -160,7 +160,8 @@ public final class LocalIndexes implements AutoCloseable {
             Stream.concat(directory.groups().keySet().stream(), threads.keySet().stream())
                 .anyMatch(group -> pathOf(group).equals(shard));
         for (Path path : isHeld ? children(shard) : List.of(shard)) {
-          if (!isHeld || isDropped(path.getFileName().toString(), contents)) {
+          boolean isOpen = threads.values().stream().anyMatch(each -> each.indexer.uses(path));
+          if (!isHeld || (!isOpen && isDropped(path.getFileName().toString(), contents))) {
             ShardIndexer.deleteFiles(path);
           }
         }

@@ -35,12 +35,12 @@ public final class ReplicaIndex {
   /** How often a request checks whether the entries that it waits for have been applied. */
   private static final long RECHECK_NANOS = 500_000;
 
+  final Path directory;
   final IndexDefinition definition;
   final PendingChanges pending;
 
   private final Backlog backlog = new Backlog();
 
-  private final Path directory;
   private final IndexerHost host;
   private final IndexResources resources;
   private final IndexerMemory memory;

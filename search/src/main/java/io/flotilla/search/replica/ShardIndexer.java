@@ -13,6 +13,7 @@ import java.util.Map;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.stream.Stream;
 import org.apache.lucene.util.IOUtils;
 import org.jspecify.annotations.Nullable;
 
@@ -105,14 +106,21 @@ public final class ShardIndexer implements AutoCloseable {
     return waitNanos;
   }
 
+  /** Whether an index that it has not closed yet has this directory. */
+  public synchronized boolean uses(Path path) {
+    return Stream.concat(all.stream(), dropped.stream())
+        .anyMatch(each -> each.directory.equals(path));
+  }
+
   /** Deletes the directory of a replica or an index that is not open. */
   public static void deleteFiles(Path path) throws IOException {
     IOUtils.rm(path);
   }
 
   private void deleteDropped() {
-    for (ReplicaIndex each = dropped.poll(); each != null; each = dropped.poll()) {
+    for (ReplicaIndex each = dropped.peek(); each != null; each = dropped.peek()) {
       each.close(false);
+      dropped.remove();
     }
   }
 

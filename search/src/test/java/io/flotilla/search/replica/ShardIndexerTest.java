@@ -178,7 +178,9 @@ final class ShardIndexerTest {
   void droppedIndexCancelsItsSearchesAndDeletesItsFiles() {
     CompletableFuture<ShardView> view = replica.request(HASHES, SlotSet.ALL);
     replica.indexer.define(Map.of());
+    assertThat(replica.indexer.uses(replica.directory.resolve("1"))).isTrue();
     replica.settle();
+    assertThat(replica.indexer.uses(replica.directory.resolve("1"))).isFalse();
     assertThat(view).isCancelled();
     assertThat(replica.directory).isEmptyDirectory();
   }
