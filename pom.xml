@@ -37,19 +37,19 @@
     <maven.compiler.release>21</maven.compiler.release>
 
     <!-- Runtime libraries. docs/decisions/0002-libraries.md explains each choice. -->
-    <aws-sdk.version>2.59.7</aws-sdk.version>
+    <aws-sdk.version>2.61.7</aws-sdk.version>
     <bouncycastle.version>1.87</bouncycastle.version>
-    <grpc.version>1.85.1</grpc.version>
+    <grpc.version>1.86.0</grpc.version>
     <hash4j.version>0.31.0</hash4j.version>
-    <jackson.version>3.2.4</jackson.version>
+    <jackson.version>3.3.1</jackson.version>
     <jspecify.version>1.0.1</jspecify.version>
-    <logback.version>1.6.6</logback.version>
-    <lucene.version>10.6.0</lucene.version>
-    <micrometer.version>1.17.2</micrometer.version>
-    <netty.version>4.2.21.Final</netty.version>
+    <logback.version>1.6.10</logback.version>
+    <lucene.version>10.6.1</lucene.version>
+    <micrometer.version>1.18.1</micrometer.version>
+    <netty.version>4.2.22.Final</netty.version>
     <commons-compress.version>1.28.0</commons-compress.version>
     <picocli.version>4.7.7</picocli.version>
-    <protobuf.version>4.36.2</protobuf.version>
+    <protobuf.version>4.37.1</protobuf.version>
     <ratis.version>3.3.0</ratis.version>
     <slf4j.version>2.0.20</slf4j.version>
     <snakeyaml-engine.version>3.2</snakeyaml-engine.version>
@@ -57,27 +57,28 @@
     <hdrhistogram.version>2.2.2</hdrhistogram.version>
 
     <!-- Test and benchmark libraries. -->
-    <archunit.version>1.5.0</archunit.version>
+    <archunit.version>1.5.1</archunit.version>
     <asm.version>9.11.1</asm.version>
     <assertj.version>3.27.7</assertj.version>
-    <awaitility.version>4.3.0</awaitility.version>
+    <awaitility.version>4.4.1</awaitility.version>
     <jedis.version>8.0.2</jedis.version>
     <jmh.version>1.37</jmh.version>
     <jqwik.version>1.9.3</jqwik.version>
     <junit.version>5.14.4</junit.version>
-    <lettuce.version>7.7.0.RELEASE</lettuce.version>
+    <lettuce.version>7.9.0.RELEASE</lettuce.version>
     <selenium.version>4.55.0</selenium.version>
     <testcontainers.version>2.0.5</testcontainers.version>
 
     <!-- Build tools. -->
-    <errorprone.version>2.52.0</errorprone.version>
+    <errorprone.version>2.54.0</errorprone.version>
     <google-java-format.version>2.0.0</google-java-format.version>
-    <nullaway.version>0.14.3</nullaway.version>
+    <nullaway.version>0.14.4</nullaway.version>
     <re2j.version>1.8</re2j.version>
     <record-builder.version>52</record-builder.version>
 
     <!-- The phase of the dependency checks, which the static-analysis profile sets. Maven loads a skipped plugin, but not an unbound one. -->
     <lint.phase>none</lint.phase>
+    <lint.warnings>all</lint.warnings>
     <errorprone.checks>-XepExcludedPaths:.*/target/lint/generated-.* -Xep:AvoidCommonTypeNames:OFF</errorprone.checks>
     <errorprone.nullness>-Xep:NullAway:ERROR -XepOpt:NullAway:OnlyNullMarked=true -XepOpt:NullAway:JSpecifyMode=true</errorprone.nullness>
 
@@ -453,7 +454,7 @@
         <plugin>
           <groupId>io.github.ascopes</groupId>
           <artifactId>protobuf-maven-plugin</artifactId>
-          <version>5.1.11</version>
+          <version>5.1.12</version>
         </plugin>
 
         <plugin>
@@ -477,7 +478,7 @@
         <plugin>
           <groupId>org.apache.maven.plugins</groupId>
           <artifactId>maven-surefire-plugin</artifactId>
-          <version>3.6.1</version>
+          <version>3.7.0</version>
           <configuration>
             <skipTests>${tests.unit.skip}</skipTests>
             <excludedGroups>${tests.tagged}</excludedGroups>
@@ -494,7 +495,7 @@
         <plugin>
           <groupId>org.apache.maven.plugins</groupId>
           <artifactId>maven-failsafe-plugin</artifactId>
-          <version>3.6.1</version>
+          <version>3.7.0</version>
           <configuration>
             <includes>
               <include>**/*Test.class</include>
@@ -535,7 +536,7 @@
       <plugin>
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-enforcer-plugin</artifactId>
-        <version>3.7.0</version>
+        <version>3.8.0</version>
         <executions>
           <execution>
             <id>the-build-itself</id>
@@ -699,7 +700,7 @@
                 <compilerArgs>
                   <!-- processing: no annotation processor claims JUnit's and JMH's annotations, which is expected. -->
                   <!-- path: Maven lists target/classes even for a module that has only tests. -->
-                  <arg>-Xlint:all,-processing,-path</arg>
+                  <arg>-Xlint:${lint.warnings},-processing,-path</arg>
                   <arg>-Werror</arg>
                   <arg>-XDcompilePolicy=simple</arg>
                   <arg>--should-stop=ifError=FLOW</arg>
@@ -818,7 +819,7 @@
           <plugin>
             <groupId>com.diffplug.spotless</groupId>
             <artifactId>spotless-maven-plugin</artifactId>
-            <version>3.11.0</version>
+            <version>3.12.0</version>
             <configuration>
               <java>
                 <includes>

@@ -12,6 +12,11 @@
   <name>Flotilla proto</name>
   <description>Protobuf messages for the network, the Raft log and the disk. Its only logic is their JSON form and the parsers that the node and the CLI share.</description>
 
+  <properties>
+    <!-- The constructors that protoc generates assign lists to fields of serializable classes. -->
+    <lint.warnings>all,-serial</lint.warnings>
+  </properties>
+
   <dependencies>
     <dependency>
       <groupId>com.google.protobuf</groupId>

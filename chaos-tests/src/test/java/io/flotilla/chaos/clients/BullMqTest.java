@@ -20,7 +20,8 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("cluster")
 @Tag("soak")
 final class BullMqTest {
-  private static final String BULLMQ = "bullmq@5.81.6";
+  private static final String BULLMQ = "bullmq@6.9.0";
+  private static final String IOREDIS = "ioredis@6.2.0";
   private static final Path APPLICATION = Path.of("src/test/resources/bullmq/jobs.js");
 
   /** The shard that owns the application's hash tag. */
@@ -28,7 +29,7 @@ final class BullMqTest {
 
   @Test
   void allJobTypesSurviveLeaderFailure(@TempDir Path directory) throws Exception {
-    NodeJs.install(directory, BULLMQ);
+    NodeJs.install(directory, BULLMQ, IOREDIS);
     Files.copy(APPLICATION, directory.resolve("jobs.js"));
     try (ProcessCluster cluster = ProcessCluster.start(3, "--shards", "3")) {
       cluster.run(() -> {

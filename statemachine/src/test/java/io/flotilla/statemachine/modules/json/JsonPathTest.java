@@ -66,6 +66,7 @@ final class JsonPathTest {
           ^b -> abc -> false
           ^.$ -> 😀 -> true
           (?i)ÉЖ -> éж -> true
+          (?i)\\\\p{Ll} -> A -> false
           ^\\\\pL+$ -> aé -> true
           ^\\\\d{2,3}$ -> 1234 -> false
           ^[[:alpha:]{(]{2}$ -> a( -> true
