@@ -16,7 +16,6 @@ import picocli.CommandLine.Option;
 /** Measures how much slower nodes are while the JIT compiler has not yet compiled their work. */
 @Command(
     name = "cold",
-    mixinStandardHelpOptions = true,
     description = {
       "Measure SET in the first 10 s of a new cluster, of a new leader and after a restart of all nodes, relative to the rate after a warm-up of 120 s.",
       "Fifty clients use the plain port of the only shard's leader. Each round has a new cluster."

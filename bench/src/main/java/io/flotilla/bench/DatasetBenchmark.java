@@ -32,7 +32,6 @@ import tools.jackson.databind.node.ObjectNode;
  */
 @Command(
     name = "dataset",
-    mixinStandardHelpOptions = true,
     description = {
       "Measure rates, latency and resident memory while one shard grows to 20 million keys.",
       "The peer is a Redis master with two replicas and AOF always. The default sizes need a host"

@@ -22,7 +22,6 @@ import picocli.CommandLine.Option;
 /** Measures the {@link EverydayMix} at plain ports, in alternating rounds with Redis. */
 @Command(
     name = "everyday",
-    mixinStandardHelpOptions = true,
     description = {
       "Measure sixteen everyday requests at a plain port, versus a Redis master with two replicas and AOF always.",
       "Rounds take 2 s. Each cluster warms up for 120 s on the selected rows, and for a third of that after a change of --local-reads."

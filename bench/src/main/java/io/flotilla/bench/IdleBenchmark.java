@@ -18,7 +18,6 @@ import tools.jackson.databind.node.ObjectNode;
 /** Measures the resource usage of an empty, idle cluster. */
 @Command(
     name = "idle",
-    mixinStandardHelpOptions = true,
     description = "Measure CPU and resident memory of three idle nodes with three shards.")
 final class IdleBenchmark implements Callable<Integer> {
   private static final int SHARDS = 3;

@@ -35,7 +35,6 @@ import tools.jackson.databind.node.ObjectNode;
  */
 @Command(
     name = "latency",
-    mixinStandardHelpOptions = true,
     description = {
       "Measure p50, p99 and p99.9 under random arrivals, with a round trip between the nodes.",
       "The peer is a Redis master with two replicas behind the same delay, and WAITAOF for one"

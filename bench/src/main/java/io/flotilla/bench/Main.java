@@ -13,6 +13,7 @@ import picocli.CommandLine.Mixin;
     name = "bench",
     description = "Benchmark Flotilla against redis-server on this host, in the same run.",
     mixinStandardHelpOptions = true,
+    scope = CommandLine.ScopeType.INHERIT,
     subcommands = {
       AllBenchmarks.class,
       PublishCommand.class,

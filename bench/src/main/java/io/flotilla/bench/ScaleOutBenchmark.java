@@ -34,7 +34,6 @@ import tools.jackson.databind.node.ObjectNode;
  */
 @Command(
     name = "scale-out",
-    mixinStandardHelpOptions = true,
     description = {
       "Measure SET, GET, PUBLISH and idle work on 3, 6 and 9 nodes, and on a control of as many"
           + " nodes in independent three-node clusters.",

@@ -30,7 +30,6 @@ import tools.jackson.databind.node.ObjectNode;
 /** Measures indexes on three nodes, and the same documents and queries on Lucene alone. */
 @Command(
     name = "search",
-    mixinStandardHelpOptions = true,
     description = "Indexing, queries, recall and recovery on three nodes, versus Lucene alone.")
 final class SearchBenchmark implements Callable<Integer> {
   private static final List<String> PARTS =

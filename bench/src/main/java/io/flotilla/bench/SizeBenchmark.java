@@ -31,7 +31,6 @@ import picocli.CommandLine.Option;
 /** Measures one shard with millions of small keys, and then Redis with as many copies. */
 @Command(
     name = "size",
-    mixinStandardHelpOptions = true,
     description = {
       "Measure errors, pauses, memory, loading and restart with 20 million keys in one shard.",
       "The peer is a Redis master with replicas and AOF always. FLOTILLA_REDIS_SERVER names its"
