@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import io.flotilla.chaos.cluster.Cluster;
+import io.flotilla.chaos.cluster.DirectoryArchive;
 import io.flotilla.chaos.cluster.NodeProcesses;
 import io.flotilla.chaos.cluster.Release;
 import io.flotilla.chaos.ledger.LoadGenerator;
@@ -19,6 +20,7 @@ import io.flotilla.testing.TestSeed;
 import io.flotilla.testing.TestTimeouts;
 import io.flotilla.testing.launch.Launcher;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -39,6 +41,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 @Tag("cluster")
 final class RollingUpgradeTest {
   private static final int RELEASED_LEVEL = 4;
+  private static final int ARCHIVE_LEVEL = 4;
   private static final int NODES = 3;
 
   /** Frequent snapshots, so that each release loads and installs those of the other. */
@@ -53,8 +56,14 @@ final class RollingUpgradeTest {
     upgradeFrom("7452437d", RELEASED_LEVEL, false);
   }
 
+  @Test
+  @Tag("soak")
+  void level4ClusterDowngradesUntilFinalizedAndKeepsItsArchive() throws Exception {
+    upgradeFrom("7452437d", RELEASED_LEVEL, true);
+  }
+
   @ParameterizedTest
-  @CsvSource({"e28f21d, 2", "eaa9d8c9, 3", "7452437d, 4"})
+  @CsvSource({"e28f21d, 2", "eaa9d8c9, 3"})
   @Tag("soak")
   void wholeClusterDowngradesUntilFinalized(String release, int level) throws Exception {
     upgradeFrom(release, level, true);
@@ -69,6 +78,15 @@ final class RollingUpgradeTest {
             NodeProcesses.start(directory, NODES, SETTINGS, false, previous, Set.of());
         LoadGenerator generator = LoadGenerator.start(cluster.clients(), TestSeed.get())) {
       generator.awaitProgress(TestTimeouts.WAIT);
+      DirectoryArchive archive =
+          new DirectoryArchive(cluster, directory.resolve("archive"), current);
+      boolean archives = downgradeAll && previousLevel >= ARCHIVE_LEVEL;
+      if (archives) {
+        await("the first base")
+            .atMost(TestTimeouts.WAIT)
+            .until(() ->
+                archive.start(Duration.ofMinutes(1), Duration.ofSeconds(1)) && archive.sync());
+      }
 
       roll(cluster, generator, current);
       int newLevel = upgradeStatus(cluster).getNewestLevel();
@@ -112,7 +130,20 @@ final class RollingUpgradeTest {
 
       generator.stop();
       assertThat(generator.violations()).as(generator.summary()).isEmpty();
+      if (archives) {
+        assertHasNoGap(archive);
+      }
     }
+  }
+
+  /**
+   * Verification replays the logs that both releases uploaded, and compares them with the bases.
+   */
+  private static void assertHasNoGap(DirectoryArchive archive) {
+    await("the last upload").atMost(TestTimeouts.WAIT).until(archive::sync);
+    Launcher.Result result = archive.read("verify", List.of("--output", "json"));
+    assertThat(result.exitCode()).as(result.output()).isZero();
+    assertThat(result.output()).containsOnlyOnce("from_millis").doesNotContain("\"cause\"");
   }
 
   private static void roll(
