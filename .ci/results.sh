@@ -1,47 +1,84 @@
-# The results of the parts of CI on this host. Sourced by .ci/run and .ci/plan, after bin/lib/plan.sh.
+# The results of the parts of CI and of the release checks on this host. Sourced by .ci/run, .ci/release and .ci/plan, after
+# bin/lib/plan.sh.
 #
-# They are outside the checkout, so that a run in a fresh clone knows them. Each line is "COMMIT PART RESULT SECONDS".
+# They are outside the checkout, so that a run in a fresh clone knows them. Each line is "COMMIT PART RESULT SECONDS DIGEST". A result
+# counts for every commit in which the part has that digest.
 
 results="${XDG_STATE_HOME:-$HOME/.local/state}/flotilla/ci-results"
 mkdir -p "${results%/*}" && touch "$results"
 
-# tested_commit: a tree with uncommitted changes has a suffix, so that its results count for no commit.
-tested_commit() {
-  echo "$(git rev-parse HEAD)$([ -z "$(git status --porcelain)" ] || echo -dirty)"
+# The code: everything but the manual, the published results and the plan of CI.
+code_paths=(. ':!docs' ':!*.md' ':(exclude,glob)bench/*.json' ':!bench/conformance/score-*.json' ':!chaos-tests/release.json'
+  ':!.ci/share' ':!.ci/durations')
+
+code_is_committed() {
+  [ -z "$(git --no-optional-locks status --porcelain -- "${code_paths[@]}")" ]
 }
 
-# with_result PART COMMAND…: runs the command and records the result. A part that is killed, for example because it hangs, stays
-# unfinished.
+# selection_of PART: prints the lines of the plan that decide which tests the part runs, without their seconds. The parts test and
+# core run whatever is not planned elsewhere.
+selection_of() {
+  awk -v part="$1" '
+    $1 == part || (part == "test" && $1 ~ /^(core|none|[0-9]+)$/ && $3 == "unit") { print $3, $5; next }
+    part == "core" && ($3 == "full" || ($1 ~ /^[0-9]+$/ && $3 == "integration")) { print "not", $3, $5 }
+  ' .ci/durations | LC_ALL=C sort
+}
+
+digest_of() {
+  { git ls-files --stage -- "${code_paths[@]}" && selection_of "$1"; } | git hash-object --stdin
+}
+
+# tested_digest PART: uncommitted code has none, so that its results count for no commit.
+tested_digest() {
+  if code_is_committed; then digest_of "$1"; else echo none; fi
+}
+
+# with_result PART COMMAND…: runs the command, records the result, and fails if the command does. A part that is killed, for example
+# because it hangs, stays unfinished. One that has skipped work (bin/lib/skips.sh) is incomplete.
 with_result() {
-  local commit began=$SECONDS result=passed
-  commit="$(tested_commit)"
-  echo "$commit $1 unfinished 0" >>"$results"
-  "${@:2}" || result=failed
-  [ "$commit" = "$(tested_commit)" ] || commit="${commit%-dirty}-dirty"
-  echo "$commit $1 $result $((SECONDS - began))" >>"$results"
-  [ "$result" = passed ]
+  local commit digest began=$SECONDS result=passed
+  commit="$(git rev-parse HEAD)$(code_is_committed || echo -dirty)"
+  digest="$(tested_digest "$1")"
+  echo "$commit $1 unfinished 0 $digest" >>"$results"
+  rm -f "target/skipped-$1"
+  if ! FLOTILLA_PART="$1" "${@:2}"; then
+    result=failed
+  elif [ -s "target/skipped-$1" ]; then
+    result=incomplete
+    sed "s/^/Part $1 is incomplete: /" "target/skipped-$1"
+  fi
+  [ "$digest" = "$(tested_digest "$1")" ] || digest=none
+  echo "$commit $1 $result $((SECONDS - began)) $digest" >>"$results"
+  [ "$result" != failed ]
 }
 
-# last_result PART [COMMIT]: prints "RESULT SECONDS COMMIT" of the part's latest run, or nothing.
+# last_result PART [DIGEST]: prints "RESULT SECONDS COMMIT" of the part's latest run, or nothing.
 last_result() {
-  awk -v part="$1" -v commit="${2-}" '
-    $2 == part && (commit == "" || $1 == commit) { last = $3 " " $4 " " $1 }
+  awk -v part="$1" -v digest="${2-}" '
+    $2 == part && (digest == "" || $5 == digest) { last = $3 " " $4 " " $1 }
     END { print last }
   ' "$results"
 }
 
-passed_on_this_commit() {
-  local commit
-  commit="$(tested_commit)"
-  [[ "$commit" != *-dirty && "$(last_result "$1" "$commit")" == passed* ]]
+# passing_seconds PART: prints the duration of the part's latest pass on any code, or nothing.
+passing_seconds() {
+  awk -v part="$1" '$2 == part && $3 == "passed" { last = $4 } END { print last }' "$results"
 }
 
-# failed_shares: prints the shares whose latest run on this host, or on this commit, did not pass.
+# current_result PART: the part's last_result on this code.
+current_result() {
+  ! code_is_committed || last_result "$1" "$(digest_of "$1")"
+}
+
+passed_on_this_code() {
+  [[ "$(current_result "$1")" == passed* ]]
+}
+
+# failed_shares: prints the shares whose latest run on this host, or on this code, failed or did not finish.
 failed_shares() {
-  local share commit
-  commit="$(git rev-parse HEAD)"
+  local share
   for share in $(planned_shares); do
-    [[ ! "$(last_result "$share") $(last_result "$share" "$commit")" =~ failed|unfinished ]] || echo "$share"
+    [[ ! "$(last_result "$share") $(last_result "$share" "$(digest_of "$share")")" =~ failed|unfinished ]] || echo "$share"
   done
 }
 
@@ -53,14 +90,15 @@ require_no_failed_share() {
   return 1
 }
 
-# print_results PART…: prints the latest result of each part, and succeeds if all have passed on this commit.
+# print_results PART…: prints each part's result on this code or else its latest one, and succeeds if all have passed on this code.
 print_results() {
   local part result seconds commit code=0
-  printf '%-5s %-10s %7s  %s\n' Part Result Seconds Commit
+  printf '%-28s %-10s %7s  %s\n' Part Result Seconds Commit
   for part in "$@"; do
-    read -r result seconds commit <<<"$(last_result "$part")"
-    printf '%-5s %-10s %7s  %s\n' "$part" "${result:-not run}" "$seconds" "${commit:0:8}${commit:40}"
-    passed_on_this_commit "$part" || code=1
+    read -r result seconds commit <<<"$(current_result "$part")"
+    [ "$result" = passed ] || code=1
+    [ -n "$result" ] || read -r result seconds commit <<<"$(last_result "$part" | sed 's/^passed/outdated/')"
+    printf '%-28s %-10s %7s  %s\n' "$part" "${result:-not run}" "$seconds" "${commit:0:8}${commit:40}"
   done
   return "$code"
 }

@@ -1,10 +1,10 @@
 package io.flotilla.launcher;
 
+import static io.flotilla.launcher.StubCi.CHANGE;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.nio.file.Path;
 import java.util.List;
-import java.util.Map;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -15,119 +15,80 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** Runs a copy of {@code .ci/run} with three shares, and stubs in place of tests and linters. */
 @Tag("slow")
 final class CiRunTest {
-  private static final String COMMIT =
-      "git add -A && git -c user.name=test -c user.email=test commit -q --allow-empty -m change";
-
-  private final StubCheckout checkout;
-  private final Path state;
+  private final StubCi ci;
 
   CiRunTest(@TempDir Path root, @TempDir Path state) {
-    this.checkout = new StubCheckout(root);
-    this.state = state;
+    this.ci = new StubCi(new StubCheckout(root), state);
   }
 
   @BeforeEach
   void createRepository() throws Exception {
-    checkout.copy("bin/lib", ".ci/run", ".ci/results.sh");
-    checkout.write(".gitignore", "target\nscript*\nclone\n");
-    checkout.write(".ci/share", "2\n");
-    checkout.write(".ci/durations", "1 1 unit m A\n2 1 unit m B\n3 1 step . redis-8.8\n");
-    checkout.stub(
-        "bin/test",
-        """
-        [ "$1" != --integration ] || exit 0
-        echo "ran ${2:-test}"
-        [ "$KILL" != "${2:-test}" ] || kill -9 $PPID
-        [ "$FAIL" != "${2:-test}" ]
-        """);
-    for (String script :
-        List.of(
-            "bin/lint",
-            "bin/fuzz",
-            ".ci/plan",
-            ".ci/shellcheck",
-            ".ci/lint-console",
-            ".ci/lint-deploy")) {
-      checkout.stub(script, "[ \"$FAIL\" != " + script + " ]");
-    }
-    for (String tool :
-        List.of(
-            "redis-server",
-            "redis-cli",
-            "redis-benchmark",
-            "shellcheck",
-            "npm",
-            "chromium",
-            "chromedriver",
-            "micromamba")) {
-      checkout.stub("path/" + tool, "exit 0");
-    }
-    run(0, "git init -q && " + COMMIT);
+    ci.create();
   }
 
-  /** Verifies the exit code, and returns the parts that called bin/test. */
-  private List<String> run(int exitCode, String commandLine) throws Exception {
-    Script run =
-        checkout.run(
-            Map.of("XDG_STATE_HOME", state.toString(), "GIT_CONFIG_GLOBAL", "/dev/null"),
-            commandLine);
-    assertThat(run.exitCode()).as("%s%s", run.out(), run.err()).isEqualTo(exitCode);
-    return run.out()
-        .lines()
-        .filter(line -> line.startsWith("ran "))
-        .map(line -> line.substring("ran ".length()))
-        .toList();
+  @Test
+  void changedPlanRepeatsOnlyPartsWithOtherTests() throws Exception {
+    ci.run(0, ".ci/run --all");
+
+    ci.checkout().write(".ci/share", "3\n");
+    ci.checkout().write(".ci/durations", "1 9 unit m A\n2 9 unit m B\n3 9 step . redis-8.8\n");
+    assertThat(ci.run(0, ".ci/run --all")).isEmpty();
+    ci.checkout().write(".ci/durations", "1 9 unit m B\n3 9 step . redis-8.8\n");
+    assertThat(ci.run(0, ".ci/run --all")).containsExactly("test", "1");
+    assertThat(ci.run(0, ".ci/run"))
+        .as("an ordinary run skips nothing")
+        .containsExactly("test", "core", "3");
   }
 
   @Test
   void sharesRotateOnlyAfterPassing() throws Exception {
     for (String share : List.of("2", "3", "1", "2")) {
-      run(1, ".ci/run --advance");
-      assertThat(run(0, ".ci/run")).containsExactly("test", "core", share);
-      run(0, ".ci/run --advance");
-      run(1, ".ci/run --advance");
-      run(0, COMMIT);
+      ci.run(1, ".ci/run --advance");
+      assertThat(ci.run(0, ".ci/run")).containsExactly("test", "core", share);
+      ci.run(0, ".ci/run --advance");
+      ci.run(1, ".ci/run --advance");
+      ci.run(0, CHANGE);
     }
   }
 
   @ParameterizedTest
   @ValueSource(strings = {"FAIL", "KILL"})
   void failedShareRunsAgainInFreshCloneOfNextCommit(String fault) throws Exception {
-    run(0, ".ci/run");
-    run(1, fault + "=1 .ci/run --share 1 || exit 1");
-    run(1, ".ci/run --advance");
+    ci.run(0, ".ci/run");
+    ci.run(1, fault + "=1 .ci/run --share 1 || exit 1");
+    ci.run(1, ".ci/run --advance");
 
-    assertThat(run(0, COMMIT + " && git clone -q . clone && clone/.ci/run"))
+    assertThat(ci.run(0, CHANGE + " && git clone -q . clone && clone/.ci/run"))
         .containsExactly("test", "core", "1");
-    assertThat(run(0, ".ci/run")).endsWith("2");
+    assertThat(ci.run(0, ".ci/run")).endsWith("2");
   }
 
   @Test
   void passOnAnotherCommitDoesNotClearFailure() throws Exception {
-    run(1, COMMIT + " && FAIL=2 .ci/run");
-    run(0, "git checkout -q HEAD~ && .ci/run && git checkout -q -");
+    ci.run(1, CHANGE + " && FAIL=2 .ci/run");
+    ci.run(0, "git checkout -q HEAD~ && .ci/run && git checkout -q -");
 
-    run(1, ".ci/run --advance");
+    ci.run(1, ".ci/run --advance");
   }
 
   @Test
-  void allContinuesUntilEveryPartHasPassedOnThisCommit() throws Exception {
-    run(0, ".ci/run --share 1");
-    assertThat(run(1, "FAIL=2 .ci/run --all")).containsExactly("test", "core", "2", "3");
-    run(1, ".ci/run --status");
+  void allContinuesUntilEveryPartHasPassedOnThisCode() throws Exception {
+    ci.run(0, ".ci/run --share 1");
+    assertThat(ci.run(1, "FAIL=2 .ci/run --all")).containsExactly("test", "core", "2", "3");
+    ci.run(1, ".ci/run --status");
 
-    assertThat(run(0, ".ci/run --all")).containsExactly("2");
-    run(0, ".ci/run --status");
-    assertThat(run(0, ".ci/run --all")).isEmpty();
-    assertThat(run(0, COMMIT + " && .ci/run --all")).hasSize(5);
+    assertThat(ci.run(0, ".ci/run --all")).containsExactly("2");
+    ci.run(0, ".ci/run --status");
+    assertThat(ci.run(0, ".ci/run --all")).isEmpty();
+    assertThat(ci.run(0, CHANGE + " && .ci/run --all")).hasSize(5);
   }
 
   @Test
   void uncommittedChangesPassForNoCommit() throws Exception {
-    run(0, "touch edit && .ci/run --all");
+    ci.run(0, "touch edit && .ci/run --all");
 
-    run(1, ".ci/run --status");
-    run(1, "rm edit && .ci/run --status");
+    ci.run(1, ".ci/run --status");
+    ci.run(1, "rm edit && .ci/run --status");
   }
 
   @ParameterizedTest
@@ -144,15 +105,15 @@ final class CiRunTest {
         ".ci/lint-deploy"
       })
   void anyFailureFailsRun(String failing) throws Exception {
-    checkout.write(".ci/share", "3\r\n");
+    ci.checkout().write(".ci/share", "3\r\n");
 
-    run(1, "FAIL=" + failing + " .ci/run");
-    run(1, "FAIL=" + failing + " .ci/run --all");
+    ci.run(1, "FAIL=" + failing + " .ci/run");
+    ci.run(1, "FAIL=" + failing + " .ci/run --all");
   }
 
   @ParameterizedTest
   @ValueSource(strings = {"--share", "--share 4", "--share 1 x", "--all 1", "all"})
   void badUsageRunsNothing(String arguments) throws Exception {
-    assertThat(run(64, ".ci/run " + arguments)).isEmpty();
+    assertThat(ci.run(64, ".ci/run " + arguments)).isEmpty();
   }
 }

@@ -84,6 +84,8 @@ final class TestTiersTest {
             ci,
             "FLOTILLA_AOT",
             "",
+            "FLOTILLA_PART",
+            "a-part",
             "FLOTILLA_POD_IMAGE",
             "a-base",
             "FLOTILLA_PORCUPINE_DATA",
@@ -205,6 +207,19 @@ final class TestTiersTest {
     assertThat(run("true", "--integration").out()).contains("conformance --fast install=yes");
     assertThat(run("", "--soak --install").out())
         .contains("conformance --timing install=yes", "kubernetes install=yes");
+  }
+
+  @Test
+  void unavailableSuiteAndSkippedSoakTestMarkPartAsIncomplete() throws Exception {
+    checkout.stub("deploy/helm/soak", "exit 69");
+    Files.move(root.resolve("mvnw"), root.resolve("passing"));
+    checkout.stub(
+        "mvnw",
+        "./passing; echo '<skipped message=\"no npm\"/>' >>node/target/surefire-reports/TEST-a.A.xml");
+
+    assertThat(run("", "--soak").exitCode()).isZero();
+
+    assertThat(root.resolve("target/skipped-a-part")).content().contains("Kubernetes", "no npm");
   }
 
   @Test
