@@ -21,7 +21,6 @@ import io.flotilla.chaos.workload.PinnedWorkload;
 import io.flotilla.chaos.workload.ProbeWorkload;
 import io.flotilla.chaos.workload.RawClient;
 import io.flotilla.chaos.workload.SearchWorkload;
-import io.flotilla.chaos.workload.SlotsWorkload;
 import io.flotilla.chaos.workload.Workload;
 import io.flotilla.chaos.workload.Workloads;
 import io.flotilla.proto.admin.ShardStatus;
@@ -276,9 +275,7 @@ final class ChaosRun {
       } else if (plan.plain()) {
         workload.allowAnyKeys();
       }
-      if (workload instanceof SlotsWorkload slots) {
-        slots.setCluster(cluster);
-      }
+      workload.setCluster(cluster);
       workloadStats.put(workload, new WorkloadStats(startNanos));
     }
     List<Workload> all = List.copyOf(workloadStats.keySet());

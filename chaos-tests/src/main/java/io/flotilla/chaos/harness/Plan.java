@@ -42,7 +42,8 @@ record Plan(
 
   static final int ARCHIVE_POINTS = 10;
 
-  private static final List<String> ONLY_ACROSS_SHARDS = List.of("multi-key", "persist", "lease");
+  private static final List<String> ONLY_ACROSS_SHARDS =
+      List.of("multi-key", "persist", "lease", "import");
 
   Plan {
     if (!livenessLimit.isPositive()) {

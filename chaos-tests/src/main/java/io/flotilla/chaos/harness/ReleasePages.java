@@ -65,7 +65,7 @@ final class ReleasePages {
 
   /** Omits the commit, which the JSON file has. */
   private String version() {
-    return results.testbed().version().replaceFirst(" .*", "");
+    return results.testbed().withoutCommit().version();
   }
 
   private String verdict() {

@@ -38,25 +38,32 @@ record ReleaseResults(
       int violations) {}
 
   /**
-   * Summarizes reports.
+   * Summarizes reports. Those with local reads are optional.
    *
    * @throws IllegalArgumentException unless they are complete release runs of one build
    */
   static ReleaseResults of(Collection<Result> reports) {
     List<String> problems = new ArrayList<>();
     List<Run> runs = new ArrayList<>();
-    for (ReleaseRun planned : ReleaseRun.ALL) {
-      List<Result> attempts = reports.stream().filter(r -> planned.matches(r.command())).toList();
-      attempts.forEach(attempt -> runs.add(summarize(planned, attempt)));
-      checkDurations(planned, attempts, problems);
-    }
-    for (Result report : reports) {
-      if (ReleaseRun.ALL.stream().noneMatch(planned -> planned.matches(report.command()))) {
-        problems.add(Report.name(report) + " is not a release run: " + report.command());
+    List<Result> unmatched = new ArrayList<>(reports);
+    for (String mode : LocalReadsCheck.MODES) {
+      for (ReleaseRun planned : ReleaseRun.ALL) {
+        List<Result> attempts =
+            reports.stream().filter(r -> planned.matches(r.command(), mode)).toList();
+        unmatched.removeAll(attempts);
+        String option = mode.equals(LocalReadsCheck.OFF) ? "" : " --local-reads " + mode;
+        String name = planned.name() + option;
+        attempts.forEach(attempt -> runs.add(summarize(name, attempt)));
+        if (option.isEmpty() || !attempts.isEmpty()) {
+          checkDurations(name, planned.time().toSeconds(), attempts, problems);
+        }
       }
     }
+    for (Result report : unmatched) {
+      problems.add(Report.name(report) + " is not a release run: " + report.command());
+    }
     List<Testbed> testbeds = reports.stream().map(Result::testbed).distinct().toList();
-    if (testbeds.size() > 1) {
+    if (testbeds.stream().map(Testbed::withoutCommit).distinct().count() > 1) {
       problems.add("the runs differ in their build, machine or node options: " + testbeds);
     }
     if (!problems.isEmpty()) {
@@ -66,9 +73,9 @@ record ReleaseResults(
     return new ReleaseResults(testbeds.getFirst(), date, runs, Summary.faults(reports));
   }
 
-  private static Run summarize(ReleaseRun planned, Result report) {
+  private static Run summarize(String name, Result report) {
     return new Run(
-        planned.name(),
+        name,
         report.command(),
         report.faultSeconds(),
         report.ok(),
@@ -80,10 +87,9 @@ record ReleaseResults(
 
   /** A violation can end a run early. Such a run is published, but does not count as complete. */
   private static void checkDurations(
-      ReleaseRun planned, List<Result> attempts, List<String> problems) {
-    long seconds = planned.time().toSeconds();
+      String name, long seconds, List<Result> attempts, List<String> problems) {
     if (attempts.stream().noneMatch(attempt -> attempt.faultSeconds() >= seconds)) {
-      problems.add("a complete run is missing: bin/chaos --release=" + planned.name());
+      problems.add("a complete run is missing: bin/chaos --release=" + name);
     }
     for (Result attempt : attempts) {
       if (attempt.passes() && attempt.faultSeconds() < seconds) {

@@ -74,7 +74,7 @@ record ReleaseRun(
               3,
               Duration.ofMinutes(7),
               names("kill pause isolate lossy transfer snapshot clock-jump memory-limit reshape"),
-              names("append bank pipeline multi-key persist lease search backup slots")),
+              names("append bank pipeline multi-key persist lease search import backup slots")),
           // Without clock faults, so that each exported point is also checked against its time.
           new ReleaseRun(
               "archive",
@@ -82,7 +82,7 @@ record ReleaseRun(
               3,
               Duration.ofMinutes(4),
               names("kill transfer reshape"),
-              names("bank slots archive")));
+              names("bank search import slots archive")));
 
   private static List<String> names(String separatedBySpaces) {
     return List.of(separatedBySpaces.split(" "));
@@ -105,10 +105,10 @@ record ReleaseRun(
   }
 
   /** Whether the command starts this run, with any seed and time. */
-  boolean matches(String command) {
+  boolean matches(String command, String localReads) {
     String variable = " --(seed|time) \\d+";
     return command
         .replaceAll(variable, "")
-        .equals(plan(time, 0).command().replaceAll(variable, ""));
+        .equals(plan(time, 0).withLocalReads(localReads).command().replaceAll(variable, ""));
   }
 }

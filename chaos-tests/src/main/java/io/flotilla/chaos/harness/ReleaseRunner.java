@@ -22,9 +22,7 @@ final class ReleaseRunner {
       throws IOException, InterruptedException {
     String build = Testbed.digest(Launcher.distribution());
     Plan first = plans.values().iterator().next();
-    Path directory =
-        reports.resolve(
-            "release-" + build + (first.hasLocalReads() ? "-" + first.localReads() : ""));
+    Path directory = reports.resolve("release-" + build);
     List<String> failed = new ArrayList<>();
     for (Map.Entry<String, Plan> each : plans.entrySet()) {
       out.println("release: starting " + each.getKey());
@@ -44,11 +42,7 @@ final class ReleaseRunner {
               + String.join(",", failed)
               + (first.hasLocalReads() ? " --local-reads " + first.localReads() : ""));
     }
-    out.println(
-        (first.hasLocalReads()
-                ? "to summarize: bin/chaos --summary "
-                : "to publish: bin/chaos --publish ")
-            + directory);
+    out.println("to publish: bin/chaos --publish " + directory);
     return failed.isEmpty();
   }
 

@@ -40,6 +40,11 @@ record Testbed(String version, String build, String machine, String nodeOptions)
         System.getenv().getOrDefault("FLOTILLA_NODE_OPTS", ""));
   }
 
+  /** Commits that differ only in their documentation have the same build. */
+  Testbed withoutCommit() {
+    return new Testbed(version.replaceFirst(" .*", ""), build, machine, nodeOptions);
+  }
+
   static String digest(Path distribution) throws IOException {
     MessageDigest digest;
     try {

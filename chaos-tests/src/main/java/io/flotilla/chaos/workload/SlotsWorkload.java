@@ -50,7 +50,7 @@ public final class SlotsWorkload implements Workload {
     this.history = new History<>(processes);
   }
 
-  /** Sets the cluster whose slots are moved. Call before the run. */
+  @Override
   public void setCluster(Cluster target) {
     cluster = target;
   }

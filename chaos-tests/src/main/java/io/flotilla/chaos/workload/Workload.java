@@ -1,5 +1,6 @@
 package io.flotilla.chaos.workload;
 
+import io.flotilla.chaos.cluster.Cluster;
 import io.flotilla.chaos.history.Operation;
 import io.flotilla.chaos.resp.RespConnection;
 import java.io.IOException;
@@ -23,6 +24,9 @@ public interface Workload {
 
   /** Lets one transaction use keys of different slots. Call before the run. */
   default void allowAnyKeys() {}
+
+  /** Provides the admin API. Call before the run. */
+  default void setCluster(Cluster cluster) {}
 
   /** Creates the initial state before the run, retrying until it succeeds. */
   default void setUp(ClientWorker worker) {}

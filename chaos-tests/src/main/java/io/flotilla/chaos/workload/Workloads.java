@@ -32,6 +32,7 @@ public final class Workloads {
     all.put("pinned", PinnedWorkload::new);
     all.put("pubsub", PubSubWorkload::new);
     all.put("search", SearchWorkload::new);
+    all.put("import", ImportWorkload::new);
     all.put("backup", BackupWorkload::new);
     all.put("archive", ArchiveWorkload::new);
     all.put("slots", (run, processes) -> new SlotsWorkload(processes));

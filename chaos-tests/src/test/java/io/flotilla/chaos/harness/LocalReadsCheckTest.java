@@ -50,7 +50,8 @@ final class LocalReadsCheckTest {
               .parseArgs(plan.command().replace("bin/chaos ", "").split(" "));
       assertThat(parsed.matchedOptionValue("--local-reads", "")).isEqualTo("replicas");
       assertThat(plan.workloads()).containsOnlyOnce("pinned");
-      assertThat(run.matches(plan.command())).as("may be published").isFalse();
+      assertThat(run.matches(plan.command(), LocalReadsCheck.OFF)).isFalse();
+      assertThat(run.matches(plan.command(), "replicas")).isTrue();
     }
   }
 

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.flotilla.chaos.nemesis.Faults;
+import io.flotilla.chaos.workload.Workloads;
 import io.flotilla.testing.launch.Launcher;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -128,6 +129,37 @@ final class ReleaseResultsTest {
           .contains("**1 violation**")
           .doesNotContain("no lost write");
     }
+  }
+
+  @Test
+  void runWithLocalReadsIsPublishedButReplacesNoOther() throws IOException {
+    Result without = reports.removeLast();
+    String command = LAST.plan(LAST.time(), ++seed).withLocalReads("replicas").command();
+    reports.add(report(command, LAST.time(), TESTBED, "a read is stale"));
+    assertRefused("a complete run is missing: bin/chaos --release=archive");
+
+    reports.add(without);
+    publish();
+
+    assertThat(Files.readString(root.resolve("docs/chaos.md")))
+        .contains("**1 violation**", "| `archive --local-reads replicas` | 240 |");
+  }
+
+  @Test
+  void sameBuildOfAnotherCommitIsPublished() throws IOException {
+    reports.add(report(LAST, LAST.time(), new Testbed("9.9.9 (def)", "0123", "2 CPUs, Test", "")));
+
+    publish();
+
+    assertThat(ReleaseResults.read(root).runs()).hasSameSizeAs(reports);
+  }
+
+  @Test
+  void releaseChecksIncludeEveryRunAndWorkload() throws IOException {
+    assertThat(Files.readString(Launcher.root().resolve(".ci/release-parts.sh")))
+        .contains(ReleaseRun.ALL.stream().map(run -> " " + run.name() + ":").toList());
+    assertThat(ReleaseRun.ALL.stream().flatMap(run -> run.workloads().stream()))
+        .containsAll(Workloads.all().keySet());
   }
 
   @Test

@@ -151,6 +151,22 @@ final class WorkloadsAgainstRedisTest {
   }
 
   @Test
+  void importWorkloadReportsMissingAndChangedKeys() {
+    ImportWorkload workload = new ImportWorkload("run", new AtomicInteger());
+    Random random = new Random(1);
+    try (RawClient client = client(TestTimeouts.WAIT, random)) {
+      client.send("MSET", "run:import:0:0", "run:import:0:0", "run:import:0:1", "changed");
+
+      workload.read(new ClientWorker(0, client, random, new RecordingListener()), 0);
+    }
+
+    assertThat(workload.check())
+        .singleElement()
+        .asString()
+        .contains("[run:import:0:1, run:import:0:2, ");
+  }
+
+  @Test
   void blockingPopsAreServedOrTimeOut() throws Exception {
     run("blpop", WorkloadsAgainstRedisTest::assertServedAndTimedOut);
   }
