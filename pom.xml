@@ -40,6 +40,7 @@
     <aws-sdk.version>2.61.7</aws-sdk.version>
     <bouncycastle.version>1.87</bouncycastle.version>
     <grpc.version>1.86.0</grpc.version>
+    <gson.version>2.15.0</gson.version>
     <hash4j.version>0.31.0</hash4j.version>
     <jackson.version>3.3.1</jackson.version>
     <jspecify.version>1.0.1</jspecify.version>
@@ -66,6 +67,7 @@
     <jqwik.version>1.9.3</jqwik.version>
     <junit.version>5.14.4</junit.version>
     <lettuce.version>7.9.0.RELEASE</lettuce.version>
+    <redis-authx.version>0.2.0</redis-authx.version>
     <selenium.version>4.55.0</selenium.version>
     <testcontainers.version>2.0.5</testcontainers.version>
 
@@ -79,7 +81,7 @@
     <!-- The phase of the dependency checks, which the static-analysis profile sets. Maven loads a skipped plugin, but not an unbound one. -->
     <lint.phase>none</lint.phase>
     <lint.warnings>all</lint.warnings>
-    <errorprone.checks>-XepExcludedPaths:.*/target/lint/generated-.* -Xep:AvoidCommonTypeNames:OFF</errorprone.checks>
+    <errorprone.checks>-XepExcludedPaths:.*/target/lint/generated-.* -Xep:AvoidCommonTypeNames:OFF -Xep:MixedMutabilityReturnType:OFF</errorprone.checks>
     <errorprone.nullness>-Xep:NullAway:ERROR -XepOpt:NullAway:OnlyNullMarked=true -XepOpt:NullAway:JSpecifyMode=true</errorprone.nullness>
 
     <!--
@@ -337,6 +339,17 @@
         <groupId>io.soabase.record-builder</groupId>
         <artifactId>record-builder-core</artifactId>
         <version>${record-builder.version}</version>
+      </dependency>
+      <!-- Jedis requests older versions of these two than gRPC and Lettuce. -->
+      <dependency>
+        <groupId>com.google.code.gson</groupId>
+        <artifactId>gson</artifactId>
+        <version>${gson.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>redis.clients.authentication</groupId>
+        <artifactId>redis-authx-core</artifactId>
+        <version>${redis-authx.version}</version>
       </dependency>
     </dependencies>
   </dependencyManagement>

@@ -13,8 +13,8 @@
   <description>Protobuf messages for the network, the Raft log and the disk. Its only logic is their JSON form and the parsers that the node and the CLI share.</description>
 
   <properties>
-    <!-- The constructors that protoc generates assign lists to fields of serializable classes. -->
-    <lint.warnings>all,-serial</lint.warnings>
+    <!-- The code that protoc generates has these warnings. -->
+    <lint.warnings>all,-serial,-fallthrough</lint.warnings>
   </properties>
 
   <dependencies>

@@ -118,9 +118,11 @@ final class ShardSnapshotStream implements PendingSnapshot {
         }
         if (result == StepResult.COMPLETE) {
           return;
-        } else if (result == StepResult.SUPERSEDED) {
+        }
+        if (result == StepResult.SUPERSEDED) {
           throw new SnapshotSupersededException();
-        } else if (result == StepResult.MORE) {
+        }
+        if (result == StepResult.MORE) {
           LockSupport.parkNanos(pauseNanos(System.nanoTime() - posted, written));
           posted = postStep();
         }

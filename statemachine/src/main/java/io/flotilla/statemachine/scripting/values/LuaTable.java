@@ -270,6 +270,7 @@ public final class LuaTable implements LuaObject {
    *
    * @throws LuaError if the key is nil or NaN
    */
+  @SuppressWarnings("IfChainToSwitch") // A hot path: a type switch calls a method handle.
   public void put(@Nullable Object key, @Nullable Object value) {
     if (key instanceof LuaString text) {
       put(text, value);
