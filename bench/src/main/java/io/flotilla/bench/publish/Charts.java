@@ -29,7 +29,7 @@ final class Charts {
   }
 
   static LineChart dataset(Run run) {
-    Rows rows = run.rows("dataset");
+    Rows rows = Tables.repeatableSizes(run.rows("dataset"));
     return new LineChart(
         "Behavior against dataset size",
         "Keys (logarithmic)",

@@ -5,11 +5,13 @@ import java.util.List;
 
 /** The published tables of {@code bin/bench everyday}, one for each number of shards. */
 final class EverydayTables {
-  private static final String BENCHMARK = "everyday";
-  private static final String RATIO = "ratio_to_redis";
+  static final String BENCHMARK = "everyday";
+  static final String RATIO = "ratio_to_redis";
 
-  static final Page PAGE =
-      new Page("docs/performance.md", List.of(new Page.Block(BENCHMARK, EverydayTables::render)));
+  static final List<Page> PAGES =
+      List.of(
+          new Page("README.md", List.of(new Page.Block(BENCHMARK, Headlines::everyday))),
+          new Page("docs/performance.md", List.of(new Page.Block(BENCHMARK, EverydayTables::render))));
 
   private EverydayTables() {}
 
@@ -22,12 +24,17 @@ final class EverydayTables {
         table("Three shards", all.of("flotilla-3")));
   }
 
+  /** Names the node that the clients use, and the mode of local reads. */
+  static String placement(String role, String mode) {
+    return "At a " + role + (mode.equals("off") ? "" : ", local reads `" + mode + "`");
+  }
+
   private static String table(String title, Rows all) {
     List<String> headings = new ArrayList<>(List.of("Request", "Redis, thousands/s"));
     List<Rows> columns = new ArrayList<>();
     for (String mode : all.values("local_reads")) {
       for (String role : all.values("at")) {
-        headings.add("At a " + role + (mode.equals("off") ? "" : ", local reads `" + mode + "`"));
+        headings.add(placement(role, mode));
         columns.add(all.where("local_reads", mode).where("at", role));
       }
     }

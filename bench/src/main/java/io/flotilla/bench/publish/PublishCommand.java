@@ -21,18 +21,18 @@ public final class PublishCommand implements Callable<Integer> {
   static final String PUBLISHED = "bench/performance.json";
 
   /** The benchmarks that are not part of {@code bin/bench all}, and their pages. */
-  static final Map<String, Page> SEPARATE =
+  static final Map<String, List<Page>> SEPARATE =
       Map.of(
           "applications",
           Tables.APPLICATIONS,
           "everyday",
-          EverydayTables.PAGE,
+          EverydayTables.PAGES,
           "restore",
-          RestoreTable.PAGE,
+          List.of(RestoreTable.PAGE),
           "search",
-          SearchTable.page("search"),
+          List.of(SearchTable.page("search")),
           "search-large",
-          SearchTable.page("search-large"));
+          List.of(SearchTable.page("search-large")));
 
   @Parameters(
       paramLabel = "FILE",
@@ -74,8 +74,8 @@ public final class PublishCommand implements Callable<Integer> {
   /** Returns the text of each page and chart, by its path from the repository's root. */
   static Map<String, String> render(Run run, Path root) throws IOException {
     Map<String, String> files = new LinkedHashMap<>();
-    Page separate = SEPARATE.get(run.benchmark());
-    for (Page page : separate != null ? List.of(separate) : Tables.PAGES) {
+    List<Page> separate = SEPARATE.get(run.benchmark());
+    for (Page page : separate != null ? separate : Tables.PAGES) {
       files.put(page.path(), page.render(Files.readString(root.resolve(page.path())), run));
     }
     if (separate != null) {

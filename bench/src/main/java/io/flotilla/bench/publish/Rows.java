@@ -3,6 +3,7 @@ package io.flotilla.bench.publish;
 import io.flotilla.bench.server.BenchException;
 import java.util.List;
 import java.util.Locale;
+import java.util.function.Predicate;
 import tools.jackson.databind.JsonNode;
 
 /**
@@ -25,6 +26,11 @@ record Rows(String description, List<JsonNode> rows) {
     return new Rows(
         description + ", " + field + " '" + regex + "'",
         rows.stream().filter(row -> row.path(field).asString("").matches(regex)).toList());
+  }
+
+  /** Selects the rows that do not satisfy a condition. */
+  Rows except(Predicate<JsonNode> omitted) {
+    return new Rows(description, rows.stream().filter(omitted.negate()).toList());
   }
 
   /** Selects the rows of one server. */

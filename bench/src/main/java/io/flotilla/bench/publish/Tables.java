@@ -7,7 +7,7 @@ import java.util.List;
 final class Tables {
   static final List<Page> PAGES =
       List.of(
-          new Page("README.md", List.of(new Block("headline", Tables::headline))),
+          new Page("README.md", List.of(new Block("headline", Headlines::clusterPort))),
           new Page(
               "docs/performance.md",
               List.of(
@@ -21,16 +21,21 @@ final class Tables {
                   new Block("startup", Tables::startup))));
 
   /** Generated from the result of {@code bin/bench applications}, which is published separately. */
-  static final Page APPLICATIONS =
-      new Page("docs/performance.md", List.of(new Block("applications", Tables::applications)));
+  static final List<Page> APPLICATIONS =
+      List.of(
+          new Page("README.md", List.of(new Block("applications", Headlines::applications))),
+          new Page("docs/performance.md", List.of(new Block("applications", Tables::applications))));
 
   static final String FLOTILLA = "flotilla";
   static final String REDIS = "redis";
   static final String RATE = "per_second";
 
-  private static final String SERVER = "redis-aof";
-  private static final String CLUSTER = "redis-cluster";
-  private static final String DEFAULT_SHARDS = "3";
+  static final String SERVER = "redis-aof";
+  static final String CLUSTER = "redis-cluster";
+  static final String DEFAULT_SHARDS = "3";
+
+  /** From this size, Redis's SET rate varies about fourfold between runs. */
+  private static final long UNREPEATABLE_REDIS_KEYS = 20_000_000;
 
   /** The cell of a combination that no benchmark measures. */
   private static final String NOT_MEASURED = "n/a";
@@ -39,25 +44,6 @@ final class Tables {
       "{rounds} rounds of {seconds per measurement} s, after a warm-up of {seconds of warm-up} s.";
 
   private Tables() {}
-
-  private static String headline(Run run) {
-    Table table =
-        Table.ofNumbers(
-            "Load", "Thousands per second", "Ratio to Redis Cluster", "Ratio to one redis-server");
-    Rows all = run.rows("shards").where("shards", DEFAULT_SHARDS);
-    for (String load : all.values("load")) {
-      Rows rows = all.where("load", load);
-      Rows ours = rows.of("flotilla-" + DEFAULT_SHARDS);
-      table.row(
-          loadName(load), rate(ours), ratio(ours, rows.of(CLUSTER)), ratio(ours, rows.of(SERVER)));
-    }
-    Measurement pause = run.rows("failover").column("gap_seconds");
-    return table.below(
-            "Flotilla %s and %s on %s, measured with `bin/bench all`; median (range):\n"
-                .formatted(run.version(), run.peer(), run.host()))
-        + "\nWhen a leader is killed under load, writes resume after %s s, in %s kills.\n"
-            .formatted(pause.format(2), pause.rounds().size());
-  }
 
   private static String machine(Run run) {
     Table table = Table.ofText("Property", "Value");
@@ -133,8 +119,9 @@ final class Tables {
             "Resident memory, MiB");
     Rows all = run.rows("dataset");
     for (String keys : all.values("keys")) {
-      for (String target : List.of(FLOTILLA, REDIS)) {
-        Rows row = all.where("keys", keys).of(target);
+      Rows rows = repeatableSizes(all).where("keys", keys);
+      for (String target : rows.values("target").stream().sorted().toList()) {
+        Rows row = rows.of(target);
         table.row(
             (target.equals(REDIS) ? "Redis, " : "Flotilla, ") + Rows.format(row.number("keys"), 0),
             row.rounds("writes_per_second").inThousands().format(0),
@@ -150,6 +137,11 @@ final class Tables {
                 ours.total("elections"),
                 ours.total("full_collections"),
                 Rows.format(ours.column("longest_gc_pause_millis").max(), 0));
+  }
+
+  /** Omits the rows of Redis whose rates depend on whether a round overlaps an AOF rewrite. */
+  static Rows repeatableSizes(Rows dataset) {
+    return dataset.except(row -> row.path("target").asString("").equals(REDIS) && row.path("keys").asLong(0) >= UNREPEATABLE_REDIS_KEYS);
   }
 
   private static String scaleOut(Run run) {
@@ -264,15 +256,15 @@ final class Tables {
   }
 
   /** Turns "SET c=50 P=16" into "SET, pipeline of 16". */
-  private static String loadName(String load) {
+  static String loadName(String load) {
     return load.replaceFirst(" c=\\d+( P=1$)?", "").replace(" P=", ", pipeline of ");
   }
 
-  private static String rate(Rows row) {
+  static String rate(Rows row) {
     return row.rounds(RATE).inThousands().format(1);
   }
 
-  private static String ratio(Rows ours, Rows peer) {
+  static String ratio(Rows ours, Rows peer) {
     return ours.rounds(RATE).relativeTo(peer.rounds(RATE)).format(2);
   }
 

@@ -57,8 +57,8 @@ final class PublishTest {
     for (var each : PublishCommand.SEPARATE.entrySet()) {
       Path result = ROOT.resolve(PublishCommand.fileOf(each.getKey()));
       if (Files.exists(result)) {
-        assertThat(page)
-            .isEqualTo(each.getValue().render(page, Run.parse(Files.readString(result))));
+        PublishCommand.render(Run.parse(Files.readString(result)), ROOT)
+            .forEach((path, text) -> assertThat(ROOT.resolve(path)).hasContent(text));
       } else {
         assertThat(page).doesNotContain("`bin/bench " + each.getKey() + "` on");
       }
@@ -121,7 +121,7 @@ final class PublishTest {
         ratio++;
         ObjectNode row = report.withArray("/rows").addObject().put("target", target);
         row.put("local_reads", mode).put("at", "leader").put("ratio_to_redis", ratio);
-        report.withArray("/rows").add(row.deepCopy().put("load", "Mean"));
+        report.withArray("/rows").add(row.deepCopy().put("load", "Geometric mean"));
         ObjectNode rounds = row.put("load", "GET").put("errors", 1).putObject("rounds");
         rounds.putArray("ratio_to_redis").add(0).add(ratio).add(9);
         rounds.putArray("redis_per_second").add(1000).add(2000).add(3000);
@@ -135,7 +135,9 @@ final class PublishTest {
             "**Three shards,** as ratios to Redis. Errors: 2.",
             "| At a leader | At a leader, local reads `replicas` |",
             "| GET | 2.0 (1.0–3.0) | 3.00 (0.00–9.00) | 4.00 (0.00–9.00) |",
-            "| Mean | n/a | **3.00** | **4.00** |");
+            "| Geometric mean | n/a | **3.00** | **4.00** |");
+    assertThat(Files.readString(root.resolve("README.md")))
+        .containsSubsequence("| At a leader | 1.00 | 3.00 |", "| At a leader, local reads `replicas` | 2.00 | 4.00 |", "Errors: 4.");
     assertThat(root.resolve("bench/everyday.json")).exists();
   }
 
@@ -157,8 +159,28 @@ final class PublishTest {
     assertThat(Files.readString(root.resolve(PAGE)))
         .contains(
             "| 3 | 200 (200–200) | 0.25 (0.25–0.25) | 0.50 (0.50–0.50) | 2.00 (1.00–3.00) | 7 |");
+    assertThat(Files.readString(root.resolve("README.md")))
+        .contains("| BullMQ | 800 (800–800) | 0.50 (0.50–0.50) | 0.25 (0.25–0.25) |");
     assertThat(root.resolve("bench/applications.json")).exists();
     assertThat(root.resolve(PublishCommand.PUBLISHED)).doesNotExist();
+  }
+
+  @Test
+  void readmeHasBothFailoverTimes() throws IOException {
+    json.at("/benchmarks/failover/rows").forEach(row -> ((ObjectNode) row).put("gap_seconds", 2));
+    json.at("/benchmarks/elections/rows").forEach(row -> ((ObjectNode) row).put("gap_seconds", 7));
+
+    assertThat(PublishCommand.render(new Run(json), ROOT).get("README.md"))
+        .contains("2.00 (2.00–2.00) s after a leader is killed", "7.00 (7.00–7.00) s after it stops responding");
+  }
+
+  @Test
+  void largestDatasetOfRedisIsOmitted() throws IOException {
+    assertThat(PublishCommand.render(new Run(json), ROOT).get(PAGE))
+        .contains("| Redis, 5,000,000 |", "| Flotilla, 20,000,000 |")
+        .doesNotContain("| Redis, 20,000,000 |");
+    assertThat(Charts.dataset(new Run(json)).panels())
+        .allSatisfy(panel -> assertThat(panel.lines()).map(line -> line.points().size()).containsExactly(4, 3));
   }
 
   @Test
