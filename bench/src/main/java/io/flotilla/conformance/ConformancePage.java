@@ -5,6 +5,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Comparator;
 import java.util.HashMap;
+import java.util.IntSummaryStatistics;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Function;
@@ -52,24 +53,19 @@ final class ConformancePage {
       throw new ConformanceException("the README is missing the score markers");
     }
     return readme.substring(0, begin + BEGIN.length())
-        + "\nOf the tests in Redis %s's own suite that pass on Redis itself:\n\n- At the cluster port, %s.\n- At the plain port, %s.\n\n"
-            .formatted(version, summary(Mode.CLUSTER), summary(Mode.PLAIN))
-        + "[Conformance](docs/reference/conformance.md) names each failure and the reason for each exclusion.\n"
+        + summary()
         + readme.substring(end);
   }
 
-  private String summary(Mode mode) {
-    return runs.stream()
-        .filter(run -> run.setup().mode() == mode && !run.setup().withoutHashTags())
-        .map(run ->
-            "**%d of %d** pass on %s (%d excluded, %d failed)"
-                .formatted(
-                    run.score().passing(),
-                    run.score().total(),
-                    run.shards(),
-                    run.excluded(),
-                    run.score().failed()))
-        .collect(Collectors.joining(" and "));
+  private String summary() {
+    IntSummaryStatistics percent =
+        runs.stream().mapToInt(run -> 100 * run.score().passing() / run.score().total()).summaryStatistics();
+    return """
+
+    Depending on the port and the number of shards, Flotilla passes %d%% to %d%% of the applicable tests in Redis %s's own suite;
+    [Conformance](docs/reference/conformance.md) explains the others.
+    """
+        .formatted(percent.getMin(), percent.getMax(), version);
   }
 
   String markdown() {
@@ -132,32 +128,18 @@ final class ConformancePage {
   }
 
   private String files() {
-    Map<Boolean, List<String>> byAllPass =
-        runs.stream()
-            .flatMap(run -> run.score().rows().keySet().stream())
-            .distinct()
-            .sorted()
-            .collect(Collectors.partitioningBy(this::allPass));
-    StringBuilder text = new StringBuilder("\n## Files\n\n");
-    text.append("Every test passes in ")
-        .append(String.join(", ", byAllPass.getOrDefault(true, List.of())));
-    text.append(
-        ".\n\nThe table shows how many pass in the other files. An empty cell means that the file is not run.\n");
-    text.append(header("File"));
-    for (String unit : byAllPass.getOrDefault(false, List.of())) {
-      text.append(row(unit, run -> passing(run.score().rows().get(unit))));
-    }
-    return text.toString();
+    return runs.stream()
+        .flatMap(run -> run.score().rows().keySet().stream())
+        .distinct()
+        .sorted()
+        .filter(this::allPass)
+        .collect(Collectors.joining(", ", "\n## Files\n\nEvery test passes in ", ". The recorded results have the counts of the other files.\n"));
   }
 
   private boolean allPass(String unit) {
     return runs.stream()
         .map(run -> run.score().rows().get(unit))
         .allMatch(row -> row == null || row.passing() == row.total());
-  }
-
-  private static @Nullable String passing(Score.@Nullable Row row) {
-    return row == null ? null : row.passing() + " of " + row.total();
   }
 
   private String header(String title) {

@@ -46,7 +46,23 @@ final class CliReference {
 
   /** Commands whose help repeats a part of the table of exit codes. */
   private static final Set<String> REPEAT_EXIT_CODES =
-      Set.of("status", "verify", "import", "restore");
+      Set.of("status", "verify", "import", "restore", "follow");
+
+  /** Commands whose long help summarizes a guide. The page links to the guide instead. */
+  private static final Map<String, String> GUIDES =
+      Map.ofEntries(
+          Map.entry("restart", "operations.md#restart-nodes"),
+          Map.entry("slots move", "slots.md#move-slots"),
+          Map.entry("transfer-leader", "operations.md#move-leaders"),
+          Map.entry("backup", "backup.md#take-a-backup"),
+          Map.entry("restore", "backup.md"),
+          Map.entry("import", "migrating-from-redis.md#import-a-dump"),
+          Map.entry("follow", "migrating-from-redis.md#migrate-a-running-server"),
+          Map.entry("node add", "scaling.md#add-a-node"),
+          Map.entry("node replace", "operations.md#replace-a-node"),
+          Map.entry("debug-bundle", "troubleshooting.md#report-a-bug"),
+          Map.entry("unsafe-recover", "backup.md#recover-from-quorum-loss"),
+          Map.entry("detach-copy", "backup.md#copy-a-cluster-for-staging"));
 
   private final StringBuilder page = new StringBuilder();
   private final CommandSpec root;
@@ -151,6 +167,11 @@ final class CliReference {
     description.addAll(List.of(command.usageMessage().description()));
     description.removeIf(
         line -> line.startsWith("Exits with") && REPEAT_EXIT_CODES.contains(name(command)));
+    String guide = GUIDES.get(name(command));
+    if (guide != null) {
+      description.subList(1, description.size()).removeIf(line -> !line.startsWith("Exits with"));
+      description.set(0, description.getFirst() + " See the [guide](../" + guide + ").");
+    }
     description.forEach(line -> page.append('\n').append(prose(line)).append('\n'));
     String arguments = positionals(command) + options(command);
     page.append(arguments.isEmpty() ? "" : "\n").append(arguments);

@@ -265,7 +265,7 @@ final class ArchitectureTest {
         .that(resideInAPackage(root + ".."))
         .should()
         .resideInAnyPackage(known.toArray(String[]::new))
-        .because("every node package needs a row in docs/architecture.md")
+        .because("every node package must be listed in docs/architecture.md")
         .allowEmptyShould(false);
   }
 

@@ -46,7 +46,7 @@ import picocli.CommandLine.Parameters;
 @Command(
     name = "import",
     description = {
-      "Import an RDB file (Redis 2.8 to 8.10, or Valkey) into the running cluster.",
+      "Import an RDB file (Redis 2.8 to 8.12, or Valkey) into the running cluster.",
       "The whole file is validated before loading starts. Every key reported as"
           + " loaded has been acknowledged by the cluster. Expiration times are preserved.",
       "To continue an interrupted import, run the same command with --resume.",

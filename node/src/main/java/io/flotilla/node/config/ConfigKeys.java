@@ -28,7 +28,7 @@ public final class ConfigKeys {
           ConfigKey.text(
               "node.name",
               null,
-              "Human-readable name of the node. Must be unique in the cluster.",
+              "Unique name of the node.",
               "Shown in CLI tables and log lines instead of the node ID."));
 
   public static final ConfigKey<Path> NODE_DIRECTORY =
@@ -45,9 +45,8 @@ public final class ConfigKeys {
           ConfigKey.label(
               "node.zone",
               "",
-              "Failure domain of the node, such as a rack, a server room or an availability zone.",
-              "If there are enough zones, a shard's replicas are placed in different ones, so"
-                  + " that the shard survives the loss of a zone."));
+              "Failure domain, such as a rack or an availability zone.",
+              "A shard's replicas are spread over the zones, to survive the loss of one."));
 
   // Cluster
 
@@ -56,8 +55,7 @@ public final class ConfigKeys {
           ConfigKey.list(
               "cluster.members",
               "name=host:port",
-              "Initial members of the cluster, including this node, each with its name and"
-                  + " admin endpoint. Used to form the cluster, and as a fallback when no other"
+              "Names and admin endpoints of the initial members, including this node. Used to form the cluster, and as a fallback when no other"
                   + " node is reachable at its last known address. Leave empty on a node that joins"
                   + " an existing cluster.",
               "The list must be complete, because formation requires every member to confirm"
@@ -73,7 +71,7 @@ public final class ConfigKeys {
               0,
               1000,
               "Number of shards created when the cluster is formed. 0 means one shard per member.",
-              "With one shard per node, every node leads a shard and none is idle."));
+              "Every node then leads one."));
 
   public static final ConfigKey<Integer> CLUSTER_REPLICAS =
       key(
@@ -109,8 +107,7 @@ public final class ConfigKeys {
       key(
           ConfigKey.optionalEndpoint(
               "listen.sentinel",
-              "Listen address for clients that ask Redis Sentinel for their server. It names a"
-                  + " node's plain port as the master, and requires `listen.plain`.",
+              "Listen address for Sentinel clients. Requires `listen.plain`.",
               "Sentinel's standard port, 26379, is the default of `listen.peer`,"
                   + " so the examples use 26380."));
 
@@ -145,8 +142,7 @@ public final class ConfigKeys {
           ConfigKey.endpoint(
               "listen.admin",
               "127.0.0.1:36379",
-              "Listen address of the admin gRPC service. Used by operators, and by other"
-                  + " nodes for cluster formation and request forwarding.",
+              "Listen address of the admin gRPC service, for operators and other nodes.",
               "Bound to loopback because anyone with access can stop the node. Any other"
                   + " address requires `admin.token-file`."));
 
@@ -216,8 +212,7 @@ public final class ConfigKeys {
               "",
               "File whose first line is the password of the default user on this node, unless"
                   + " `CONFIG SET requirepass` or `ACL SETUSER` has set one for the cluster.",
-              "The password is kept in a separate file because configuration files get"
-                  + " printed, diffed and committed to repositories."));
+              "It is separate because configuration files get printed and committed."));
 
   public static final ConfigKey<String> SENTINEL_PASSWORD_FILE =
       key(
@@ -243,8 +238,7 @@ public final class ConfigKeys {
           ConfigKey.bool(
               "client.protected-mode",
               true,
-              "Whether a node without a password rejects clients from other hosts, like"
-                  + " Redis's protected mode. The cluster's `protected-mode` parameter must"
+              "Whether a node without a password rejects clients from other hosts. The cluster's `protected-mode` parameter must"
                   + " also be `yes`.",
               "Without it, an accidentally exposed port lets anyone read and write data and"
                   + " stop the node."));
@@ -256,8 +250,7 @@ public final class ConfigKeys {
               "",
               "File whose first line is the token required for admin calls. The token must be"
                   + " the same on all nodes. If empty, no token is required.",
-              "The token is also the cluster secret: nodes use it for admin calls to each"
-                  + " other, and prove that they know it on the Raft and peer ports."));
+              "Nodes also use it to authenticate each other."));
 
   public static final ConfigKey<String> ADMIN_SECOND_TOKEN_FILE =
       key(
@@ -295,8 +288,7 @@ public final class ConfigKeys {
               "tls.certificate-file",
               "",
               "PEM file with this node's certificate and its chain, in any order.",
-              "TLS files are reloaded when they change, so certificates can be renewed"
-                  + " without a restart."));
+              "TLS files are reloaded when they change."));
 
   public static final ConfigKey<String> TLS_KEY_FILE =
       key(
@@ -321,8 +313,7 @@ public final class ConfigKeys {
               TlsMode.OFF,
               "TLS on the Redis client port. `off` allows only plaintext and `required` only"
                   + " TLS; `accepted` and `used` allow both.",
-              "One port serves both TLS and plaintext, so redirects are valid for all"
-                  + " clients, and clients can migrate one at a time."));
+              "With one port for both, clients can migrate one at a time."));
 
   public static final ConfigKey<ClientCertificates> TLS_AUTH_CLIENTS =
       key(
@@ -350,15 +341,14 @@ public final class ConfigKeys {
                   + " the admin port. `accepted` allows incoming TLS and plaintext but connects in"
                   + " plaintext; `used` allows both and connects with TLS; `required` allows only"
                   + " TLS.",
-              "To enable TLS without downtime, step through the four values in order,"
-                  + " applying each to all nodes, one node at a time."));
+              "The intermediate values enable TLS without downtime; see docs/security.md."));
 
   public static final ConfigKey<Boolean> TLS_HTTP =
       key(
           ConfigKey.bool(
               "tls.http",
               false,
-              "Whether the console and the metrics and health endpoints use HTTPS instead of HTTP.",
+              "Whether the console, metrics and health endpoints use HTTPS.",
               "The endpoints expose no stored data, and probes are simpler without TLS. Enable it"
                   + " if browsers send the admin token over a network."));
 
@@ -371,8 +361,7 @@ public final class ConfigKeys {
               10_000,
               1,
               1_000_000,
-              "Maximum number of connected clients. Further connections receive an error and"
-                  + " are closed.",
+              "Maximum number of connected clients.",
               "Equivalent to Redis's `maxclients`. Each connection uses a socket and its buffers."));
 
   public static final ConfigKey<Integer> CLIENT_EVENT_LOOPS =
@@ -393,9 +382,7 @@ public final class ConfigKeys {
                   1_500,
                   0,
                   600_000,
-                  "How long a command that has certainly not been executed waits for its shard to"
-                      + " have a serving leader before the client receives -CLUSTERDOWN. The client"
-                      + " receives -MOVED as soon as another node is known to be the leader.",
+                  "How long an unexecuted command waits for a leader before it gets -CLUSTERDOWN.",
                   "Longer than most elections (0.5 to 1.3 s), and shorter than the shortest"
                       + " common client timeout (2 s in Jedis).")
               .withAlias("client.park-millis"));
@@ -408,7 +395,7 @@ public final class ConfigKeys {
               1,
               4_096,
               "Memory limit, on each replica, for this node's clients that are blocked on"
-                  + " keys of one shard (BLPOP, XREAD BLOCK and so on). Above the limit, commands"
+                  + " keys of one shard. Above the limit, commands"
                   + " that would block are rejected.",
               "Enough for about 100,000 clients with short commands. Blocked clients are"
                   + " stored in every replica's heap and in every snapshot."));
@@ -420,8 +407,7 @@ public final class ConfigKeys {
               128,
               1,
               4_096,
-              "Memory limit for the channel and pattern subscriptions of this node's clients."
-                  + " Above the limit, SUBSCRIBE and its variants are rejected.",
+              "Memory limit for this node's subscriptions. Further ones are rejected.",
               "Enough for about 400,000 subscriptions with short names."));
 
   public static final ConfigKey<Integer> CLIENT_TRACKING_MEBIBYTES =
@@ -492,7 +478,7 @@ public final class ConfigKeys {
               "Maximum size of a value in a write, and approximately of a whole command or"
                   + " transaction, in MiB. Larger commands, and those above one eighth of the heap"
                   + " or 64 MiB, whichever is larger, are rejected without being executed."
-                  + " Read docs/upgrading.md before you lower or remove it in a cluster formed at"
+                  + " Read docs/upgrading-pre-release.md before you lower or remove it in a cluster formed at"
                   + " feature level 1.",
               "Equivalent to Redis's `proto-max-bulk-len`. Commands above 1 MiB are replicated in chunks."));
 
@@ -549,8 +535,7 @@ public final class ConfigKeys {
               500,
               100,
               60_000,
-              "Minimum election timeout: how long a follower waits without contact from the"
-                  + " leader before starting an election.",
+              "Minimum time without contact from the leader before a follower campaigns.",
               "At 300 ms or less, pauses on a busy host trigger needless elections."));
 
   public static final ConfigKey<Integer> RAFT_ELECTION_MAX_MILLIS =
@@ -572,8 +557,7 @@ public final class ConfigKeys {
                   0,
                   100,
                   "How long a busy leader batches small entries for the followers that are not"
-                      + " needed for the quorum. 0 sends every entry to all followers immediately."
-                      + " Batching is suspended while clients read from replicas or use WAIT.",
+                      + " needed for the quorum. 0 sends every entry to all followers immediately.",
                   "Sending many entries in one append saves a quarter of their cost. If the"
                       + " fastest follower stalls, a write waits up to 40% of this time before it is"
                       + " sent to the others.")
@@ -584,12 +568,10 @@ public final class ConfigKeys {
           ConfigKey.list(
                   "raft.skip-entries",
                   "group/term/index",
-                  "Log entries that this node skips instead of applying. Use it for entries that"
-                      + " make the state machine throw, and copy their IDs from the node's log. Set the"
+                  "Log entries that this node skips instead of applying. Set the"
                       + " same list on every node, and keep it until every replica has a snapshot past"
                       + " those entries.",
-                  "Such an entry halts every replica on every start, before any admin request can"
-                      + " reach it, so it must be skipped by configuration. See docs/troubleshooting.md.",
+                  "No admin request can skip an entry that halts every replica at startup. See docs/troubleshooting.md.",
                   LogEntryId::parse)
               .withAlias("raft.pass-entries"));
 
@@ -670,8 +652,7 @@ public final class ConfigKeys {
               400_000,
               100,
               100_000_000,
-              "A shard takes a snapshot after this many log entries since its last one, or"
-                  + " after proportionally more if that one exceeds 512 MiB.",
+              "Log entries between a shard's snapshots; proportionally more if the last exceeds 512 MiB.",
               "Limits the replay time after a restart. Each snapshot scans all keys."));
 
   public static final ConfigKey<Integer> SNAPSHOT_LOG_MEBIBYTES =
@@ -681,8 +662,7 @@ public final class ConfigKeys {
               256,
               1,
               1_000_000,
-              "A shard takes a snapshot after this many MiB of log since its last one,"
-                  + " or after the size of that one if it is larger.",
+              "MiB of log between a shard's snapshots, or the last one's size if larger.",
               "Limits disk usage, since full entries are large."));
 
   public static final ConfigKey<Integer> ARCHIVE_MAX_BACKLOG_MEBIBYTES =
@@ -717,12 +697,8 @@ public final class ConfigKeys {
                   60,
                   0,
                   100_000,
-                  "Interval, in minutes, at which a node checks that the replicas of each shard"
-                      + " it leads are identical. 0 disables the check. See docs/troubleshooting.md for what"
-                      + " happens when replicas diverge.",
-                  "A check scans all keys on each replica, between batches. The default keeps the"
-                      + " overhead negligible while limiting how long a diverged replica can go"
-                      + " undetected and become leader.")
+                  "Interval at which a leader compares its shard's replicas. 0 disables the check.",
+                  "A check scans all keys on each replica, between batches. The default costs little, and limits how long divergence goes undetected.")
               .withAlias("check.every-minutes"));
 
   // Logging
@@ -756,7 +732,5 @@ public final class ConfigKeys {
               600_000,
               "How long a stopping node waits for leadership transfers to complete and"
                   + " pending replies to be sent.",
-              "Orchestrators kill a process after 10 to 30 seconds. Requests still pending at"
-                  + " that point end in -TIMEOUT or a closed connection; no acknowledged write is"
-                  + " lost."));
+              "Orchestrators kill a process after 10 to 30 seconds. Requests still pending get -TIMEOUT or a closed connection."));
 }

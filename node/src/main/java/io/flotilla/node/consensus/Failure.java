@@ -5,7 +5,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The reason a request got no reply from the state machine, and whether it may have taken effect.
- * Encodes the contract of docs/architecture.md#writes as a type.
+ * Encodes the contract of docs/internals/replication.md#writes as a type.
  *
  * <p>The session converts it to an error reply. Only {@link Unknown} leaves open whether the
  * command was or will be applied; it must never map to an error that clients retry silently.

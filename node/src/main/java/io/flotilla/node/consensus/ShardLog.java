@@ -12,7 +12,7 @@ import org.jspecify.annotations.Nullable;
  * <p>Contract: no method blocks, sleeps or throws because of cluster state (a stopped group rejects
  * proposals). All methods may be called from any thread. The getters are single volatile reads of
  * the local Raft division and may be stale immediately; reads are safe because of the order in
- * which {@code ReadIndexRounds} calls them (docs/architecture.md#reads).
+ * which {@code ReadIndexRounds} calls them (docs/internals/replication.md#reads).
  */
 public interface ShardLog {
   GroupId group();

@@ -2,7 +2,7 @@ package io.flotilla.node.consensus;
 
 /**
  * Serial executor that gives exclusive access to a group's state machine, for both apply and reads
- * (docs/architecture.md#threading).
+ * (docs/internals/replication.md#threading).
  *
  * <p>Batches cross threads here, individual commands do not: a task is one batch's work. Tasks run
  * one at a time in submission order, and each sees the writes of earlier tasks. They do not always

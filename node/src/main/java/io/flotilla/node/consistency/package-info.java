@@ -1,7 +1,7 @@
 /**
  * Compares the digests that a group's replicas compute at a CHECK entry, periodically ({@code
  * DivergenceDetector}) or on an operator's request ({@code ReplicaVerification}). See
- * docs/architecture.md#divergence-detection.
+ * docs/internals/replication.md#divergence-detection.
  */
 @NullMarked
 package io.flotilla.node.consistency;

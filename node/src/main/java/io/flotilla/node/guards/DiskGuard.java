@@ -9,7 +9,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Monitors the usage of the data directory's disk (docs/architecture.md#resource-limits). {@link
+ * Monitors the usage of the data directory's disk (docs/internals/replication.md#resource-limits). {@link
  * DiskAdmission} decides whether writes are rejected because of it.
  *
  * <p>Usage must fall a few percent below a threshold to clear it, which prevents flapping. One

@@ -28,7 +28,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Makes a node with an empty directory a cluster member; happens once per directory
- * (docs/architecture.md#metadata-group).
+ * (docs/internals/cluster.md#metadata-group).
  *
  * <pre>
  *   ALONE ──all initial members report that they have no cluster──▶ the first member PLANS: generates ids, fsyncs the plan,

@@ -50,7 +50,7 @@ import org.slf4j.LoggerFactory;
  * <p><b>Why the node id is random, not configured.</b> A voter that forgot its vote can elect a
  * second leader and lose acknowledged writes. The id is generated when the directory is first used,
  * so a node that lost its directory returns with a new id that is not a member of any group. The
- * loss is visible to all nodes without operator action (docs/architecture.md#metadata-group).
+ * loss is visible to all nodes without operator action (docs/internals/cluster.md#metadata-group).
  *
  * <p><b>Why held groups are persisted.</b> For the same reason, a replica whose files have vanished
  * must not be recreated. A group is CREATING while its replica cannot have voted, and HELD from

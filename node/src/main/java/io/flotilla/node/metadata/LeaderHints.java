@@ -10,7 +10,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Best-effort cache of each group's leader, in which the highest term wins
- * (docs/architecture.md#metadata-group).
+ * (docs/internals/cluster.md#metadata-group).
  *
  * <p>Hints come from the local replica, from peers' frames and from rejections, so a router learns
  * of a failover without the metadata group. A hint may be wrong; the named node verifies its own

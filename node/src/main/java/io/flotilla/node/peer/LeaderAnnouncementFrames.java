@@ -11,7 +11,7 @@ import java.util.function.BiConsumer;
 /**
  * Announces leadership. A node that becomes a group's leader notifies all peers, and again each
  * peer whose link comes up, so that their routers need not wait for the metadata group
- * (docs/architecture.md#metadata-group). Thread-safe.
+ * (docs/internals/cluster.md#metadata-group). Thread-safe.
  */
 public final class LeaderAnnouncementFrames {
   private final PeerMesh mesh;

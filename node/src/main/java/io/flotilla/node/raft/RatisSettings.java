@@ -102,7 +102,7 @@ public final class RatisSettings {
     RaftServerConfigKeys.setRemovedGroupsDir(
         p, dir.resolve(GroupDirectories.REMOVED_DIRECTORY).toFile());
     // Refuse to open a log that cannot grow; while running, Flotilla's own watermarks apply
-    // (docs/architecture.md#resource-limits).
+    // (docs/internals/replication.md#resource-limits).
     RaftServerConfigKeys.setStorageFreeSpaceMin(p, SizeInBytes.valueOf(s.freeDiskBytesMin()));
   }
 

@@ -74,7 +74,7 @@ import org.slf4j.LoggerFactory;
  * <p><b>Local proposals</b> stay in {@link #inFlight}, keyed by call id, from the append until the
  * state machine applies them or another entry at their index. Losing leadership does not clear the
  * map: the next leader may still commit the entry, and the clients then get their real replies
- * (docs/architecture.md#writes).
+ * (docs/internals/replication.md#writes).
  *
  * <p><b>Threads.</b> The state machine, {@link #reportedLeader}, {@link #unresolved} and the
  * snapshot counters are accessed on the loop only; the rest is volatile or concurrent. Outcomes are

@@ -43,7 +43,7 @@ import java.util.concurrent.TimeoutException;
  *
  * <p>It submits requests through its own strand like any client, so the same guarantees hold: every
  * reply comes from the state machine, and every failure states whether the command may have been
- * executed (docs/architecture.md#writes).
+ * executed (docs/internals/replication.md#writes).
  */
 public final class LocalImportExecutor {
   /** Values are only read and discarded, so any hash key works. */

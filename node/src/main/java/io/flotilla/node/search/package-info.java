@@ -1,6 +1,6 @@
 /**
  * The {@code FT.*} commands: connects the {@code search} module to sessions, replicas and the
- * metadata (docs/architecture.md#search).
+ * metadata (docs/internals/cluster.md#search).
  *
  * <pre>
  *   client's node:  QueryCommands ─► ClusterQuery ══ SearchCalls ══╗

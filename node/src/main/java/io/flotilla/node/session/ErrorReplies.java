@@ -10,7 +10,7 @@ import java.util.Set;
 
 /**
  * Error replies for commands that did not run or may not have run, implementing the table in
- * docs/architecture.md#writes.
+ * docs/internals/replication.md#writes.
  *
  * <p>Clients act on the error code. Many retry automatically after MOVED, ASK, TRYAGAIN,
  * CLUSTERDOWN, LOADING, READONLY, MASTERDOWN or NOREPLICAS, so those codes are used only for

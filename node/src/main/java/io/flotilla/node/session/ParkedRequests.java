@@ -36,7 +36,7 @@ import org.jspecify.annotations.Nullable;
  * new leader does so until it has applied an entry of its own term. A client that got CLUSTERDOWN
  * in that time would show an error to its user, or retry immediately and get the same error. Only
  * requests that definitely had no effect are parked, so nothing can run twice
- * (docs/architecture.md#writes); a request with an unknown outcome is never parked.
+ * (docs/internals/replication.md#writes); a request with an unknown outcome is never parked.
  *
  * <p><b>Order.</b> While any request is parked, the socket is not read. Requests are resubmitted in
  * arrival order, and only after all requests to the same shard have completed. A request that could

@@ -5,7 +5,7 @@ import java.util.concurrent.atomic.AtomicLong;
 /**
  * Tracks the bytes held by one shard's pending requests and applies backpressure: reading from
  * connections stops above the high watermark and resumes below the low one
- * (docs/architecture.md#writes).
+ * (docs/internals/replication.md#writes).
  *
  * <p>Two watermarks keep connections from stopping and starting with every batch. Data already in
  * the socket buffers still arrives; above the maximum it is rejected.

@@ -14,7 +14,7 @@ import java.util.function.LongSupplier;
 
 /**
  * Serves linearizable reads on a follower: it requests a confirmed read index from the leader,
- * waits until that index is applied, and reads (docs/architecture.md#reads).
+ * waits until that index is applied, and reads (docs/internals/replication.md#reads).
  *
  * <p>A shard has at most one request in flight. Reads that arrive meanwhile wait for the next
  * request, whose index is confirmed after it is sent. Without a response, the request is resent to

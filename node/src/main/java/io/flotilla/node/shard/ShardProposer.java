@@ -23,7 +23,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Batches one shard's writes into log entries and delivers exactly one outcome for each write
- * (docs/architecture.md#writes, whose table is the contract).
+ * (docs/internals/replication.md#writes, whose table is the contract).
  *
  * <p><b>Group commit.</b> The log's cost is per entry. While entries are in flight, new requests
  * collect in the next batch; once the {@link WriteWindow} allows, {@link LingerPolicy} decides when

@@ -2,7 +2,7 @@ package io.flotilla.node.shard;
 
 /**
  * One connection's ordered sequence of commands on one shard: they take effect in submission order
- * (docs/architecture.md#writes).
+ * (docs/internals/replication.md#writes).
  *
  * <p>A session gets one strand per shard from {@link LocalShard#strand}, keeps it, and submits
  * everything for that shard through it. Writes are batched into log entries with those of other

@@ -139,7 +139,7 @@ final class CommandsPage {
         # Commands
 
         This page lists every command of Redis 8.8's core, its [JSON and probabilistic types](../json-and-probabilistic-types.md), and the commands
-        that Valkey 9.1 adds. Arrays, vector sets, search and time series are not supported: their commands are unknown.
+        that Valkey 9.1 adds. It also lists the supported search commands. Those of arrays, vector sets and time series are unknown.
         `CommandsPageTest` generates it from the command table, [notes](commands-notes.txt) and a node's replies.
 
         | Redis 8.8 | Only in Valkey 9.1 | Status |

@@ -74,7 +74,7 @@ public final class ConfigReference {
 
   private static String description(ConfigKey<?> key) {
     return (key.description() + " " + key.rationale())
-        .replaceAll("docs/(\\w+)\\.md", "[$1](../$1.md)");
+        .replaceAll("docs/([\\w-]+)\\.md", "[$1](../$1.md)");
   }
 
   private static String aliases() {

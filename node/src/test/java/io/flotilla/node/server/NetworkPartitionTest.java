@@ -30,7 +30,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /**
  * Checks what clients of full nodes observe during network partitions: every reply is allowed by
- * the contract (docs/architecture.md#writes), and no read is stale.
+ * the contract (docs/internals/replication.md#writes), and no read is stale.
  *
  * <p>One shard on three nodes. The written values are increasing numbers, so staleness is visible:
  * every read must return at least the highest value acknowledged or read by any client before the

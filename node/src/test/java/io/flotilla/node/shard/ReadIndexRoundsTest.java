@@ -18,7 +18,7 @@ import java.util.UUID;
 import org.junit.jupiter.api.Test;
 
 /**
- * One test per statement in docs/architecture.md#reads about frames, quorums, message loss and
+ * One test per statement in docs/internals/replication.md#reads about frames, quorums, message loss and
  * deadlines.
  */
 final class ReadIndexRoundsTest {

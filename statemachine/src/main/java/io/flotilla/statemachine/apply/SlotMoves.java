@@ -28,7 +28,7 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A shard's side of slot migration (docs/architecture.md#slot-migration).
+ * A shard's side of slot migration (docs/internals/cluster.md#slot-migration).
  *
  * <pre>
  *   source        serves ─────────────────── FREEZE ─▶ frozen ─┬─ FINISH with an epoch ─▶ drops the keys

@@ -23,7 +23,7 @@ public final class MetadataLimits {
   public static final int MAX_REPLICAS = 7;
 
   /**
-   * Voters of the metadata group (docs/architecture.md#metadata-group: three to five), plus one
+   * Voters of the metadata group (docs/internals/cluster.md#metadata-group: three to five), plus one
    * while a voter is being replaced.
    */
   public static final int MAX_METADATA_VOTERS = 6;

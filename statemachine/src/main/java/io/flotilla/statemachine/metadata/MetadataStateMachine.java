@@ -243,7 +243,7 @@ public final class MetadataStateMachine {
     return results.applied(index);
   }
 
-  // Operations (docs/architecture.md#slot-migration)
+  // Operations (docs/internals/cluster.md#slot-migration)
 
   private ApplyResult beginOperation(long index, BeginOperation request) {
     if (operations.hasRequest(request.getRequest())) {

@@ -15,7 +15,7 @@ import java.util.TreeMap;
 
 /**
  * The slot migrations in progress, and the ids of those that ended recently
- * (docs/architecture.md#slot-migration).
+ * (docs/internals/cluster.md#slot-migration).
  */
 final class MigrationRegistry {
   private final ApplyResultFactory results;

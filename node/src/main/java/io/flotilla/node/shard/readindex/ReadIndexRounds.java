@@ -18,7 +18,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * One node's ReadIndex rounds, which make reads linearizable without writing to the log
- * (docs/architecture.md#reads). Contains only the protocol: no clock, network or threads.
+ * (docs/internals/replication.md#reads). Contains only the protocol: no clock, network or threads.
  *
  * <pre>
  *   begin ──► a {@link ReadPoint} per group ──► one {@link TermCheckRequest} per peer

@@ -1,6 +1,6 @@
 /**
  * The ReadIndex protocol, which makes reads linearizable without a log entry
- * (docs/architecture.md#reads), and the reports of how far replicas have applied their logs. {@code
+ * (docs/internals/replication.md#reads), and the reports of how far replicas have applied their logs. {@code
  * ReadIndexRounds} holds the protocol; {@code node.shard} drives it, and {@code node.peer} carries
  * its messages.
  */
