@@ -52,14 +52,14 @@ final class ConformancePage {
     if (begin < 0 || end < 0) {
       throw new ConformanceException("the README is missing the score markers");
     }
-    return readme.substring(0, begin + BEGIN.length())
-        + summary()
-        + readme.substring(end);
+    return readme.substring(0, begin + BEGIN.length()) + summary() + readme.substring(end);
   }
 
   private String summary() {
     IntSummaryStatistics percent =
-        runs.stream().mapToInt(run -> 100 * run.score().passing() / run.score().total()).summaryStatistics();
+        runs.stream()
+            .mapToInt(run -> 100 * run.score().passing() / run.score().total())
+            .summaryStatistics();
     return """
 
     Depending on the port and the number of shards, Flotilla passes %d%% to %d%% of the applicable tests in Redis %s's own suite;
@@ -133,7 +133,11 @@ final class ConformancePage {
         .distinct()
         .sorted()
         .filter(this::allPass)
-        .collect(Collectors.joining(", ", "\n## Files\n\nEvery test passes in ", ". The recorded results have the counts of the other files.\n"));
+        .collect(
+            Collectors.joining(
+                ", ",
+                "\n## Files\n\nEvery test passes in ",
+                ". The recorded results have the counts of the other files.\n"));
   }
 
   private boolean allPass(String unit) {

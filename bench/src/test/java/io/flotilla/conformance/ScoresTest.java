@@ -89,7 +89,9 @@ final class ScoresTest {
         .contains("## Failures\n\n- Cluster, 3 shards: \"c\" in unit/sort.\n\n")
         .contains("| needs x | | 1 |\n")
         .contains("Every test passes in unit/quit.");
-    assertThat(new ConformancePage(lists, "7.0.15").updateReadme(Files.readString(ROOT.resolve("README.md"))))
+    assertThat(
+            new ConformancePage(lists, "7.0.15")
+                .updateReadme(Files.readString(ROOT.resolve("README.md"))))
         .contains("passes 66% to 100% of");
   }
 

@@ -11,7 +11,8 @@ final class EverydayTables {
   static final List<Page> PAGES =
       List.of(
           new Page("README.md", List.of(new Page.Block(BENCHMARK, Headlines::everyday))),
-          new Page("docs/performance.md", List.of(new Page.Block(BENCHMARK, EverydayTables::render))));
+          new Page(
+              "docs/performance.md", List.of(new Page.Block(BENCHMARK, EverydayTables::render))));
 
   private EverydayTables() {}
 

@@ -15,7 +15,9 @@ final class Headlines {
   private Headlines() {}
 
   static String everyday(Run run) {
-    Table table = Table.ofNumbers("Everyday mean", "One shard: ratio to Redis", "Three shards: ratio to Redis");
+    Table table =
+        Table.ofNumbers(
+            "Everyday mean", "One shard: ratio to Redis", "Three shards: ratio to Redis");
     Rows all = run.rows(EverydayTables.BENCHMARK);
     Rows means = all.where("load", "Geometric mean");
     for (String mode : means.values("local_reads")) {
@@ -31,12 +33,21 @@ final class Headlines {
   }
 
   static String applications(Run run) {
-    Table table = Table.ofNumbers("Application", "Redis, operations/s", "One shard: ratio to Redis", "Three shards: ratio to Redis");
+    Table table =
+        Table.ofNumbers(
+            "Application",
+            "Redis, operations/s",
+            "One shard: ratio to Redis",
+            "Three shards: ratio to Redis");
     Rows all = run.rows("applications");
     for (String load : all.values("load")) {
       Rows rows = all.where("load", load);
       Rows redis = rows.of(SERVER);
-      table.row(load, redis.rounds(Tables.RATE).format(0), ratio(rows.of(ONE_SHARD), redis), ratio(rows.of(THREE_SHARDS), redis));
+      table.row(
+          load,
+          redis.rounds(Tables.RATE).format(0),
+          ratio(rows.of(ONE_SHARD), redis),
+          ratio(rows.of(THREE_SHARDS), redis));
     }
     return table.below(source(run, "applications")) + errors(all);
   }
@@ -58,7 +69,8 @@ final class Headlines {
   private static String acrossShards(Run run) {
     Rows mset = run.rows("transactions").where("load", "MSET on two shards").where("clients", "50");
     return "\n**Across shards,** an MSET on two shards reaches %s of the plain ports' SET rate.\n"
-        .formatted(mset.rounds(Tables.RATE).relativeTo(mset.rounds("reference_per_second")).format(2));
+        .formatted(
+            mset.rounds(Tables.RATE).relativeTo(mset.rounds("reference_per_second")).format(2));
   }
 
   private static String failover(Run run) {
@@ -69,7 +81,8 @@ final class Headlines {
   }
 
   private static String source(Run run, String command) {
-    return "`bin/bench %s`, with Flotilla %s and %s on %s:\n".formatted(command, run.version(), run.peer(), run.host());
+    return "`bin/bench %s`, with Flotilla %s and %s on %s:\n"
+        .formatted(command, run.version(), run.peer(), run.host());
   }
 
   private static String errors(Rows rows) {

@@ -24,7 +24,8 @@ final class Tables {
   static final List<Page> APPLICATIONS =
       List.of(
           new Page("README.md", List.of(new Block("applications", Headlines::applications))),
-          new Page("docs/performance.md", List.of(new Block("applications", Tables::applications))));
+          new Page(
+              "docs/performance.md", List.of(new Block("applications", Tables::applications))));
 
   static final String FLOTILLA = "flotilla";
   static final String REDIS = "redis";
@@ -141,7 +142,9 @@ final class Tables {
 
   /** Omits the rows of Redis whose rates depend on whether a round overlaps an AOF rewrite. */
   static Rows repeatableSizes(Rows dataset) {
-    return dataset.except(row -> row.path("target").asString("").equals(REDIS) && row.path("keys").asLong(0) >= UNREPEATABLE_REDIS_KEYS);
+    return dataset.except(row ->
+        row.path("target").asString("").equals(REDIS)
+            && row.path("keys").asLong(0) >= UNREPEATABLE_REDIS_KEYS);
   }
 
   private static String scaleOut(Run run) {

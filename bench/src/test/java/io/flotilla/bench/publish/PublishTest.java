@@ -137,7 +137,10 @@ final class PublishTest {
             "| GET | 2.0 (1.0–3.0) | 3.00 (0.00–9.00) | 4.00 (0.00–9.00) |",
             "| Geometric mean | n/a | **3.00** | **4.00** |");
     assertThat(Files.readString(root.resolve("README.md")))
-        .containsSubsequence("| At a leader | 1.00 | 3.00 |", "| At a leader, local reads `replicas` | 2.00 | 4.00 |", "Errors: 4.");
+        .containsSubsequence(
+            "| At a leader | 1.00 | 3.00 |",
+            "| At a leader, local reads `replicas` | 2.00 | 4.00 |",
+            "Errors: 4.");
     assertThat(root.resolve("bench/everyday.json")).exists();
   }
 
@@ -171,7 +174,9 @@ final class PublishTest {
     json.at("/benchmarks/elections/rows").forEach(row -> ((ObjectNode) row).put("gap_seconds", 7));
 
     assertThat(PublishCommand.render(new Run(json), ROOT).get("README.md"))
-        .contains("2.00 (2.00–2.00) s after a leader is killed", "7.00 (7.00–7.00) s after it stops responding");
+        .contains(
+            "2.00 (2.00–2.00) s after a leader is killed",
+            "7.00 (7.00–7.00) s after it stops responding");
   }
 
   @Test
@@ -180,7 +185,8 @@ final class PublishTest {
         .contains("| Redis, 5,000,000 |", "| Flotilla, 20,000,000 |")
         .doesNotContain("| Redis, 20,000,000 |");
     assertThat(Charts.dataset(new Run(json)).panels())
-        .allSatisfy(panel -> assertThat(panel.lines()).map(line -> line.points().size()).containsExactly(4, 3));
+        .allSatisfy(panel ->
+            assertThat(panel.lines()).map(line -> line.points().size()).containsExactly(4, 3));
   }
 
   @Test

@@ -9,8 +9,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Monitors the usage of the data directory's disk (docs/internals/replication.md#resource-limits). {@link
- * DiskAdmission} decides whether writes are rejected because of it.
+ * Monitors the usage of the data directory's disk (docs/internals/replication.md#resource-limits).
+ * {@link DiskAdmission} decides whether writes are rejected because of it.
  *
  * <p>Usage must fall a few percent below a threshold to clear it, which prevents flapping. One
  * thread polls; any thread may read the state.

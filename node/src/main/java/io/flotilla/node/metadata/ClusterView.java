@@ -22,9 +22,9 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Immutable, so a router uses one view throughout and never sees a partial change; a newer view
  * has a higher {@link #version}. A view may be stale when used, which is safe because each shard's
- * state machine checks slot ownership again at apply (docs/internals/cluster.md#metadata-group). The
- * view does not determine leadership: {@link Shard#recordedLeader} is the leader recorded after the
- * last failover, for the reported epoch; {@link LeaderHints} is more current.
+ * state machine checks slot ownership again at apply (docs/internals/cluster.md#metadata-group).
+ * The view does not determine leadership: {@link Shard#recordedLeader} is the leader recorded after
+ * the last failover, for the reported epoch; {@link LeaderHints} is more current.
  *
  * <p>The slot map is a 32 KiB array of shard numbers, shared by all views published between two
  * ownership changes.

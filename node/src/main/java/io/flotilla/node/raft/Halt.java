@@ -10,9 +10,9 @@ import org.slf4j.LoggerFactory;
  *
  * <p>Continuing would be worse: an {@code Error} during apply leaves partially updated state that
  * diverges from the other replicas, and fsync cannot be trusted after it has failed once
- * (docs/internals/replication.md#resource-limits). A supervisor restarts the process, which then replays its
- * log or refuses to start. This is an interface only so that tests can survive a halt; if the call
- * returns, the affected group makes no further progress.
+ * (docs/internals/replication.md#resource-limits). A supervisor restarts the process, which then
+ * replays its log or refuses to start. This is an interface only so that tests can survive a halt;
+ * if the call returns, the affected group makes no further progress.
  */
 @FunctionalInterface
 public interface Halt {

@@ -20,11 +20,11 @@ import org.jspecify.annotations.Nullable;
  * The routes of all slots, precomputed from a cluster view and the leader hints.
  *
  * <p>The view determines ownership; leadership comes from hints, where the highest term wins
- * (docs/internals/cluster.md#metadata-group). Two rules prevent redirect loops: a node never redirects a
- * client to itself, and never to a node that rejected a request in the hint's term (the hints no
- * longer name it). If that leaves no node, the route is {@link Route.Down} and the session waits
- * for a better table. A wrong route is harmless, because the shard's state machine checks ownership
- * again when it applies the command.
+ * (docs/internals/cluster.md#metadata-group). Two rules prevent redirect loops: a node never
+ * redirects a client to itself, and never to a node that rejected a request in the hint's term (the
+ * hints no longer name it). If that leaves no node, the route is {@link Route.Down} and the session
+ * waits for a better table. A wrong route is harmless, because the shard's state machine checks
+ * ownership again when it applies the command.
  *
  * <p>Immutable and thread-safe. Slot-independent routes are created once, so a lookup with a Local
  * result allocates nothing.

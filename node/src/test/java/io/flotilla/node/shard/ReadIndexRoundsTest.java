@@ -18,8 +18,8 @@ import java.util.UUID;
 import org.junit.jupiter.api.Test;
 
 /**
- * One test per statement in docs/internals/replication.md#reads about frames, quorums, message loss and
- * deadlines.
+ * One test per statement in docs/internals/replication.md#reads about frames, quorums, message loss
+ * and deadlines.
  */
 final class ReadIndexRoundsTest {
   private static final NodeId A = node(1);

@@ -59,8 +59,9 @@ import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /**
- * Tests one replica on a scripted log: each row of the table in docs/internals/replication.md#writes,
- * per-connection ordering, limits, time, and the number of wakeups per batch.
+ * Tests one replica on a scripted log: each row of the table in
+ * docs/internals/replication.md#writes, per-connection ordering, limits, time, and the number of
+ * wakeups per batch.
  */
 final class ShardReplicaTest {
   private static final CommandTable TABLE = new CommandTable(CommandGroups.ALL);

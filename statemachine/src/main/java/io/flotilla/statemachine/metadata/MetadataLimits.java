@@ -23,8 +23,8 @@ public final class MetadataLimits {
   public static final int MAX_REPLICAS = 7;
 
   /**
-   * Voters of the metadata group (docs/internals/cluster.md#metadata-group: three to five), plus one
-   * while a voter is being replaced.
+   * Voters of the metadata group (docs/internals/cluster.md#metadata-group: three to five), plus
+   * one while a voter is being replaced.
    */
   public static final int MAX_METADATA_VOTERS = 6;
 

@@ -28,8 +28,8 @@ import io.flotilla.node.consensus.ShardLog.Voters;
  *
  * A quorum that responds with t to a request sent after step 6 had not voted for any later leader
  * at step 4. So no later leader had been elected by then, and none had acknowledged a write above
- * the read index (docs/internals/replication.md#reads; the ReadIndex method of Ongaro's thesis, §6.4, with
- * terms instead of heartbeats).
+ * the read index (docs/internals/replication.md#reads; the ReadIndex method of Ongaro's thesis,
+ * §6.4, with terms instead of heartbeats).
  */
 public sealed interface ReadPoint {
 
