@@ -334,7 +334,7 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
             ? freezer.freeze(step)
             : propose(timestamp -> new LogEntry.Move(timestamp, step)))
         .thenCompose(applied ->
-            step.hasCopy() && !step.getCopy().hasSealedAtMillis()
+            step.hasCopy() && !step.getCopy().getFrozen()
                 ? writeThrottle.delay(applied)
                 : CompletableFuture.completedFuture(applied))
         .thenCompose(applied ->

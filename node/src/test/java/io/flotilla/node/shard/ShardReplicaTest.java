@@ -24,9 +24,11 @@ import io.flotilla.node.shard.readindex.ReadIndexResponse;
 import io.flotilla.node.shard.readindex.ReadIndexTransport;
 import io.flotilla.node.shard.readindex.TermCheckRequest;
 import io.flotilla.node.shard.readindex.TermCheckResponse;
+import io.flotilla.proto.log.MoveStep;
 import io.flotilla.statemachine.apply.ConsistencyCheckResult;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.SipHash;
+import io.flotilla.statemachine.bytes.SlotSet;
 import io.flotilla.statemachine.command.CommandTable;
 import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.commands.CommandGroups;
@@ -794,6 +796,31 @@ final class ShardReplicaTest {
     advance(3);
     applyAll();
     assertThat(client.received).hasSize(3);
+  }
+
+  @Test
+  void backlogDelaysASlotMoveOnlyUntilItsSlotsAreFrozen() {
+    lead();
+    client().send(Request.Kind.WRITE, "SETRANGE", "k", "900000", "x");
+    applyAll();
+    shard.writeThrottle().engageWhile(() -> true);
+    assertThat(commitFirstCopyStep()).isNotDone();
+
+    MoveStep.Builder freeze = MoveStep.newBuilder().setNumber(1);
+    freeze.getFreezeBuilder().addAllSlots(EntryCodec.ranges(SlotSet.ALL));
+    var unused = shard.commitMoveStep(freeze.build());
+    applyAll();
+    assertThat(commitFirstCopyStep()).isCompleted();
+  }
+
+  /** The shard stands in for the destination, and its state machine ignores the step. */
+  private CompletableFuture<?> commitFirstCopyStep() {
+    CompletableFuture<?> committed =
+        shard
+            .onLoop(machine -> machine.moves().beginExport(1, SlotSet.ALL).next(1024))
+            .thenCompose(shard::commitMoveStep);
+    applyAll();
+    return committed;
   }
 
   @Test

@@ -131,6 +131,7 @@ public final class SlotExport {
             .setSequence(++sequence)
             .setContent(content)
             .setChecksum(checksum(content))
+            .setFrozen(isFrozen())
             .setUnfinished(!unsent.isEmpty() || keys.isWithinRecord());
     if (!backlog().hasKeys() && tail.isEmpty() && isFrozen()) {
       copy.setSealedAtMillis(state.moving.current().getFrozenAtMillis());
