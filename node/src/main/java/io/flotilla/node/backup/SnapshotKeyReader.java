@@ -1,7 +1,6 @@
 package io.flotilla.node.backup;
 
 import com.google.protobuf.InvalidProtocolBufferException;
-import io.flotilla.node.rdbimport.RdbImport;
 import io.flotilla.proto.admin.SlotRange;
 import io.flotilla.proto.snapshot.ShardHead;
 import io.flotilla.statemachine.apply.CommitReplay;
@@ -15,6 +14,7 @@ import io.flotilla.statemachine.datatypes.HashValue;
 import io.flotilla.statemachine.datatypes.Value;
 import io.flotilla.statemachine.expiry.Expirable;
 import io.flotilla.statemachine.keyspace.Databases;
+import io.flotilla.statemachine.keyspace.ImportKeys;
 import io.flotilla.statemachine.rdb.RdbSink;
 import io.flotilla.statemachine.snapshot.ChunkReader;
 import java.io.FilterInputStream;
@@ -205,7 +205,7 @@ final class SnapshotKeyReader implements ChunkReader.KeyConsumer {
     if (!owned.get(slot) || !requestedSlots.get(slot) || isExpired(expiresAtMillis)) {
       return false;
     }
-    if (RdbImport.isTempKey(key)) {
+    if (ImportKeys.isTemporary(key)) {
       skippedParts++;
       return false;
     }

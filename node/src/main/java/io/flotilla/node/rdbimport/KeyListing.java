@@ -5,6 +5,7 @@ import io.flotilla.node.consensus.GroupId;
 import io.flotilla.proto.follow.KeyPage;
 import io.flotilla.proto.follow.ScanKeysRequest;
 import io.flotilla.proto.metadata.MetadataState;
+import io.flotilla.statemachine.keyspace.ImportKeys;
 import java.util.List;
 import java.util.function.Supplier;
 import java.util.regex.Matcher;
@@ -45,7 +46,7 @@ public final class KeyListing {
     boolean continues = given.matches() && given.group(1).equals(layout);
     int shard = continues ? Integer.parseInt(given.group(2)) : 0;
     String from = continues ? given.group(3) : "0";
-    String pattern = request.getTemporaryOnly() ? LargeKeyLoader.TEMP_KEY_PREFIX + "*" : "*";
+    String pattern = request.getTemporaryOnly() ? ImportKeys.PREFIX + "*" : "*";
     List<ByteString> reply =
         shards
             .read(

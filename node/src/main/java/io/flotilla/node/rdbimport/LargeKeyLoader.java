@@ -16,16 +16,15 @@ import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.commands.keys.BulkLoadCommands;
 import io.flotilla.statemachine.expiry.Expirable;
 import io.flotilla.statemachine.keyspace.Databases;
+import io.flotilla.statemachine.keyspace.ImportKeys;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.Future;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
-import java.util.regex.Pattern;
 
 /**
  * Loads keys that are too large for one RESTORE, in chunks from {@link LargeValueSplitter}.
@@ -60,12 +59,6 @@ final class LargeKeyLoader {
 
   /** Packed parts are not idempotent, so after this many restarts a value is sent as commands. */
   private static final int MAX_PACKED_ATTEMPTS = 3;
-
-  /** Prefix of the temporary keys in which large values are assembled. */
-  static final String TEMP_KEY_PREFIX = "flotilla:import:";
-
-  private static final Pattern TEMP_KEY_PATTERN =
-      Pattern.compile(TEMP_KEY_PREFIX + "[0-9a-f]{1,16}:\\{[0-9]{1,6}\\}");
 
   private static final String NO_SUCH_KEY = "ERR no such key";
 
@@ -264,13 +257,6 @@ final class LargeKeyLoader {
     }
   }
 
-  /** Whether the key is a temporary key in which an import assembles a large value. */
-  static boolean isTempKey(byte[] key) {
-    return key.length > TEMP_KEY_PREFIX.length()
-        && Ascii.text(Arrays.copyOf(key, TEMP_KEY_PREFIX.length())).equals(TEMP_KEY_PREFIX)
-        && TEMP_KEY_PATTERN.matcher(Ascii.text(key)).matches();
-  }
-
   /** Returns a temporary name in the key's slot, using a numeric hash tag. */
   private static byte[] newTempKey(byte[] key) {
     int slot = HashSlot.of(key);
@@ -279,7 +265,7 @@ final class LargeKeyLoader {
     while (HashSlot.of(ImportBatch.arg(tag)) != slot) {
       tag++;
     }
-    return ImportBatch.arg(TEMP_KEY_PREFIX + Long.toHexString(nonce) + ":{" + tag + "}");
+    return ImportBatch.arg(ImportKeys.PREFIX + Long.toHexString(nonce) + ":{" + tag + "}");
   }
 
   private void sendChunk(

@@ -211,11 +211,6 @@ public final class RdbImport {
     return this;
   }
 
-  /** Whether the key is a temporary key in which an import assembles a large value. */
-  public static boolean isTempKey(byte[] key) {
-    return LargeKeyLoader.isTempKey(key);
-  }
-
   /**
    * Reads the file to its end. The stream must start at the position where the import resumes.
    *

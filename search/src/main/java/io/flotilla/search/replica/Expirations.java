@@ -2,6 +2,8 @@ package io.flotilla.search.replica;
 
 import io.flotilla.search.schema.IndexDefinition;
 import io.flotilla.statemachine.apply.ShardStateMachine;
+import io.flotilla.statemachine.command.DatabaseKey;
+import io.flotilla.statemachine.keyspace.Databases;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 
@@ -61,7 +63,8 @@ final class Expirations {
       clockEntry = host.advanceClock(millis);
     }
     for (byte[] key : covered) {
-      if (capture.isFull()) {
+      // A transaction runs at the time of its lock, so it may still extend the TTL.
+      if (capture.isFull() || machine.locks().isLocked(new DatabaseKey(Databases.FIRST, key))) {
         return -1;
       }
       capture.add(key);

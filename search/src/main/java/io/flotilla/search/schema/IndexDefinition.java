@@ -10,6 +10,7 @@ import io.flotilla.search.expression.ExpressionParser;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.command.CommandException;
 import io.flotilla.statemachine.datatypes.DataType;
+import io.flotilla.statemachine.keyspace.ImportKeys;
 import io.flotilla.statemachine.modules.json.JsonType;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -111,12 +112,14 @@ public final class IndexDefinition {
     return prefixes;
   }
 
-  /** Whether the key has one of the prefixes. */
+  /**
+   * Whether the key has one of the prefixes, and is not a value that an import is still loading.
+   */
   public boolean covers(byte[] key) {
     for (byte[] prefix : prefixes) {
       if (key.length >= prefix.length
           && Arrays.equals(key, 0, prefix.length, prefix, 0, prefix.length)) {
-        return true;
+        return !ImportKeys.isTemporary(key);
       }
     }
     return false;

@@ -77,6 +77,24 @@ final class ShardIndexerTest {
   }
 
   @Test
+  void keyDoesNotExpireWhileATransactionExtendsItsTtl() {
+    cluster.run("PEXPIRE d:{a}1 1000");
+    cluster.run("HSET d:{a}2 n 1");
+    cluster.run("PEXPIRE d:{a}2 10");
+    cluster.advance(11);
+    CompletableFuture<ShardView> view = request(); // It waits for a time entry.
+    cluster.runTransaction(
+        List.of("SET {b} 1", "PERSIST d:{a}1"),
+        () -> {
+          cluster.advance(1000);
+          replica.applyClockEntry();
+          replica.settle();
+        });
+    assertThat(cluster.run("EXISTS d:{a}1")).isEqualTo(Reply.ONE);
+    assertThat(keysOf(view)).containsExactly("d:{a}1");
+  }
+
+  @Test
   void searchIgnoresLocksOnOtherKeys() {
     cluster.runTransaction(
         List.of("SET {b} 1", "SET {a} 1"),
@@ -102,6 +120,16 @@ final class ShardIndexerTest {
     assertThat(replica.index(HASHES).status().pendingKeys()).isZero();
     cluster.advance(11);
     assertThat(keysOf(request())).containsExactly("d:{a}1");
+  }
+
+  @Test
+  void importedValueIsIndexedOnlyUnderItsFinalName() {
+    long id = 3;
+    replica.indexer.define(Map.of(id, SimulatedReplica.define("SCHEMA t TAG n NUMERIC")));
+    cluster.run("HSET flotilla:import:5e:{0} n 1");
+    assertThat(keysOf(replica.request(id, SlotSet.ALL))).containsExactly("d:{a}1");
+    cluster.run("RENAME flotilla:import:5e:{0} large{0}");
+    assertThat(keysOf(replica.request(id, SlotSet.ALL))).containsExactly("d:{a}1", "large{0}");
   }
 
   @Test

@@ -54,7 +54,7 @@ final class SimulatedReplica implements IndexerHost, AutoCloseable {
     this.indexer = open();
   }
 
-  private static IndexDefinition define(String arguments) {
+  static IndexDefinition define(String arguments) {
     return IndexDefinition.parse("i", List.of(Notation.arguments(arguments)));
   }
 

@@ -89,7 +89,8 @@ public final class LockChecks {
     return lock.yields() && state.transactions.conflict(lock, sinceMillis) != null;
   }
 
-  boolean isLocked(DatabaseKey key) {
+  /** Whether a transaction has locked this key. */
+  public boolean isLocked(DatabaseKey key) {
     return !isEmpty() && state.transactions.holderOf(key) != null;
   }
 
