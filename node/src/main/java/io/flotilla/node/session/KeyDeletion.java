@@ -7,6 +7,7 @@ import io.flotilla.node.routing.Route;
 import io.flotilla.node.session.TransactionState.Watch;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.HashSlot;
+import io.flotilla.statemachine.command.RedisErrors;
 import io.flotilla.statemachine.log.BatchItem;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.ArrayList;
@@ -88,7 +89,11 @@ public final class KeyDeletion implements SessionFeature {
               exec.watchedShards = watches.stream().map(Watch::shard).toList();
               session.shards().submit(exec);
             });
-    return reply instanceof Reply.Array replies ? replies.elements().getFirst() : reply;
+    return switch (reply) {
+      case Reply.Array replies -> replies.elements().getFirst();
+      case Reply.Error error -> RedisErrors.withoutExecAbort(error);
+      default -> reply;
+    };
   }
 
   private static byte[][] command(String name, List<byte[]> keys) {

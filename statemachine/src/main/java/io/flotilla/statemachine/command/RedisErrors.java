@@ -39,11 +39,20 @@ public final class RedisErrors {
   public static final Reply.Error NAN_OR_INFINITY =
       new Reply.Error("ERR increment would produce NaN or Infinity");
 
+  private static final String EXEC_ABORT = "EXECABORT Transaction discarded because of: ";
+
   private RedisErrors() {}
 
   /** The reply to an EXEC that is rejected as a whole. */
   public static Reply.Error execAbort(Reply.Error reason) {
-    return new Reply.Error("EXECABORT Transaction discarded because of: " + reason.text());
+    return new Reply.Error(EXEC_ABORT + reason.text());
+  }
+
+  /** Returns the reason of an {@link #execAbort}, and any other error unchanged. */
+  public static Reply.Error withoutExecAbort(Reply.Error error) {
+    return error.text().startsWith(EXEC_ABORT)
+        ? new Reply.Error(error.text().substring(EXEC_ABORT.length()))
+        : error;
   }
 
   /** The error for a wrong number of arguments, given the command's full name. */
