@@ -275,7 +275,7 @@ final class NodeHealth {
         : problemOf(member, group, target);
   }
 
-  /** Whether a fit voter has its indexes. Otherwise they must not keep a leader from leaving. */
+  /** Whether this leader can stay, or another fit voter has its indexes. */
   private boolean canServeSearchesElsewhere(ClusterMember member, GroupId group) {
     ClusterView.Shard shard = views.get().shard(group);
     return shard != null
@@ -283,7 +283,7 @@ final class NodeHealth {
             .filter(node -> reportOf(member, node).fitness() == LeaderFitness.FIT)
             .anyMatch(node ->
                 node.equals(directory.nodeId())
-                    ? !restoresIndexes.getAsBoolean()
+                    ? !restoresIndexes.getAsBoolean() || !member.mustLeave(shard)
                     : !reportOf(member, node).restoresIndexes()
                         && problemOf(member, group, node) == null);
   }

@@ -866,6 +866,10 @@ public final class RunningNode implements AutoCloseable {
     return health.notReadyReason();
   }
 
+  NodeHealth health() {
+    return health;
+  }
+
   int drain(boolean undrain) {
     return localNode.membership().drain(undrain);
   }

@@ -1,13 +1,16 @@
 package io.flotilla.node.server;
 
 import static java.util.Objects.requireNonNull;
+import static java.util.Objects.requireNonNullElse;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.node.shard.ShardReplica;
 import io.flotilla.statemachine.apply.ShardStateMachine;
 import io.flotilla.statemachine.bytes.Ascii;
+import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.transcripts.Notation;
 import io.flotilla.statemachine.transcripts.RespConnection;
@@ -15,6 +18,7 @@ import java.io.File;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.concurrent.Callable;
 import java.util.function.Function;
 import java.util.function.IntFunction;
 import java.util.function.LongSupplier;
@@ -231,6 +235,27 @@ final class SearchClusterTest {
         assertFindsAll(client, "moves", 500);
       }
       assertFindsAll(client, "moves", 500);
+    }
+  }
+
+  @Test
+  @Order(Integer.MAX_VALUE - 1)
+  void nodeThatRestoresIndexesIsNoTargetForAFitLeader() {
+    RunningNode source = nodes.node("n1");
+    ClusterMember member = requireNonNull(source.member());
+    GroupId group = requireNonNull(source.views().get().shardOf(16_000)).group();
+    NodeId target = requireNonNull(nodes.node("n3").member()).raft().self();
+    Callable<String> obstacle =
+        () -> requireNonNullElse(source.health().transferObstacle(member, group, target), "");
+    try {
+      nodes.names().forEach(node -> nodes.node(node).health().setRestoresIndexes(() -> true));
+      NodeId other = requireNonNull(nodes.node("n2").member()).raft().self();
+      await().until(() -> source.health().reportOf(member, other).restoresIndexes());
+      await().until(obstacle, "has not caught up with its search indexes"::equals);
+      nodes.node("n3").health().setRestoresIndexes(() -> false);
+      await().until(obstacle, String::isEmpty);
+    } finally {
+      nodes.names().forEach(node -> nodes.node(node).health().setRestoresIndexes(() -> false));
     }
   }
 
