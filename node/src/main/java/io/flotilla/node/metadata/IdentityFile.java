@@ -23,7 +23,7 @@ final class IdentityFile {
   private IdentityFile() {}
 
   static final String NAME = "node.identity";
-  static final int FORMAT = 1;
+  static final int FORMAT = 2;
 
   private static final String TEMPORARY = NAME + ".new";
   private static final int MAGIC = 0x464C4944; // FLID
@@ -33,7 +33,9 @@ final class IdentityFile {
   static byte[] encode(NodeIdentity identity) {
     byte[] body = identity.toByteArray();
     ByteBuffer out = ByteBuffer.allocate(HEADER_BYTES + body.length + TRAILER_BYTES);
-    out.putInt(MAGIC).putShort((short) FORMAT).putInt(body.length).put(body);
+    // A version that reads only format 1 would use the original's addresses in a detached copy.
+    int format = identity.getMembership().hasDetached() ? FORMAT : 1;
+    out.putInt(MAGIC).putShort((short) format).putInt(body.length).put(body);
     out.putInt(crc(out.array(), HEADER_BYTES + body.length));
     return out.array();
   }

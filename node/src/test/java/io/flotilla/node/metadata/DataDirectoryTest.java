@@ -7,6 +7,7 @@ import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.raft.BitFlips;
 import io.flotilla.proto.identity.FormationPlan;
 import io.flotilla.proto.identity.HeldGroup;
+import io.flotilla.proto.identity.NodeIdentity;
 import io.flotilla.proto.metadata.MetadataState;
 import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.testing.TestTimeouts;
@@ -277,5 +278,15 @@ final class DataDirectoryTest {
     try (DataDirectory again = DataDirectory.open(directory(), "n1")) {
       assertThat(again.divergenceReason()).isEqualTo("group 7: another digest");
     }
+  }
+
+  @Test
+  void onlyADetachedCopyHasAFormatThatOlderVersionsReject() throws Exception {
+    NodeIdentity.Builder identity = NodeIdentity.newBuilder();
+    assertThat(ByteBuffer.wrap(IdentityFile.encode(identity.build())).getShort(4)).isOne();
+    identity.getMembershipBuilder().getDetachedBuilder().setIncomplete(true);
+    byte[] detached = IdentityFile.encode(identity.build());
+    assertThat(ByteBuffer.wrap(detached).getShort(4)).isEqualTo((short) 2);
+    assertThat(IdentityFile.decode(directory(), detached)).isEqualTo(identity.build());
   }
 }
