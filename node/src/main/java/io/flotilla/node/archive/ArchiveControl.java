@@ -58,11 +58,10 @@ public final class ArchiveControl {
     validateSchedule(request);
     String url = canonical(request.getUrl());
     MetadataState state = cluster.latest();
-    if (state.getFeatureLevel() < FeatureLevel.ARCHIVE) {
-      throw new ArchiveException(
-          Reason.OLD_LEVEL,
-          "archiving requires feature level %d, but the cluster is at level %d: run `flotilla upgrade finalize`"
-              .formatted(FeatureLevel.ARCHIVE, state.getFeatureLevel()));
+    requireLevel(state, FeatureLevel.ARCHIVE, "archiving");
+    if (ArchiveUrl.parse(url) instanceof ArchiveUrl.S3 s3
+        && (s3.virtualHosted() || !s3.encryption().isEmpty())) {
+      requireLevel(state, FeatureLevel.S3_OPTIONS, "a URL with addressing, sse or kms-key");
     }
     ArchiveKeys keys = ArchiveConfigs.keys(state);
     StoreCheck check = new StoreCheck(cluster, state, url);
@@ -82,6 +81,16 @@ public final class ArchiveControl {
       log.info("archiving has started: url={} generation={}", url, generation);
     }
     return status(cluster.known());
+  }
+
+  private static void requireLevel(MetadataState state, int level, String subject)
+      throws ArchiveException {
+    if (state.getFeatureLevel() < level) {
+      throw new ArchiveException(
+          Reason.OLD_LEVEL,
+          "%s requires feature level %d, but the cluster is at level %d: run `flotilla upgrade finalize`"
+              .formatted(subject, level, state.getFeatureLevel()));
+    }
   }
 
   private static void validateSchedule(StartArchiveRequest request) throws ArchiveException {

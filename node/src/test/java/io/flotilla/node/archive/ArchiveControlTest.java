@@ -10,6 +10,8 @@ import io.flotilla.proto.metadata.ArchiveConfig;
 import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 final class ArchiveControlTest {
   private final FakeArchive cluster = new FakeArchive();
@@ -35,6 +37,16 @@ final class ArchiveControlTest {
     assertStartFails("node n2 is not responding");
     cluster.state.setFeatureLevel(3);
     assertStartFails("flotilla upgrade finalize");
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"sse=AES256", "kms-key=alias/a", "addressing=virtual"})
+  void optionsThatOlderNodesRejectNeedFinalization(String option) throws Exception {
+    StartArchiveRequest request =
+        StartArchiveRequest.newBuilder().setUrl("s3://bucket?" + option).build();
+    assertThatThrownBy(() -> control.start(request)).hasMessageContaining("upgrade finalize");
+    cluster.state.setFeatureLevel(5);
+    assertThat(control.start(request).getUrl()).contains(option);
   }
 
   @Test

@@ -221,6 +221,9 @@ public final class FeatureLevel {
   /** From this level on, the metadata can define search indexes. */
   public static final int SEARCH = 5;
 
+  /** From this level on, an archive's URL can select encryption and virtual-hosted addressing. */
+  public static final int S3_OPTIONS = 5;
+
   /** The newest level that this version supports. */
   public static final int NEWEST = 5;
 
