@@ -19,6 +19,7 @@ import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.transactions.Effects;
 import io.flotilla.statemachine.transactions.KeyTimes;
 import io.flotilla.statemachine.transactions.OpenTransaction;
+import io.flotilla.statemachine.transactions.Operation;
 import io.flotilla.statemachine.transactions.StepCodec;
 import io.flotilla.statemachine.transactions.StepResult;
 import io.flotilla.statemachine.transactions.StepResult.Refusal;
@@ -254,7 +255,15 @@ public final class TransactionParticipant {
       state.transactions.addRecord(
           id, new CommitRecord(state.replicatedTimeMillis, decide.others()));
     }
+    if (state.archive.isOn() && state.featureLevel >= FeatureLevel.UNNAMED_KEYS) {
+      decide.others().values().forEach(effects -> effects.forEach(this::recordFlush));
+    }
     return finish(id, decide.own());
+  }
+
+  /** A recovery undoes another shard's flush only if it also stops before the decision. */
+  private void recordFlush(Operation.Call call) {
+    state.archive.written(call.argv()[0], call.database(), state.index, state.replicatedTimeMillis);
   }
 
   private Reply finish(TransactionId id, Effects effects) {

@@ -8,7 +8,7 @@ import java.util.List;
 import java.util.function.Consumer;
 
 /**
- * The writes that a transaction makes on one shard, in encoded form. Only that shard decodes them.
+ * The writes that a transaction makes on one shard, in encoded form. Only that shard runs them.
  *
  * <pre>
  *   effects := [4:u8 time:u64] call*

@@ -5,11 +5,12 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** One FLUSHALL or FLUSHDB as its user saw it: at most one entry in each shard's log. */
 final class ClusterFlush {
-  private final List<Integer> databases;
+  private List<Integer> databases;
   private final Map<String, Long> indexes = new HashMap<>();
   private long firstMillis;
   private long lastMillis;
@@ -24,6 +25,13 @@ final class ClusterFlush {
 
   /** Adds the entries of other shards. */
   void merge(ClusterFlush other) {
+    databases =
+        databases.isEmpty() || other.databases.isEmpty()
+            ? List.of()
+            : Stream.concat(databases.stream(), other.databases.stream())
+                .distinct()
+                .sorted()
+                .toList();
     indexes.putAll(other.indexes);
     decisionMissing |= other.decisionMissing;
     firstMillis = Math.min(firstMillis, other.firstMillis);

@@ -99,7 +99,9 @@ record Flushes(List<ClusterFlush> all, List<String> damagedSegments) {
           && forwarded.item() instanceof BatchItem.Single single
           && StepCodec.kindOf(single.argv()) != null) {
         TransactionStep step = StepCodec.decode(single.argv());
-        if (step instanceof TransactionStep.Decide decide && hasFlush(decide.own())) {
+        if (step instanceof TransactionStep.Decide decide
+            && (hasFlush(decide.own())
+                || decide.others().values().stream().anyMatch(Flushes::hasFlush))) {
           return new Step(decide.id(), true);
         }
         if (step instanceof TransactionStep.Commit commit && hasFlush(commit.effects())) {

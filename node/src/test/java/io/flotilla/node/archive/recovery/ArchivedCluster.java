@@ -206,8 +206,12 @@ final class ArchivedCluster {
     return line.contains(" ") ? line.split(" ", -1)[1] : "";
   }
 
+  /** A prefix such as {@code 1:} selects a database. */
   private static Effects effects(String line) {
-    return Effects.of(List.of(new Operation.Call(0, 42, false, ArchivedShard.argv(line), null)));
+    boolean selects = line.matches("\\d:.*");
+    int database = selects ? line.charAt(0) - '0' : 0;
+    byte[][] argv = ArchivedShard.argv(selects ? line.substring(2) : line);
+    return Effects.of(List.of(new Operation.Call(database, 42, false, argv, null)));
   }
 
   /** Moves slots in a migration with this number, with one second between its four steps. */

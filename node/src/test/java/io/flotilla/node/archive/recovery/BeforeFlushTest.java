@@ -164,6 +164,22 @@ final class BeforeFlushTest extends ArchiveFixture {
   }
 
   @ParameterizedTest
+  @CsvSource({"SET {b} 2, FLUSHDB 1", "FLUSHDB, 'FLUSHDB 0,1'"})
+  void transactionCanFlushADatabaseOutsideItsHome(String atHome, String listed) throws IOException {
+    cluster.base();
+    cluster.b.aheadMillis = 3000;
+    cluster.b.run("SET {b} 1");
+    cluster.c.runIn(1, ArchivedShard.argv("SET k 1"));
+    cluster.transact(cluster.b, atHome, cluster.c, "1:FLUSHDB");
+    cluster.upload();
+
+    assertThat(archive.list().getFlushesList())
+        .extracting(Flush::getCommand)
+        .containsExactly(listed);
+    assertThat(archive.export(LAST_FLUSH)).containsOnly(entry("{b}", "1"), entry("1:k", "1"));
+  }
+
+  @ParameterizedTest
   @ValueSource(strings = {"FLUSHALL", "EVAL return~redis.call('flush'..'all') 0"})
   void earlierItemsOfTheFlushingEntryAreKept(String flush) throws IOException {
     cluster.base();
