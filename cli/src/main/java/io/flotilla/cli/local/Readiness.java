@@ -16,9 +16,10 @@ import java.util.regex.Pattern;
 public final class Readiness {
   private static final int ALL_SLOTS = 16_384;
 
-  /** How much of its snapshots a node has loaded, or which entry a replica has applied. */
+  /** The progress of loading snapshots, applying entries or building an index. */
   private static final Pattern POSITION =
-      Pattern.compile("\\d+ of \\d+ MiB|files, \\d+ MiB|reading its logs|entry \\d+ of");
+      Pattern.compile(
+          "\\d+ of \\d+ MiB|files, \\d+ MiB|reading its logs|entry \\d+ of|\\S+ is \\d+% built");
 
   private Readiness() {}
 
@@ -49,6 +50,13 @@ public final class Readiness {
       } else {
         problems.addAll(problemsOf(node, status, nodeNames));
       }
+    }
+    if (problems.stream().anyMatch(problem -> problem.endsWith("its search indexes"))) {
+      status.getSearchIndexesList().stream()
+          .filter(index -> index.getPercentBuilt() < 100)
+          .forEach(index ->
+              problems.add(
+                  "index " + index.getName() + " is " + index.getPercentBuilt() + "% built"));
     }
     if (status.getSlotsAssigned() != ALL_SLOTS) {
       problems.add(status.getSlotsAssigned() + " of " + ALL_SLOTS + " slots are assigned");

@@ -26,6 +26,16 @@ final class ReadinessTest {
   }
 
   @Test
+  void buildingAnIndexIsProgress() {
+    ClusterStatus.Builder status = Examples.healthy().toBuilder();
+    status.getNodesBuilder(0).setNotReady("has not caught up with its search indexes");
+    status.addSearchIndexesBuilder().setName("boats").setPercentBuilt(40);
+    status.addSearchIndexesBuilder().setName("notes").setPercentBuilt(100);
+    assertThat(Readiness.positions(Readiness.problems(status.build(), ALL)))
+        .containsExactly("boats is 40% built");
+  }
+
+  @Test
   void healthyClusterIsReady() {
     assertThat(Readiness.problems(Examples.healthy(), ALL)).isEmpty();
     assertThat(Readiness.isSettled(Examples.healthy())).isTrue();
