@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.flotilla.statemachine.bytes.SlotSet;
 import io.flotilla.statemachine.coordinator.DisturbedCluster;
+import io.flotilla.statemachine.log.LogEntry;
 import io.flotilla.statemachine.reply.Reply;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
@@ -92,6 +93,24 @@ final class ShardIndexerTest {
         });
     assertThat(cluster.run("EXISTS d:{a}1")).isEqualTo(Reply.ONE);
     assertThat(keysOf(view)).containsExactly("d:{a}1");
+  }
+
+  @Test
+  void lockedKeyDoesNotExpireBeforeItsTtlWasIndexed() {
+    writeMany(17_000, "'HSET', 'd:{a}x' .. i, 'n', i");
+    writeMany(17_000, "'DEL', 'd:{a}x' .. i");
+    cluster.run("HSET d:{a}2 n 1");
+    cluster.run("PEXPIRE d:{a}2 1000");
+    CompletableFuture<ShardView> view = replica.request(HASHES, SlotSet.ALL);
+    assertThat(replica.indexer.step()).as("the backlog needs another step").isZero();
+    cluster.runTransaction(
+        List.of("SET {b} 1", "PERSIST d:{a}2"),
+        () -> {
+          cluster.advance(1001);
+          cluster.apply(replica.shard, new LogEntry.Advance(cluster.nowMillis()));
+          replica.settle();
+        });
+    assertThat(keysOf(view)).containsExactly("d:{a}1", "d:{a}2");
   }
 
   @Test

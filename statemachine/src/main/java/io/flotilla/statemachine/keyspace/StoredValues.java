@@ -73,10 +73,11 @@ public final class StoredValues {
   /** Copies a key, unless it has expired at this time. */
   public Copy copy(byte[] key, DataType<?> type, long nowMillis) {
     KeyEntry entry = keyspace().find(key);
-    if (entry == null
-        || !entry.type().equals(type)
-        || orMax(entry.keyExpiresAtMillis()) <= nowMillis) {
+    if (entry == null || !entry.type().equals(type)) {
       return new Copy(key, null, Long.MAX_VALUE);
+    }
+    if (orMax(entry.keyExpiresAtMillis()) <= nowMillis) {
+      return new Copy(key, null, entry.keyExpiresAtMillis()); // A lock's holder may still keep it.
     }
     Value stored = entry.value(keyspace().hash());
     return new Copy(key, entry.isPacked() ? stored : stored.copy(), orMax(entry.dueMillis()));
