@@ -94,6 +94,9 @@ public abstract class Request {
   /** When it last joined a batch in the {@link WriteQueue}. */
   long queuedNanos;
 
+  /** When it reached the proposer. Requeuing does not change this. */
+  long submittedNanos;
+
   /**
    * Its position among the {@link LockWaits}, which it keeps if it waits again; 0 if it has none.
    */

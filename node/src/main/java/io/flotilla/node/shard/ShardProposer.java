@@ -154,6 +154,7 @@ final class ShardProposer {
           tooLarge.add(request);
           continue;
         }
+        request.submittedNanos = now;
         queue.add(request, now);
       }
       linger.recordActivity(now);
@@ -371,9 +372,13 @@ final class ShardProposer {
     if (batch == null || checkingAdmission || uncountedStrands > 0) {
       return null;
     }
-    if (shard.writeThrottle().delays(batch, lastProposedNanos)) {
+    boolean throttled = shard.writeThrottle().delays(batch, lastProposedNanos);
+    if (throttled) {
       armTimer(WriteThrottle.RECHECK_NANOS);
-      return null;
+      batch = queue.promote(shard.writeThrottle()::exempts);
+      if (batch == null) {
+        return null;
+      }
     }
     long now = nanoTime.getAsLong();
     boolean gated = !window.isPaced() && gate.isGated(now) && queue.hasOnlySmallOpenBatch();
@@ -390,7 +395,11 @@ final class ShardProposer {
       return null;
     }
     window.proposed(now);
-    lastProposedNanos = now;
+    if (throttled) {
+      shard.writeThrottle().chargeExempt(batch, now);
+    } else {
+      lastProposedNanos = now;
+    }
     if (gated) {
       gate.proposed(now);
     }

@@ -56,6 +56,9 @@ final class WriteBatch implements Proposal {
   long entryBytes;
   boolean hasReads;
 
+  /** The earliest {@link Request#submittedNanos}. */
+  long submittedNanos;
+
   /** Whether it passed the leader's admission check; see {@link BatchAdmission}. */
   boolean admitted;
 
@@ -123,6 +126,9 @@ final class WriteBatch implements Proposal {
       slices.add(slice);
     }
     slice.add(request);
+    if (count == 0 || request.submittedNanos - submittedNanos < 0) {
+      submittedNanos = request.submittedNanos;
+    }
     count++;
     mayNeedReplies |= request.mayNeedReplies;
     hasReads |= request.kind != Request.Kind.WRITE;

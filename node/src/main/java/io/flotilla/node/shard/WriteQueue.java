@@ -5,6 +5,7 @@ import static java.util.Objects.requireNonNull;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.transactions.TransactionStep;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -192,6 +193,32 @@ final class WriteQueue {
       full.add(position, rest);
     }
     return taken;
+  }
+
+  /**
+   * If a step is queued, moves the first connections with an exempt request to a batch at the front
+   * of the queue. No request overtakes one of its own connection.
+   *
+   * @return that batch, or null if there is none
+   */
+  @Nullable WriteBatch promote(Predicate<Request> exempt) {
+    List<WriteBatch> batches = batches();
+    if (batches.stream().noneMatch(WriteBatch::hasSteps)) {
+      return null;
+    }
+    Set<ShardStrand> earlier = new HashSet<>();
+    for (WriteBatch batch : batches) {
+      Set<ShardStrand> strands = new HashSet<>();
+      batch.requests().stream().filter(exempt).forEach(request -> strands.add(request.strand()));
+      strands.removeAll(earlier);
+      if (!strands.isEmpty()) {
+        WriteBatch promoted = remove(batch, strands);
+        full.addFirst(promoted);
+        return promoted;
+      }
+      earlier.addAll(batch.footprint().strands);
+    }
+    return null;
   }
 
   private WriteBatch select(WriteBatch batch, Predicate<ShardStrand> selected) {

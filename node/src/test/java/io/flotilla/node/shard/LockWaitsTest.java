@@ -94,6 +94,69 @@ final class LockWaitsTest {
   }
 
   @Test
+  void transactionOvertakesThrottledWritesWithoutPostponingThem() {
+    engageThrottle();
+    new Client().write("SET bulk " + "x".repeat(settings.entryBytes())).write("INCR n");
+    assertThat(tick(300 * MILLI)).isEmpty();
+
+    commit(lock("a"), "SET a 1");
+    assertThat(settle()).containsExactly("COMMIT: OK");
+    assertThat(tick(200 * MILLI)).singleElement().asString().startsWith("SET bulk");
+  }
+
+  @Test
+  void largeCommitIsNotThrottledButDelaysTheNextTransaction() {
+    TransactionId id = lock("a");
+    engageThrottle();
+    queueFullBatches(3);
+    commit(id, "SET a " + "x".repeat(100_000));
+    assertThat(settle()).containsExactly("COMMIT: OK");
+
+    new Client().lock(false, "b");
+    assertThat(tick(400 * MILLI)).isEmpty();
+    assertThat(tick(100 * MILLI)).hasSize(2).contains("LOCK b: array");
+  }
+
+  @Test
+  void lockWaitsDoNotExtendTheDelayOfThrottledWrites() {
+    TransactionId id = lock("a");
+    new Client().write("INCR a");
+    engageThrottle();
+    queueFullBatches(4);
+    assertThat(tick(400 * MILLI)).isEmpty();
+    commit(id);
+    assertThat(settle()).contains("COMMIT: OK");
+
+    assertThat(tick(1100 * MILLI)).filteredOn(each -> each.startsWith("SET bulk")).hasSize(4);
+  }
+
+  private void queueFullBatches(int count) {
+    for (int i = 0; i < count; i++) {
+      new Client().write("SET bulk " + "x".repeat(settings.entryBytes()));
+    }
+    assertThat(settle()).isEmpty();
+  }
+
+  @Test
+  void throttleLetsNoLockOvertakeAnEarlierWaiter() {
+    TransactionId id = lock("a");
+    new Client().write("INCR a");
+    settle();
+    engageThrottle();
+    new Client().lock(true, "a");
+    settle();
+
+    commit(id, "SET a 10");
+    assertThat(settle()).containsExactly("COMMIT: OK", "INCR a: 11", "LOCK a: array");
+  }
+
+  private void engageThrottle() {
+    new Client().write("INCR before");
+    settle();
+    shard.replica.writeThrottle().engageWhile(() -> true);
+  }
+
+  @Test
   void commitAboveTheLeadersCommandLimitUnlocksItsKeys() {
     node.shards.setMaxCommandBytes(1 << 20);
     TransactionId id = lock("a");
