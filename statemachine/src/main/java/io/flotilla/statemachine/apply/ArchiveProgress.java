@@ -6,11 +6,14 @@ import io.flotilla.proto.snapshot.ArchiveState;
 import io.flotilla.proto.snapshot.ShardHead;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.log.LogEntry;
+import io.flotilla.statemachine.reply.Reply;
+import io.flotilla.statemachine.transactions.TransactionId;
 import java.util.ArrayDeque;
 import java.util.Comparator;
 import java.util.Deque;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -32,6 +35,11 @@ final class ArchiveProgress implements SnapshotHeaderSection {
   private boolean on;
   private long index;
   private @Nullable ArchivedLog log;
+
+  /** The step that is being applied, if its flushes name it. Null between items. */
+  private @Nullable TransactionId transaction;
+
+  private boolean decides;
 
   boolean isOn() {
     return on;
@@ -58,22 +66,39 @@ final class ArchiveProgress implements SnapshotHeaderSection {
   void written(byte[] name, int database, long entryIndex, long timeMillis) {
     boolean all = Ascii.equalsIgnoreCase(name, "FLUSHALL");
     if (all || Ascii.equalsIgnoreCase(name, "FLUSHDB")) {
-      add(
+      Flush.Builder flush =
           Flush.newBuilder()
               .setIndex(entryIndex)
               .setTimeMillis(timeMillis)
-              .setDatabase(all ? ALL_DATABASES : database)
-              .build());
+              .setDatabase(all ? ALL_DATABASES : database);
+      if (transaction != null) {
+        flush.getStepBuilder().setTransaction(transaction.toString()).setDecides(decides);
+      }
+      add(flush.build());
+    }
+  }
+
+  /** Runs a DECIDE or COMMIT, and attributes its flushes to the transaction. */
+  Reply inStep(TransactionId id, boolean isDecide, Supplier<Reply> step) {
+    transaction = id;
+    decides = isDecide;
+    try {
+      return step.get();
+    } finally {
+      transaction = null;
     }
   }
 
   private void add(Flush flush) {
-    Deque<Flush> flushes =
-        flushesByDatabase.computeIfAbsent(flush.getDatabase(), first -> new ArrayDeque<>());
+    Deque<Flush> flushes = flushesOf(flush.getDatabase());
     if (flushes.size() == MAX_FLUSHES_PER_DATABASE || flush.equals(flushes.peekLast())) {
       flushes.removeLast();
     }
     flushes.addLast(flush);
+  }
+
+  private Deque<Flush> flushesOf(int database) {
+    return flushesByDatabase.computeIfAbsent(database, first -> new ArrayDeque<>());
   }
 
   ArchiveState describe() {
@@ -103,6 +128,6 @@ final class ArchiveProgress implements SnapshotHeaderSection {
     on = saved.getOn();
     index = saved.getIndex();
     log = saved.hasLog() ? saved.getLog() : null;
-    saved.getFlushesList().forEach(this::add);
+    saved.getFlushesList().forEach(flush -> flushesOf(flush.getDatabase()).addLast(flush));
   }
 }

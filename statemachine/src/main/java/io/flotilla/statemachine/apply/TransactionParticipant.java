@@ -137,8 +137,14 @@ public final class TransactionParticipant {
     executor.meter().worked(KEY_STEPS + (long) item.argv()[1].length / Meter.BYTES_PER_STEP);
     return switch (StepCodec.decode(item.argv())) {
       case TransactionStep.Lock lock -> lock(lock, item.overLimit());
-      case TransactionStep.Decide decide -> decide(decide);
-      case TransactionStep.Commit commit -> finish(commit.id(), commit.effects());
+      case TransactionStep.Decide decide ->
+          recordsSteps()
+              ? state.archive.inStep(decide.id(), true, () -> decide(decide))
+              : decide(decide);
+      case TransactionStep.Commit commit ->
+          recordsSteps()
+              ? state.archive.inStep(commit.id(), false, () -> commit(commit))
+              : commit(commit);
       case TransactionStep.Abort abort -> finish(abort.id(), Effects.NONE);
       case TransactionStep.Resolve resolve -> resolve(resolve);
       case TransactionStep.Forget forget -> {
@@ -255,10 +261,18 @@ public final class TransactionParticipant {
       state.transactions.addRecord(
           id, new CommitRecord(state.replicatedTimeMillis, decide.others()));
     }
-    if (state.archive.isOn() && state.featureLevel >= FeatureLevel.UNNAMED_KEYS) {
+    if (recordsSteps()) {
       decide.others().values().forEach(effects -> effects.forEach(this::recordFlush));
     }
     return finish(id, decide.own());
+  }
+
+  private Reply commit(TransactionStep.Commit commit) {
+    return finish(commit.id(), commit.effects());
+  }
+
+  private boolean recordsSteps() {
+    return state.archive.isOn() && state.featureLevel >= FeatureLevel.UNNAMED_KEYS;
   }
 
   /** A recovery undoes another shard's flush only if it also stops before the decision. */

@@ -23,7 +23,7 @@ final class ClusterFlush {
     indexes.put(groupId, index);
   }
 
-  /** Adds the entries of other shards. */
+  /** Adds other entries. Of two in one shard, the earlier counts. */
   void merge(ClusterFlush other) {
     databases =
         databases.isEmpty() || other.databases.isEmpty()
@@ -32,7 +32,7 @@ final class ClusterFlush {
                 .distinct()
                 .sorted()
                 .toList();
-    indexes.putAll(other.indexes);
+    other.indexes.forEach((group, index) -> indexes.merge(group, index, Math::min));
     decisionMissing |= other.decisionMissing;
     firstMillis = Math.min(firstMillis, other.firstMillis);
     lastMillis = Math.max(lastMillis, other.lastMillis);

@@ -3,6 +3,7 @@ package io.flotilla.node.archive.recovery;
 import io.flotilla.node.archive.recovery.ArchiveReader.Segment;
 import io.flotilla.proto.archive.ArchivedEntry;
 import io.flotilla.proto.archive.Flush;
+import io.flotilla.proto.archive.FlushStep;
 import io.flotilla.proto.archive.LogSegment;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.log.BatchItem;
@@ -11,8 +12,10 @@ import io.flotilla.statemachine.transactions.Effects;
 import io.flotilla.statemachine.transactions.StepCodec;
 import io.flotilla.statemachine.transactions.TransactionId;
 import io.flotilla.statemachine.transactions.TransactionStep;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.Deque;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
@@ -21,7 +24,6 @@ import java.util.Set;
 import java.util.SortedSet;
 import java.util.TreeSet;
 import java.util.stream.Collectors;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Combines the shards' flushes into those that a user sent. Reads only the segments whose keys are
@@ -29,7 +31,8 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>A flush at a plain port is a transaction: its ID joins the shards' entries, however late a
  * COMMIT runs. A cluster client flushes the shards one by one, so flushes of different shards
- * within {@link #SAME_FLUSH_MILLIS} also count as one. Two entries of one shard never do.
+ * within {@link #SAME_FLUSH_MILLIS} also count as one. Two entries of one shard do only if their
+ * transactions share an entry on another.
  *
  * @param all oldest first; a flush's number is its position, from 1
  * @param damagedSegments the problems of marked segments, whose flushes are unknown
@@ -40,12 +43,14 @@ record Flushes(List<ClusterFlush> all, List<String> damagedSegments) {
   /**
    * A log entry that flushed.
    *
-   * @param step the DECIDE or COMMIT of the transaction across shards that it belongs to, if any
+   * @param steps its steps of transactions across shards that flushed
    */
   private record Entry(
-      String groupId, long index, List<Integer> databases, long timeMillis, @Nullable Step step) {}
-
-  private record Step(TransactionId transaction, boolean decides) {}
+      String groupId, long index, List<Integer> databases, long timeMillis, List<FlushStep> steps) {
+    ClusterFlush toFlush() {
+      return new ClusterFlush(databases, groupId, index, timeMillis);
+    }
+  }
 
   static Flushes read(Catalog catalog) throws RecoveryException {
     List<Segment> marked = catalog.segments().stream().filter(s -> s.key().hasFlush()).toList();
@@ -81,7 +86,7 @@ record Flushes(List<ClusterFlush> all, List<String> damagedSegments) {
                 entry.getIndex(),
                 databases(flushes),
                 Entries.timeMillis(content, decoded),
-                decoded instanceof LogEntry.Batch batch ? flushingStep(batch) : null));
+                steps(flushes, decoded)));
       }
     }
     return entries;
@@ -93,23 +98,31 @@ record Flushes(List<ClusterFlush> all, List<String> damagedSegments) {
         : flushes.stream().map(Flush::getDatabase).distinct().toList();
   }
 
-  private static @Nullable Step flushingStep(LogEntry.Batch batch) {
+  private static List<FlushStep> steps(List<Flush> flushes, LogEntry entry) {
+    List<FlushStep> steps = flushes.stream().filter(Flush::hasStep).map(Flush::getStep).toList();
+    return steps.isEmpty() && entry instanceof LogEntry.Batch batch ? level4Step(batch) : steps;
+  }
+
+  /** Feature level 4 records no steps. Its flushes are small, and lock whole shards. */
+  private static List<FlushStep> level4Step(LogEntry.Batch batch) {
     for (BatchItem item : batch.items()) {
       if (item instanceof BatchItem.Forwarded forwarded
           && forwarded.item() instanceof BatchItem.Single single
           && StepCodec.kindOf(single.argv()) != null) {
         TransactionStep step = StepCodec.decode(single.argv());
-        if (step instanceof TransactionStep.Decide decide
-            && (hasFlush(decide.own())
-                || decide.others().values().stream().anyMatch(Flushes::hasFlush))) {
-          return new Step(decide.id(), true);
+        if (step instanceof TransactionStep.Decide decide && hasFlush(decide.own())) {
+          return List.of(step(decide.id(), true));
         }
         if (step instanceof TransactionStep.Commit commit && hasFlush(commit.effects())) {
-          return new Step(commit.id(), false);
+          return List.of(step(commit.id(), false));
         }
       }
     }
-    return null;
+    return List.of();
+  }
+
+  private static FlushStep step(TransactionId id, boolean decides) {
+    return FlushStep.newBuilder().setTransaction(id.toString()).setDecides(decides).build();
   }
 
   private static boolean hasFlush(Effects effects) {
@@ -119,25 +132,42 @@ record Flushes(List<ClusterFlush> all, List<String> damagedSegments) {
   }
 
   private static List<ClusterFlush> mergeTransactions(List<Entry> entries) {
-    List<ClusterFlush> flushes = new ArrayList<>();
-    Map<TransactionId, ClusterFlush> transactions = new HashMap<>();
-    Set<TransactionId> decided = new HashSet<>();
+    Map<String, Map<String, Entry>> byTransactionAndGroup = new HashMap<>();
+    Set<String> decided = new HashSet<>();
     for (Entry entry : entries) {
-      ClusterFlush own =
-          new ClusterFlush(entry.databases(), entry.groupId(), entry.index(), entry.timeMillis());
-      Step step = entry.step();
-      if (step != null && step.decides()) {
-        decided.add(step.transaction());
-      }
-      ClusterFlush first = step == null ? null : transactions.putIfAbsent(step.transaction(), own);
-      if (first == null || first.sharesShardWith(own)) {
-        flushes.add(own);
-      } else {
-        first.merge(own);
+      for (FlushStep step : entry.steps()) {
+        byTransactionAndGroup // A repeated COMMIT has no effect.
+            .computeIfAbsent(step.getTransaction(), first -> new HashMap<>())
+            .putIfAbsent(entry.groupId(), entry);
+        if (step.getDecides()) {
+          decided.add(step.getTransaction());
+        }
       }
     }
-    transactions.keySet().removeAll(decided);
-    transactions.values().forEach(ClusterFlush::markDecisionMissing);
+    List<ClusterFlush> flushes = new ArrayList<>();
+    Set<Entry> seen = new HashSet<>();
+    for (Entry first : entries) {
+      if (!seen.add(first)) {
+        continue;
+      }
+      ClusterFlush flush = first.toFlush();
+      flushes.add(flush);
+      Deque<Entry> joined = new ArrayDeque<>(List.of(first));
+      while (!joined.isEmpty()) {
+        Entry entry = joined.remove();
+        flush.merge(entry.toFlush());
+        for (FlushStep step : entry.steps()) {
+          Map<String, Entry> parts =
+              byTransactionAndGroup.getOrDefault(step.getTransaction(), Map.of());
+          if (entry.equals(parts.get(entry.groupId()))) {
+            parts.values().stream().filter(seen::add).forEach(joined::add);
+            if (!decided.contains(step.getTransaction())) {
+              flush.markDecisionMissing();
+            }
+          }
+        }
+      }
+    }
     return flushes;
   }
 

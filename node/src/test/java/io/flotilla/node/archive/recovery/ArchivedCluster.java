@@ -207,7 +207,7 @@ final class ArchivedCluster {
   }
 
   /** A prefix such as {@code 1:} selects a database. */
-  private static Effects effects(String line) {
+  static Effects effects(String line) {
     boolean selects = line.matches("\\d:.*");
     int database = selects ? line.charAt(0) - '0' : 0;
     byte[][] argv = ArchivedShard.argv(selects ? line.substring(2) : line);

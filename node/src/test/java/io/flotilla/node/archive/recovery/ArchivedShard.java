@@ -51,6 +51,12 @@ final class ArchivedShard {
   long term = 1;
   long uploadedIndex = -1;
 
+  /** Whether steps are sent ahead in chunks, as large ones are. */
+  boolean chunksSteps;
+
+  /** Whether its segments name no steps, as at feature level 4. */
+  boolean omitsFlushSteps;
+
   private final LongSupplier clock;
   private final List<ArchivedEntry> log = new ArrayList<>();
   private long commands;
@@ -133,14 +139,28 @@ final class ArchivedShard {
   }
 
   void runIn(int database, byte[][] argv) {
+    batch(List.of(forwarded(database, argv)));
+  }
+
+  private BatchItem forwarded(int database, byte[][] argv) {
     commands++;
     Scope scope = Scope.plain(database, true);
     BatchItem item = new BatchItem.Single(argv);
-    batch(List.of(new BatchItem.Forwarded(sender, commands, commands, false, 0, scope, item)));
+    return new BatchItem.Forwarded(sender, commands, commands, false, 0, scope, item);
   }
 
-  void step(TransactionStep step) {
-    runIn(0, StepCodec.encode(step));
+  /** Runs steps in one entry. */
+  void step(TransactionStep... steps) {
+    batch(Stream.of(steps).map(this::itemOf).toList());
+  }
+
+  private BatchItem itemOf(TransactionStep step) {
+    BatchItem item = forwarded(0, StepCodec.encode(step));
+    if (!chunksSteps) {
+      return item;
+    }
+    apply(now -> new LogEntry.Chunk(now, commands, 0, EntryCodec.pack(item)));
+    return new BatchItem.Chunked(commands, step.after());
   }
 
   LogSegment segment(long firstIndex) {
@@ -155,6 +175,7 @@ final class ArchivedShard {
         .addAllFlushes(
             machine.archiveState().getFlushesList().stream()
                 .filter(flush -> flush.getIndex() >= firstIndex)
+                .map(flush -> omitsFlushSteps ? flush.toBuilder().clearStep().build() : flush)
                 .toList())
         .build();
   }

@@ -10,9 +10,14 @@ import static org.assertj.core.api.Assertions.tuple;
 import com.google.protobuf.ByteString;
 import io.flotilla.node.rdbimport.IndexLoader;
 import io.flotilla.proto.recovery.ArchiveListing.Flush;
+import io.flotilla.statemachine.transactions.Effects;
+import io.flotilla.statemachine.transactions.TransactionId;
+import io.flotilla.statemachine.transactions.TransactionStep;
 import java.io.IOException;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.TreeMap;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -152,7 +157,41 @@ final class BeforeFlushTest extends ArchiveFixture {
   }
 
   @Test
-  void transactionIsOneFlushEvenIfItsCommitIsLate() throws IOException {
+  void transactionsThatShareAnEntryAreOneFlush() throws IOException {
+    cluster.base();
+    ArchivedShard home = cluster.b;
+    ArchivedShard other = cluster.c;
+    List<TransactionStep.Decide> decides = new ArrayList<>();
+    for (int database = 0; database <= 1; database++) {
+      other.runIn(database, ArchivedShard.argv("SET {c} 1"));
+      TransactionId id = new TransactionId(home.id, home.sender, database + 1);
+      var lock =
+          new TransactionStep.Lock(
+              id, List.of(), List.of(), 1 << database, false, false, true, false);
+      home.step(lock);
+      other.step(lock);
+      var others = new TreeMap<>(Map.of(other.id, ArchivedCluster.effects(database + ":FLUSHDB")));
+      decides.add(new TransactionStep.Decide(id, Effects.NONE, others, other.here()));
+    }
+    home.step(decides.getFirst(), decides.getLast());
+    for (TransactionStep.Decide decide : decides.reversed()) {
+      Effects effects = decide.others().firstEntry().getValue();
+      other.step(new TransactionStep.Commit(decide.id(), effects, home.here()));
+    }
+    cluster.upload();
+
+    assertThat(archive.list().getFlushesList())
+        .extracting(Flush::getCommand)
+        .containsExactly("FLUSHDB 0,1");
+    assertThat(archive.export(LAST_FLUSH)).containsOnlyKeys("{c}", "1:{c}");
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"small", "chunked DECIDE", "chunked COMMIT", "level 4"})
+  void transactionIsOneFlushEvenIfItsCommitIsLate(String steps) throws IOException {
+    cluster.b.chunksSteps = steps.equals("chunked DECIDE");
+    cluster.c.chunksSteps = steps.equals("chunked COMMIT");
+    cluster.shards.forEach(shard -> shard.omitsFlushSteps = steps.equals("level 4"));
     cluster.base();
     fill("1");
     cluster.c.aheadMillis = 30_000;
