@@ -24,8 +24,14 @@ selection_of() {
   ' .ci/durations | LC_ALL=C sort
 }
 
+# The longest parts compile no tests and no benchmarks, so a change to those does not repeat them.
 digest_of() {
-  { git ls-files --stage -- "${code_paths[@]}" && selection_of "$1"; } | git hash-object --stdin
+  local unused=()
+  case "$1" in
+    chaos* | local-reads-* | self-test-*) unused=(':!*/src/test/*' ':!bench' ':!deploy/helm') ;;
+    kubernetes-*) unused=(':!*/src/test/*' ':!bench' ':!chaos-tests/src') ;;
+  esac
+  { git ls-files --stage -- "${code_paths[@]}" "${unused[@]}" && selection_of "$1"; } | git hash-object --stdin
 }
 
 # tested_digest PART: uncommitted code has none, so that its results count for no commit.

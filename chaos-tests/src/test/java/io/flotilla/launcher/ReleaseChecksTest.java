@@ -103,11 +103,23 @@ final class ReleaseChecksTest {
         .asString()
         .matches("chaos --publish /.*/release-0123");
 
-    assertThat(run(1, "mkdir bench/a && touch bench/a/package.json && .ci/release chaos-archive"))
-        .isEmpty();
+    assertThat(run(1, "mkdir node && touch node/a.json && .ci/release chaos-archive")).isEmpty();
     run(1, COMMIT + " && .ci/release --status chaos-archive");
     run(1, ".ci/release --publish");
     assertThat(run(0, ".ci/release chaos-archive")).hasSize(1);
+  }
+
+  @Test
+  void testsAndBenchmarksRepeatOnlyThePartsThatBuildThem() throws Exception {
+    String checks = ".ci/release chaos-archive kubernetes-2 soak-timing";
+    String add = "mkdir -p %1$s && touch %1$s/package.json && " + COMMIT + " && " + checks;
+    run(0, checks);
+
+    for (String directory : List.of("node/src/test", "bench/a")) {
+      assertThat(run(0, add.formatted(directory))).containsExactly("conformance --timing");
+    }
+    assertThat(run(0, add.formatted("deploy/helm"))).hasSize(2).noneMatch(c -> c.contains("chaos"));
+    assertThat(run(0, add.formatted("node/src/main"))).hasSize(3);
   }
 
   @Test
