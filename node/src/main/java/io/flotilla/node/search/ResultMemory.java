@@ -7,7 +7,8 @@ import java.util.function.LongSupplier;
 /** Limits the rows, groups and cursors of all searches on a node. Thread-safe. */
 final class ResultMemory {
   static final String EXCEEDED =
-      "OOM The search needs more memory than this node has for results; use LIMIT or RETURN";
+      "OOM The search needs more memory than this node has for results; use LIMIT or RETURN,"
+          + " or a smaller K with KNN";
 
   /** On a full heap, this fraction of the limit remains, so that small searches still work. */
   private static final int FULL_HEAP_DIVISOR = 8;
