@@ -13,15 +13,19 @@ import io.flotilla.node.replicas.ReplicaRegistry;
 import io.flotilla.node.rpc.AdminException;
 import io.flotilla.node.rpc.AdminException.Kind;
 import io.flotilla.node.rpc.ImportHandler;
+import io.flotilla.node.shard.ShardReplica;
 import io.flotilla.proto.metadata.Node;
 import io.flotilla.proto.nodes.LoadRequest;
 import io.flotilla.proto.nodes.LoadResponse;
 import io.flotilla.statemachine.command.CommandTable;
 import io.flotilla.statemachine.command.FeatureLevel;
 import java.time.Duration;
+import java.util.concurrent.TimeUnit;
 
 /** Executes imports and forwarded commands on the running node. */
 final class LocalImportHandler implements ImportHandler {
+  private static final int BULK_BYTES = 64 << 10;
+
   private final NodeConfig config;
   private final HeapPlan heap;
   private final Node self;
@@ -64,13 +68,22 @@ final class LocalImportHandler implements ImportHandler {
           "memory-full",
           "the memory of node " + self.getName() + " is nearly full: raise -Xmx");
     }
+    ShardReplica shard = shard(access.member(), ReplicaRegistry.groupId(request.getGroupId()));
+    long startNanos = System.nanoTime();
     try {
-      return executor.run(
-          shard(access.member(), ReplicaRegistry.groupId(request.getGroupId())),
-          access.member().shards().home(),
-          table,
-          request,
-          timeout);
+      LoadResponse response =
+          executor.run(shard, access.member().shards().home(), table, request, timeout);
+      if (request.getMigrationRun() != 0 || request.getSerializedSize() < BULK_BYTES) {
+        return response;
+      }
+      // An import can wait longer than a client, and would otherwise overrun the search indexes. A
+      // live migration must keep up with its source.
+      long maxNanos = timeout.toNanos() / 2 - (System.nanoTime() - startNanos);
+      return shard
+          .writeThrottle()
+          .delay(response, maxNanos)
+          .completeOnTimeout(response, maxNanos, TimeUnit.NANOSECONDS) // if the loop has stopped
+          .join();
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
       throw new AdminException(Kind.UNKNOWN_OUTCOME, "interrupted", "the node is shutting down");

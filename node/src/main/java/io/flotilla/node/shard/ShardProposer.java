@@ -71,7 +71,6 @@ final class ShardProposer {
   private final Map<Long, WriteBatch> pending = new HashMap<>();
   private final BatchChain chain;
   private int inFlight;
-  private long lastProposedNanos;
   private boolean proposing;
   private boolean checkingAdmission;
 
@@ -372,13 +371,15 @@ final class ShardProposer {
     if (batch == null || checkingAdmission || uncountedStrands > 0) {
       return null;
     }
-    boolean throttled = shard.writeThrottle().delays(batch, lastProposedNanos);
-    if (throttled) {
+    WriteThrottle throttle = shard.writeThrottle();
+    boolean delayed = throttle.delays(batch);
+    WriteBatch exempt =
+        delayed || throttle.prefersExempt(batch) ? queue.promote(throttle::exempts) : null;
+    if (exempt != null) {
+      batch = exempt;
+    } else if (delayed) {
       armTimer(WriteThrottle.RECHECK_NANOS);
-      batch = queue.promote(shard.writeThrottle()::exempts);
-      if (batch == null) {
-        return null;
-      }
+      return null;
     }
     long now = nanoTime.getAsLong();
     boolean gated = !window.isPaced() && gate.isGated(now) && queue.hasOnlySmallOpenBatch();
@@ -395,11 +396,7 @@ final class ShardProposer {
       return null;
     }
     window.proposed(now);
-    if (throttled) {
-      shard.writeThrottle().chargeExempt(batch, now);
-    } else {
-      lastProposedNanos = now;
-    }
+    throttle.proposed(batch, batch.equals(exempt), now);
     if (gated) {
       gate.proposed(now);
     }

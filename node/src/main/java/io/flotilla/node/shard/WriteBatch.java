@@ -55,6 +55,7 @@ final class WriteBatch implements Proposal {
   int count;
   long entryBytes;
   boolean hasReads;
+  boolean hasLockWaiters;
 
   /** The earliest {@link Request#submittedNanos}. */
   long submittedNanos;
@@ -132,6 +133,7 @@ final class WriteBatch implements Proposal {
     count++;
     mayNeedReplies |= request.mayNeedReplies;
     hasReads |= request.kind != Request.Kind.WRITE;
+    hasLockWaiters |= request.lockTicket != 0;
     entryBytes += request.entryBytes();
     if (footprint != null) {
       footprint.add(request);

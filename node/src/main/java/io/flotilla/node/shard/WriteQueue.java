@@ -209,7 +209,9 @@ final class WriteQueue {
     Set<ShardStrand> earlier = new HashSet<>();
     for (WriteBatch batch : batches) {
       Set<ShardStrand> strands = new HashSet<>();
-      batch.requests().stream().filter(exempt).forEach(request -> strands.add(request.strand()));
+      if (batch.hasSteps() || batch.hasLockWaiters) {
+        batch.requests().stream().filter(exempt).forEach(request -> strands.add(request.strand()));
+      }
       strands.removeAll(earlier);
       if (!strands.isEmpty()) {
         WriteBatch promoted = remove(batch, strands);

@@ -24,7 +24,11 @@ public final class WriteThrottle {
   private final long maxQueuedNanos;
   private volatile BooleanSupplier engaged = () -> false;
 
-  /** When new transactions are exempt again. Guarded by the proposer's lock. */
+  // The fields below, and the methods for batches and requests, require the proposer's lock.
+  private long proposedNanos;
+  private boolean lastWasExempt;
+
+  /** When new transactions are exempt again. */
   private long nextLockNanos;
 
   WriteThrottle(ConnectionLoop home, LongSupplier nanoTime, ProposalSettings settings) {
@@ -39,15 +43,15 @@ public final class WriteThrottle {
     engaged = condition;
   }
 
-  /** Whether the first batch should keep waiting, given when the previous one was proposed. */
-  boolean delays(WriteBatch batch, long proposedNanos) {
-    return delays(proposedNanos)
+  /** Whether the first batch should keep waiting. */
+  boolean delays(WriteBatch batch) {
+    return delaysUntil(proposedNanos + MAX_DELAY_NANOS)
         && !batch.admitted
         && nanoTime.getAsLong() - batch.submittedNanos < maxQueuedNanos;
   }
 
-  private boolean delays(long sinceNanos) {
-    return engaged.getAsBoolean() && nanoTime.getAsLong() - sinceNanos < MAX_DELAY_NANOS;
+  private boolean delaysUntil(long endNanos) {
+    return engaged.getAsBoolean() && nanoTime.getAsLong() - endNanos < 0;
   }
 
   /**
@@ -61,23 +65,38 @@ public final class WriteThrottle {
         || (request.step == TransactionStep.Kind.LOCK && nanoTime.getAsLong() - nextLockNanos >= 0);
   }
 
-  /** Delays the next transactions in proportion to a batch that has overtaken the others. */
-  void chargeExempt(WriteBatch batch, long nowNanos) {
+  /** Whether exempt requests precede the first batch although it is due. The two take turns. */
+  boolean prefersExempt(WriteBatch first) {
+    return !lastWasExempt && !first.admitted && engaged.getAsBoolean();
+  }
+
+  /** Records a proposal. An exempt one delays only new transactions, in proportion to its size. */
+  void proposed(WriteBatch batch, boolean exempt, long nowNanos) {
+    lastWasExempt = exempt;
+    if (!exempt) {
+      proposedNanos = nowNanos;
+      return;
+    }
     long delayNanos =
         Math.max(0, nextLockNanos - nowNanos) + MAX_DELAY_NANOS * batch.entryBytes / EXEMPT_BYTES;
     nextLockNanos = nowNanos + Math.min(delayNanos, MAX_DELAY_NANOS);
   }
 
-  /** Returns a future that has the value after the delay. */
+  /** Returns a future that has the value after the delay of a batch. */
   <T> CompletableFuture<T> delay(T value) {
+    return delay(value, MAX_DELAY_NANOS);
+  }
+
+  /** Returns a future that has the value once the consumer has caught up, or after this time. */
+  public <T> CompletableFuture<T> delay(T value, long maxNanos) {
     CompletableFuture<T> result = new CompletableFuture<>();
-    runAfterDelay(nanoTime.getAsLong(), () -> result.complete(value));
+    runAfterDelay(nanoTime.getAsLong() + maxNanos, () -> result.complete(value));
     return result;
   }
 
-  private void runAfterDelay(long sinceNanos, Runnable task) {
-    if (delays(sinceNanos)) {
-      home.schedule(() -> runAfterDelay(sinceNanos, task), RECHECK_NANOS);
+  private void runAfterDelay(long endNanos, Runnable task) {
+    if (delaysUntil(endNanos)) {
+      home.schedule(() -> runAfterDelay(endNanos, task), RECHECK_NANOS);
     } else {
       task.run();
     }

@@ -130,6 +130,17 @@ final class LockWaitsTest {
     assertThat(tick(1100 * MILLI)).filteredOn(each -> each.startsWith("SET bulk")).hasSize(4);
   }
 
+  @Test
+  void stepAlsoOvertakesThrottledWritesThatAreDue() {
+    TransactionId id = lock("a");
+    engageThrottle();
+    queueFullBatches(4);
+    node.nanos += 1500 * MILLI;
+    commit(id);
+
+    assertThat(settle()).hasSize(5).startsWith("COMMIT: OK");
+  }
+
   private void queueFullBatches(int count) {
     for (int i = 0; i < count; i++) {
       new Client().write("SET bulk " + "x".repeat(settings.entryBytes()));

@@ -799,6 +799,23 @@ final class ShardReplicaTest {
   }
 
   @Test
+  void importWaitsForTheBacklogUpToItsOwnLimit() {
+    lead();
+    boolean[] backlog = {true};
+    shard.writeThrottle().engageWhile(() -> backlog[0]);
+    var brief = shard.writeThrottle().delay("", Duration.ofSeconds(2).toNanos());
+    var patient = shard.writeThrottle().delay("", Duration.ofSeconds(9).toNanos());
+    advance(1900);
+    assertThat(brief).isNotDone();
+    advance(101);
+    assertThat(brief).isCompleted();
+    assertThat(patient).isNotDone();
+    backlog[0] = false;
+    advance(3);
+    assertThat(patient).isCompleted();
+  }
+
+  @Test
   void backlogDelaysASlotMoveOnlyUntilItsSlotsAreFrozen() {
     lead();
     client().send(Request.Kind.WRITE, "SETRANGE", "k", "900000", "x");
