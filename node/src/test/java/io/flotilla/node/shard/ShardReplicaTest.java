@@ -806,12 +806,15 @@ final class ShardReplicaTest {
     var brief = shard.writeThrottle().delay("", Duration.ofSeconds(2).toNanos());
     var patient = shard.writeThrottle().delay("", Duration.ofSeconds(9).toNanos());
     advance(1900);
+    runLoops();
     assertThat(brief).isNotDone();
     advance(101);
+    runLoops();
     assertThat(brief).isCompleted();
     assertThat(patient).isNotDone();
     backlog[0] = false;
     advance(3);
+    runLoops();
     assertThat(patient).isCompleted();
   }
 
