@@ -2,14 +2,14 @@
 # bin/lib/plan.sh.
 #
 # They are outside the checkout, so that a run in a fresh clone knows them. Each line is "COMMIT PART RESULT SECONDS DIGEST". A result
-# counts for every commit in which the part has that digest.
+# counts for every commit in which the part has that digest. .ci/passed carries passes to other hosts, whose own results override it.
 
 results="${XDG_STATE_HOME:-$HOME/.local/state}/flotilla/ci-results"
 mkdir -p "${results%/*}" && touch "$results"
 
 # The code: everything but the manual, the published results and the plan of CI.
 code_paths=(. ':!docs' ':!*.md' ':(exclude,glob)bench/*.json' ':!bench/conformance/score-*.json' ':!chaos-tests/release.json'
-  ':!.ci/share' ':!.ci/durations')
+  ':!.ci/share' ':!.ci/durations' ':!.ci/passed')
 
 code_is_committed() {
   [ -z "$(git --no-optional-locks status --porcelain -- "${code_paths[@]}")" ]
@@ -58,12 +58,15 @@ with_result() {
   [ "$result" != failed ]
 }
 
-# last_result PART [DIGEST]: prints "RESULT SECONDS COMMIT" of the part's latest run, or nothing.
+# last_result PART [DIGEST]: prints "RESULT SECONDS COMMIT" of the part's latest run on this host, or nothing. With a digest, a saved
+# pass counts too.
 last_result() {
+  local files=("$results")
+  [ -z "${2-}" ] || [ ! -f .ci/passed ] || files=(.ci/passed "$results")
   awk -v part="$1" -v digest="${2-}" '
     $2 == part && (digest == "" || $5 == digest) { last = $3 " " $4 " " $1 }
     END { print last }
-  ' "$results"
+  ' "${files[@]}"
 }
 
 # passing_seconds PART: prints the duration of the part's latest pass on any code, or nothing.

@@ -123,6 +123,28 @@ final class ReleaseChecksTest {
   }
 
   @Test
+  void savedPassesCountOnAnotherHostUntilTheCodeChanges() throws Exception {
+    String checks = ".ci/release 1 chaos-archive kubernetes-2 soak-timing";
+    String save = ".ci/release --save && " + COMMIT;
+    String newHost = "export XDG_STATE_HOME=\"$(mktemp -d \"$XDG_STATE_HOME/XXXX\")\" && ";
+    run(1, "FAIL=--timing " + checks);
+    ci.run(0, save);
+
+    assertThat(run(0, newHost + checks))
+        .as("the failed part, and the run whose report is not published")
+        .satisfiesExactly(
+            call -> assertThat(call).startsWith("chaos --release=archive"),
+            call -> assertThat(call).isEqualTo("conformance --timing"));
+
+    ci.run(0, "mkdir chaos-tests && echo '\"0123\"' >chaos-tests/release.json && " + save);
+    assertThat(run(0, newHost + checks + " && " + save)).containsExactly("conformance --timing");
+    assertThat(run(0, newHost + checks)).isEmpty();
+
+    run(1, newHost + "! FAIL=1 .ci/run --share 1 && .ci/release --status 1");
+    assertThat(run(0, newHost + CHANGE + " && " + checks)).hasSize(4);
+  }
+
+  @Test
   void skippedOrFailedWorkDoesNotPass() throws Exception {
     assertThat(run(1, "FAIL=docker .ci/release chaos-containers")).isEmpty();
     run(0, ".ci/release chaos-containers");
@@ -149,7 +171,8 @@ final class ReleaseChecksTest {
 
   @Test
   void badUsageRunsNothing() throws Exception {
-    for (String arguments : List.of("--within", "--within 0", "1 x", "--list --status", "--all")) {
+    for (String arguments :
+        List.of("--within", "--within 0", "1 x", "--list --status", "--all", "--save 1")) {
       assertThat(run(64, ".ci/release " + arguments)).isEmpty();
     }
   }
