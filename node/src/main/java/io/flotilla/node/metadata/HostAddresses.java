@@ -37,6 +37,7 @@ public final class HostAddresses {
   private final List<Entry> sources = new CopyOnWriteArrayList<>();
   private final List<Entry> links = new CopyOnWriteArrayList<>();
   private final List<Consumer<NodeId>> sourceListeners = new CopyOnWriteArrayList<>();
+  private final List<Consumer<String>> linkListeners = new CopyOnWriteArrayList<>();
   private final List<Consumer<String>> verifiedListeners = new CopyOnWriteArrayList<>();
 
   public HostAddresses() {
@@ -109,6 +110,7 @@ public final class HostAddresses {
     if (isName(host)) {
       changeLinks(host, () -> links.add(entry));
     }
+    linkListeners.forEach(listener -> listener.accept(host));
     return () -> changeLinks(host, () -> links.remove(entry));
   }
 
@@ -127,6 +129,11 @@ public final class HostAddresses {
   /** Adds a listener for the nodes that get a source. */
   public void onSource(Consumer<NodeId> listener) {
     sourceListeners.add(listener);
+  }
+
+  /** Adds a listener for the hosts, named or numeric, to which a link comes up. */
+  public void onLink(Consumer<String> listener) {
+    linkListeners.add(listener);
   }
 
   /** Adds a listener for the hosts whose verified address appears, changes or disappears. */

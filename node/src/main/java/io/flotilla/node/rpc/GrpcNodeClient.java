@@ -39,6 +39,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -106,13 +107,14 @@ public final class GrpcNodeClient implements MetadataRpc, AutoCloseable {
     this.token = token;
     this.tls = tls;
     this.executor = executor;
-    hosts.onVerifiedChange(this::dropConnections);
+    hosts.onVerifiedChange(host -> forEachChannel(host, NodeChannel::dropConnection));
+    hosts.onLink(host -> forEachChannel(host, NodeChannel::clearFailure));
   }
 
-  private void dropConnections(String host) {
+  private void forEachChannel(String host, Consumer<NodeChannel> action) {
     channels.forEach((to, channel) -> {
       if (to.host().equals(host)) {
-        channel.dropConnection();
+        action.accept(channel);
       }
     });
   }

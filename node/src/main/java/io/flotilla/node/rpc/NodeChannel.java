@@ -69,6 +69,13 @@ final class NodeChannel {
     channel.enterIdle();
   }
 
+  /** Makes the next call wait for a new attempt, instead of failing because of an earlier one. */
+  void clearFailure() {
+    if (channel.getState(false) == ConnectivityState.TRANSIENT_FAILURE) {
+      dropConnection();
+    }
+  }
+
   void close() {
     channel.shutdownNow();
   }

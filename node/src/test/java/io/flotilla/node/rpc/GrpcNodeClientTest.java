@@ -85,6 +85,23 @@ final class GrpcNodeClientTest {
   }
 
   @Test
+  void firstProbeReachesRestartedNodeOnceItsLinkIsUp() throws IOException {
+    Endpoint numeric = new Endpoint(LOOPBACK.getHostAddress(), TestPorts.one());
+    inDns.set(true);
+    assertStatus(client.probe(numeric, TestTimeouts.WAIT), "UNAVAILABLE");
+    Server restarted =
+        NettyServerBuilder.forAddress(new InetSocketAddress(LOOPBACK, numeric.port()))
+            .build()
+            .start();
+    try {
+      Runnable unused = hosts.addLink(new NodeId("a".repeat(40)), numeric.host(), LOOPBACK);
+      assertStatus(client.probe(numeric, TestTimeouts.WAIT), "UNIMPLEMENTED");
+    } finally {
+      restarted.shutdownNow();
+    }
+  }
+
+  @Test
   void usesAddressOfLinkOnlyWhileItIsUp() {
     dnsResponds = new CompletableFuture<>();
     Runnable linkDown = hosts.addLink(new NodeId("a".repeat(40)), admin.host(), LOOPBACK);

@@ -124,7 +124,8 @@ final class DamagedReplicaTest extends DamageFixture {
     await().until(() -> status("n2", intact).leader() != null);
     assertThat(status("n3", damaged).leader()).isNull();
     assertThat(status("n2", damaged).term()).isZero();
-    assertThat(problems("n3"))
+    // A status omits a node that does not respond in time.
+    assertThat(await().until(() -> problems("n3"), all -> !all.contains("node n2 is unreachable")))
         .filteredOn(problem -> problem.contains("damaged"))
         .singleElement()
         .asString()
