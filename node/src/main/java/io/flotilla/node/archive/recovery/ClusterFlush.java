@@ -10,8 +10,11 @@ import org.jspecify.annotations.Nullable;
 
 /** One FLUSHALL or FLUSHDB as its user saw it: at most one entry in each shard's log. */
 final class ClusterFlush {
+  /** The log entry that flushed one shard. */
+  record Entry(long index, long timeMillis) {}
+
   private List<Integer> databases;
-  private final Map<String, Long> indexes = new HashMap<>();
+  private final Map<String, Entry> entries = new HashMap<>();
   private long firstMillis;
   private long lastMillis;
   private boolean decisionMissing;
@@ -20,7 +23,7 @@ final class ClusterFlush {
     this.databases = databases;
     this.firstMillis = timeMillis;
     this.lastMillis = timeMillis;
-    indexes.put(groupId, index);
+    entries.put(groupId, new Entry(index, timeMillis));
   }
 
   /** Adds other entries. Of two in one shard, the earlier counts. */
@@ -32,7 +35,8 @@ final class ClusterFlush {
                 .distinct()
                 .sorted()
                 .toList();
-    other.indexes.forEach((group, index) -> indexes.merge(group, index, Math::min));
+    other.entries.forEach(
+        (group, entry) -> entries.merge(group, entry, (a, b) -> a.index() < b.index() ? a : b));
     decisionMissing |= other.decisionMissing;
     firstMillis = Math.min(firstMillis, other.firstMillis);
     lastMillis = Math.max(lastMillis, other.lastMillis);
@@ -44,7 +48,7 @@ final class ClusterFlush {
   }
 
   boolean sharesShardWith(ClusterFlush other) {
-    return other.indexes.keySet().stream().anyMatch(indexes::containsKey);
+    return other.entries.keySet().stream().anyMatch(entries::containsKey);
   }
 
   String command() {
@@ -69,12 +73,12 @@ final class ClusterFlush {
   }
 
   /** The entry that flushed this shard, or null if it was not flushed. */
-  @Nullable Long index(String groupId) {
-    return indexes.get(groupId);
+  @Nullable Entry entry(String groupId) {
+    return entries.get(groupId);
   }
 
   List<Integer> shardNumbers(ShardHistory history) {
-    return indexes.keySet().stream()
+    return entries.keySet().stream()
         .map(group -> Objects.requireNonNull(history.find(group)).shard().getNumber())
         .sorted()
         .toList();
@@ -83,10 +87,13 @@ final class ClusterFlush {
   /** Whether the base precedes this flush, and all logs reach it. */
   boolean isRecoverableFrom(Timeline timeline) {
     return !decisionMissing
-        && indexes.entrySet().stream()
+        && entries.entrySet().stream()
             .allMatch(entry ->
-                timeline.log(entry.getKey()).filter(log -> log.has(entry.getValue())).isPresent())
+                timeline
+                    .log(entry.getKey())
+                    .filter(log -> log.has(entry.getValue().index()))
+                    .isPresent())
         && timeline.open().stream()
-            .allMatch(log -> indexes.containsKey(log.groupId()) || log.endMillis() >= firstMillis);
+            .allMatch(log -> entries.containsKey(log.groupId()) || log.endMillis() >= firstMillis);
   }
 }

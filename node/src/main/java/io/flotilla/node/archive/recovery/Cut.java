@@ -48,12 +48,12 @@ record Cut(Map<ShardId, Long> ends, Set<ShardId> removed) {
    */
   private static void scanCausesOfFlushedLogs(Plan plan, DependencyScan scan)
       throws RecoveryException {
-    boolean extended = !plan.flushIndexes().isEmpty();
+    boolean extended = !plan.flushEntries().isEmpty();
     while (extended) {
       extended = false;
       for (ShardLog log : plan.timeline().logs()) {
         long limit = Objects.requireNonNull(plan.limits().get(log.groupId()));
-        boolean flushed = plan.flushIndexes().containsKey(log.groupId());
+        boolean flushed = plan.flushEntries().containsKey(log.groupId());
         extended |= scan.through(log, flushed ? limit : Math.min(limit, scan.needed(log)));
       }
     }

@@ -31,7 +31,7 @@ final class Planner {
    * @param ends by group, the last index to apply, unless dependencies require another
    * @param flushNumber the flush to stop before, or 0
    * @param flushedDatabases see {@link ClusterFlush#databases}
-   * @param flushIndexes by group, that flush's entry
+   * @param flushEntries by group, that flush's entry
    * @param limits by group, how far the flushed shards' dependencies may extend a log
    * @param sync the sync that the result includes, whatever the times are
    */
@@ -41,7 +41,7 @@ final class Planner {
       Map<String, Long> ends,
       int flushNumber,
       List<Integer> flushedDatabases,
-      Map<String, Long> flushIndexes,
+      Map<String, ClusterFlush.Entry> flushEntries,
       Map<String, Long> limits,
       LastSync sync) {
     /** Whether the shard was removed, and its whole log precedes the recovered time. */
@@ -188,14 +188,15 @@ final class Planner {
       warnIfRepeated(flushes.get(number - 2), number - 1, flush);
     }
     Map<String, Long> ends = new HashMap<>();
-    Map<String, Long> flushIndexes = new HashMap<>();
+    Map<String, ClusterFlush.Entry> flushEntries = new HashMap<>();
     Map<String, Long> limits = new HashMap<>();
     for (ShardLog log : timeline.logs()) {
-      Long index = flush.index(log.groupId());
-      if (index != null) {
-        flushIndexes.put(log.groupId(), index);
+      ClusterFlush.Entry entry = flush.entry(log.groupId());
+      if (entry != null) {
+        flushEntries.put(log.groupId(), entry);
       }
-      long end = index != null ? index : indexAt(log, flush.timeMillis() + CLOCK_ERROR_MILLIS);
+      long end =
+          entry != null ? entry.index() : indexAt(log, flush.timeMillis() + CLOCK_ERROR_MILLIS);
       long limit = before(flushes.subList(number - 1, flushes.size()), log);
       limits.put(log.groupId(), limit);
       ends.put(log.groupId(), Math.min(end, limit));
@@ -206,7 +207,7 @@ final class Planner {
         ends,
         number,
         flush.databases(),
-        flushIndexes,
+        flushEntries,
         limits,
         LastSync.NONE);
   }
@@ -245,8 +246,9 @@ final class Planner {
   /** Returns the log's last index before the shard's first entry among these flushes. */
   private static long before(List<ClusterFlush> flushes, ShardLog log) {
     return flushes.stream()
-        .map(flush -> flush.index(log.groupId()))
+        .map(flush -> flush.entry(log.groupId()))
         .filter(Objects::nonNull)
+        .map(ClusterFlush.Entry::index)
         .filter(log::has)
         .mapToLong(index -> index - 1)
         .reduce(log.lastIndex(), Math::min);

@@ -176,14 +176,22 @@ final class Recovery {
     if (end == log.lastIndex() && plan.followsRemovalOf(log)) {
       replay.requireDrained();
     }
-    if (end < plan.end(log) && replay.timeMillis() < plan.timeMillis() - NORMAL_SHORTENING_MILLIS) {
+    ClusterFlush.Entry flush = plan.flushEntries().get(log.groupId());
+    boolean shortened = end < plan.end(log);
+    if (shortened && flush != null) {
+      reporter.warn(
+          log.name()
+              + " may lack its last writes before its flush, because a transaction or slot move ran"
+              + " after another shard's flush. To recover them, use --at "
+              + reporter.time(flush.timeMillis() - 1));
+    } else if (shortened && replay.timeMillis() < plan.timeMillis() - NORMAL_SHORTENING_MILLIS) {
       reporter.warn(
           log.name()
               + " is recovered only until "
               + reporter.time(replay.timeMillis())
               + ", because its next transaction or slot move is incomplete in another shard's log");
     }
-    if (plan.flushIndexes().getOrDefault(log.groupId(), -1L) == end + 1) {
+    if (flush != null && flush.index() == end + 1) {
       replay.applyItemsBeforeFlush(end + 1, cut::satisfies, snapshotFile(log));
     } else if (end < log.lastIndex()) {
       replay.advanceTo(plan.timeMillis());

@@ -10,10 +10,13 @@ import static org.assertj.core.api.Assertions.tuple;
 import com.google.protobuf.ByteString;
 import io.flotilla.node.rdbimport.IndexLoader;
 import io.flotilla.proto.recovery.ArchiveListing.Flush;
+import io.flotilla.proto.recovery.RecoveryTarget;
+import io.flotilla.proto.text.Times;
 import io.flotilla.statemachine.transactions.Effects;
 import io.flotilla.statemachine.transactions.TransactionId;
 import io.flotilla.statemachine.transactions.TransactionStep;
 import java.io.IOException;
+import java.time.ZoneOffset;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -56,6 +59,30 @@ final class BeforeFlushTest extends ArchiveFixture {
         .extracting(Flush::getNumber, Flush::getTimeMillis, Flush::getCommand, Flush::getShardsList)
         .containsExactly(tuple(1, time(0), "FLUSHALL", List.of(0, 1, 2)));
     assertThat(archive.export(LAST_FLUSH)).isEqualTo(Map.of("{b}", "1", "{c}", "2", "{a}", "1"));
+    assertThat(archive.notices).noneMatch(notice -> notice.startsWith("Warning"));
+  }
+
+  @Test
+  void warningNamesTheTimeOfWritesThatFollowAnotherShardsFlush() throws IOException {
+    cluster.base();
+    fill("1");
+    cluster.b.run("FLUSHALL");
+    cluster.transact(cluster.b, "SET {b} 2", cluster.c, "SET {c} 2");
+    cluster.c.run("SET {c}later 1");
+    cluster.at(4);
+    cluster.c.run("FLUSHALL");
+    cluster.a.run("FLUSHALL");
+    cluster.upload();
+
+    assertThat(archive.export(LAST_FLUSH)).isEqualTo(Map.of("{a}", "1", "{b}", "1", "{c}", "1"));
+    assertThat(archive.notices)
+        .filteredOn(notice -> notice.startsWith("Warning"))
+        .singleElement()
+        .asString()
+        .contains("shard 1", "lack its last writes")
+        .endsWith("--at " + Times.format(time(4) - 1, ZoneOffset.UTC) + ".");
+    assertThat(archive.export(RecoveryTarget.newBuilder().setAtMillis(time(4) - 1).build()))
+        .contains(entry("{c}", "2"), entry("{c}later", "1"));
   }
 
   @ParameterizedTest
@@ -200,6 +227,7 @@ final class BeforeFlushTest extends ArchiveFixture {
 
     assertThat(archive.list().getFlushesList()).hasSize(1);
     assertThat(archive.export(LAST_FLUSH).values()).containsExactly("1", "1", "1");
+    assertThat(archive.notices).noneMatch(notice -> notice.contains("lack its last writes"));
   }
 
   @ParameterizedTest
