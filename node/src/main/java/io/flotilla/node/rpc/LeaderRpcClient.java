@@ -35,7 +35,7 @@ public final class LeaderRpcClient implements ClusterAccess {
   private static final Duration COMMAND_TIMEOUT = Duration.ofSeconds(3);
 
   private static final String UNFORMED =
-      "the node does not belong to a cluster yet; see 'flotilla node add'";
+      "the node is starting, or does not belong to a cluster yet; see 'flotilla status'";
 
   private final StatusHandler node;
   private final ImportHandler imports;
