@@ -7,9 +7,9 @@
 results="${XDG_STATE_HOME:-$HOME/.local/state}/flotilla/ci-results"
 mkdir -p "${results%/*}" && touch "$results"
 
-# The code: everything but the manual, the published results and the plan of CI.
+# The code: everything but the manual, the published results, the conformance lists that no part runs, and the plan of CI.
 code_paths=(. ':!docs' ':!*.md' ':(exclude,glob)bench/*.json' ':!bench/conformance/score-*.json' ':!chaos-tests/release.json'
-  ':!.ci/share' ':!.ci/durations' ':!.ci/passed')
+  ':!bench/conformance/*-shards*' ':!bench/conformance/*-no-hash-tags*' ':!.ci/share' ':!.ci/durations' ':!.ci/passed')
 
 code_is_committed() {
   [ -z "$(git --no-optional-locks status --porcelain -- "${code_paths[@]}")" ]
