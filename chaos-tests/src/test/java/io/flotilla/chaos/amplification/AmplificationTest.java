@@ -78,6 +78,14 @@ final class AmplificationTest {
   }
 
   @Test
+  void searchAmplifiersCrashNoNode() {
+    try (SmallHeapCluster cluster = SmallHeapCluster.start(directory, HEAP_MEBIBYTES)) {
+      send(cluster, cluster, new SearchCases(CaseRunner.SCALE).amplifiers());
+      cluster.assertAgreesAndRestarts();
+    }
+  }
+
+  @Test
   void formsOfNumberedDatabasesAtAllPlainPortsCrashNoNode() throws IOException {
     try (SmallHeapCluster cluster = SmallHeapCluster.start(directory, HEAP_MEBIBYTES)) {
       CaseRunner runner = new CaseRunner(cluster, cluster.plain(NUMBERED_DATABASE));

@@ -31,7 +31,7 @@ final class CaseRunner {
   /**
    * A dataset takes about 4 MiB, so the repetitions of a command that copies one exceed the heap.
    */
-  private static final Scale SCALE = new Scale(1 << 20, 50_000, 2000, 80, 300);
+  static final Scale SCALE = new Scale(1 << 20, 50_000, 2000, 80, 300);
 
   /** The pipeline of a slow command is shortened to take about this long. */
   private static final Duration PIPELINE_TIME = Duration.ofSeconds(1);
@@ -64,6 +64,7 @@ final class CaseRunner {
     String nodeId = RespValue.text(cluster.call("CLUSTER", "MYID"));
     cases.addAll(CaseGenerator.shardCases(SCALE));
     cases.addAll(CaseGenerator.nodeCases(SCALE, cluster.address().getPort(), nodeId));
+    cases.addAll(new SearchCases(SCALE).cases());
     if (entrance instanceof PlainPorts) {
       cases.addAll(plainCases());
     }
@@ -133,6 +134,7 @@ final class CaseRunner {
         .filter(each -> !finished.contains(each.name()))
         .forEach(each -> unfinished.add(commandOf(each)));
     commands.removeAll(unfinished);
+    commands.remove(SearchCases.CURSOR_COMMAND);
     // A plain port rejects the cluster's commands, so only malformed cases are gaps there.
     return coverage.gaps(entrance instanceof SmallHeapCluster ? commands : Set.of());
   }
