@@ -63,14 +63,15 @@ final class ClusterSecretTest {
             .isGreaterThanOrEqualTo(2);
       }
 
-      // Both nodes read both files. The restarted n2 then accepts only what n1 has reloaded.
+      // The restarted n1 accepts only what n2 has reloaded. n2 is the node that keeps running,
+      // because gRPC channels use the secret of the node that started last in this process.
+      nodes.stop("n1");
       Files.writeString(directory.resolve("old"), "third");
       Files.writeString(directory.resolve("new"), "third");
-      await().until(() -> !nodes.node("n1").secret().acceptsBearer("Bearer old"));
-      nodes.stop("n2");
-      nodes.start(List.of("n2"), nodes.names());
+      await().until(() -> !nodes.node("n2").secret().acceptsBearer("Bearer old"));
+      nodes.start(List.of("n1"), nodes.names());
       awaitWrite(nodes);
-      assertThat(nodes.node("n2").secret().rejections()).isZero();
+      assertThat(nodes.node("n1").secret().rejections()).isZero();
     }
   }
 }
