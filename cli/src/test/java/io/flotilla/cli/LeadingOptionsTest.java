@@ -19,7 +19,7 @@ import picocli.CommandLine.ParseResult;
 
 /** Connection and output options apply to the last command, wherever they appear before it. */
 final class LeadingOptionsTest {
-  /** These connect to a cluster, but have no result other than their exit code. */
+  /** These connect to a cluster, but print only one sentence. */
   private static final List<String> WITHOUT_OUTPUT_OPTIONS = List.of("node join", "node trim");
 
   @TempDir private Path directory = Path.of("");
