@@ -13,12 +13,15 @@ import io.flotilla.proto.peer.CallingNode;
 import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.testing.TestPorts;
 import io.flotilla.testing.TestTimeouts;
+import io.grpc.ConnectivityState;
+import io.grpc.ManagedChannel;
 import io.grpc.Server;
 import io.grpc.netty.NettyServerBuilder;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.UnknownHostException;
+import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
@@ -51,6 +54,17 @@ final class GrpcNodeClientTest {
   private static void assertStatus(NodeLinkBlockingStub stub, String code) {
     assertThatThrownBy(() -> stub.greet(GreetRequest.getDefaultInstance()))
         .hasMessageStartingWith(code);
+  }
+
+  /**
+   * Waits for the tasks that the channel has queued. gRPC fails a call before it publishes the new
+   * state, and leaves a requested change to the thread that is running such a task.
+   */
+  private static void awaitQueuedTasks(NodeLinkBlockingStub stub) {
+    AtomicBoolean reached = new AtomicBoolean();
+    ((ManagedChannel) stub.getChannel())
+        .notifyWhenStateChanged(ConnectivityState.SHUTDOWN, () -> reached.set(true));
+    await().pollDelay(Duration.ZERO).untilTrue(reached);
   }
 
   @BeforeEach
@@ -88,13 +102,16 @@ final class GrpcNodeClientTest {
   void firstProbeReachesRestartedNodeOnceItsLinkIsUp() throws IOException {
     Endpoint numeric = new Endpoint(LOOPBACK.getHostAddress(), TestPorts.one());
     inDns.set(true);
-    assertStatus(client.probe(numeric, TestTimeouts.WAIT), "UNAVAILABLE");
+    NodeLinkBlockingStub failed = client.probe(numeric, TestTimeouts.WAIT);
+    assertStatus(failed, "UNAVAILABLE");
+    awaitQueuedTasks(failed);
     Server restarted =
         NettyServerBuilder.forAddress(new InetSocketAddress(LOOPBACK, numeric.port()))
             .build()
             .start();
     try {
       Runnable unused = hosts.addLink(new NodeId("a".repeat(40)), numeric.host(), LOOPBACK);
+      awaitQueuedTasks(failed);
       assertStatus(client.probe(numeric, TestTimeouts.WAIT), "UNIMPLEMENTED");
     } finally {
       restarted.shutdownNow();
