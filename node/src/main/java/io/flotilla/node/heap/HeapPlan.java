@@ -1,14 +1,19 @@
 package io.flotilla.node.heap;
 
 /**
- * The sizes of all {@link HeapShare}s for one heap. The wiring passes it to the components, so a
- * test can give a node small limits in a large JVM.
+ * A node's heap: its {@link MemoryPool} and the sizes of all {@link HeapShare}s. The wiring passes
+ * it to the components, so a test can give a node small limits in a large JVM.
  */
-public record HeapPlan(long heapBytes) {
+public record HeapPlan(long heapBytes, MemoryPool pool) {
   /** A node has this many of each share for replicas. More replicas divide them. */
   private static final int REPLICA_SHARES = 3;
 
-  /** The plan for this JVM's maximum heap. */
+  /** Creates a plan with a new pool. */
+  public HeapPlan(long heapBytes) {
+    this(heapBytes, new MemoryPool(heapBytes));
+  }
+
+  /** A plan for this JVM's maximum heap, with a new pool. */
   public static HeapPlan ofProcess() {
     return new HeapPlan(Runtime.getRuntime().maxMemory());
   }

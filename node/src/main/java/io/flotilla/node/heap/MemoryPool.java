@@ -1,0 +1,218 @@
+package io.flotilla.node.heap;
+
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.SequencedMap;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.stream.Stream;
+
+/**
+ * The part of a node's heap that its data leaves for work in progress. Memory that outlives a task
+ * is reserved here before it is allocated (decision 0047).
+ *
+ * <p>A {@link MemoryUse} may hold a multiple of the memory that stays free, as a port does in a
+ * switch with dynamic buffer thresholds (Choudhury and Hahne, 1998). The uses therefore never add
+ * up to more than the pool, and each leaves memory for the others. There are two exceptions:
+ *
+ * <ul>
+ *   <li>The only reservation of its use may take nearly all free memory, so that large requests and
+ *       replies are served one at a time.
+ *   <li>Each use may hold a small minimum even if nothing is free, so that clients can still read
+ *       and delete keys.
+ * </ul>
+ *
+ * <p>Thread-safe. No method blocks. Unless a reservation waits, none takes a lock.
+ */
+public final class MemoryPool {
+  /** The minimum of each use is this fraction of the heap. */
+  private static final int MINIMUM_FRACTION = 256;
+
+  /** However much data there is, the pool has this fraction of the heap. */
+  private static final int MIN_CAPACITY_FRACTION = 16;
+
+  /** The only reservation of a use leaves this fraction of the capacity. */
+  private static final int SPARED_FRACTION = 16;
+
+  private record Waiter(long bytes, Runnable onReserved) {}
+
+  private static final class Account {
+    final AtomicLong bytes = new AtomicLong();
+
+    /** In the order of service. Guarded by the pool. */
+    final SequencedMap<Reservation, Waiter> queue = new LinkedHashMap<>();
+
+    volatile int waiters;
+  }
+
+  private final long minimumBytes;
+  private final long minCapacityBytes;
+  private final List<Account> accounts =
+      Stream.generate(Account::new).limit(MemoryUse.values().length).toList();
+  private final AtomicLong reservedBytes = new AtomicLong();
+  private final AtomicLong dataBytes = new AtomicLong();
+  private volatile long sizeBytes;
+  private volatile boolean hasWaiters;
+
+  /** Creates a pool that has the whole heap until it is {@linkplain #resize resized}. */
+  public MemoryPool(long heapBytes) {
+    minimumBytes = heapBytes / MINIMUM_FRACTION;
+    minCapacityBytes = heapBytes / MIN_CAPACITY_FRACTION;
+    sizeBytes = heapBytes;
+  }
+
+  /** Returns an empty reservation. */
+  public Reservation open(MemoryUse use) {
+    return new Reservation(this, use);
+  }
+
+  /** Sets the heap for data and reservations together. */
+  public void resize(long bytes) {
+    sizeBytes = bytes;
+    serveWaiters();
+  }
+
+  /** Records a change in the replicas' data, which the budgets of log entries limit. */
+  public void addData(long deltaBytes) {
+    dataBytes.addAndGet(deltaBytes);
+    if (deltaBytes < 0) {
+      serveWaiters();
+    }
+  }
+
+  /** The counted size of all replicas on this node. */
+  public long dataBytes() {
+    return dataBytes.get();
+  }
+
+  /** The memory that the data leaves for reservations. */
+  public long capacityBytes() {
+    return Math.max(minCapacityBytes, sizeBytes - dataBytes.get());
+  }
+
+  /** The size of the largest reservation that fits once all others have ended. */
+  public long maxReservationBytes() {
+    long capacity = capacityBytes();
+    return capacity - capacity / SPARED_FRACTION;
+  }
+
+  /** The total of all reservations. */
+  public long reservedBytes() {
+    return reservedBytes.get();
+  }
+
+  /** The total of one use's reservations. */
+  public long reservedBytes(MemoryUse use) {
+    return account(use).bytes.get();
+  }
+
+  /** The total that a use's reservations may reach, given those of the other uses. */
+  public long limitBytes(MemoryUse use) {
+    return limitBytes(use, capacityBytes() - (reservedBytes() - reservedBytes(use)));
+  }
+
+  private long limitBytes(MemoryUse use, long availableBytes) {
+    double perFreeByte = use.kind.perFreeByte;
+    return Math.max(minimumBytes, (long) (availableBytes * (perFreeByte / (1 + perFreeByte))));
+  }
+
+  /** Whether a use has reached its limit, or has reservations that wait. */
+  public boolean isFull(MemoryUse use) {
+    return waiters(use) > 0 || reservedBytes(use) >= limitBytes(use);
+  }
+
+  /** The number of a use's reservations that wait. */
+  public int waiters(MemoryUse use) {
+    return account(use).waiters;
+  }
+
+  private Account account(MemoryUse use) {
+    return accounts.get(use.ordinal());
+  }
+
+  /** A reservation that holds memory may overtake waiters, which may be waiting for it to end. */
+  boolean tryAdd(Reservation reservation, long bytes) {
+    return (reservation.bytes() > 0 || waiters(reservation.use()) == 0)
+        && addIfFits(reservation, bytes);
+  }
+
+  /** Adds first and checks then, so that two threads cannot both take the last free bytes. */
+  private boolean addIfFits(Reservation reservation, long bytes) {
+    AtomicLong ofUse = account(reservation.use()).bytes;
+    long useBytes = ofUse.addAndGet(bytes);
+    long allBytes = reservedBytes.addAndGet(bytes);
+    boolean isAlone = useBytes == reservation.bytes() + bytes;
+    if (useBytes <= limitBytes(reservation.use(), capacityBytes() - (allBytes - useBytes))
+        || (isAlone && allBytes <= maxReservationBytes())) {
+      reservation.added(bytes);
+      return true;
+    }
+    ofUse.addAndGet(-bytes);
+    reservedBytes.addAndGet(-bytes);
+    return false;
+  }
+
+  void add(Reservation reservation, long deltaBytes) {
+    reservation.added(deltaBytes);
+    account(reservation.use()).bytes.addAndGet(deltaBytes);
+    reservedBytes.addAndGet(deltaBytes);
+    if (deltaBytes < 0) {
+      serveWaiters();
+    }
+  }
+
+  void await(Reservation reservation, long bytes, Runnable onReserved) {
+    Account account = account(reservation.use());
+    synchronized (this) {
+      if (account.queue.containsKey(reservation)) {
+        throw new IllegalStateException("the reservation is already waiting");
+      }
+      if (reservation.bytes() > 0) {
+        account.queue.putFirst(reservation, new Waiter(bytes, onReserved));
+      } else {
+        account.queue.putLast(reservation, new Waiter(bytes, onReserved));
+      }
+      account.waiters = account.queue.size();
+      hasWaiters = true;
+    }
+    serveWaiters();
+  }
+
+  boolean cancel(Reservation reservation) {
+    Account account = account(reservation.use());
+    if (account.waiters == 0) {
+      return false;
+    }
+    boolean wasWaiting;
+    synchronized (this) {
+      wasWaiting = account.queue.remove(reservation) != null;
+      account.waiters = account.queue.size();
+    }
+    serveWaiters();
+    return wasWaiting;
+  }
+
+  /** Serves the later stages of a request first, because they free the memory of earlier ones. */
+  private void serveWaiters() {
+    if (!hasWaiters) {
+      return;
+    }
+    List<Runnable> served = new ArrayList<>(0);
+    synchronized (this) {
+      boolean remain = false;
+      for (Account account : accounts.reversed()) {
+        for (Map.Entry<Reservation, Waiter> first = account.queue.firstEntry();
+            first != null && addIfFits(first.getKey(), first.getValue().bytes());
+            first = account.queue.firstEntry()) {
+          account.queue.pollFirstEntry();
+          account.waiters = account.queue.size();
+          served.add(first.getValue().onReserved());
+        }
+        remain |= !account.queue.isEmpty();
+      }
+      hasWaiters = remain;
+    }
+    served.forEach(Runnable::run);
+  }
+}

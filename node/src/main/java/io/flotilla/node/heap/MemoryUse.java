@@ -1,0 +1,71 @@
+package io.flotilla.node.heap;
+
+import java.util.Locale;
+
+/** What a {@link Reservation} is for. The uses of a pool grow and wait independently. */
+public enum MemoryUse {
+  /** The fixed state of client connections. */
+  CONNECTIONS(Kind.CLIENT),
+
+  /** Small requests of this node's clients, from their first byte until their reply. */
+  REQUESTS(Kind.CLIENT),
+
+  /** The same for large requests, which must not delay small ones. */
+  LARGE_REQUESTS(Kind.CLIENT),
+
+  /** The input of connections that cannot decode it yet. */
+  PIPELINES(Kind.CLIENT),
+
+  /** Small runs that other nodes have forwarded to this leader. */
+  FORWARDED(Kind.CLIENT),
+
+  /** The same for large runs. */
+  LARGE_FORWARDED(Kind.CLIENT),
+
+  /** Replies that are built or arriving, but not sent. */
+  REPLIES(Kind.CLIENT),
+
+  /** Subscriptions, and messages that are not delivered. */
+  PUBSUB(Kind.CLIENT),
+
+  /** The keys and prefixes of client-side caches. */
+  TRACKING(Kind.CLIENT),
+
+  /** Blocked clients, and requests that wait for locks. */
+  WAITERS(Kind.CLIENT),
+
+  /** The requests across shards that this node coordinates. */
+  COORDINATION(Kind.CLIENT),
+
+  /** Search indexing, results and cursors. */
+  SEARCH(Kind.CLIENT),
+
+  /** The chunks of large commands, and their decoded copies. */
+  APPLYING(Kind.COMPLETION);
+
+  /** How much of the pool a use may take. */
+  enum Kind {
+    /** Work that a client starts may take half of what stays free, so a third of an idle pool. */
+    CLIENT(0.5),
+
+    /** Work that completes accepted requests may take four fifths of an idle pool. */
+    COMPLETION(4);
+
+    final double perFreeByte;
+
+    Kind(double perFreeByte) {
+      this.perFreeByte = perFreeByte;
+    }
+  }
+
+  final Kind kind;
+
+  MemoryUse(Kind kind) {
+    this.kind = kind;
+  }
+
+  /** Its name in INFO, the status and metrics. */
+  public String label() {
+    return name().toLowerCase(Locale.ROOT);
+  }
+}
