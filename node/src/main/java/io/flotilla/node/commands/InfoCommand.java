@@ -8,6 +8,8 @@ import static io.flotilla.statemachine.command.CommandFlag.STALE;
 
 import io.flotilla.node.clusterwide.PeerQueries;
 import io.flotilla.node.clusterwide.PeerQueries.Query;
+import io.flotilla.node.heap.MemoryPool;
+import io.flotilla.node.heap.MemoryUse;
 import io.flotilla.node.metadata.ClusterView.Node;
 import io.flotilla.node.metadata.ClusterView.Shard;
 import io.flotilla.node.routing.RouteTable;
@@ -383,8 +385,21 @@ final class InfoCommand {
     field(out, "mem_allocator", "jvm");
     field(out, "used_memory_startup", startupBytes);
     field(out, "used_memory_dataset_perc", decimal(100.0 * dataset / memory.needed()) + "%");
+    pool(context.pool(), out);
     allocator(HeapStats.now(), memory.resident(), out);
     scripts(report.dataset().scripts(), out);
+  }
+
+  private static void pool(MemoryPool pool, StringBuilder out) {
+    field(out, "mem_pool_capacity", pool.capacityBytes());
+    field(out, "mem_pool_data", pool.dataBytes());
+    field(out, "mem_pool_reserved", pool.reservedBytes());
+    for (MemoryUse use : MemoryUse.values()) {
+      field(
+          out,
+          "mem_pool_" + use.label(),
+          "reserved=" + pool.reservedBytes(use) + ",waiters=" + pool.waiters(use));
+    }
   }
 
   private static void allocator(HeapStats heap, long resident, StringBuilder out) {

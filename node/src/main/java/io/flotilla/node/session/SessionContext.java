@@ -3,6 +3,7 @@ package io.flotilla.node.session;
 import io.flotilla.node.forwarding.Forwarder;
 import io.flotilla.node.heap.HeapPlan;
 import io.flotilla.node.heap.HeapShare;
+import io.flotilla.node.heap.MemoryPool;
 import io.flotilla.node.metadata.LeaderHints;
 import io.flotilla.node.metrics.LatencyEvents;
 import io.flotilla.node.resp.Connection;
@@ -42,6 +43,7 @@ public final class SessionContext implements RespServer.Sessions {
     @Nullable Reply of(byte[][] argv, boolean inTransaction);
   }
 
+  private final MemoryPool pool;
   private final CommandRegistry registry;
   private final Router router;
   private final LeaderHints hints;
@@ -90,6 +92,7 @@ public final class SessionContext implements RespServer.Sessions {
       LongSupplier nanoTime,
       LongSupplier wallMillis,
       HeapPlan heap) {
+    this.pool = heap.pool();
     this.clients = clients;
     this.slotLoad = slotLoad;
     this.registry = registry;
@@ -155,6 +158,11 @@ public final class SessionContext implements RespServer.Sessions {
   /** The command registry. */
   public CommandRegistry registry() {
     return registry;
+  }
+
+  /** The node's memory pool. */
+  public MemoryPool pool() {
+    return pool;
   }
 
   /** The slot router. */

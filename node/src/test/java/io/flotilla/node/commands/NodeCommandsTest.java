@@ -569,6 +569,8 @@ class NodeCommandsTest {
               "used_memory_peak_perc:50.00%",
               "mem_fragmentation_bytes:2000\r",
               "mem_clients_normal:",
+              "mem_pool_capacity:",
+              "mem_pool_search:reserved=0,waiters=0\r",
               "total_reads_processed:",
               "avg_ttl=5000,subexpiry=0\r");
     }
