@@ -8,6 +8,7 @@ import io.flotilla.node.shard.lease.ShardLeases;
 import io.flotilla.statemachine.apply.LeaseReads;
 import io.flotilla.statemachine.apply.PendingKeys;
 import io.flotilla.statemachine.apply.ShardStateMachine;
+import io.flotilla.statemachine.apply.UnloggedRead;
 import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.command.CommandTable;
 import io.flotilla.statemachine.command.Scope;
@@ -56,6 +57,7 @@ public final class LocalReader {
   private final CommandTable table;
   private final NodeLeases node;
   private final SplittableRandom random = new SplittableRandom();
+  private final UnloggedRead context = new UnloggedRead();
 
   /** The tasks that have timed out and are still queued. */
   private final AtomicInteger overdue = new AtomicInteger();
@@ -157,13 +159,12 @@ public final class LocalReader {
       if (pending != null && state.isAffected(read.argv, read.keys, pending)) {
         return declined(replies, Fallback.PENDING_WRITE);
       }
-      machine.trackAccess(read.usesKeys);
       Reply reply =
           state.read(
+              context.scope(read.scope).usesKeys(read.usesKeys),
               read.command,
               read.argv,
               read.keys,
-              read.scope,
               nowMillis,
               pending == null,
               random.nextLong());
@@ -172,8 +173,8 @@ public final class LocalReader {
         return declined(replies, Fallback.COMMAND);
       }
       replies.add(reply);
-      bytes += machine.lastReadBytes();
-      steps += machine.lastReadSteps();
+      bytes += context.replyBytes();
+      steps += context.steps();
     }
     return counted(replies, false);
   }

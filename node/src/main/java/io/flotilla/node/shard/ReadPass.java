@@ -2,6 +2,7 @@ package io.flotilla.node.shard;
 
 import io.flotilla.node.shard.hooks.ReplyCapacity;
 import io.flotilla.statemachine.apply.ShardStateMachine;
+import io.flotilla.statemachine.apply.UnloggedRead;
 import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.SplittableRandom;
@@ -28,6 +29,7 @@ final class ReadPass {
   private final ShardStateMachine machine;
   private final LocalShards node;
   private final SplittableRandom random = new SplittableRandom();
+  private final UnloggedRead context = new UnloggedRead();
 
   private long limitBytes;
   private final Budget quick = new Budget();
@@ -65,7 +67,7 @@ final class ReadPass {
   void begin(boolean renewsSlow) {
     shard.events.begin(true);
     limitBytes = node.budgets.readBytes();
-    machine.limitReads(limitBytes);
+    context.limitBytes(limitBytes);
     quick.renew();
     if (renewsSlow) {
       slow.renew();
@@ -109,27 +111,24 @@ final class ReadPass {
 
   private @Nullable Reply run(Request request, long nowMillis, ReplyCapacity capacity) {
     shard.onReadStarted(request);
-    machine.trackAccess(request.usesKeys());
+    context
+        .caller(request.caller)
+        .scope(request.scope())
+        .usesKeys(request.usesKeys())
+        .ignoresLocks(request.kind == Request.Kind.STALE_READ);
     if (request.mayBeSlow() && request.command().runsScript()) {
-      machine.leaderTime(shard.clock.nowMicros());
+      context.leaderMicros(shard.clock.nowMicros());
     }
-    machine.ignoreLocksInNextRead(request.kind == Request.Kind.STALE_READ);
     Reply reply =
-        machine.read(
-            request.command(),
-            request.argv(),
-            request.caller,
-            request.scope(),
-            nowMillis,
-            random.nextLong());
+        machine.read(context, request.command(), request.argv(), nowMillis, random.nextLong());
     if (reply instanceof Reply.Deferred) {
       shard.onReadFinished(request, null);
       return reply;
     }
-    long replyBytes = machine.lastReadBytes();
+    long replyBytes = context.replyBytes();
     Budget budget = budgetOf(request);
     budget.bytes += replyBytes;
-    budget.steps += machine.lastReadSteps();
+    budget.steps += context.steps();
     if (reply != null && capacity == ReplyCapacity.SMALL && replyBytes > SMALL_BYTES) {
       // The size is known only after running it. A lower limit would not work: a script could catch
       // the error.
@@ -140,7 +139,7 @@ final class ReadPass {
     shard.onReadFinished(request, reply);
     if (reply != null) {
       itemBytes += replyBytes;
-      itemSteps += machine.lastReadSteps();
+      itemSteps += context.steps();
       request.readAtIndex = machine.appliedIndex();
       request.onReplyBuilt(reply, replyBytes);
     }

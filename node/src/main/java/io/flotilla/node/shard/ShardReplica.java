@@ -812,7 +812,7 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
   private void apply(long term, long index, WriteBatch batch) {
     appliedOwnBatch = true;
     machine.repliesNeeded(true);
-    machine.limitReads(node.budgets.readBytes());
+    machine.limitBatchReads(node.budgets.readBytes());
     BatchItemListener timer = CommandTimer.of(node.clocks.nanoTime(), batch.slices);
     events.begin(batch::request);
     machine.countLoggedReads(true);

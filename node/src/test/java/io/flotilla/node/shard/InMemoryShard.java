@@ -12,6 +12,7 @@ import io.flotilla.statemachine.apply.BlockedClientEffects.Effect;
 import io.flotilla.statemachine.apply.ReplyRecorder;
 import io.flotilla.statemachine.apply.ServedSlots;
 import io.flotilla.statemachine.apply.ShardStateMachine;
+import io.flotilla.statemachine.apply.UnloggedRead;
 import io.flotilla.statemachine.blocking.Waiter;
 import io.flotilla.statemachine.bytes.SipHash;
 import io.flotilla.statemachine.command.CommandTable;
@@ -270,8 +271,8 @@ public final class InMemoryShard implements LocalShard {
         item instanceof BatchItem.Transaction ? 1000 : 0; // a real shard times every transaction
     events.begin(position -> request);
     if (item instanceof BatchItem.LocalRead read) {
-      machine.trackAccess(request.usesKeys());
-      Reply reply = machine.read(read.command(), read.argv(), read.caller(), nowMillis, index);
+      UnloggedRead context = new UnloggedRead().caller(read.caller()).usesKeys(request.usesKeys());
+      Reply reply = machine.read(context, read.command(), read.argv(), nowMillis, index);
       events.onReadFinished(request, reply);
       return reply == null ? Reply.error("ERR a deadline lies ahead") : reply;
     }

@@ -285,10 +285,7 @@ final class ShardHistoryChecker {
           List.of(SimulatedShard.argv("GET", "k"), SimulatedShard.argv("GET", "t"))) {
         long now = replayed.replicatedTimeMillis();
         String actual =
-            node.query(machine -> {
-              machine.limitReads(Long.MAX_VALUE);
-              return shown(machine.read(SimulatedShard.GET, getArgv, now, 0));
-            });
+            node.query(machine -> shown(machine.read(SimulatedShard.GET, getArgv, now, 0)));
         String expected =
             replayed.isInitialized()
                 ? shown(replayed.read(SimulatedShard.GET, getArgv, now, 0))

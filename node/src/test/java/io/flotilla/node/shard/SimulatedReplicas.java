@@ -7,6 +7,7 @@ import io.flotilla.node.consensus.ShardLog;
 import io.flotilla.node.shard.hooks.ConnectionLoop;
 import io.flotilla.node.shard.hooks.EntryBudgets;
 import io.flotilla.statemachine.apply.ShardStateMachine;
+import io.flotilla.statemachine.apply.UnloggedRead;
 import io.flotilla.statemachine.command.CommandTable;
 import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.ids.NodeId;
@@ -77,9 +78,8 @@ public final class SimulatedReplicas {
             world.order,
             Comparator.comparingLong(node -> node.<Long>query(ShardStateMachine::appliedIndex)));
     return latest.query(machine -> {
-      machine.limitReads(Long.MAX_VALUE);
-      machine.ignoreLocksInNextRead(true);
-      return requireNonNull(machine.read(requireNonNull(TABLE.find(argv)), argv, 0, 1));
+      UnloggedRead stale = new UnloggedRead().ignoresLocks(true);
+      return requireNonNull(machine.read(stale, requireNonNull(TABLE.find(argv)), argv, 0, 1));
     });
   }
 

@@ -23,11 +23,6 @@ final class BatchReads {
     limitBytes = bytes;
   }
 
-  /** The memory that a read outside of a batch may take. */
-  long limitBytes() {
-    return limitBytes;
-  }
-
   void beginBatch() {
     copiedBytes = 0;
     replyBytes = 0;

@@ -11,7 +11,6 @@ import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.command.ReadContext;
 import io.flotilla.statemachine.command.Scope;
 import io.flotilla.statemachine.command.WriteContext;
-import io.flotilla.statemachine.datatypes.CopyCosts;
 import io.flotilla.statemachine.datatypes.StringValue;
 import io.flotilla.statemachine.datatypes.Value;
 import io.flotilla.statemachine.keyspace.Databases;
@@ -22,9 +21,7 @@ import io.flotilla.statemachine.transactions.StepCodec;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
 import java.util.TreeMap;
-import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -36,9 +33,6 @@ import org.jspecify.annotations.Nullable;
  * dry run has the same limits, time and PRNG seed as the item.
  */
 final class DryRun {
-  /** The memory of a copied key, beyond its name and value. */
-  private static final int KEY_BYTES = 200;
-
   /** These may use keys that are not copied, because their arguments do not name them in full. */
   private static final List<String> INDIRECT = List.of("move", "copy", "sort", "sort_ro");
 
@@ -56,7 +50,7 @@ final class DryRun {
   private final Databases real;
   private final ShardState scratch = new ShardState();
   private final CommandExecutor executor;
-  private final Set<DatabaseKey> copied = new TreeSet<>();
+  private final ScratchKeys copied = new ScratchKeys();
   private final Map<Integer, KeyOverlay> overlays = new TreeMap<>();
 
   /** Keys that the item may list and inspect although the dry run did not. */
@@ -249,10 +243,9 @@ final class DryRun {
       reply = record(temporary ? real : scratch.databases(), key);
     }
     if (temporary) {
-      context.keyspace().take(argv[2]);
-      copied.remove(key);
+      copied.remove(scratch.databases(), key);
       overlay(key.database()).replaced.remove(key.key());
-      copiedBytes -= KEY_BYTES + argv[2].length;
+      copiedBytes -= ScratchKeys.bytesOf(key, null);
     }
     return reply;
   }
@@ -281,7 +274,7 @@ final class DryRun {
     KeyOverlay overlay = overlay(key.database());
     boolean exists = !overlay.isFlushed && from.exists(name) && !to.exists(name);
     Value value = exists && withValue ? from.inspect(name) : null;
-    copiedBytes += KEY_BYTES + name.length + (value == null ? 0 : CopyCosts.initialBytes(value));
+    copiedBytes += ScratchKeys.bytesOf(key, value);
     stopIfCopiesAreTooLarge();
     if (exists) {
       overlay.replaced.add(key.key());

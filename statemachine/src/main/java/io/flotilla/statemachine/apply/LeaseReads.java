@@ -80,19 +80,22 @@ public final class LeaseReads {
   /**
    * Executes a read.
    *
+   * @param read provides the scope and whether the keys are used, and receives the cost
    * @param isExactTime false if the time is only an upper bound of the leader's, on which the reply
    *     must not depend
    * @return null if the read is expensive, fails, or meets a lock or an uncommitted expiration
    */
   public @Nullable Reply read(
+      UnloggedRead read,
       Command command,
       byte[][] argv,
       int[] keys,
-      Scope scope,
       long nowMillis,
       boolean isExactTime,
       long randomSeed) {
+    Scope scope = read.scope;
     Databases databases = state.get().databases();
+    databases.accessStats().counting(read.usesKeys);
     long replicatedMillis = state.get().replicatedTimeMillis;
     if (executor.locks().mustWait(scope, command, argv)
         || mayHideFields(
@@ -122,6 +125,7 @@ public final class LeaseReads {
       databases.stats().rollBackRead();
       return null;
     }
+    read.finish(executor.lastRead());
     return reply;
   }
 

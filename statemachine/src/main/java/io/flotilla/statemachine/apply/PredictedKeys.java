@@ -9,9 +9,6 @@ import io.flotilla.statemachine.datatypes.Value;
 import io.flotilla.statemachine.keyspace.Databases;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.transactions.Operation;
-import java.util.ArrayList;
-import java.util.List;
-import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -20,9 +17,6 @@ import org.jspecify.annotations.Nullable;
  * <p>Used by one execution, on one thread at a time.
  */
 public final class PredictedKeys implements AutoCloseable {
-  /** The memory of a copied key, beyond its name and value. */
-  private static final int KEY_BYTES = 200;
-
   /** What a write to a large value copies for each step of its work, roughly. */
   private static final int COPIED_BYTES_PER_STEP = 64;
 
@@ -31,7 +25,7 @@ public final class PredictedKeys implements AutoCloseable {
 
   private final Databases databases;
   private final WriteContext context;
-  private final List<DatabaseKey> keys = new ArrayList<>();
+  private final ScratchKeys keys = new ScratchKeys();
   private long bytes;
 
   /** The part of the large values that is still shared with their originals. */
@@ -50,22 +44,17 @@ public final class PredictedKeys implements AutoCloseable {
   /** Adds a key, once. */
   public void add(DatabaseKey key, KeyCopy copy) {
     keys.add(key);
-    bytes += KEY_BYTES + key.key().length;
     Value value = copy.value();
+    bytes += ScratchKeys.bytesOf(key, value);
     if (value != null) {
-      long copiedBytes = CopyCosts.initialBytes(value);
-      bytes += copiedBytes;
-      sharedBytes += Math.max(0, value.footprint() - copiedBytes);
+      sharedBytes += Math.max(0, value.footprint() - CopyCosts.initialBytes(value));
       databases.at(key.database()).restore(key.key(), value, copy.expiresAtMillis(), 0);
     }
   }
 
   /** Removes the keys of these databases, which have one bit each. */
   public void flush(int flushed) {
-    databases.beginWrite(0, 0); // before all expiration times
-    Predicate<DatabaseKey> isFlushed = key -> (flushed >> key.database() & 1) != 0;
-    keys.stream().filter(isFlushed).forEach(key -> databases.at(key.database()).take(key.key()));
-    keys.removeIf(isFlushed);
+    keys.flush(databases, flushed);
   }
 
   /** The approximate memory of the copies. */
@@ -91,7 +80,6 @@ public final class PredictedKeys implements AutoCloseable {
 
   @Override
   public void close() {
-    databases.beginWrite(0, 0); // before all expiration times
-    keys.forEach(key -> databases.at(key.database()).take(key.key()));
+    keys.clear(databases);
   }
 }

@@ -106,7 +106,6 @@ public final class ShardStateMachine {
   private final PrefetchHints prefetchHints = new PrefetchHints();
   private final BatchReads reads = new BatchReads();
   private long changesAtSnapshot; // keyspace change count when the last snapshot started
-  private boolean nextReadIgnoresLocks;
 
   /** The commands of the items in the current prefetch window, by offset in the window. */
   private final @Nullable Command[] upcoming = new Command[PREFETCH_WINDOW];
@@ -347,7 +346,7 @@ public final class ShardStateMachine {
         state.chunkedCommands.remove(chunked.chunkedId());
       }
       executor.observer().itemStarted(i);
-      trackAccess(executor.observer().usesKeys(i));
+      databases.accessStats().counting(executor.observer().usesKeys(i));
       if (item instanceof BatchItem.Forwarded forwarded) {
         replies[i] = runForwarded(forwarded, upcoming[offset], logged++);
       } else if (item instanceof BatchItem.LocalRead read) {
@@ -539,7 +538,7 @@ public final class ShardStateMachine {
   public CostEstimate estimate(EntryBudget budget) {
     // A read does not modify the keyspace, even if a key has expired.
     databases.beginRead(state.replicatedTimeMillis, state.replicatedTimeMillis);
-    trackAccess(false);
+    databases.accessStats().counting(false);
     return new CostEstimate(
         executor,
         databases.at(Databases.FIRST),
@@ -665,6 +664,7 @@ public final class ShardStateMachine {
   /**
    * Executes a read on the current state.
    *
+   * @param read the options; receives the cost unless the read is deferred
    * @param nowMillis the time of the read, in Unix milliseconds; the replicated clock is used if it
    *     is later
    * @param randomSeed PRNG seed for commands with random replies
@@ -673,76 +673,40 @@ public final class ShardStateMachine {
    *     LogEntry.Advance} to at least {@code nowMillis} must then be applied before retrying with
    *     the same time
    */
-  public @Nullable Reply read(Command command, byte[][] argv, long nowMillis, long randomSeed) {
-    return read(command, argv, Permissions.ALL, nowMillis, randomSeed);
-  }
-
-  /** Executes a read whose scripts are restricted to the caller's permissions. */
   public @Nullable Reply read(
-      Command command, byte[][] argv, Permissions caller, long nowMillis, long randomSeed) {
-    return read(command, argv, caller, Scope.CLUSTER, nowMillis, randomSeed);
-  }
-
-  /** Executes a read in the given database. */
-  public @Nullable Reply read(
-      Command command,
-      byte[][] argv,
-      Permissions caller,
-      Scope scope,
-      long nowMillis,
-      long randomSeed) {
-    locks.ignore(nextReadIgnoresLocks);
-    nextReadIgnoresLocks = false;
+      UnloggedRead read, Command command, byte[][] argv, long nowMillis, long randomSeed) {
+    databases.accessStats().counting(read.usesKeys);
+    state.clock.leaderTime(read.leaderMicros);
+    locks.ignore(read.ignoresLocks);
     try {
-      return locks.mustWait(scope, command, argv)
-          ? Reply.DEFERRED
-          : readUnlocked(command, argv, caller, scope, nowMillis, randomSeed);
+      if (locks.mustWait(read.scope, command, argv)) {
+        return Reply.DEFERRED;
+      }
+      Reply reply =
+          command.equals(StepCodec.UNLOGGED)
+              ? participant.read(argv, nowMillis, read.limitBytes)
+              : executor.read(
+                  command, argv, read.caller, read.scope, nowMillis, randomSeed, read.limitBytes);
+      read.finish(executor.lastRead());
+      return reply;
     } finally {
       locks.ignore(false);
     }
   }
 
-  private @Nullable Reply readUnlocked(
-      Command command,
-      byte[][] argv,
-      Permissions caller,
-      Scope scope,
-      long nowMillis,
-      long randomSeed) {
-    if (command.equals(StepCodec.UNLOGGED)) {
-      return participant.read(argv, nowMillis, reads.limitBytes());
-    }
-    return executor.read(command, argv, caller, scope, nowMillis, randomSeed, reads.limitBytes());
+  /** Executes a read with the default options. */
+  public @Nullable Reply read(Command command, byte[][] argv, long nowMillis, long randomSeed) {
+    return read(new UnloggedRead(), command, argv, nowMillis, randomSeed);
   }
 
-  /** Sets whether the next read may be stale, and thus see part of a transaction across shards. */
-  public void ignoreLocksInNextRead(boolean on) {
-    nextReadIgnoresLocks = on;
-  }
-
-  /** Sets the leader's time in Unix microseconds, which refines the TIME of subsequent reads. */
-  public void leaderTime(long micros) {
-    state.clock.leaderTime(micros);
-  }
-
-  /** Limits the memory for the reply and the temporary results of each subsequent read. */
-  public void limitReads(long replyBytes) {
+  /** Limits the memory for the reply and the temporary results of each read in later batches. */
+  public void limitBatchReads(long replyBytes) {
     reads.limit(replyBytes);
-  }
-
-  /** The size of the last read's reply, bytes that it shares with the keyspace included. */
-  public long lastReadBytes() {
-    return executor.lastRead().replyBytes;
   }
 
   /** The limit on the work of one command, script or transaction, in steps. */
   public long maxSteps() {
     return state.settings.at(state.featureLevel).maxSteps();
-  }
-
-  /** The work of the last read, in steps of about 10 ns. */
-  public long lastReadSteps() {
-    return executor.lastRead().steps;
   }
 
   /**
@@ -968,11 +932,6 @@ public final class ShardStateMachine {
   /** The number of keys evicted since this replica started or since {@link #resetCounts}. */
   public long evictedKeys() {
     return databases.stats().evicted();
-  }
-
-  /** Sets whether the next read counts as an access to its keys. */
-  public void trackAccess(boolean on) {
-    databases.accessStats().counting(on);
   }
 
   // ---------------------------------------------------------------- snapshots and checks

@@ -13,7 +13,6 @@ import io.flotilla.statemachine.command.DeterministicRandom;
 import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.command.ReadContext;
 import io.flotilla.statemachine.command.WriteContext;
-import io.flotilla.statemachine.datatypes.CopyCosts;
 import io.flotilla.statemachine.datatypes.DataType;
 import io.flotilla.statemachine.datatypes.EncodingLimits;
 import io.flotilla.statemachine.datatypes.StreamGroup;
@@ -36,9 +35,7 @@ import io.flotilla.statemachine.transactions.ValueTransfer;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
 import java.util.TreeMap;
-import java.util.TreeSet;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
@@ -52,9 +49,6 @@ import org.jspecify.annotations.Nullable;
 final class TransactionEvaluator {
   private static final long DEFAULT_MAX_BYTES = 64 << 20;
 
-  /** The memory of a copied key, beyond its name and value. */
-  private static final int KEY_BYTES = 200;
-
   private static final EntryBudget WITHOUT_LOCKS = new EntryBudget(0, 0, 0, 0);
 
   private static final Reply.Error EFFECTS_TOO_LARGE =
@@ -63,7 +57,7 @@ final class TransactionEvaluator {
 
   /** One attempt's progress on this leader. */
   private static final class Progress {
-    final Set<DatabaseKey> copied = new TreeSet<>();
+    final ScratchKeys copied = new ScratchKeys();
     CopiedPages pages = new CopiedPages();
     int sequence;
     Reply lastReply = Reply.NIL;
@@ -136,11 +130,8 @@ final class TransactionEvaluator {
   }
 
   private void dropCopies(Progress progress) {
-    if (!progress.copied.isEmpty()) {
-      Databases copies = scratch();
-      copies.beginWrite(0, 0); // before all expiration times
-      progress.copied.forEach(key -> copies.at(key.database()).take(key.key()));
-      progress.copied.clear();
+    if (scratch != null) {
+      progress.copied.clear(scratch);
     }
     addBytes(progress, -progress.bytes);
     reserved.add(-progress.grownBytes, -progress.growthBytes);
@@ -462,14 +453,8 @@ final class TransactionEvaluator {
 
     private Reply flush(int databases) {
       progress.flushed |= databases;
-      progress.steps += (long) Meter.ELEMENT_STEPS * progress.copied.size();
-      for (DatabaseKey key : List.copyOf(progress.copied)) {
-        if ((databases >> key.database() & 1) != 0) {
-          scratch().beginWrite(0, 0); // before all expiration times
-          scratch().at(key.database()).take(key.key());
-          progress.copied.remove(key);
-        }
-      }
+      progress.steps += (long) Meter.ELEMENT_STEPS * progress.copied.all().size();
+      progress.copied.flush(scratch(), databases);
       return withinSteps(Reply.OK);
     }
 
@@ -480,7 +465,7 @@ final class TransactionEvaluator {
               call,
               onReal,
               readContext(scratch()),
-              progress.copied,
+              progress.copied.all(),
               progress.hasFlushed(call.database()),
               this::readOrThrow);
       Reply reply = listing.run(command, state.ownership.served());
@@ -609,10 +594,7 @@ final class TransactionEvaluator {
     private void copy(DatabaseKey key, Databases copies, boolean ignoresValues) {
       Keyspace real = state.databases().at(key.database());
       Value value = progress.hasFlushed(key.database()) ? null : real.inspect(key.key());
-      long bytes =
-          KEY_BYTES
-              + key.key().length
-              + (value == null || ignoresValues ? 0 : CopyCosts.initialBytes(value));
+      long bytes = ScratchKeys.bytesOf(key, ignoresValues ? null : value);
       progress.steps += bytes / Meter.BYTES_PER_STEP;
       if (!mayCopy(bytes)) {
         return;

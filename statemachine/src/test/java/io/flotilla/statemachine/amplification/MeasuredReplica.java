@@ -2,10 +2,10 @@ package io.flotilla.statemachine.amplification;
 
 import com.google.protobuf.ByteString;
 import com.sun.management.ThreadMXBean;
-import io.flotilla.statemachine.acl.Permissions;
 import io.flotilla.statemachine.apply.BlockedClientEffects;
 import io.flotilla.statemachine.apply.ShardStateMachine;
 import io.flotilla.statemachine.apply.StateMachineObserver;
+import io.flotilla.statemachine.apply.UnloggedRead;
 import io.flotilla.statemachine.blocking.Waiter;
 import io.flotilla.statemachine.bytes.HashSlot;
 import io.flotilla.statemachine.bytes.SipHash;
@@ -181,18 +181,17 @@ final class MeasuredReplica implements StateMachineObserver {
   Usage read(List<String> command, long limitBytes) {
     Command read = commandOf(command);
     byte[][] argv = argv(command);
-    machine.limitReads(limitBytes);
+    UnloggedRead context = new UnloggedRead().scope(scope).limitBytes(limitBytes);
     long bytesBefore = machine.bytes();
     long allocatedBefore = THREADS.getCurrentThreadAllocatedBytes();
-    Reply reply =
-        Objects.requireNonNull(machine.read(read, argv, Permissions.ALL, scope, NOW_MILLIS, 1));
+    Reply reply = Objects.requireNonNull(machine.read(context, read, argv, NOW_MILLIS, 1));
     long allocated = THREADS.getCurrentThreadAllocatedBytes() - allocatedBefore;
     return new Usage(
         List.of(reply),
         size(List.of(command)),
         allocated,
         machine.bytes() - bytesBefore,
-        machine.lastReadSteps());
+        context.steps());
   }
 
   /** The digest of the whole state, and the counted size of the dataset. */

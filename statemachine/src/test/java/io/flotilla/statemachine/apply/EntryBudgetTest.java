@@ -186,7 +186,7 @@ final class EntryBudgetTest {
   void nonDeferrableBatchReadsShareOneLimit() {
     initialize(2);
     run(null, single("RPUSH l " + LARGE));
-    machine.limitReads(70_000);
+    machine.limitBatchReads(70_000);
     BatchItem range = read("LRANGE l 0 -1");
 
     List<Reply> replies =

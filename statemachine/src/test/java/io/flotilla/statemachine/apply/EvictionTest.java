@@ -1,9 +1,11 @@
 package io.flotilla.statemachine.apply;
 
 import static io.flotilla.statemachine.apply.Lines.argv;
+import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.flotilla.statemachine.bytes.Ascii;
+import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.command.CommandTable;
 import io.flotilla.statemachine.commands.CommandGroups;
 import io.flotilla.statemachine.ids.NodeId;
@@ -188,8 +190,11 @@ final class EvictionTest {
     shard.advance(7000);
     List.of("TTL a", "TYPE a", "EXISTS a", "OBJECT ENCODING a", "MEMORY USAGE a", "SCAN 0")
         .forEach(this::run);
-    shard.machine().trackAccess(false);
-    run("GET a");
+    shard.control(LogEntry.Advance::new);
+    byte[][] get = argv("GET a");
+    Command command = requireNonNull(TABLE.find(get));
+    UnloggedRead untracked = new UnloggedRead().usesKeys(false);
+    assertThat(shard.machine().read(untracked, command, get, 0, 0)).isInstanceOf(Reply.Bulk.class);
     assertThat(number("OBJECT IDLETIME a")).isEqualTo(7);
     run("TOUCH a");
     assertThat(number("OBJECT IDLETIME a")).isZero();

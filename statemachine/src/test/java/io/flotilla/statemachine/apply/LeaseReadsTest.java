@@ -89,10 +89,10 @@ final class LeaseReadsTest {
     byte[][] argv = Notation.arguments(line);
     Command command = requireNonNull(TABLE.find(argv));
     return reads.read(
+        new UnloggedRead().scope(Scope.plain(0, false)),
         command,
         argv,
         requireNonNull(LeaseReads.keysOf(command, argv)),
-        Scope.plain(0, false),
         shard.nowMillis + 100,
         isExactTime,
         0);

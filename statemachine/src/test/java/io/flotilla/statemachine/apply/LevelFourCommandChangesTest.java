@@ -46,7 +46,7 @@ final class LevelFourCommandChangesTest {
     shard.raised();
     assertThat(scannedKeys()).isEqualTo(30_000);
 
-    shard.machine.limitReads(20_000L * ReplySize.ELEMENT_BYTES);
+    shard.reads.limitBytes(20_000L * ReplySize.ELEMENT_BYTES);
     assertThat(scannedKeys()).isEqualTo(10_000);
   }
 

@@ -219,10 +219,11 @@ final class LockChecksTest {
   }
 
   @Test
-  void staleReadIgnoresLocksOnce() {
+  void onlyStaleReadIgnoresLocks() {
     lock("a");
-    shard.machine.ignoreLocksInNextRead(true);
+    shard.reads.ignoresLocks(true);
     assertThat(shard.read(0, "GET a")).isEqualTo(Reply.NIL);
+    shard.reads.ignoresLocks(false);
     assertThat(shard.read(0, "GET a")).isEqualTo(Reply.DEFERRED);
   }
 

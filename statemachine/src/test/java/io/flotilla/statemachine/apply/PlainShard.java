@@ -38,6 +38,7 @@ final class PlainShard {
 
   private final List<ConsistencyCheckResult> checks = new ArrayList<>();
   final ShardStateMachine machine = new ShardStateMachine(TABLE, 7, checks::add);
+  final UnloggedRead reads = new UnloggedRead();
   long nowMillis = 1_000_000;
   Scope.Mode mode = Scope.Mode.PLAIN;
   EntryBudget budget = EntryBudget.UNLIMITED;
@@ -128,10 +129,9 @@ final class PlainShard {
     byte[][] argv = Notation.arguments(line);
     return requireNonNull(
         machine.read(
+            reads.caller(caller).scope(new Scope(database, mode)),
             requireNonNull(TABLE.find(argv)),
             argv,
-            caller,
-            new Scope(database, mode),
             nowMillis,
             0));
   }

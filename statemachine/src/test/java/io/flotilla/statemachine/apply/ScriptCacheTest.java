@@ -97,11 +97,11 @@ final class ScriptCacheTest {
     fill("EVAL return(-%d) 0");
     byte[] snapshot = shard.snapshot();
     shard.read(0, "EVALSHA_RO " + DIGEST + " 0");
-    long steps = shard.machine.lastReadSteps();
+    long steps = shard.reads.steps();
 
     shard.restore(snapshot);
     shard.read(0, "EVALSHA_RO " + DIGEST + " 0");
-    assertThat(shard.machine.lastReadSteps()).isEqualTo(steps);
+    assertThat(shard.reads.steps()).isEqualTo(steps);
   }
 
   private void fill(String format) {

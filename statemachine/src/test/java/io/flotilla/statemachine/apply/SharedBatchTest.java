@@ -53,7 +53,7 @@ final class SharedBatchTest {
     byte[] before = shard.snapshot();
 
     assertThat(shard.read(0, "EVAL_RO" + TIME)).isEqualTo(Reply.integer(1_000_000_001));
-    shard.machine.leaderTime(1_000_000_400);
+    shard.reads.leaderMicros(1_000_000_400);
     assertThat(shard.read(0, "EVAL_RO" + TIME)).isEqualTo(Reply.integer(1_000_000_400));
     assertThat(shard.read(0, "EVAL_RO" + TIME)).isEqualTo(Reply.integer(1_000_000_401));
     assertThat(shard.snapshot()).isEqualTo(before);

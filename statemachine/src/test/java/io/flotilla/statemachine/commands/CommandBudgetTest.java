@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.DynamicTest.dynamicTest;
 
 import io.flotilla.statemachine.apply.BudgetedShard;
+import io.flotilla.statemachine.apply.UnloggedRead;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.command.CommandTable;
@@ -254,8 +255,9 @@ class CommandBudgetTest {
     shard.machine.apply(1, shard.machine.appliedIndex() + 1, new LogEntry.Advance(later));
     byte[][] hlen = argv("HLEN hash");
     Command command = Objects.requireNonNull(new CommandTable(CommandGroups.ALL).find(hlen));
-    assertThat(shard.machine.read(command, hlen, later, 1)).isEqualTo(Reply.integer(1000));
-    assertThat(shard.machine.lastReadSteps()).isGreaterThan(10_000);
+    UnloggedRead read = new UnloggedRead();
+    assertThat(shard.machine.read(read, command, hlen, later, 1)).isEqualTo(Reply.integer(1000));
+    assertThat(read.steps()).isGreaterThan(10_000);
   }
 
   @Test

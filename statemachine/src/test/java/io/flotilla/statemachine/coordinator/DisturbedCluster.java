@@ -3,6 +3,7 @@ package io.flotilla.statemachine.coordinator;
 import static java.util.Objects.requireNonNull;
 
 import io.flotilla.statemachine.apply.ShardStateMachine;
+import io.flotilla.statemachine.apply.UnloggedRead;
 import io.flotilla.statemachine.log.BatchItem;
 import io.flotilla.statemachine.log.LogEntry;
 import io.flotilla.statemachine.reply.Reply;
@@ -67,8 +68,9 @@ public final class DisturbedCluster implements AutoCloseable {
   /** Reads without waiting for locks. Returns null if the replicated clock must advance first. */
   public @Nullable Reply peek(int shard, String line, long nowMillis) {
     byte[][] argv = Notation.arguments(line);
-    leader(shard).ignoreLocksInNextRead(true);
-    return leader(shard).read(requireNonNull(SimulatedShard.TABLE.find(argv)), argv, nowMillis, 0);
+    UnloggedRead stale = new UnloggedRead().ignoresLocks(true);
+    return leader(shard)
+        .read(stale, requireNonNull(SimulatedShard.TABLE.find(argv)), argv, nowMillis, 0);
   }
 
   /** Lets time pass, sweeps, evicts, flushes, or moves the slot of this key. */

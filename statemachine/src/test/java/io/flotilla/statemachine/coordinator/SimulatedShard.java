@@ -3,10 +3,10 @@ package io.flotilla.statemachine.coordinator;
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.flotilla.statemachine.acl.Permissions;
 import io.flotilla.statemachine.apply.BlockedClientEffects;
 import io.flotilla.statemachine.apply.ShardStateMachine;
 import io.flotilla.statemachine.apply.StateMachineObserver;
+import io.flotilla.statemachine.apply.UnloggedRead;
 import io.flotilla.statemachine.blocking.Waiter;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.HashSlot;
@@ -183,7 +183,8 @@ public final class SimulatedShard {
 
   Reply read(int database, Command command, byte[][] argv) {
     Reply reply =
-        leader.read(command, argv, Permissions.ALL, Scope.plain(database, isSplit), nowMillis, 0);
+        leader.read(
+            new UnloggedRead().scope(Scope.plain(database, isSplit)), command, argv, nowMillis, 0);
     if (reply == null) {
       apply(new LogEntry.Advance(nowMillis));
       return read(database, command, argv);

@@ -4,10 +4,10 @@ import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
-import io.flotilla.statemachine.acl.Permissions;
 import io.flotilla.statemachine.apply.LeaseReads;
 import io.flotilla.statemachine.apply.PendingKeys;
 import io.flotilla.statemachine.apply.ShardStateMachine;
+import io.flotilla.statemachine.apply.UnloggedRead;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.command.CommandTable;
@@ -147,7 +147,8 @@ final class PendingKeysPropertyTest {
       entries.forEach(this::apply);
       before.forEach((read, expected) -> {
         Reply reply =
-            machine.read(read.command(), read.argv(), Permissions.ALL, read.scope(), nowMillis, 0);
+            machine.read(
+                new UnloggedRead().scope(read.scope()), read.command(), read.argv(), nowMillis, 0);
         if (reply == null || !Shown.reply(reply).equals(expected)) {
           throw new AssertionError(
               "-Dtests.seed=%d: %s changed by entry %d".formatted(seed, read, index));
@@ -175,10 +176,10 @@ final class PendingKeysPropertyTest {
           state.isAffected(read.argv(), positions, pending)
               ? null
               : state.read(
+                  new UnloggedRead().scope(read.scope()),
                   read.command(),
                   read.argv(),
                   positions,
-                  read.scope(),
                   pending.lastTimestampMillis(),
                   false,
                   0);
