@@ -6,6 +6,7 @@ import static org.awaitility.Awaitility.await;
 import io.flotilla.search.index.IndexResources;
 import io.flotilla.search.index.IndexStats;
 import io.flotilla.search.index.IndexView;
+import io.flotilla.search.index.IndexingHeap;
 import io.flotilla.search.index.LuceneIndex;
 import io.flotilla.search.request.SearchRequest;
 import io.flotilla.search.request.SearchResult;
@@ -48,7 +49,8 @@ final class LuceneIndexTest {
 
   private final AtomicBoolean mergesPaused = new AtomicBoolean();
   private final Random random = new Random(TestSeed.get());
-  private IndexResources resources = new IndexResources(64 << 20, mergesPaused::get);
+  private IndexResources resources =
+      new IndexResources(IndexingHeap.of(64 << 20), mergesPaused::get);
   private IndexDefinition definition = define("SCHEMA t TAG n NUMERIC x TEXT");
   private LuceneIndex index;
   private long seconds;
@@ -128,7 +130,7 @@ final class LuceneIndexTest {
   @Test
   void exhaustedHeapFlushesTheWriter() throws IOException {
     close();
-    resources = new IndexResources(1, () -> true);
+    resources = new IndexResources(IndexingHeap.of(1), () -> true);
     open();
     put("a", "t", "x");
     put("b", "t", "x");
@@ -253,7 +255,7 @@ final class LuceneIndexTest {
     for (int mebibytes : List.of(2, 8)) {
       index.close();
       resources.close();
-      resources = new IndexResources((long) mebibytes << 20, mergesPaused::get);
+      resources = new IndexResources(IndexingHeap.of((long) mebibytes << 20), mergesPaused::get);
       open();
       put("bytes", "other", "x".repeat(2 << 20));
       put("words", "x", "x ".repeat(50_000));

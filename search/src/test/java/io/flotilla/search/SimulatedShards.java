@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.flotilla.search.index.IndexResources;
 import io.flotilla.search.index.IndexView;
+import io.flotilla.search.index.IndexingHeap;
 import io.flotilla.search.index.LuceneIndex;
 import io.flotilla.search.request.RequestLimits;
 import io.flotilla.search.request.SearchRequest;
@@ -51,7 +52,8 @@ final class SimulatedShards implements Subject, AutoCloseable {
 
   private final Path directory;
   private final int count;
-  private final IndexResources resources = new IndexResources(256 << 20, () -> false);
+  private final IndexResources resources =
+      new IndexResources(IndexingHeap.of(256 << 20), () -> false);
   private final List<LuceneIndex> shards = new ArrayList<>();
   private @Nullable IndexDefinition definition;
   private SearchResult.@Nullable Cursor cursor;

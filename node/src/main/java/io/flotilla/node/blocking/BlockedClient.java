@@ -1,11 +1,15 @@
 package io.flotilla.node.blocking;
 
+import io.flotilla.node.heap.MemoryUse;
+import io.flotilla.node.heap.Reservation;
 import io.flotilla.node.session.ClientDescription;
 import io.flotilla.node.session.ClientRequest;
 import io.flotilla.node.session.Session;
 import io.flotilla.node.session.SessionFeature;
 import io.flotilla.statemachine.acl.Denial;
 import io.flotilla.statemachine.acl.Permissions;
+import io.flotilla.statemachine.blocking.Waiter;
+import io.flotilla.statemachine.blocking.Waiters;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.ArrayList;
 import java.util.List;
@@ -25,7 +29,11 @@ import org.jspecify.annotations.Nullable;
 final class BlockedClient implements SessionFeature {
   static final Reply UNBLOCKED = Reply.error("UNBLOCKED client unblocked via CLIENT UNBLOCK");
 
+  /** A key's entries in the statistics and in a replica's tables. */
+  private static final int KEY_BYTES = 180 + Waiters.QUEUE_BYTES;
+
   private final Session session;
+  private final Reservation memory;
   private final BlockingStats stats;
   private final List<Consumer<Boolean>> unblockers = new ArrayList<>(1);
   private @Nullable Runnable endWait;
@@ -44,6 +52,15 @@ final class BlockedClient implements SessionFeature {
   private BlockedClient(Session session, BlockingStats stats) {
     this.session = session;
     this.stats = stats;
+    this.memory = session.context().pool().open(MemoryUse.WAITERS);
+  }
+
+  /**
+   * The heap of a blocked command, of whose arguments all but two may be keys. The replicas count a
+   * waiter only once it is applied, so this also limits those that are in flight.
+   */
+  static long heapBytes(byte[][] argv) {
+    return Waiter.bytes(argv) + (long) KEY_BYTES * Math.max(1, argv.length - 2);
   }
 
   static BlockedClient of(Session session, BlockingStats stats) {
@@ -61,6 +78,7 @@ final class BlockedClient implements SessionFeature {
         timeoutNanos == TimeoutPosition.FOREVER
             ? TimeoutPosition.FOREVER
             : session.context().nanoTime() + timeoutNanos;
+    memory.set(heapBytes(request.arguments()));
     count(1);
     endWait = session.submitBlocking(request, this::end);
     if (blocked) { // it may have been rejected immediately
@@ -124,6 +142,7 @@ final class BlockedClient implements SessionFeature {
   /** Ends the wait and returns the reply for the client. */
   private Reply end(Reply reply) {
     count(-1);
+    memory.close();
     blocked = false;
     endWait = null;
     deadlineNanos = TimeoutPosition.FOREVER;

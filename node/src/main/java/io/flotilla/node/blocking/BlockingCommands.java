@@ -1,6 +1,8 @@
 package io.flotilla.node.blocking;
 
 import io.flotilla.node.clusterwide.PeerQueries;
+import io.flotilla.node.heap.MemoryPool;
+import io.flotilla.node.heap.MemoryUse;
 import io.flotilla.node.session.ClientRequest;
 import io.flotilla.node.session.CommandFeature;
 import io.flotilla.node.session.CommandRegistry.Bindings;
@@ -43,6 +45,7 @@ public final class BlockingCommands implements CommandFeature {
               + " client.waiting-mebibytes");
 
   private final long maxWaitingBytes;
+  private final MemoryPool pool;
   private final PeerQueries queries;
   private final BlockingStats stats = new BlockingStats();
 
@@ -51,7 +54,8 @@ public final class BlockingCommands implements CommandFeature {
    *
    * @param maxWaitingBytes the memory limit for a shard's blocked clients on each replica
    */
-  public BlockingCommands(long maxWaitingBytes, PeerQueries queries) {
+  public BlockingCommands(long maxWaitingBytes, MemoryPool pool, PeerQueries queries) {
+    this.pool = pool;
     this.queries = queries;
     this.maxWaitingBytes = maxWaitingBytes;
   }
@@ -69,7 +73,10 @@ public final class BlockingCommands implements CommandFeature {
    * @param blockedBytes the memory that its shard's blocked clients already use
    */
   public @Nullable Reply rejection(byte[][] argv, long blockedBytes) {
-    return blockedBytes + Waiter.bytes(argv) > maxWaitingBytes ? TOO_MANY_BLOCKED : null;
+    return blockedBytes + Waiter.bytes(argv) > maxWaitingBytes
+            || BlockedClient.heapBytes(argv) > pool.remainingBytes(MemoryUse.WAITERS)
+        ? TOO_MANY_BLOCKED
+        : null;
   }
 
   private final class Runner implements CommandRunner {

@@ -431,7 +431,7 @@ public final class ConfigKeys {
               4_096,
               "Memory limit of each replica for the replies to plain clients that are kept in case"
                   + " the leader fails. If a reply is missing after a failover, the client gets"
-                  + " TIMEOUT. At most a sixteenth of the heap is used.",
+                  + " TIMEOUT. Less is used while the heap is nearly full.",
               "A reply is normally released by the next write, so this is rarely in use."));
 
   public static final ConfigKey<List<String>> SENTINEL_NAMES =

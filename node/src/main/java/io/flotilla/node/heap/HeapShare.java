@@ -8,20 +8,8 @@ public enum HeapShare {
   /** The most that the limit on unsent replies can be. It falls as the heap fills. */
   UNSENT_REPLIES(Scope.NODE, 4),
 
-  /** The small requests across shards that this node coordinates. */
-  COORDINATED_REQUESTS(Scope.NODE, 8),
-
-  /** The key lists of coordinated requests that wait for locks. */
-  WAITING_KEYS(Scope.NODE, 32),
-
   /** The chunks of large commands, above which the shards take turns. */
   COMMAND_CHUNKS(Scope.NODE, 32),
-
-  /** The output of snapshots and slot exports, above which it spills to disk. */
-  SNAPSHOT_QUEUES(Scope.NODE, 32),
-
-  /** The Pub/Sub messages that can be resent: seconds of heavy traffic. */
-  RESENT_MESSAGES(Scope.NODE, 32, 4, 32),
 
   /** Free blocks for log entries: enough for the segments that a few busy groups evict at once. */
   LOG_BLOCK_POOL(Scope.NODE, 64, 0, 48),
@@ -29,15 +17,8 @@ public enum HeapShare {
   /** Ratis's index of the entries that are retained for the archive. */
   ARCHIVE_INDEX(Scope.NODE, 20),
 
-  /** The writers, dirty keys and captured values of search indexes. */
-  SEARCH_INDEXING(Scope.NODE, 16),
-  /** The rows, groups and cursors of searches. The limit falls as the heap fills. */
-  SEARCH_RESULTS(Scope.NODE, 8, 0, 1024),
-  /** Locks, copies and commit records, above which no further transaction is evaluated. */
-  TRANSACTIONS(Scope.REPLICA, 8),
-
-  /** The replies that are kept for resent commands. No entry budget counts them. */
-  KEPT_REPLIES(Scope.REPLICA, 16),
+  /** The most that search indexing takes from the pool. It determines the largest document. */
+  SEARCH_INDEXING(Scope.ITEM, 16),
 
   /** A transaction's writes. They exist as calls, encoded, in the log and in a commit record. */
   EFFECTS(Scope.ITEM, 16),
@@ -60,7 +41,6 @@ public enum HeapShare {
   /** The unit to which a limit applies. */
   enum Scope {
     NODE,
-    REPLICA,
     ITEM
   }
 

@@ -117,6 +117,14 @@ public final class MemoryPool {
     return Math.max(minimumBytes, (long) (availableBytes * (perFreeByte / (1 + perFreeByte))));
   }
 
+  /**
+   * What a use may still {@linkplain Reservation#add add}; negative above its limit. Holders that
+   * last indefinitely check this, because they must not take the share of an only reservation.
+   */
+  public long remainingBytes(MemoryUse use) {
+    return limitBytes(use) - reservedBytes(use);
+  }
+
   /** Whether a use has reached its limit, or has reservations that wait. */
   public boolean isFull(MemoryUse use) {
     return waiters(use) > 0 || reservedBytes(use) >= limitBytes(use);

@@ -25,17 +25,32 @@ public enum MemoryUse {
   /** Replies that are built or arriving, but not sent. */
   REPLIES(Kind.CLIENT),
 
-  /** Subscriptions, and messages that are not delivered. */
+  /** Subscriptions, and the subscriber counts of other nodes. */
+  SUBSCRIPTIONS(Kind.STATE),
+
+  /** Messages that are not delivered, or that are kept for disconnected nodes. */
   PUBSUB(Kind.CLIENT),
 
   /** The keys and prefixes of client-side caches. */
   TRACKING(Kind.CLIENT),
 
   /** Blocked clients, and requests that wait for locks. */
-  WAITERS(Kind.CLIENT),
+  WAITERS(Kind.STATE),
 
   /** The requests across shards that this node coordinates. */
   COORDINATION(Kind.CLIENT),
+
+  /** The one such request that has the budget of a whole command. */
+  LARGE_COORDINATION(Kind.CLIENT),
+
+  /** The replicas' locks, copies and commit records. */
+  LOCKS(Kind.STATE),
+
+  /** The replies that replicas keep for resent commands. */
+  KEPT_REPLIES(Kind.CLIENT),
+
+  /** The output of snapshots and slot exports that has not spilled to disk. */
+  SNAPSHOTS(Kind.CLIENT),
 
   /** Search indexing, results and cursors. */
   SEARCH(Kind.CLIENT),
@@ -47,6 +62,9 @@ public enum MemoryUse {
   enum Kind {
     /** Work that a client starts may take half of what stays free, so a third of an idle pool. */
     CLIENT(0.5),
+
+    /** State that cannot wait for memory may take half of an idle pool. */
+    STATE(1),
 
     /** Work that completes accepted requests may take four fifths of an idle pool. */
     COMPLETION(4);

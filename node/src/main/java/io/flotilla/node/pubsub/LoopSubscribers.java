@@ -1,5 +1,6 @@
 package io.flotilla.node.pubsub;
 
+import io.flotilla.node.heap.MemoryPool;
 import io.flotilla.node.routing.Route;
 import io.flotilla.node.routing.RouteTable;
 import io.flotilla.node.routing.Router;
@@ -47,6 +48,7 @@ final class LoopSubscribers {
 
   private final ConnectionLoop loop;
   private final PublishBacklog backlog;
+  private final MemoryPool pool;
   private final Map<Subject, Set<Subscriber>> subscribers = new HashMap<>();
   private final Queue<Message> queue = new ConcurrentLinkedQueue<>();
   private final AtomicBoolean posted = new AtomicBoolean();
@@ -56,14 +58,15 @@ final class LoopSubscribers {
   private List<Subscriber> unflushed = new ArrayList<>();
   private boolean watchingRoutes;
 
-  LoopSubscribers(ConnectionLoop loop, PublishBacklog backlog) {
+  LoopSubscribers(ConnectionLoop loop, PublishBacklog backlog, MemoryPool pool) {
+    this.pool = pool;
     this.loop = loop;
     this.backlog = backlog;
   }
 
   void add(Topic topic, String name, Subscriber subscriber) {
     subscribers
-        .computeIfAbsent(new Subject(topic, name), any -> new LinkedHashSet<>())
+        .computeIfAbsent(new Subject(topic, name), any -> new LinkedHashSet<>(2))
         .add(subscriber);
   }
 
@@ -114,13 +117,14 @@ final class LoopSubscribers {
     posted.set(false);
     long bytes = 0;
     long units = 0;
+    long maxQueuedBytes = Math.min(MAX_QUEUED_BYTES, pool.capacityBytes());
     while (units < MAX_UNITS_PER_TASK) {
       Message message = queue.poll();
       if (message == null) {
         break;
       }
       bytes += message.bytes();
-      if (offeredBytes.get() - deliveredBytes.get() - bytes > MAX_QUEUED_BYTES) {
+      if (offeredBytes.get() - deliveredBytes.get() - bytes > maxQueuedBytes) {
         drop(message);
         units++;
       } else {

@@ -1,5 +1,6 @@
 package io.flotilla.node.pubsub;
 
+import io.flotilla.node.heap.HeapSize;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.statemachine.reply.Reply;
@@ -33,7 +34,7 @@ record Message(
 
   /** Returns the memory that the message uses while queued, in bytes. */
   long bytes() {
-    return OVERHEAD_BYTES + channel.length() + payload.length;
+    return OVERHEAD_BYTES + channel.length() + HeapSize.ofArray(payload.length);
   }
 
   /** Returns the channel name, to be shared by all pushes of one delivery. */

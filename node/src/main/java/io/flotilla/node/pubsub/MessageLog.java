@@ -2,6 +2,9 @@ package io.flotilla.node.pubsub;
 
 import static java.util.Objects.requireNonNull;
 
+import io.flotilla.node.heap.HeapSize;
+import io.flotilla.node.heap.MemoryPool;
+import io.flotilla.node.heap.MemoryUse;
 import java.util.ArrayDeque;
 import java.util.Arrays;
 import java.util.Queue;
@@ -42,7 +45,7 @@ final class MessageLog {
   @SuppressWarnings("ArrayRecordComponent") // never compared
   record Part(byte[] bytes, boolean begins, boolean ends, boolean isEvent, long nanos) {
     long cost() {
-      return bytes.length + OVERHEAD_BYTES;
+      return MessageLog.cost(bytes.length);
     }
   }
 
@@ -57,6 +60,7 @@ final class MessageLog {
   private record Dropped(long number, long nanos) {}
 
   private final long maxBytes;
+  private final MemoryPool pool;
   private final TreeMap<Long, Part> parts = new TreeMap<>();
 
   /** The numbers of the retained parts of keyspace notifications, in order. */
@@ -72,17 +76,21 @@ final class MessageLog {
 
   private long retainedCost;
   private long eventCost;
+  private long appendedCost;
   private long releasedCost;
   private @Nullable Dropped lastDropped;
   private @Nullable Dropped lastDroppedEvent;
 
-  MessageLog(long maxBytes) {
+  MessageLog(long maxBytes, MemoryPool pool) {
     this.maxBytes = maxBytes;
+    this.pool = pool;
   }
 
   /** Returns the memory cost of a message of this length. */
   static long cost(int length) {
-    return length + OVERHEAD_BYTES * Math.max(1, Math.ceilDiv(length, PART_BYTES));
+    int fullParts = Math.max(0, length - 1) / PART_BYTES;
+    return fullParts * (OVERHEAD_BYTES + HeapSize.ofArray(PART_BYTES))
+        + (OVERHEAD_BYTES + HeapSize.ofArray(length - (long) fullParts * PART_BYTES));
   }
 
   /** Adds a message, which may be a keyspace notification. */
@@ -100,17 +108,21 @@ final class MessageLog {
       }
       parts.put(end++, part);
       retainedCost += part.cost();
+      appendedCost += part.cost();
       offset = to;
     } while (offset < message.length);
     dropExcess();
   }
 
+  /** A burst of other work takes the pool's memory from disconnected nodes only. */
   private void dropExcess() {
-    while (eventCost > maxBytes / EVENT_FRACTION
+    long keptBytes = Math.min(maxBytes, pool.limitBytes(MemoryUse.PUBSUB));
+    long neededBytes = Math.min(maxBytes, pool.capacityBytes());
+    while (eventCost > keptBytes / EVENT_FRACTION
         && events.element() < Math.min(deliveredEnd, newest)) {
       drop(events.element());
     }
-    while (retainedCost > maxBytes && first() < newest) {
+    while (retainedCost > (first() < deliveredEnd ? keptBytes : neededBytes) && first() < newest) {
       drop(first());
     }
   }
@@ -179,6 +191,11 @@ final class MessageLog {
   /** Returns the total cost of the parts ever appended that no connected node still needs. */
   long releasedCost() {
     return releasedCost;
+  }
+
+  /** Returns the cost of the parts that only disconnected nodes need. */
+  long keptCost() {
+    return retainedCost - (appendedCost - releasedCost);
   }
 
   /** Discards the parts before this number, which all nodes have received. */

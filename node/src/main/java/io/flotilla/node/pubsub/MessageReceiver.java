@@ -1,12 +1,16 @@
 package io.flotilla.node.pubsub;
 
+import io.flotilla.node.heap.HeapSize;
+import io.flotilla.node.heap.MemoryUse;
+import io.flotilla.node.heap.Reservation;
 import io.flotilla.node.peer.FrameHandler.Responder;
 import io.flotilla.node.peer.FrameKind;
 import io.flotilla.node.peer.PeerMesh;
 import io.flotilla.statemachine.ids.NodeId;
-import java.io.ByteArrayOutputStream;
 import java.nio.ByteBuffer;
+import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -19,18 +23,30 @@ public final class MessageReceiver {
   private static final Logger log = LoggerFactory.getLogger(MessageReceiver.class);
 
   /** The receive state for one process of another node. */
-  private static final class Publisher {
+  private final class Publisher {
     private final long incarnation;
     private long next;
 
-    /** The parts received so far of an incomplete message. */
-    private final ByteArrayOutputStream parts = new ByteArrayOutputStream(0);
+    /** The parts received so far of an incomplete message; empty if one of them is missing. */
+    private final List<byte[]> parts = new ArrayList<>();
 
-    /** Whether they include the message's first part. */
-    private boolean begun;
+    /** Twice their size, because they are copied once they are complete. */
+    private final Reservation memory = broker.pool.open(MemoryUse.PUBSUB);
 
     Publisher(long incarnation) {
       this.incarnation = incarnation;
+    }
+
+    void discardParts() {
+      parts.clear();
+      memory.close();
+    }
+
+    byte[] takeMessage() {
+      ByteBuffer message = ByteBuffer.allocate(parts.stream().mapToInt(part -> part.length).sum());
+      parts.forEach(message::put);
+      parts.clear();
+      return message.array();
     }
   }
 
@@ -51,6 +67,9 @@ public final class MessageReceiver {
   private Publisher publisher(NodeId node, long incarnation) {
     Publisher known = publishers.get(node);
     if (known == null || known.incarnation != incarnation) {
+      if (known != null) {
+        known.discardParts();
+      }
       known = new Publisher(incarnation);
       publishers.put(node, known);
     }
@@ -86,7 +105,9 @@ public final class MessageReceiver {
       int flags = body.get();
       byte[] part = PubSubPeerFrames.bytes(body, length);
       if (number >= publisher.next) {
-        publisher.begun &= number == publisher.next; // a message with a gap is incomplete
+        if (number > publisher.next) {
+          publisher.discardParts(); // a message with a gap is incomplete
+        }
         publisher.next = number + 1;
         onPart(from, publisher, part, flags);
       }
@@ -105,16 +126,22 @@ public final class MessageReceiver {
       return;
     }
     if (begins) {
-      publisher.parts.reset();
-      publisher.begun = true;
+      publisher.discardParts();
+    } else if (publisher.parts.isEmpty()) {
+      return;
     }
-    publisher.parts.writeBytes(part);
-    if (ends) {
-      if (publisher.begun) {
-        PubSubPeerFrames.deliver(publisher.parts.toByteArray(), from, broker);
-      }
-      publisher.parts.reset();
-      publisher.begun = false;
+    publisher.memory.add(2 * HeapSize.ofArray(part.length));
+    publisher.parts.add(part);
+    if ((long) publisher.parts.size() * MessageLog.PART_BYTES > broker.pool.capacityBytes()) {
+      log.warn(
+          "a Pub/Sub message from a peer exceeds the free heap, closing all subscriptions; raise"
+              + " -Xmx: peer={}",
+          from.brief());
+      publisher.discardParts();
+      broker.onMessagesLost(Loss.MESSAGES);
+    } else if (ends) {
+      PubSubPeerFrames.deliver(publisher.takeMessage(), from, broker);
+      publisher.discardParts();
     }
   }
 }

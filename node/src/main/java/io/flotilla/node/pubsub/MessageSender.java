@@ -1,7 +1,8 @@
 package io.flotilla.node.pubsub;
 
-import io.flotilla.node.heap.HeapPlan;
-import io.flotilla.node.heap.HeapShare;
+import io.flotilla.node.heap.MemoryPool;
+import io.flotilla.node.heap.MemoryUse;
+import io.flotilla.node.heap.Reservation;
 import io.flotilla.node.peer.AckWaiters;
 import io.flotilla.node.peer.FrameKind;
 import io.flotilla.node.peer.LinkStatus;
@@ -41,6 +42,9 @@ public final class MessageSender implements PubSubPeers {
   /** Enough to saturate a link with a few milliseconds of latency. */
   private static final int MAX_FRAMES_IN_FLIGHT = 16;
 
+  /** The most that can be resent: seconds of heavy traffic. */
+  private static final long MAX_LOG_BYTES = 32 << 20;
+
   private static final long TICK_NANOS = TimeUnit.SECONDS.toNanos(1);
 
   /** Messages waiting for the links' event loop, or for the links to be created. */
@@ -49,11 +53,12 @@ public final class MessageSender implements PubSubPeers {
   private final AtomicBoolean posted = new AtomicBoolean();
   private final PublishBacklog backlog;
   private final MessageLog log;
+  private final Reservation kept;
   private volatile @Nullable Links links;
 
   /** Creates a sender that buffers messages until it is connected. */
-  public MessageSender(HeapPlan heap) {
-    this(heap.bytes(HeapShare.RESENT_MESSAGES));
+  public MessageSender(MemoryPool pool) {
+    this(MAX_LOG_BYTES, pool);
   }
 
   /**
@@ -61,9 +66,10 @@ public final class MessageSender implements PubSubPeers {
    *
    * @param logBytes the size of the resend buffer for disconnected nodes
    */
-  MessageSender(long logBytes) {
-    this.log = new MessageLog(logBytes);
-    this.backlog = new PublishBacklog(logBytes / 2);
+  MessageSender(long logBytes, MemoryPool pool) {
+    this.log = new MessageLog(logBytes, pool);
+    this.backlog = new PublishBacklog(logBytes / 2, pool);
+    this.kept = pool.open(MemoryUse.PUBSUB);
   }
 
   @Override
@@ -284,6 +290,7 @@ public final class MessageSender implements PubSubPeers {
       log.deliveredBefore(ackedByConnected);
       long before = released;
       released = log.releasedCost();
+      kept.set(log.keptCost());
       backlog.add(before - released);
     }
 

@@ -33,7 +33,7 @@ public final class PlainPubSub {
     this.broker = broker;
     this.sender = sender;
     this.enabled = enabled;
-    this.remote = new RemoteSubscriptions(broker.maxBytes());
+    this.remote = new RemoteSubscriptions(broker.maxBytes(), broker.pool);
     this.all = new AllSubscriptions(broker, remote.totals());
   }
 

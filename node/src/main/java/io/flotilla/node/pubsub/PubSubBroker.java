@@ -1,5 +1,9 @@
 package io.flotilla.node.pubsub;
 
+import io.flotilla.node.heap.HeapSize;
+import io.flotilla.node.heap.MemoryPool;
+import io.flotilla.node.heap.MemoryUse;
+import io.flotilla.node.heap.Reservation;
 import io.flotilla.node.pubsub.SubscriptionCounts.Subscription;
 import io.flotilla.node.routing.Router;
 import io.flotilla.node.session.GlobMatchBudget;
@@ -41,14 +45,16 @@ public final class PubSubBroker {
    */
   private static final long BACKLOG_BYTES = 16L << 20;
 
-  /**
-   * Approximate memory per subscription, excluding its name: entries in the broker, the loop and
-   * the session.
-   */
+  /** What the setting counts per subscription for its entries in the broker, loop and session. */
   private static final long OVERHEAD_BYTES = 300;
 
+  /** The heap of those entries for a name's first subscriber, without two copies of the name. */
+  private static final long HEAP_BYTES = 400;
+
+  final MemoryPool pool;
   private final long maxBytes;
-  private final PublishBacklog backlog = new PublishBacklog(BACKLOG_BYTES);
+  private final Reservation memory;
+  private final PublishBacklog backlog;
   private final Map<ConnectionLoop, LoopSubscribers> byLoop = new ConcurrentHashMap<>();
   private final SubscriptionCounts counts = new SubscriptionCounts();
 
@@ -63,7 +69,7 @@ public final class PubSubBroker {
   /** Whether a plain client has ever subscribed. */
   private volatile boolean servesPlainClients;
 
-  /** Memory used by all subscriptions. */
+  /** The size of all subscriptions, as the setting counts it. */
   private long bytes;
 
   /** Number of subscriptions that receive messages from other nodes. */
@@ -77,8 +83,15 @@ public final class PubSubBroker {
    *
    * @param maxBytes the memory limit for all subscriptions
    */
-  public PubSubBroker(long maxBytes) {
+  public PubSubBroker(long maxBytes, MemoryPool pool) {
     this.maxBytes = maxBytes;
+    this.pool = pool;
+    this.memory = pool.open(MemoryUse.SUBSCRIPTIONS);
+    this.backlog = new PublishBacklog(BACKLOG_BYTES, pool);
+  }
+
+  synchronized long bytes() {
+    return bytes;
   }
 
   long maxBytes() {
@@ -95,10 +108,16 @@ public final class PubSubBroker {
   /** Whether subscribing to all of the command's arguments would stay within the memory limit. */
   synchronized boolean hasCapacityFor(byte[][] argv) {
     long more = 0;
+    long moreHeap = 0;
     for (int i = 1; i < argv.length; i++) {
       more += OVERHEAD_BYTES + argv[i].length;
+      moreHeap += heapBytes(argv[i].length);
     }
-    return bytes + more <= maxBytes;
+    return bytes + more <= maxBytes && moreHeap <= pool.remainingBytes(memory.use());
+  }
+
+  private static long heapBytes(int nameLength) {
+    return HEAP_BYTES + 2 * HeapSize.ofArray(nameLength);
   }
 
   /** Must be called on the subscriber's loop. */
@@ -120,6 +139,7 @@ public final class PubSubBroker {
         servesPlainClients = true;
       }
       bytes += OVERHEAD_BYTES + name.length();
+      memory.add(heapBytes(name.length()));
       if (subscriber.dependsOnOtherNodes(topic) && listening++ == 0) {
         listeningSinceNanos = System.nanoTime();
       }
@@ -145,6 +165,7 @@ public final class PubSubBroker {
       SubscriptionCounts table, Topic topic, String name, Subscriber subscriber) {
     table.add(topic, name, -1);
     bytes -= OVERHEAD_BYTES + name.length();
+    memory.add(-heapBytes(name.length()));
     listening -= subscriber.dependsOnOtherNodes(topic) ? 1 : 0;
   }
 
@@ -155,7 +176,7 @@ public final class PubSubBroker {
 
   private LoopSubscribers loopSubscribers(Subscriber subscriber) {
     return byLoop.computeIfAbsent(
-        subscriber.session().connection().loop(), loop -> new LoopSubscribers(loop, backlog));
+        subscriber.session().connection().loop(), loop -> new LoopSubscribers(loop, backlog, pool));
   }
 
   /** Must be called on the subscriber's loop, before it subscribes to a shard channel. */

@@ -1,8 +1,10 @@
 package io.flotilla.node.pubsub;
 
+import io.flotilla.node.heap.MemoryPool;
+import io.flotilla.node.heap.MemoryUse;
+import io.flotilla.node.heap.Reservation;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
-import java.util.concurrent.atomic.AtomicLong;
 
 /**
  * Counts the bytes of messages awaiting delivery. Above the limit, PUBLISH replies are delayed,
@@ -10,16 +12,20 @@ import java.util.concurrent.atomic.AtomicLong;
  */
 final class PublishBacklog {
   private final long maxBytes;
-  private final AtomicLong bytes = new AtomicLong();
+  private final MemoryPool pool;
+  private final Reservation memory;
   private final Queue<Runnable> waiting = new ConcurrentLinkedQueue<>();
 
-  PublishBacklog(long maxBytes) {
+  PublishBacklog(long maxBytes, MemoryPool pool) {
     this.maxBytes = maxBytes;
+    this.pool = pool;
+    this.memory = pool.open(MemoryUse.PUBSUB);
   }
 
   /** Adjusts the byte count by a positive or negative amount. */
   void add(long delta) {
-    if (bytes.addAndGet(delta) <= maxBytes) {
+    memory.add(delta);
+    if (!waiting.isEmpty() && !isFull()) {
       wake();
     }
   }
@@ -29,18 +35,19 @@ final class PublishBacklog {
    * reduces it.
    */
   void whenBelowLimit(Runnable task) {
-    if (bytes.get() <= maxBytes) {
+    if (!isFull()) {
       task.run();
       return;
     }
     waiting.add(task);
-    if (bytes.get() <= maxBytes) {
+    if (!isFull()) {
       wake();
     }
   }
 
+  /** A node has two backlogs, for its loops and for other nodes, which halve the pool's limit. */
   boolean isFull() {
-    return bytes.get() > maxBytes;
+    return memory.bytes() > Math.min(maxBytes, pool.limitBytes(MemoryUse.PUBSUB) / 2);
   }
 
   private void wake() {

@@ -1,5 +1,8 @@
 package io.flotilla.node.pubsub;
 
+import io.flotilla.node.heap.MemoryPool;
+import io.flotilla.node.heap.MemoryUse;
+import io.flotilla.node.heap.Reservation;
 import io.flotilla.node.peer.FrameHandler.Responder;
 import io.flotilla.node.peer.FrameKind;
 import io.flotilla.node.peer.PeerConnection;
@@ -24,13 +27,18 @@ final class RemoteSubscriptions {
   private record Source(PeerConnection connection, Map<Subject, Integer> counts) {}
 
   private final long maxBytes;
+  private final MemoryPool pool;
+  private final Reservation memory;
   private final SubscriptionCounts totals = new SubscriptionCounts();
   private final Map<NodeId, Source> sources = new HashMap<>();
   private long bytes;
   private boolean limitLogged;
+  private long loggedAtBytes;
 
-  RemoteSubscriptions(long maxBytes) {
+  RemoteSubscriptions(long maxBytes, MemoryPool pool) {
     this.maxBytes = maxBytes;
+    this.pool = pool;
+    this.memory = pool.open(MemoryUse.SUBSCRIPTIONS);
   }
 
   /** The sums over all other nodes. */
@@ -76,21 +84,30 @@ final class RemoteSubscriptions {
     if (count == 0) {
       source.counts().remove(subject);
       adjust(subject, before, 0);
-    } else if (before > 0 || bytes + subject.bytes() <= maxBytes) {
+    } else if (before > 0 || fits(subject)) {
       source.counts().put(subject, count);
       adjust(subject, before, count);
     } else if (!limitLogged) {
       limitLogged = true;
+      loggedAtBytes = bytes;
       log.warn(
           "the subscriptions of other nodes exceed the limit, so PUBLISH and scripts do not count"
-              + " all of them; raise client.subscription-mebibytes: limitBytes={}",
-          maxBytes);
+              + " all of them; raise client.subscription-mebibytes or -Xmx: limitBytes={}",
+          bytes);
     }
+  }
+
+  /** The counts leave twice their size to this node's subscriptions, which fail without memory. */
+  private boolean fits(Subject subject) {
+    return bytes + subject.bytes() <= maxBytes
+        && 2 * (memory.bytes() + subject.heapBytes()) <= pool.remainingBytes(memory.use());
   }
 
   private void adjust(Subject subject, int before, int after) {
     totals.add(subject.topic(), subject.name(), after - before);
-    bytes += (Integer.signum(after) - Integer.signum(before)) * subject.bytes();
-    limitLogged &= bytes > maxBytes / 2;
+    int names = Integer.signum(after) - Integer.signum(before);
+    bytes += names * subject.bytes();
+    memory.add(names * subject.heapBytes());
+    limitLogged &= bytes >= loggedAtBytes / 2;
   }
 }

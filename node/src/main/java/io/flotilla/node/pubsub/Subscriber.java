@@ -40,6 +40,9 @@ final class Subscriber implements SessionFeature {
 
   private long heldBytes;
 
+  /** The most subscriptions since the sets were copied. Their tables never shrink. */
+  private int peakCount;
+
   private volatile int channels;
   private volatile int patterns;
   private volatile int shardChannels;
@@ -148,8 +151,13 @@ final class Subscriber implements SessionFeature {
     channels = names.getOrDefault(Topic.CHANNEL, Set.of()).size();
     patterns = names.getOrDefault(Topic.PATTERN, Set.of()).size();
     shardChannels = names.getOrDefault(Topic.SHARD_CHANNEL, Set.of()).size();
-    boolean any = channels + patterns + shardChannels > 0;
-    session.client().type(any ? ClientType.PUBSUB : ClientType.NORMAL);
+    int count = channels + patterns + shardChannels;
+    peakCount = Math.max(peakCount, count);
+    if (count < peakCount / 4) {
+      names.replaceAll((topic, all) -> new LinkedHashSet<>(all));
+      peakCount = count;
+    }
+    session.client().type(count > 0 ? ClientType.PUBSUB : ClientType.NORMAL);
   }
 
   /**

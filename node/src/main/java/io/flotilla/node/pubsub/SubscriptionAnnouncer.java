@@ -1,5 +1,8 @@
 package io.flotilla.node.pubsub;
 
+import io.flotilla.node.heap.HeapSize;
+import io.flotilla.node.heap.MemoryUse;
+import io.flotilla.node.heap.Reservation;
 import io.flotilla.node.peer.AckWaiters;
 import io.flotilla.node.peer.FrameKind;
 import io.flotilla.node.peer.PeerConnection;
@@ -31,18 +34,21 @@ final class SubscriptionAnnouncer {
   /** Longer names are not announced, because each must fit in a frame. */
   private static final int MAX_NAME_BYTES = 1 << 20;
 
+  /** A linked hash entry, a version, a subject and a string. */
+  private static final long UNSENT_OVERHEAD_BYTES = 120;
+
   /** How often it checks whether the feature level or a first plain port has enabled it. */
   private static final long TICK_NANOS = TimeUnit.SECONDS.toNanos(1);
 
   /** The state of one connection. */
-  private static final class Link {
+  private final class Link {
     /** The names to send, each with the version of its oldest unsent change, in that order. */
     private final LinkedHashMap<Subject, Long> unsent = new LinkedHashMap<>();
 
     /** The version that the frame in flight completes; null if there is no such frame. */
     private @Nullable Long inFlight;
 
-    private long unsentBytes;
+    private final Reservation memory = broker.pool.open(MemoryUse.PUBSUB);
   }
 
   private final PubSubBroker broker;
@@ -114,15 +120,25 @@ final class SubscriptionAnnouncer {
   private void up(NodeId node) {
     startIfEnabled();
     Link link = new Link();
-    links.put(node, link);
+    release(links.put(node, link));
     if (started) {
       announceAll(node, link);
     }
   }
 
   private void down(NodeId node) {
-    links.remove(node);
+    release(links.remove(node));
     waiters.disconnected(node);
+  }
+
+  private static void release(@Nullable Link link) {
+    if (link != null) {
+      link.memory.close();
+    }
+  }
+
+  private static long unsentBytes(Subject subject) {
+    return UNSENT_OVERHEAD_BYTES + HeapSize.ofArray(subject.name().length());
   }
 
   private void announceAll(NodeId node, Link link) {
@@ -137,7 +153,7 @@ final class SubscriptionAnnouncer {
   private void add(Link link, Subject subject) {
     if (subject.name().length() <= MAX_NAME_BYTES
         && link.unsent.putIfAbsent(subject, version) == null) {
-      link.unsentBytes += subject.bytes();
+      link.memory.add(unsentBytes(subject));
     }
   }
 
@@ -165,7 +181,8 @@ final class SubscriptionAnnouncer {
     if (connection == null) {
       return;
     }
-    if (link.unsentBytes > 2 * broker.maxBytes()) {
+    long spareBytes = Math.min(broker.maxBytes(), broker.pool.capacityBytes() / 4);
+    if (link.memory.bytes() > broker.bytes() + spareBytes) {
       connection.close(); // Most of these names have no subscribers, so a new start sends less.
     } else if (link.inFlight == null && link.unsent.isEmpty()) {
       waiters.acknowledged(node, version);
@@ -181,7 +198,7 @@ final class SubscriptionAnnouncer {
     ByteSink frame = new ByteSink(64);
     while (!link.unsent.isEmpty() && frame.size() < MessageLog.PART_BYTES) {
       Subject subject = link.unsent.pollFirstEntry().getKey();
-      link.unsentBytes -= subject.bytes();
+      link.memory.add(-unsentBytes(subject));
       frame.u8(subject.topic().wireValue).block(Ascii.bytes(subject.name()));
       frame.varint(broker.subscribers(subject.topic(), subject.name()));
     }

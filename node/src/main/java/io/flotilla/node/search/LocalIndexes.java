@@ -3,11 +3,14 @@ package io.flotilla.node.search;
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.guards.DiskGuard;
 import io.flotilla.node.heap.HeapShare;
+import io.flotilla.node.heap.MemoryPool;
+import io.flotilla.node.heap.MemoryUse;
 import io.flotilla.node.metadata.DataDirectory;
 import io.flotilla.node.metadata.RetryBudget;
 import io.flotilla.node.shard.LocalShards;
 import io.flotilla.node.shard.ShardReplica;
 import io.flotilla.search.index.IndexResources;
+import io.flotilla.search.index.IndexingHeap;
 import io.flotilla.search.replica.IndexStatus;
 import io.flotilla.search.replica.IndexerMemory;
 import io.flotilla.search.replica.ReplicaIndex;
@@ -42,7 +45,10 @@ public final class LocalIndexes implements AutoCloseable {
   private final IndexCatalog catalog;
   private final DataDirectory directory;
   private final DiskGuard disk;
-  private final long halfBytes;
+
+  /** For Lucene and for the indexers each. Together they leave half of the limit to results. */
+  private final IndexingHeap heap;
+
   private final IndexerMemory memory;
   private final Map<GroupId, IndexerThread> threads = new ConcurrentHashMap<>();
 
@@ -54,8 +60,13 @@ public final class LocalIndexes implements AutoCloseable {
     this.shards = shards;
     this.directory = directory;
     this.disk = disk;
-    this.halfBytes = shards.heap().bytes(HeapShare.SEARCH_INDEXING) / 2;
-    this.memory = new IndexerMemory(halfBytes);
+    MemoryPool pool = shards.heap().pool();
+    this.heap =
+        new IndexingHeap(
+            shards.heap().bytes(HeapShare.SEARCH_INDEXING) / 2,
+            () -> pool.limitBytes(MemoryUse.SEARCH) / 4,
+            pool.open(MemoryUse.SEARCH)::add);
+    this.memory = new IndexerMemory(heap);
   }
 
   /** Follows the current replicas and definitions. Does no I/O. */
@@ -83,7 +94,7 @@ public final class LocalIndexes implements AutoCloseable {
 
   private IndexerThread start(ShardReplica replica) {
     if (resources == null) {
-      resources = new IndexResources(halfBytes, disk::isNearlyLow);
+      resources = new IndexResources(heap, disk::isNearlyLow);
     }
     IndexerThread thread =
         new IndexerThread(replica, pathOf(replica.group()), disk, resources, memory);

@@ -3,8 +3,7 @@ package io.flotilla.node.search;
 import io.flotilla.node.clusterwide.ClusterAccess;
 import io.flotilla.node.clusterwide.MetadataEditor;
 import io.flotilla.node.guards.DiskGuard;
-import io.flotilla.node.heap.HeapPlan;
-import io.flotilla.node.heap.HeapShare;
+import io.flotilla.node.heap.MemoryPool;
 import io.flotilla.node.metadata.DataDirectory;
 import io.flotilla.node.peer.PeerCalls;
 import io.flotilla.node.routing.RouteTable;
@@ -27,7 +26,6 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
-import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -56,15 +54,11 @@ public final class NodeSearch implements CommandFeature {
 
   /** Creates the commands. No shard on this node serves them before {@link #start}. */
   public NodeSearch(
-      NodeId self,
-      ClusterAccess cluster,
-      Supplier<RouteTable> routes,
-      HeapPlan heap,
-      LongSupplier freeHeapBytes) {
+      NodeId self, ClusterAccess cluster, Supplier<RouteTable> routes, MemoryPool pool) {
     this.cluster = cluster;
     this.routes = routes;
     this.catalog = new IndexCatalog(cluster::metadata);
-    this.memory = new ResultMemory(heap.bytes(HeapShare.SEARCH_RESULTS), freeHeapBytes);
+    this.memory = new ResultMemory(pool);
     this.calls = new SearchCalls(self, memory);
     this.cursors = new Cursors(self, memory, System::nanoTime);
     calls.serve(SearchCalls.Service.QUERY, (body, reservation) -> QueryCall.Part.NONE.toReply());

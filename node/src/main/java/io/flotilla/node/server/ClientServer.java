@@ -145,8 +145,8 @@ final class ClientServer {
     parameters.report(config);
     RequestMemoryLimit requestMemory = RequestMemoryLimit.of(heap);
     limits = SettingsMapping.requestLimits(config, requestMemory.maxBytes());
-    broker = new PubSubBroker(bytes(config, ConfigKeys.CLIENT_SUBSCRIPTION_MEBIBYTES));
-    messages = new MessageSender(heap);
+    broker = new PubSubBroker(bytes(config, ConfigKeys.CLIENT_SUBSCRIPTION_MEBIBYTES), heap.pool());
+    messages = new MessageSender(heap.pool());
     plainRelay = new PlainRelay(messages, () -> views.get().hasPlainPorts());
     plainPubSub =
         new PlainPubSub(
@@ -158,9 +158,12 @@ final class ClientServer {
     queries = new PeerQueries(Duration.ofMillis(config.of(ConfigKeys.READ_DEADLINE_MILLIS)));
     shared = new SharedValues(queries);
     monitors = new MonitorCommand(queries);
-    tracked = new TrackingTable(bytes(config, ConfigKeys.CLIENT_TRACKING_MEBIBYTES));
-    plainTracked = new TrackingTable(bytes(config, ConfigKeys.CLIENT_TRACKING_MEBIBYTES));
-    blocking = new BlockingCommands(bytes(config, ConfigKeys.CLIENT_WAITING_MEBIBYTES), queries);
+    tracked = new TrackingTable(bytes(config, ConfigKeys.CLIENT_TRACKING_MEBIBYTES), heap.pool());
+    plainTracked =
+        new TrackingTable(bytes(config, ConfigKeys.CLIENT_TRACKING_MEBIBYTES), heap.pool());
+    blocking =
+        new BlockingCommands(
+            bytes(config, ConfigKeys.CLIENT_WAITING_MEBIBYTES), heap.pool(), queries);
     admission = new ResourceAdmission(memory, disk, requestMemory);
     this.memory = memory;
     parameters.subscribe(
@@ -179,11 +182,7 @@ final class ClientServer {
             ClusterUsers.TIMEOUT);
     search =
         new NodeSearch(
-            nodeInfo.self(),
-            rpc.leaders(),
-            () -> sessionContext().router().table(),
-            heap,
-            memory::freeHeapBytes);
+            nodeInfo.self(), rpc.leaders(), () -> sessionContext().router().table(), heap.pool());
     access = new AclEnforcer(nodeUsers, users, queries, ClientList::line);
     node.setSearchStatus(search::status);
     sessionContext =

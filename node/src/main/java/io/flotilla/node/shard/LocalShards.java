@@ -7,7 +7,6 @@ import io.flotilla.node.consensus.ProposalException;
 import io.flotilla.node.consensus.ShardLog;
 import io.flotilla.node.consensus.ShardLoop;
 import io.flotilla.node.heap.HeapPlan;
-import io.flotilla.node.heap.HeapShare;
 import io.flotilla.node.shard.hooks.ClientTrackingListener;
 import io.flotilla.node.shard.hooks.Clocks;
 import io.flotilla.node.shard.hooks.ConnectionLoop;
@@ -78,7 +77,7 @@ public final class LocalShards implements AutoCloseable {
   final CheckPacer checkPacer;
   final WriteGate gate;
   final ChunkMemory chunks;
-  final LockWaitMemory lockWaitMemory = new LockWaitMemory();
+  final LockWaitMemory lockWaitMemory;
   private final HeapPlan heap;
   final ProposalCounters counters = new ProposalCounters();
   volatile PubSubListener subscribers = NoListeners.INSTANCE;
@@ -138,6 +137,7 @@ public final class LocalShards implements AutoCloseable {
     this.settings = settings;
     this.clocks = clocks;
     this.heap = heap;
+    this.lockWaitMemory = new LockWaitMemory(heap.pool());
     this.chunks = new ChunkMemory(heap);
     this.checkPacer = new CheckPacer(clocks.nanoTime().getAsLong());
     this.gate = new WriteGate(home, settings, clocks.nanoTime());
@@ -206,10 +206,8 @@ public final class LocalShards implements AutoCloseable {
     spillDirectory = directory;
   }
 
-  /** Creates a queue that may use one shard's part of the memory for all queues. */
   SpillingChunkQueue newChunkQueue() {
-    return new SpillingChunkQueue(
-        spillDirectory, heap.bytes(HeapShare.SNAPSHOT_QUEUES) / Math.max(1, shards.size()));
+    return new SpillingChunkQueue(spillDirectory, heap.pool());
   }
 
   /** Sets the event listeners for shards opened from now on. */
@@ -253,7 +251,7 @@ public final class LocalShards implements AutoCloseable {
     return Objects.requireNonNull(scriptCallListener);
   }
 
-  /** Sets the memory for the kept replies of each shard, which the heap plan may lower. */
+  /** Sets the memory for the kept replies of each shard, which the pool may lower. */
   public void setMaxKeptReplyBytes(long bytes) {
     keptReplyBytesMax = bytes;
   }

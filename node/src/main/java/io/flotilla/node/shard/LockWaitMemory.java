@@ -1,6 +1,9 @@
 package io.flotilla.node.shard;
 
 import io.flotilla.node.consensus.Failure;
+import io.flotilla.node.heap.MemoryPool;
+import io.flotilla.node.heap.MemoryUse;
+import io.flotilla.node.heap.Reservation;
 import java.util.concurrent.TimeUnit;
 
 /**
@@ -25,21 +28,29 @@ final class LockWaitMemory {
   private static final int SMALL_FRACTION = 8;
   private static final int LARGE_FRACTION = 4;
 
-  private long requestBytes = Long.MAX_VALUE;
-  private long smallBytes;
-  private long largeBytes;
+  private final MemoryPool pool;
+  private final Reservation small;
+  private final Reservation large;
+  private long maxRequestBytes = Long.MAX_VALUE;
+
+  LockWaitMemory(MemoryPool pool) {
+    this.pool = pool;
+    this.small = pool.open(MemoryUse.WAITERS);
+    this.large = pool.open(MemoryUse.WAITERS);
+  }
 
   /** Sets the node's memory for all requests. */
-  synchronized void limit(long maxRequestBytes) {
-    requestBytes = maxRequestBytes;
+  synchronized void limit(long bytes) {
+    maxRequestBytes = bytes;
   }
 
   private synchronized boolean replace(long oldBytes, long newBytes) {
     add(oldBytes, -1);
+    long requestBytes = Math.min(maxRequestBytes, 2 * pool.limitBytes(MemoryUse.FORWARDED));
     boolean fits =
         newBytes <= MAX_SMALL_BYTES
-            ? smallBytes + newBytes <= requestBytes / SMALL_FRACTION
-            : largeBytes == 0 || largeBytes + newBytes <= requestBytes / LARGE_FRACTION;
+            ? small.bytes() + newBytes <= requestBytes / SMALL_FRACTION
+            : large.bytes() == 0 || large.bytes() + newBytes <= requestBytes / LARGE_FRACTION;
     if (fits) {
       add(newBytes, 1);
     }
@@ -47,15 +58,11 @@ final class LockWaitMemory {
   }
 
   private synchronized void add(long bytes, int sign) {
-    if (bytes <= MAX_SMALL_BYTES) {
-      smallBytes += sign * bytes;
-    } else {
-      largeBytes += sign * bytes;
-    }
+    (bytes <= MAX_SMALL_BYTES ? small : large).add(sign * bytes);
   }
 
   /** The memory of one connection's waiting requests. Used by one thread at a time. */
-  final class Reservation {
+  final class Holder {
     private long bytes;
 
     /** Counts the requests if their wait has lasted long enough; returns false if it must end. */

@@ -77,7 +77,7 @@ final class LockWaits {
     final long ticket;
     final LockFootprint footprint;
     final List<Request> requests = new ArrayList<>(2);
-    final LockWaitMemory.Reservation reservation = memory.new Reservation();
+    final LockWaitMemory.Holder reservation = memory.new Holder();
     TransactionStep.@Nullable Lock lock;
 
     /** Whether it is a LOCK that has returned to the write queue. */

@@ -34,7 +34,7 @@ final class LockedReads {
       LockFootprint footprint,
       long deadlineNanos,
       long claim,
-      LockWaitMemory.Reservation reservation) {}
+      LockWaitMemory.Holder reservation) {}
 
   LockedReads(ShardReplica shard, LockChecks locks, LongSupplier nanoTime, long maxWaitNanos) {
     this.shard = shard;
@@ -93,7 +93,7 @@ final class LockedReads {
             footprint,
             first.lockDeadlineNanos,
             claim,
-            shard.lockWaitMemory().new Reservation()));
+            shard.lockWaitMemory().new Holder()));
     first.onLockWait();
     empty = false;
     return true;

@@ -114,6 +114,7 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
   private final ReplicaCopies copies;
   private final LocalReader localReader;
   private final BlockedRequests blocked;
+  private final ReplicaReservations reservations;
   private final Backpressure backpressure;
   private final ReplicaProgress.Local progress;
   private final ConcurrentMap<ConnectionLoop, LoopBatcher> batchers = new ConcurrentHashMap<>();
@@ -200,6 +201,7 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
             node.gate);
     this.chunkSender = new ChunkedCommandSender(this, node);
     this.evictor = new ShardEvictor(this, machine, proposer, node);
+    this.reservations = new ReplicaReservations(machine, node);
     this.sweeper = new ShardSweeper(this, machine, node);
     this.freezer = new SlotFreezer(this, loop, machine, node.clocks.nanoTime());
     this.blocked = new BlockedRequests(new Withdrawals(proposer::propose, machine::featureLevel));
@@ -752,6 +754,7 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
   public void apply(long term, long index, ByteBuffer bytes, @Nullable Proposal own) {
     events.begin(own != null || term == ledTerm);
     machine.repliesNeeded(blocked.bytes() > 0);
+    reservations.limit();
     switch (own) {
       case WriteBatch batch -> apply(term, index, batch);
       case ControlProposal control -> {
@@ -769,6 +772,7 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
       }
     }
     events.end();
+    reservations.update();
     if (!keepsReplies && machine.keptReplies().bytes() > 0) {
       keepsReplies = true;
     }
@@ -816,7 +820,6 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
     BatchItemListener timer = CommandTimer.of(node.clocks.nanoTime(), batch.slices);
     events.begin(batch::request);
     machine.countLoggedReads(true);
-    limitMemory(batch.budget);
     EntryResult result = machine.apply(term, index, batch.batch(), timer);
     machine.countLoggedReads(false);
     batch.index = index;
@@ -830,21 +833,8 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
     }
   }
 
-  /** These limits are not replicated. They follow the node's replicas and its free heap. */
-  private void limitMemory(@Nullable EntryBudget budget) {
-    int replicas = node.replicaCount();
-    long keptBytes = node.heap().replicaBytes(HeapShare.KEPT_REPLIES, replicas);
-    machine.keptReplies().limit(Math.min(node.keptReplyBytesMax, keptBytes));
-    if (budget != null) {
-      machine
-          .transactions()
-          .limitMemory(node.heap().transactionBytes(replicas, budget.growthBytes()));
-    }
-  }
-
   private void applyControl(long term, long index, LogEntry entry) {
     EntryBudget budget = entry instanceof LogEntry.Batch batch ? batch.budget() : null;
-    limitMemory(budget);
     switch (entry) {
       case LogEntry.Sweep sweep -> applyTimed(term, index, sweep, counters.sweeps());
       case LogEntry.Evict evict -> {
@@ -961,6 +951,9 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
    */
   void onReadFinished(Request read, @Nullable Reply reply) {
     evictor.checkReservations();
+    if (read.step != null) {
+      reservations.update();
+    }
     events.onReadFinished(read, reply);
     if (!leading && read.kind == Request.Kind.READ && read.isCached()) {
       events.invalidateCaches(false);
@@ -995,6 +988,7 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
     evictor.endRestore();
     publish();
     blocked.restored(machine);
+    reservations.update();
     events.invalidateCaches(false);
     publishLocks();
     reader.resumeUnlocked(true);
@@ -1078,6 +1072,7 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
 
   private void ageKeptReplies() {
     machine.keptReplies().age(AGING_INTERVAL.toMillis());
+    reservations.update();
     keepsReplies = machine.keptReplies().bytes() > 0;
   }
 
@@ -1114,6 +1109,7 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
     reader.close();
     freezer.close();
     blocked.close();
+    reservations.close();
     events.invalidateCaches(leading);
   }
 

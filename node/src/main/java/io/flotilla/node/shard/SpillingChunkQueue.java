@@ -1,5 +1,9 @@
 package io.flotilla.node.shard;
 
+import io.flotilla.node.heap.HeapSize;
+import io.flotilla.node.heap.MemoryPool;
+import io.flotilla.node.heap.MemoryUse;
+import io.flotilla.node.heap.Reservation;
 import io.flotilla.statemachine.snapshot.ChunkQueue;
 import java.io.DataInputStream;
 import java.io.IOException;
@@ -27,17 +31,18 @@ final class SpillingChunkQueue implements ChunkQueue {
   private static final int HEADER_BYTES = 2 * Integer.BYTES;
 
   private final Path directory;
-  private final long maxHeapBytes;
+  private final MemoryPool pool;
+  private final Reservation memory;
   private final Queue<byte[]> onHeap = new ArrayDeque<>();
-  private long heapBytes;
   private @Nullable FileChannel file;
   private long readPosition;
   private long writePosition;
   private @Nullable IOException failure;
 
-  SpillingChunkQueue(Path directory, long maxHeapBytes) {
+  SpillingChunkQueue(Path directory, MemoryPool pool) {
     this.directory = directory;
-    this.maxHeapBytes = maxHeapBytes;
+    this.pool = pool;
+    this.memory = pool.open(MemoryUse.SNAPSHOTS);
   }
 
   @Override
@@ -45,9 +50,11 @@ final class SpillingChunkQueue implements ChunkQueue {
     if (failure != null) {
       return;
     }
-    if (writePosition == 0 && heapBytes < maxHeapBytes) {
+    // A queue takes at most half of what the others leave, but always one chunk.
+    if (writePosition == 0
+        && (onHeap.isEmpty() || memory.bytes() < pool.remainingBytes(memory.use()))) {
+      memory.add(HeapSize.ofArray(chunk.length));
       onHeap.add(chunk);
-      heapBytes += chunk.length;
       return;
     }
     try {
@@ -68,7 +75,7 @@ final class SpillingChunkQueue implements ChunkQueue {
     }
     byte[] chunk = onHeap.poll();
     if (chunk != null) {
-      heapBytes -= chunk.length;
+      memory.add(-HeapSize.ofArray(chunk.length));
       return chunk;
     }
     return writePosition == 0 ? null : readChunk();
@@ -119,6 +126,7 @@ final class SpillingChunkQueue implements ChunkQueue {
   private void fail(IOException cause) {
     failure = cause;
     onHeap.clear();
+    memory.close();
     try {
       if (file != null) {
         file.close();

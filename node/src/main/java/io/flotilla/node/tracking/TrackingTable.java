@@ -1,6 +1,10 @@
 package io.flotilla.node.tracking;
 
 import io.flotilla.node.consensus.GroupId;
+import io.flotilla.node.heap.HeapSize;
+import io.flotilla.node.heap.MemoryPool;
+import io.flotilla.node.heap.MemoryUse;
+import io.flotilla.node.heap.Reservation;
 import io.flotilla.node.session.Session;
 import io.flotilla.node.shard.hooks.ClientTrackingListener;
 import io.flotilla.statemachine.bytes.Ascii;
@@ -27,12 +31,21 @@ import java.util.Set;
  */
 public final class TrackingTable implements ClientTrackingListener {
   /** Approximate memory per client key or prefix, excluding its bytes. */
-  private static final long OVERHEAD_BYTES = 300;
+  private static final long OVERHEAD_BYTES = 284;
+
+  /** A prefix also has up to two nodes and a label in the index. */
+  private static final int PREFIX_HEAP_FACTOR = 3;
+
+  /** A table that has lost its part of the pool shrinks gradually, because it holds a lock. */
+  private static final int MAX_EXTRA_EVICTIONS = 1024;
 
   /** A client with tracking enabled. */
   private static final class Cache {
     final Session session;
-    final Set<String> keys = new HashSet<>();
+    Set<String> keys = new HashSet<>();
+
+    /** The most keys since their set was copied. Its table never shrinks. */
+    int peakKeys;
 
     /** The shards that it has read from since its last full invalidation. */
     final Set<GroupId> sources = new HashSet<>();
@@ -65,6 +78,8 @@ public final class TrackingTable implements ClientTrackingListener {
   private record Broadcast(Cache to, String prefix) {}
 
   private final long maxBytes;
+  private final MemoryPool pool;
+  private final Reservation memory;
   private final Map<Long, Cache> caches = new HashMap<>();
   private final SequencedMap<String, Set<Cache>> readers = new LinkedHashMap<>();
   private final PrefixIndex<Cache> prefixes = new PrefixIndex<>();
@@ -75,8 +90,10 @@ public final class TrackingTable implements ClientTrackingListener {
   private volatile int clients;
 
   /** Creates an empty table with the given memory limit for keys and prefixes. */
-  public TrackingTable(long maxBytes) {
+  public TrackingTable(long maxBytes, MemoryPool pool) {
     this.maxBytes = maxBytes;
+    this.pool = pool;
+    this.memory = pool.open(MemoryUse.TRACKING);
   }
 
   /** Sets the maximum number of keys; 0 leaves only the memory limit. */
@@ -95,7 +112,8 @@ public final class TrackingTable implements ClientTrackingListener {
       Session session, TrackingOptions options, Invalidations invalidations) {
     Cache known = caches.get(session.id());
     long more = bytes(options) - (known == null ? 0 : bytes(known.options));
-    if (prefixBytes + more > maxBytes) {
+    if (prefixBytes + more > maxBytes
+        || (more > 0 && PREFIX_HEAP_FACTOR * (prefixBytes + more) > poolBytes())) {
       return false;
     }
     Cache cache = known == null ? new Cache(session, options, invalidations) : known;
@@ -116,6 +134,7 @@ public final class TrackingTable implements ClientTrackingListener {
       forgetKeys(cache);
       cache.options.prefixes().forEach(prefix -> prefixes.remove(prefix, cache));
       prefixBytes -= bytes(cache.options);
+      memory.set(heapBytes());
     }
   }
 
@@ -160,6 +179,7 @@ public final class TrackingTable implements ClientTrackingListener {
         cache.invalidations.invalidateAll();
       }
     }
+    memory.set(heapBytes());
   }
 
   // ------------------------------------------------------------------ keys
@@ -173,6 +193,7 @@ public final class TrackingTable implements ClientTrackingListener {
     if (!cache.options.broadcast() && cache.keys.add(key)) {
       readers.computeIfAbsent(key, any -> new HashSet<>(2)).add(cache);
       items++;
+      cache.peakKeys = Math.max(cache.peakKeys, cache.keys.size());
       keyBytes += bytes(key);
     }
   }
@@ -182,6 +203,10 @@ public final class TrackingTable implements ClientTrackingListener {
     for (Cache cache : List.copyOf(readers.getOrDefault(key, Set.of()))) {
       if (!cache.ignores(author)) {
         cache.keys.remove(key);
+        if (cache.keys.size() < cache.peakKeys / 4) {
+          cache.keys = new HashSet<>(cache.keys);
+          cache.peakKeys = cache.keys.size();
+        }
         removeReader(key, cache);
         cache.invalidations.invalidate(List.of(key));
       }
@@ -190,7 +215,8 @@ public final class TrackingTable implements ClientTrackingListener {
 
   private void forgetKeys(Cache cache) {
     cache.keys.forEach(key -> removeReader(key, cache));
-    cache.keys.clear();
+    cache.keys = new HashSet<>();
+    cache.peakKeys = 0;
     cache.sources.clear();
   }
 
@@ -204,10 +230,28 @@ public final class TrackingTable implements ClientTrackingListener {
     while (readers.size() > maxKeys || keyBytes + prefixBytes > maxBytes) {
       invalidate(readers.sequencedKeySet().getFirst(), NO_CLIENT);
     }
+    long limitBytes = poolBytes();
+    for (int extra = 0; heapBytes() > limitBytes && !readers.isEmpty(); ) {
+      if (heapBytes() <= memory.bytes() && extra++ == MAX_EXTRA_EVICTIONS) {
+        break;
+      }
+      invalidate(readers.sequencedKeySet().getFirst(), NO_CLIENT);
+    }
+    memory.set(heapBytes());
+  }
+
+  private long heapBytes() {
+    return keyBytes + PREFIX_HEAP_FACTOR * prefixBytes;
+  }
+
+  /** What the node's other table leaves, or else half, which that table then returns. */
+  private long poolBytes() {
+    return Math.max(
+        pool.limitBytes(memory.use()) / 2, memory.bytes() + pool.remainingBytes(memory.use()));
   }
 
   private static long bytes(String name) {
-    return OVERHEAD_BYTES + name.length();
+    return OVERHEAD_BYTES + HeapSize.ofArray(name.length());
   }
 
   private static long bytes(TrackingOptions options) {

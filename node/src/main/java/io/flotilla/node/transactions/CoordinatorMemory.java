@@ -1,28 +1,37 @@
 package io.flotilla.node.transactions;
 
 import io.flotilla.node.heap.HeapPlan;
-import io.flotilla.node.heap.HeapShare;
+import io.flotilla.node.heap.MemoryPool;
+import io.flotilla.node.heap.MemoryUse;
+import io.flotilla.node.heap.Reservation;
 import io.flotilla.node.transactions.CoordinatorRuntime.Permits;
 import io.flotilla.statemachine.apply.Workspace;
 import io.flotilla.statemachine.command.CommandTable;
 import java.util.concurrent.ArrayBlockingQueue;
 import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Bounds the memory of a node's coordinated requests. Many may run with a small limit, and one at a
- * time with the node's whole budget for a reply. Requests wait for either in arrival order. One
- * that waits for a lock holds neither, but only what it needs meanwhile, from a separate account.
+ * Reserves the memory of a node's coordinated requests. Many may run with a small limit, and one at
+ * a time with the node's whole budget for a reply. Requests wait for either in arrival order. One
+ * that waits for a lock holds neither, but only what it needs meanwhile, as a waiter.
+ *
+ * <p>The small limit falls as the heap fills, so that as many requests run on a full heap, and none
+ * of them waits for the pool.
  *
  * <p>Thread-safe.
  */
 final class CoordinatorMemory {
-  static final long SMALL_BYTES = 1 << 20;
+  private static final long SMALL_BYTES = 1 << 20;
 
-  /** A small request at its limit, with its workspace. */
-  private static final long PERMIT_BYTES = 2 * SMALL_BYTES;
+  private static final long MIN_SMALL_BYTES = 64 << 10;
 
+  /** A small request's workspace may use as much again as its limit. */
+  private static final int WORKSPACE_FACTOR = 2;
+
+  private static final long HEAP_BYTES_PER_PERMIT = 16 << 20;
   private static final int MIN_PERMITS = 8;
 
   /** Also bounds the platform threads of scripts. */
@@ -34,57 +43,33 @@ final class CoordinatorMemory {
   private static final long UNCOUNTED_BYTES = 4 << 10;
 
   private final CommandTable table;
+  private final CoordinatorRuntime runtime;
   private final LongSupplier fullBytes;
+  private final MemoryPool pool;
+  private final int smallCount;
   private final Permits small;
 
   /** For small requests that have just got their locks, and must not queue behind new ones. */
   private final Permits afterWait;
 
   private final Permits full;
-  private final long maxWaitingBytes;
-  private long waitingBytes;
-  private boolean hasOversizedWaiter;
+
+  /** One waiter at a time may exceed the limit of waiters, so that each can make progress. */
+  private final AtomicBoolean hasOversizedWaiter = new AtomicBoolean();
+
   private final BlockingQueue<Workspace> idle = new ArrayBlockingQueue<>(MAX_IDLE_WORKSPACES);
 
-  /** Creates the limit, under which small requests together use an eighth of the heap. */
   CoordinatorMemory(
       CommandTable table, CoordinatorRuntime runtime, LongSupplier fullBytes, HeapPlan heap) {
     this.table = table;
+    this.runtime = runtime;
     this.fullBytes = fullBytes;
-    int permits =
-        Math.clamp(
-            heap.bytes(HeapShare.COORDINATED_REQUESTS) / PERMIT_BYTES, MIN_PERMITS, MAX_PERMITS);
-    this.small = runtime.newPermits(permits - permits / 8);
-    this.afterWait = runtime.newPermits(permits / 8);
+    this.pool = heap.pool();
+    this.smallCount =
+        Math.clamp(heap.heapBytes() / HEAP_BYTES_PER_PERMIT, MIN_PERMITS, MAX_PERMITS);
+    this.small = runtime.newPermits(smallCount - smallCount / 8);
+    this.afterWait = runtime.newPermits(smallCount / 8);
     this.full = runtime.newPermits(1);
-    this.maxWaitingBytes = heap.bytes(HeapShare.WAITING_KEYS);
-  }
-
-  /**
-   * A request gets at most half of what is left, so that large ones leave room for small ones. One
-   * at a time may be too large for that.
-   */
-  private synchronized boolean reserveForWaiting(long bytes) {
-    if (isOversized(bytes)) {
-      boolean isFree = !hasOversizedWaiter;
-      hasOversizedWaiter = true;
-      return isFree;
-    }
-    boolean fits = 2 * bytes <= maxWaitingBytes - waitingBytes;
-    waitingBytes += fits ? bytes : 0;
-    return fits;
-  }
-
-  private synchronized void releaseForWaiting(long bytes) {
-    if (isOversized(bytes)) {
-      hasOversizedWaiter = false;
-    } else {
-      waitingBytes -= bytes;
-    }
-  }
-
-  private boolean isOversized(long bytes) {
-    return bytes > maxWaitingBytes / 4;
   }
 
   Workspace takeWorkspace() {
@@ -98,25 +83,46 @@ final class CoordinatorMemory {
 
   /** The memory of one request, which starts without any. Used by one thread at a time. */
   final class Lease {
+    private final Reservation kept = pool.open(MemoryUse.WAITERS);
+    private Reservation running = pool.open(MemoryUse.COORDINATION);
     private @Nullable Permits held;
     private long bytes = SMALL_BYTES;
-    private long keptBytes;
+    private boolean isOversized;
     private boolean hasWaited;
+
+    /** The limit of its first attempt. What it has kept across a wait must still fit. */
+    private long smallBytes;
 
     /** Replaces its memory with that of a small request; returns false after the timeout. */
     boolean acquireSmall(long timeoutNanos) throws InterruptedException {
       if (held != null && !isFull()) {
         return true;
       }
-      return hasWaited
+      if (!(hasWaited
           ? acquire(small, 0) || acquire(afterWait, timeoutNanos)
-          : acquire(small, timeoutNanos);
+          : acquire(small, timeoutNanos))) {
+        return false;
+      }
+      long shareBytes = pool.limitBytes(MemoryUse.COORDINATION) / smallCount / WORKSPACE_FACTOR;
+      smallBytes = Math.clamp(shareBytes, Math.max(smallBytes, MIN_SMALL_BYTES), SMALL_BYTES);
+      bytes = smallBytes;
+      running = pool.open(MemoryUse.COORDINATION);
+      running.add(WORKSPACE_FACTOR * bytes);
+      return true;
     }
 
     /** Replaces its memory with the node's whole budget; returns false after the timeout. */
     boolean acquireFull(long timeoutNanos) throws InterruptedException {
+      long startNanos = runtime.nanoTime();
       if (!isFull() && acquire(full, timeoutNanos)) {
-        bytes = Math.max(SMALL_BYTES, fullBytes.getAsLong());
+        bytes = Math.max(SMALL_BYTES, Math.min(fullBytes.getAsLong(), pool.capacityBytes() / 2));
+        running = pool.open(MemoryUse.LARGE_COORDINATION);
+        Permits reserved = runtime.newPermits(0);
+        running.await(bytes, reserved::release);
+        if (!reserved.tryAcquire(timeoutNanos - (runtime.nanoTime() - startNanos))
+            && running.cancel()) {
+          releasePermit();
+        }
       }
       return isFull();
     }
@@ -128,14 +134,19 @@ final class CoordinatorMemory {
       return held != null;
     }
 
-    /** Replaces its memory with this much for a wait; returns false if there is too little. */
+    /**
+     * Replaces its memory with this much for a wait; returns false if there is too little. A
+     * request gets at most half of what is left, so that large ones leave room for small ones.
+     */
     boolean keepForWaiting(long neededBytes) {
       long counted = neededBytes <= UNCOUNTED_BYTES ? 0 : neededBytes;
-      if (!reserveForWaiting(counted)) {
+      boolean fits = counted == 0 || 2 * counted <= pool.remainingBytes(MemoryUse.WAITERS);
+      if (!fits && hasOversizedWaiter.getAndSet(true)) {
         return false;
       }
       release();
-      keptBytes = counted;
+      kept.add(counted);
+      isOversized = !fits;
       hasWaited = true;
       return true;
     }
@@ -155,17 +166,19 @@ final class CoordinatorMemory {
     }
 
     private void releaseKept() {
-      if (keptBytes > 0) {
-        releaseForWaiting(keptBytes);
-        keptBytes = 0;
+      kept.close();
+      if (isOversized) {
+        isOversized = false;
+        hasOversizedWaiter.set(false);
       }
     }
 
     private void releasePermit() {
       if (held != null) {
+        running.close();
         held.release();
         held = null;
-        bytes = SMALL_BYTES;
+        bytes = Math.max(smallBytes, MIN_SMALL_BYTES);
       }
     }
   }

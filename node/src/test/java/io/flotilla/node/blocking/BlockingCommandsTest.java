@@ -4,6 +4,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import io.flotilla.node.consensus.Failure;
+import io.flotilla.node.heap.MemoryPool;
+import io.flotilla.node.heap.MemoryUse;
+import io.flotilla.node.heap.Reservation;
 import io.flotilla.node.resp.SocketTransport;
 import io.flotilla.node.session.RespClient;
 import io.flotilla.node.session.TestNode;
@@ -223,6 +226,25 @@ final class BlockingCommandsTest {
           .expect("XREAD BLOCK 0 STREAMS {t}s $", "QUEUED")
           .expect("SET {t}b 1", "QUEUED");
       assertThat(client.call("EXEC")).contains("nil").contains("OK");
+    }
+  }
+
+  @Test
+  void blockedClientsAreReservedAndRefusedWithoutMemory() {
+    MemoryPool pool = node.heap.pool();
+    try (RespClient blocked = node.connect();
+        RespClient client = node.connect()) {
+      blocked.pipeline("BLPOP jobs 0");
+      await().until(() -> pool.reservedBytes(MemoryUse.WAITERS) > 0);
+
+      try (Reservation others = pool.open(MemoryUse.WAITERS)) {
+        others.add(pool.capacityBytes() / 2);
+        assertThat(client.call("BLPOP mail 0")).contains("TRYAGAIN too many clients are blocked");
+      }
+
+      client.expect("RPUSH jobs 1", "1");
+      blocked.expectNext("[\"jobs\", \"1\"]");
+      assertThat(pool.reservedBytes(MemoryUse.WAITERS)).isZero();
     }
   }
 

@@ -18,15 +18,14 @@ final class HeapPlanTest {
 
   /** The limits overcommit the heap. Run AllAccountsTest before you raise these sums. */
   @ParameterizedTest
-  @CsvSource({"512, 3, 169", "512, 16, 169", "8192, 3, 165", "8192, 16, 165"})
-  void worstCaseSum(long heapMebibytes, int replicas, long percent) {
+  @CsvSource({"512, 72", "8192, 71"})
+  void worstCaseSum(long heapMebibytes, long percent) {
     HeapPlan plan = new HeapPlan(heapMebibytes << 20);
     long sum = 2 * plan.bytes(HeapShare.REQUESTS); // RunMemory's limits follow that on requests.
     for (HeapShare share : HeapShare.values()) {
       sum +=
           switch (share.scope) {
             case NODE -> plan.bytes(share);
-            case REPLICA -> replicas * plan.replicaBytes(share, replicas);
             case ITEM -> 0;
           };
     }
@@ -50,11 +49,10 @@ final class HeapPlanTest {
   }
 
   private static String row(HeapShare share) {
-    return "| %s | 1/%d%s%s%s | %d MiB | %d MiB |"
+    return "| %s | 1/%d%s%s | %d MiB | %d MiB |"
         .formatted(
             use(share),
             share.divisor,
-            share.scope == HeapShare.Scope.REPLICA ? " per replica" : "",
             share.minMebibytes == 0 ? "" : ", at least " + share.minMebibytes + " MiB",
             share.maxMebibytes == Integer.MAX_VALUE
                 ? ""
@@ -67,17 +65,10 @@ final class HeapPlanTest {
     return switch (share) {
       case REQUESTS -> "Requests of a node's clients";
       case UNSENT_REPLIES -> "Unread replies";
-      case COORDINATED_REQUESTS -> "Running requests across shards, apart from one large request";
-      case WAITING_KEYS -> "Keys of requests across shards that wait for locks";
       case COMMAND_CHUNKS -> "Chunks of large commands, before shards take turns";
-      case SNAPSHOT_QUEUES -> "Output of snapshots and slot moves, before it spills to disk";
-      case RESENT_MESSAGES -> "Pub/Sub messages for other nodes";
       case LOG_BLOCK_POOL -> "Free log buffers";
       case ARCHIVE_INDEX -> "Index of the archive's backlog";
-      case SEARCH_INDEXING -> "Indexing for search";
-      case SEARCH_RESULTS -> "Results and cursors of searches";
-      case TRANSACTIONS -> "Locks, copies and commit records";
-      case KEPT_REPLIES -> "Replies kept for plain clients";
+      case SEARCH_INDEXING -> "Indexing for search, within the pool";
       case EFFECTS -> "The writes of one request across shards";
       case FORWARDED_REPLY -> "The reply to one forwarded read";
       case IMPORTED_STRING -> "One imported string";

@@ -2,6 +2,8 @@ package io.flotilla.node.pubsub;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.flotilla.node.heap.MemoryPool;
+import io.flotilla.node.heap.MemoryUse;
 import io.flotilla.node.pubsub.MessageLog.ResumePoint;
 import org.junit.jupiter.api.Test;
 
@@ -14,11 +16,28 @@ final class MessageLogTest {
 
   /** The log holds ten messages; one is appended per nanosecond. */
   private static MessageLog logOf(int messages) {
-    MessageLog log = new MessageLog(10 * MessageLog.cost(MESSAGE));
+    MessageLog log = new MessageLog(10 * MessageLog.cost(MESSAGE), new MemoryPool(1 << 30));
     for (int i = 0; i < messages; i++) {
       log.append(new byte[MESSAGE], false, i);
     }
     return log;
+  }
+
+  @Test
+  void fullPoolDropsOnlyWhatNoConnectedNodeNeeds() {
+    MemoryPool pool = new MemoryPool(30 * MessageLog.cost(MESSAGE));
+    MessageLog log = new MessageLog(1 << 20, pool);
+    for (int i = 0; i < 8; i++) {
+      log.append(new byte[MESSAGE], false, i);
+    }
+    log.deliveredBefore(5);
+    assertThat(log.keptCost()).isEqualTo(5 * MessageLog.cost(MESSAGE));
+
+    pool.open(MemoryUse.REPLIES).add(pool.capacityBytes());
+    log.deliveredBefore(5);
+
+    assertThat(log.first()).isEqualTo(5);
+    assertThat(log.keptCost()).isZero();
   }
 
   @Test

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import io.flotilla.node.heap.HeapPlan;
+import io.flotilla.node.heap.MemoryUse;
 import io.flotilla.node.peer.HistoryCheck;
 import io.flotilla.node.peer.LinkStatus;
 import io.flotilla.node.peer.PeerMesh;
@@ -81,7 +82,7 @@ final class MessagesBetweenNodesTest {
   }
 
   private void connect() {
-    MessageSender sender = new MessageSender(HeapPlan.ofProcess());
+    MessageSender sender = new MessageSender(HeapPlan.ofProcess().pool());
     here.others = sender;
     sender.connect(loops.home(), links, 7);
   }
@@ -132,6 +133,7 @@ final class MessagesBetweenNodesTest {
       listener.expectNext("[\"message\", \"news\", \"" + largeMessage + "\"]");
       listener.expectNext("[\"message\", \"news\", \"end\"]");
     }
+    await().until(() -> there.heap.pool().reservedBytes(MemoryUse.PUBSUB) == 0);
   }
 
   /** An older version accepts connections before it has registered its handlers. */
@@ -267,7 +269,8 @@ final class MessagesBetweenNodesTest {
 
   @Test
   void keyspaceEventsDuringAnOutageCloseOnlyTheirPlainSubscribers() {
-    MessageSender sender = new MessageSender(40 * MessageLog.cost(100));
+    MessageSender sender =
+        new MessageSender(40 * MessageLog.cost(100), HeapPlan.ofProcess().pool());
     PlainRelay relay = new PlainRelay(sender, () -> true);
     sender.connect(loops.home(), links, 7);
     join();
@@ -321,7 +324,8 @@ final class MessagesBetweenNodesTest {
 
   @Test
   void subscriberIsClosedWhenMessagesAreLost() {
-    MessageSender smallLogSender = new MessageSender(10 * MessageLog.cost(100));
+    MessageSender smallLogSender =
+        new MessageSender(10 * MessageLog.cost(100), HeapPlan.ofProcess().pool());
     smallLogSender.connect(loops.home(), links, 7);
     join();
     try (RespClient listener = there.connect();

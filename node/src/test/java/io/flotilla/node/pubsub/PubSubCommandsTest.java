@@ -4,6 +4,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import io.flotilla.node.consensus.ShardLog.LeaderHint;
+import io.flotilla.node.heap.MemoryPool;
+import io.flotilla.node.heap.MemoryUse;
+import io.flotilla.node.heap.Reservation;
 import io.flotilla.node.session.RespClient;
 import io.flotilla.node.session.TestNode;
 import org.junit.jupiter.api.AfterEach;
@@ -218,6 +221,24 @@ final class PubSubCommandsTest {
               "SUBSCRIBE " + "c".repeat(1 << 20),
               "(error) ERR too many subscriptions on this node; raise client.subscription-mebibytes")
           .expect("SUBSCRIBE c", "[\"subscribe\", \"c\", 1]");
+    }
+  }
+
+  @Test
+  void subscriptionsAreReservedAndRefusedWithoutMemory() {
+    MemoryPool pool = node.heap.pool();
+    try (RespClient client = node.connect()) {
+      client.expect("SUBSCRIBE a", "[\"subscribe\", \"a\", 1]");
+      long ownBytes = pool.reservedBytes(MemoryUse.SUBSCRIPTIONS);
+      assertThat(ownBytes).isPositive();
+
+      try (Reservation others = pool.open(MemoryUse.SUBSCRIPTIONS)) {
+        others.add(pool.remainingBytes(MemoryUse.SUBSCRIPTIONS));
+        assertThat(client.call("SUBSCRIBE b")).contains("ERR too many subscriptions");
+      }
+
+      client.expect("UNSUBSCRIBE a", "[\"unsubscribe\", \"a\", 0]");
+      assertThat(pool.reservedBytes(MemoryUse.SUBSCRIPTIONS)).isZero();
     }
   }
 

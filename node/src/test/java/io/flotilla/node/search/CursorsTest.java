@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatCode;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.flotilla.node.heap.MemoryPool;
 import io.flotilla.node.search.ResultMemory.Reservation;
 import io.flotilla.search.request.SearchResult;
 import io.flotilla.statemachine.ids.NodeId;
@@ -20,8 +21,8 @@ final class CursorsTest {
   private static final long MIB = 1 << 20;
 
   private long nanos;
-  private long freeHeapBytes = Long.MAX_VALUE;
-  private final ResultMemory memory = new ResultMemory(8 * MIB, () -> freeHeapBytes);
+  private final MemoryPool pool = new MemoryPool(24 * MIB);
+  private final ResultMemory memory = new ResultMemory(pool);
   private final Cursors cursors = new Cursors(NODE, memory, () -> nanos);
 
   /** An endless result that replies with its ID. */
@@ -68,7 +69,7 @@ final class CursorsTest {
 
   @Test
   void fullHeapAllowsOnlySmallResults() {
-    freeHeapBytes = 0;
+    pool.addData(21 * MIB);
     try (Reservation search = memory.new Reservation()) {
       search.add(MIB / 2);
       assertThatThrownBy(() -> search.add(MIB)).hasMessageStartingWith("OOM");

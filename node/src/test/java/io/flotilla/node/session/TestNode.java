@@ -119,17 +119,19 @@ public final class TestNode implements AutoCloseable, NodeInfo {
   /** The cluster's feature level, from the next {@link #publish} on. */
   public int featureLevel = FeatureLevel.NEWEST;
 
+  public final HeapPlan heap = HeapPlan.ofProcess();
+
   /** The pub/sub broker, sized for a few thousand subscriptions. */
-  public final PubSubBroker broker = new PubSubBroker(1 << 20);
+  public final PubSubBroker broker = new PubSubBroker(1 << 20, heap.pool());
 
   /** Forwards published messages to other nodes; a no-op unless a test replaces it. */
   public volatile PubSubPeers others = new NoOtherNodes();
 
   /** The tracking table, sized for a few thousand keys. */
-  private final TrackingTable tracked = new TrackingTable(1 << 20);
+  private final TrackingTable tracked = new TrackingTable(1 << 20, heap.pool());
 
   /** Sends what the node relays for plain clients, while {@link #hasPlainPorts} is set. */
-  public final MessageSender relayed = new MessageSender(HeapPlan.ofProcess());
+  public final MessageSender relayed = new MessageSender(heap.pool());
 
   public volatile boolean hasPlainPorts;
   private final PlainRelay relay = new PlainRelay(relayed, () -> hasPlainPorts);
@@ -195,11 +197,10 @@ public final class TestNode implements AutoCloseable, NodeInfo {
         access(),
         new MonitorCommand(queries),
         new ScriptCommands(cluster, ScriptCommands.TIMEOUT),
-        new BlockingCommands(MAX_WAITING_BYTES, queries),
+        new BlockingCommands(MAX_WAITING_BYTES, heap.pool(), queries),
         new PubSubCommands(broker, new ToOthers(), relay, plainPubSub, queries),
-        new TrackingCommands(tracked, new TrackingTable(1 << 20), new RedirectLinks()),
-        new NodeSearch(
-            A, cluster, () -> context.router().table(), HeapPlan.ofProcess(), () -> Long.MAX_VALUE),
+        new TrackingCommands(tracked, new TrackingTable(1 << 20, heap.pool()), new RedirectLinks()),
+        new NodeSearch(A, cluster, () -> context.router().table(), heap.pool()),
         new SlotMoveCommands(new SlotOperations(moves, () -> 0)));
   }
 
@@ -301,7 +302,7 @@ public final class TestNode implements AutoCloseable, NodeInfo {
             initial,
             this::nanoTime,
             wallMillis::get,
-            HeapPlan.ofProcess());
+            heap);
     parameters.subscribe("latency-monitor-threshold", context.latency()::thresholdMillis);
     shards.forEach(shard -> shard.setScriptCallListener(context.scriptCalls()));
     options =

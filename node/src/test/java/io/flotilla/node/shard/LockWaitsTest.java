@@ -6,6 +6,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.flotilla.node.consensus.Failure;
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.heap.HeapPlan;
+import io.flotilla.node.heap.MemoryPool;
+import io.flotilla.node.heap.MemoryUse;
 import io.flotilla.node.shard.hooks.ConnectionListener;
 import io.flotilla.node.shard.hooks.EntryBudgets;
 import io.flotilla.node.shard.hooks.ReplyCapacity;
@@ -244,8 +246,9 @@ final class LockWaitsTest {
 
   /** A waiter keeps its sender's floor from rising, so no later reply is released. */
   @Test
-  void sixteenReplicasKeepNoMoreRepliesThanThree() {
-    IntStream.range(1, 16).forEach(i -> node.lead());
+  void keptRepliesStayWithinThePool() {
+    MemoryPool pool = node.shards.heap().pool();
+    pool.resize(60 << 20);
     new Client().write("SETRANGE a 1000000 x");
     for (int i = 0; i < 40; i++) {
       new Client().forward("GETEX", argv("GETEX a"), 0);
@@ -254,16 +257,33 @@ final class LockWaitsTest {
 
     CompletableFuture<Long> kept = shard.replica.onLoop(machine -> machine.keptReplies().bytes());
     settle();
-    assertThat(16 * kept.join()).isBetween(64L << 20, 96L << 20);
+    assertThat(pool.reservedBytes(MemoryUse.KEPT_REPLIES))
+        .isEqualTo(kept.join())
+        .isBetween(10L << 20, 20L << 20);
+  }
+
+  @Test
+  void locksAndWaitersAreReservedUntilTheReplicaCloses() {
+    MemoryPool pool = node.shards.heap().pool();
+    lock("a");
+    new Client().write("BLPOP b 0");
+    settle();
+    assertThat(pool.reservedBytes(MemoryUse.LOCKS)).isPositive();
+    assertThat(pool.reservedBytes(MemoryUse.WAITERS)).isPositive();
+
+    shard.replica.close();
+    settle();
+
+    assertThat(pool.reservedBytes()).isZero();
   }
 
   @ParameterizedTest
-  @CsvSource({"40, false", "1, true"})
-  void copiesOfOpenTransactionsGetLessMemoryOnAFullHeap(long growthMebibytes, boolean refused) {
+  @CsvSource({"0, false", "470, true"})
+  void copiesOfOpenTransactionsGetLessMemoryOnAFullHeap(long dataMebibytes, boolean refused) {
     node.shards.setMaxCommandBytes(8 << 20);
-
+    node.shards.heap().pool().addData(dataMebibytes << 20);
     node.shards.setBudgets(
-        EntryBudgets.fixed(new EntryBudget(1 << 30, growthMebibytes << 20, 16 << 20, 1 << 20)));
+        EntryBudgets.fixed(new EntryBudget(1 << 30, 40 << 20, 16 << 20, 1 << 20)));
 
     for (int i = 0; i < 8; i++) {
       new Client().evaluate(lock("k" + i), "SET k" + i + " " + "x".repeat(4_000_000));

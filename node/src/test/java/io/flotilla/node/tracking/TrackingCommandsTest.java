@@ -3,10 +3,18 @@ package io.flotilla.node.tracking;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import io.flotilla.node.consensus.GroupId;
+import io.flotilla.node.heap.MemoryPool;
 import io.flotilla.node.session.RespClient;
+import io.flotilla.node.session.Session;
 import io.flotilla.node.session.TestNode;
 import io.flotilla.node.shard.InMemoryShard;
+import io.flotilla.node.shard.hooks.ClientTrackingListener.KeyUse;
+import io.flotilla.node.shard.hooks.ClientTrackingListener.Use;
+import io.flotilla.statemachine.bytes.Ascii;
 import java.util.List;
+import java.util.UUID;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -51,6 +59,37 @@ final class TrackingCommandsTest {
     cache.expect("GET a", "nil").expect("GET z", "nil");
     write("b", "a", "a", "z");
     cache.expectNext(invalidation("a")).expectNext(invalidation("z"));
+  }
+
+  @Test
+  void oldestKeysAreInvalidatedAndPrefixesRefusedWhenThePoolIsFull() {
+    // Unlike a node's pool, this one has no minimum for each use.
+    MemoryPool pool = new MemoryPool(0);
+    pool.resize(3 * 700);
+    TrackingTable table = new TrackingTable(1 << 20, pool);
+    cache.call("HELLO 3");
+    Session session = node.context.clients().find(Long.parseLong(cache.call("CLIENT ID")));
+    Invalidations invalidations = new LocalInvalidations(session, session, 0);
+    assertThat(table.tryRegister(session, options("ON BCAST PREFIX a"), invalidations)).isFalse();
+    assertThat(table.tryRegister(session, options("ON"), invalidations)).isTrue();
+
+    table.keysAccessed(
+        new GroupId(UUID.randomUUID()),
+        true,
+        session.id(),
+        Stream.of("a", "b", "c").map(key -> new KeyUse(Use.READ, Ascii.bytes(key))).toList());
+
+    cache.expectNext(invalidation("a"));
+    assertThat(table.keys()).isEqualTo(2);
+    assertThat(pool.reservedBytes()).isPositive();
+    table.unregister(session);
+    assertThat(pool.reservedBytes()).isZero();
+  }
+
+  private static TrackingOptions options(String arguments) {
+    String[] words = ("CLIENT TRACKING " + arguments).split(" ");
+    return TrackingOptions.parse(
+        Stream.of(words).map(Ascii::bytes).toArray(byte[][]::new), id -> true);
   }
 
   @Test

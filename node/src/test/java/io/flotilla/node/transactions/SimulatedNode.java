@@ -9,6 +9,7 @@ import io.flotilla.node.forwarding.Receiver;
 import io.flotilla.node.forwarding.RunMemory;
 import io.flotilla.node.forwarding.TrackingRelay;
 import io.flotilla.node.heap.HeapPlan;
+import io.flotilla.node.heap.MemoryUse;
 import io.flotilla.node.metadata.LeaderHints;
 import io.flotilla.node.resp.RequestMemoryLimit;
 import io.flotilla.node.shard.LocalShards;
@@ -160,10 +161,14 @@ final class SimulatedNode implements EntryBudgets, Admission, ScriptCallListener
       assertThat(shard).extracting("backpressure.bytes").hasToString("0");
     }
     runtime.assertIdle();
-    assertThat(coordinator.memory).extracting("waitingBytes").isEqualTo(0L);
-    assertThat(shards)
-        .extracting("lockWaitMemory.smallBytes", "lockWaitMemory.largeBytes")
-        .containsOnly(0L);
+    for (MemoryUse use :
+        List.of(
+            MemoryUse.WAITERS,
+            MemoryUse.COORDINATION,
+            MemoryUse.LARGE_COORDINATION,
+            MemoryUse.LOCKS)) {
+      assertThat(shards.heap().pool().reservedBytes(use)).as(use.label()).isZero();
+    }
     assertThat(reservedBytes()).as("reserved growth").isZero();
     assertThat(requests.heldBytes()).as("bytes of requests").isZero();
     assertThat(runMemory)

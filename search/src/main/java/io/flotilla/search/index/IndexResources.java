@@ -30,8 +30,7 @@ public final class IndexResources implements Closeable {
   /** Held while a large value is indexed, which needs several times its size beyond the budget. */
   final Object largeValueLock = new Object();
 
-  private final long heapBytes;
-  private final long partBytes;
+  private final IndexingHeap heap;
   private final BooleanSupplier mergesPaused;
   private final AtomicInteger accounts = new AtomicInteger();
   private final AtomicLong totalBuffered = new AtomicLong();
@@ -40,10 +39,9 @@ public final class IndexResources implements Closeable {
   private final ExecutorService longMerges = threads("search-long-merge-");
 
   /** Creates the resources. Threads start on demand, and a pause stops only large merges. */
-  public IndexResources(long heapBytes, BooleanSupplier mergesPaused) {
+  public IndexResources(IndexingHeap heap, BooleanSupplier mergesPaused) {
     LUCENE_LOGGER.setLevel(Level.OFF);
-    this.heapBytes = heapBytes;
-    this.partBytes = heapBytes / 3;
+    this.heap = heap;
     this.mergesPaused = mergesPaused;
   }
 
@@ -64,7 +62,11 @@ public final class IndexResources implements Closeable {
   }
 
   long heapBytes() {
-    return heapBytes;
+    return heap.maxBytes();
+  }
+
+  private long partBytes() {
+    return heap.limitBytes() / 3;
   }
 
   boolean areMergesPaused() {
@@ -77,7 +79,7 @@ public final class IndexResources implements Closeable {
   }
 
   boolean mayCacheFiles() {
-    return totalCached.get() < partBytes;
+    return totalCached.get() < partBytes();
   }
 
   /** Accepts no further merges. Closing an index aborts its own. */
@@ -99,13 +101,14 @@ public final class IndexResources implements Closeable {
     void update(long bufferedBytes, long cachedBytes) {
       totalBuffered.addAndGet(bufferedBytes - buffered);
       totalCached.addAndGet(cachedBytes - cached);
+      heap.usage().accept(bufferedBytes - buffered + cachedBytes - cached);
       buffered = bufferedBytes;
       cached = cachedBytes;
     }
 
     boolean mustFlush() {
       return buffered > MAX_BUFFER_BYTES
-          || (totalBuffered.get() > partBytes && buffered > partBytes / accounts.get());
+          || (totalBuffered.get() > partBytes() && buffered > partBytes() / accounts.get());
     }
 
     void close() {

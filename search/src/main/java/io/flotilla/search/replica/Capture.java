@@ -15,7 +15,8 @@ final class Capture {
   private final ShardStateMachine machine;
   private final IndexDefinition definition;
   private final int maxKeys;
-  private long bytesLeft;
+  private final long maxBytes;
+  long bytes;
   private long firstDueMillis = Long.MAX_VALUE;
 
   Capture(ShardStateMachine machine, IndexDefinition definition, int maxKeys, long maxBytes) {
@@ -23,18 +24,18 @@ final class Capture {
     this.timeMillis = machine.replicatedTimeMillis();
     this.definition = definition;
     this.maxKeys = maxKeys;
-    this.bytesLeft = maxBytes;
+    this.maxBytes = maxBytes;
   }
 
   boolean isFull() {
-    return copies.size() >= maxKeys || bytesLeft < 0;
+    return copies.size() >= maxKeys || bytes > maxBytes;
   }
 
   void add(byte[] key) {
     StoredValues.Copy copy = machine.storedValues().copy(key, definition.dataType(), timeMillis);
     Value value = copy.value();
     copies.add(copy);
-    bytesLeft -= key.length + (value == null ? 0 : value.footprint());
+    bytes += key.length + (value == null ? 0 : value.footprint());
     firstDueMillis = Math.min(firstDueMillis, copy.dueMillis());
   }
 

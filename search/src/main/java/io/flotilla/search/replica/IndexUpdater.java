@@ -104,8 +104,13 @@ final class IndexUpdater {
   void update(List<ViewRequest> requests) throws IOException {
     Pass pass = host.onLoop(machine -> capture(machine, requests));
     long startNanos = host.nanoTime();
-    for (StoredValues.Copy copy : pass.capture.copies) {
-      index.put(copy.key(), copy.withoutExpired(pass.capture.timeMillis));
+    memory.addBytes(pass.capture.bytes);
+    try {
+      for (StoredValues.Copy copy : pass.capture.copies) {
+        index.put(copy.key(), copy.withoutExpired(pass.capture.timeMillis));
+      }
+    } finally {
+      memory.addBytes(-pass.capture.bytes);
     }
     backlog.recordIndexed(pass.capture.copies.size(), host.nanoTime() - startNanos);
     for (ViewRequest request : pass.admitted) {

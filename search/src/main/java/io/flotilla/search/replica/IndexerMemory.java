@@ -1,5 +1,6 @@
 package io.flotilla.search.replica;
 
+import io.flotilla.search.index.IndexingHeap;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 
@@ -8,22 +9,23 @@ public final class IndexerMemory {
   /** Captures are short-lived, so only a few shards have a full one at a time. */
   private static final int CONCURRENT_CAPTURES = 3;
 
-  private final long halfBytes;
+  private final IndexingHeap heap;
   private final AtomicInteger indexes = new AtomicInteger();
   private final AtomicLong dirtyBytes = new AtomicLong();
 
   /** Divides the memory equally between dirty keys and captures. */
-  public IndexerMemory(long bytes) {
-    this.halfBytes = bytes / 2;
+  public IndexerMemory(IndexingHeap heap) {
+    this.heap = heap;
   }
 
   long captureBytes() {
-    return halfBytes / CONCURRENT_CAPTURES;
+    return heap.limitBytes() / 2 / CONCURRENT_CAPTURES;
   }
 
   /** Half is shared and half is divided, so an index that lags cannot make the others overflow. */
   boolean hasRoomForDirtyKeys(long ownBytes) {
-    return dirtyBytes.get() < halfBytes / 2 || ownBytes * indexes.get() < halfBytes / 2;
+    long quarterBytes = heap.limitBytes() / 4;
+    return dirtyBytes.get() < quarterBytes || ownBytes * indexes.get() < quarterBytes;
   }
 
   void addIndexes(int count) {
@@ -32,5 +34,10 @@ public final class IndexerMemory {
 
   void addDirtyBytes(long bytes) {
     dirtyBytes.addAndGet(bytes);
+    addBytes(bytes);
+  }
+
+  void addBytes(long bytes) {
+    heap.usage().accept(bytes);
   }
 }

@@ -4,6 +4,7 @@ import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.flotilla.search.index.IndexResources;
+import io.flotilla.search.index.IndexingHeap;
 import io.flotilla.search.request.RequestLimits;
 import io.flotilla.search.request.SearchRequest;
 import io.flotilla.search.request.SearchResult;
@@ -42,7 +43,8 @@ final class SimulatedReplica implements IndexerHost, AutoCloseable {
   boolean diskFull;
 
   private final DisturbedCluster cluster;
-  private final IndexResources resources = new IndexResources(16 << 20, () -> false);
+  private final IndexResources resources =
+      new IndexResources(IndexingHeap.of(16 << 20), () -> false);
   private final IndexerMemory memory;
   private CompletableFuture<Boolean> clockEntry = CompletableFuture.completedFuture(true);
 
@@ -50,7 +52,7 @@ final class SimulatedReplica implements IndexerHost, AutoCloseable {
     this.cluster = cluster;
     this.shard = shard;
     this.directory = root.resolve("shard" + shard);
-    this.memory = new IndexerMemory(memoryBytes);
+    this.memory = new IndexerMemory(IndexingHeap.of(memoryBytes));
     this.indexer = open();
   }
 

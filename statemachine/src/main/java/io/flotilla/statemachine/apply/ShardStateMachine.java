@@ -644,6 +644,11 @@ public final class ShardStateMachine {
     executor.writeCallListener(listener);
   }
 
+  /** The approximate heap that the blocked clients use. */
+  public long waiterBytes() {
+    return state.blocked.waiters.heapBytes();
+  }
+
   /** Whether this client is blocked. Its ID is not useful on another replica. */
   public boolean isBlocked(Waiter.Name name) {
     return state.blocked.waiters.find(name) != null;

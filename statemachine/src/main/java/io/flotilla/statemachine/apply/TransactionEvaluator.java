@@ -113,6 +113,10 @@ final class TransactionEvaluator {
     }
   }
 
+  long copyBytes() {
+    return totalBytes;
+  }
+
   void limitMemory(long bytes) {
     maxBytes = bytes;
   }

@@ -75,6 +75,11 @@ public final class TransactionParticipant {
     return !state.transactions.isEmpty() || !state.transactions.records().isEmpty();
   }
 
+  /** The memory of locks, records and copies. */
+  public long bytes() {
+    return evaluator.copyBytes() + state.transactions.bytes();
+  }
+
   /** Sets the memory of locks, records and copies above which evaluations are refused. */
   public void limitMemory(long bytes) {
     evaluator.limitMemory(bytes);

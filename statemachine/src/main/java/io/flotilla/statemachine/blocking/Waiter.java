@@ -17,6 +17,9 @@ public record Waiter(Name name, BlockingCondition condition, Scope scope) {
   /** Overhead of a waiter beyond its argument bytes: about a dozen objects. */
   private static final int OVERHEAD_BYTES = 400;
 
+  /** A tree entry, a reference, and the key's header: a step's keys are not among its arguments. */
+  private static final int QUEUE_ENTRY_BYTES = 68;
+
   /**
    * ID of a waiter: the log index of the blocking command and its position among the entry's
    * commands. IDs are never reused, are equal on all replicas, and sort in arrival order.
@@ -34,6 +37,15 @@ public record Waiter(Name name, BlockingCondition condition, Scope scope) {
     List<DatabaseKey> keys = new ArrayList<>(condition.keys().size());
     condition.keys().forEach(key -> keys.add(new DatabaseKey(scope.database(), key)));
     return keys;
+  }
+
+  /** The heap that it uses on a replica, without the queues of keys that it is the first on. */
+  long heapBytes() {
+    long bytes = bytes(condition.retryArgv());
+    for (byte[] key : condition.keys()) {
+      bytes += QUEUE_ENTRY_BYTES + key.length;
+    }
+    return bytes;
   }
 
   /** Approximate memory usage if this command blocks. */

@@ -32,6 +32,9 @@ import org.jspecify.annotations.Nullable;
  * waiters is in no table; from feature level 3, no key is ready between entries.
  */
 public final class Waiters {
+  /** The heap of a key's queue, with its entries in both tables and a set for its slot. */
+  public static final int QUEUE_BYTES = 360;
+
   private final TreeMap<Name, Waiter> all = new TreeMap<>();
   private final TreeMap<DatabaseKey, List<Queue>> queuesByKey = new TreeMap<>();
 
@@ -44,6 +47,7 @@ public final class Waiters {
   private final RetryTimes retryTimes = new RetryTimes();
   private final ArrayDeque<DatabaseKey> ready = new ArrayDeque<>();
   private final TreeSet<DatabaseKey> isReady = new TreeSet<>();
+  private long waiterBytes;
 
   /**
    * The waiters on one key that are woken by the same values, so that a write can skip the others.
@@ -61,6 +65,11 @@ public final class Waiters {
   /** Whether no client is blocked. */
   public boolean isEmpty() {
     return all.isEmpty();
+  }
+
+  /** The approximate heap that it uses. */
+  public long heapBytes() {
+    return waiterBytes + (long) QUEUE_BYTES * queuesByKey.size();
   }
 
   /** Whether a client is blocked on this key. */
@@ -98,6 +107,7 @@ public final class Waiters {
   /** Adds a waiter. */
   public void add(Waiter waiter) {
     all.put(waiter.name(), waiter);
+    waiterBytes += waiter.heapBytes();
     countArguments(waiter, 1);
     retryTimes.set(waiter, waiter.condition().retryAtMillis());
     for (DatabaseKey key : waiter.keys()) {
@@ -122,6 +132,7 @@ public final class Waiters {
     Waiter waiter = all.remove(name);
     if (waiter != null) {
       retryTimes.remove(name);
+      waiterBytes -= waiter.heapBytes();
       countArguments(waiter, -1);
       for (DatabaseKey key : waiter.keys()) {
         removeFromKey(key, name);

@@ -1,0 +1,51 @@
+package io.flotilla.node.shard;
+
+import io.flotilla.node.heap.MemoryPool;
+import io.flotilla.node.heap.MemoryUse;
+import io.flotilla.node.heap.Reservation;
+import io.flotilla.statemachine.apply.ShardStateMachine;
+
+/**
+ * The memory that a replica has beside its data: waiters, locks and kept replies. A replica cannot
+ * refuse an entry, so it counts them once they exist, and the leader refuses further ones.
+ *
+ * <p>Confined to the shard loop.
+ */
+final class ReplicaReservations {
+  private final ShardStateMachine machine;
+  private final LocalShards node;
+  private final MemoryPool pool;
+  private final Reservation waiters;
+  private final Reservation locks;
+  private final Reservation keptReplies;
+  private boolean closed;
+
+  ReplicaReservations(ShardStateMachine machine, LocalShards node) {
+    this.machine = machine;
+    this.node = node;
+    this.pool = node.heap().pool();
+    this.waiters = pool.open(MemoryUse.WAITERS);
+    this.locks = pool.open(MemoryUse.LOCKS);
+    this.keptReplies = pool.open(MemoryUse.KEPT_REPLIES);
+  }
+
+  /** Sets the limits for the next entry, which are not replicated. */
+  void limit() {
+    int replicas = Math.max(1, node.replicaCount());
+    long keptBytes = keptReplies.bytes() + pool.remainingBytes(MemoryUse.KEPT_REPLIES) / replicas;
+    machine.keptReplies().limit(Math.min(node.keptReplyBytesMax, keptBytes));
+    machine.transactions().limitMemory(pool.limitBytes(MemoryUse.LOCKS) / replicas);
+  }
+
+  /** Follows a change in the state machine. */
+  void update() {
+    waiters.set(closed ? 0 : machine.waiterBytes());
+    locks.set(closed ? 0 : machine.transactions().bytes());
+    keptReplies.set(closed ? 0 : machine.keptReplies().bytes());
+  }
+
+  void close() {
+    closed = true;
+    update();
+  }
+}
