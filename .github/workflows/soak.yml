@@ -40,7 +40,7 @@ jobs:
       - name: Run the soak tier as root, which installs its tools
         run: |
           sudo --preserve-env=JAVA_HOME,FLOTILLA_BASE,FLOTILLA_POD_IMAGE env "PATH=$PATH" \
-            bin/test --soak --install --seed "$SEED" | tee "$RUNNER_TEMP/soak.log"
+            bin/test --soak --install --seed "$SEED" -Dmemory.minutes=0 | tee "$RUNNER_TEMP/soak.log"
       - name: Verify that the container tests were included
         run: grep '^Docker:' "$RUNNER_TEMP/soak.log"
       - if: failure()
@@ -55,6 +55,19 @@ jobs:
             target/test.log
             target/tmp/**/*.log
           retention-days: 14
+
+  # A job may take six hours, which the rest of the soak tier nearly fills.
+  memory:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 90
+    env:
+      SEED: ${{ inputs.seed || 'random' }}
+    steps:
+      - uses: actions/checkout@v7
+        with: { persist-credentials: false }
+      - uses: actions/setup-java@v6
+        with: { distribution: temurin, java-version: 25 }
+      - run: bin/test --soak --seed "$SEED" -Dit.test=MemoryRuleTest
 
   manifests:
     runs-on: ubuntu-24.04

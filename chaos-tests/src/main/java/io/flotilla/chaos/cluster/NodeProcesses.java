@@ -328,6 +328,11 @@ public final class NodeProcesses implements Cluster {
     network.setPid(node, processes.node(node).process().pid());
   }
 
+  /** Returns the JVM of a node's latest start. */
+  public ProcessHandle process(int node) {
+    return processes.node(node).process().toHandle();
+  }
+
   @Override
   public boolean isRunning(int node) {
     return processes.node(node).isRunning();

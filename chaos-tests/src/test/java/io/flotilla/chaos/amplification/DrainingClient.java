@@ -23,6 +23,9 @@ final class DrainingClient implements Closeable {
   /** Shared values let a small node send terabytes. This is four times its heap. */
   private static final long MAX_BULK_BYTES = 1L << 30;
 
+  /** Many clients can send one large argument without each having a copy. */
+  private static final int SLICE_BYTES = 32 << 10;
+
   private final Socket socket = new Socket();
   private final InputStream in;
   private @Nullable String firstError;
@@ -37,6 +40,17 @@ final class DrainingClient implements Closeable {
   record Outcome(@Nullable String error, long bulkBytes) {}
 
   DrainingClient(InetSocketAddress node) throws IOException {
+    this(node, 0);
+  }
+
+  /**
+   * Limits the kernel's buffers, unless the size is 0, so that what is not read stays in a node.
+   */
+  DrainingClient(InetSocketAddress node, int bufferBytes) throws IOException {
+    if (bufferBytes > 0) {
+      socket.setSendBufferSize(bufferBytes);
+      socket.setReceiveBufferSize(bufferBytes);
+    }
     socket.setTcpNoDelay(true);
     socket.setSoTimeout(Math.toIntExact(TestTimeouts.WAIT.toMillis()));
     socket.connect(new InetSocketAddress(node.getHostString(), node.getPort()));
@@ -60,19 +74,62 @@ final class DrainingClient implements Closeable {
   /** Sends requests. If the connection breaks, the reader sees that too. */
   void send(List<List<String>> requests) {
     try {
-      OutputStream out = new BufferedOutputStream(socket.getOutputStream());
-      for (List<String> request : requests) {
-        out.write(bytes("*" + request.size() + "\r\n"));
-        for (String arg : request) {
-          out.write(bytes("$" + arg.length() + "\r\n"));
-          out.write(bytes(arg));
-          out.write(bytes("\r\n"));
-        }
-      }
-      out.flush();
+      write(requests);
     } catch (IOException closed) {
       // A node may reject a request and close the connection before it has read all of it.
     }
+  }
+
+  /** Sends requests, and fails if the connection breaks. */
+  void write(List<List<String>> requests) throws IOException {
+    write(requests, "\r\n");
+  }
+
+  /** Sends requests without the line end that completes the last one. */
+  void sendUnfinished(List<List<String>> requests) throws IOException {
+    write(requests, "");
+  }
+
+  private void write(List<List<String>> requests, String end) throws IOException {
+    OutputStream out = new BufferedOutputStream(socket.getOutputStream());
+    String lineEnd = "";
+    for (List<String> request : requests) {
+      out.write(bytes(lineEnd + "*" + request.size()));
+      lineEnd = "\r\n";
+      for (String arg : request) {
+        out.write(bytes("\r\n$" + arg.length() + "\r\n"));
+        for (int from = 0; from < arg.length(); from += SLICE_BYTES) {
+          out.write(bytes(arg.substring(from, Math.min(arg.length(), from + SLICE_BYTES))));
+        }
+      }
+    }
+    out.write(bytes(requests.isEmpty() ? "" : end));
+    out.flush();
+  }
+
+  /** Sends requests for {@link #readToMarker}. */
+  void writeWithMarker(List<List<String>> requests) throws IOException {
+    List<List<String>> all = new ArrayList<>(requests);
+    all.add(List.of("PING", END_MARKER));
+    write(all);
+  }
+
+  /** Reads the replies to the last requests, and fails if the connection breaks. */
+  Outcome readToMarker() throws IOException {
+    firstError = null;
+    bulkBytes = 0;
+    for (boolean done = false; !done; ) {
+      done = skipReply();
+    }
+    return new Outcome(firstError, bulkBytes);
+  }
+
+  /** Reads one reply, and fails if the connection breaks. */
+  Outcome readNext() throws IOException {
+    firstError = null;
+    bulkBytes = 0;
+    skipReply();
+    return new Outcome(firstError, bulkBytes);
   }
 
   /** Reads one reply, however long it takes to come. */

@@ -1,5 +1,6 @@
 package io.flotilla.chaos.amplification;
 
+import static java.util.Collections.nCopies;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.flotilla.chaos.amplification.DrainingClient.Outcome;
@@ -8,6 +9,7 @@ import io.flotilla.chaos.cluster.NodeProcesses;
 import io.flotilla.chaos.resp.RespConnection;
 import io.flotilla.chaos.resp.RespValue;
 import io.flotilla.proto.admin.ShardVerification;
+import io.flotilla.proto.admin.TakeSnapshotRequest;
 import io.flotilla.proto.admin.VerifyRequest;
 import io.flotilla.proto.admin.VerifyResponse;
 import io.flotilla.proto.admin.VerifyVerdict;
@@ -35,6 +37,7 @@ import org.awaitility.Awaitility;
  */
 final class SmallHeapCluster implements Entrance, AutoCloseable {
   private static final int NODES = 3;
+  private static final int SLOTS = 16384;
   private static final String MAX_STEPS = "command-max-steps";
   private static final int LOG_TAIL_CHARS = 4000;
 
@@ -47,6 +50,7 @@ final class SmallHeapCluster implements Entrance, AutoCloseable {
           "write.deadline-millis", "60000");
 
   private final NodeProcesses nodes;
+  private final List<Integer> heapMebibytes;
   private final StallProbe probe = new StallProbe(this::findLeader);
   private volatile InetSocketAddress leader;
 
@@ -60,7 +64,8 @@ final class SmallHeapCluster implements Entrance, AutoCloseable {
     Outcome send(List<List<String>> requests) throws IOException;
   }
 
-  private SmallHeapCluster(NodeProcesses nodes) {
+  private SmallHeapCluster(NodeProcesses nodes, List<Integer> heapMebibytes) {
+    this.heapMebibytes = heapMebibytes;
     this.nodes = nodes;
     this.leader = nodes.client(0);
   }
@@ -70,10 +75,18 @@ final class SmallHeapCluster implements Entrance, AutoCloseable {
   }
 
   static SmallHeapCluster start(Path directory, int heapMebibytes, int shards) {
+    SmallHeapCluster cluster = start(directory, nCopies(NODES, heapMebibytes), shards);
+    if (shards == 1) {
+      cluster.probe.start();
+    }
+    return cluster;
+  }
+
+  /** Starts nodes that each have their own heap. No client measures stalls. */
+  static SmallHeapCluster start(Path directory, List<Integer> heapMebibytes, int shards) {
     Map<String, String> settings = new HashMap<>(SETTINGS);
     settings.putAll(LaunchedCluster.STABLE_LEADERS);
     settings.put("cluster.shards", "" + shards);
-    Map<String, String> environment = Map.of("FLOTILLA_NODE_OPTS", "-Xmx" + heapMebibytes + "m");
     SmallHeapCluster cluster =
         new SmallHeapCluster(
             NodeProcesses.start(
@@ -81,13 +94,76 @@ final class SmallHeapCluster implements Entrance, AutoCloseable {
                 NODES,
                 settings,
                 false,
-                environment,
-                Set.of(NodeProcesses.Extra.PLAIN_PORTS)));
-    cluster.findLeader();
-    if (shards == 1) {
-      cluster.probe.start();
+                environment(heapMebibytes.getFirst()),
+                Set.of(NodeProcesses.Extra.PLAIN_PORTS)),
+            heapMebibytes);
+    for (int node = 1; node < NODES; node++) {
+      if (!heapMebibytes.get(node).equals(heapMebibytes.getFirst())) {
+        cluster.kill(node);
+        cluster.restart(node);
+      }
     }
+    cluster.findLeader();
     return cluster;
+  }
+
+  private static Map<String, String> environment(int heapMebibytes) {
+    return Map.of("FLOTILLA_NODE_OPTS", "-Xmx" + heapMebibytes + "m");
+  }
+
+  /** Kills a node until {@link #restart}, which must follow within the same step. */
+  void kill(int node) {
+    assertThat(exits()).as("nodes that exited").isEmpty();
+    nodes.kill(node);
+  }
+
+  /** Starts a node, and waits until it accepts connections. */
+  void restart(int node) {
+    nodes.start(node, environment(heapMebibytes.get(node)));
+    Awaitility.await("the client port is open")
+        .atMost(TestTimeouts.WAIT)
+        .failFast(() -> !nodes.isRunning(node))
+        .ignoreExceptions()
+        .untilAsserted(() -> new DrainingClient(nodes.client(node)).close());
+  }
+
+  void pause(int node) {
+    nodes.pause(node);
+  }
+
+  void resume(int node) {
+    nodes.resume(node);
+  }
+
+  ProcessHandle process(int node) {
+    return nodes.process(node);
+  }
+
+  /** The cluster port of the node that leads this key's shard, as far as the first node knows. */
+  InetSocketAddress leaderOf(String key) throws IOException {
+    String error = DrainingClient.exchange(nodes.client(0), List.of(List.of("TYPE", key))).error();
+    return error != null && error.startsWith("MOVED")
+        ? InetSocketAddress.createUnresolved(
+            nodes.client(0).getHostString(), Integer.parseInt(error.replaceAll(".*:", "")))
+        : nodes.client(0);
+  }
+
+  /** Asks all replicas for a snapshot, and waits a limited time for them. */
+  void takeSnapshots() {
+    var unused =
+        nodes.tryCall(
+            TestTimeouts.WAIT,
+            admin -> admin.takeSnapshot(TakeSnapshotRequest.getDefaultInstance()));
+  }
+
+  /** Asks for snapshots of this key's shard. The shards have equal ranges of slots. */
+  void takeSnapshots(String key, int shards) throws IOException {
+    long slot = ((RespValue.Number) call("CLUSTER", "KEYSLOT", key)).value();
+    TakeSnapshotRequest request =
+        TakeSnapshotRequest.newBuilder().addShards("" + slot * shards / SLOTS).build();
+    assertThat(nodes.tryCall(TestTimeouts.WAIT, admin -> admin.takeSnapshot(request)))
+        .as("the snapshots: %s", nodes.lastFailure())
+        .isPresent();
   }
 
   /** The node that led the shard when it was last looked up. */
@@ -212,16 +288,23 @@ final class SmallHeapCluster implements Entrance, AutoCloseable {
   /** Checks that the replicas agree, also after all nodes are killed and have replayed the log. */
   void assertAgreesAndRestarts() {
     assertAgrees();
+    assertRestarts();
+    plain(0).load(List.of(List.of("SET", "afterwards", "1")));
+  }
+
+  /** Kills all nodes, and checks that they become ready on the same heaps, and agree. */
+  void assertRestarts() {
     probe.close();
     step(
         "the restart",
         () -> {
           nodes.killAll();
-          IntStream.range(0, NODES).forEach(nodes::start);
+          IntStream.range(0, NODES)
+              .forEach(node -> nodes.start(node, environment(heapMebibytes.get(node))));
           return verify();
         });
     findLeader();
-    plain(0).load(List.of(List.of("SET", "afterwards", "1")));
+    plain(0);
   }
 
   private List<VerifyVerdict> verify() {
