@@ -29,6 +29,9 @@ import org.jspecify.annotations.Nullable;
 final class BlockedClient implements SessionFeature {
   static final Reply UNBLOCKED = Reply.error("UNBLOCKED client unblocked via CLIENT UNBLOCK");
 
+  /** The request's objects in the session, and those that forward it. */
+  private static final int REQUEST_BYTES = 600;
+
   /** A key's entries in the statistics and in a replica's tables. */
   private static final int KEY_BYTES = 180 + Waiters.QUEUE_BYTES;
 
@@ -60,7 +63,7 @@ final class BlockedClient implements SessionFeature {
    * waiter only once it is applied, so this also limits those that are in flight.
    */
   static long heapBytes(byte[][] argv) {
-    return Waiter.bytes(argv) + (long) KEY_BYTES * Math.max(1, argv.length - 2);
+    return REQUEST_BYTES + Waiter.bytes(argv) + (long) KEY_BYTES * Math.max(1, argv.length - 2);
   }
 
   static BlockedClient of(Session session, BlockingStats stats) {

@@ -13,6 +13,7 @@ import io.flotilla.statemachine.apply.ShardStateMachine;
  */
 final class ReplicaReservations {
   private final ShardStateMachine machine;
+  private final BlockedRequests blocked;
   private final LocalShards node;
   private final MemoryPool pool;
   private final Reservation waiters;
@@ -20,7 +21,8 @@ final class ReplicaReservations {
   private final Reservation keptReplies;
   private boolean closed;
 
-  ReplicaReservations(ShardStateMachine machine, LocalShards node) {
+  ReplicaReservations(ShardStateMachine machine, BlockedRequests blocked, LocalShards node) {
+    this.blocked = blocked;
     this.machine = machine;
     this.node = node;
     this.pool = node.heap().pool();
@@ -37,9 +39,9 @@ final class ReplicaReservations {
     machine.transactions().limitMemory(pool.limitBytes(MemoryUse.LOCKS) / replicas);
   }
 
-  /** Follows a change in the state machine. */
+  /** Follows a change. A leader also has each waiter's request and the run that brought it. */
   void update() {
-    waiters.set(closed ? 0 : machine.waiterBytes());
+    waiters.set(closed ? 0 : machine.waiterBytes() + 2 * blocked.bytes());
     locks.set(closed ? 0 : machine.transactions().bytes());
     keptReplies.set(closed ? 0 : machine.keptReplies().bytes());
   }

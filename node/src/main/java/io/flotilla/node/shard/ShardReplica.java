@@ -201,10 +201,10 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
             node.gate);
     this.chunkSender = new ChunkedCommandSender(this, node);
     this.evictor = new ShardEvictor(this, machine, proposer, node);
-    this.reservations = new ReplicaReservations(machine, node);
     this.sweeper = new ShardSweeper(this, machine, node);
     this.freezer = new SlotFreezer(this, loop, machine, node.clocks.nanoTime());
     this.blocked = new BlockedRequests(new Withdrawals(proposer::propose, machine::featureLevel));
+    this.reservations = new ReplicaReservations(machine, blocked, node);
     machine.effects().setListener(blocked::onEffect);
     this.events =
         new ShardEventPublisher(log.group(), machine, node.subscribers, node.caches, blocked::find);
@@ -772,7 +772,6 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
       }
     }
     events.end();
-    reservations.update();
     if (!keepsReplies && machine.keptReplies().bytes() > 0) {
       keepsReplies = true;
     }
@@ -780,6 +779,7 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
       hasOpenTransactions = machine.transactions().hasOpen();
     }
     machine.effects().release();
+    reservations.update();
     List<Request> woken = blocked.takeDeferred();
     if (!woken.isEmpty()) {
       proposer.requeueWoken(woken);
