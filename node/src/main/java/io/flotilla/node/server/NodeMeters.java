@@ -11,6 +11,8 @@ import io.flotilla.node.guards.DiskGuard;
 import io.flotilla.node.guards.LeaderFitness;
 import io.flotilla.node.guards.MaxmemoryLimit;
 import io.flotilla.node.guards.NodeMemory;
+import io.flotilla.node.heap.MemoryPool;
+import io.flotilla.node.heap.MemoryUse;
 import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.node.metadata.ClusterViews;
 import io.flotilla.node.metrics.DurationHistogram;
@@ -127,6 +129,7 @@ final class NodeMeters implements AutoCloseable {
         "flotilla.client.buffer.bytes",
         "Memory used by requests and unread replies.",
         clientServer.sessionContext()::clientBytes);
+    pool(clientServer.sessionContext().pool());
     leaderWaits(clientServer);
     forwarding(clientServer.sessionContext());
     transactions.registerNode();
@@ -167,6 +170,27 @@ final class NodeMeters implements AutoCloseable {
             + " inside transactions and scripts.",
         "family",
         durations);
+  }
+
+  private void pool(MemoryPool pool) {
+    metrics.gauge(
+        "flotilla.memory.pool.capacity.bytes",
+        "Heap that the data leaves for work in progress.",
+        pool::capacityBytes);
+    for (MemoryUse use : MemoryUse.values()) {
+      metrics.gauge(
+          "flotilla.memory.pool.reserved.bytes",
+          "Memory reserved from the pool, by use.",
+          () -> pool.reservedBytes(use),
+          "use",
+          use.label());
+      metrics.gauge(
+          "flotilla.memory.pool.waiters",
+          "Reservations that wait for the pool, by use.",
+          () -> pool.waiters(use),
+          "use",
+          use.label());
+    }
   }
 
   private void forwarding(SessionContext sessions) {

@@ -27,6 +27,7 @@ import io.flotilla.node.guards.MaxmemoryLimit;
 import io.flotilla.node.guards.NodeMemory;
 import io.flotilla.node.guards.ReplicaReadiness;
 import io.flotilla.node.heap.HeapPlan;
+import io.flotilla.node.heap.ProcessMemory;
 import io.flotilla.node.metadata.ClusterJoin;
 import io.flotilla.node.metadata.ClusterViews;
 import io.flotilla.node.metadata.DataDirectory;
@@ -261,6 +262,10 @@ public final class RunningNode implements AutoCloseable {
               state::sizeOf,
               state::leads,
               System::nanoTime);
+      ProcessMemory process =
+          ProcessMemory.ofProcess(
+              heap, directory.groups().size(), ClientServer.eventLoopCount(config));
+      process.warning().ifPresent(warning -> log.warn("{}", warning));
       resources.push(new LiveHeap(memory::collected));
       ExecutorService calls = Executors.newVirtualThreadPerTaskExecutor();
       resources.<AutoCloseable>push(calls::shutdownNow);
