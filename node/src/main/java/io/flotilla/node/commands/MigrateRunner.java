@@ -1,5 +1,6 @@
 package io.flotilla.node.commands;
 
+import io.flotilla.node.heap.MemoryPool;
 import io.flotilla.node.resp.RequestMemoryLimit;
 import io.flotilla.node.session.AtomicReads;
 import io.flotilla.node.session.ClientRequest;
@@ -113,7 +114,9 @@ record MigrateRunner(CommandRunner slotMove) implements CommandRunner {
     }
     RequestMemoryLimit memory = session.context().requestMemory();
     long bytes = ReplySize.of(values);
-    if (memory.heldBytes() + bytes > memory.maxBytes()) {
+    MemoryPool pool = session.context().pool();
+    if (memory.heldBytes() + bytes > memory.maxBytes()
+        || pool.reservedBytes() + bytes > pool.maxReservationBytes()) {
       done.accept(Reply.error("OOM the keys of MIGRATE do not fit in the node's request memory"));
       return;
     }

@@ -6,6 +6,8 @@ import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.consensus.ShardLog;
 import io.flotilla.node.heap.HeapPlan;
 import io.flotilla.node.heap.HeapShare;
+import io.flotilla.node.heap.MemoryPool;
+import io.flotilla.node.heap.MemoryUse;
 import io.flotilla.node.metadata.LeaderHints;
 import io.flotilla.node.shard.LocalReader;
 import io.flotilla.node.shard.hooks.ClientTrackingListener;
@@ -62,6 +64,7 @@ public final class Forwarder implements AutoCloseable {
   private final LongSupplier nanoTime;
   private final LongSupplier replyBytes;
   private final long maxReadReplyBytes;
+  private final MemoryPool pool;
   private final long deadlineNanos;
   private final LongAdder calls = new LongAdder();
   private final Map<NodeId, Link> links = new HashMap<>();
@@ -108,6 +111,7 @@ public final class Forwarder implements AutoCloseable {
     this.barrier = new InvalidationBarrier(groups, this::requestEcho, this::invalidateCaches);
     this.replyBytes = replyBytes;
     this.maxReadReplyBytes = heap.bytes(HeapShare.FORWARDED_REPLY);
+    this.pool = heap.pool();
     this.deadlineNanos = deadline.toNanos();
     this.nanoTime = nanoTime;
     this.contactNanos = nanoTime.getAsLong() - deadlineNanos;
@@ -126,7 +130,7 @@ public final class Forwarder implements AutoCloseable {
     home.execute(() -> {
       localTerms = local::originTerm;
       localReaders = local::localReader;
-      linkUp(self, new LocalLink(self, this, local, repliesAreFull));
+      linkUp(self, new LocalLink(self, this, local, repliesAreFull, pool.open(MemoryUse.REPLIES)));
       if (hasPlainPort) {
         probe();
       }
@@ -222,13 +226,16 @@ public final class Forwarder implements AutoCloseable {
   }
 
   /** The largest reply that this node accepts for a command of the run. */
-  long maxReplyBytes(Run run) {
+  long maxReplyBytes(Run run, boolean isLocal) {
     if (run.overlaps && !run.logged) {
       return RunChain.MAX_READ_REPLY_BYTES;
     }
-    return run.logged
-        ? Math.clamp(replyBytes.getAsLong(), maxReadReplyBytes, MAX_LOGGED_REPLY_BYTES)
-        : maxReadReplyBytes;
+    long bytes =
+        run.logged
+            ? Math.clamp(replyBytes.getAsLong(), maxReadReplyBytes, MAX_LOGGED_REPLY_BYTES)
+            : maxReadReplyBytes;
+    // A string from another node is on the heap twice while it is decoded.
+    return isLocal ? bytes : Math.min(bytes, pool.maxReservationBytes() / 2);
   }
 
   /** The term for one attempt of a run of reads. A cached term would confirm stale reads. */

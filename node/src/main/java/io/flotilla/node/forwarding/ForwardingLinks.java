@@ -2,6 +2,7 @@ package io.flotilla.node.forwarding;
 
 import static java.util.Objects.requireNonNull;
 
+import io.flotilla.node.heap.MemoryPool;
 import io.flotilla.node.peer.FrameHandler;
 import io.flotilla.node.peer.FrameKind;
 import io.flotilla.node.peer.MalformedFrameException;
@@ -23,6 +24,7 @@ import java.util.function.BiFunction;
 public final class ForwardingLinks {
   private final ConnectionLoop home;
   private final Executor codec;
+  private final MemoryPool pool;
   private final Map<PeerConnection, FrameLink> links = new HashMap<>();
 
   /**
@@ -30,9 +32,10 @@ public final class ForwardingLinks {
    *
    * @param codec encodes and decodes large messages
    */
-  public ForwardingLinks(ConnectionLoop home, Executor codec) {
+  public ForwardingLinks(ConnectionLoop home, Executor codec, MemoryPool pool) {
     this.home = home;
     this.codec = codec;
+    this.pool = pool;
   }
 
   /** Passes the messages of other nodes to the receiver. */
@@ -60,6 +63,7 @@ public final class ForwardingLinks {
     mesh.onLinkUp(node -> {
       FrameLink link = open(requireNonNull(mesh.connection(node)));
       link.onMessage(message -> forwarder.onMessage(expect(Message.ToOrigin.class, message), link));
+      link.limitResults();
       outbound.put(node, link);
       forwarder.linkUp(node, link);
     });
@@ -83,10 +87,13 @@ public final class ForwardingLinks {
     mesh.handle(
         FrameKind.FORWARD_SIZE,
         (from, body, responder) -> linkOf.apply(from, responder).onSize(body));
+    mesh.handle(
+        FrameKind.FORWARD_CREDIT,
+        (from, body, responder) -> linkOf.apply(from, responder).onCredit(body));
   }
 
   private FrameLink open(PeerConnection connection) {
-    FrameLink link = new FrameLink(connection, home, codec);
+    FrameLink link = new FrameLink(connection, home, codec, pool);
     links.put(connection, link);
     connection.onClose(() -> {
       links.remove(connection);

@@ -184,7 +184,8 @@ public final class ForwardingStrand extends RunOwner {
 
   /** Counts the requests of a closed connection, which still run, until all have completed. */
   public void closed(RequestMemoryLimit memory) {
-    long bytes = queue.stream().mapToLong(each -> each.call.bytes()).sum();
+    long bytes =
+        queue.stream().mapToLong(each -> Footprint.atMost(each.call.bytes()).heapBytes()).sum();
     memory.add(bytes);
     onDrained = () -> memory.add(-bytes);
   }

@@ -4,6 +4,9 @@ import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
 import io.flotilla.node.heap.HeapPlan;
 import io.flotilla.node.heap.HeapShare;
+import io.flotilla.node.heap.MemoryPool;
+import io.flotilla.node.heap.MemoryUse;
+import io.flotilla.node.heap.Reservation;
 import io.flotilla.node.peer.FrameKind;
 import io.flotilla.node.peer.MalformedFrameException;
 import io.flotilla.node.peer.PeerConnection;
@@ -14,10 +17,12 @@ import io.flotilla.statemachine.bytes.ByteSource.CorruptException;
 import java.nio.ByteBuffer;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.function.Consumer;
+import java.util.function.IntConsumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -29,7 +34,9 @@ import org.slf4j.LoggerFactory;
  * <pre>
  *   FORWARD        := message*                  the small messages of one pass of the loop
  *   FORWARD_PIECE  := remaining:u32 byte*       part of one large message; remaining includes it
- *   FORWARD_SIZE   := heap_bytes:u64            optional, before the first piece of a run
+ *   FORWARD_SIZE   := bytes:u64 [heap_bytes:u64 decoding_bytes:u64 credit:u64]
+ *                                               optional, before a first piece; see Footprint
+ *   FORWARD_CREDIT                              see ResultWindow
  * </pre>
  *
  * <p>A large message is encoded and decoded on another thread, because the home loop also carries
@@ -43,7 +50,9 @@ final class FrameLink implements Link {
   /** Larger messages are sent in pieces. A full run of ordinary commands is smaller. */
   static final int MAX_SMALL_BYTES = 512 << 10;
 
-  private static final int PIECE_BYTES = 256 << 10;
+  /** Four pieces with their headers fill a small region of the heap. */
+  private static final int PIECE_BYTES = (256 << 10) - 64;
+
   private static final int INITIAL_BUFFER_BYTES = 16 << 10;
 
   /** Shorter arrays are copied into a large message; longer ones are shared with it. */
@@ -59,7 +68,11 @@ final class FrameLink implements Link {
   private static final long MAX_MESSAGE_BYTES =
       Math.min(Integer.MAX_VALUE - 8, 3 * HeapPlan.ofProcess().bytes(HeapShare.FORWARDED_REPLY));
 
+  /** A large message, and the credit that it uses at its origin. */
+  private record Large(Message message, Footprint size, long creditBytes) {}
+
   private final PeerConnection connection;
+  private final MemoryPool pool;
   private final ConnectionLoop home;
   private final Executor codec;
   private final Consumer<byte[]> smallBlocks = this::writeSmallBlock;
@@ -70,20 +83,34 @@ final class FrameLink implements Link {
   private long unsentSmallBytes;
 
   /** The large messages that are not completely written. Only the first one is encoded. */
-  private final ArrayDeque<Message> large = new ArrayDeque<>();
+  private final ArrayDeque<Large> large = new ArrayDeque<>();
 
   private long unsentLargeBytes;
+
+  /** The part of the first large message that its encoding has copied. */
+  private long copiedBytes;
 
   /** The large message being received; null between messages. */
   private @Nullable IncomingMessage incoming;
 
-  /** The heap size of the next large run, which for short arguments is many times its length. */
-  private long announcedBytes;
+  /** The size of the next large message, and the credit that it uses. */
+  private Footprint announced = Footprint.atMost(0);
+
+  private long announcedCreditBytes;
 
   /** Null at an origin. */
   private RunMemory.@Nullable Account runMemory;
 
-  private volatile boolean congested;
+  /** Null at a leader. */
+  private @Nullable ResultGrants grants;
+
+  private final ResultWindow window = new ResultWindow(this);
+
+  /** The encoded messages that the socket has not taken and, at a leader, all unsent replies. */
+  private Reservation unsent;
+
+  private volatile boolean holdsLoggedResult;
+  private volatile boolean isSocketBehind;
   private volatile boolean open = true;
 
   /**
@@ -91,7 +118,9 @@ final class FrameLink implements Link {
    *
    * @param codec encodes and decodes large messages
    */
-  FrameLink(PeerConnection connection, ConnectionLoop home, Executor codec) {
+  FrameLink(PeerConnection connection, ConnectionLoop home, Executor codec, MemoryPool pool) {
+    this.pool = pool;
+    this.unsent = pool.open(MemoryUse.RESULTS);
     this.connection = connection;
     this.home = home;
     this.codec = codec;
@@ -107,26 +136,51 @@ final class FrameLink implements Link {
     runMemory = memory;
   }
 
+  /** Makes this the origin's end, which receives only the results that it has memory for. */
+  void limitResults() {
+    unsent = pool.open(MemoryUse.FORWARDED);
+    grants = new ResultGrants(this, pool, home);
+  }
+
   @Override
   public boolean isOpen() {
     return open;
   }
 
+  /** A link that holds nothing is not congested, so a slow origin does not stop the others. */
   @Override
   public boolean isCongested() {
-    return congested;
+    long bytes = unsent.bytes();
+    return bytes > CONGESTED_BYTES || (bytes > 0 && pool.isFull(MemoryUse.RESULTS));
+  }
+
+  /** Writes go on while only the results of reads wait for their origin. */
+  @Override
+  public boolean hasBacklog() {
+    return isSocketBehind || (holdsLoggedResult && isCongested());
   }
 
   @Override
-  public boolean hasBacklog() {
-    return congested;
+  public void addBuiltReplies(long deltaBytes) {
+    unsent.add(deltaBytes);
+  }
+
+  /** Counts the results that wait in the window. */
+  void addWaiting(long deltaBytes, boolean anyIsLogged) {
+    unsent.add(deltaBytes);
+    holdsLoggedResult = anyIsLogged;
   }
 
   /** Called when the connection has closed. */
   void closed() {
     open = false;
     large.clear();
-    addUnsent(0, -unsentLargeBytes);
+    window.clear();
+    addUnsent(-unsentSmallBytes, -unsentLargeBytes);
+    addCopied(-copiedBytes);
+    if (grants != null) {
+      grants.close();
+    }
     if (incoming != null) {
       incoming.release();
       incoming = null;
@@ -137,19 +191,30 @@ final class FrameLink implements Link {
 
   @Override
   public void send(Message message) {
-    if (!open) {
-      return;
+    var unused = transmit(message, Footprint.of(message), 0);
+  }
+
+  @Override
+  public void sendInTurn(Message.Result result, boolean isLogged) {
+    if (open) {
+      window.send(result, isLogged);
     }
-    long bytes = MessageCodec.estimateBytes(message);
+  }
+
+  /** Sends a message, and returns whether it travels in pieces. */
+  boolean transmit(Message message, Footprint size, long creditBytes) {
+    if (!open) {
+      return false;
+    }
     // Results may share their replies, so a backlog of them stays unencoded.
-    if (bytes > MAX_SMALL_BYTES
+    if (size.isLarge()
         || (unsentSmallBytes > CONGESTED_BYTES && message instanceof Message.Result)) {
-      large.add(message);
-      addUnsent(0, bytes);
+      large.add(new Large(message, size, creditBytes));
+      addUnsent(0, size.heapBytes());
       if (large.size() == 1) {
         encodeFirstLarge();
       }
-      return;
+      return true;
     }
     MessageCodec.encode(message, small, smallBlocks);
     if (small.size() >= MAX_SMALL_BYTES) {
@@ -160,6 +225,19 @@ final class FrameLink implements Link {
         flushPosted = false;
         flush();
       });
+    }
+    return false;
+  }
+
+  /** Sends a frame of numbers, after the small messages so far. */
+  void sendNumbers(FrameKind kind, long... numbers) {
+    flush();
+    if (open) {
+      connection.sendReliably(
+          kind,
+          Long.BYTES * numbers.length,
+          out -> Arrays.stream(numbers).forEach(out::putLong),
+          () -> {});
     }
   }
 
@@ -180,7 +258,7 @@ final class FrameLink implements Link {
           FrameKind.FORWARD,
           bytes,
           out -> out.put(small.array(), 0, bytes),
-          () -> addUnsent(-bytes, 0));
+          () -> addUnsent(open ? -bytes : 0, 0));
     }
     small.clear();
   }
@@ -188,33 +266,41 @@ final class FrameLink implements Link {
   private void addUnsent(long smallBytes, long largeBytes) {
     unsentSmallBytes += smallBytes;
     unsentLargeBytes += largeBytes;
-    if (largeBytes != 0 && runMemory != null) {
-      runMemory.setUnsentResultBytes(unsentLargeBytes);
-    }
+    // A run's connection has reserved its arguments.
+    unsent.add(smallBytes + (grants == null ? largeBytes : 0));
     boolean now = unsentSmallBytes + unsentLargeBytes > CONGESTED_BYTES;
-    if (now != congested) {
-      congested = now;
+    if (now != isSocketBehind) {
+      isSocketBehind = now;
     }
   }
 
+  private void addCopied(long deltaBytes) {
+    copiedBytes += deltaBytes;
+    unsent.add(deltaBytes);
+  }
+
   private void encodeFirstLarge() {
-    Message message = large.element();
+    Large first = large.element();
+    Footprint size = first.size;
     offLoop(
         () -> {
-          ByteString encoded = encodeLarge(message);
-          long estimate = MessageCodec.estimateBytes(message);
+          long[] sharedBytes = {0};
+          ByteString encoded = encodeLarge(first.message, bytes -> sharedBytes[0] += bytes);
           return () -> {
-            if (message instanceof Message.Execute) {
-              connection.sendReliably(
-                  FrameKind.FORWARD_SIZE, Long.BYTES, out -> out.putLong(estimate), () -> {});
-            }
-            sendPieces(encoded, estimate);
+            addCopied(encoded.size() - sharedBytes[0]);
+            sendNumbers(
+                FrameKind.FORWARD_SIZE,
+                size.bytes(),
+                size.heapBytes(),
+                size.decodingBytes(),
+                first.creditBytes);
+            sendPieces(encoded);
           };
         },
         () -> {});
   }
 
-  private static ByteString encodeLarge(Message message) {
+  private static ByteString encodeLarge(Message message, IntConsumer onShared) {
     List<ByteString> parts = new ArrayList<>();
     ByteSink sink = new ByteSink(2 * MIN_SHARED_BYTES);
     MessageCodec.encode(
@@ -227,6 +313,7 @@ final class FrameLink implements Link {
           } else {
             parts.add(UnsafeByteOperations.unsafeWrap(sink.toByteArray()));
             parts.add(UnsafeByteOperations.unsafeWrap(bytes));
+            onShared.accept(bytes.length);
             sink.clear();
           }
         });
@@ -234,13 +321,13 @@ final class FrameLink implements Link {
     return ByteString.copyFrom(parts);
   }
 
-  private void sendPieces(ByteString rest, long estimateBytes) {
+  private void sendPieces(ByteString rest) {
     if (!open) {
       return;
     }
     if (rest.isEmpty()) {
-      large.remove();
-      addUnsent(0, -estimateBytes);
+      addUnsent(0, -large.remove().size.heapBytes());
+      addCopied(-copiedBytes);
       if (!large.isEmpty()) {
         encodeFirstLarge();
       }
@@ -252,7 +339,7 @@ final class FrameLink implements Link {
         Integer.BYTES + bytes,
         out -> rest.substring(0, bytes).copyTo(out.putInt(rest.size())),
         // A timer rather than a task, so that the loop reads its sockets between two pieces.
-        () -> home.schedule(() -> sendPieces(rest.substring(bytes), estimateBytes), 1));
+        () -> home.schedule(() -> sendPieces(rest.substring(bytes)), 1));
   }
 
   // ------------------------------------------------------------------------------ receiving
@@ -265,12 +352,27 @@ final class FrameLink implements Link {
     }
   }
 
-  /** Handles the size of the next large run. */
+  /** Handles the size of the next large message. */
   void onSize(ByteBuffer body) {
     if (body.remaining() < Long.BYTES) {
       throw new MalformedFrameException("invalid size of a message");
     }
-    announcedBytes = body.getLong();
+    long bytes = body.getLong();
+    if (body.remaining() < 3 * Long.BYTES) {
+      announced = Footprint.atMost(bytes);
+    } else {
+      announced = new Footprint(bytes, body.getLong(), body.getLong());
+      announcedCreditBytes = body.getLong();
+    }
+  }
+
+  /** Handles a frame of the flow control for results. */
+  void onCredit(ByteBuffer body) {
+    if (open && grants != null) {
+      grants.onRequest(body);
+    } else if (open) {
+      window.onGrant(body);
+    }
   }
 
   /** Handles a piece of a large message. */
@@ -294,14 +396,21 @@ final class FrameLink implements Link {
 
   private IncomingMessage begin(int encodedBytes, ByteBuffer firstPiece) {
     IncomingMessage message = new IncomingMessage(encodedBytes);
+    Footprint size = announced.bytes() == 0 ? Footprint.atMost(encodedBytes) : announced;
     if (runMemory != null) {
       try {
-        message.reserve(runMemory, Math.max(encodedBytes, announcedBytes), firstPiece);
+        message.reserve(runMemory, size, firstPiece);
       } catch (CorruptException e) {
         throw malformed(e);
       }
+    } else {
+      message.count(pool.open(MemoryUse.REPLIES), size);
+      if (grants != null) {
+        grants.release(announcedCreditBytes);
+      }
     }
-    announcedBytes = 0;
+    announced = Footprint.atMost(0);
+    announcedCreditBytes = 0;
     return message;
   }
 
@@ -312,11 +421,10 @@ final class FrameLink implements Link {
       rejection.accept(this);
       return;
     }
-    // The handler reserves the memory again, in the same task of the loop.
     offLoop(
         () -> {
           Message decoded = decode(message.content());
-          return () -> handler.accept(decoded);
+          return () -> message.deliver(() -> handler.accept(decoded));
         },
         message::release);
   }
@@ -336,16 +444,19 @@ final class FrameLink implements Link {
   /**
    * Runs work on another thread, and the task that it returns on the loop.
    *
-   * @param onDone runs just before that task, even if the work has failed or the link has closed
+   * @param onDone runs just after that task, even if the work has failed or the link has closed
    */
   private void offLoop(Supplier<Runnable> work, Runnable onDone) {
     var unused =
         CompletableFuture.supplyAsync(work, codec)
             .whenCompleteAsync(
                 (task, failure) -> {
-                  onDone.run();
-                  if (open && failure == null) {
-                    task.run();
+                  try {
+                    if (open && failure == null) {
+                      task.run();
+                    }
+                  } finally {
+                    onDone.run();
                   }
                 },
                 home::execute)

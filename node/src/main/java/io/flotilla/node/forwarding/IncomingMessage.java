@@ -1,5 +1,6 @@
 package io.flotilla.node.forwarding;
 
+import io.flotilla.node.heap.Reservation;
 import io.flotilla.statemachine.bytes.ByteSource;
 import io.flotilla.statemachine.bytes.ByteSource.CorruptException;
 import java.nio.ByteBuffer;
@@ -20,6 +21,7 @@ final class IncomingMessage {
   private int missingBytes;
   private @Nullable Consumer<Link> rejection;
   private Runnable release = () -> {};
+  private Consumer<Runnable> delivery = Runnable::run;
 
   IncomingMessage(int encodedBytes) {
     this.encodedBytes = encodedBytes;
@@ -31,15 +33,27 @@ final class IncomingMessage {
    *
    * @throws CorruptException if it is not a run
    */
-  void reserve(RunMemory.Account origin, long bytes, ByteBuffer firstPiece) {
+  void reserve(RunMemory.Account origin, Footprint size, ByteBuffer firstPiece) {
     Message.Header run = MessageCodec.decodeHeader(new ByteSource(firstPiece.duplicate()));
-    RunMemory.Account memory = origin.of(run.isUrgent());
-    MemoryRejection reason = memory.reserveInTurn(bytes, run.client());
+    RunMemory.Claim claim = new RunMemory.Claim(run, size, size.decodingBytes());
+    MemoryRejection reason = origin.reserve(claim);
     if (reason == null) {
-      release = () -> memory.release(bytes);
+      release = () -> origin.release(claim);
+      delivery = origin::withoutLimit;
     } else {
-      rejection = link -> memory.reject(reason, run, bytes, link);
+      rejection = link -> origin.reject(reason, claim, link);
     }
+  }
+
+  /** Counts a message to an origin, which has granted the memory or cannot refuse it. */
+  void count(Reservation memory, Footprint size) {
+    memory.add(size.decodingBytes());
+    release = memory::close;
+  }
+
+  /** Runs the handler of the decoded message, which takes over its memory. */
+  void deliver(Runnable handler) {
+    delivery.accept(handler);
   }
 
   /** Ends the reservation. Called once. */

@@ -2,7 +2,8 @@ package io.flotilla.node.forwarding;
 
 /**
  * One direction of a connection between an origin and a leader. A message is delivered once, or the
- * link closes. A large message may be overtaken by later ones; all others stay in order.
+ * link closes. A large message or a waiting result may be overtaken by later ones; all others stay
+ * in order.
  */
 interface Link {
   /**
@@ -10,6 +11,14 @@ interface Link {
    * the local origin may react to a result by sending its next runs.
    */
   void send(Message message);
+
+  /** Like {@link #send}, for a client's result, which may wait until its origin has memory. */
+  default void sendInTurn(Message.Result result, boolean isLogged) {
+    send(result);
+  }
+
+  /** Counts the replies of runs that have no result yet, or ends that. Thread-safe. */
+  default void addBuiltReplies(long deltaBytes) {}
 
   /** Whether both ends are in this process, and so share their messages. */
   default boolean isLocal() {

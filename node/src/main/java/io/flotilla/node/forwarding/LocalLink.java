@@ -1,5 +1,6 @@
 package io.flotilla.node.forwarding;
 
+import io.flotilla.node.heap.Reservation;
 import io.flotilla.statemachine.ids.NodeId;
 import java.util.function.BooleanSupplier;
 
@@ -11,7 +12,12 @@ final class LocalLink implements Link {
   /** The messages in either direction that are queued or being handled. */
   private int inTransit;
 
-  LocalLink(NodeId self, Forwarder forwarder, Receiver receiver, BooleanSupplier repliesAreFull) {
+  LocalLink(
+      NodeId self,
+      Forwarder forwarder,
+      Receiver receiver,
+      BooleanSupplier repliesAreFull,
+      Reservation builtReplies) {
     this.forwarder = forwarder;
     this.origin =
         receiver.open(
@@ -20,6 +26,11 @@ final class LocalLink implements Link {
               @Override
               public void send(Message message) {
                 sendToOrigin((Message.ToOrigin) message);
+              }
+
+              @Override
+              public void addBuiltReplies(long deltaBytes) {
+                builtReplies.add(deltaBytes);
               }
 
               @Override

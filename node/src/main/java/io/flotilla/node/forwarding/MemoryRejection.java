@@ -11,7 +11,7 @@ import java.util.List;
 enum MemoryRejection {
   /** The run fits once others have completed, so its origin retries. */
   OVERLOADED(End.REJECTED, "in-flight requests hold too much memory on the shard's leader"),
-  /** The run has waited in the {@link LargeRunQueue}, which now holds memory for it. */
+  /** The run has waited, and memory is now reserved for its next attempt. */
   SEND_AGAIN(End.REJECTED, "the request had to wait for memory on the shard's leader"),
   OUT_OF_MEMORY(End.REJECTED, "the request does not fit in the free heap of the shard's nodes"),
   TOO_LARGE(

@@ -6,6 +6,7 @@ import io.flotilla.node.consensus.Failure;
 import io.flotilla.node.forwarding.Message.End;
 import io.flotilla.node.forwarding.Message.Outcome;
 import io.flotilla.node.metadata.ClusterView;
+import io.flotilla.node.resp.ReplyParts;
 import io.flotilla.node.shard.Request;
 import io.flotilla.node.shard.ShardReplica;
 import io.flotilla.node.shard.Strand;
@@ -46,8 +47,11 @@ final class ReceivedRun implements ConnectionListener {
   /** After this many bytes of replies, the remaining reads return to their origin. */
   private static final long MAX_READ_REPLY_BYTES = 1 << 20;
 
-  /** After this many bytes of replies, the remaining reads wait while the link has a backlog. */
-  private static final long MAX_BACKLOG_READ_BYTES = 64 << 10;
+  /** The same while the link is congested. A run that waited would keep its replies. */
+  private static final long MAX_CONGESTED_READ_BYTES = 4 << 10;
+
+  /** Smaller replies are covered by the reservation for their calls. */
+  private static final long COUNTED_FROM_BYTES = 256;
 
   /** How often work that waits for a congested link checks it. */
   private static final long CONGESTION_POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(5);
@@ -73,8 +77,8 @@ final class ReceivedRun implements ConnectionListener {
   /** The errors of the commands that follow the parts. */
   private List<Outcome> rejections = List.of();
 
-  /** Its reservation in {@link RunMemory}; 0 once it is released. */
-  private volatile long reservedBytes;
+  /** Its reservation in {@link RunMemory}; null once it is released. */
+  private volatile RunMemory.@Nullable Claim claim;
 
   /** Whether the origin has been sent {@link Message.WaitsForLock}. A second report is harmless. */
   private volatile boolean reportedLockWait;
@@ -89,6 +93,9 @@ final class ReceivedRun implements ConnectionListener {
   /** The size of the reads' replies so far. Written on the shard loop. */
   private volatile long readBytes;
 
+  /** The heap that those replies occupy, as reported to the link. Written on the shard loop. */
+  private volatile long builtBytes;
+
   /** Set on the shard loop by a read whose origin will resend the reads after it. */
   private volatile boolean resendsRest;
 
@@ -100,13 +107,13 @@ final class ReceivedRun implements ConnectionListener {
       Receiver.Origin origin,
       ShardReplica shard,
       Message.Execute execute,
-      long reservedBytes) {
+      RunMemory.Claim claim) {
     this.receiver = receiver;
     this.origin = origin;
     this.shard = shard;
     this.execute = execute;
     this.stepClass = StepClass.of(execute.calls().getFirst());
-    this.reservedBytes = reservedBytes;
+    this.claim = claim;
     if (stepClass != StepClass.NONE) {
       origin.lastStepNanos = shard.nanoTime();
     }
@@ -271,6 +278,7 @@ final class ReceivedRun implements ConnectionListener {
   private void finish() {
     releaseMemory();
     origin.sendResult(execute, result());
+    origin.link.addBuiltReplies(-builtBytes);
     // A read that outlived the leadership must not stay in a client's cache.
     if (hasCachedCall() && (!shard.isLeading() || shard.term() != term)) {
       origin.link.send(new Message.InvalidateAll(execute.group()));
@@ -278,8 +286,11 @@ final class ReceivedRun implements ConnectionListener {
   }
 
   private void releaseMemory() {
-    origin.memory.of(stepClass.isUrgent()).release(reservedBytes);
-    reservedBytes = 0;
+    RunMemory.Claim held = claim;
+    if (held != null) {
+      origin.memory.release(held);
+      claim = null;
+    }
   }
 
   private boolean hasCachedCall() {
@@ -295,7 +306,7 @@ final class ReceivedRun implements ConnectionListener {
     List<Outcome> outcomes = new ArrayList<>(execute.calls().size());
     long bytes = 0;
     for (Part part : parts) {
-      if (bytes > MAX_READ_REPLY_BYTES) {
+      if (bytes > MAX_READ_REPLY_BYTES || part.isLeftOut) {
         return result(outcomes, End.SKIPPED, "the replies are large");
       }
       if (part.failure != null) {
@@ -364,7 +375,9 @@ final class ReceivedRun implements ConnectionListener {
 
   @Override
   public void whenDrained(Runnable task) {
-    if (origin.link.isOpen() && origin.link.isCongested()) {
+    Link link = origin.link;
+    boolean sharesBacklog = execute.numbers() != null && !link.isLocal();
+    if (link.isOpen() && (sharesBacklog ? link.hasBacklog() : link.isCongested())) {
       receiver.home.schedule(() -> whenDrained(task), CONGESTION_POLL_NANOS);
     } else {
       task.run();
@@ -382,6 +395,9 @@ final class ReceivedRun implements ConnectionListener {
 
     /** The size of a read's reply. */
     private long replyBytes;
+
+    /** Whether it is a read that did not run because of congestion. Set on the shard loop. */
+    private volatile boolean isLeftOut;
 
     /** Creates a read. */
     Part(Call call, Kind kind, Command command) {
@@ -452,7 +468,8 @@ final class ReceivedRun implements ConnectionListener {
     /** The whole run stays in memory until its last command completes. */
     @Override
     protected long retainedBytes() {
-      return equals(parts.getLast()) ? reservedBytes : 0;
+      RunMemory.Claim held = claim;
+      return held != null && equals(parts.getLast()) ? held.size().bytes() : 0;
     }
 
     @Override
@@ -494,10 +511,17 @@ final class ReceivedRun implements ConnectionListener {
       if (stepClass != StepClass.NONE) {
         return ReplyCapacity.ANY; // Its coordinator has reserved memory, and may hold locks.
       }
-      if (readBytes > MAX_BACKLOG_READ_BYTES && origin.link.hasBacklog()) {
-        return ReplyCapacity.NONE;
+      if (!origin.link.isCongested()) {
+        return ReplyCapacity.ANY;
       }
-      return origin.link.isCongested() ? ReplyCapacity.SMALL : ReplyCapacity.ANY;
+      if (execute.numbers() == null
+          && readBytes > 0
+          && (readBytes > MAX_CONGESTED_READ_BYTES || !fits(ReplyCapacity.SMALL))) {
+        isLeftOut = true;
+        resendsRest = true;
+        return ReplyCapacity.CLOSED;
+      }
+      return ReplyCapacity.SMALL;
     }
 
     @Override
@@ -515,6 +539,12 @@ final class ReceivedRun implements ConnectionListener {
     protected void onReplyBuilt(Reply value, long bytes) {
       replyBytes = bytes;
       readBytes += bytes;
+      if (bytes >= COUNTED_FROM_BYTES) {
+        // Shared strings can add up to far more than a result may have.
+        long heapBytes = Math.min(ReplyParts.heapBytes(value, bytes), 2 * execute.maxReplyBytes());
+        builtBytes += heapBytes;
+        origin.link.addBuiltReplies(heapBytes);
+      }
       if (!needsLog()
           && (value == Reply.NoReply.NEEDS_COORDINATOR
               || ScriptFollowUp.readLacksScript(call, value))) {

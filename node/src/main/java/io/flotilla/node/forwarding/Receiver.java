@@ -119,34 +119,17 @@ public final class Receiver {
                 ELECTION.reason()));
         return;
       }
-      long bytes = MessageCodec.estimateBytes(execute);
-      if (!reserve(execute, bytes)) {
+      RunMemory.Claim claim = RunMemory.Claim.of(execute);
+      MemoryRejection rejection = memory.reserve(claim);
+      if (rejection != null) {
+        memory.reject(rejection, claim, link);
         return;
       }
-      ReceivedRun run = new ReceivedRun(Receiver.this, this, shard, execute, bytes);
+      ReceivedRun run = new ReceivedRun(Receiver.this, this, shard, execute, claim);
       if (execute.blocking()) {
         blocking.put(new Attempt(execute.group(), execute.attempt()), run);
       }
       run.startWhenPossible();
-    }
-
-    /** Reserves a run's memory, or rejects it. A remote run took its turn with its first piece. */
-    private boolean reserve(Message.Execute run, long bytes) {
-      boolean isUrgent = StepClass.of(run.calls().getFirst()).isUrgent();
-      RunMemory.Account account = memory.of(isUrgent);
-      MemoryRejection rejection =
-          link.isLocal() ? account.reserveInTurn(bytes, run.client()) : account.reserve(bytes);
-      if (rejection == null) {
-        return true;
-      }
-      if (link.isLocal()) {
-        Message.Header header =
-            new Message.Header(run.group(), run.attempt(), run.client(), isUrgent);
-        account.reject(rejection, header, bytes, link);
-      } else {
-        link.send(rejection.resultOf(run.group(), run.attempt()));
-      }
-      return false;
     }
 
     void sendResult(Message.Execute execute, Message.Result result) {
@@ -154,7 +137,11 @@ public final class Receiver {
         blocking.remove(new Attempt(execute.group(), execute.attempt()));
       }
       tracking.sendPending();
-      link.send(result);
+      if (StepClass.of(execute.calls().getFirst()) == StepClass.NONE) {
+        link.sendInTurn(result, execute.numbers() != null);
+      } else {
+        link.send(result); // Its coordinator has reserved memory, and may hold locks.
+      }
     }
 
     private void openSender(Message.OpenSender open) {

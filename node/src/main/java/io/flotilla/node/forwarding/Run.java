@@ -121,7 +121,7 @@ final class Run implements Runnable {
     }
   }
 
-  /** Whether it may have to wait in the leader's {@link LargeRunQueue}. */
+  /** Whether it may have to wait for the leader's {@link RunMemory}. */
   boolean isLarge() {
     return isLarge(bytes);
   }

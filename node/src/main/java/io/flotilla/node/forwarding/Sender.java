@@ -229,7 +229,7 @@ final class Sender {
               run.logged ? numbersOf(run) : null,
               run.logged ? OriginTerm.NONE : forwarder.sampleTerm(group),
               run.blocking,
-              forwarder.maxReplyBytes(run),
+              forwarder.maxReplyBytes(run, link != null && link.isLocal()),
               run.callsToSend()));
     }
     if (hasWaiting() && !ticking) {
@@ -402,7 +402,7 @@ final class Sender {
   private void useGrant(Run run) {
     long now = forwarder.nanoTime();
     run.granted = true;
-    run.deadlineNanos = now + Math.max(run.deadlineNanos - now, LargeRunQueue.GRANT_NANOS);
+    run.deadlineNanos = now + Math.max(run.deadlineNanos - now, RunMemory.GRANT_NANOS);
     putBack(run, now, now);
   }
 

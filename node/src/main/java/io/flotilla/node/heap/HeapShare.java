@@ -2,12 +2,6 @@ package io.flotilla.node.heap;
 
 /** A limit that is a fraction of the heap. The class that uses the memory enforces it. */
 public enum HeapShare {
-  /** The requests of this node's clients. */
-  REQUESTS(Scope.NODE, 8, 64, Integer.MAX_VALUE),
-
-  /** The most that the limit on unsent replies can be. It falls as the heap fills. */
-  UNSENT_REPLIES(Scope.NODE, 4),
-
   /** The chunks of large commands, above which the shards take turns. */
   COMMAND_CHUNKS(Scope.NODE, 32),
 
@@ -19,6 +13,9 @@ public enum HeapShare {
 
   /** The most that search indexing takes from the pool. It determines the largest document. */
   SEARCH_INDEXING(Scope.ITEM, 16),
+
+  /** A client's request or transaction. */
+  REQUESTS(Scope.ITEM, 8, 64, Integer.MAX_VALUE),
 
   /** A transaction's writes. They exist as calls, encoded, in the log and in a commit record. */
   EFFECTS(Scope.ITEM, 16),

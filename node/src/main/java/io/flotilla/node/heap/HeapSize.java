@@ -5,6 +5,9 @@ import java.lang.management.ManagementFactory;
 
 /** The heap that arrays occupy, which under G1 can be twice their length. */
 public final class HeapSize {
+  /** No shorter array has {@linkplain #paddingOf padding}, whatever the size of a region. */
+  public static final int MIN_PADDED_BYTES = 63 << 10;
+
   private static final int HEADER_BYTES = 16;
 
   /** Arrays below this fraction of a region waste too little of it to count. */
@@ -22,6 +25,11 @@ public final class HeapSize {
   /** The heap that a byte array of this length occupies in this JVM. */
   public static long ofArray(long length) {
     return ofArray(length, REGION_BYTES);
+  }
+
+  /** The part of {@link #ofArray} that is neither content nor header. */
+  public static long paddingOf(long length) {
+    return ofArray(length) - length - HEADER_BYTES;
   }
 
   /** No object crosses a region's end, and one above half a region shares none of its regions. */

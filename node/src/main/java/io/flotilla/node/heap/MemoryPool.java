@@ -17,8 +17,8 @@ import java.util.stream.Stream;
  * up to more than the pool, and each leaves memory for the others. There are two exceptions:
  *
  * <ul>
- *   <li>The only reservation of its use may take nearly all free memory, so that large requests and
- *       replies are served one at a time.
+ *   <li>A reservation may take nearly all free memory while the rest of its use holds little, so
+ *       that large requests and replies are served one at a time.
  *   <li>Each use may hold a small minimum even if nothing is free, so that clients can still read
  *       and delete keys.
  * </ul>
@@ -34,6 +34,9 @@ public final class MemoryPool {
 
   /** The only reservation of a use leaves this fraction of the capacity. */
   private static final int SPARED_FRACTION = 16;
+
+  /** Idle holders with this fraction of their use's limit do not keep a large reservation out. */
+  private static final int LITTLE_FRACTION = 4;
 
   private record Waiter(long bytes, Runnable onReserved) {}
 
@@ -127,7 +130,8 @@ public final class MemoryPool {
 
   /** Whether a use has reached its limit, or has reservations that wait. */
   public boolean isFull(MemoryUse use) {
-    return waiters(use) > 0 || reservedBytes(use) >= limitBytes(use);
+    long bytes = reservedBytes(use);
+    return waiters(use) > 0 || (bytes >= minimumBytes && bytes >= limitBytes(use));
   }
 
   /** The number of a use's reservations that wait. */
@@ -150,9 +154,10 @@ public final class MemoryPool {
     AtomicLong ofUse = account(reservation.use()).bytes;
     long useBytes = ofUse.addAndGet(bytes);
     long allBytes = reservedBytes.addAndGet(bytes);
-    boolean isAlone = useBytes == reservation.bytes() + bytes;
-    if (useBytes <= limitBytes(reservation.use(), capacityBytes() - (allBytes - useBytes))
-        || (isAlone && allBytes <= maxReservationBytes())) {
+    long limit = limitBytes(reservation.use(), capacityBytes() - (allBytes - useBytes));
+    long restBytes = useBytes - reservation.bytes() - bytes;
+    if (useBytes <= limit
+        || (restBytes <= limit / LITTLE_FRACTION && allBytes <= maxReservationBytes())) {
       reservation.added(bytes);
       return true;
     }

@@ -25,6 +25,9 @@ public enum MemoryUse {
   /** Replies that are built or arriving, but not sent. */
   REPLIES(Kind.CLIENT),
 
+  /** Results that wait for their origins. Two nodes would deadlock if these counted as replies. */
+  RESULTS(Kind.CLIENT),
+
   /** Subscriptions, and the subscriber counts of other nodes. */
   SUBSCRIPTIONS(Kind.STATE),
 

@@ -83,6 +83,9 @@ public record FrameKind(int number, String name) {
   /** The heap size of the message whose first {@link #FORWARD_PIECE} follows. */
   public static final FrameKind FORWARD_SIZE = new FrameKind(66, "FORWARD_SIZE");
 
+  /** A leader's request for memory for results at their origin, or the origin's grant. */
+  public static final FrameKind FORWARD_CREDIT = new FrameKind(67, "FORWARD_CREDIT");
+
   /** A follower's request for a lease. */
   static final FrameKind LEASE_REQUEST = new FrameKind(72, "LEASE_REQUEST");
 

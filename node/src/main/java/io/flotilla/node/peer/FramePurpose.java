@@ -21,7 +21,7 @@ public enum FramePurpose {
     RPC.assign(FrameKind.REQUEST, FrameKind.RESPONSE);
     READ_INDEX.assign(FrameKind.CONFIRM, FrameKind.READ_INDEX_RESPONSE);
     PUBSUB.assign(FrameKind.PUBLISH, FrameKind.SUBSCRIPTIONS_ACK);
-    FORWARDING.assign(FrameKind.FORWARD, FrameKind.FORWARD_SIZE);
+    FORWARDING.assign(FrameKind.FORWARD, FrameKind.FORWARD_CREDIT);
     PING.assign(FrameKind.PING, FrameKind.PONG);
   }
 

@@ -35,6 +35,15 @@ public interface Connection {
    */
   void retain(long deltaBytes);
 
+  /**
+   * Adjusts the heap that the session's requests occupy beyond their costs and retained bytes. It
+   * takes effect with the next change of those.
+   */
+  void addHeap(long deltaBytes);
+
+  /** Whether there is memory for its current requests and this much more, without a wait. */
+  boolean tryReserve(long moreBytes);
+
   /** Stops decoding requests, and soon stops reading the socket, until {@link #resume}. */
   void stall();
 

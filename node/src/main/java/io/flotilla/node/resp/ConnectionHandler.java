@@ -61,9 +61,9 @@ public interface ConnectionHandler {
   enum Drop {
     /** It costs more than {@link RequestLimits#maxRequestBytes}. */
     TOO_LARGE,
-    /**
-     * The requests of all connections together hold more than {@link RequestMemoryLimit} allows.
-     */
-    OVERLOADED
+    /** It has not got its memory in time, or has stalled while others waited for that memory. */
+    OVERLOADED,
+    /** It needs more memory than the node's data leaves. */
+    OUT_OF_MEMORY
   }
 }

@@ -33,10 +33,10 @@ import org.slf4j.LoggerFactory;
  * </pre>
  *
  * <p>Requests are decoded only while {@link #mayDecode} holds: the session is not stalled, the
- * socket accepts replies, and neither this connection nor the node holds too many request bytes.
- * While decoding is paused the socket is not read either, so TCP flow control makes the client
- * wait. The exceptions are {@link #mayBufferInDecoder} and {@link ReadAhead}. Every event that
- * could release backpressure leads to {@link #pump}.
+ * socket accepts replies, and the next request has its {@link ConnectionMemory}. While decoding is
+ * paused the socket is not read either, so TCP flow control makes the client wait. The exceptions
+ * are {@link #mayBufferInDecoder} and {@link ReadAhead}. Every event that could release
+ * backpressure leads to {@link #pump}.
  */
 final class NettyConnection extends ChannelInboundHandlerAdapter implements Connection {
   private static final Logger log = LoggerFactory.getLogger(NettyConnection.class);
@@ -59,6 +59,23 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
   /** Replies of up to this size may wait for a later one, to save a write call. */
   private static final int MAX_WAITING_BYTES = 4 << 10;
 
+  /** The heap of an idle connection with its session, plus its own input, request and reply. */
+  private static final long FIXED_BYTES = 6 << 10;
+
+  /** What TLS adds to that. */
+  private static final long TLS_BYTES = 6 << 10;
+
+  /** The objects of a pending request on its way to a shard, beyond those that its cost counts. */
+  private static final long PENDING_BYTES = 320;
+
+  /** Bytes buffered behind a blocked command: several times a socket's default receive buffer. */
+  private static final long MAX_BLOCKED_INPUT_BYTES = 1 << 20;
+
+  /** A request must grow by this much in two seconds while others wait for its memory. */
+  private static final long MIN_PROGRESS_BYTES = 16 << 10;
+
+  private static final int MAX_SLOW_TICKS = 20;
+
   /** Connection states. Transitions only go forward. */
   private enum State {
     /** Requests are decoded and replied to. */
@@ -74,6 +91,7 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
 
   private final NettyLoop loop;
   private final RequestMemoryLimit requestMemory;
+  private final ConnectionMemory memory;
   private final RequestDecoder decoder;
   private final ReplyMemoryLimit replies;
   private final ReadAhead readAhead;
@@ -106,8 +124,22 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
   /** Bytes that the session retains from released requests. */
   private long retained;
 
-  /** The bytes last reported to {@link RequestMemoryLimit}. */
+  /** The heap that requests occupy beyond {@link #inFlight} and {@link #retained}. */
+  private long extraHeapBytes;
+
+  /** The total heap that the next request waits for; 0 if it does not wait. */
+  private long wantedBytes;
+
+  /** The amounts last reported to {@link RequestMemoryLimit}. */
   private long reported;
+
+  private long reportedInputBytes;
+  private long fixedBytes;
+
+  /** The input at the partial request's last progress, and the ticks since. */
+  private long progressBytes;
+
+  private int slowTicks;
 
   private long reads;
   private volatile long bytesIn;
@@ -117,13 +149,18 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
     this.loop = loop;
     this.requestMemory = options.requestMemory();
     this.replies = options.replies();
-    this.readAhead = new ReadAhead(requestMemory, replies, options.sockets());
-    this.decoder = new RequestDecoder(options.limits(), options.sockets(), options.authenticated());
+    this.readAhead = new ReadAhead(requestMemory, options.sockets());
+    this.memory = new ConnectionMemory(requestMemory, loop, this::onMemoryWaitEnded);
+    this.decoder =
+        new RequestDecoder(
+            options.limits(), options.sockets(), this::admits, options.authenticated());
   }
 
   /** Binds the connection to its socket and opens its session. */
   void open(Channel socket, RespServer.Sessions sessions) {
     channel = socket;
+    fixedBytes = FIXED_BYTES + (isEncrypted() ? TLS_BYTES : 0);
+    requestMemory.connections.add(fixedBytes);
     output = new PacedOutput(socket, loop, replies, this::progressed);
     handler = sessions.open(this);
     loop.add(this);
@@ -224,10 +261,13 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
     }
     output().tick();
     if (state == State.OPEN) {
+      memory.tick();
+      dropIfSlow();
       checkProgress();
     }
     if (inputEnded
         && state == State.OPEN
+        && !memory.isWaiting()
         && output().isEmpty()
         && !output().isFull()
         && ++quietTicks > HALF_CLOSE_TIMEOUT_TICKS) {
@@ -239,6 +279,15 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
       flush();
     } else if (output().unsentBytes() > 0) {
       handler().tick(); // the limits on unread replies still apply
+    }
+  }
+
+  private void dropIfSlow() {
+    if (decoder.heapBytes() == 0 || !mayDecode() || bytesIn - progressBytes >= MIN_PROGRESS_BYTES) {
+      progressBytes = bytesIn;
+      slowTicks = 0;
+    } else if (++slowTicks >= MAX_SLOW_TICKS && memory.isWantedByOthers()) {
+      decoder.drop(ConnectionHandler.Drop.OVERLOADED);
     }
   }
 
@@ -271,7 +320,10 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
     readAhead.discard();
     output().discard();
     inFlight = 0;
-    requestMemory.add(-reported);
+    memory.close();
+    requestMemory.connections.add(-fixedBytes);
+    requestMemory.input.add(-reportedInputBytes);
+    requestMemory.count(-reported);
     reported = 0;
     handler().closed();
   }
@@ -298,6 +350,8 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
           handler().dropped(decoder.dropReason());
         } else {
           inFlight += withOverhead(decoder.cost());
+          extraHeapBytes += PENDING_BYTES;
+          slowTicks = 0;
           handler().request(request, decoder.cost());
         }
       }
@@ -310,13 +364,16 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
     } finally {
       pumping = false;
     }
-    if (state == State.OPEN
-        && requestMemory.isFull()
-        && decoder.bufferedBytes() > RequestMemoryLimit.ALWAYS_ACCEPTED_BYTES) {
-      decoder.drop(ConnectionHandler.Drop.OVERLOADED);
+    if (state == State.CLOSED) {
+      return;
     }
     decoder.releaseInput();
     report();
+    if (wantedBytes > 0 && inFlight == 0 && !memory.isWaiting() && !memory.await(wantedBytes)) {
+      wantedBytes = 0;
+      decoder.drop(ConnectionHandler.Drop.OUT_OF_MEMORY);
+      loop.execute(this::pumpAndFlush);
+    }
     maybeGrow();
     if (!readAhead.isEmpty() && !decodingScheduled && mayDecode()) {
       decodingScheduled = true;
@@ -327,6 +384,39 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
     } else if (inFlight == 0 && mayDecode() && readAhead.isEmpty()) { // so no request is left
       closeAfterReplies();
     }
+  }
+
+  /** A request without memory waits for the connection's earlier ones, and then for the pool. */
+  private boolean admits(long requestBytes, boolean isOneWord) {
+    long totalBytes = heapBytesWith(requestBytes);
+    if (memory.tryReserve(totalBytes, retained + requestBytes, inFlight > 0)
+        || (isOneWord && inFlight == 0)) {
+      return true;
+    }
+    wantedBytes = totalBytes;
+    return false;
+  }
+
+  private long heapBytesWith(long requestBytes) {
+    return inFlight
+        + retained
+        + extraHeapBytes
+        + (requestBytes == 0 ? 0 : withOverhead(requestBytes) + PENDING_BYTES);
+  }
+
+  private void onMemoryWaitEnded(boolean isReserved) {
+    wantedBytes = 0;
+    if (!isReserved) {
+      decoder.drop(ConnectionHandler.Drop.OVERLOADED);
+    }
+    pumpAndFlush();
+  }
+
+  /** The most that one socket read may return, because the rest of it would have to be kept. */
+  int maxReadBytes() {
+    return requestMemory.isInputFull() && state == State.OPEN
+        ? Math.max(ConnectionMemory.OWN_BYTES, decoder.missingBytes())
+        : Integer.MAX_VALUE;
   }
 
   private void decodeReadAhead() {
@@ -353,11 +443,6 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
     if (growth == null || growing) {
       return;
     }
-    if (requestMemory.isFull()) {
-      decoder.drop(ConnectionHandler.Drop.OVERLOADED);
-      loop.execute(this::pumpAndFlush);
-      return;
-    }
     growing = true;
     Thread.ofPlatform()
         .daemon()
@@ -378,7 +463,7 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
         && !growing
         && !output().isFull()
         && inFlight < requestMemory.maxPerConnectionBytes()
-        && (inFlight == 0 || !requestMemory.isFull());
+        && wantedBytes == 0;
   }
 
   /**
@@ -387,8 +472,15 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
    */
   private boolean mayBufferInDecoder() {
     return (stalled || readAhead.isNeededAt(decoder.position()))
-        && decoder.unread() + readAhead.bytes()
-            < (blocked ? requestMemory.readAheadBytes() : RequestMemoryLimit.ALWAYS_ACCEPTED_BYTES);
+        && decoder.unread() + readAhead.bytes() < maxBufferedBytes();
+  }
+
+  /** A blocked client's input can stay indefinitely, so it leaves half of the memory to others. */
+  private long maxBufferedBytes() {
+    if (blocked && requestMemory.input.bytes() < requestMemory.inputLimitBytes() / 2) {
+      return MAX_BLOCKED_INPUT_BYTES;
+    }
+    return requestMemory.isInputFull() ? ConnectionMemory.OWN_BYTES : RequestLimits.MAX_LINE_BYTES;
   }
 
   private boolean mayReadAhead() {
@@ -402,9 +494,13 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
     inputBytes = inDecoder + readAhead.bytes();
     long held = inFlight + retained + inDecoder;
     if (held != reported) {
-      requestMemory.add(held - reported);
+      requestMemory.count(held - reported);
       reported = held;
     }
+    long windowBytes = Math.max(0, decoder.windowBytes() - ConnectionMemory.OWN_BYTES);
+    requestMemory.input.add(windowBytes - reportedInputBytes);
+    reportedInputBytes = windowBytes;
+    memory.set(heapBytesWith(decoder.heapBytes()));
   }
 
   private void updateAutoRead() {
@@ -456,6 +552,8 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
   @Override
   public void releaseRequest(long cost) {
     inFlight -= withOverhead(cost);
+    extraHeapBytes -= cost == 0 ? 0 : PENDING_BYTES;
+    wantedBytes = memory.isWaiting() ? wantedBytes : 0;
     quietTicks = 0;
     if (!pumping && state == State.OPEN && (isPaused() || inFlight == 0)) {
       report();
@@ -478,6 +576,19 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
     if (!pumping && state == State.OPEN) {
       report();
     }
+  }
+
+  @Override
+  public void addHeap(long deltaBytes) {
+    extraHeapBytes += deltaBytes;
+  }
+
+  @Override
+  public boolean tryReserve(long moreBytes) {
+    long totalBytes = heapBytesWith(decoder.heapBytes()) + moreBytes;
+    return state != State.OPEN
+        || memory.tryReserve(totalBytes, retained + moreBytes, false)
+        || memory.mayOverdraw(totalBytes);
   }
 
   private void pumpAndFlush() {

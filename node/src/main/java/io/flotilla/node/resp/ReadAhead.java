@@ -11,8 +11,7 @@ import java.util.ArrayDeque;
  * connection whose decoding has stopped therefore goes on reading, without running the requests.
  * One that is merely slower than its client does not, so a fast writer still gets backpressure.
  *
- * <p>The buffers of all connections may use as much memory as unsent replies. They do not count
- * toward the limit on requests, so that they cause no rejections for other clients.
+ * <p>The buffers do not count as requests, so that they delay no other client's request.
  *
  * <p>Confined to the connection's loop.
  */
@@ -32,7 +31,6 @@ final class ReadAhead {
   private static final long WRITING_BYTES = 64 << 10;
 
   private final RequestMemoryLimit requests;
-  private final ReplyMemoryLimit replies;
   private final SocketSettings settings;
   private final ArrayDeque<ByteBuffer> chunks = new ArrayDeque<>(0);
   private long bytes;
@@ -43,9 +41,8 @@ final class ReadAhead {
   private int ticksSinceWriting = Integer.MAX_VALUE;
   private boolean waitsForClient;
 
-  ReadAhead(RequestMemoryLimit requests, ReplyMemoryLimit replies, SocketSettings settings) {
+  ReadAhead(RequestMemoryLimit requests, SocketSettings settings) {
     this.requests = requests;
-    this.replies = replies;
     this.settings = settings;
   }
 
@@ -55,13 +52,15 @@ final class ReadAhead {
     while (input.isReadable()) {
       ByteBuffer last = chunks.peekLast();
       if (last == null || !last.hasRemaining()) {
-        last = ByteBuffer.allocate(CHUNK_BYTES);
+        last =
+            ByteBuffer.allocate(
+                hasCapacity() ? CHUNK_BYTES : Math.min(CHUNK_BYTES, input.readableBytes()));
         chunks.add(last);
-        requests.addReadAhead(CHUNK_BYTES);
+        requests.addReadAhead(last.capacity());
       }
       int length = Math.min(last.remaining(), input.readableBytes());
       input.readBytes(last.limit(last.position() + length));
-      last.limit(CHUNK_BYTES);
+      last.limit(last.capacity());
     }
   }
 
@@ -71,12 +70,12 @@ final class ReadAhead {
     int length = first.remaining();
     first.get(into, 0, length);
     bytes -= length;
-    requests.addReadAhead(-CHUNK_BYTES);
+    requests.addReadAhead(-first.capacity());
     return length;
   }
 
   void discard() {
-    requests.addReadAhead((long) -CHUNK_BYTES * chunks.size());
+    chunks.forEach(chunk -> requests.addReadAhead(-chunk.capacity()));
     chunks.clear();
     bytes = 0;
   }
@@ -120,7 +119,7 @@ final class ReadAhead {
   /** Stops that end by themselves, such as a failover, leave most of the memory to the others. */
   boolean hasCapacity() {
     return bytes < settings.queryBufferBytes()
-        && requests.readAheadHeldBytes() < replies.limitBytes() / (waitsForClient ? 1 : 4);
+        && requests.input.bytes() < requests.inputLimitBytes() / (waitsForClient ? 1 : 4);
   }
 
   int ticksSinceWriting() {
@@ -139,7 +138,7 @@ final class ReadAhead {
     return bytes >= settings.queryBufferBytes()
         ? "client-query-buffer-limit (" + settings.queryBufferBytes() + " bytes)"
         : "the heap share for all clients' pipelines ("
-            + replies.limitBytes()
+            + requests.inputLimitBytes()
             + " bytes, set by -Xmx)";
   }
 }

@@ -1,5 +1,9 @@
 package io.flotilla.node.resp;
 
+import io.flotilla.node.heap.HeapSize;
+import io.flotilla.node.heap.MemoryPool;
+import io.flotilla.node.heap.MemoryUse;
+import io.flotilla.node.heap.Reservation;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.reply.ReplySize;
 import java.util.ArrayList;
@@ -11,10 +15,15 @@ import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Tracks and limits the memory used by unsent replies across all connections of a node.
+ * Counts the unsent replies of all connections in the {@link MemoryPool}, and reports whether there
+ * is capacity for more.
  *
  * <p>It counts encoded bytes, which are in direct buffers, and large replies, which stay on the
  * heap until they are sent. A reply or long string shared by several connections counts once.
+ *
+ * <p>A reply that waits for an earlier one cannot be sent, so it must not prevent that one from
+ * being built. A connection's first request is therefore limited only by replies that can be sent.
+ * The others are limited by all replies, and may fill half of the limit.
  *
  * <p>Thread-safe.
  */
@@ -26,7 +35,7 @@ public final class ReplyMemoryLimit {
   public static final long CONNECTION_BYTES = 64L << 20;
 
   /** The per-connection limit while the node is at its limit. */
-  public static final long CONNECTION_BYTES_WHEN_FULL = 64 << 10;
+  public static final long CONNECTION_BYTES_WHEN_FULL = 1 << 10;
 
   /** Strings of at least this length are deduplicated across replies. */
   private static final int SHARED_STRING_BYTES = 16 << 10;
@@ -43,13 +52,25 @@ public final class ReplyMemoryLimit {
   private static final int CHUNK_FRACTION = 128;
 
   private final AtomicLong buffered = new AtomicLong();
-  private volatile long limitBytes;
-  private volatile long hardLimitBytes = Long.MAX_VALUE;
+  private final MemoryPool pool;
+
+  /** The replies that have reached their connections. */
+  private final Reservation written;
+
+  /** The replies that are built for the first requests of connections, and for the others. */
+  private final Reservation pendingFirst;
+
+  private final Reservation pendingOthers;
 
   /** Keyed by the identity of the reply or string. Guarded by this. */
   private final IdentityHashMap<Object, Held> held = new IdentityHashMap<>();
 
   private volatile long heldBytes;
+
+  /** The largest reply that was added since the previous largest one was sent. Guarded by this. */
+  private @Nullable Held largest;
+
+  private volatile long largestBytes;
 
   /** A reply or long string, with its reference count. */
   static final class Held {
@@ -65,6 +86,10 @@ public final class ReplyMemoryLimit {
       this.length = length;
     }
 
+    private long heapBytes() {
+      return content instanceof byte[] ? HeapSize.ofArray(bytes) : bytes;
+    }
+
     /** Its approximate length on the wire. */
     long length() {
       return length;
@@ -72,8 +97,11 @@ public final class ReplyMemoryLimit {
   }
 
   /** Creates an empty tracker. */
-  public ReplyMemoryLimit(long limitBytes) {
-    this.limitBytes = limitBytes;
+  public ReplyMemoryLimit(MemoryPool pool) {
+    this.pool = pool;
+    this.written = pool.open(MemoryUse.REPLIES);
+    this.pendingFirst = pool.open(MemoryUse.REPLIES);
+    this.pendingOthers = pool.open(MemoryUse.REPLIES);
   }
 
   /** The memory used by unsent replies. */
@@ -81,20 +109,40 @@ public final class ReplyMemoryLimit {
     return buffered.get() + heldBytes;
   }
 
-  /** The usage at which large reads wait. */
-  public long limitBytes() {
-    return limitBytes;
+  /** Counts replies that are built but have not reached their connections. */
+  public void addPending(boolean ofFirstRequest, long deltaBytes) {
+    (ofFirstRequest ? pendingFirst : pendingOthers).add(deltaBytes);
   }
 
-  /** The usage above which clients are disconnected even if they are reading. */
-  public long hardLimitBytes() {
-    return hardLimitBytes;
+  /** The memory used by all replies that are built but not sent. */
+  public long totalBytes() {
+    return bytes() + pendingFirst.bytes() + pendingOthers.bytes();
   }
 
-  /** Changes both limits. */
-  public void limit(long bytes, long hardBytes) {
-    limitBytes = bytes;
-    hardLimitBytes = hardBytes;
+  /** Whether a large reply to a connection's first request must wait. */
+  public boolean isFull() {
+    long others = pendingOthers.bytes();
+    return pool.isFull(MemoryUse.REPLIES)
+        && (others == 0 || pool.reservedBytes(MemoryUse.REPLIES) - others >= limitBytes());
+  }
+
+  /** Whether a large reply to any other request must wait. */
+  public boolean isFullForOthers() {
+    long others = pendingOthers.bytes();
+    return pool.isFull(MemoryUse.REPLIES) || (others > 0 && others >= limitBytes() / 2);
+  }
+
+  /**
+   * Whether replies that could not wait exceed the pool, so that even clients that read must be
+   * disconnected. One reply of any size is exempt.
+   */
+  public boolean isOverdrawn() {
+    return pool.reservedBytes() - largestBytes > pool.capacityBytes()
+        && written.bytes() - largestBytes > 2 * limitBytes();
+  }
+
+  private long limitBytes() {
+    return pool.limitBytes(MemoryUse.REPLIES);
   }
 
   /**
@@ -102,7 +150,7 @@ public final class ReplyMemoryLimit {
    */
   boolean isOverLimit(long unsentBytes) {
     return unsentBytes >= CONNECTION_BYTES_WHEN_FULL
-        && (unsentBytes >= CONNECTION_BYTES || bytes() >= limitBytes);
+        && (unsentBytes >= CONNECTION_BYTES || isFull());
   }
 
   /**
@@ -111,11 +159,12 @@ public final class ReplyMemoryLimit {
    */
   int chunkBytes() {
     return Math.clamp(
-        (limitBytes / 4 - buffered.get()) / CHUNK_FRACTION, MIN_CHUNK_BYTES, MAX_CHUNK_BYTES);
+        (limitBytes() / 4 - buffered.get()) / CHUNK_FRACTION, MIN_CHUNK_BYTES, MAX_CHUNK_BYTES);
   }
 
   void addBuffered(long deltaBytes) {
     buffered.addAndGet(deltaBytes);
+    written.add(deltaBytes);
   }
 
   /** Counts a reply until {@link #release}. */
@@ -142,11 +191,17 @@ public final class ReplyMemoryLimit {
     if (known != null) {
       return known;
     }
+    long bytesBefore = written.bytes();
     Held whole = add(new Held(reply, measured.bytes, measured.length));
     for (byte[] string : measured.longStrings) {
       Held shared = holdAgain(string);
       whole.strings.add(
           shared != null ? shared : add(new Held(string, string.length, string.length)));
+    }
+    long addedBytes = written.bytes() - bytesBefore;
+    if (addedBytes > largestBytes) {
+      largest = whole;
+      largestBytes = addedBytes;
     }
     return whole;
   }
@@ -156,6 +211,7 @@ public final class ReplyMemoryLimit {
     first.holders = 1;
     held.put(first.content, first);
     heldBytes += first.bytes;
+    written.add(first.heapBytes());
     return first;
   }
 
@@ -164,6 +220,11 @@ public final class ReplyMemoryLimit {
     if (--reply.holders == 0) {
       held.remove(reply.content);
       heldBytes -= reply.bytes;
+      written.add(-reply.heapBytes());
+      if (reply.equals(largest)) {
+        largest = null;
+        largestBytes = 0;
+      }
       reply.strings.forEach(this::release);
     }
   }

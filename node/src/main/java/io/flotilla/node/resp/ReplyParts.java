@@ -1,11 +1,13 @@
 package io.flotilla.node.resp;
 
+import io.flotilla.node.heap.HeapSize;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.List;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /** Accessors for a reply's parts and its approximate length on the wire in either protocol. */
-final class ReplyParts {
+public final class ReplyParts {
   /** A type byte, a short length and two line ends. */
   private static final int FRAMING_BYTES = 8;
 
@@ -37,6 +39,26 @@ final class ReplyParts {
       return bulk.bytes();
     }
     return reply instanceof Reply.Verbatim verbatim ? verbatim.bytes() : null;
+  }
+
+  /** Visits the strings of a reply at all depths. */
+  public static void forEachString(Reply reply, Consumer<byte[]> visitor) {
+    byte[] string = string(reply);
+    if (string != null) {
+      visitor.accept(string);
+    } else {
+      elements(reply).forEach(each -> forEachString(each, visitor));
+    }
+  }
+
+  /** The heap that a reply occupies, given its size by content. */
+  public static long heapBytes(Reply reply, long contentBytes) {
+    if (contentBytes < HeapSize.MIN_PADDED_BYTES) {
+      return contentBytes;
+    }
+    long[] bytes = {contentBytes};
+    forEachString(reply, string -> bytes[0] += HeapSize.paddingOf(string.length));
+    return bytes[0];
   }
 
   /** The length of a reply without its elements. */

@@ -1,5 +1,6 @@
 package io.flotilla.node.resp;
 
+import io.flotilla.node.heap.HeapSize;
 import java.util.Arrays;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -20,11 +21,10 @@ import org.jspecify.annotations.Nullable;
  *   <li>It reads a plain array, not a socket buffer. If nothing was left over, that array is the
  *       caller's scratch buffer, shared by all connections of an event loop, so an idle connection
  *       holds no buffer.
- *   <li>An incomplete argument is accumulated in its own array, which grows with the bytes that
- *       actually arrive. Declaring 512 MB costs nothing, and a large value is not rescanned or
- *       recopied on each read.
- *   <li>A request is rejected based on its declared lengths, before it is buffered (see {@link
- *       RequestLimits}).
+ *   <li>An incomplete argument is accumulated in its own array, so a large value is not rescanned
+ *       or recopied on each read.
+ *   <li>A request is rejected, or waits for its {@link Memory}, based on its declared lengths,
+ *       before it is buffered (see {@link RequestLimits}).
  * </ul>
  *
  * <p>It accepts what Redis accepts, which is slightly more than the specification: any byte can
@@ -38,6 +38,20 @@ public final class RequestDecoder {
    */
   static final byte[][] DROPPED = new byte[0][];
 
+  /** The source of the memory for requests. */
+  interface Memory {
+    /**
+     * Whether the current request may grow to this much heap. If not, {@link #next} returns null
+     * and asks again in its next call.
+     *
+     * @param isOneWord whether it is a command such as EXEC, which may free memory
+     */
+    boolean admits(long heapBytes, boolean isOneWord);
+  }
+
+  /** Above the length of EXEC, DISCARD, UNWATCH and RESET. */
+  private static final int MAX_WORD_BYTES = 16;
+
   /** Overhead of an argument beyond its bytes: the array header and the reference to it. */
   static final int COST_PER_ARGUMENT = 24;
 
@@ -47,22 +61,20 @@ public final class RequestDecoder {
   private static final byte[][] NO_ARGUMENTS = new byte[0][];
 
   /**
-   * An argument's array is allocated up front up to this size; a longer one grows as its bytes
-   * arrive.
+   * An argument's array is allocated up front up to this size; a longer one once that much has
+   * arrived.
    */
   private static final int INITIAL_ARGUMENT_BYTES = 64 << 10;
 
   /** The argv array is allocated up front up to this size, for the same reason. */
   private static final int INITIAL_ARGUMENTS = 64;
 
-  /**
-   * The array of a longer argument is allocated in one step, on another thread, once the client has
-   * actually sent part of it.
-   */
+  /** The array of a longer argument is allocated on another thread. */
   private static final int HUGE_BYTES = 32 << 20;
 
   private final RequestLimits limits;
   private final SocketSettings sockets;
+  private final Memory memory;
 
   private boolean authenticated;
 
@@ -103,6 +115,9 @@ public final class RequestDecoder {
   /** The cost of the current request, according to its declared lengths. */
   private long cost;
 
+  /** The heap that {@link #memory} has admitted for the current request. */
+  private long heapBytes;
+
   /** The cost of the arguments in {@link #argv}. */
   private long argumentsCost;
 
@@ -116,10 +131,12 @@ public final class RequestDecoder {
    *     password is required
    */
   public RequestDecoder(RequestLimits limits, boolean authenticated) {
-    this(limits, new SocketSettings(), authenticated);
+    this(limits, new SocketSettings(), (bytes, isOneWord) -> true, authenticated);
   }
 
-  RequestDecoder(RequestLimits limits, SocketSettings sockets, boolean authenticated) {
+  RequestDecoder(
+      RequestLimits limits, SocketSettings sockets, Memory memory, boolean authenticated) {
+    this.memory = memory;
     this.limits = limits;
     this.sockets = sockets;
     this.authenticated = authenticated;
@@ -164,7 +181,7 @@ public final class RequestDecoder {
       at = 0;
       end = 0;
       owned = false;
-    } else if (!owned) {
+    } else if (!owned || unread() < window.length / 4) {
       window = Arrays.copyOfRange(window, at, end);
       end -= at;
       at = 0;
@@ -184,6 +201,21 @@ public final class RequestDecoder {
   /** The number of appended bytes not consumed yet. */
   public int unread() {
     return end - at;
+  }
+
+  /** The size of the array that holds the unread bytes. Call after {@link #releaseInput}. */
+  int windowBytes() {
+    return window.length;
+  }
+
+  /** The heap that the incomplete request may use, according to its declared lengths. */
+  long heapBytes() {
+    return heapBytes;
+  }
+
+  /** The input that is missing from the current argument, and needs no further memory. */
+  int missingBytes() {
+    return bulk < 0 ? 0 : bulk - filled;
   }
 
   /** The bytes of an incomplete request that are buffered outside the window. */
@@ -215,6 +247,7 @@ public final class RequestDecoder {
     argc = 0;
     partial = null;
     argumentsCost = 0;
+    heapBytes = 0;
   }
 
   /** The reason for the last {@link #DROPPED} returned by {@link #next}. */
@@ -236,6 +269,9 @@ public final class RequestDecoder {
   public byte @Nullable [][] next() throws ProtocolException {
     while (at < end || missing > 0) {
       if (missing == 0) {
+        if (dropping != null) {
+          return skipLine();
+        }
         if (window[at] != '*') {
           byte[][] inline = inline();
           if (inline == null || inline.length > 0) {
@@ -272,6 +308,7 @@ public final class RequestDecoder {
     argc = 0;
     dropping = null;
     argumentsCost = 0;
+    heapBytes = 0;
     return request;
   }
 
@@ -318,18 +355,31 @@ public final class RequestDecoder {
     if (length > RequestLimits.MAX_UNAUTHENTICATED_BULK_BYTES && !authenticated) {
       throw new ProtocolException("unauthenticated bulk length");
     }
-    at = cr + 2;
-    bulk = (int) length;
-    filled = 0;
-    partial = null;
-    cost += length + COST_PER_ARGUMENT;
-    if (cost > limits.maxRequestBytes() && dropping == null) {
+    long argumentCost = length + COST_PER_ARGUMENT;
+    if (cost + argumentCost > limits.maxRequestBytes() && dropping == null) {
       drop(ConnectionHandler.Drop.TOO_LARGE);
     }
     if (length > sockets.queryBufferBytes() && dropping == null) {
       throw new ProtocolException(OVER_QUERY_BUFFER);
     }
+    if (dropping == null
+        && !admit(
+            heapBytes + argumentCost + HeapSize.paddingOf(length),
+            argc == 0 && missing == 1 && length <= MAX_WORD_BYTES)) {
+      return false;
+    }
+    at = cr + 2;
+    bulk = (int) length;
+    filled = 0;
+    partial = null;
+    cost += argumentCost;
     return true;
+  }
+
+  private boolean admit(long bytes, boolean isOneWord) {
+    boolean admitted = memory.admits(bytes, isOneWord);
+    heapBytes = admitted ? bytes : heapBytes;
+    return admitted;
   }
 
   /** Reads the argument and the two bytes after it; false if they have not all arrived. */
@@ -346,10 +396,7 @@ public final class RequestDecoder {
     int take = Math.min(available, bulk - filled);
     byte[] begun = partial;
     int length = bulk;
-    if (begun != null
-        && length > HUGE_BYTES
-        && filled >= HUGE_BYTES / 4
-        && begun.length < filled + take) {
+    if (begun != null && length > HUGE_BYTES && begun.length < filled + take) {
       growth = () -> Arrays.copyOf(begun, length);
       return false;
     }
@@ -378,9 +425,7 @@ public final class RequestDecoder {
     if (into == null) {
       into = new byte[Math.min(bulk, Math.max(take, INITIAL_ARGUMENT_BYTES))];
     } else if (into.length < filled + take) {
-      into =
-          Arrays.copyOf(
-              into, (int) Math.min(bulk, Math.max(2L * into.length, (long) filled + take)));
+      into = Arrays.copyOf(into, bulk);
     }
     System.arraycopy(window, at, into, filled, take);
     partial = into;
@@ -398,6 +443,8 @@ public final class RequestDecoder {
   private byte @Nullable [][] inline() throws ProtocolException {
     int lf = find((byte) '\n', "too big inline request");
     if (lf < 0) {
+      var unused =
+          unread() > ConnectionMemory.OWN_BYTES && admit(RequestLimits.MAX_LINE_BYTES, false);
       return null;
     }
     int to = lf > at && window[lf - 1] == '\r' ? lf - 1 : lf;
@@ -405,13 +452,28 @@ public final class RequestDecoder {
     if (arguments == null) {
       throw new ProtocolException("unbalanced quotes in request");
     }
-    at = lf + 1;
     long sum = 0;
     for (byte[] argument : arguments) {
       sum += argument.length + COST_PER_ARGUMENT;
     }
+    if (!admit(sum, arguments.length == 1 && arguments[0].length <= MAX_WORD_BYTES)) {
+      return null;
+    }
+    at = lf + 1;
+    heapBytes = 0;
     lastCost = sum;
     return arguments;
+  }
+
+  /** Discards an inline command; null if its line is not complete. */
+  private byte @Nullable [][] skipLine() {
+    searched = 0;
+    while (at < end) {
+      if (window[at++] == '\n') {
+        return complete();
+      }
+    }
+    return null;
   }
 
   /** The index of the line's CR once the byte after it has arrived too; otherwise -1. */

@@ -2,20 +2,15 @@ package io.flotilla.node.resp;
 
 import io.flotilla.node.heap.HeapPlan;
 import io.flotilla.node.heap.HeapShare;
+import io.flotilla.node.heap.MemoryPool;
+import io.flotilla.node.heap.MemoryUse;
+import io.flotilla.node.heap.Reservation;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.LongAdder;
 
 /**
- * Tracks and limits the bytes of complete and partial requests that the node holds across all
- * connections.
- *
- * <p>The limit is enforced by backpressure: while the node is over it, a connection with requests
- * in flight is not read, and resumes when those requests complete. A connection with none in flight
- * may always send one, or many half-sent requests could stall all clients forever. However, while
- * the node is over the limit, a request longer than {@link #ALWAYS_ACCEPTED_BYTES} is dropped with
- * an error reply. The node therefore holds at most the limit plus that amount per connection.
- *
- * <p>Thread-safe.
+ * The limits and statistics for the requests of all connections. Each connection reserves its own
+ * requests; see {@link ConnectionMemory}. Thread-safe.
  */
 public final class RequestMemoryLimit {
   /**
@@ -24,59 +19,54 @@ public final class RequestMemoryLimit {
    */
   public static final long DEFAULT_MAX_PER_CONNECTION_BYTES = 16L << 20;
 
-  /**
-   * Request size accepted even when the node is over its limit: one protocol line, the minimum that
-   * a decoder must buffer.
-   */
-  static final long ALWAYS_ACCEPTED_BYTES = RequestLimits.MAX_LINE_BYTES;
-
   /** Object overhead of a pending or queued request, beyond its arguments. */
   public static final long REQUEST_OVERHEAD_BYTES = 160;
 
-  /** Bytes buffered behind a blocked command: several times a socket's default receive buffer. */
-  private static final long MAX_READ_AHEAD_BYTES = 1L << 20;
+  final MemoryPool pool;
 
+  /** The fixed state of connections, which {@code maxclients} bounds. */
+  final Reservation connections;
+
+  /** The input that connections have read but cannot decode yet. */
+  final Reservation input;
+
+  final WaitingHolders smallHolders = new WaitingHolders();
+  final WaitingHolders largeHolders = new WaitingHolders();
+
+  private final Reservation withoutConnection;
   private final long maxPerConnectionBytes;
   private final long maxBytes;
   private final AtomicLong held = new AtomicLong();
   private final AtomicLong readAhead = new AtomicLong();
   private final LongAdder disconnections = new LongAdder();
 
-  public RequestMemoryLimit(long maxPerConnectionBytes, long maxBytes) {
+  public RequestMemoryLimit(long maxPerConnectionBytes, long maxBytes, MemoryPool pool) {
     this.maxPerConnectionBytes = maxPerConnectionBytes;
     this.maxBytes = maxBytes;
+    this.pool = pool;
+    this.connections = pool.open(MemoryUse.CONNECTIONS);
+    this.input = pool.open(MemoryUse.PIPELINES);
+    this.withoutConnection = pool.open(MemoryUse.LARGE_REQUESTS);
   }
 
   /** The limits for this heap. */
   public static RequestMemoryLimit of(HeapPlan heap) {
-    return new RequestMemoryLimit(DEFAULT_MAX_PER_CONNECTION_BYTES, heap.bytes(HeapShare.REQUESTS));
+    return new RequestMemoryLimit(
+        DEFAULT_MAX_PER_CONNECTION_BYTES, heap.bytes(HeapShare.REQUESTS), heap.pool());
   }
 
-  /** The bytes currently held. */
+  /** The size of the complete and partial requests that the node holds, by content. */
   public long heldBytes() {
     return held.get();
   }
 
-  /** The limit for all requests together. */
+  /** The limit for one request. */
   public long maxBytes() {
     return maxBytes;
   }
 
   long maxPerConnectionBytes() {
     return maxPerConnectionBytes;
-  }
-
-  /** Whether the node is over its limit. */
-  public boolean isFull() {
-    return held.get() > maxBytes;
-  }
-
-  /**
-   * How many undecoded bytes a blocked connection may buffer. They can stay indefinitely, so the
-   * large allowance ends at half of the node's limit, which leaves capacity for other clients.
-   */
-  long readAheadBytes() {
-    return held.get() < maxBytes / 2 ? MAX_READ_AHEAD_BYTES : ALWAYS_ACCEPTED_BYTES;
   }
 
   /** The bytes in all {@link ReadAhead} buffers, which {@link #heldBytes} does not include. */
@@ -86,6 +76,16 @@ public final class RequestMemoryLimit {
 
   void addReadAhead(long delta) {
     readAhead.addAndGet(delta);
+    input.add(delta);
+  }
+
+  /** Whether connections may read only what they have reserved. */
+  boolean isInputFull() {
+    return pool.isFull(MemoryUse.PIPELINES);
+  }
+
+  long inputLimitBytes() {
+    return pool.limitBytes(MemoryUse.PIPELINES);
   }
 
   /** Counts the clients that were disconnected because their input did not fit. */
@@ -93,8 +93,14 @@ public final class RequestMemoryLimit {
     return disconnections;
   }
 
-  /** Counts bytes of requests as held, or with a negative amount as released. */
+  /** Reserves the memory of requests that outlive their connection, or releases it. */
   public void add(long delta) {
+    count(delta);
+    withoutConnection.add(delta);
+  }
+
+  /** Changes {@link #heldBytes} for requests that have a reservation of their own. */
+  public void count(long delta) {
     held.addAndGet(delta);
   }
 }

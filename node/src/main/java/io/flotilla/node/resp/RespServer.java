@@ -48,7 +48,7 @@ public final class RespServer implements AutoCloseable {
    * @param address the address to bind; port 0 picks a free port
    * @param loops the number of event loops, and thus of threads that serve clients
    * @param limits the limits for one request
-   * @param requestMemory the memory limit for all requests together
+   * @param requestMemory the memory for all requests together
    * @param authenticated whether clients start out authenticated
    * @param sockets the settings that can change at run time
    * @param tls whether plain or encrypted connections are accepted
@@ -194,12 +194,12 @@ public final class RespServer implements AutoCloseable {
                     TimeUnit.MILLISECONDS);
         var unused = channel.closeFuture().addListener(closed -> timer.cancel(false));
       }
-      options.tls().accepted(channel, () -> serve(channel));
+      NettyConnection connection = new NettyConnection(loops.loop(channel.eventLoop()), options);
+      channel.config().setRecvByteBufAllocator(new LimitedReads(connection::maxReadBytes));
+      options.tls().accepted(channel, () -> serve(channel, connection));
     }
 
-    private void serve(Channel channel) {
-      NettyLoop loop = loops.loop(channel.eventLoop());
-      NettyConnection connection = new NettyConnection(loop, options);
+    private void serve(Channel channel, NettyConnection connection) {
       channel.pipeline().addLast(connection);
       connection.open(channel, sessions);
     }

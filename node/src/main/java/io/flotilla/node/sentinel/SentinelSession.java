@@ -383,7 +383,8 @@ final class SentinelSession implements ConnectionHandler {
         Reply.error(
             switch (reason) {
               case TOO_LARGE -> "ERR the request is too large for the Sentinel port";
-              case OVERLOADED -> "TRYAGAIN overloaded: in-flight requests hold too much memory";
+              case OVERLOADED, OUT_OF_MEMORY ->
+                  "TRYAGAIN overloaded: in-flight requests hold too much memory";
             }));
   }
 

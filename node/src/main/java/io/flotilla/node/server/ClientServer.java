@@ -335,15 +335,16 @@ final class ClientServer {
     shards.pauseSweepsWhile(
         () -> sessionContext.clients().pause().isActive(sessionContext.wallMillis()));
     shards.setScriptCallListener(sessionContext.scriptCalls());
-    sessionContext.limitRepliesBy(shards::readBytes);
     shards.setMaxRequestBytes(sessionContext.requestMemory().maxBytes());
     RunMemory runs =
         new RunMemory(
             sessionContext.requestMemory(),
+            shards.heap().pool(),
             memory::freeHeapBytes,
             loops().home(),
             Duration.ofMillis(config.of(ConfigKeys.WRITE_DEADLINE_MILLIS)));
-    memory.countUnsentReplies(() -> sessionContext.unsentReplyBytes() + runs.unsentResultBytes());
+    memory.countUnsentReplies(
+        () -> sessionContext.pool().reservedBytes(io.flotilla.node.heap.MemoryUse.REPLIES));
     return new Receiver(
         loops().home(),
         shards::shard,

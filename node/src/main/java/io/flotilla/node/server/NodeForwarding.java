@@ -88,11 +88,11 @@ final class NodeForwarding implements AutoCloseable {
    * @param outbound the connections that carry this node's runs; has no peers yet
    */
   void start(NodeId self, Receiver receiver, PeerMesh inbound, PeerMesh outbound) {
-    ForwardingLinks links = new ForwardingLinks(clients.loops().home(), codec);
+    ForwardingLinks links = new ForwardingLinks(clients.loops().home(), codec, heap.pool());
     links.serve(inbound, receiver);
     forwarder.setNetworkDelays(group -> networkDelayNanos(group, outbound));
     links.connect(outbound, forwarder);
-    forwarder.start(self, receiver, clients.sessionContext()::areRepliesFull, hasPlainPort);
+    forwarder.start(self, receiver, clients.sessionContext().replyMemory()::isFull, hasPlainPort);
     clients.sessionContext().forwardWith(forwarder);
   }
 
@@ -140,7 +140,7 @@ final class NodeForwarding implements AutoCloseable {
   private long replyBytes() {
     return views.get().featureLevel() >= FeatureLevel.REPLY_COPIES
         ? clients.replyBytes()
-        : heap.bytes(HeapShare.UNSENT_REPLIES);
+        : heap.heapBytes() / 4;
   }
 
   @Override

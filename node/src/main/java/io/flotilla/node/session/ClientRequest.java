@@ -1,6 +1,7 @@
 package io.flotilla.node.session;
 
 import io.flotilla.node.consensus.GroupId;
+import io.flotilla.node.heap.HeapSize;
 import io.flotilla.node.routing.Route;
 import io.flotilla.node.session.NodeCommand.ReplyCallback;
 import io.flotilla.statemachine.reply.Reply;
@@ -52,6 +53,12 @@ public final class ClientRequest implements ReplyCallback {
   /** The bytes that {@link ReplyFlowControl} has counted for its reply. */
   private volatile long pendingBytes;
 
+  /** The size of the same parts of its reply by content. */
+  private long replyBytes;
+
+  /** The heap that it occupies beyond its cost, as reported to its connection. */
+  private long extraHeapBytes;
+
   private boolean cached;
 
   /** Whether it is a script that goes to its shard although memory is over the limit. */
@@ -88,6 +95,9 @@ public final class ClientRequest implements ReplyCallback {
     this.muted = muted;
     this.sinceNanos = sinceNanos;
     this.database = session.client().database();
+    for (int i = 0; cost >= HeapSize.MIN_PADDED_BYTES && i < arguments.length; i++) {
+      holdHeap(HeapSize.paddingOf(arguments[i].length));
+    }
   }
 
   // ------------------------------------------------------------------ request
@@ -190,6 +200,19 @@ public final class ClientRequest implements ReplyCallback {
     return cost;
   }
 
+  /** Keeps further heap reserved until its reply is written. */
+  void holdHeap(long bytes) {
+    extraHeapBytes += bytes;
+    session.connection().addHeap(bytes);
+  }
+
+  /** Releases that heap, and returns its size. */
+  long releaseHeap() {
+    long bytes = extraHeapBytes;
+    holdHeap(-bytes);
+    return bytes;
+  }
+
   /** CLIENT REPLY also controls its own reply. */
   void muted(boolean value) {
     muted = value;
@@ -251,6 +274,14 @@ public final class ClientRequest implements ReplyCallback {
 
   void pendingBytes(long bytes) {
     pendingBytes = bytes;
+  }
+
+  long replyBytes() {
+    return replyBytes;
+  }
+
+  void addReplyBytes(long bytes) {
+    replyBytes += bytes;
   }
 
   /** Counts it as a rejected call, because its shard's leader is out of memory. */

@@ -38,7 +38,7 @@ final class NodeCommandRunner implements CommandRunner {
         request.addExecutionTime(nanos);
         session.addBusyTime(nanos);
         if (!session.replyQueue().isFirst(request)) {
-          session.flow().onReplyBuilt(request, ReplySize.of(reply));
+          session.flow().onReplyBuilt(request, reply, ReplySize.of(reply));
         }
         request.complete(reply);
       }

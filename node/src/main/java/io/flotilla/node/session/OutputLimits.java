@@ -85,19 +85,18 @@ final class OutputLimits {
 
   /**
    * At the node's limit large reads wait, so a client that keeps reading stays connected. Messages
-   * and replies to writes cannot wait, so at the hard limit it is disconnected anyway.
+   * and replies to writes cannot wait, so beyond the pool it is disconnected anyway.
    */
   private boolean exceedsNodeShare() {
     int clients = Math.max(1, context.clients().count());
     ReplyMemoryLimit memory = context.replyMemory();
     long held = connection.heldOutputBytes();
-    if (memory.bytes() > memory.hardLimitBytes() && held > memory.bytes() / clients) {
+    if (memory.isOverdrawn() && held > memory.bytes() / clients) {
       return true;
     }
-    PendingReplies pending = context.pendingReplies();
     return connection.stalledTicks() >= MAX_STALLED_TICKS
-        && pending.isFull(false)
-        && held + session.flow().pendingBytes() > pending.totalBytes() / clients;
+        && memory.isFullForOthers()
+        && held + session.flow().pendingBytes() > memory.totalBytes() / clients;
   }
 
   private void disconnect(long output, boolean overNodeShare) {

@@ -2,7 +2,9 @@ package io.flotilla.node.session;
 
 import io.flotilla.node.resp.Connection;
 import io.flotilla.node.resp.ReplyMemoryLimit;
+import io.flotilla.node.resp.ReplyParts;
 import io.flotilla.node.shard.hooks.ReplyCapacity;
+import io.flotilla.statemachine.reply.Reply;
 import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -24,7 +26,7 @@ final class ReplyFlowControl {
 
   private final Session session;
   private final Connection connection;
-  private final PendingReplies node;
+  private final ReplyMemoryLimit node;
   private List<Waiter> waiters = new ArrayList<>(0);
 
   // Bytes of replies that are built but have not reached the connection. Written under the lock.
@@ -35,7 +37,7 @@ final class ReplyFlowControl {
   ReplyFlowControl(Session session) {
     this.session = session;
     this.connection = session.connection();
-    this.node = session.context().pendingReplies();
+    this.node = session.context().replyMemory();
   }
 
   /** The capacity for this request's reply. Thread-safe. */
@@ -49,7 +51,7 @@ final class ReplyFlowControl {
       return ReplyCapacity.CLOSED;
     }
     long unsent = connection.outputBytes() + (forFirst ? 0 : pendingBytes());
-    if (node.isFull(forFirst)) {
+    if (forFirst ? node.isFull() : node.isFullForOthers()) {
       return unsent < ReplyMemoryLimit.CONNECTION_BYTES_WHEN_FULL
           ? ReplyCapacity.SMALL
           : ReplyCapacity.NONE;
@@ -63,10 +65,15 @@ final class ReplyFlowControl {
   }
 
   /** Counts a reply, or part of one, that has been built. Thread-safe. */
-  void onReplyBuilt(ClientRequest request, long bytes) {
+  void onReplyBuilt(ClientRequest request, Reply reply, long bytes) {
     if (bytes >= COUNTED_FROM_BYTES) {
+      synchronized (this) {
+        request.addReplyBytes(bytes);
+      }
       // Shared strings can add up to far more than the memory that they use.
-      add(request, Math.min(bytes, session.context().replyMemory().limitBytes()));
+      add(
+          request,
+          Math.min(ReplyParts.heapBytes(reply, bytes), session.context().pool().capacityBytes()));
     }
   }
 
@@ -83,7 +90,7 @@ final class ReplyFlowControl {
       return;
     }
     request.pendingBytes(request.pendingBytes() + deltaBytes);
-    node.add(request.isFirst(), deltaBytes);
+    node.addPending(request.isFirst(), deltaBytes);
     if (request.isFirst()) {
       firstBytes += deltaBytes;
     } else {
@@ -147,8 +154,8 @@ final class ReplyFlowControl {
   void close() {
     synchronized (this) {
       closed = true;
-      node.add(true, -firstBytes);
-      node.add(false, -otherBytes);
+      node.addPending(true, -firstBytes);
+      node.addPending(false, -otherBytes);
       firstBytes = 0;
       otherBytes = 0;
     }

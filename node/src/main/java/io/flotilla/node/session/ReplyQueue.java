@@ -132,6 +132,7 @@ final class ReplyQueue {
       recordSizes(request, reply);
     }
     flow.written(request);
+    request.releaseHeap();
     connection.releaseRequest(request.cost());
     boolean failed = reply instanceof Reply.Error;
     if (failed) {
@@ -151,7 +152,7 @@ final class ReplyQueue {
     if (settings.largeRequestLog().logs(request.cost())) {
       recordSize(context.largeRequestLog(), settings.largeRequestLog(), request, request.cost());
     }
-    long replyBytes = request.pendingBytes() > 0 ? request.pendingBytes() : ReplySize.of(reply);
+    long replyBytes = request.replyBytes() > 0 ? request.replyBytes() : ReplySize.of(reply);
     if (settings.largeReplyLog().logs(replyBytes)) {
       recordSize(context.largeReplyLog(), settings.largeReplyLog(), request, replyBytes);
     }

@@ -11,6 +11,7 @@ import io.flotilla.node.routing.Route;
 import io.flotilla.node.session.SessionPauseReasons.Reason;
 import io.flotilla.node.shard.hooks.ConnectionListener;
 import io.flotilla.statemachine.acl.Permissions;
+import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -120,12 +121,13 @@ public final class Session implements ConnectionHandler, ConnectionListener {
   @Override
   public void dropped(Drop reason) {
     requests++;
-    transactions.markDirty();
+    transactions.abandon();
     rejectUnparsed(
         takeMuted(),
         switch (reason) {
           case TOO_LARGE -> ErrorReplies.TOO_LARGE;
           case OVERLOADED -> ErrorReplies.OVERLOADED;
+          case OUT_OF_MEMORY -> Meter.OUT_OF_MEMORY;
         });
   }
 

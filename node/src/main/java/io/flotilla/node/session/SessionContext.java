@@ -2,7 +2,6 @@ package io.flotilla.node.session;
 
 import io.flotilla.node.forwarding.Forwarder;
 import io.flotilla.node.heap.HeapPlan;
-import io.flotilla.node.heap.HeapShare;
 import io.flotilla.node.heap.MemoryPool;
 import io.flotilla.node.metadata.LeaderHints;
 import io.flotilla.node.metrics.LatencyEvents;
@@ -31,9 +30,6 @@ import org.jspecify.annotations.Nullable;
  * <p>Thread-safe. Its parts are interfaces or counters; nothing here blocks.
  */
 public final class SessionContext implements RespServer.Sessions {
-  /** However full the heap is, unsent replies may use this fraction of their share. */
-  private static final int MIN_OUTPUT_FRACTION = 4;
-
   /**
    * Provides specific errors for commands that Flotilla does not support, instead of "unknown
    * command".
@@ -65,10 +61,7 @@ public final class SessionContext implements RespServer.Sessions {
   private final CrossProtocolGuard crossProtocolGuard = new CrossProtocolGuard();
   private final RateMeter commandRate = new RateMeter();
   private final ReplyMemoryLimit replyMemory;
-  private final long maxOutputBytes;
-  private final PendingReplies pendingReplies;
   private final AtomicInteger parked = new AtomicInteger();
-  private volatile LongSupplier readBytes = () -> Long.MAX_VALUE;
   private volatile SessionSettings settings;
   private volatile @Nullable Forwarder forwarder;
 
@@ -106,10 +99,7 @@ public final class SessionContext implements RespServer.Sessions {
     this.nanoTime = nanoTime;
     this.wallMillis = wallMillis;
     this.latency = new LatencyEvents(wallMillis);
-    this.maxOutputBytes = heap.bytes(HeapShare.UNSENT_REPLIES);
-    this.replyMemory = new ReplyMemoryLimit(maxOutputBytes);
-    this.pendingReplies = new PendingReplies(replyMemory);
-    replyMemory.limit(maxOutputBytes, 2 * maxOutputBytes);
+    this.replyMemory = new ReplyMemoryLimit(heap.pool());
   }
 
   @Override
@@ -145,16 +135,6 @@ public final class SessionContext implements RespServer.Sessions {
     return forwarder;
   }
 
-  /** The memory used by this node's clients' replies that are built but not sent. */
-  public long unsentReplyBytes() {
-    return pendingReplies.totalBytes();
-  }
-
-  /** Whether clients have so many unread replies that further large ones should wait. */
-  public boolean areRepliesFull() {
-    return pendingReplies.isFull(true);
-  }
-
   /** The command registry. */
   public CommandRegistry registry() {
     return registry;
@@ -185,24 +165,10 @@ public final class SessionContext implements RespServer.Sessions {
     return counters;
   }
 
-  /**
-   * Samples the rates and updates the reply limit from the free memory. Call about once per second.
-   */
+  /** Samples the rates. Call about once per second. */
   public void tick() {
     commandRate.sample(registry.calls(), nanoTime());
     counters().tick(nanoTime());
-    // Buffered replies have reduced the free memory, and must not lower their own limit.
-    long limit =
-        Math.clamp(
-            Math.min(readBytes.getAsLong(), maxOutputBytes) + replyMemory.bytes() / 4,
-            maxOutputBytes / MIN_OUTPUT_FRACTION,
-            maxOutputBytes);
-    replyMemory.limit(limit, Math.max(2 * limit, maxOutputBytes));
-  }
-
-  /** Ties the limit on unsent replies to the total memory that one read on each shard may use. */
-  public void limitRepliesBy(LongSupplier bytes) {
-    readBytes = bytes;
   }
 
   /** The memory used by all clients' requests and unsent replies. */
@@ -314,9 +280,5 @@ public final class SessionContext implements RespServer.Sessions {
   /** The memory tracker for unsent replies. */
   public ReplyMemoryLimit replyMemory() {
     return replyMemory;
-  }
-
-  PendingReplies pendingReplies() {
-    return pendingReplies;
   }
 }

@@ -121,7 +121,7 @@ abstract class ShardRequest extends Request {
   @Override
   protected final void onReplyBuilt(Reply value, long replyBytes) {
     measured = true;
-    session.flow().onReplyBuilt(clientRequest(), replyBytes);
+    session.flow().onReplyBuilt(clientRequest(), value, replyBytes);
   }
 
   @Override

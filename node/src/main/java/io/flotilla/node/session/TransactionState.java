@@ -34,12 +34,6 @@ import org.jspecify.annotations.Nullable;
  */
 final class TransactionState {
   /**
-   * Bytes that a queue, or the watched keys, may hold even while the node is over its request
-   * memory limit.
-   */
-  private static final long ALWAYS_ACCEPTED_BYTES = 64 << 10;
-
-  /**
    * A watched key and the shard that issued its version. Versions are indexes in one shard's log.
    */
   record Watch(BatchItem.Watched condition, ShardId shard) {
@@ -67,8 +61,14 @@ final class TransactionState {
   /** The size of the queue, by {@link io.flotilla.node.resp.RequestDecoder#cost}. */
   private long queuedBytes;
 
+  /** The heap that the queued commands occupy beyond their costs. */
+  private long paddingBytes;
+
   /** Whether EXEC will abort. */
   private boolean dirty;
+
+  /** Whether it has lacked memory, and so keeps no commands. */
+  private boolean isAbandoned;
 
   private Map<WatchedKey, Watch> watched = new LinkedHashMap<>();
   private long watchedBytes;
@@ -191,11 +191,16 @@ final class TransactionState {
       session.dispatcher().reject(request, rejection);
       return;
     }
-    open.add(request);
-    queuedBytes += request.cost();
-    session.connection().retain(request.cost() + RequestMemoryLimit.REQUEST_OVERHEAD_BYTES);
-    session.client().queuedCommands(open.size());
-    session.client().queuedBytes(queuedBytes);
+    if (!isAbandoned) {
+      open.add(request);
+      queuedBytes += request.cost();
+      long padding = request.releaseHeap();
+      paddingBytes += padding;
+      session.connection().addHeap(padding);
+      session.connection().retain(request.cost() + RequestMemoryLimit.REQUEST_OVERHEAD_BYTES);
+      session.client().queuedCommands(open.size());
+      session.client().queuedBytes(queuedBytes);
+    }
     session.replyQueue().add(request);
     request.completeNotRun(Reply.QUEUED);
   }
@@ -205,7 +210,8 @@ final class TransactionState {
     if (bytes > context.settings().maxTransactionBytes()) {
       return ErrorReplies.TOO_LARGE;
     }
-    if (context.requestMemory().isFull() && bytes > ALWAYS_ACCEPTED_BYTES) {
+    if (!isAbandoned && !session.connection().tryReserve(0)) {
+      abandon();
       return ErrorReplies.OVERLOADED;
     }
     return session.shards().queuingRejection(request.entry());
@@ -229,16 +235,37 @@ final class TransactionState {
   }
 
   /** Makes EXEC abort the open transaction. */
-  void markDirty() {
+  private void markDirty() {
     dirty = queue != null;
+  }
+
+  /** Also frees its commands, because other clients may be waiting for their memory. */
+  void abandon() {
+    markDirty();
+    if (dirty) {
+      releaseQueue();
+      queue = new ArrayList<>();
+      isAbandoned = true;
+    }
+  }
+
+  private long retainedByQueue() {
+    return queuedBytes
+        + (queue == null ? 0 : queue.size()) * RequestMemoryLimit.REQUEST_OVERHEAD_BYTES;
+  }
+
+  private void releaseQueue() {
+    session.connection().addHeap(-paddingBytes);
+    session.connection().retain(-retainedByQueue());
+    paddingBytes = 0;
+    queuedBytes = 0;
   }
 
   /** Ends the transaction, if there is one, and unwatches all keys. */
   void end() {
-    int queued = queue == null ? 0 : queue.size();
-    session.connection().retain(-queuedBytes - queued * RequestMemoryLimit.REQUEST_OVERHEAD_BYTES);
+    releaseQueue();
     queue = null;
-    queuedBytes = 0;
+    isAbandoned = false;
     dirty = false;
     session.client().queuedCommands(-1);
     unwatch();
@@ -270,9 +297,7 @@ final class TransactionState {
   /** Stores the versions for EXEC, and replies OK to the client. */
   private void watch(ClientRequest request) {
     long more = (request.arguments().length - 1) * ClientMemory.NAME_OVERHEAD_BYTES;
-    RequestMemoryLimit requestMemory = context.requestMemory();
-    if (watchedBytes + more > ALWAYS_ACCEPTED_BYTES
-        && requestMemory.heldBytes() + more > requestMemory.maxBytes()) {
+    if (!session.connection().tryReserve(more)) {
       request.complete(ErrorReplies.OVERLOADED);
       return;
     }
@@ -380,6 +405,7 @@ final class TransactionState {
     List<byte[][]> onShard = plan.onShard();
     commands.forEach(each -> Monitor.feed(session, each));
     Monitor.feed(session, request);
+    request.holdHeap(retainedByQueue() + paddingBytes + watchedBytes);
     end();
     session.replyQueue().add(request);
     PendingExec pendingExec =

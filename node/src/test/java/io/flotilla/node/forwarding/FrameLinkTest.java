@@ -1,9 +1,13 @@
 package io.flotilla.node.forwarding;
 
+import static io.flotilla.node.forwarding.RunMemoryTest.run;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.flotilla.node.consensus.GroupId;
+import io.flotilla.node.heap.MemoryPool;
+import io.flotilla.node.heap.MemoryUse;
+import io.flotilla.node.heap.Reservation;
 import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.node.peer.FrameKind;
 import io.flotilla.node.peer.MalformedFrameException;
@@ -29,24 +33,33 @@ import java.util.Random;
 import java.util.UUID;
 import java.util.function.Consumer;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests the encoding of messages, and their transport in frames. */
 final class FrameLinkTest {
   private static final GroupId GROUP = new GroupId(new UUID(1, 2));
   private static final String GROUP_HEX = "00000000000000010000000000000002";
 
-  private record Frame(FrameKind kind, ByteBuffer body, Runnable onWritten) {}
+  private record Frame(boolean isForward, FrameKind kind, ByteBuffer body, Runnable onWritten) {}
 
   private final ManualLoop loop = new ManualLoop();
   private final Queue<Runnable> tasks = loop.tasks;
   private final Queue<Frame> frames = new ArrayDeque<>();
   private final List<Message> received = new ArrayList<>();
-  private final RequestMemoryLimit requests = new RequestMemoryLimit(1 << 20, 4 << 20);
+  private final RequestMemoryLimit requests =
+      new RequestMemoryLimit(1 << 20, 4 << 20, new MemoryPool(0));
+  private final MemoryPool senderPool = new MemoryPool(1L << 30);
+
+  /** Each use gets 5 MiB. */
+  private final MemoryPool pool = new MemoryPool(15 << 20);
+
   private final RunMemory memory =
-      new RunMemory(requests, () -> Long.MAX_VALUE, loop, Duration.ofSeconds(5));
+      new RunMemory(requests, pool, () -> Long.MAX_VALUE, loop, Duration.ofSeconds(5));
   private boolean closed;
-  private final FrameLink sending = newLink();
-  private final FrameLink receiving = newLink();
+  private final FrameLink sending = newLink(true, senderPool);
+  private final FrameLink receiving = newLink(false, pool);
 
   @Test
   void everyMessageArrivesUnchanged() {
@@ -102,13 +115,88 @@ final class FrameLinkTest {
     sending.limitRuns(memory.open(false));
 
     sending.send(large);
-    assertThat(memory.unsentResultBytes()).isGreaterThanOrEqualTo(2 << 20);
+    assertThat(senderPool.reservedBytes()).isGreaterThanOrEqualTo(2 << 20);
     deliver();
-    assertThat(memory.unsentResultBytes()).isZero();
+    assertThat(senderPool.reservedBytes()).isZero();
 
     sending.send(large);
     sending.closed();
-    assertThat(memory.unsentResultBytes()).isZero();
+    assertThat(senderPool.reservedBytes()).isZero();
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {60_000, 1 << 20})
+  void resultsWaitAtTheLeaderUntilTheirOriginHasMemory(int valueBytes) {
+    Reservation unread = pool.open(MemoryUse.REPLIES);
+    receiving.onMessage(message -> {
+      received.add(message);
+      unread.add(MessageCodec.estimateBytes(message));
+    });
+    receiving.limitResults();
+    deliver();
+
+    for (int i = 0; i < 200; i++) {
+      sending.sendInTurn(result(Reply.bulk(new byte[valueBytes])), false);
+    }
+    deliver();
+    assertThat(pool.reservedBytes()).isBetween(3L << 20, (5L << 20) + ResultWindow.BASE_BYTES);
+    assertThat(senderPool.reservedBytes()).isGreaterThan(100L * valueBytes);
+
+    for (int round = 0; round < 200; round++) {
+      unread.close();
+      deliver();
+    }
+    assertThat(received.size()).isEqualTo(200);
+    assertThat(pool.reservedBytes() + senderPool.reservedBytes()).isZero();
+  }
+
+  @Test
+  void smallResultsAndStepsOvertakeAWaitingResult() {
+    fillOrigin();
+    sending.sendInTurn(result(Reply.bulk(new byte[20 << 20])), false);
+    sending.sendInTurn(result(Reply.OK), true);
+    sending.send(result(Reply.bulk(new byte[1 << 20])));
+    deliver();
+
+    assertThat(received.size()).isEqualTo(2);
+    assertThat(sending.isCongested()).isTrue();
+    assertThat(sending.hasBacklog()).as("writes wait").isFalse();
+    sending.sendInTurn(result(Reply.bulk(new byte[1 << 20])), true);
+    assertThat(sending.hasBacklog()).as("writes wait").isTrue();
+
+    sending.closed();
+    receiving.closed();
+    assertThat(senderPool.reservedBytes() + pool.waiters(MemoryUse.REPLIES)).isZero();
+  }
+
+  @ParameterizedTest
+  @CsvSource({"false, REJECTED", "true, UNKNOWN"})
+  void resultThatGetsNoMemoryArrivesWithoutItsReplies(boolean isLogged, Message.End end) {
+    fillOrigin();
+    sending.sendInTurn(result(Reply.bulk(new byte[1 << 20])), isLogged);
+    deliver();
+    loop.expireTimers();
+    deliver();
+
+    Message.Result result = (Message.Result) received.getFirst();
+    assertThat(result.end()).isEqualTo(end);
+    assertThat(result.outcomes()).isEmpty();
+    assertThat(senderPool.reservedBytes()).isZero();
+  }
+
+  @Test
+  void originThatGrantsNothingGetsItsResults() {
+    pool.open(MemoryUse.REPLIES).add(5 << 20);
+    sending.sendInTurn(result(Reply.bulk(new byte[1 << 20])), false);
+    deliver();
+
+    assertThat(received.size()).isOne();
+  }
+
+  private void fillOrigin() {
+    pool.open(MemoryUse.REPLIES).add(5 << 20);
+    receiving.limitResults();
+    deliver();
   }
 
   @Test
@@ -166,23 +254,23 @@ final class FrameLinkTest {
   @Test
   void largeRunIsRejectedByItsHeapSizeUntilOtherOriginsReleaseMemory() {
     byte[][] argv = new byte[100_000][0];
-    Message run =
+    Message execute =
         new Message.Execute(GROUP, 7, 1, null, 0, false, 1, List.of(call("a").withArguments(argv)));
     RunMemory.Account other = memory.open(false);
-    assertThat(other.reserve(3 << 20)).isNull();
+    assertThat(other.reserve(run(3 << 20))).isNull();
     receiving.limitRuns(memory.open(false));
 
-    sending.send(run);
+    sending.send(execute);
     deliver();
     loop.expireTimers();
     deliver();
     assertThat(received).containsExactly(MemoryRejection.OVERLOADED.resultOf(GROUP, 7));
 
-    other.release(3 << 20);
-    sending.send(run);
+    other.release(run(3 << 20));
+    sending.send(execute);
     deliver();
-    assertThat(hex(received.getLast()).equals(hex(run))).isTrue();
-    assertThat(requests.heldBytes()).isZero();
+    assertThat(hex(received.getLast()).equals(hex(execute))).isTrue();
+    assertThat(requests.heldBytes() + pool.reservedBytes()).isZero();
   }
 
   @Test
@@ -191,7 +279,7 @@ final class FrameLinkTest {
     sendRun(2, 1 << 20);
     assertThat(received).isEmpty();
 
-    other.release(3 << 20);
+    other.release(run(3 << 20));
     deliver();
     assertThat(received).containsExactly(MemoryRejection.SEND_AGAIN.resultOf(GROUP, 1));
     sendRun(3, 4 << 20);
@@ -205,20 +293,20 @@ final class FrameLinkTest {
   @Test
   void memoryForARunThatIsNotSentAgainIsReleased() {
     RunMemory.Account other = queueRunOfClient1();
-    other.release(3 << 20);
+    other.release(run(3 << 20));
     deliver();
-    assertThat(other.reserve(3 << 20)).isEqualTo(MemoryRejection.OVERLOADED);
+    assertThat(other.reserve(run(3 << 20))).isEqualTo(MemoryRejection.OVERLOADED);
 
     loop.expireTimers();
     deliver();
-    assertThat(other.reserve(5 << 20)).isNull();
+    assertThat(other.reserve(run(5 << 20))).isNull();
     assertThat(received).hasSize(1);
   }
 
   /** Returns the origin whose 3 MiB the run waits for. */
   private RunMemory.Account queueRunOfClient1() {
     RunMemory.Account other = memory.open(false);
-    assertThat(other.reserve(3 << 20)).isNull();
+    assertThat(other.reserve(run(3 << 20))).isNull();
     receiving.limitRuns(memory.open(false));
     sendRun(1, 4 << 20);
     return other;
@@ -234,10 +322,10 @@ final class FrameLinkTest {
   void partialRunCountsUntilItsLinkCloses() {
     receiving.limitRuns(memory.open(false));
     receiving.onPiece(firstPieceOfRun(1 << 20));
-    assertThat(requests.heldBytes()).isEqualTo(1 << 20);
+    assertThat(pool.reservedBytes()).isEqualTo(2 << 20);
 
     receiving.closed();
-    assertThat(requests.heldBytes()).isZero();
+    assertThat(requests.heldBytes() + pool.reservedBytes()).isZero();
   }
 
   @Test
@@ -247,7 +335,7 @@ final class FrameLinkTest {
     deliver();
 
     assertThat(closed).isTrue();
-    assertThat(requests.heldBytes()).isZero();
+    assertThat(requests.heldBytes() + pool.reservedBytes()).isZero();
   }
 
   /** Has 30 bytes of a run, all zero except for its type. */
@@ -331,7 +419,7 @@ final class FrameLinkTest {
     return new Call(item, new Scope(3, Scope.Mode.PLAIN), true, false, false, null);
   }
 
-  private static Message result(Reply reply) {
+  private static Message.Result result(Reply reply) {
     return new Message.Result(
         GROUP, 1, 2, List.of(Message.Outcome.of(reply)), Message.End.COMPLETE, "");
   }
@@ -349,32 +437,41 @@ final class FrameLinkTest {
       }
       Frame frame = frames.poll();
       if (frame != null) {
+        FrameLink to = frame.isForward ? receiving : sending;
         if (frame.kind.equals(FrameKind.FORWARD)) {
-          receiving.onFrame(frame.body);
+          to.onFrame(frame.body);
         } else if (frame.kind.equals(FrameKind.FORWARD_SIZE)) {
-          receiving.onSize(frame.body);
+          to.onSize(frame.body);
+        } else if (frame.kind.equals(FrameKind.FORWARD_CREDIT)) {
+          to.onCredit(frame.body);
         } else {
-          receiving.onPiece(frame.body);
+          to.onPiece(frame.body);
         }
         frame.onWritten.run();
       }
     }
   }
 
-  private FrameLink newLink() {
-    FrameLink link = new FrameLink(new FakeConnection(), loop, tasks::add);
+  private FrameLink newLink(boolean isForward, MemoryPool memory) {
+    FrameLink link = new FrameLink(new FakeConnection(isForward), loop, tasks::add, memory);
     link.onMessage(received::add);
     return link;
   }
 
   private final class FakeConnection implements PeerConnection {
+    private final boolean isForward;
+
+    FakeConnection(boolean isForward) {
+      this.isForward = isForward;
+    }
+
     @Override
     public void sendReliably(
         FrameKind kind, int bytes, Consumer<ByteBuffer> body, Runnable onWritten) {
       assertThat(bytes).isLessThan(PeerMesh.FRAME_BYTES_MAX);
       ByteBuffer buffer = ByteBuffer.allocate(bytes);
       body.accept(buffer);
-      frames.add(new Frame(kind, buffer.flip(), onWritten));
+      frames.add(new Frame(isForward, kind, buffer.flip(), onWritten));
     }
 
     @Override

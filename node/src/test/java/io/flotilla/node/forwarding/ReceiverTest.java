@@ -75,16 +75,16 @@ final class ReceiverTest {
   }
 
   @Test
-  void manySmallReadsWaitForTheLinkWhileASingleOnePasses() {
+  void runOfReadsEndsEarlyWhileTheLinkIsCongested() {
     link.capacity = 0;
     execute(null, 20, "GET b");
-    execute(null, 1, "GET b");
-    origins.step(20_000);
-    assertThat(link.results).map(result -> result.outcomes().size()).containsExactly(1);
-
+    origins.stepUntil(() -> link.results.size() == 1);
     link.capacity = Integer.MAX_VALUE;
-    origins.step(20_000);
+    execute(null, 20, "GET b");
+    origins.stepUntil(() -> link.results.size() == 2);
+
     assertThat(link.results).map(result -> result.outcomes().size()).containsExactly(1, 20);
+    assertThat(link.results.getFirst().end()).isEqualTo(Message.End.SKIPPED);
   }
 
   @Test

@@ -50,27 +50,10 @@ public final class SimulatedConnection {
     forwarder.home.schedule(() -> toLeader.network.execute(notice), delayNanos);
   }
 
-  /** A large run takes its turn for memory first, as in {@link IncomingMessage}. */
   private void receiveAtLeader(Message message) {
-    if (!toOrigin.open) {
-      return;
+    if (toOrigin.open) {
+      origin.onMessage((Message.ToLeader) message);
     }
-    long bytes = MessageCodec.estimateBytes(message);
-    if (bytes > FrameLink.MAX_SMALL_BYTES && message instanceof Message.Execute run) {
-      boolean isUrgent = StepClass.of(run.calls().getFirst()).isUrgent();
-      RunMemory.Account memory = origin.memory.of(isUrgent);
-      MemoryRejection rejection = memory.reserveInTurn(bytes, run.client());
-      if (rejection != null) {
-        memory.reject(
-            rejection,
-            new Message.Header(run.group(), run.attempt(), run.client(), isUrgent),
-            bytes,
-            toOrigin);
-        return;
-      }
-      memory.release(bytes);
-    }
-    origin.onMessage((Message.ToLeader) message);
   }
 
   private void receiveAtOrigin(Message message) {

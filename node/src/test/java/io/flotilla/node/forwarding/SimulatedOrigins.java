@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.consensus.ShardLog;
 import io.flotilla.node.heap.HeapPlan;
+import io.flotilla.node.heap.MemoryPool;
 import io.flotilla.node.metadata.LeaderHints;
 import io.flotilla.node.resp.RequestMemoryLimit;
 import io.flotilla.node.shard.SimulatedReplicas;
@@ -51,7 +52,10 @@ final class SimulatedOrigins {
   final List<Node> nodes = new ArrayList<>();
 
   /** Counts the runs that all leaders hold for other nodes. */
-  final RequestMemoryLimit requests = new RequestMemoryLimit(1 << 20, 2 << 20);
+  final RequestMemoryLimit requests = new RequestMemoryLimit(1 << 20, 2 << 20, new MemoryPool(0));
+
+  /** Has their memory: a use gets 3 MiB of it. */
+  final MemoryPool pool = new MemoryPool(9 << 20);
 
   /** The nodes that keep sending to their leader for as long as it considers itself the leader. */
   final List<Node> lateLearners = new ArrayList<>();
@@ -85,7 +89,7 @@ final class SimulatedOrigins {
               group -> host.shard(),
               SimulatedReplicas.TABLE,
               admission,
-              new RunMemory(requests, () -> Long.MAX_VALUE, host.home(), deadline),
+              new RunMemory(requests, pool, () -> Long.MAX_VALUE, host.home(), deadline),
               relay);
       Forwarder forwarder =
           new Forwarder(

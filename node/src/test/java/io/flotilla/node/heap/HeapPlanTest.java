@@ -18,10 +18,10 @@ final class HeapPlanTest {
 
   /** The limits overcommit the heap. Run AllAccountsTest before you raise these sums. */
   @ParameterizedTest
-  @CsvSource({"512, 72", "8192, 71"})
+  @CsvSource({"512, 9", "8192, 8"})
   void worstCaseSum(long heapMebibytes, long percent) {
     HeapPlan plan = new HeapPlan(heapMebibytes << 20);
-    long sum = 2 * plan.bytes(HeapShare.REQUESTS); // RunMemory's limits follow that on requests.
+    long sum = 0;
     for (HeapShare share : HeapShare.values()) {
       sum +=
           switch (share.scope) {
@@ -63,8 +63,7 @@ final class HeapPlanTest {
 
   private static String use(HeapShare share) {
     return switch (share) {
-      case REQUESTS -> "Requests of a node's clients";
-      case UNSENT_REPLIES -> "Unread replies";
+      case REQUESTS -> "One request or transaction";
       case COMMAND_CHUNKS -> "Chunks of large commands, before shards take turns";
       case LOG_BLOCK_POOL -> "Free log buffers";
       case ARCHIVE_INDEX -> "Index of the archive's backlog";

@@ -6,6 +6,9 @@ import static org.awaitility.Awaitility.await;
 
 import io.flotilla.node.config.NodeConfig;
 import io.flotilla.node.heap.HeapPlan;
+import io.flotilla.node.heap.MemoryPool;
+import io.flotilla.node.heap.MemoryUse;
+import io.flotilla.node.heap.Reservation;
 import io.flotilla.node.tls.Authority;
 import io.flotilla.node.tls.NodeTls;
 import io.flotilla.node.tls.PortTls;
@@ -23,6 +26,7 @@ import java.net.Socket;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.ArrayDeque;
+import java.util.ArrayList;
 import java.util.Deque;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -52,7 +56,8 @@ class RespServerTest {
   /** A thousand of these exceed the buffers of both sockets. */
   private static final String VALUE = "v".repeat(24_000);
 
-  private final ReplyMemoryLimit replies = new ReplyMemoryLimit(1L << 30);
+  private final MemoryPool pool = new MemoryPool(0);
+  private final ReplyMemoryLimit replies = new ReplyMemoryLimit(pool);
   private final SocketSettings sockets = new SocketSettings();
   private final List<Echo> sessions = new CopyOnWriteArrayList<>();
   private @org.jspecify.annotations.Nullable RespServer server;
@@ -61,6 +66,7 @@ class RespServerTest {
 
   RespServerTest(SocketTransport transport) {
     this.transport = transport;
+    pool.resize(3L << 30);
   }
 
   /** Echoes requests, holds HOLD requests until released, and closes on QUIT. */
@@ -160,7 +166,7 @@ class RespServerTest {
 
   @Test
   void pipelinedRepliesAreInOrder() throws IOException {
-    try (Socket client = connect(RequestMemoryLimit.of(new HeapPlan(1L << 30)))) {
+    try (Socket client = connect(requestMemory())) {
       send(client, "*2\r\n$4\r\nECHO\r\n$1\r\na\r\nECHO b\r\nECHO \"c d\"\r\n");
       expect(client, "$1\r\na\r\n$1\r\nb\r\n$3\r\nc d\r\n");
     }
@@ -168,7 +174,7 @@ class RespServerTest {
 
   @Test
   void repliesThatMayWaitAreSentAtTheNextTick() throws IOException {
-    try (Socket client = connect(RequestMemoryLimit.of(new HeapPlan(1L << 30)))) {
+    try (Socket client = connect(requestMemory())) {
       send(client, "ECHO a\r\nEXEC\r\n");
       expect(client, "$1\r\na\r\n");
       assertThat(only().ticks).hasValueGreaterThan(only().ticksAtExec);
@@ -177,7 +183,7 @@ class RespServerTest {
 
   @Test
   void shortStringsOfEveryLengthAreEncoded() throws IOException {
-    try (Socket client = connect(RequestMemoryLimit.of(new HeapPlan(1L << 30)))) {
+    try (Socket client = connect(requestMemory())) {
       for (int length = 0; length <= 101; length++) {
         String bulk = "$" + length + "\r\n" + "x".repeat(length) + "\r\n";
         send(client, "*2\r\n$4\r\nECHO\r\n" + bulk);
@@ -189,7 +195,7 @@ class RespServerTest {
   @Test
   void largeValuesGoBothWays() throws IOException {
     String value = "0123456789abcdef".repeat(200_000);
-    try (Socket client = connect(RequestMemoryLimit.of(new HeapPlan(1L << 30)))) {
+    try (Socket client = connect(requestMemory())) {
       Thread writer =
           Thread.ofVirtual()
               .start(() -> {
@@ -208,7 +214,7 @@ class RespServerTest {
 
   @Test
   void protocolErrorFollowsEarlierRepliesAndClosesConnection() throws IOException {
-    try (Socket client = connect(RequestMemoryLimit.of(new HeapPlan(1L << 30)))) {
+    try (Socket client = connect(requestMemory())) {
       send(client, "ECHO a\r\n*1\r\n:9\r\nECHO never\r\n");
       expect(client, "$1\r\na\r\n-ERR Protocol error: expected '$', got ':'\r\n");
       assertThat(client.getInputStream().read()).isEqualTo(-1);
@@ -219,7 +225,7 @@ class RespServerTest {
 
   @Test
   void lastReplyArrivesWhileClientKeepsSending() throws IOException {
-    try (Socket client = connect(RequestMemoryLimit.of(new HeapPlan(1L << 30)))) {
+    try (Socket client = connect(requestMemory())) {
       send(client, "QUIT bye\r\n" + "ECHO x\r\n".repeat(20_000));
       expect(client, "$3\r\nbye\r\n");
       assertThat(client.getInputStream().read()).isEqualTo(-1);
@@ -229,7 +235,7 @@ class RespServerTest {
 
   @Test
   void stalledConnectionIsNotDecodedUntilResumed() throws IOException {
-    try (Socket client = connect(RequestMemoryLimit.of(new HeapPlan(1L << 30)))) {
+    try (Socket client = connect(requestMemory())) {
       send(client, "STALL a\r\nECHO b\r\n");
       expect(client, "$1\r\na\r\n");
       send(client, "ECHO c\r\n");
@@ -242,7 +248,7 @@ class RespServerTest {
 
   @Test
   void requestsInFlightOfOneConnectionAreBounded() throws Exception {
-    try (Socket client = connect(new RequestMemoryLimit(10_000, 1L << 30))) {
+    try (Socket client = connect(new RequestMemoryLimit(10_000, 1L << 30, pool))) {
       String request =
           "HOLD " + "x".repeat(816) + "\r\n"; // 4 + 816 + 2 × 24 + 160, so ten reach the limit
       Thread writer = Thread.ofVirtual().start(() -> send(client, request.repeat(100)));
@@ -259,40 +265,105 @@ class RespServerTest {
   }
 
   @Test
-  void fullNodeAcceptsOneRequestPerConnectionAndDropsLongOnes() throws IOException {
-    RequestMemoryLimit requestMemory = new RequestMemoryLimit(1 << 20, 50_000);
-    try (Socket hog = connect(requestMemory);
-        Socket other = new Socket(InetAddress.getLoopbackAddress(), port())) {
-      other.setSoTimeout(TIMEOUT_MILLIS);
-      send(hog, ("HOLD " + "x".repeat(9000) + "\r\n").repeat(20));
-      await().until(() -> requestMemory.heldBytes() > 50_000 && sessions.size() == 2);
-      int taken = sessions.get(0).seen.get();
-      assertThat(taken).isLessThan(20);
+  void largeRequestWaitsForMemoryWhileSmallOnesAreServed() throws IOException {
+    try (Socket hog = connectToSmallPool();
+        Socket waiter = connectAgain();
+        Socket other = connectAgain()) {
+      send(hog, "*2\r\n$4\r\nHOLD\r\n" + bulk(800_000));
+      await().until(() -> only().seen.get() == 1);
+      sendAsync(waiter, "*2\r\n$4\r\nECHO\r\n" + bulk(800_000));
+      await().until(() -> pool.waiters(MemoryUse.LARGE_REQUESTS) == 1);
 
-      send(other, "ECHO a\r\nECHO b\r\n");
-      expect(other, "$1\r\na\r\n$1\r\nb\r\n");
-      send(other, "*2\r\n$4\r\nECHO\r\n$200000\r\n");
-      for (int i = 0; i < 20; i++) {
-        send(other, "y".repeat(10_000));
-      }
-      send(other, "\r\nECHO c\r\n");
-      expect(other, "-ERR OVERLOADED\r\n$1\r\nc\r\n");
+      send(other, "ECHO a\r\n*2\r\n$4\r\nECHO\r\n" + bulk(30_000));
+      expect(other, "$1\r\na\r\n" + bulk(30_000));
+      assertThat(sessions.get(1).seen).hasValue(0);
 
-      await()
-          .until(() -> {
-            sessions.get(0).release();
-            return sessions.get(0).seen.get() == 20;
-          });
-      sessions.get(0).release();
-      expect(hog, "+OK\r\n".repeat(20));
-      await().until(() -> requestMemory.heldBytes() == 0);
+      only().release();
+      expect(waiter, bulk(800_000));
+    }
+    await().until(() -> pool.reservedBytes() == 0);
+  }
+
+  @Test
+  void connectionsWithoutMemoryReadLittleAndShortRequestsAreServed() throws IOException {
+    List<Socket> clients = new ArrayList<>(List.of(connectToSmallPool()));
+    Reservation others = pool.open(MemoryUse.APPLYING);
+    others.add(3 << 20);
+    for (int i = 0; i < 20; i++) {
+      clients.add(connectAgain());
+      sendAsync(clients.getLast(), "*2\r\n$4\r\nECHO\r\n" + bulk(60_000));
+    }
+    await().until(() -> pool.waiters(MemoryUse.REQUESTS) == 20);
+    assertThat(sessions).allMatch(each -> each.connection.bytesIn() <= ConnectionMemory.OWN_BYTES);
+    send(clients.getFirst(), "ECHO a\r\nECHO b\r\nECHO c\r\n");
+    expect(clients.getFirst(), "$1\r\na\r\n$1\r\nb\r\n$1\r\nc\r\n");
+
+    others.close();
+    clients.removeFirst().close();
+    for (Socket client : clients) {
+      expect(client, bulk(60_000));
+      client.close();
+    }
+  }
+
+  @Test
+  void youngestOfTheHoldersThatAllWaitIsRefused() throws IOException {
+    try (Socket oldest = connectToSmallPool();
+        Socket youngest = connectAgain()) {
+      send(oldest, "*3\r\n$4\r\nECHO\r\n" + bulk(450_000));
+      send(youngest, "*3\r\n$4\r\nECHO\r\n" + bulk(450_000));
+      await().until(() -> pool.reservedBytes(MemoryUse.LARGE_REQUESTS) > 800_000);
+      sendAsync(oldest, bulk(450_000));
+      await().until(() -> pool.waiters(MemoryUse.LARGE_REQUESTS) == 1);
+      sendAsync(youngest, bulk(450_000));
+
+      expect(youngest, "-ERR OVERLOADED\r\n");
+      expect(oldest, bulk(450_000));
+    }
+  }
+
+  @Test
+  void clientThatDeclaresALengthAndStallsLosesItsMemory() throws IOException {
+    try (Socket stalled = connectToSmallPool();
+        Socket waiter = connectAgain()) {
+      send(stalled, "*2\r\n$4\r\nECHO\r\n$800000\r\n");
+      await().until(() -> pool.reservedBytes(MemoryUse.LARGE_REQUESTS) > 0);
+      sendAsync(waiter, "*2\r\n$4\r\nECHO\r\n" + bulk(800_000));
+      tickUntil(() -> sessions.get(1).seen.get() == 1);
+
+      expect(waiter, bulk(800_000));
+      send(stalled, "x".repeat(800_000) + "\r\nECHO a\r\n");
+      expect(stalled, "-ERR OVERLOADED\r\n$1\r\na\r\n");
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void requestThatGetsNoMemoryInTimeIsDropped(boolean isInline) throws IOException {
+    try (Socket client = connectToSmallPool()) {
+      pool.open(MemoryUse.APPLYING).add(3 << 20);
+      String start = isInline ? "ECHO " : "*2\r\n$4\r\nECHO\r\n$50000\r\n";
+      sendAsync(client, start + "*".repeat(50_000) + "\r\nECHO a\r\n");
+      tickUntil(() -> only().seen.get() == 1);
+
+      expect(client, "-ERR OVERLOADED\r\n$1\r\na\r\n");
+    }
+  }
+
+  @Test
+  void requestAboveThePoolIsDroppedAndOneBelowItIsServedAlone() throws IOException {
+    try (Socket client = connectToSmallPool()) {
+      String start = "*2\r\n$4\r\nECHO\r\n";
+      sendAsync(client, start + bulk(4 << 20) + start + bulk(2 << 20));
+
+      expect(client, "-ERR OUT_OF_MEMORY\r\n" + bulk(2 << 20));
     }
   }
 
   @Test
   void clientThatStopsReadingGetsBackpressure() throws Exception {
     String value = "v".repeat(1 << 20);
-    try (Socket client = connect(RequestMemoryLimit.of(new HeapPlan(4L << 30)))) {
+    try (Socket client = connect(requestMemory())) {
       Thread writer =
           Thread.ofVirtual()
               .start(() -> {
@@ -311,13 +382,13 @@ class RespServerTest {
 
   @Test
   void pipelineThatIsWrittenBeforeAnyReplyIsReadIsServed() throws IOException {
-    replies.limit(32 << 20, Long.MAX_VALUE);
-    replies.addBuffered(31 << 20);
-    RequestMemoryLimit memory = new RequestMemoryLimit(1 << 20, 1 << 20);
+    pool.resize(180 << 20);
+    replies.addBuffered(59 << 20);
+    RequestMemoryLimit memory = requestMemory();
     try (Socket client = connect(memory)) {
       assertThat(writePipeline(client, "")).succeedsWithin(TestTimeouts.WAIT);
       assertThat(memory.readAheadHeldBytes()).isPositive();
-      assertThat(memory.isFull()).isFalse();
+      assertThat(pool.isFull(MemoryUse.REQUESTS)).isFalse();
 
       expectPipeline(client);
       assertThat(memory.readAheadHeldBytes()).isZero();
@@ -327,7 +398,7 @@ class RespServerTest {
   @ParameterizedTest
   @ValueSource(strings = {"BLOCK", "STALL"})
   void pipelineBehindAWaitingCommandCanBeWritten(String command) throws IOException {
-    try (Socket client = connect(RequestMemoryLimit.of(new HeapPlan(0)))) {
+    try (Socket client = connect(requestMemory())) {
       tickUntil(writePipeline(client, command + " a\r\n")::isDone);
       only().connection.loop().execute(only().connection::resume);
 
@@ -340,12 +411,12 @@ class RespServerTest {
   @CsvSource({"ECHO, true", "ECHO, false", "BLOCK, true"})
   void pipelineAboveALimitIsDisconnected(String first, boolean ofNode) throws IOException {
     if (ofNode) {
-      replies.limit(1 << 20, Long.MAX_VALUE);
+      pool.resize(3 << 20);
     } else {
-      replies.addBuffered(replies.limitBytes());
+      replies.addBuffered(pool.limitBytes(MemoryUse.REPLIES));
       sockets.setQueryBufferBytes(1 << 20);
     }
-    RequestMemoryLimit memory = RequestMemoryLimit.of(new HeapPlan(0));
+    RequestMemoryLimit memory = requestMemory();
     try (Socket client = connect(memory)) {
       var unused = writePipeline(client, first + " a\r\n");
       tickUntil(() -> {
@@ -359,11 +430,11 @@ class RespServerTest {
 
   @Test
   void writerThatWaitsOnlyForTheNodeIsNotDisconnected() throws IOException {
-    replies.limit(1 << 20, Long.MAX_VALUE);
-    RequestMemoryLimit memory = RequestMemoryLimit.of(new HeapPlan(0));
+    pool.resize(3 << 20);
+    RequestMemoryLimit memory = requestMemory();
     try (Socket client = connect(memory)) {
       var unused = writePipeline(client, "STALL a\r\n");
-      tickUntil(() -> memory.readAheadHeldBytes() >= 1 << 18);
+      tickUntil(() -> pool.reservedBytes(MemoryUse.PIPELINES) >= 3 << 16);
       tick(1000);
       assertThat(memory.readAheadHeldBytes()).isLessThan(1 << 19);
       only().connection.loop().execute(only().connection::resume);
@@ -414,12 +485,13 @@ class RespServerTest {
 
   @Test
   void blockedConnectionBuffersLittleWhenRequestMemoryIsShort() throws Exception {
-    RequestMemoryLimit requestMemory = new RequestMemoryLimit(1 << 20, 100_000);
+    pool.resize(300_000);
+    RequestMemoryLimit requestMemory = requestMemory();
     String value = "v".repeat(1000);
     try (Socket client = connect(requestMemory)) {
       String requests = "BLOCK a\r\n" + ("ECHO " + value + "\r\n").repeat(1000);
       Thread writer = Thread.ofVirtual().start(() -> send(client, requests));
-      await().until(() -> requestMemory.heldBytes() >= RequestMemoryLimit.ALWAYS_ACCEPTED_BYTES);
+      await().until(() -> requestMemory.heldBytes() >= 50_000);
       await()
           .during(java.time.Duration.ofMillis(200))
           .until(() -> requestMemory.heldBytes() < 200_000);
@@ -444,7 +516,7 @@ class RespServerTest {
                 authority.file("ca.crt"));
     tls = new NodeTls(NodeConfig.parse("n1.yaml", yaml)).clients();
     SSLSocketFactory sockets = authority.client("node", authority).getSocketFactory();
-    try (Socket plain = connect(RequestMemoryLimit.of(new HeapPlan(1L << 30)));
+    try (Socket plain = connect(requestMemory());
         Socket client = sockets.createSocket(plain, "localhost", port(), true)) {
       send(client, "BLOCK a\r\n");
       expect(client, "$1\r\na\r\n");
@@ -457,7 +529,7 @@ class RespServerTest {
   /** Keepalive is how the node notices a blocked client whose host has died. */
   @Test
   void keepaliveStartsAfterTheConfiguredIdleTime() throws IOException {
-    try (Socket client = connect(RequestMemoryLimit.of(new HeapPlan(1L << 30)))) {
+    try (Socket client = connect(requestMemory())) {
       send(client, "ECHO a\r\n");
       expect(client, "$1\r\na\r\n");
       ChannelOption<Integer> idleSeconds =
@@ -472,7 +544,7 @@ class RespServerTest {
   @Test
   void keepaliveCanBeDisabledForNewConnections() throws IOException {
     sockets.setKeepAliveSeconds(0);
-    try (Socket client = connect(RequestMemoryLimit.of(new HeapPlan(1L << 30)))) {
+    try (Socket client = connect(requestMemory())) {
       send(client, "ECHO a\r\n");
       expect(client, "$1\r\na\r\n");
       NettyConnection connection = (NettyConnection) only().connection;
@@ -483,18 +555,43 @@ class RespServerTest {
 
   @Test
   void portInUseIsReported() throws IOException {
-    try (Socket client = connect(RequestMemoryLimit.of(new HeapPlan(1L << 30)))) {
+    try (Socket client = connect(requestMemory())) {
       assertThat(client.isConnected()).isTrue();
       InetSocketAddress taken = new InetSocketAddress(InetAddress.getLoopbackAddress(), port());
-      assertThatThrownBy(() ->
-              RespServer.start(
-                  options(taken, RequestMemoryLimit.of(new HeapPlan(1 << 20))),
-                  transport,
-                  Echo::new))
+      assertThatThrownBy(
+              () -> RespServer.start(options(taken, requestMemory()), transport, Echo::new))
           .isInstanceOf(IOException.class)
           .hasMessageContaining("cannot listen for clients on")
           .hasMessageContaining(String.valueOf(port()));
     }
+  }
+
+  private RequestMemoryLimit requestMemory() {
+    return RequestMemoryLimit.of(new HeapPlan(1L << 30, pool));
+  }
+
+  private Socket connectAgain() throws IOException {
+    int count = sessions.size();
+    Socket client = new Socket(InetAddress.getLoopbackAddress(), port());
+    client.setSoTimeout(TIMEOUT_MILLIS);
+    await().until(() -> sessions.size() > count);
+    return client;
+  }
+
+  /** Connects to a server whose uses each get about 1 MiB. */
+  private Socket connectToSmallPool() throws IOException {
+    pool.resize(3 << 20);
+    Socket client = connect(requestMemory());
+    await().until(() -> sessions.size() == 1);
+    return client;
+  }
+
+  private static String bulk(int length) {
+    return "$" + length + "\r\n" + "x".repeat(length) + "\r\n";
+  }
+
+  private static void sendAsync(Socket client, String bytes) {
+    Thread.ofVirtual().start(() -> send(client, bytes));
   }
 
   private Echo only() {

@@ -6,6 +6,7 @@ import static org.awaitility.Awaitility.await;
 
 import io.flotilla.node.commands.SentinelSupport;
 import io.flotilla.node.heap.HeapPlan;
+import io.flotilla.node.heap.MemoryPool;
 import io.flotilla.node.resp.ReplyMemoryLimit;
 import io.flotilla.node.resp.RequestMemoryLimit;
 import io.flotilla.node.resp.RespServer;
@@ -51,8 +52,8 @@ final class SentinelTest {
                 new InetSocketAddress(InetAddress.getLoopbackAddress(), 0),
                 1,
                 Sentinel.REQUEST_LIMITS,
-                RequestMemoryLimit.of(new HeapPlan(0)),
-                new ReplyMemoryLimit(64 << 20),
+                RequestMemoryLimit.of(new HeapPlan(512 << 20)),
+                new ReplyMemoryLimit(new MemoryPool(192 << 20)),
                 password == null,
                 new SocketSettings(),
                 PortTls.PLAIN),

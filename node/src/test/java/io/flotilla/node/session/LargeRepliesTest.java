@@ -101,7 +101,7 @@ final class LargeRepliesTest {
 
   @Test
   void subscribersShareAMessageAndAreNotClosedForIt() {
-    memory.limit(2L * LARGE_BYTES, 2L * LARGE_BYTES);
+    node.context.pool().resize(5L * LARGE_BYTES);
     List<RespClient> subscribers = new ArrayList<>();
     for (int i = 0; i < 6; i++) {
       subscribers.add(connect().expect("SUBSCRIBE c", "[\"subscribe\", \"c\", 1]"));
@@ -164,7 +164,7 @@ final class LargeRepliesTest {
     ClientRequest first = pendingRequest(session);
     first.markFirst();
     ClientRequest completed = pendingRequest(session);
-    session.flow().onReplyBuilt(completed, ReplyMemoryLimit.CONNECTION_BYTES);
+    session.flow().onReplyBuilt(completed, Reply.OK, ReplyMemoryLimit.CONNECTION_BYTES);
     assertThat(session.flow().capacity(pendingRequest(session))).isEqualTo(ReplyCapacity.NONE);
     assertThat(session.flow().capacity(first)).isEqualTo(ReplyCapacity.ANY);
     await().untilTrue(whenDrained(session));
@@ -174,7 +174,7 @@ final class LargeRepliesTest {
 
   @Test
   void stalledClientThatFillsNodeIsClosed() {
-    memory.limit(MIB, Long.MAX_VALUE);
+    node.context.pool().resize(3 * MIB);
     Session stalled = sessionOf(connect());
     Session other = sessionOf(connect());
     push(stalled, Reply.bulk(new byte[LARGE_BYTES]));
@@ -185,10 +185,12 @@ final class LargeRepliesTest {
   }
 
   @Test
-  void largestClientIsClosedImmediatelyAboveHardLimit() {
-    memory.limit(MIB, 2 * MIB);
+  void largestClientIsClosedImmediatelyIfMoreThanOneReplyExceedsThePool() {
+    node.context.pool().resize(3 * MIB);
     Session stalled = sessionOf(connect());
     RespClient other = connect().expect("PING", "PONG");
+    push(stalled, Reply.bulk(new byte[LARGE_BYTES]));
+    assertThat(onLoop(stalled, this::disconnections)).isZero();
     push(stalled, Reply.bulk(new byte[LARGE_BYTES]));
     assertThat(onLoop(stalled, this::disconnections)).isOne();
     other.expect("PING", "PONG");

@@ -3,6 +3,8 @@ package io.flotilla.node.session;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import io.flotilla.node.heap.MemoryPool;
+import io.flotilla.node.heap.MemoryUse;
 import io.flotilla.statemachine.bytes.Ascii;
 import java.util.Collections;
 import java.util.concurrent.CompletableFuture;
@@ -50,6 +52,7 @@ final class NodeCommandLimitsTest {
 
   @Test
   void watchBeyondNodeMemoryLimitIsRejected() {
+    node.heap.pool().resize(256 << 20);
     assertThat(client.call("WATCH" + " a".repeat(1_000_000))).contains("TRYAGAIN");
   }
 
@@ -74,6 +77,27 @@ final class NodeCommandLimitsTest {
   void transactionOfManyPublishesIsNotLimited() {
     queue(5000, "PUBLISH c m");
     assertThat(client.call("EXEC")).doesNotContain("error");
+  }
+
+  @Test
+  void transactionBeyondThePoolFreesItsCommandsAndAborts() {
+    MemoryPool pool = node.heap.pool();
+    pool.resize(2 << 20);
+    queue(30, "SET k " + "v".repeat(60_000));
+    assertThat(pool.reservedBytes(MemoryUse.LARGE_REQUESTS)).isGreaterThan(1_700_000);
+
+    assertThat(client.call("SET k " + "v".repeat(500_000))).startsWith("(error) OOM");
+    client.expect("SET k v", "QUEUED");
+    await().until(() -> pool.reservedBytes(MemoryUse.LARGE_REQUESTS) == 0);
+    assertThat(client.call("EXEC")).startsWith("(error) EXECABORT");
+  }
+
+  @Test
+  void execNeedsNoMemory() {
+    queue(100, "SET k v");
+    node.heap.pool().open(MemoryUse.REQUESTS).add(node.heap.heapBytes());
+
+    assertThat(client.call("EXEC")).startsWith("[OK, OK");
   }
 
   @Test

@@ -25,6 +25,7 @@ import io.flotilla.node.commands.UnsupportedCommands;
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.consensus.ShardLog.LeaderHint;
 import io.flotilla.node.heap.HeapPlan;
+import io.flotilla.node.heap.MemoryPool;
 import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.node.metadata.ClusterView.Endpoint;
 import io.flotilla.node.metadata.ClusterView.Node;
@@ -97,6 +98,8 @@ import org.jspecify.annotations.Nullable;
  * This node, A, has a replica of every shard and leads those that the test specifies.
  */
 public final class TestNode implements AutoCloseable, NodeInfo {
+  private static final long HEAP_BYTES = 2L << 30;
+
   /** Memory limit for blocked clients: enough for a few thousand. */
   private static final long MAX_WAITING_BYTES = 1 << 20;
 
@@ -119,7 +122,8 @@ public final class TestNode implements AutoCloseable, NodeInfo {
   /** The cluster's feature level, from the next {@link #publish} on. */
   public int featureLevel = FeatureLevel.NEWEST;
 
-  public final HeapPlan heap = HeapPlan.ofProcess();
+  /** Its pool has small minimums, so that tests can shrink it. */
+  public final HeapPlan heap = new HeapPlan(HEAP_BYTES, new MemoryPool(16 << 20));
 
   /** The pub/sub broker, sized for a few thousand subscriptions. */
   public final PubSubBroker broker = new PubSubBroker(1 << 20, heap.pool());
@@ -287,7 +291,8 @@ public final class TestNode implements AutoCloseable, NodeInfo {
     parameters.subscribe("tracking-table-max-keys", tracked::maxKeys);
     SocketSettings sockets = new SocketSettings();
     parameters.subscribe("client-query-buffer-limit", sockets::setQueryBufferBytes);
-    RequestMemoryLimit requestMemory = new RequestMemoryLimit(1 << 24, 1 << 28);
+    heap.pool().resize(HEAP_BYTES);
+    RequestMemoryLimit requestMemory = new RequestMemoryLimit(1 << 24, 1 << 28, heap.pool());
     context =
         new SessionContext(
             new ClientRegistry(),

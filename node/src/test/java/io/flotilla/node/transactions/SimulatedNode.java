@@ -9,6 +9,7 @@ import io.flotilla.node.forwarding.Receiver;
 import io.flotilla.node.forwarding.RunMemory;
 import io.flotilla.node.forwarding.TrackingRelay;
 import io.flotilla.node.heap.HeapPlan;
+import io.flotilla.node.heap.MemoryPool;
 import io.flotilla.node.heap.MemoryUse;
 import io.flotilla.node.metadata.LeaderHints;
 import io.flotilla.node.resp.RequestMemoryLimit;
@@ -59,7 +60,7 @@ final class SimulatedNode implements EntryBudgets, Admission, ScriptCallListener
   private final ClusterSimulation cluster;
   private final SimulatedRuntime runtime;
   private final RequestMemoryLimit requests;
-  private final RunMemory runMemory;
+  private final MemoryPool runPool;
 
   SimulatedNode(ClusterSimulation cluster, int number, long requestBytes) {
     EventQueue events = cluster.events;
@@ -71,7 +72,7 @@ final class SimulatedNode implements EntryBudgets, Admission, ScriptCallListener
     secondLoop = process.new Loop();
     runtime = new SimulatedRuntime(events, process);
     HeapPlan heap = new HeapPlan(128L << 20 << events.random.nextInt(2));
-    requests = new RequestMemoryLimit(requestBytes, requestBytes);
+    requests = new RequestMemoryLimit(requestBytes, requestBytes, heap.pool());
     SimulatedPeers peers = new SimulatedPeers(cluster, this);
     shards =
         new LocalShards(
@@ -88,7 +89,8 @@ final class SimulatedNode implements EntryBudgets, Admission, ScriptCallListener
     shards.setMaxRequestBytes(requestBytes);
     shards.setScriptCallListener(this);
     shards.setMaxCommandBytes(MAX_COMMAND_BYTES);
-    runMemory = new RunMemory(requests, () -> Long.MAX_VALUE, home, DEADLINE);
+    runPool = new MemoryPool(3 * requestBytes);
+    RunMemory runMemory = new RunMemory(requests, runPool, () -> Long.MAX_VALUE, home, DEADLINE);
     receiver =
         new Receiver(
             home,
@@ -171,9 +173,7 @@ final class SimulatedNode implements EntryBudgets, Admission, ScriptCallListener
     }
     assertThat(reservedBytes()).as("reserved growth").isZero();
     assertThat(requests.heldBytes()).as("bytes of requests").isZero();
-    assertThat(runMemory)
-        .extracting("smallBytes", "largeRuns.usedBytes", "largeUrgentSteps.usedBytes")
-        .containsOnly(0L);
+    assertThat(runPool.reservedBytes()).as("memory of runs").isZero();
     assertThat(forwarder)
         .extracting("senders", InstanceOfAssertFactories.MAP)
         .allSatisfy((group, sender) ->
