@@ -1,5 +1,7 @@
 package io.flotilla.node.pubsub;
 
+import io.flotilla.node.heap.MemoryUse;
+import io.flotilla.node.heap.Reservation;
 import io.flotilla.node.session.ClientType;
 import io.flotilla.node.session.Session;
 import io.flotilla.statemachine.bytes.Ascii;
@@ -46,6 +48,7 @@ final class Reservations {
 
   private final String markerPrefix = UUID.randomUUID() + ":";
   private final List<Held> held = new ArrayList<>();
+  private final Reservation memory;
   private long bytes;
 
   /** The reserved names, for the counts of the transaction's own messages. */
@@ -54,6 +57,7 @@ final class Reservations {
   Reservations(Subscriber subscriber, PubSubBroker broker) {
     this.subscriber = subscriber;
     this.broker = broker;
+    this.memory = broker.pool.open(MemoryUse.PUBSUB);
   }
 
   /** Reserves the command's names, and returns the command that publishes its marker. */
@@ -71,6 +75,7 @@ final class Reservations {
     if (!subscriber.has(subject) && markers.putIfAbsent(subject, marker) == null) {
       broker.reserve(subject, subscriber);
       counts.add(subject.topic(), subject.name(), 1);
+      memory.add(subject.heapBytes());
     }
   }
 
@@ -93,6 +98,7 @@ final class Reservations {
     } else {
       held.add(new Held(subject, message.source(), push));
       bytes += message.bytes();
+      memory.add(message.bytes());
     }
     return true;
   }
@@ -100,12 +106,14 @@ final class Reservations {
   boolean exceedsLimit() {
     long limit =
         subscriber.session().context().settings().outputLimit(ClientType.PUBSUB).hardBytes();
-    return bytes > (limit > 0 ? Math.min(limit, MAX_BYTES) : MAX_BYTES);
+    return bytes > (limit > 0 ? Math.min(limit, MAX_BYTES) : MAX_BYTES)
+        || (bytes > 0 && broker.pool.reservedBytes(memory.use()) > broker.pool.capacityBytes());
   }
 
   /** Ends the reservations, and queues the messages of those that have become subscriptions. */
   void end() {
     markers.keySet().forEach(subject -> broker.release(subject, subscriber));
+    memory.close();
     Session session = subscriber.session();
     for (int i = 0; i < held.size(); i++) {
       Subject subject = held.get(i).subject();

@@ -1111,6 +1111,7 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
     blocked.close();
     reservations.close();
     events.invalidateCaches(leading);
+    machine.moves().endExport(); // Its queues hold reservations.
   }
 
   @Override

@@ -3,6 +3,7 @@ package io.flotilla.node.pubsub;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import io.flotilla.node.heap.MemoryUse;
 import io.flotilla.node.session.RespClient;
 import io.flotilla.node.session.TestNode;
 import java.util.List;
@@ -50,6 +51,16 @@ final class ReservationsTest {
     other.expect(publish + " c later", "1");
     assertThat(client.reply()).endsWith("\"after\"]");
     assertThat(client.reply()).endsWith("\"later\"]");
+  }
+
+  @Test
+  void heldMessagesAreReserved() {
+    startExec("SUBSCRIBE c");
+    other.call("PUBLISH c " + "x".repeat(50_000));
+    other.call("PUBLISH c " + "x".repeat(50_000));
+    await().until(() -> node.heap.pool().reservedBytes(MemoryUse.PUBSUB) > 100_000);
+    finishExec();
+    await().until(() -> node.heap.pool().reservedBytes(MemoryUse.PUBSUB) == 0);
   }
 
   @Test
