@@ -66,6 +66,7 @@ public final class ReplyMemoryLimit {
   private final IdentityHashMap<Object, Held> held = new IdentityHashMap<>();
 
   private volatile long heldBytes;
+  private volatile long maxBufferedBytes = Long.MAX_VALUE;
 
   /** The largest reply that was added since the previous largest one was sent. Guarded by this. */
   private @Nullable Held largest;
@@ -104,6 +105,15 @@ public final class ReplyMemoryLimit {
     this.pendingOthers = pool.open(MemoryUse.REPLIES);
   }
 
+  /** Sets the direct memory for encoded replies. From half of it on, further replies wait. */
+  public void limitBuffers(long bytes) {
+    maxBufferedBytes = bytes;
+  }
+
+  private boolean areBuffersFull() {
+    return buffered.get() > maxBufferedBytes / 2;
+  }
+
   /** The memory used by unsent replies. */
   public long bytes() {
     return buffered.get() + heldBytes;
@@ -122,23 +132,27 @@ public final class ReplyMemoryLimit {
   /** Whether a large reply to a connection's first request must wait. */
   public boolean isFull() {
     long others = pendingOthers.bytes();
-    return pool.isFull(MemoryUse.REPLIES)
-        && (others == 0 || pool.reservedBytes(MemoryUse.REPLIES) - others >= limitBytes());
+    return areBuffersFull()
+        || (pool.isFull(MemoryUse.REPLIES)
+            && (others == 0 || pool.reservedBytes(MemoryUse.REPLIES) - others >= limitBytes()));
   }
 
   /** Whether a large reply to any other request must wait. */
   public boolean isFullForOthers() {
     long others = pendingOthers.bytes();
-    return pool.isFull(MemoryUse.REPLIES) || (others > 0 && others >= limitBytes() / 2);
+    return areBuffersFull()
+        || pool.isFull(MemoryUse.REPLIES)
+        || (others > 0 && others >= limitBytes() / 2);
   }
 
   /**
-   * Whether replies that could not wait exceed the pool, so that even clients that read must be
-   * disconnected. One reply of any size is exempt.
+   * Whether replies that could not wait exceed the pool or the direct memory, so that even clients
+   * that read must be disconnected. One reply of any size is exempt.
    */
   public boolean isOverdrawn() {
-    return pool.reservedBytes() - largestBytes > pool.capacityBytes()
-        && written.bytes() - largestBytes > 2 * limitBytes();
+    return buffered.get() > maxBufferedBytes
+        || (pool.reservedBytes() - largestBytes > pool.capacityBytes()
+            && written.bytes() - largestBytes > 2 * limitBytes());
   }
 
   private long limitBytes() {
@@ -159,7 +173,9 @@ public final class ReplyMemoryLimit {
    */
   int chunkBytes() {
     return Math.clamp(
-        (limitBytes() / 4 - buffered.get()) / CHUNK_FRACTION, MIN_CHUNK_BYTES, MAX_CHUNK_BYTES);
+        (Math.min(limitBytes(), maxBufferedBytes) / 4 - buffered.get()) / CHUNK_FRACTION,
+        MIN_CHUNK_BYTES,
+        MAX_CHUNK_BYTES);
   }
 
   void addBuffered(long deltaBytes) {

@@ -333,6 +333,7 @@ public final class RunningNode implements AutoCloseable {
               config, self, state, disk, new ArchiveRpcClient(rpc, calls), backupSnapshots, heap);
       clientServer =
           newClientServer(diskAdmission, NodePersistence.open(config, member, rpc, calls));
+      clientServer.sessionContext().replyMemory().limitBuffers(process.replyBytes());
       LocalConsistencyCheckHandler localChecks = new LocalConsistencyCheckHandler(member, checks);
       detector =
           new DivergenceDetector(
