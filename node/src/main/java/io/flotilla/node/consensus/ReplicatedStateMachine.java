@@ -49,6 +49,11 @@ public interface ReplicatedStateMachine {
     return ReplicationHooks.NONE;
   }
 
+  /** Its state, unless that is always small. Called once, on any thread. */
+  default @Nullable UnloadableState unloadableState() {
+    return null;
+  }
+
   /** Called when the local division, as leader, becomes ready to serve. */
   default void leaderReady() {}
 

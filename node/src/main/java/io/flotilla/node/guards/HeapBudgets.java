@@ -1,6 +1,8 @@
 package io.flotilla.node.guards;
 
 import io.flotilla.node.consensus.GroupId;
+import io.flotilla.node.heap.MemoryPool;
+import io.flotilla.node.heap.MemoryUse;
 import io.flotilla.node.shard.hooks.EntryBudgets;
 import io.flotilla.node.shard.hooks.MemoryReport;
 import io.flotilla.node.shard.hooks.ShardSize;
@@ -12,7 +14,6 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Function;
-import java.util.function.LongSupplier;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -81,7 +82,7 @@ final class HeapBudgets implements EntryBudgets {
   private final MemoryReports reports;
   private final Function<GroupId, @Nullable ShardSize> sizes;
   private final Predicate<GroupId> leads;
-  private volatile LongSupplier unsentReplyBytes = () -> 0;
+  private final MemoryPool pool;
   private final AtomicLong importBytes = new AtomicLong();
   private volatile long readBytes;
   private volatile boolean wasFull;
@@ -91,8 +92,10 @@ final class HeapBudgets implements EntryBudgets {
       MaxmemoryLimit limit,
       MemoryReports reports,
       Function<GroupId, @Nullable ShardSize> sizes,
-      Predicate<GroupId> leads) {
+      Predicate<GroupId> leads,
+      MemoryPool pool) {
     this.self = self;
+    this.pool = pool;
     this.limit = limit;
     this.reports = reports;
     this.sizes = sizes;
@@ -100,14 +103,10 @@ final class HeapBudgets implements EntryBudgets {
     this.readBytes = MIN_ITEM_BYTES;
   }
 
-  void countUnsentReplies(LongSupplier bytes) {
-    unsentReplyBytes = bytes;
-  }
-
   @Override
   public EntryBudget forBatch(GroupId shard) {
     long unmeasured = unmeasuredBytes();
-    Headroom own = headroomOf(self, unmeasured, unsentReplyBytes.getAsLong());
+    Headroom own = headroomOf(self, unmeasured, pool.reservedBytes(MemoryUse.REPLIES));
     Headroom tightest = withOtherReplicas(own, shard, unmeasured);
     if (tightest.admissionBytes() < 0) {
       wasFull = true;
@@ -238,7 +237,7 @@ final class HeapBudgets implements EntryBudgets {
     long spare = belowThreshold + marginBytes(report) - reserved;
     long available = Math.min(belowThreshold + marginBytes(report), measured);
     long perShard = available / shards;
-    long forReplies = perShard - (unsentBytes + maxOverheadBytes(unsentBytes)) / shards;
+    long forReplies = perShard - unsentBytes / shards;
     long minReply = Math.max(MIN_ITEM_BYTES, report.heapBytes() / MIN_REPLY_FRACTION / shards);
     // A report that predates a delete must not delay the next write.
     boolean rejects = report.rejectsWrites() && used + uncounted >= report.thresholdBytes();

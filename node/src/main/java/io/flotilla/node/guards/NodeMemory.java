@@ -1,7 +1,10 @@
 package io.flotilla.node.guards;
 
 import io.flotilla.node.consensus.GroupId;
+import io.flotilla.node.heap.HeapGauge;
 import io.flotilla.node.heap.HeapPlan;
+import io.flotilla.node.heap.MemoryPool;
+import io.flotilla.node.heap.MemoryUse;
 import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.node.shard.hooks.EntryBudgets;
 import io.flotilla.node.shard.hooks.MemoryReport;
@@ -26,10 +29,11 @@ import org.slf4j.LoggerFactory;
 /**
  * Combines a node's memory guards: the counted data ({@link MaxmemoryLimit}), the measured heap
  * ({@link MemoryGuard}), and the budgets derived from both across all nodes ({@link HeapBudgets}).
+ * What the data and the measured overhead leave of the heap is the {@link MemoryPool}.
  *
  * <p>Thread-safe, except that only one thread may call {@link #tick}.
  */
-public final class NodeMemory {
+public final class NodeMemory implements HeapGauge {
   private static final Logger log = LoggerFactory.getLogger(NodeMemory.class);
 
   private static final Duration REPORT_EVERY = Duration.ofSeconds(1);
@@ -40,6 +44,15 @@ public final class NodeMemory {
   /** Minimum interval between log lines from a node that hovers around its threshold. */
   private static final Duration LOG_EVERY = Duration.ofSeconds(10);
 
+  /** The heap for data, reservations and overhead. The collector needs the rest. */
+  private static final int POOL_PERCENT = 92;
+
+  /** The heap that a replica may fill to catch up: more than any leader has allowed. */
+  private static final int REPLAY_PERCENT = 94;
+
+  /** How long a request for collections lasts. */
+  private static final Duration COLLECT_FOR = Duration.ofMillis(500);
+
   /** Longer than a burst of requests keeps a heap full. */
   static final Duration GIVE_UP_LEADERSHIP_AFTER = Duration.ofSeconds(15);
 
@@ -48,14 +61,16 @@ public final class NodeMemory {
    *
    * @param usedBytes its current usage, including garbage
    */
-  public record Heap(long maxBytes, LongSupplier usedBytes, CollectorControl collector) {
+  public record Heap(
+      long maxBytes, LongSupplier usedBytes, CollectorControl collector, MemoryPool pool) {
     /** The heap of this JVM. */
     public static Heap ofProcess(HeapPlan plan) {
       Runtime runtime = Runtime.getRuntime();
       return new Heap(
           plan.heapBytes(),
-          () -> runtime.totalMemory() - runtime.freeMemory(),
-          CollectorControl.ofProcess());
+          () -> runtime.totalMemory() - runtime.freeMemory() + RegionWaste.OF_PROCESS.bytes(),
+          CollectorControl.ofProcess(),
+          plan.pool());
     }
   }
 
@@ -76,6 +91,10 @@ public final class NodeMemory {
   private final Set<GroupId> loaded = new HashSet<>();
   private final CollectionScheduler collections;
   private long uncountedBeforeLoadBytes;
+  private long collectUntilNanos;
+
+  private final HeapOverhead overhead;
+  private volatile long fullHeapCollections;
 
   private volatile long usedAfterGcBytes;
   private volatile boolean givesUpLeadership;
@@ -120,13 +139,10 @@ public final class NodeMemory {
         new MaxmemoryLimit(self, views, sizes, node -> known.of(node).thresholdBytes(), logBytes);
     collections = new CollectionScheduler(nanoTime.getAsLong());
     guard = new MemoryGuard(heap.maxBytes(), thresholdPercent, limit::isBoundedCache);
-    budgets = new HeapBudgets(self, limit, reports, sizes, leads);
+    budgets = new HeapBudgets(self, limit, reports, sizes, leads, heap.pool());
+    collectUntilNanos = nanoTime.getAsLong();
+    overhead = new HeapOverhead(nanoTime.getAsLong());
     budgets.refresh();
-  }
-
-  /** Deducts these bytes from the memory for the replies of later entries. */
-  public void countUnsentReplies(LongSupplier bytes) {
-    budgets.countUnsentReplies(bytes);
   }
 
   /** Sets the source of the total that bulk loads have added to the data. */
@@ -145,12 +161,14 @@ public final class NodeMemory {
   }
 
   /** Records the heap usage after a garbage collection. */
+  @SuppressWarnings("NonAtomicVolatileUpdate") // written under the lock
   public synchronized void collected(CollectionKind kind, long usedBytes) {
     usedAfterGcBytes = usedBytes;
     deductLoadedSnapshots();
-    uncounted.collected(kind, usedBytes, limit.usedBytes(), guard.ceilingBytes());
+    uncounted.collected(kind, usedBytes, dataBytes(), guard.ceilingBytes());
     if (kind != CollectionKind.PARTIAL) {
       collections.cycleEnded(nanoTime.getAsLong());
+      fullHeapCollections++;
     }
     if (differsNotably(updateOwnReport()) || usedBytes >= guard.rejectBytes()) {
       settled = false;
@@ -170,8 +188,54 @@ public final class NodeMemory {
     boolean collect =
         collections.update(
             mayBeFull, uncounted.unconfirmedBytes(), report.countedBytes(), nowNanos);
-    heap.collector().update(collect, blocked);
-    settled = !mayBeFull && !collect;
+    boolean requested = nowNanos - collectUntilNanos < 0;
+    heap.collector().update(collect || requested, blocked || requested);
+    settled = !mayBeFull && !collect && !requested;
+  }
+
+  @Override
+  public synchronized void collect() {
+    long now = nanoTime.getAsLong();
+    collectUntilNanos = now + COLLECT_FOR.toNanos();
+    requestCollections(reports.of(self), now);
+  }
+
+  @Override
+  public long collections() {
+    return fullHeapCollections;
+  }
+
+  @Override
+  public long heapBytes() {
+    return heap.maxBytes();
+  }
+
+  @Override
+  public long freeBytes() {
+    return unreservedBytes() - heap.usedBytes().getAsLong();
+  }
+
+  @Override
+  public synchronized long estimatedFreeBytes() {
+    long dataBytes = dataBytes();
+    return unreservedBytes() - dataBytes - overhead.maxBytes(dataBytes, nanoTime.getAsLong());
+  }
+
+  private long unreservedBytes() {
+    return Math.max(heap.maxBytes() / 100 * REPLAY_PERCENT, guard.ceilingBytes())
+        - heap.pool().reservedBytes();
+  }
+
+  /** Includes replicas that the view does not list yet, as on a starting node. */
+  private long dataBytes() {
+    return Math.max(limit.usedBytes(), heap.pool().dataBytes());
+  }
+
+  /** The logs may be empty now, but can fill their caches at any time. */
+  private void resizePool(int shards) {
+    long baseBytes = thresholdBytes - limit.admissibleBytes(thresholdBytes, shards);
+    heap.pool()
+        .resize(heap.maxBytes() / 100 * POOL_PERCENT - Math.max(baseBytes, overhead.bytes()));
   }
 
   /** Updates the guards and reports to the other nodes. Called at least once a second. */
@@ -223,8 +287,15 @@ public final class NodeMemory {
       shardBytes.put(shard, bytes);
       counted += bytes;
     }
-    uncounted.update(heap.usedBytes().getAsLong(), counted);
-    long confirmedBytes = counted + uncounted.confirmedBytes();
+    long dataBytes = Math.max(counted, heap.pool().dataBytes());
+    uncounted.update(heap.usedBytes().getAsLong(), dataBytes);
+    overhead.update(
+        uncounted.maxBytes(), heap.pool().reservedBytes(), dataBytes, nanoTime.getAsLong());
+    resizePool(shardBytes.size());
+    // Chunks become data, for which the budget of their entry must have room.
+    long reservedBytes =
+        heap.pool().reservedBytes() - heap.pool().reservedBytes(MemoryUse.APPLYING);
+    long confirmedBytes = dataBytes + uncounted.confirmedBytes();
     guard.update(confirmedBytes);
     usedAfterGcBytes = Math.min(usedAfterGcBytes, confirmedBytes + uncounted.unconfirmedBytes());
     MemoryReport report =
@@ -232,7 +303,7 @@ public final class NodeMemory {
             heap.maxBytes(),
             thresholdBytes,
             guard.ceilingBytes(),
-            uncounted.maxBytes(),
+            Math.max(uncounted.maxBytes(), overhead.bytes() + reservedBytes) + dataBytes - counted,
             guard.isFull(),
             shardBytes);
     reports.updateOwn(report);

@@ -58,6 +58,7 @@ public final class ReplicaReadiness {
 
   /** What a replica lacks, most severe first. */
   public enum Kind {
+    NO_MEMORY("the heap (-Xmx) is too small for "),
     NO_LEADER("no leader for "),
     NO_QUORUM_LINKS("no links to a quorum of "),
     STALLED("no commit progress on "),

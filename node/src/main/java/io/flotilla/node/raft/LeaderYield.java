@@ -47,8 +47,8 @@ public final class LeaderYield {
     abstaining = enabled;
   }
 
-  boolean abstains(long leaderlessMillis) {
-    return abstaining && leaderlessMillis < abstentionMillis;
+  boolean abstains(Replica replica, long leaderlessMillis) {
+    return (abstaining || replica.isPaused()) && leaderlessMillis < abstentionMillis;
   }
 
   /**

@@ -96,6 +96,7 @@ public final class RaftHost implements AutoCloseable {
   private final ToLongFunction<GroupId> retainedFrom;
   private final Set<GroupId> purging = ConcurrentHashMap.newKeySet();
   private final Halt halt;
+  private final ReplayTurns turns;
   private final RaftCounters counters = new RaftCounters();
   private final Map<GroupId, Replica> replicas = new ConcurrentHashMap<>();
   private final GroupDirectories directories;
@@ -137,6 +138,7 @@ public final class RaftHost implements AutoCloseable {
     this.self = options.self();
     this.settings = options.settings();
     this.machines = machines;
+    this.turns = new ReplayTurns(machines.heap(), System::nanoTime);
     this.knownCommits = options.knownCommits();
     this.retainedFrom = options.retainedFrom();
     this.halt = halt;
@@ -282,6 +284,7 @@ public final class RaftHost implements AutoCloseable {
             requests,
             settings,
             machines,
+            turns,
             new Reporter(),
             directory.snapshots(),
             followerSelector,
@@ -503,6 +506,12 @@ public final class RaftHost implements AutoCloseable {
             .of(group)
             .rejoinFence()
             .isReachedBy(Math.max(status.flushed(), status.snapshot()));
+  }
+
+  /** Whether the group's replica cannot catch up because the heap is too small. */
+  public boolean lacksMemory(GroupId group) {
+    Replica replica = replicas.get(group);
+    return replica != null && replica.lacksMemory();
   }
 
   /** Whether a restarted or rebuilt replica has yet to regain a state that this node once had. */

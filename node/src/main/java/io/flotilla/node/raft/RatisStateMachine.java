@@ -35,6 +35,7 @@ import org.apache.ratis.protocol.RaftGroupId;
 import org.apache.ratis.protocol.RaftGroupMemberId;
 import org.apache.ratis.protocol.RaftPeerId;
 import org.apache.ratis.server.RaftServer;
+import org.apache.ratis.server.impl.ApplyPause;
 import org.apache.ratis.server.impl.CommitHook;
 import org.apache.ratis.server.impl.ElectionHooks;
 import org.apache.ratis.server.impl.ExecutionHooks;
@@ -68,6 +69,7 @@ final class RatisStateMachine extends BaseStateMachine
         ExecutionHooks.Scheduler,
         PurgeLimit,
         CommitHook,
+        ApplyPause,
         InboundRpcQueue.AppendListener,
         SharedLogWriter.Provider,
         LeaderCompleteness.Source,
@@ -163,6 +165,7 @@ final class RatisStateMachine extends BaseStateMachine
 
   @Override
   public void beforeAppend(AppendEntriesRequestProto request) {
+    replica.commitAnnounced(request.getLeaderCommit());
     ReplicationHooks hooks = replica.hooks();
     if (hooks.observesEntries()) {
       for (LogEntryProto entry : request.getEntriesList()) {
@@ -174,6 +177,11 @@ final class RatisStateMachine extends BaseStateMachine
         }
       }
     }
+  }
+
+  @Override
+  public boolean isApplyPaused() {
+    return replica.isPaused();
   }
 
   @Override
@@ -303,7 +311,7 @@ final class RatisStateMachine extends BaseStateMachine
 
   @Override
   public boolean abstains(long leaderlessMillis) {
-    return leaderYield.abstains(leaderlessMillis);
+    return leaderYield.abstains(replica, leaderlessMillis);
   }
 
   @Override
@@ -394,7 +402,7 @@ final class RatisStateMachine extends BaseStateMachine
   @Override
   public TermIndex getLastAppliedTermIndex() {
     // The base class calls this before this object is fully constructed.
-    LogPosition p = replica == null ? LogPosition.NONE : replica.lastApplied();
+    LogPosition p = replica == null ? LogPosition.NONE : replica.statePosition();
     return p.index() < 0 ? TermIndex.INITIAL_VALUE : TermIndex.valueOf(p.term(), p.index());
   }
 

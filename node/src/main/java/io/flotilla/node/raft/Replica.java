@@ -9,6 +9,7 @@ import io.flotilla.node.consensus.ReplicatedStateMachine.PendingSnapshot;
 import io.flotilla.node.consensus.ReplicationHooks;
 import io.flotilla.node.consensus.ShardLog;
 import io.flotilla.node.consensus.ShardLoop;
+import io.flotilla.node.consensus.UnloadableState;
 import io.flotilla.node.raft.storage.LogRetention;
 import io.flotilla.node.raft.storage.SnapshotFiles;
 import io.flotilla.node.raft.transport.BootstrappingMembers;
@@ -100,6 +101,10 @@ final class Replica implements ShardLog {
   private final CallerRunsLoop loop;
   private final ReplicatedStateMachine machine;
   private final SnapshotManager snapshots;
+
+  /** Null if the state is always small. */
+  private final @Nullable ApplyGate gate;
+
   private final BootstrappingMembers newMembers = new BootstrappingMembers();
   private final DeferredFollowers deferredFollowers;
   private final ReplicaScheduler scheduler;
@@ -132,6 +137,8 @@ final class Replica implements ShardLog {
   private boolean reportedLeading;
 
   private volatile LogPosition lastApplied = LogPosition.NONE;
+  private volatile LogPosition statePosition = LogPosition.NONE;
+  private volatile long announcedCommitIndex = -1;
   private volatile RaftServer.@Nullable Division division;
   private volatile @Nullable VotersOf voters;
   private volatile boolean closing;
@@ -147,6 +154,7 @@ final class Replica implements ShardLog {
       RatisRequests requests,
       RaftSettings settings,
       StateMachineFactory machines,
+      ReplayTurns turns,
       SnapshotManager.Reporter reporter,
       SnapshotFiles files,
       FollowerSelector followerSelector,
@@ -173,6 +181,8 @@ final class Replica implements ShardLog {
     this.loop = new CallerRunsLoop("flotilla-loop-" + group, this::taskFailed);
     this.snapshots = new SnapshotManager(this, settings, files, reporter, counters);
     this.machine = machines.open(group, this, loop);
+    UnloadableState state = machine.unloadableState();
+    this.gate = state == null ? null : new ApplyGate(this, state, turns);
   }
 
   @Override
@@ -228,6 +238,10 @@ final class Replica implements ShardLog {
     }
     if (!d.getInfo().isLeader()) {
       reject(proposal, Rejection.NOT_LEADER);
+      return;
+    }
+    if (isPaused()) {
+      reject(proposal, Rejection.NOT_READY);
       return;
     }
     ProposalSubmission submission = new ProposalSubmission(proposal, requests.nextCallId());
@@ -339,7 +353,7 @@ final class Replica implements ShardLog {
       return DONE; // The process is exiting; Ratis must not wait for us.
     }
     if (loop.isOnLoop()) { // The scheduler has entered the loop for this entry.
-      applyNow(entry);
+      admit(entry);
       counters.appliedWithoutHandOff.increment();
       return DONE;
     }
@@ -382,10 +396,21 @@ final class Replica implements ShardLog {
 
     @Override
     public void run() {
-      applyNow(entry);
+      admit(entry);
       if (done != null) {
         done.complete(Message.EMPTY);
       }
+    }
+  }
+
+  /** A leader has planned the memory of its own entries. */
+  private void admit(LogEntryProto entry) {
+    if (gate == null || (!gate.isPaused() && isLeader() && entry.getTerm() == currentTerm())) {
+      applyNow(entry);
+    } else {
+      gate.apply(
+          entry.getStateMachineLogEntry().getLogData().asReadOnlyByteBuffer(),
+          () -> applyNow(entry));
     }
   }
 
@@ -432,7 +457,8 @@ final class Replica implements ShardLog {
 
   /** Advances past a Raft-internal entry on the loop. */
   void pass(long term, long index) {
-    Runnable task = () -> passNow(term, index);
+    Runnable pass = () -> passNow(term, index);
+    Runnable task = gate == null ? pass : () -> gate.apply(null, pass);
     if (!loop.tryRun(task)) {
       post(task);
     }
@@ -455,6 +481,7 @@ final class Replica implements ShardLog {
    */
   private void passed(long term, long index) {
     lastApplied = new LogPosition(term, index);
+    statePosition = lastApplied;
     for (ProposalSubmission s = unresolved.peek();
         s != null && indexOf(s) <= index;
         s = unresolved.peek()) {
@@ -482,7 +509,7 @@ final class Replica implements ShardLog {
 
   /** Loads the replica's own snapshot at startup; blocks until the loop runs it. */
   void restore(LogPosition position, InputStream snapshot) throws IOException {
-    restoreOnLoop(this::restoreNow, position, snapshot);
+    restoreOnLoop(this::restoreOrDefer, position, snapshot);
   }
 
   /**
@@ -495,10 +522,18 @@ final class Replica implements ShardLog {
 
   private void restoreOrHalt(LogPosition position, InputStream snapshot) throws IOException {
     try {
-      restoreNow(position, snapshot);
+      restoreOrDefer(position, snapshot);
     } catch (IOException | RuntimeException | Error e) {
       haltNode("the leader's snapshot at entry " + position.index() + " cannot be loaded", e);
       throw e;
+    }
+  }
+
+  private void restoreOrDefer(LogPosition position, InputStream snapshot) throws IOException {
+    if (gate == null) {
+      restoreNow(position, snapshot);
+    } else {
+      gate.restore(position, snapshot);
     }
   }
 
@@ -506,9 +541,11 @@ final class Replica implements ShardLog {
    * Submissions up to the snapshot's position stay unknown forever: the snapshot does not show
    * whether it includes them.
    */
-  private void restoreNow(LogPosition position, InputStream snapshot) throws IOException {
+  void restoreNow(LogPosition position, InputStream snapshot) throws IOException {
     machine.restore(position, snapshot);
     lastApplied = position;
+    statePosition = position;
+    snapshots.resetPolicy();
     while (!unresolved.isEmpty() && indexOf(unresolved.peek()) <= position.index()) {
       inFlight.remove(unresolved.remove().callId);
     }
@@ -527,6 +564,56 @@ final class Replica implements ShardLog {
     } catch (Exception e) {
       throw new IOException(e);
     }
+  }
+
+  // ------------------------------------------------------------------------------ memory
+
+  /** Whether the state machine waits for memory; see {@link ApplyGate}. */
+  boolean isPaused() {
+    return gate != null && gate.isPaused();
+  }
+
+  boolean lacksMemory() {
+    return gate != null && gate.lacksMemory();
+  }
+
+  /** See {@link UnloadableState#bytes}; 0 if the state is always small. */
+  long stateBytes() {
+    return gate == null ? 0 : gate.bytes();
+  }
+
+  /** Like {@link #lastApplied}, but a state that is on disk keeps its position. */
+  LogPosition statePosition() {
+    return statePosition;
+  }
+
+  /** Called on the loop before the state is dropped. The node then sees an empty replica. */
+  void dropped(LogPosition onDisk) {
+    statePosition = onDisk;
+    lastApplied = LogPosition.NONE;
+  }
+
+  /** Called on the loop when a pause has ended. */
+  void resumed() {
+    RaftServer.Division d = division;
+    if (d != null) {
+      ExecutionHooks.wakeUpdater(d);
+    }
+    if (isLeaderReady()) {
+      leaderReady();
+    }
+  }
+
+  /** Records the commit index in a leader's append. */
+  void commitAnnounced(long index) {
+    announcedCommitIndex = index;
+  }
+
+  /** See {@link ReplayTurns.Member#committedIndex}. */
+  long announcedCommitIndex() {
+    return hint.get() == null && announcedCommitIndex < 0
+        ? -1
+        : Math.max(announcedCommitIndex, committedIndex());
   }
 
   // --------------------------------------------------------------------------------------------------------------- leadership
@@ -594,7 +681,7 @@ final class Replica implements ShardLog {
   @Override
   public boolean isLeaderReady() {
     RaftServer.Division d = division;
-    return d != null && !closing && !halted && d.getInfo().isLeaderReady();
+    return d != null && !closing && !halted && d.getInfo().isLeaderReady() && !isPaused();
   }
 
   @Override
@@ -827,6 +914,10 @@ final class Replica implements ShardLog {
     closing = true;
   }
 
+  boolean isHalted() {
+    return halted;
+  }
+
   boolean isRemoved() {
     return removed;
   }
@@ -836,6 +927,9 @@ final class Replica implements ShardLog {
     deferredFollowers.close();
     snapshots.close();
     loop.close();
+    if (gate != null) {
+      gate.close();
+    }
   }
 
   /** Runs a task on the loop; false if the loop has stopped. */

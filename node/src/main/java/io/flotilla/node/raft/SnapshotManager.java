@@ -87,6 +87,7 @@ final class SnapshotManager {
   /** Records the size and apply time of an applied entry; on the loop. */
   void applied(long bytes, long nanos, long loadedBytes) {
     policy.applied(bytes, nanos, loadedBytes);
+    policy.resized(replica.stateBytes());
     if (loadedBytes > 0) {
       counters.bytesLoaded.add(loadedBytes);
     }
@@ -116,6 +117,12 @@ final class SnapshotManager {
     }
   }
 
+  /** Starts counting from a state that a snapshot has. */
+  void resetPolicy() {
+    policy.reset();
+    policy.resized(replica.stateBytes());
+  }
+
   private boolean isDue() {
     return policy.isDue(files.latestBytes(), counters.snapshotsInProgress.sum() > 0);
   }
@@ -126,7 +133,6 @@ final class SnapshotManager {
   void installed() {
     counters.snapshotsInstalled.increment();
     reporter.deleteObsolete(replica);
-    replica.post(policy::reset);
   }
 
   /**
@@ -184,6 +190,14 @@ final class SnapshotManager {
 
   private void start(@Nullable ScheduledSnapshot schedule) {
     LogPosition now = replica.lastApplied();
+    if (now.index() < 0 && replica.isPaused()) {
+      IOException unloaded = new IOException("the replica waits for memory to load its state");
+      completeWaiters(null, unloaded);
+      if (schedule != null) {
+        schedule.fail(unloaded);
+      }
+      return;
+    }
     if (now.index() < 0 || files.covers(now.index())) {
       completeWaiters(new LogPosition(now.term(), files.latestIndex()), null);
       if (schedule != null) {
@@ -199,7 +213,7 @@ final class SnapshotManager {
       }
       return;
     }
-    policy.reset();
+    resetPolicy();
     PendingSnapshot snapshot;
     try {
       snapshot = replica.beginSnapshot();
@@ -289,6 +303,9 @@ final class SnapshotManager {
         replica.post(() -> {
           running = false;
           completeWaiters(position, cause);
+          if (cause == null && policy.hasShrunk()) {
+            startIfDue();
+          }
         });
     if (!posted) {
       running = false;

@@ -38,12 +38,17 @@ final class SnapshotPolicy {
    */
   private static final int LOAD_DISCOUNT = 4;
 
+  /** A state that has lost half of its size, and this much, would replay its peak in vain. */
+  private static final long MIN_SHRUNK_BYTES = 64 << 20;
+
   private final RaftSettings settings;
   private final NodeId self;
   private final Supplier<Set<NodeId>> voters;
   private long entries;
   private long bytes;
   private long applyNanos;
+  private long stateBytes;
+  private long peakStateBytes;
 
   /** NaN until it is needed and the voters are known. */
   private double stagger = Double.NaN;
@@ -61,11 +66,23 @@ final class SnapshotPolicy {
     applyNanos += isLoad ? 0 : nanos; // The size of a load bounds its replay time.
   }
 
+  /** Records the size of the state. */
+  void resized(long newBytes) {
+    stateBytes = newBytes;
+    peakStateBytes = Math.max(peakStateBytes, newBytes);
+  }
+
+  /** Whether a restart would need far more memory for the snapshot and the log than it keeps. */
+  boolean hasShrunk() {
+    return peakStateBytes - stateBytes >= Math.max(MIN_SHRUNK_BYTES, stateBytes);
+  }
+
   /** Starts counting for the next snapshot. */
   void reset() {
     entries = 0;
     bytes = 0;
     applyNanos = 0;
+    peakStateBytes = 0;
     stagger = Double.NaN;
   }
 
@@ -88,7 +105,8 @@ final class SnapshotPolicy {
    */
   boolean isDue(long lastBytes, boolean writerBusy) {
     double share = lastBytes < LARGE_BYTES ? 1 : writerBusy ? MAX_DEFERRAL : 1 - stagger();
-    return entries
+    return hasShrunk()
+        || entries
             >= share * settings.snapshotEntries() * Math.max(1, lastBytes / BYTES_PER_ENTRY_LIMIT)
         || bytes >= share * Math.max(settings.snapshotLogBytes(), lastBytes)
         || applyNanos

@@ -4,6 +4,7 @@ import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.consensus.ReplicatedStateMachine;
 import io.flotilla.node.consensus.ShardLog;
 import io.flotilla.node.consensus.ShardLoop;
+import io.flotilla.node.heap.HeapGauge;
 
 /**
  * Creates a group's state machine when its replica opens on this node.
@@ -14,4 +15,9 @@ import io.flotilla.node.consensus.ShardLoop;
 @FunctionalInterface
 public interface StateMachineFactory {
   ReplicatedStateMachine open(GroupId group, ShardLog log, ShardLoop loop);
+
+  /** The heap that the state machines share. */
+  default HeapGauge heap() {
+    return HeapGauge.UNLIMITED;
+  }
 }

@@ -5,6 +5,7 @@ import io.flotilla.node.consensus.Proposal;
 import io.flotilla.node.consensus.ReplicatedStateMachine;
 import io.flotilla.node.consensus.ReplicationHooks;
 import io.flotilla.node.consensus.ShardLog.LeaderHint;
+import io.flotilla.node.consensus.UnloadableState;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.ByteBuffer;
@@ -61,6 +62,11 @@ abstract class ForwardingStateMachine implements ReplicatedStateMachine {
   @Override
   public void restore(LogPosition position, InputStream snapshot) throws IOException {
     machine.restore(position, snapshot);
+  }
+
+  @Override
+  public @Nullable UnloadableState unloadableState() {
+    return machine.unloadableState();
   }
 
   @Override

@@ -343,8 +343,6 @@ final class ClientServer {
             memory::freeHeapBytes,
             loops().home(),
             Duration.ofMillis(config.of(ConfigKeys.WRITE_DEADLINE_MILLIS)));
-    memory.countUnsentReplies(
-        () -> sessionContext.pool().reservedBytes(io.flotilla.node.heap.MemoryUse.REPLIES));
     return new Receiver(
         loops().home(),
         shards::shard,

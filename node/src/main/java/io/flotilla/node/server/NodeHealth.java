@@ -18,6 +18,7 @@ import io.flotilla.node.timing.Ticks;
 import io.flotilla.proto.admin.NodePhase;
 import io.flotilla.statemachine.ids.NodeId;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -112,7 +113,13 @@ final class NodeHealth {
     long now = System.nanoTime();
     List<ReplicaReadiness.Observation> observed =
         member.observeReplicas(views.get(), peers::isConnected);
-    List<Problem> problems = replicas.update(observed, now);
+    List<Problem> problems = new ArrayList<>(replicas.update(observed, now));
+    for (ReplicaReadiness.Observation each : observed) {
+      if (member.raft().lacksMemory(each.group())) {
+        problems.removeIf(problem -> problem.group().equals(each.group()));
+        problems.add(new Problem(each.group(), ReplicaReadiness.Kind.NO_MEMORY, each.name()));
+      }
+    }
 
     HealthReport report =
         new HealthReport(

@@ -7,6 +7,7 @@ import io.flotilla.node.consensus.LogPosition;
 import io.flotilla.node.consensus.ReplicatedStateMachine;
 import io.flotilla.node.consensus.ShardLog;
 import io.flotilla.node.consensus.ShardLoop;
+import io.flotilla.node.heap.HeapGauge;
 import io.flotilla.node.metadata.ClusterViews;
 import io.flotilla.node.metadata.DataDirectory;
 import io.flotilla.node.metadata.LeaderHints;
@@ -43,6 +44,7 @@ final class NodeStateMachineFactory implements StateMachineFactory {
   private final CommandTable table;
   private final GroupId metadataId;
   private final LocalShards shards;
+  private final HeapGauge heap;
 
   NodeStateMachineFactory(
       NodeConfig config,
@@ -52,7 +54,8 @@ final class NodeStateMachineFactory implements StateMachineFactory {
       DigestResults checks,
       CommandTable table,
       GroupId metadataId,
-      LocalShards shards) {
+      LocalShards shards,
+      HeapGauge heap) {
     this.config = config;
     this.directory = directory;
     this.views = views;
@@ -61,7 +64,13 @@ final class NodeStateMachineFactory implements StateMachineFactory {
     this.table = table;
     this.metadataId = metadataId;
     this.shards = shards;
+    this.heap = heap;
     shards.setSpillDirectory(directory.path());
+  }
+
+  @Override
+  public HeapGauge heap() {
+    return heap;
   }
 
   @Override

@@ -154,6 +154,7 @@ final class RunningGroups implements LocalGroups {
         : shard
             .onLoop(machine -> machine.moves().bytesOf(shard.slots().served()))
             .completeOnTimeout(0L, COMMIT_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)
+            .exceptionally(unloaded -> 0L)
             .join();
   }
 

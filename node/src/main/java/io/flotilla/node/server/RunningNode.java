@@ -535,7 +535,7 @@ public final class RunningNode implements AutoCloseable {
     requireTrusted(history);
     NodeStateMachineFactory machineFactory =
         new NodeStateMachineFactory(
-            config, directory, views, hints, checks, table, metadataId, shards);
+            config, directory, views, hints, checks, table, metadataId, shards, memory);
     resources.push(StartupLog.reportUntilReady(self.getName(), health::notReadyReason));
     RaftHost raft = openRaft(membership, history, machineFactory, shards);
     views.subscribe(view -> startJournalIfFinalized(raft, view.featureLevel()));

@@ -238,7 +238,10 @@ final class RunningNodeInfo implements NodeInfo {
   }
 
   private CompletableFuture<?> refresh(ClusterView.Shard shard, ShardReplica replica) {
-    return replica.onLoop(Counts::of).thenAccept(c -> counts.put(shard.group(), c));
+    return replica
+        .onLoop(Counts::of)
+        .exceptionally(unloaded -> ZERO_COUNTS)
+        .thenAccept(c -> counts.put(shard.group(), c));
   }
 
   @Override
@@ -262,6 +265,7 @@ final class RunningNodeInfo implements NodeInfo {
               machine.resetCounts();
               return Counts.of(machine);
             })
+            .exceptionally(unloaded -> ZERO_COUNTS)
             .thenAccept(c -> counts.put(shard.group(), c)));
   }
 
@@ -422,7 +426,7 @@ final class RunningNodeInfo implements NodeInfo {
       if (replica != null) {
         all =
             all.thenCombine(
-                replica.onLoop(ShardStateMachine::settingsVersion),
+                replica.onLoop(ShardStateMachine::settingsVersion).exceptionally(unloaded -> -1L),
                 (before, has) -> before && has >= settings);
       }
     }

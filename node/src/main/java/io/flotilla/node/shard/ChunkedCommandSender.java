@@ -3,11 +3,21 @@ package io.flotilla.node.shard;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
 import io.flotilla.node.consensus.Failure;
+import io.flotilla.node.consensus.ProposalException;
+import io.flotilla.node.heap.HeapSize;
+import io.flotilla.node.heap.MemoryUse;
+import io.flotilla.node.heap.Reservation;
+import io.flotilla.statemachine.apply.ShardStateMachine;
+import io.flotilla.statemachine.log.BatchItem;
+import io.flotilla.statemachine.log.EntryCodec;
 import io.flotilla.statemachine.log.LogEntry;
 import io.flotilla.statemachine.transactions.TransactionStep;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.stream.Stream;
 
 /**
  * Replicates a command that is too large for one entry as a sequence of chunks, so that other
@@ -32,6 +42,11 @@ final class ChunkedCommandSender {
   static final Failure LOST =
       new Failure.NotReady("leadership changed while a large command was being replicated");
 
+  private static final Failure NO_MEMORY =
+      new Failure.Overloaded("the shard's leader has no memory for the copies of a large command");
+
+  private static final int UNRESERVED_FRACTION = 16;
+
   private final ShardReplica shard;
   private final LocalShards node;
 
@@ -41,20 +56,47 @@ final class ChunkedCommandSender {
    */
   private final AtomicLong ids = new AtomicLong();
 
-  /** Accessed only on the shard loop. */
-  private long heldBytes;
+  /** The chunks that the state machine holds. Changed only on the shard loop. */
+  private final Reservation held;
+
+  /** The decoded copies of this leader's commands that have chunks, by ID. */
+  private final Map<Long, Reservation> decoded = new ConcurrentHashMap<>();
+
+  private boolean closed;
 
   ChunkedCommandSender(ShardReplica shard, LocalShards node) {
     this.shard = shard;
     this.node = node;
+    this.held = node.heap().pool().open(MemoryUse.APPLYING);
   }
 
   /** Records the size of the chunks that the state machine holds. Called on the shard loop. */
-  void onApplied(long bytes) {
-    if (bytes != heldBytes) {
-      heldBytes = bytes;
+  void onApplied(ShardStateMachine machine) {
+    long bytes = machine.chunkBytes();
+    if (bytes != held.bytes() && !closed) {
+      held.set(bytes);
       node.chunks.changed(shard.group(), bytes, nanoTime());
+      decoded.keySet().stream().filter(id -> !machine.hasChunks(id)).forEach(this::release);
     }
+  }
+
+  /** The size of the chunks that the state machine holds. */
+  long heldBytes() {
+    return held.bytes();
+  }
+
+  private void release(long chunkedId) {
+    Reservation memory = decoded.remove(chunkedId);
+    if (memory != null) {
+      memory.close();
+    }
+  }
+
+  /** Called on the shard loop. */
+  void close() {
+    closed = true;
+    held.close();
+    decoded.keySet().forEach(this::release);
   }
 
   private long nanoTime() {
@@ -90,36 +132,111 @@ final class ChunkedCommandSender {
    * Returns the chunked command's ID once all chunks are applied locally; fails with {@code
    * ProposalException}.
    */
-  CompletableFuture<Long> send(ByteString content) {
-    CompletableFuture<Long> sent = new CompletableFuture<>();
-    sendFrom(content, ids.incrementAndGet(), 0, nanoTime(), sent);
-    return sent;
+  CompletableFuture<Long> send(Request write) {
+    BatchItem item = write.item();
+    ByteString content = EntryCodec.pack(item);
+    // The copy exists only within one task, so the heap above the pool covers a part of it.
+    long bytes =
+        content.size()
+            + Math.max(0, decodedBytes(item) - node.heap().heapBytes() / UNRESERVED_FRACTION);
+    if (write.step == TransactionStep.Kind.COMMIT) {
+      return sendAtOnce(content, bytes);
+    }
+    Transfer transfer = new Transfer();
+    Runnable start = () -> sendFrom(transfer, content, 0);
+    if (transfer.memory.tryAdd(bytes)) {
+      start.run();
+    } else if (bytes > node.heap().pool().maxReservationBytes()) {
+      transfer.sent.completeExceptionally(new ProposalException("no memory", NO_MEMORY));
+    } else {
+      transfer.memory.await(bytes, () -> node.home.execute(start));
+      node.home.schedule(
+          timeout(transfer.memory, transfer.sent), node.settings.outcomeDeadlineNanos());
+    }
+    return transfer.sent;
   }
 
-  private void sendFrom(
-      ByteString rest,
-      long chunkedId,
-      int chunkIndex,
-      long startNanos,
-      CompletableFuture<Long> sent) {
+  /** The failure to report for a command that was not sent. */
+  static Failure failureOf(Throwable cause) {
+    return cause instanceof ProposalException e && e.failure().equals(NO_MEMORY) ? NO_MEMORY : LOST;
+  }
+
+  /** The timer outlives most waits, so it must not refer to the command. */
+  private static Runnable timeout(Reservation memory, CompletableFuture<Long> sent) {
+    return () -> {
+      if (memory.cancel()) {
+        sent.completeExceptionally(new ProposalException("no memory", NO_MEMORY));
+      }
+    };
+  }
+
+  /** Sends what cannot be refused. Its coordinator or its slot move has bounded it. */
+  private CompletableFuture<Long> sendAtOnce(ByteString content, long bytes) {
+    Transfer transfer = new Transfer();
+    transfer.memory.add(bytes);
+    sendFrom(transfer, content, 0);
+    return transfer.sent;
+  }
+
+  private static long decodedBytes(BatchItem item) {
+    return switch (item) {
+      case BatchItem.Single single -> decodedBytes(single.argv());
+      case BatchItem.Transaction transaction ->
+          transaction.commands().stream().mapToLong(ChunkedCommandSender::decodedBytes).sum();
+      case BatchItem.Forwarded forwarded -> decodedBytes(forwarded.item());
+      case BatchItem.LocalRead read -> 0;
+      case BatchItem.Chunked chunked -> 0;
+    };
+  }
+
+  private static long decodedBytes(byte[][] argv) {
+    return Stream.of(argv).mapToLong(each -> HeapSize.ofArray(each.length) + Long.BYTES).sum();
+  }
+
+  /** A command that is being sent. Its reservation covers its further chunks and its copy. */
+  private final class Transfer {
+    final long id = ids.incrementAndGet();
+    final long startNanos = nanoTime();
+    final Reservation memory = node.heap().pool().open(MemoryUse.APPLYING);
+    final CompletableFuture<Long> sent = new CompletableFuture<>();
+  }
+
+  private void sendFrom(Transfer transfer, ByteString rest, int chunkIndex) {
     long now = nanoTime();
-    if (now - startNanos < MAX_TURN_WAIT_NANOS && node.chunks.shouldWait(shard.group(), now)) {
-      node.home.schedule(
-          () -> sendFrom(rest, chunkedId, chunkIndex, startNanos, sent), TURN_POLL_NANOS);
+    if (now - transfer.startNanos < MAX_TURN_WAIT_NANOS
+        && node.chunks.shouldWait(shard.group(), now)) {
+      node.home.schedule(() -> sendFrom(transfer, rest, chunkIndex), TURN_POLL_NANOS);
       return;
     }
     ByteString chunk =
         rest.substring(0, Math.min(rest.size(), Math.min(chunkBytes(), MAX_CONTENT_BYTES)));
     var unused =
         shard
-            .propose(timestamp -> new LogEntry.Chunk(timestamp, chunkedId, chunkIndex, chunk))
+            .propose(timestamp -> new LogEntry.Chunk(timestamp, transfer.id, chunkIndex, chunk))
             .whenComplete((position, failure) -> {
               if (failure != null) {
-                sent.completeExceptionally(failure);
-              } else if (chunk.size() == rest.size()) {
-                sent.complete(chunkedId);
+                transfer.memory.close();
+                transfer.sent.completeExceptionally(failure);
+                return;
+              }
+              transfer.memory.add(-chunk.size()); // The state machine holds it.
+              if (chunk.size() < rest.size()) {
+                sendFrom(transfer, rest.substring(chunk.size()), chunkIndex + 1);
               } else {
-                sendFrom(rest.substring(chunk.size()), chunkedId, chunkIndex + 1, startNanos, sent);
+                keepUntilConsumed(transfer);
+                transfer.sent.complete(transfer.id);
+              }
+            });
+  }
+
+  private void keepUntilConsumed(Transfer transfer) {
+    decoded.put(transfer.id, transfer.memory);
+    var unused =
+        shard
+            .onLoop(machine -> !closed && machine.hasChunks(transfer.id))
+            .whenComplete((isHeld, failure) -> {
+              if (failure != null || !isHeld) {
+                release(transfer.id);
               }
             });
   }
@@ -140,7 +257,7 @@ final class ChunkedCommandSender {
   void propose(ControlProposal control) {
     long term = shard.term();
     var unused =
-        send(UnsafeByteOperations.unsafeWrap(control.entry()))
+        sendAtOnce(UnsafeByteOperations.unsafeWrap(control.entry()), control.entry().remaining())
             .thenCompose(
                 chunkedId -> shard.propose(timestamp -> new LogEntry.Unpack(timestamp, chunkedId)))
             .whenComplete((position, failure) -> {

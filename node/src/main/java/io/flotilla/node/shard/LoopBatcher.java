@@ -1,12 +1,13 @@
 package io.flotilla.node.shard;
 
+import io.flotilla.node.consensus.Failure;
 import io.flotilla.node.shard.hooks.ConnectionLoop;
 import io.flotilla.node.shard.lease.ShardLeases;
 import io.flotilla.node.shard.readindex.OriginTerm;
-import io.flotilla.statemachine.log.EntryCodec;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -62,15 +63,15 @@ final class LoopBatcher implements Runnable {
    * Replicates a write in chunks ahead of its batch. On success the write then has a chunked
    * command ID.
    */
-  void sendChunked(Request write, Runnable then) {
+  void sendChunked(Request write, Consumer<@Nullable Failure> then) {
     var unused =
         shard
             .chunkSender
-            .send(EntryCodec.pack(write.item()))
+            .send(write)
             .whenComplete((number, failure) ->
                 loop.execute(() -> {
                   write.chunkedId = failure == null ? number : 0;
-                  then.run();
+                  then.accept(failure == null ? null : ChunkedCommandSender.failureOf(failure));
                 }));
   }
 

@@ -68,6 +68,7 @@ final class ShardEvictor implements ShardSize {
   private final Map<Integer, Long> departed = new ConcurrentHashMap<>();
 
   private SlotSet hidden = SlotSet.NONE;
+  private boolean closed;
 
   /** Above this, writes wait. */
   private volatile long ceilingBytes = Long.MAX_VALUE;
@@ -114,7 +115,7 @@ final class ShardEvictor implements ShardSize {
 
   /** A commit turns a reservation into data. In this order, other threads never miss both. */
   void measureData() {
-    bytes = machine.bytes();
+    setBytes(machine.bytes());
     reservedBytes = machine.transactions().reservedBytes();
   }
 
@@ -157,7 +158,20 @@ final class ShardEvictor implements ShardSize {
   /** Records that the keys are about to be replaced by those of a snapshot. */
   void beginRestore() {
     loading = true;
-    bytes = 0;
+    setBytes(0);
+  }
+
+  /** Removes the replica's data from the node's total. */
+  void close() {
+    setBytes(0);
+    closed = true;
+  }
+
+  private void setBytes(long newBytes) {
+    if (newBytes != bytes && !closed) {
+      node.heap().pool().addData(newBytes - bytes);
+      bytes = newBytes;
+    }
   }
 
   void endRestore() {

@@ -11,6 +11,7 @@ import io.flotilla.node.consensus.ReplicationHooks;
 import io.flotilla.node.consensus.ShardLog;
 import io.flotilla.node.consensus.ShardLog.LeaderHint;
 import io.flotilla.node.consensus.ShardLoop;
+import io.flotilla.node.consensus.UnloadableState;
 import io.flotilla.node.heap.HeapShare;
 import io.flotilla.node.metrics.DurationHistogram;
 import io.flotilla.node.shard.hooks.ConnectionListener;
@@ -95,6 +96,7 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
   final ReplyRecording recording;
   final ChunkedCommandSender chunkSender;
   final ShardLeases leases;
+  final ReplicaReservations reservations;
   private final WriteThrottle writeThrottle;
 
   private final LocalShards node;
@@ -113,8 +115,9 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
   private final ReplicaReads replicaReads;
   private final ReplicaCopies copies;
   private final LocalReader localReader;
+  private final ShardResidency residency;
   private final BlockedRequests blocked;
-  private final ReplicaReservations reservations;
+
   private final Backpressure backpressure;
   private final ReplicaProgress.Local progress;
   private final ConcurrentMap<ConnectionLoop, LoopBatcher> batchers = new ConcurrentHashMap<>();
@@ -201,6 +204,7 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
             node.gate);
     this.chunkSender = new ChunkedCommandSender(this, node);
     this.evictor = new ShardEvictor(this, machine, proposer, node);
+    this.residency = new ShardResidency(this, machine, node);
     this.sweeper = new ShardSweeper(this, machine, node);
     this.freezer = new SlotFreezer(this, loop, machine, node.clocks.nanoTime());
     this.blocked = new BlockedRequests(new Withdrawals(proposer::propose, machine::featureLevel));
@@ -459,6 +463,11 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
 
   public LocalReader localReader() {
     return localReader;
+  }
+
+  @Override
+  public UnloadableState unloadableState() {
+    return residency;
   }
 
   @Override
@@ -824,7 +833,7 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
     machine.countLoggedReads(false);
     batch.index = index;
     publishLocks();
-    chunkSender.onApplied(machine.chunkBytes());
+    chunkSender.onApplied(machine);
     evictor.checkMemory(); // before the replies and the next batch are sent
     evictor.checkLocks(batch.budget);
     boolean repliesDelivered = proposer.applied(batch, result);
@@ -845,7 +854,7 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
       default -> machine.apply(term, index, entry);
     }
     publishLocks();
-    chunkSender.onApplied(machine.chunkBytes());
+    chunkSender.onApplied(machine);
     evictor.checkMemory();
     evictor.checkLocks(budget);
     if (entry instanceof LogEntry.Move
@@ -907,6 +916,7 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
   @Override
   public void pass(long term, long index) {
     machine.skip(term, index);
+    chunkSender.onApplied(machine);
     machine.effects().release();
     reader.applied();
     copies.applied();
@@ -985,6 +995,8 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
     }
     checking = false;
     hasOpenTransactions = machine.transactions().hasOpen();
+    residency.loaded();
+    chunkSender.onApplied(machine);
     evictor.endRestore();
     publish();
     blocked.restored(machine);
@@ -1003,12 +1015,18 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
     T apply(ShardStateMachine machine);
   }
 
-  /** Runs the query on the shard loop, where the future also completes. */
+  /**
+   * Runs the query on the shard loop, where the future also completes. It fails while the state is
+   * on disk, because its caller may have checked that this replica is current.
+   */
   public <T> CompletableFuture<T> onLoop(StateQuery<T> query) {
     return runQuery(query, false);
   }
 
-  /** Like {@link #onLoop}, but uses the caller's thread if the loop is idle. */
+  /**
+   * Like {@link #onLoop}, but uses the caller's thread if the loop is idle, and sees a state that
+   * is on disk as empty.
+   */
   public <T> CompletableFuture<T> onLoopOrHere(StateQuery<T> query) {
     return runQuery(query, true);
   }
@@ -1018,6 +1036,9 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
     Runnable task =
         () -> {
           try {
+            if (!mayRunHere) {
+              residency.requireLoaded();
+            }
             result.complete(query.apply(machine));
           } catch (RuntimeException e) {
             result.completeExceptionally(e);
@@ -1106,6 +1127,8 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
   }
 
   private void closeOnLoop() {
+    evictor.close();
+    chunkSender.close();
     reader.close();
     freezer.close();
     blocked.close();

@@ -145,10 +145,10 @@ final class ShardStrand implements Strand {
           sendingChunks = true;
           batcher.sendChunked(
               request,
-              () -> {
+              failure -> {
                 sendingChunks = false;
-                if (request.chunkedId == 0) {
-                  rejectWaiting(ChunkedCommandSender.LOST);
+                if (failure != null) {
+                  rejectWaiting(failure);
                 } else if (leaderless != null) {
                   rejectWaiting(leaderless);
                 } else {

@@ -9,6 +9,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.guards.MaxmemoryLimitTest.Size;
+import io.flotilla.node.heap.MemoryPool;
 import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.statemachine.datatypes.StringValue;
 import io.flotilla.statemachine.ids.NodeId;
@@ -39,17 +40,22 @@ final class NodeMemoryTest {
   private final class Node {
     final NodeId id;
     final NodeMemory memory;
+    final MemoryPool pool;
     long usedBytes;
     boolean collecting;
     boolean loading;
 
     Node(char letter, long heapMebibytes) {
       id = node(letter);
+      pool = new MemoryPool(heapMebibytes * MIB);
       memory =
           new NodeMemory(
               id,
               new NodeMemory.Heap(
-                  heapMebibytes * MIB, () -> usedBytes, (collect, blocked) -> collecting = collect),
+                  heapMebibytes * MIB,
+                  () -> usedBytes,
+                  (collect, blocked) -> collecting = collect,
+                  pool),
               80,
               40 * MIB,
               () -> view,

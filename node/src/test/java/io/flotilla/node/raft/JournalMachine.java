@@ -6,6 +6,7 @@ import io.flotilla.node.consensus.ReplicatedStateMachine;
 import io.flotilla.node.consensus.ReplicationHooks;
 import io.flotilla.node.consensus.ShardLog;
 import io.flotilla.node.consensus.ShardLoop;
+import io.flotilla.node.consensus.UnloadableState;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStream;
@@ -26,7 +27,7 @@ import org.jspecify.annotations.Nullable;
  * A minimal state machine that stores its entries in order, as text. It checks the guarantees that
  * every state machine relies on, and records its callbacks.
  */
-public final class JournalMachine implements ReplicatedStateMachine {
+public final class JournalMachine implements ReplicatedStateMachine, UnloadableState {
   /** The prefix of entries that may take long to apply. */
   static final String SLOW = "slow";
 
@@ -41,6 +42,7 @@ public final class JournalMachine implements ReplicatedStateMachine {
   private volatile Consumer<String> beforeApply = entry -> {};
   private volatile @Nullable CountDownLatch snapshotGate;
   private volatile int applyCost = 1;
+  private boolean unloadable;
   private volatile ReplicationHooks hooks = ReplicationHooks.NONE;
 
   public JournalMachine(ShardLog log, ShardLoop loop) {
@@ -90,6 +92,34 @@ public final class JournalMachine implements ReplicatedStateMachine {
   @Override
   public ReplicationHooks hooks() {
     return hooks;
+  }
+
+  /** Makes its replica wait for memory. Call before the replica gets the state machine. */
+  JournalMachine unloadable() {
+    unloadable = true;
+    return this;
+  }
+
+  @Override
+  public @Nullable UnloadableState unloadableState() {
+    return unloadable ? this : null;
+  }
+
+  @Override
+  public long bytes() {
+    return entries.stream().mapToLong(String::length).sum();
+  }
+
+  @Override
+  public long maxApplyBytes(ByteBuffer entry) {
+    return entry.remaining();
+  }
+
+  @Override
+  public void unload() {
+    entries.clear();
+    term = -1;
+    index = -1;
   }
 
   ShardLoop loop() {

@@ -51,6 +51,21 @@ final class SnapshotPolicyTest {
     assertThat(policy.isDue(2048 * MIB, false)).isTrue();
   }
 
+  @Test
+  void snapshotIsDueWhenLargeStateHasLostHalfOfItsPeak() {
+    SnapshotPolicy policy = new SnapshotPolicy(RaftSettings.defaults(), VOTERS.getLast(), Set::of);
+    policy.resized(200 * MIB);
+    policy.resized(101 * MIB);
+    assertThat(policy.isDue(MIB, false)).isFalse();
+    policy.resized(100 * MIB);
+    assertThat(policy.isDue(MIB, false)).isTrue();
+
+    policy.reset();
+    policy.resized(60 * MIB);
+    policy.resized(0);
+    assertThat(policy.isDue(MIB, false)).isFalse();
+  }
+
   private static int entriesUntilDue(long lastBytes, long entryBytes, int rank, boolean busy) {
     SnapshotPolicy policy =
         new SnapshotPolicy(

@@ -78,6 +78,10 @@ final class ChunkedCommands implements SnapshotHeaderSection {
     buffer.touchedMillis = nowMillis;
   }
 
+  boolean has(long chunkedId) {
+    return buffers.containsKey(chunkedId);
+  }
+
   /** Removes and returns the data with this ID; empty if there is none. */
   ByteString take(long chunkedId) {
     ByteString data = peek(chunkedId);

@@ -906,6 +906,11 @@ public final class ShardStateMachine {
     return state.chunkedCommands.bytes();
   }
 
+  /** Whether it has chunks of this command. */
+  public boolean hasChunks(long chunkedId) {
+    return state.chunkedCommands.has(chunkedId);
+  }
+
   /** The memory settings as of the last entry. */
   public MemorySettings memorySettings() {
     return databases.accessStats().settings();
@@ -1022,7 +1027,8 @@ public final class ShardStateMachine {
     changesAtSnapshot = databases.stats().changes();
   }
 
-  private void dropState() {
+  /** Makes the state machine empty, as it is before its first entry. */
+  public void dropState() {
     Databases old = databases;
     scans.cancelCheck();
     scans.cancelSnapshot();

@@ -132,6 +132,31 @@ public final class EntryCodec {
     throw new CorruptException("a sequence number is not followed by a batch");
   }
 
+  /** Returns an entry's budget without decoding its items; null if it has none. */
+  public static @Nullable EntryBudget budgetOf(ByteBuffer bytes) {
+    ByteSource source = new ByteSource(bytes);
+    while (true) {
+      switch (source.u8()) {
+        case ORDER -> {
+          source.varint();
+          source.varint();
+        }
+        case MICROS -> source.varint();
+        case RECORDED_REPLIES -> source.block();
+        case BATCH_WITH_SUBSCRIBERS -> {
+          source.block();
+          return budget(source);
+        }
+        case BATCH_WITH_BUDGET -> {
+          return budget(source);
+        }
+        default -> {
+          return null;
+        }
+      }
+    }
+  }
+
   /** Whether an entry may change the settings. It decodes no batch and nothing large. */
   public static boolean maySettle(ByteBuffer bytes) {
     if (bytes.get(bytes.position()) != CONTROL) {

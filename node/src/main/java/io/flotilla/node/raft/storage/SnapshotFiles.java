@@ -203,7 +203,7 @@ public final class SnapshotFiles {
     if (installing || covers(p.index())) {
       return false;
     }
-    Path file = directory.resolve("snapshot." + p.term() + "_" + p.index());
+    Path file = fileAt(p);
     DurableFiles.createDirectory(directory);
     Files.move(unfinished, file, StandardCopyOption.ATOMIC_MOVE);
     DurableFiles.syncDirectory(directory);
@@ -233,7 +233,7 @@ public final class SnapshotFiles {
    * ignores.
    */
   public PinnedSnapshot pin(LogPosition p) throws IOException {
-    Path file = directory.resolve("snapshot." + p.term() + "_" + p.index());
+    Path file = fileAt(p);
     Path name = unfinished.resolveSibling(PINNED_PREFIX + p.index());
     Files.deleteIfExists(name);
     try {
@@ -251,6 +251,20 @@ public final class SnapshotFiles {
         Files.delete(file);
       }
     }
+  }
+
+  /** Opens the state machine's data in the snapshot at this position. */
+  public InputStream open(LogPosition p) throws IOException {
+    return content(fileAt(p));
+  }
+
+  private Path fileAt(LogPosition p) {
+    return directory.resolve("snapshot." + p.term() + "_" + p.index());
+  }
+
+  /** The rest of a snapshot's data, given a stream from this class. */
+  public static long unreadBytes(InputStream content) {
+    return ((Bounded) content).left;
   }
 
   /** Opens the state machine's data in this file. */
