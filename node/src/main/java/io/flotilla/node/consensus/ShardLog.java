@@ -36,6 +36,11 @@ public interface ShardLog {
   /** Whether the local division considers itself the leader, ready or not. */
   boolean isLeader();
 
+  /** Whether the state machine is on disk, or has waited for memory for seconds. */
+  default boolean isShortOfMemory() {
+    return false;
+  }
+
   /** The highest index known to be committed here. */
   long committedIndex();
 

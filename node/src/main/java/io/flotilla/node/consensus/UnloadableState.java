@@ -14,6 +14,10 @@ public interface UnloadableState {
   /** The most memory that applying this entry next can take. Called on the loop. */
   long maxApplyBytes(ByteBuffer entry);
 
-  /** Drops the state. The next call that changes it is a restore. Called on the loop. */
-  void unload();
+  /**
+   * Drops the state. The next call that changes it is a restore. Called on the loop.
+   *
+   * @param neededBytes the memory that this restore needs at least
+   */
+  void unload(long neededBytes);
 }

@@ -224,6 +224,7 @@ final class HeapBudgets implements EntryBudgets {
       long reported = report.shardBytes().getOrDefault(shard, 0L);
       long bytes =
           size != null && (size.isCurrent() || node.equals(self)) ? size.bytes() : reported;
+      bytes = Math.max(bytes, size == null ? 0 : size.unloadedBytes());
       used += bytes;
       reserved += size == null ? 0 : size.copyBytes();
       if (reported == 0) { // The node measures a snapshot that it is loading as uncounted memory.
@@ -290,7 +291,7 @@ final class HeapBudgets implements EntryBudgets {
     shardBytes.replaceAll((shard, bytes) -> {
       ShardSize size = sizes.apply(shard);
       return bytes
-          + (size == null || size.isLoading() ? 0 : size.copyBytes())
+          + (size == null || size.isLoading() ? 0 : size.copyBytes() + size.unloadedBytes())
           + (addsLocked ? lockedBytes(size) : 0);
     });
     MemoryReport padded =

@@ -80,7 +80,7 @@ public final class LiveHeap implements AutoCloseable {
       return;
     }
     Map<String, MemoryUsage> after = info.getGcInfo().getMemoryUsageAfterGc();
-    long sum = RegionWaste.OF_PROCESS.bytes();
+    long sum = RegionWaste.OF_PROCESS.refresh();
     for (MemoryPoolMXBean pool : pools) {
       MemoryUsage usage = after.get(pool.getName());
       if (usage != null

@@ -39,23 +39,32 @@ final class RegionWaste {
           .findAny()
           .orElse(null);
 
-  private long fullCollections;
+  private volatile long fullCollections;
   private long measuredNanos;
-  private long bytes;
+  private volatile long bytes;
 
   private RegionWaste() {}
 
   /** The heap that is unusable but not reported as used. */
-  synchronized long bytes() {
-    long count = fullCollector == null ? 0 : fullCollector.getCollectionCount();
+  long bytes() {
+    return countFullCollections() == fullCollections ? bytes : refresh();
+  }
+
+  /** Like {@link #bytes}, but also notices regions that other collections have filled or freed. */
+  synchronized long refresh() {
+    long count = countFullCollections();
     if (count != fullCollections
         || (bytes > 0 && System.nanoTime() - measuredNanos > MAX_AGE.toNanos())) {
-      fullCollections = count;
       long measured = measure();
       bytes = measured > NEGLIGIBLE_BYTES ? measured : 0;
       measuredNanos = System.nanoTime();
+      fullCollections = count;
     }
     return bytes;
+  }
+
+  private long countFullCollections() {
+    return fullCollector == null ? 0 : fullCollector.getCollectionCount();
   }
 
   private static long measure() {

@@ -8,7 +8,6 @@ import java.io.FilterInputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.ByteBuffer;
-import java.nio.file.NoSuchFileException;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Queue;
@@ -43,8 +42,8 @@ final class ApplyGate implements ReplayTurns.Member {
 
   private static final Duration POLL = Duration.ofMillis(20);
 
-  /** A leader that is paused for this long lets another voter lead. */
-  private static final Duration MAX_PAUSE_AS_LEADER = Duration.ofSeconds(5);
+  /** After a pause of this length, the replica is not read, and lets another voter lead. */
+  private static final Duration LONG_PAUSE = Duration.ofSeconds(5);
 
   /** The range of the delay after a snapshot was read in vain. */
   private static final Duration MIN_LOAD_DELAY = Duration.ofSeconds(1);
@@ -65,10 +64,11 @@ final class ApplyGate implements ReplayTurns.Member {
   private final Queue<Held> held = new ArrayDeque<>();
 
   private volatile boolean paused;
+  private volatile long pausedNanos;
   private volatile boolean unloading;
 
   /** The position of the snapshot that has the state; null while the state is in memory. */
-  private @Nullable LogPosition onDisk;
+  private volatile @Nullable LogPosition onDisk;
 
   private boolean polling;
   private boolean reportedLack;
@@ -84,6 +84,10 @@ final class ApplyGate implements ReplayTurns.Member {
 
   boolean isPaused() {
     return paused;
+  }
+
+  boolean isPausedForLong() {
+    return paused && (onDisk != null || System.nanoTime() - pausedNanos > LONG_PAUSE.toNanos());
   }
 
   /** See {@link ReplayTurns.Ticket#lacksMemory}. */
@@ -118,8 +122,9 @@ final class ApplyGate implements ReplayTurns.Member {
 
   private void pause() {
     if (!paused) {
+      pausedNanos = System.nanoTime();
       paused = true;
-      stepDownNanos = System.nanoTime() + MAX_PAUSE_AS_LEADER.toNanos();
+      stepDownNanos = System.nanoTime() + LONG_PAUSE.toNanos();
     }
     if (!polling) {
       polling = true;
@@ -141,12 +146,18 @@ final class ApplyGate implements ReplayTurns.Member {
       return;
     }
     if (!replica.isLeader()) {
-      stepDownNanos = System.nanoTime() + MAX_PAUSE_AS_LEADER.toNanos();
-    } else if (System.nanoTime() - stepDownNanos >= 0 && replica.voters().current().size() > 1) {
-      stepDownNanos = System.nanoTime() + MAX_PAUSE_AS_LEADER.toNanos();
-      replica.stepDown("the replica waits for memory");
+      stepDownNanos = System.nanoTime() + LONG_PAUSE.toNanos();
+    } else if (System.nanoTime() - stepDownNanos >= 0) {
+      stepDown();
     }
     pause();
+  }
+
+  private void stepDown() {
+    stepDownNanos = System.nanoTime() + LONG_PAUSE.toNanos();
+    if (replica.voters().current().size() > 1) {
+      replica.stepDown("the replica waits for memory");
+    }
   }
 
   private boolean applyHeld() {
@@ -189,15 +200,16 @@ final class ApplyGate implements ReplayTurns.Member {
       if (ticket.tryBegin(Step.LOAD, SnapshotFiles.unreadBytes(snapshot))) {
         load(position, snapshot, Step.LOAD);
       }
-    } catch (NoSuchFileException e) {
-      log.debug("a snapshot from the leader replaces the state: group={}", replica.group(), e);
     } catch (IOException | RuntimeException e) {
-      replica.haltNode("the snapshot at entry " + position.index() + " cannot be loaded", e);
+      if (!replica.snapshots().files().isSuperseded(position)) {
+        replica.haltNode("the snapshot at entry " + position.index() + " cannot be loaded", e);
+      }
     }
     return onDisk == null;
   }
 
   private void load(LogPosition position, InputStream snapshot, Step step) throws IOException {
+    long fileBytes = SnapshotFiles.unreadBytes(snapshot);
     try {
       replica.restoreNow(position, new CheckedStream(snapshot, step));
       onDisk = null;
@@ -208,7 +220,7 @@ final class ApplyGate implements ReplayTurns.Member {
           "a snapshot does not fit beside the other replicas, loading it later: group={} index={}",
           replica.group(),
           position.index());
-      drop(position);
+      drop(position, fileBytes);
       loadNanos = System.nanoTime() + loadDelayNanos;
       loadDelayNanos = Math.min(2 * loadDelayNanos, MAX_LOAD_DELAY.toNanos());
     } finally {
@@ -259,37 +271,47 @@ final class ApplyGate implements ReplayTurns.Member {
 
   private void writeSnapshot() {
     pause();
+    stepDown();
     var unused =
         replica
             .snapshots()
-            .request()
+            .reporter()
+            .takeVerified(replica)
             .whenComplete((written, failure) -> replica.post(() -> snapshotEnded(written)));
   }
 
-  /** A snapshot that was already in progress has an earlier position. */
   private void snapshotEnded(@Nullable LogPosition written) {
     LogPosition position = replica.lastApplied();
-    if (written != null && written.index() == position.index() && onDisk == null) {
+    if (written != null && written.index() < position.index()) {
+      writeSnapshot(); // That one was already in progress.
+      return;
+    }
+    if (written != null && written.index() == position.index()) {
       log.info(
           "unloading a replica so that another can catch up: group={} index={} bytes={}",
           replica.group(),
           position.index(),
           state.bytes());
-      drop(position);
+      drop(position, state.bytes());
     }
     unloading = false;
   }
 
-  private void drop(LogPosition position) {
+  private void drop(LogPosition position, long neededBytes) {
     onDisk = position;
     pause();
     replica.dropped(position);
-    state.unload();
+    state.unload(neededBytes);
   }
 
   @Override
   public boolean isUnloading() {
     return unloading;
+  }
+
+  @Override
+  public boolean isLeader() {
+    return replica.isLeader();
   }
 
   @Override

@@ -824,6 +824,11 @@ public final class RaftHost implements AutoCloseable {
     }
 
     @Override
+    public CompletableFuture<LogPosition> takeVerified(Replica replica) {
+      return takeSnapshot(replica.group());
+    }
+
+    @Override
     public Executor writer() {
       return snapshotWriter;
     }

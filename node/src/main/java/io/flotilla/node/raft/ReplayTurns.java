@@ -4,7 +4,9 @@ import io.flotilla.node.heap.HeapGauge;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Set;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
@@ -48,6 +50,8 @@ final class ReplayTurns {
     /** The counted size of its state; 0 while that is on disk. */
     long bytes();
 
+    boolean isLeader();
+
     /** The index of its state, which may be on disk. */
     long appliedIndex();
 
@@ -76,6 +80,9 @@ final class ReplayTurns {
   private long plannedBytes;
   private int loads;
   private @Nullable Ticket holder;
+
+  /** The replicas that the holder has tried to unload. A snapshot can fail again and again. */
+  private final Set<Ticket> unloaded = new HashSet<>();
 
   /** Whether the holder has no other replica left to unload. */
   private boolean holderIsAlone;
@@ -277,19 +284,21 @@ final class ReplayTurns {
       return now - waitNanos >= (isCollected ? MIN_WAIT : MAX_WAIT).toNanos();
     }
 
-    /** Unloads a replica that waits itself, if there is one, because it serves no clients. */
+    /** Unloads the replica whose clients are affected least, and among those the largest. */
     private void takeTurn(long now) {
       holder = this;
       restartWait(now);
       Ticket other =
           tickets.stream()
-              .filter(each -> !equals(each))
+              .filter(each -> !equals(each) && !unloaded.contains(each))
               .filter(each -> each.member.bytes() > negligibleBytes())
               .max(
                   Comparator.<Ticket, Boolean>comparing(each -> each.waiting)
+                      .thenComparing(each -> !each.member.isLeader())
                       .thenComparingLong(each -> each.member.bytes()))
               .orElse(null);
       if (other != null) {
+        unloaded.add(other);
         other.member.unload();
       } else if (!holderIsAlone) {
         holderIsAlone = true;
@@ -302,6 +311,7 @@ final class ReplayTurns {
     private void endTurn(long now) {
       holder = null;
       holderIsAlone = false;
+      unloaded.clear();
       boolean isRepeated = now - turnEndNanos < 2 * MAX_BACKOFF.toNanos();
       backoffNanos =
           isRepeated ? Math.min(2 * backoffNanos, MAX_BACKOFF.toNanos()) : MIN_BACKOFF.toNanos();

@@ -573,6 +573,11 @@ final class Replica implements ShardLog {
     return gate != null && gate.isPaused();
   }
 
+  @Override
+  public boolean isShortOfMemory() {
+    return gate != null && gate.isPausedForLong();
+  }
+
   boolean lacksMemory() {
     return gate != null && gate.lacksMemory();
   }

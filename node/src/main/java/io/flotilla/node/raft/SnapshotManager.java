@@ -56,6 +56,9 @@ final class SnapshotManager {
     /** Has the replica's files verified and repaired; does not block. */
     void suspectDamagedFiles(Replica replica);
 
+    /** Takes a snapshot, or verifies the latest one if it is current; does not block. */
+    CompletableFuture<LogPosition> takeVerified(Replica replica);
+
     /** The executor that writes snapshots; tasks may block. */
     Executor writer();
 

@@ -12,7 +12,7 @@ import io.flotilla.statemachine.log.BatchItem;
 import io.flotilla.statemachine.log.EntryCodec;
 import io.flotilla.statemachine.log.LogEntry;
 import io.flotilla.statemachine.transactions.TransactionStep;
-import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
@@ -59,8 +59,8 @@ final class ChunkedCommandSender {
   /** The chunks that the state machine holds. Changed only on the shard loop. */
   private final Reservation held;
 
-  /** The decoded copies of this leader's commands that have chunks, by ID. */
-  private final Map<Long, Reservation> decoded = new ConcurrentHashMap<>();
+  /** This leader's commands, until their chunks are consumed or dropped. */
+  private final Set<Transfer> transfers = ConcurrentHashMap.newKeySet();
 
   private boolean closed;
 
@@ -76,7 +76,11 @@ final class ChunkedCommandSender {
     if (bytes != held.bytes() && !closed) {
       held.set(bytes);
       node.chunks.changed(shard.group(), bytes, nanoTime());
-      decoded.keySet().stream().filter(id -> !machine.hasChunks(id)).forEach(this::release);
+    }
+    if (!transfers.isEmpty()) {
+      transfers.stream()
+          .filter(each -> each.sent.isDone() && !machine.hasChunks(each.id))
+          .forEach(Transfer::end);
     }
   }
 
@@ -85,18 +89,11 @@ final class ChunkedCommandSender {
     return held.bytes();
   }
 
-  private void release(long chunkedId) {
-    Reservation memory = decoded.remove(chunkedId);
-    if (memory != null) {
-      memory.close();
-    }
-  }
-
   /** Called on the shard loop. */
   void close() {
     closed = true;
     held.close();
-    decoded.keySet().forEach(this::release);
+    transfers.forEach(Transfer::end);
   }
 
   private long nanoTime() {
@@ -147,11 +144,10 @@ final class ChunkedCommandSender {
     if (transfer.memory.tryAdd(bytes)) {
       start.run();
     } else if (bytes > node.heap().pool().maxReservationBytes()) {
-      transfer.sent.completeExceptionally(new ProposalException("no memory", NO_MEMORY));
+      transfer.reject();
     } else {
       transfer.memory.await(bytes, () -> node.home.execute(start));
-      node.home.schedule(
-          timeout(transfer.memory, transfer.sent), node.settings.outcomeDeadlineNanos());
+      node.home.schedule(transfer::timeOut, node.settings.outcomeDeadlineNanos());
     }
     return transfer.sent;
   }
@@ -159,15 +155,6 @@ final class ChunkedCommandSender {
   /** The failure to report for a command that was not sent. */
   static Failure failureOf(Throwable cause) {
     return cause instanceof ProposalException e && e.failure().equals(NO_MEMORY) ? NO_MEMORY : LOST;
-  }
-
-  /** The timer outlives most waits, so it must not refer to the command. */
-  private static Runnable timeout(Reservation memory, CompletableFuture<Long> sent) {
-    return () -> {
-      if (memory.cancel()) {
-        sent.completeExceptionally(new ProposalException("no memory", NO_MEMORY));
-      }
-    };
   }
 
   /** Sends what cannot be refused. Its coordinator or its slot move has bounded it. */
@@ -199,9 +186,25 @@ final class ChunkedCommandSender {
     final long startNanos = nanoTime();
     final Reservation memory = node.heap().pool().open(MemoryUse.APPLYING);
     final CompletableFuture<Long> sent = new CompletableFuture<>();
+
+    void timeOut() {
+      if (memory.cancel()) {
+        reject();
+      }
+    }
+
+    void reject() {
+      sent.completeExceptionally(new ProposalException("the command was not sent", NO_MEMORY));
+    }
+
+    void end() {
+      transfers.remove(this);
+      memory.close();
+    }
   }
 
   private void sendFrom(Transfer transfer, ByteString rest, int chunkIndex) {
+    transfers.add(transfer);
     long now = nanoTime();
     if (now - transfer.startNanos < MAX_TURN_WAIT_NANOS
         && node.chunks.shouldWait(shard.group(), now)) {
@@ -215,28 +218,17 @@ final class ChunkedCommandSender {
             .propose(timestamp -> new LogEntry.Chunk(timestamp, transfer.id, chunkIndex, chunk))
             .whenComplete((position, failure) -> {
               if (failure != null) {
-                transfer.memory.close();
+                transfer.end();
                 transfer.sent.completeExceptionally(failure);
                 return;
               }
-              transfer.memory.add(-chunk.size()); // The state machine holds it.
+              // The state machine holds it, unless the replica has closed.
+              transfer.memory.add(-Math.min(chunk.size(), transfer.memory.bytes()));
               if (chunk.size() < rest.size()) {
                 sendFrom(transfer, rest.substring(chunk.size()), chunkIndex + 1);
               } else {
-                keepUntilConsumed(transfer);
-                transfer.sent.complete(transfer.id);
-              }
-            });
-  }
 
-  private void keepUntilConsumed(Transfer transfer) {
-    decoded.put(transfer.id, transfer.memory);
-    var unused =
-        shard
-            .onLoop(machine -> !closed && machine.hasChunks(transfer.id))
-            .whenComplete((isHeld, failure) -> {
-              if (failure != null || !isHeld) {
-                release(transfer.id);
+                transfer.sent.complete(transfer.id);
               }
             });
   }

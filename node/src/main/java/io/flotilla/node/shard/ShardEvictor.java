@@ -182,6 +182,11 @@ final class ShardEvictor implements ShardSize {
   }
 
   @Override
+  public long unloadedBytes() {
+    return shard.residency.unloadedBytes();
+  }
+
+  @Override
   public boolean isLoading() {
     return loading;
   }

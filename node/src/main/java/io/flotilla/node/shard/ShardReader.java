@@ -155,7 +155,7 @@ final class ShardReader {
 
   /** Returns whether this call executed the batch, in which case the caller must deliver it. */
   private boolean run(ReadBatch batch) {
-    if (batch.readIndex > machine.appliedIndex()) {
+    if (batch.readIndex > machine.appliedIndex() || shard.residency.isUnloaded()) {
       awaitingApply.add(batch);
       return false;
     }
@@ -267,8 +267,10 @@ final class ShardReader {
   }
 
   private void makeReady(PausedReads reads) {
-    ready.add(reads);
-    postPass();
+    if (paused.contains(reads)) {
+      ready.add(reads);
+      postPass();
+    }
   }
 
   /**
@@ -456,6 +458,7 @@ final class ShardReader {
       outstanding.poll();
       if (first.claim()) {
         expire(first);
+        onLoop(() -> awaitingApply.remove(first)); // The replica may not apply it for long.
       }
     }
   }
@@ -472,13 +475,19 @@ final class ShardReader {
    */
   void close() {
     closed = true;
+    failStarted();
+    failOutstanding();
+  }
+
+  /** Fails the reads that would continue on whatever state the replica has by then. */
+  void failStarted() {
+    ready.clear();
     ReadBatch batch = awaitingClock;
     if (batch != null) {
       takeAwaitingClock(batch);
       batch.fail(ProposalFailures.failure(Proposal.Rejection.CLOSED, null));
     }
     failPaused();
-    failOutstanding();
   }
 
   private void failOutstanding() {

@@ -96,6 +96,7 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
   final ReplyRecording recording;
   final ChunkedCommandSender chunkSender;
   final ShardLeases leases;
+  final ShardResidency residency;
   final ReplicaReservations reservations;
   private final WriteThrottle writeThrottle;
 
@@ -115,7 +116,7 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
   private final ReplicaReads replicaReads;
   private final ReplicaCopies copies;
   private final LocalReader localReader;
-  private final ShardResidency residency;
+
   private final BlockedRequests blocked;
 
   private final Backpressure backpressure;
@@ -204,7 +205,7 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
             node.gate);
     this.chunkSender = new ChunkedCommandSender(this, node);
     this.evictor = new ShardEvictor(this, machine, proposer, node);
-    this.residency = new ShardResidency(this, machine, node);
+
     this.sweeper = new ShardSweeper(this, machine, node);
     this.freezer = new SlotFreezer(this, loop, machine, node.clocks.nanoTime());
     this.blocked = new BlockedRequests(new Withdrawals(proposer::propose, machine::featureLevel));
@@ -224,6 +225,7 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
             () -> Math.min(chunkSender.commandBytesMax(), node.heap().bytes(HeapShare.EFFECTS)));
     this.agedNanos = node.clocks.nanoTime().getAsLong();
     this.reader = new ShardReader(this, loop, machine, node);
+    this.residency = new ShardResidency(this, machine, reader, node);
     this.queue = new ReadIndexCoordinator.Queue(log, reader, settings);
     this.copies = new ReplicaCopies(loop, machine, progress);
     this.leases =

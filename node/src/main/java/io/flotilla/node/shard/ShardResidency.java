@@ -3,27 +3,36 @@ package io.flotilla.node.shard;
 import io.flotilla.node.consensus.UnloadableState;
 import io.flotilla.statemachine.apply.ShardStateMachine;
 import io.flotilla.statemachine.bytes.ByteSource.CorruptException;
+import io.flotilla.statemachine.log.BatchItem;
 import io.flotilla.statemachine.log.EntryBudget;
 import io.flotilla.statemachine.log.EntryCodec;
+import io.flotilla.statemachine.log.LogEntry;
 import java.nio.ByteBuffer;
 import java.util.concurrent.RejectedExecutionException;
 
 /**
- * Bounds the memory of a shard's next entry, and drops its state while that is on disk. An empty
- * state machine owns no slot and has applied no index, so no read returns its missing keys.
+ * Bounds the memory of a shard's next entry, and drops its state while that is on disk. Reads wait
+ * meanwhile, and queries fail.
  *
- * <p>Confined to the shard loop, except for {@link #bytes}.
+ * <p>Confined to the shard loop, except for the sizes.
  */
 final class ShardResidency implements UnloadableState {
   /** No leader that knows this heap allows an item more than this fraction of its shard's share. */
   private static final int MAX_GROWTH_FRACTION = 3;
 
+  /** A decoded copy exists only within one task, and may use this much above the limit. */
+  private static final int UNRESERVED_FRACTION = 25;
+
   private final ShardReplica shard;
   private final ShardStateMachine machine;
   private final LocalShards node;
+  private final ShardReader reader;
   private boolean unloaded;
+  private volatile long unloadedBytes;
 
-  ShardResidency(ShardReplica shard, ShardStateMachine machine, LocalShards node) {
+  ShardResidency(
+      ShardReplica shard, ShardStateMachine machine, ShardReader reader, LocalShards node) {
+    this.reader = reader;
     this.shard = shard;
     this.machine = machine;
     this.node = node;
@@ -34,23 +43,33 @@ final class ShardResidency implements UnloadableState {
     return shard.size().bytes() + shard.chunkSender.heldBytes();
   }
 
-  /** Any entry may decode the chunks, and G1 may double their arguments. */
   @Override
   public long maxApplyBytes(ByteBuffer entry) {
-    long chunkBytes = shard.chunkSender.heldBytes();
-    return entry.remaining() + chunkBytes + Math.max(chunkBytes, maxGrowthBytes(entry));
-  }
-
-  private long maxGrowthBytes(ByteBuffer entry) {
-    EntryBudget budget;
     try {
-      budget = EntryCodec.budgetOf(entry);
+      EntryBudget budget = EntryCodec.budgetOf(entry);
+      long growthBytes = budget == null ? 0 : maxGrowthBytes(budget);
+      return entry.remaining() + Math.max(growthBytes, maxDecodedBytes(entry));
     } catch (CorruptException e) {
       return 0; // Applying it reports the damage, unless the operator skips the entry.
     }
-    if (budget == null) {
+  }
+
+  /** G1 may double the arguments of a chunked command. */
+  private long maxDecodedBytes(ByteBuffer entry) {
+    long bytes = 2 * shard.chunkSender.heldBytes() - node.heap().heapBytes() / UNRESERVED_FRACTION;
+    if (bytes <= 0) {
       return 0;
     }
+    return switch (EntryCodec.decode(entry)) {
+      case LogEntry.Batch batch ->
+          batch.items().stream().anyMatch(BatchItem.Chunked.class::isInstance) ? bytes : 0;
+      case LogEntry.Unpack unpack -> bytes;
+      case LogEntry.Move move -> bytes;
+      default -> 0;
+    };
+  }
+
+  private long maxGrowthBytes(EntryBudget budget) {
     long shareBytes = node.heap().heapBytes() / Math.max(1, node.replicaCount());
     return Math.min(
         Math.min(budget.freeBytes(), budget.growthBytes() + budget.sharedGrowthBytes()),
@@ -58,8 +77,10 @@ final class ShardResidency implements UnloadableState {
   }
 
   @Override
-  public void unload() {
+  public void unload(long neededBytes) {
     unloaded = true;
+    unloadedBytes = neededBytes;
+    reader.failStarted();
     shard.evictor.beginRestore();
     machine.dropState();
     shard.evictor.endRestore();
@@ -70,6 +91,15 @@ final class ShardResidency implements UnloadableState {
 
   void loaded() {
     unloaded = false;
+    unloadedBytes = 0;
+  }
+
+  boolean isUnloaded() {
+    return unloaded;
+  }
+
+  long unloadedBytes() {
+    return unloadedBytes;
   }
 
   /** Fails a query like that of a closed replica, if the state is on disk. */

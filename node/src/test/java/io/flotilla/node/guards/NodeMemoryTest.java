@@ -10,7 +10,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.guards.MaxmemoryLimitTest.Size;
 import io.flotilla.node.heap.MemoryPool;
+import io.flotilla.node.heap.MemoryUse;
+import io.flotilla.node.heap.Reservation;
 import io.flotilla.node.metadata.ClusterView;
+import io.flotilla.node.shard.hooks.ShardSize;
 import io.flotilla.statemachine.datatypes.StringValue;
 import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.statemachine.log.EntryBudget;
@@ -31,7 +34,7 @@ final class NodeMemoryTest {
   private static final long MIB = 1 << 20;
   private static final Duration TICK = Duration.ofMillis(50);
 
-  private final Map<GroupId, Size> sizes = new HashMap<>();
+  private final Map<GroupId, ShardSize> sizes = new HashMap<>();
   private final List<Node> running = new ArrayList<>();
   private final Deque<Runnable> inTransit = new ArrayDeque<>();
   private ClusterView view = MaxmemoryLimitTest.view(3, 0, "noeviction", "abc");
@@ -147,6 +150,60 @@ final class NodeMemoryTest {
     sizes.put(shard(1), new Size(0, false, true, 0, 100 * MIB, 0));
 
     assertThat(a.budget().freeBytes()).isEqualTo(free - 100 * MIB);
+  }
+
+  @Test
+  void shardOnDiskKeepsItsSpace() {
+    record Unloaded(long bytes, long unloadedBytes, boolean canEvict, boolean isCurrent)
+        implements ShardSize {}
+    view = MaxmemoryLimitTest.view(3, 0, "noeviction", "a", "a");
+    Node a = new Node('a', 512);
+    advance(TICK);
+    long free = a.budget().freeBytes();
+
+    sizes.put(shard(1), new Unloaded(0, 100 * MIB, false, false));
+
+    assertThat(a.budget().freeBytes()).isEqualTo(free - 100 * MIB);
+  }
+
+  @Test
+  void poolIsWhatTheDataAndItsRoundingLeave() {
+    Node a = new Node('a', 1000);
+    store(0, 300);
+    a.pool.addData(300 * MIB);
+    a.collectionLeaves(320);
+    assertThat(a.pool.capacityBytes()).isEqualTo((920 - 32 - 40 - 300) * MIB);
+
+    a.collectionLeaves(620);
+    assertThat(a.pool.capacityBytes()).isEqualTo((920 - 620) * MIB);
+
+    Reservation replies = a.pool.open(MemoryUse.REPLIES);
+    replies.add(100 * MIB);
+    a.collectionLeaves(720);
+    assertThat(a.pool.capacityBytes()).as("counts no reservation twice").isEqualTo(300 * MIB);
+  }
+
+  @Test
+  void reservationsOfAFollowerLowerTheBudget() {
+    Node a = new Node('a', 4096);
+    Node b = new Node('b', 1000);
+    advance(TICK.multipliedBy(2));
+
+    b.pool.open(MemoryUse.SUBSCRIPTIONS).add(400 * MIB);
+    advance(TICK.multipliedBy(2));
+
+    assertThat(a.budget().freeBytes()).isEqualTo((920 - 400) * MIB);
+  }
+
+  @Test
+  void estimateForReplayIncludesTheRoundingOfRecentData() {
+    Node a = new Node('a', 1000);
+    a.collectionLeaves(20);
+
+    a.pool.addData(200 * MIB);
+    a.collectionLeaves(20); // The notification is older than the data.
+
+    assertThat(a.memory.estimatedFreeBytes()).isLessThanOrEqualTo((940 - 20 - 400) * MIB);
   }
 
   /** Node a leads shard 0, and may or may not follow the other shards. */

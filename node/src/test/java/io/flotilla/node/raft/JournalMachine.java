@@ -116,7 +116,7 @@ public final class JournalMachine implements ReplicatedStateMachine, UnloadableS
   }
 
   @Override
-  public void unload() {
+  public void unload(long neededBytes) {
     entries.clear();
     term = -1;
     index = -1;

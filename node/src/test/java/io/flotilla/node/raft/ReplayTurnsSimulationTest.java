@@ -25,7 +25,7 @@ final class ReplayTurnsSimulationTest {
   void nodeRestartsOnTheHeapThatItRanWith(@ForAll long seed) {
     Node node = new Node(new Random(seed), HEAP_BYTES);
 
-    node.run(Duration.ofMinutes(20));
+    node.run(Duration.ofHours(1));
 
     assertThat(node.replicas).allMatch(SimulatedReplica::isCurrent);
     assertThat(node.replicas).noneMatch(replica -> replica.ticket.lacksMemory());
@@ -41,6 +41,17 @@ final class ReplayTurnsSimulationTest {
     if (!node.replicas.stream().allMatch(SimulatedReplica::isCurrent)) {
       assertThat(node.replicas).anyMatch(replica -> replica.ticket.lacksMemory());
     }
+    int replicas = node.replicas.size();
+    assertThat(node.unloads).isLessThanOrEqualTo(8 * replicas * replicas);
+  }
+
+  @Property(tries = 30)
+  void nodeThatCannotWriteSnapshotsEndsItsTurns(@ForAll long seed) {
+    Node node = new Node(new Random(seed), HEAP_BYTES);
+    node.failedSnapshotPercent = 100;
+
+    node.run(Duration.ofHours(1));
+
     int replicas = node.replicas.size();
     assertThat(node.unloads).isLessThanOrEqualTo(8 * replicas * replicas);
   }
@@ -65,6 +76,7 @@ final class ReplayTurnsSimulationTest {
     long collections;
     boolean collecting;
     int unloads;
+    int failedSnapshotPercent = 10;
 
     Node(Random random, long heapBytes) {
       this.random = random;
@@ -176,7 +188,7 @@ final class ReplayTurnsSimulationTest {
         resize(sizes.get(++index));
         ticket.end();
       } else if (isUnloading()) {
-        if (--snapshotStepsLeft == 0 && node.random.nextInt(10) > 0) {
+        if (--snapshotStepsLeft == 0 && node.random.nextInt(100) >= node.failedSnapshotPercent) {
           drop();
         }
       } else if (!loaded) {
@@ -221,6 +233,11 @@ final class ReplayTurnsSimulationTest {
     @Override
     public long bytes() {
       return loaded ? residentBytes : 0;
+    }
+
+    @Override
+    public boolean isLeader() {
+      return heapPerFileByte == 1;
     }
 
     @Override

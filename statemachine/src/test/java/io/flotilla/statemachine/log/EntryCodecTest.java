@@ -139,6 +139,8 @@ class EntryCodecTest {
   }
 
   private static void golden(LogEntry entry, String hex) {
+    assertThat(EntryCodec.budgetOf(ByteBuffer.wrap(HexFormat.of().parseHex(hex))))
+        .isEqualTo(entry instanceof LogEntry.Batch batch ? batch.budget() : null);
     assertThat(HexFormat.of().formatHex(EntryCodec.encode(entry))).as("%s", entry).isEqualTo(hex);
     LogEntry decoded = EntryCodec.decode(ByteBuffer.wrap(HexFormat.of().parseHex(hex)));
     assertThat(HexFormat.of().formatHex(EntryCodec.encode(decoded))).isEqualTo(hex);

@@ -258,6 +258,15 @@ public final class SnapshotFiles {
     return content(fileAt(p));
   }
 
+  /** Whether a snapshot from the leader has replaced this one, or is about to. */
+  public boolean isSuperseded(LogPosition p) {
+    try {
+      return installing || named().stream().anyMatch(each -> each.position.index() > p.index());
+    } catch (IOException e) {
+      return installing;
+    }
+  }
+
   private Path fileAt(LogPosition p) {
     return directory.resolve("snapshot." + p.term() + "_" + p.index());
   }

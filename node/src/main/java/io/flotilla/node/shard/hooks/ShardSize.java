@@ -17,6 +17,11 @@ public interface ShardSize {
     return 0;
   }
 
+  /** The memory that must stay free for a state that is on disk until its turn; otherwise 0. */
+  default long unloadedBytes() {
+    return 0;
+  }
+
   /** Whether it is loading a snapshot, whose keys use memory but are not counted yet. */
   default boolean isLoading() {
     return false;

@@ -284,10 +284,11 @@ public final class ReplicaProgress {
       LeaderHint leader = log.leader();
       boolean newLeader = leader != null && !leader.equals(knownLeader);
       knownLeader = leader;
-      if (caughtUp && log.lastApplied().index() < 0) { // Its state has been unloaded.
+      if (log.isShortOfMemory()) {
+        boolean hadCaughtUp = caughtUp;
         caughtUp = false;
         catchUpIndex = UNKNOWN;
-        return true;
+        return hadCaughtUp;
       }
       if (caughtUp) {
         return newLeader;

@@ -1,0 +1,145 @@
+package io.flotilla.node.shard;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.flotilla.node.consensus.LogPosition;
+import io.flotilla.node.consensus.UnloadableState;
+import io.flotilla.node.heap.HeapPlan;
+import io.flotilla.node.heap.MemoryPool;
+import io.flotilla.node.heap.MemoryUse;
+import io.flotilla.node.heap.Reservation;
+import io.flotilla.statemachine.apply.ShardStateMachine;
+import io.flotilla.statemachine.command.FeatureLevel;
+import io.flotilla.statemachine.log.LogEntry;
+import java.io.ByteArrayInputStream;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+
+/** A replica's data and chunks in the node's pool, and its behavior while its state is on disk. */
+final class ShardMemoryTest {
+  private static final int MIB = 1 << 20;
+  private static final String LARGE_VALUE = "v".repeat(10 * MIB);
+
+  private final HeapPlan heap = new HeapPlan(64 * MIB);
+  private final MemoryPool pool = heap.pool();
+  private final ScriptedNode node = new ScriptedNode(ProposalSettings.defaults(), heap);
+  private final ScriptedNode.Shard shard = node.lead();
+  private final ScriptedNode.Client client = node.connect();
+  private final UnloadableState state = shard.replica.residency;
+
+  @BeforeEach
+  void enableChunks() {
+    node.shards.setMaxCommandBytes(32 * MIB);
+    var unused = shard.replica.propose(time -> new LogEntry.Raise(time, FeatureLevel.NEWEST));
+    settle();
+  }
+
+  /** Runs all tasks, and applies all proposals. */
+  private void settle() {
+    for (int i = 0; i < 100; i++) {
+      node.advance(100_000);
+      shard.loop.pass();
+      if (shard.hasProposed()) {
+        shard.apply();
+      }
+    }
+  }
+
+  @Test
+  void largeCommandWaitsForItsCopiesAndReleasesThem() {
+    Reservation others = pool.open(MemoryUse.REPLIES);
+    others.add(55 * MIB);
+    client.send(shard, Request.Kind.WRITE, "SET", "key", LARGE_VALUE);
+    settle();
+    assertThat(pool.waiters(MemoryUse.APPLYING)).isOne();
+    assertThat(shard.replica.chunkSender.heldBytes()).isZero();
+
+    others.close();
+    assertThat(pool.reservedBytes(MemoryUse.APPLYING)).isGreaterThan(16L * MIB);
+    settle();
+
+    assertThat(client.replies).isOne();
+    assertThat(pool.reservedBytes(MemoryUse.APPLYING)).isZero();
+    assertThat(pool.dataBytes()).isGreaterThan(10L * MIB);
+  }
+
+  @Test
+  void largeCommandThatGetsNoMemoryFailsWithoutBeingLogged() {
+    pool.open(MemoryUse.REPLIES).add(55 * MIB);
+    long committed = shard.log.committed;
+    client.send(shard, Request.Kind.WRITE, "SET", "key", LARGE_VALUE);
+    settle();
+
+    node.advance(ProposalSettings.defaults().outcomeDeadlineNanos());
+    settle();
+
+    assertThat(client.pending).isZero();
+    assertThat(client.replies).isZero();
+    assertThat(shard.log.committed).isEqualTo(committed);
+    assertThat(pool.waiters(MemoryUse.APPLYING)).isZero();
+  }
+
+  @Test
+  void removedReplicaLeavesNothingInThePool() {
+    client.send(shard, Request.Kind.WRITE, "SET", "key", LARGE_VALUE);
+    settle();
+    client.send(shard, Request.Kind.WRITE, "SET", "other", LARGE_VALUE);
+    node.advance(100_000);
+    shard.apply();
+
+    node.shards.remove(shard.replica.group());
+    shard.log.proposed.clear();
+    settle();
+
+    assertThat(pool.dataBytes()).isZero();
+    assertThat(pool.reservedBytes()).isZero();
+  }
+
+  @Test
+  void readsWaitAndQueriesFailWhileTheStateIsOnDisk() {
+    client.set(shard);
+    settle();
+    byte[] snapshot = snapshot();
+    long bytes = state.bytes();
+    shard.loop.runNow(() -> state.unload(bytes));
+
+    client.send(shard, Request.Kind.STALE_READ, "GET", "key");
+    CompletableFuture<Long> keys = shard.replica.onLoop(ShardStateMachine::keys);
+    settle();
+    assertThat(client.pending).isOne();
+    assertThat(keys).isCompletedExceptionally();
+    assertThat(shard.replica.size().unloadedBytes()).isEqualTo(bytes);
+
+    restore(snapshot);
+    assertThat(client.replies).isEqualTo(2);
+    assertThat(shard.replica.size().unloadedBytes()).isZero();
+    assertThat(pool.dataBytes()).isEqualTo(bytes);
+  }
+
+  private byte[] snapshot() {
+    ByteArrayOutputStream out = new ByteArrayOutputStream();
+    var unused =
+        shard.replica.onLoop(machine -> {
+          var walk = machine.beginSnapshot(out::writeBytes);
+          return walk.step(Integer.MAX_VALUE);
+        });
+    settle();
+    return out.toByteArray();
+  }
+
+  private void restore(byte[] snapshot) {
+    LogPosition position = shard.log.applied;
+    shard.loop.runNow(() -> {
+      try {
+        shard.replica.restore(position, new ByteArrayInputStream(snapshot));
+      } catch (IOException e) {
+        throw new UncheckedIOException(e);
+      }
+    });
+    settle();
+  }
+}
