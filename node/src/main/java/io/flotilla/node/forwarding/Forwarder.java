@@ -1,5 +1,6 @@
 package io.flotilla.node.forwarding;
 
+import io.flotilla.node.heap.Reservation;
 import static java.util.Objects.requireNonNull;
 
 import io.flotilla.node.consensus.GroupId;
@@ -58,6 +59,10 @@ public final class Forwarder implements AutoCloseable {
   final long incarnation;
   final InvalidationBarrier barrier;
   final LongAdder resentRuns = new LongAdder();
+
+  /** The replies on their way to this node's connections. */
+  final Reservation replies;
+
   private final Supplier<List<GroupId>> groups;
   private final LeaderHints hints;
   private final ClientTrackingListener caches;
@@ -112,6 +117,7 @@ public final class Forwarder implements AutoCloseable {
     this.replyBytes = replyBytes;
     this.maxReadReplyBytes = heap.bytes(HeapShare.FORWARDED_REPLY);
     this.pool = heap.pool();
+    this.replies = pool.open(MemoryUse.REPLIES);
     this.deadlineNanos = deadline.toNanos();
     this.nanoTime = nanoTime;
     this.contactNanos = nanoTime.getAsLong() - deadlineNanos;
@@ -130,7 +136,7 @@ public final class Forwarder implements AutoCloseable {
     home.execute(() -> {
       localTerms = local::originTerm;
       localReaders = local::localReader;
-      linkUp(self, new LocalLink(self, this, local, repliesAreFull, pool.open(MemoryUse.REPLIES)));
+      linkUp(self, new LocalLink(self, this, local, repliesAreFull, replies));
       if (hasPlainPort) {
         probe();
       }

@@ -55,6 +55,9 @@ final class FrameLink implements Link {
 
   private static final int INITIAL_BUFFER_BYTES = 16 << 10;
 
+  /** A larger buffer is replaced once a frame, such as a probe, uses little of it. */
+  private static final int MAX_IDLE_BUFFER_BYTES = 256 << 10;
+
   /** Shorter arrays are copied into a large message; longer ones are shared with it. */
   private static final int MIN_SHARED_BYTES = 64 << 10;
 
@@ -78,7 +81,7 @@ final class FrameLink implements Link {
   private final Consumer<byte[]> smallBlocks = this::writeSmallBlock;
   private Consumer<Message> handler = message -> {};
 
-  private final ByteSink small = new ByteSink(INITIAL_BUFFER_BYTES);
+  private ByteSink small = new ByteSink(INITIAL_BUFFER_BYTES);
   private boolean flushPosted;
   private long unsentSmallBytes;
 
@@ -259,6 +262,9 @@ final class FrameLink implements Link {
           bytes,
           out -> out.put(small.array(), 0, bytes),
           () -> addUnsent(open ? -bytes : 0, 0));
+    }
+    if (small.array().length > Math.max(MAX_IDLE_BUFFER_BYTES, 16L * bytes)) {
+      small = new ByteSink(INITIAL_BUFFER_BYTES);
     }
     small.clear();
   }

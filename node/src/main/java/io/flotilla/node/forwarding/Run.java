@@ -74,6 +74,9 @@ final class Run implements Runnable {
   /** The outcomes of its first commands. */
   List<Outcome> outcomes = List.of();
 
+  /** The heap that is reserved for those outcomes until its owner has them. */
+  long replyBytes;
+
   /** The highest log index reported for it. */
   long index;
 

@@ -64,6 +64,9 @@ final class Sender {
   /** A run that finds no leader for this long is routed again, because its slot may have moved. */
   private static final long REROUTE_NANOS = TimeUnit.MILLISECONDS.toNanos(500);
 
+  /** A smaller result is covered by the reservation of its requests. */
+  private static final long COUNTED_FROM_BYTES = 1 << 10;
+
   /** Beyond this, the replies of earlier blocking commands are left to expire. */
   private static final int MAX_UNRELEASED = 1 << 16;
 
@@ -362,6 +365,9 @@ final class Sender {
     sent.remove(run.attempt);
     setInWindow(run, false);
     run.addOutcomes(result.outcomes(), result.index());
+    if (run.overlaps || !run.owner.loop.isOnLoop()) {
+      reserveReplies(run, Footprint.of(result).heapBytes());
+    }
     run.skipped = result.end() == End.SKIPPED;
     run.mayHaveRun |= run.blocked || result.end() == End.UNKNOWN;
     if (result.end() == End.UNKNOWN_SENDER && run.sender == senderId) {
@@ -393,6 +399,14 @@ final class Sender {
     }
     if (hasWaiting()) {
       sendWaiting(forwarder.nanoTime());
+    }
+  }
+
+  /** The replies wait for an earlier run, or for the loop of their connection. */
+  private void reserveReplies(Run run, long bytes) {
+    if (bytes >= COUNTED_FROM_BYTES) {
+      run.replyBytes += bytes;
+      forwarder.replies.add(bytes);
     }
   }
 
@@ -490,6 +504,10 @@ final class Sender {
     run.successor = null;
     run.returned = true;
     onStrandLoop(run, run);
+    long replyBytes = run.replyBytes;
+    if (replyBytes > 0) {
+      onStrandLoop(run, () -> forwarder.replies.add(-replyBytes));
+    }
     return after;
   }
 
