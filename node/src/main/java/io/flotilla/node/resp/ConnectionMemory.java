@@ -26,8 +26,10 @@ final class ConnectionMemory {
   /** Reserved in advance for a pipeline, so that its requests rarely touch the pool. */
   private static final long PIPELINE_SPARE_BYTES = 16 << 10;
 
-  /** A request is refused after ten seconds. */
-  private static final int MAX_WAIT_TICKS = 100;
+  /** A request is refused after a minute, or after ten seconds in which no waiter was served. */
+  private static final int MAX_WAIT_TICKS = 600;
+
+  private static final int MAX_STUCK_TICKS = 100;
 
   /** After a second, holders suspect a deadlock even if half of the memory is held by others. */
   private static final int SUSPICION_TICKS = 10;
@@ -45,6 +47,8 @@ final class ConnectionMemory {
 
   private boolean isWaiting;
   private int waitTicks;
+  private int stuckTicks;
+  private long servedWaitsAtLastTick;
 
   /** Its age among the {@link WaitingHolders}, until it holds nothing; 0 if it has none. */
   private long ticket;
@@ -103,6 +107,7 @@ final class ConnectionMemory {
     }
     isWaiting = true;
     waitTicks = 0;
+    stuckTicks = 0;
     awaited = targetFor(totalBytes);
     WaitingHolders holders = holders();
     ticket =
@@ -113,7 +118,7 @@ final class ConnectionMemory {
     awaited.await(
         missingBytes(awaited, totalBytes),
         () -> {
-          holders.remove(ownTicket);
+          holders.served(ownTicket);
           loop.execute(() -> endWait(true));
         });
     long allBytes = pool.reservedBytes(awaited.use());
@@ -131,9 +136,15 @@ final class ConnectionMemory {
   }
 
   void tick() {
-    if (isWaiting && ++waitTicks >= MAX_WAIT_TICKS) {
+    if (!isWaiting) {
+      return;
+    }
+    long servedWaits = holders().servedWaits();
+    stuckTicks = servedWaits == servedWaitsAtLastTick ? stuckTicks + 1 : 0;
+    servedWaitsAtLastTick = servedWaits;
+    if (++waitTicks >= MAX_WAIT_TICKS || stuckTicks >= MAX_STUCK_TICKS) {
       refuse();
-    } else if (isWaiting && waitTicks >= SUSPICION_TICKS && ticket != 0) {
+    } else if (stuckTicks >= SUSPICION_TICKS && ticket != 0) {
       holders().refuseOneAbove(pool.reservedBytes(awaited.use()) / 2);
     }
   }

@@ -15,6 +15,7 @@ final class WaitingHolders {
   private final NavigableMap<Long, Holder> oldestFirst = new TreeMap<>();
   private long lastTicket;
   private long bytes;
+  private volatile long servedWaits;
 
   /**
    * Adds a holder, and returns its ticket.
@@ -32,6 +33,17 @@ final class WaitingHolders {
   synchronized void remove(long ticket) {
     Holder holder = oldestFirst.remove(ticket);
     bytes -= holder == null ? 0 : holder.bytes;
+  }
+
+  /** Records that a connection has got its memory, whether or not it was a holder. */
+  @SuppressWarnings("NonAtomicVolatileUpdate") // written under the lock
+  synchronized void served(long ticket) {
+    remove(ticket);
+    servedWaits++;
+  }
+
+  long servedWaits() {
+    return servedWaits;
   }
 
   /** Refuses the youngest of several holders if they have at least this much together. */
