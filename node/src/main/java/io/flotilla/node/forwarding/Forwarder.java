@@ -1,6 +1,5 @@
 package io.flotilla.node.forwarding;
 
-import io.flotilla.node.heap.Reservation;
 import static java.util.Objects.requireNonNull;
 
 import io.flotilla.node.consensus.GroupId;
@@ -9,6 +8,7 @@ import io.flotilla.node.heap.HeapPlan;
 import io.flotilla.node.heap.HeapShare;
 import io.flotilla.node.heap.MemoryPool;
 import io.flotilla.node.heap.MemoryUse;
+import io.flotilla.node.heap.Reservation;
 import io.flotilla.node.metadata.LeaderHints;
 import io.flotilla.node.shard.LocalReader;
 import io.flotilla.node.shard.hooks.ClientTrackingListener;

@@ -59,10 +59,12 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
   /** Replies of up to this size may wait for a later one, to save a write call. */
   private static final int MAX_WAITING_BYTES = 4 << 10;
 
-  /** The heap of an idle connection with its session, plus its own input, request and reply. */
-  private static final long FIXED_BYTES = 6 << 10;
+  /**
+   * The heap of an idle connection with its session, measured at 3.7 KiB, and one short request.
+   */
+  private static final long FIXED_BYTES = 5 << 10;
 
-  /** What TLS adds to that. */
+  /** What TLS adds to that, measured at 5.1 KiB. */
   private static final long TLS_BYTES = 6 << 10;
 
   /** The objects of a pending request on its way to a shard, beyond those that its cost counts. */

@@ -24,7 +24,7 @@ public final class RequestMemoryLimit {
 
   final MemoryPool pool;
 
-  /** The fixed state of connections, which {@code maxclients} bounds. */
+  /** The fixed state of connections. */
   final Reservation connections;
 
   /** The input that connections have read but cannot decode yet. */

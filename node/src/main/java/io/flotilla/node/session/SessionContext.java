@@ -3,6 +3,7 @@ package io.flotilla.node.session;
 import io.flotilla.node.forwarding.Forwarder;
 import io.flotilla.node.heap.HeapPlan;
 import io.flotilla.node.heap.MemoryPool;
+import io.flotilla.node.heap.MemoryUse;
 import io.flotilla.node.metadata.LeaderHints;
 import io.flotilla.node.metrics.LatencyEvents;
 import io.flotilla.node.resp.Connection;
@@ -115,7 +116,7 @@ public final class SessionContext implements RespServer.Sessions {
   private ConnectionHandler open(Connection connection, boolean plain) {
     counters.connections.increment();
     Session session = new Session(this, connection, plain);
-    if (!clients.register(session, settings.maxClients())) {
+    if (lacksMemoryForConnection() || !clients.register(session, settings.maxClients())) {
       counters.rejectedConnections.increment();
       session.reject(ErrorReplies.TOO_MANY_CLIENTS);
     } else if (plain && router.table().view().featureLevel() < FeatureLevel.PLAIN_CLIENTS) {
@@ -123,6 +124,12 @@ public final class SessionContext implements RespServer.Sessions {
       session.reject(ErrorReplies.PLAIN_NEEDS_UPGRADE);
     }
     return session;
+  }
+
+  /** Connections may exceed their limit while the pool has any memory, since they cannot wait. */
+  private boolean lacksMemoryForConnection() {
+    return pool.remainingBytes(MemoryUse.CONNECTIONS) < 0
+        && pool.reservedBytes() > pool.capacityBytes();
   }
 
   /** Sets the forwarder of commands for other nodes. Call before the plain port opens. */

@@ -93,6 +93,18 @@ final class NodeCommandLimitsTest {
   }
 
   @Test
+  void connectionIsRefusedOnceConnectionsHaveUsedUpThePool() {
+    MemoryPool pool = node.heap.pool();
+    client.expect("PING", "PONG");
+    pool.open(MemoryUse.CONNECTIONS).add(pool.capacityBytes() - pool.reservedBytes());
+
+    try (RespClient refused = node.connect()) {
+      refused.expectNext("(error) ERR max number of clients reached");
+    }
+    client.expect("PING", "PONG");
+  }
+
+  @Test
   void execNeedsNoMemory() {
     queue(100, "SET k v");
     node.heap.pool().open(MemoryUse.REQUESTS).add(node.heap.heapBytes());
