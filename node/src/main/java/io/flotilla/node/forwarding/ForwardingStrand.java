@@ -57,6 +57,8 @@ public final class ForwardingStrand extends RunOwner {
   private static final Failure REPLY_LOST =
       new Failure.Unknown("the command may have run, but the shard's leader has no reply to it");
 
+  private static final Reply DISCONNECTED = Reply.error("ERR the client has disconnected");
+
   /** A queued request. */
   private static final class Pending {
     final ForwardedRequest request;
@@ -227,10 +229,10 @@ public final class ForwardingStrand extends RunOwner {
       sendAfter(last);
       return;
     }
-    if (readLocally()) {
+    if (!isUnwanted(first) && readLocally()) {
       return;
     }
-    Reply known = first.replyWithoutRunning();
+    Reply known = isUnwanted(first) ? DISCONNECTED : first.replyWithoutRunning();
     GroupId group = first.request.route();
     if (known != null) {
       queue.remove().request.onReply(known, 0, List.of(), ScriptCallReport.EMPTY);
@@ -240,6 +242,12 @@ public final class ForwardingStrand extends RunOwner {
     } else if (!lingers(first) && !startsCoordinator(first)) {
       send(first, group, null);
     }
+  }
+
+  /** The reads of a closed connection would only take the memory for replies from others. */
+  private boolean isUnwanted(Pending pending) {
+    return onDrained != null
+        && (pending.request.kind() == Kind.READ || pending.request.kind() == Kind.UNLOGGED_READ);
   }
 
   /** Sends a run that overlaps those in flight, if the next request can join their chain. */

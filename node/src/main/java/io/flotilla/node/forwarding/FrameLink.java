@@ -55,7 +55,7 @@ final class FrameLink implements Link {
 
   private static final int INITIAL_BUFFER_BYTES = 16 << 10;
 
-  /** A larger buffer is replaced once a frame, such as a probe, uses little of it. */
+  /** A larger buffer is not kept beyond one pass of the loop. */
   private static final int MAX_IDLE_BUFFER_BYTES = 256 << 10;
 
   /** Shorter arrays are copied into a large message; longer ones are shared with it. */
@@ -222,11 +222,15 @@ final class FrameLink implements Link {
     MessageCodec.encode(message, small, smallBlocks);
     if (small.size() >= MAX_SMALL_BYTES) {
       flush();
-    } else if (!flushPosted) {
+    }
+    if (!flushPosted) {
       flushPosted = true;
       home.execute(() -> {
         flushPosted = false;
         flush();
+        if (small.array().length > MAX_IDLE_BUFFER_BYTES) {
+          small = new ByteSink(INITIAL_BUFFER_BYTES);
+        }
       });
     }
     return false;
@@ -262,9 +266,6 @@ final class FrameLink implements Link {
           bytes,
           out -> out.put(small.array(), 0, bytes),
           () -> addUnsent(open ? -bytes : 0, 0));
-    }
-    if (small.array().length > Math.max(MAX_IDLE_BUFFER_BYTES, 16L * bytes)) {
-      small = new ByteSink(INITIAL_BUFFER_BYTES);
     }
     small.clear();
   }

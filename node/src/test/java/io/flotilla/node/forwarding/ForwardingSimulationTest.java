@@ -222,6 +222,24 @@ final class ForwardingSimulationTest {
   }
 
   @Test
+  void readsOfAClosedConnectionAreNotSentButItsWritesAre() {
+    History history = new History(1, message -> message);
+    history.writeWithoutFaults("SET a b");
+    History.Client client = history.new Client(history.origins.anyNode());
+    History.Operation read = history.new Operation(client, Kind.READ, "GET a");
+    History.Operation write = history.new Operation(client, Kind.WRITE, "SET a c");
+    client.loop.execute(() -> {
+      client.submit(read);
+      client.submit(write);
+      client.strand.closed(RequestMemoryLimit.of(new HeapPlan(0)));
+    });
+
+    history.origins.stepUntil(() -> write.reply != null);
+    assertThat(read.reply).isEqualTo(Reply.error("ERR the client has disconnected"));
+    assertThat(write.reply).isEqualTo(Reply.OK);
+  }
+
+  @Test
   void resentPopTakesNothingForAClientThatHasLeft() {
     AtomicBoolean lost = new AtomicBoolean();
     History history =
