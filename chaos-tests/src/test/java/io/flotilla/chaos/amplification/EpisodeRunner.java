@@ -10,6 +10,7 @@ import io.flotilla.testing.TestTimeouts;
 import io.flotilla.testing.redis.RespSocket;
 import java.io.IOException;
 import java.net.InetSocketAddress;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -26,8 +27,11 @@ import java.util.stream.IntStream;
 final class EpisodeRunner {
   private static final int NODES = 3;
 
-  /** The growth of a node that needs no reservation: loaded classes, statistics, peers' buffers. */
+  /** The growth of a node that needs no reservation: loaded classes, statistics, threads. */
   private static final long TOLERANCE_BYTES = Long.getLong("memory.tolerance", 8) << 20;
+
+  /** The direct buffers in which the links to other nodes queue their output. */
+  private static final long PEER_BUFFER_BYTES = 16 << 20;
 
   /** The documented size of a replica's log cache, and of the free blocks as part of the heap. */
   private static final long LOG_CACHE_BYTES = 20 << 20;
@@ -40,6 +44,7 @@ final class EpisodeRunner {
   private static final int FILL_BATCH_BYTES = 4 << 20;
   private static final int REFUSED_BATCHES = 3;
   private static final int IN_TURN_PERCENT = 40;
+  private static final int IN_TURN_VALUE_BYTES = 100_000;
   private static final int READ_BATCH_KEYS = 500;
 
   private final MemoryEpisode episode;
@@ -77,7 +82,11 @@ final class EpisodeRunner {
     try (SmallHeapCluster cluster =
         SmallHeapCluster.start(directory, episode.heapMebibytes(), episode.shards())) {
       EpisodeRunner runner = new EpisodeRunner(episode, directory, cluster);
-      runner.run();
+      try {
+        runner.run();
+      } finally {
+        runner.checkExhaustedNodes();
+      }
       assertThat(runner.violations).as("memory without a reservation in %s", episode).isEmpty();
     }
   }
@@ -92,7 +101,8 @@ final class EpisodeRunner {
       }
       phases.add(loads);
     }
-    List<String> data = cluster.step("filling", () -> fill("data", episode.fillPercent()));
+    List<String> data =
+        cluster.step("filling", () -> fill("data", episode.fillPercent(), episode.valueBytes()));
     try (ScheduledExecutorService ledger = Executors.newSingleThreadScheduledExecutor()) {
       var unused = ledger.scheduleWithFixedDelay(this::writeLedger, 0, 50, TimeUnit.MILLISECONDS);
       try {
@@ -175,16 +185,28 @@ final class EpisodeRunner {
   }
 
   private void check(String moment, int node) throws IOException {
-    HeapCensus now = census(node);
+    check(moment, node, census(node));
+  }
+
+  private void checkExhaustedNodes() throws IOException {
+    for (int node = 0; node < NODES; node++) {
+      if (!cluster.process(node).isAlive() && Files.exists(cluster.dumpOnExhaustion(node))) {
+        check("out of memory", node, HeapCensus.ofExhausted(cluster.dumpOnExhaustion(node)));
+      }
+    }
+  }
+
+  private void check(String moment, int node, HeapCensus now) {
     long heapBytes = (long) episode.heapMebibytes().get(node) << 20;
     long maxLogBytes = episode.shards() * LOG_CACHE_BYTES + heapBytes / FREE_BLOCKS_FRACTION;
     long directGrowth = Math.max(0, now.direct() - base.direct());
+    long directExcess = Math.max(0, directGrowth - PEER_BUFFER_BYTES);
     long logExcess = Math.max(0, now.logCaches() - maxLogBytes);
-    long excess = now.held() - base.held() + directGrowth + logExcess - now.reserved();
+    long excess = now.held() - base.held() + directExcess + logExcess - now.reserved();
     String summary =
-        "%d s: n%d %s, in MiB: excess %d, held %d, base %d, reserved %d, data %d, logs %d, direct +%d; %s"
+        "%d s: n%d %s, in MiB: excess %d, held %d, base %d, reserved %d, data %d, logs %d, direct +%d; by use %s; fails without %s"
             .formatted(
-                Duration.ofNanos(System.nanoTime() - startNanos).toSeconds(),
+                seconds(),
                 node + 1,
                 moment,
                 excess >> 20,
@@ -194,7 +216,14 @@ final class EpisodeRunner {
                 now.data() >> 20,
                 now.logCaches() >> 20,
                 directGrowth >> 20,
-                now.reservedByUse());
+                now.reservedByUse().entrySet().stream()
+                    .filter(use -> use.getValue() >= 1 << 20)
+                    .map(use -> use.getKey() + "=" + (use.getValue() >> 20))
+                    .toList(),
+                now.reservedByUse().entrySet().stream()
+                    .filter(use -> excess + use.getValue() > TOLERANCE_BYTES)
+                    .map(Map.Entry::getKey)
+                    .toList());
     if (excess > TOLERANCE_BYTES) {
       summary += now.growthSince(base);
       violations.add(summary);
@@ -203,8 +232,7 @@ final class EpisodeRunner {
   }
 
   /** Returns the keys that it has tried to create. SETRANGE keeps the log small. */
-  private List<String> fill(String prefix, int percent) throws IOException {
-    int length = episode.valueBytes();
+  private List<String> fill(String prefix, int percent, int length) throws IOException {
     long maxKeys = episode.smallestHeapBytes() / 100 * percent / length;
     List<String> keys = new ArrayList<>();
     try (RespSocket socket = connect(0)) {
@@ -234,7 +262,7 @@ final class EpisodeRunner {
   private void emptyInTurn(List<String> data) throws IOException {
     delete(data);
     for (String tag : LoadClients.TAGS) {
-      List<String> keys = fill(tag + "peak", IN_TURN_PERCENT);
+      List<String> keys = fill(tag + "peak", IN_TURN_PERCENT, IN_TURN_VALUE_BYTES);
       cluster.takeSnapshots(tag, episode.shards());
       delete(keys);
     }
@@ -280,7 +308,11 @@ final class EpisodeRunner {
         }
       }
     }
-    System.out.printf("  restarted with %d acknowledged keys%n", keys.size());
+    System.out.printf("  %d s: restarted with %d acknowledged keys%n", seconds(), keys.size());
+  }
+
+  private long seconds() {
+    return Duration.ofNanos(System.nanoTime() - startNanos).toSeconds();
   }
 
   private RespSocket connect(int node) throws IOException {

@@ -13,6 +13,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.function.IntPredicate;
 import java.util.function.Predicate;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
@@ -76,11 +77,18 @@ record HeapCensus(
     }
     assertThat(Files.readString(output)).contains("Heap dump file created");
     try (HeapDump dump = new HeapDump(file)) {
-      return of(dump);
+      return of(dump, thread -> isWaiting(dump, thread));
     }
   }
 
-  private static HeapCensus of(HeapDump dump) {
+  /** Reads and deletes the dump of a node that ran out of memory. Its tasks count as held. */
+  static HeapCensus ofExhausted(Path file) throws IOException {
+    try (HeapDump dump = new HeapDump(file)) {
+      return of(dump, thread -> true);
+    }
+  }
+
+  private static HeapCensus of(HeapDump dump, IntPredicate holdsItsLocals) {
     Marking marking = new Marking(dump);
     dump.instancesOf(STATE_MACHINE + "apply.ShardStateMachine")
         .forEach(machine -> marking.addRoot(dump.reference(machine, "databases")));
@@ -93,7 +101,7 @@ record HeapCensus(
     marking.beginHolders();
     dump.globalRoots().forEach(marking::addRoot);
     long held = marking.mark(name -> true);
-    dump.forEachLocal(thread -> isWaiting(dump, thread), marking::addRoot);
+    dump.forEachLocal(holdsItsLocals, marking::addRoot);
     held += marking.mark(name -> true);
 
     Map<String, Long> byUse = new TreeMap<>();

@@ -37,8 +37,10 @@ final class LoadClients implements Closeable {
   private static final int NAME_BYTES = 64;
   private static final int SOCKET_BUFFER_BYTES = 128 << 10;
 
-  /** The requests that all clients of a load pipeline in a second, at most. */
+  /** The requests that all clients of a load pipeline in a second, and their total size. */
   private static final int PIPELINED_REQUESTS = 6000;
+
+  private static final int PIPELINED_BYTES = 128 << 20;
 
   private static final long LATE_MILLIS = 1000;
 
@@ -157,7 +159,8 @@ final class LoadClients implements Closeable {
       boolean unused = isRunningAfter(Long.MAX_VALUE);
     } else if (pace == Pace.PIPELINED || pace == Pace.UNREAD) {
       do {
-        for (int sent = 0; sent < PIPELINED_REQUESTS; sent += load.clients()) {
+        int burst = Math.min(PIPELINED_REQUESTS, PIPELINED_BYTES / load.bytes());
+        for (int sent = 0; sent < burst; sent += load.clients()) {
           client.write(repeated.get());
         }
       } while (isRunningAfter(LATE_MILLIS));

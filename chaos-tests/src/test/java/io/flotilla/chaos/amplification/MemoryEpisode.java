@@ -35,7 +35,7 @@ record MemoryEpisode(
   private static final List<Integer> THRESHOLDS =
       List.of(4 * KIB, 16 * KIB, 64 * KIB, 256 * KIB, 512 * KIB, MIB, 4 * MIB, 16 * MIB, 64 * MIB);
 
-  private static final int MAX_KEYS = 100_000;
+  private static final int MAX_KEYS = 30_000;
 
   /** Three loads stay below a common limit on the test's open files. */
   private static final int MAX_CLIENTS = 3000;
@@ -101,12 +101,12 @@ record MemoryEpisode(
         random.nextInt(8) == 0 ? Workload.FORM : pick(random, List.of(Workload.values()));
     int maxRequestBytes = (int) Math.max(64 * MIB, heapBytes / 8);
     int bytes = size(random, Math.min(workload.sizes.maxBytes, maxRequestBytes));
-    long totalBytes = (long) (heapBytes * Math.pow(2, random.nextDouble(-2, 1)));
+    double intensity = Math.pow(2, random.nextDouble(-3, 0));
+    int maxClients = workload == Workload.FORM ? MAX_FORM_CLIENTS : (int) (intensity * MAX_CLIENTS);
     return new Load(
         workload,
         bytes,
-        Math.clamp(
-            totalBytes / bytes, 3, workload == Workload.FORM ? MAX_FORM_CLIENTS : MAX_CLIENTS),
+        Math.clamp((long) (2 * heapBytes * intensity / bytes), 3, maxClients),
         pick(random, List.of(Pace.values())),
         random.nextInt(3) > 0 || workload.needsPlainPort());
   }

@@ -1,11 +1,19 @@
 package io.flotilla.chaos.amplification;
 
+import static java.util.Collections.nCopies;
+
+import io.flotilla.chaos.amplification.MemoryEpisode.Event;
+import io.flotilla.chaos.amplification.MemoryEpisode.Load;
+import io.flotilla.chaos.amplification.MemoryEpisode.Pace;
+import io.flotilla.chaos.amplification.MemoryEpisode.Phase;
 import io.flotilla.testing.TestSeed;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.List;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
@@ -23,6 +31,24 @@ final class MemoryRuleTest {
   private static final Duration SOAK_TIME = Duration.ofMinutes(Long.getLong("memory.minutes", 60));
 
   @TempDir private Path directory = Path.of("");
+
+  /** The loads run one at a time, so that no reservation hides the lack of another. */
+  @Test
+  void requestsRepliesAndRegistrationsStayWithinTheirReservations() throws IOException {
+    List<Phase> phases =
+        List.of(
+            phase(new Load(Workload.OVERWRITE, 60 << 10, 1500, Pace.UNFINISHED, true)),
+            phase(new Load(Workload.OVERWRITE, 1 << 20, 90, Pace.UNFINISHED, true)),
+            phase(new Load(Workload.COPIED_READ, 4 << 20, 30, Pace.LATE, false)),
+            phase(new Load(Workload.SUBSCRIPTIONS, 1 << 20, 30, Pace.PROMPT, false)),
+            phase(new Load(Workload.BLOCKED, 64 << 10, 150, Pace.PROMPT, false)));
+    EpisodeRunner.run(
+        new MemoryEpisode(nCopies(3, 256), 3, 5, 100_000, phases, false, 1), directory);
+  }
+
+  private static Phase phase(Load load) {
+    return new Phase(List.of(load), List.of(Event.NOTHING));
+  }
 
   static IntStream episodes() {
     long start = System.nanoTime();

@@ -108,7 +108,8 @@ final class SmallHeapCluster implements Entrance, AutoCloseable {
   }
 
   private static Map<String, String> environment(int heapMebibytes) {
-    return Map.of("FLOTILLA_NODE_OPTS", "-Xmx" + heapMebibytes + "m");
+    return Map.of(
+        "FLOTILLA_NODE_OPTS", "-XX:+HeapDumpOnOutOfMemoryError -Xmx" + heapMebibytes + "m");
   }
 
   /** Kills a node until {@link #restart}, which must follow within the same step. */
@@ -133,6 +134,11 @@ final class SmallHeapCluster implements Entrance, AutoCloseable {
 
   void resume(int node) {
     nodes.resume(node);
+  }
+
+  /** The file that a node writes when it runs out of memory. */
+  Path dumpOnExhaustion(int node) {
+    return nodes.home(node).resolve("java_pid" + process(node).pid() + ".hprof");
   }
 
   ProcessHandle process(int node) {
