@@ -235,7 +235,7 @@ final class ForwardingSimulationTest {
     });
 
     history.origins.stepUntil(() -> write.reply != null);
-    assertThat(read.reply).isEqualTo(Reply.error("ERR the client has disconnected"));
+    assertThat(String.valueOf(read.failure)).contains("the client has disconnected");
     assertThat(write.reply).isEqualTo(Reply.OK);
   }
 
