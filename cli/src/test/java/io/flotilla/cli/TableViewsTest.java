@@ -52,6 +52,19 @@ final class TableViewsTest {
   }
 
   @Test
+  void statusShowsWhoHoldsThePoolWhileSomethingWaits() {
+    ClusterStatus.Builder status = Examples.status().toBuilder();
+    status.getNodesBuilder(0).setPoolCapacityBytes(4096);
+    status.getNodesBuilder(0).addPoolUsesBuilder().setName("replies").setReservedBytes(2048);
+    assertThat(VIEWS.status(status.build())).doesNotContain("replies");
+
+    status.getNodesBuilder(0).addPoolUsesBuilder().setName("requests").setWaiters(7);
+    assertThat(VIEWS.status(status.build()))
+        .containsPattern("n1 +replies +2.* KiB +4.* KiB +0\n")
+        .containsPattern("n1 +requests +0 B .* 7\n");
+  }
+
+  @Test
   void unknownFiguresAreNotShownAsZero() {
     ClusterStatus.Builder status = Examples.status().toBuilder();
     status.getNodesBuilder(0).clearHeapMaxBytes().clearHeapUsedBytes().clearDiskFreeBytes();

@@ -8,6 +8,7 @@ import io.flotilla.proto.admin.GroupStatus;
 import io.flotilla.proto.admin.ListSlotsResponse;
 import io.flotilla.proto.admin.NodeProgram;
 import io.flotilla.proto.admin.NodeStatus;
+import io.flotilla.proto.admin.PoolUse;
 import io.flotilla.proto.admin.ReplicaDigest;
 import io.flotilla.proto.admin.ReplicaRole;
 import io.flotilla.proto.admin.ReplicaStatus;
@@ -101,7 +102,36 @@ public final class TableViews {
     if (status.getSearchIndexesCount() > 0) {
       text.append('\n').append(indexes(status.getSearchIndexesList()));
     }
+    List<NodeStatus> waiting =
+        status.getNodesList().stream()
+            .filter(node -> node.getPoolUsesList().stream().anyMatch(use -> use.getWaiters() > 0))
+            .sorted(BY_NAME)
+            .toList();
+    if (!waiting.isEmpty()) {
+      text.append('\n').append(pools(waiting));
+    }
     return text.toString();
+  }
+
+  private String pools(List<NodeStatus> nodes) {
+    Table table =
+        new Table()
+            .column("NODE", 0)
+            .column("MEMORY FOR", 0)
+            .number("RESERVED", 0)
+            .number("OF POOL", 1)
+            .number("WAITERS", 0);
+    for (NodeStatus node : nodes) {
+      for (PoolUse use : node.getPoolUsesList()) {
+        table.row(
+            node.getName(),
+            use.getName(),
+            CellFormat.bytes(use.getReservedBytes()),
+            CellFormat.bytes(node.getPoolCapacityBytes()),
+            use.getWaiters());
+      }
+    }
+    return table.render(terminal);
   }
 
   private String indexes(List<SearchIndexStatus> indexes) {

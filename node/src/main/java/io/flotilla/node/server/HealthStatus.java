@@ -4,6 +4,8 @@ import io.flotilla.node.guards.DiskAdmission;
 import io.flotilla.node.guards.DiskGuard;
 import io.flotilla.node.guards.NodeMemory;
 import io.flotilla.node.guards.ReplicaReadiness;
+import io.flotilla.node.heap.MemoryPool;
+import io.flotilla.node.heap.MemoryUse;
 import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.node.metadata.ClusterViews;
 import io.flotilla.node.raft.GroupStatus;
@@ -22,6 +24,7 @@ record HealthStatus(
     ClusterViews views,
     PeerLinks peers,
     NodeMemory memory,
+    MemoryPool pool,
     DiskGuard disk,
     DiskAdmission diskAdmission) {
 
@@ -54,11 +57,24 @@ record HealthStatus(
     if (memory.isFull()) {
       node.addShortOf("memory");
     }
+    addPool(node);
     node.setDiskFreeBytes(disk.freeBytes()).setDiskTotalBytes(disk.totalBytes());
     if (disk.isLow()) {
       node.addShortOf("disk");
     }
     node.setDiskRejection(Objects.requireNonNullElse(diskAdmission.rejection(null), ""));
+  }
+
+  private void addPool(NodeStatus.Builder node) {
+    node.setPoolCapacityBytes(pool.capacityBytes());
+    for (MemoryUse use : MemoryUse.values()) {
+      if (pool.reservedBytes(use) > 0 || pool.waiters(use) > 0) {
+        node.addPoolUsesBuilder()
+            .setName(use.label())
+            .setReservedBytes(pool.reservedBytes(use))
+            .setWaiters(pool.waiters(use));
+      }
+    }
   }
 
   private void addDamage(NodeStatus.Builder node, ClusterMember member) {

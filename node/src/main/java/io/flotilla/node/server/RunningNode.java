@@ -319,7 +319,7 @@ public final class RunningNode implements AutoCloseable {
               member,
               directory,
               users,
-              new HealthStatus(health, views, peers, memory, disk, diskAdmission),
+              new HealthStatus(health, views, peers, memory, heap.pool(), disk, diskAdmission),
               history,
               connections);
       LocalImportHandler imports =
