@@ -13,6 +13,7 @@ import io.flotilla.node.shard.hooks.ClientTrackingListener.KeyUse;
 import io.flotilla.node.shard.hooks.ClientTrackingListener.Use;
 import io.flotilla.statemachine.bytes.Ascii;
 import java.util.List;
+import java.util.Objects;
 import java.util.UUID;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
@@ -68,7 +69,8 @@ final class TrackingCommandsTest {
     pool.resize(3 * 700);
     TrackingTable table = new TrackingTable(1 << 20, pool);
     cache.call("HELLO 3");
-    Session session = node.context.clients().find(Long.parseLong(cache.call("CLIENT ID")));
+    long id = Long.parseLong(cache.call("CLIENT ID"));
+    Session session = Objects.requireNonNull(node.context.clients().find(id));
     Invalidations invalidations = new LocalInvalidations(session, session, 0);
     assertThat(table.tryRegister(session, options("ON BCAST PREFIX a"), invalidations)).isFalse();
     assertThat(table.tryRegister(session, options("ON"), invalidations)).isTrue();
