@@ -74,7 +74,7 @@ public final class BlockingCommands implements CommandFeature {
    */
   public @Nullable Reply rejection(byte[][] argv, long blockedBytes) {
     return blockedBytes + Waiter.bytes(argv) > maxWaitingBytes
-            || BlockedClient.heapBytes(argv) > pool.remainingBytes(MemoryUse.WAITERS)
+            || BlockedClient.heapBytes(argv) > pool.remainingReplicatedBytes(MemoryUse.WAITERS)
         ? TOO_MANY_BLOCKED
         : null;
   }

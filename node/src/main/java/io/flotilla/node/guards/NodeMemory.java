@@ -236,6 +236,15 @@ public final class NodeMemory implements HeapGauge {
     long baseBytes = thresholdBytes - limit.admissibleBytes(thresholdBytes, shards);
     heap.pool()
         .resize(heap.maxBytes() / 100 * POOL_PERCENT - Math.max(baseBytes, overhead.bytes()));
+    heap.pool()
+        .setPeerFreeBytes(
+            limit.shardsOn(self).stream()
+                .flatMap(shard -> limit.replicasOf(shard).stream())
+                .filter(node -> !node.equals(self))
+                .map(reports::of)
+                .mapToLong(peer -> peer.heapBytes() / 100 * POOL_PERCENT - liveBytes(peer))
+                .min()
+                .orElse(Long.MAX_VALUE));
   }
 
   /** Updates the guards and reports to the other nodes. Called at least once a second. */

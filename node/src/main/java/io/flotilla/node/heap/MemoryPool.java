@@ -26,8 +26,8 @@ import java.util.stream.Stream;
  * <p>Thread-safe. No method blocks. Unless a reservation waits, none takes a lock.
  */
 public final class MemoryPool {
-  /** The minimum of each use is this fraction of the heap. */
-  private static final int MINIMUM_FRACTION = 256;
+  /** A copy that exists only within one task may use this fraction of the heap above the pool. */
+  private static final int MARGIN_FRACTION = 25;
 
   /** However much data there is, the pool has this fraction of the heap. */
   private static final int MIN_CAPACITY_FRACTION = 16;
@@ -49,18 +49,19 @@ public final class MemoryPool {
     volatile int waiters;
   }
 
-  private final long minimumBytes;
+  private final long heapBytes;
   private final long minCapacityBytes;
   private final List<Account> accounts =
       Stream.generate(Account::new).limit(MemoryUse.values().length).toList();
   private final AtomicLong reservedBytes = new AtomicLong();
   private final AtomicLong dataBytes = new AtomicLong();
   private volatile long sizeBytes;
+  private volatile long peerFreeBytes = Long.MAX_VALUE;
   private volatile boolean hasWaiters;
 
   /** Creates a pool that has the whole heap until it is {@linkplain #resize resized}. */
   public MemoryPool(long heapBytes) {
-    minimumBytes = heapBytes / MINIMUM_FRACTION;
+    this.heapBytes = heapBytes;
     minCapacityBytes = heapBytes / MIN_CAPACITY_FRACTION;
     sizeBytes = heapBytes;
   }
@@ -117,7 +118,7 @@ public final class MemoryPool {
 
   private long limitBytes(MemoryUse use, long availableBytes) {
     double perFreeByte = use.kind.perFreeByte;
-    return Math.max(minimumBytes, (long) (availableBytes * (perFreeByte / (1 + perFreeByte))));
+    return Math.max(minimumBytes(use), (long) (availableBytes * (perFreeByte / (1 + perFreeByte))));
   }
 
   /**
@@ -128,10 +129,30 @@ public final class MemoryPool {
     return limitBytes(use) - reservedBytes(use);
   }
 
+  /** Like {@link #remainingBytes}, for state that the other replicas of a shard must hold too. */
+  public long remainingReplicatedBytes(MemoryUse use) {
+    return Math.max(
+        minimumBytes(use) - reservedBytes(use), Math.min(remainingBytes(use), peerFreeBytes / 2));
+  }
+
+  /** Records the least memory that is free in the pools of the nodes that share a shard. */
+  public void setPeerFreeBytes(long bytes) {
+    peerFreeBytes = bytes;
+  }
+
+  /** Whether the running task may allocate this much without a reservation. */
+  public boolean hasRoomForCopy(long bytes) {
+    return reservedBytes() + bytes <= capacityBytes() + heapBytes / MARGIN_FRACTION;
+  }
+
+  private long minimumBytes(MemoryUse use) {
+    return heapBytes / use.kind.minimumFraction;
+  }
+
   /** Whether a use has reached its limit, or has reservations that wait. */
   public boolean isFull(MemoryUse use) {
     long bytes = reservedBytes(use);
-    return waiters(use) > 0 || (bytes >= minimumBytes && bytes >= limitBytes(use));
+    return waiters(use) > 0 || (bytes >= minimumBytes(use) && bytes >= limitBytes(use));
   }
 
   /** The number of a use's reservations that wait. */
@@ -149,21 +170,25 @@ public final class MemoryPool {
         && addIfFits(reservation, bytes);
   }
 
-  /** Adds first and checks then, so that two threads cannot both take the last free bytes. */
+  /** An amount that does not fit is never added, because other threads would see a full pool. */
   private boolean addIfFits(Reservation reservation, long bytes) {
     AtomicLong ofUse = account(reservation.use()).bytes;
-    long useBytes = ofUse.addAndGet(bytes);
-    long allBytes = reservedBytes.addAndGet(bytes);
-    long limit = limitBytes(reservation.use(), capacityBytes() - (allBytes - useBytes));
-    long restBytes = useBytes - reservation.bytes() - bytes;
-    if (useBytes <= limit
-        || (restBytes <= limit / LITTLE_FRACTION && allBytes <= maxReservationBytes())) {
-      reservation.added(bytes);
-      return true;
+    while (true) {
+      long before = reservedBytes.get();
+      long allBytes = before + bytes;
+      long useBytes = ofUse.get() + bytes;
+      long limit = limitBytes(reservation.use(), capacityBytes() - (allBytes - useBytes));
+      long restBytes = useBytes - reservation.bytes() - bytes;
+      if (useBytes > limit
+          && (restBytes > limit / LITTLE_FRACTION || allBytes > maxReservationBytes())) {
+        return false;
+      }
+      if (reservedBytes.compareAndSet(before, allBytes)) {
+        ofUse.addAndGet(bytes);
+        reservation.added(bytes);
+        return true;
+      }
     }
-    ofUse.addAndGet(-bytes);
-    reservedBytes.addAndGet(-bytes);
-    return false;
   }
 
   void add(Reservation reservation, long deltaBytes) {

@@ -5,7 +5,7 @@ import java.util.Locale;
 /** What a {@link Reservation} is for. The uses of a pool grow and wait independently. */
 public enum MemoryUse {
   /** The fixed state of client connections. */
-  CONNECTIONS(Kind.CLIENT),
+  CONNECTIONS(Kind.URGENT),
 
   /** Small requests of this node's clients, from their first byte until their reply. */
   REQUESTS(Kind.CLIENT),
@@ -37,8 +37,11 @@ public enum MemoryUse {
   /** The keys and prefixes of client-side caches. */
   TRACKING(Kind.CLIENT),
 
-  /** Blocked clients, and requests that wait for locks. */
+  /** Blocked clients. */
   WAITERS(Kind.STATE),
+
+  /** Requests that wait for locks, which must not keep blocking commands out. */
+  LOCK_WAITERS(Kind.STATE),
 
   /** The requests across shards that this node coordinates. */
   COORDINATION(Kind.CLIENT),
@@ -50,13 +53,16 @@ public enum MemoryUse {
   LOCKS(Kind.STATE),
 
   /** The replies that replicas keep for resent commands. */
-  KEPT_REPLIES(Kind.CLIENT),
+  KEPT_REPLIES(Kind.URGENT),
 
   /** The output of snapshots and slot exports that has not spilled to disk. */
   SNAPSHOTS(Kind.CLIENT),
 
-  /** Search indexing, results and cursors. */
-  SEARCH(Kind.CLIENT),
+  /** The buffers and caches of search indexes. */
+  INDEXING(Kind.CLIENT),
+
+  /** The results and cursors of searches. */
+  SEARCH(Kind.STATE),
 
   /** The chunks of large commands, and their decoded copies. */
   APPLYING(Kind.COMPLETION);
@@ -64,17 +70,24 @@ public enum MemoryUse {
   /** How much of the pool a use may take. */
   enum Kind {
     /** Work that a client starts may take half of what stays free, so a third of an idle pool. */
-    CLIENT(0.5),
+    CLIENT(0.5, 256),
+
+    /** The same for work that fails without memory. Its minimum outlasts a burst of other work. */
+    URGENT(0.5, 64),
 
     /** State that cannot wait for memory may take half of an idle pool. */
-    STATE(1),
+    STATE(1, 64),
 
     /** Work that completes accepted requests may take four fifths of an idle pool. */
-    COMPLETION(4);
+    COMPLETION(4, 256);
 
     final double perFreeByte;
 
-    Kind(double perFreeByte) {
+    /** It may hold this fraction of the heap even if nothing is free. */
+    final int minimumFraction;
+
+    Kind(double perFreeByte, int minimumFraction) {
+      this.minimumFraction = minimumFraction;
       this.perFreeByte = perFreeByte;
     }
   }

@@ -132,7 +132,8 @@ public final class MessageReceiver {
     }
     publisher.memory.add(2 * HeapSize.ofArray(part.length));
     publisher.parts.add(part);
-    if ((long) publisher.parts.size() * MessageLog.PART_BYTES > broker.pool.capacityBytes()) {
+    if (publisher.memory.bytes() > broker.pool.limitBytes(MemoryUse.PUBSUB)
+        && !broker.pool.hasRoomForCopy(0)) {
       log.warn(
           "a Pub/Sub message from a peer exceeds the free heap, closing all subscriptions; raise"
               + " -Xmx: peer={}",

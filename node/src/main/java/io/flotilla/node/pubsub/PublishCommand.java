@@ -1,5 +1,6 @@
 package io.flotilla.node.pubsub;
 
+import io.flotilla.node.heap.HeapSize;
 import io.flotilla.node.routing.Route;
 import io.flotilla.node.session.ClientRequest;
 import io.flotilla.node.session.ClientType;
@@ -9,6 +10,7 @@ import io.flotilla.node.session.NodeCommand.ReplyCallback;
 import io.flotilla.node.session.Session;
 import io.flotilla.node.shard.hooks.ConnectionLoop;
 import io.flotilla.statemachine.bytes.Ascii;
+import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.command.RedisErrors;
 import io.flotilla.statemachine.reply.Reply;
 import org.jspecify.annotations.Nullable;
@@ -94,6 +96,12 @@ final class PublishCommand implements CommandRunner, EntryCommand {
       return;
     }
     byte[][] argv = request.arguments();
+    // A long message is encoded for the other nodes, and then copied into parts.
+    if (argv[2].length > MessageLog.PART_BYTES
+        && !broker.pool.hasRoomForCopy(2 * HeapSize.ofArray(argv[2].length))) {
+      later.complete(Meter.OUT_OF_MEMORY);
+      return;
+    }
     int receivers = plain.remoteReceivers(session, topic, argv[1]);
     if (topic == Topic.SHARD_CHANNEL) {
       relay.shardMessage(argv[1], argv[2]);

@@ -24,6 +24,8 @@ import org.slf4j.LoggerFactory;
 final class RemoteSubscriptions {
   private static final Logger log = LoggerFactory.getLogger(RemoteSubscriptions.class);
 
+  private static final int MIN_FRACTION = 8;
+
   private record Source(PeerConnection connection, Map<Subject, Integer> counts) {}
 
   private final long maxBytes;
@@ -97,10 +99,14 @@ final class RemoteSubscriptions {
     }
   }
 
-  /** The counts leave twice their size to this node's subscriptions, which fail without memory. */
+  /**
+   * The counts leave twice their size to this node's subscriptions, which fail without memory. A
+   * name is announced only once, so a burst of other work must not lower the limit to nothing.
+   */
   private boolean fits(Subject subject) {
     return bytes + subject.bytes() <= maxBytes
-        && 2 * (memory.bytes() + subject.heapBytes()) <= pool.remainingBytes(memory.use());
+        && 2 * (memory.bytes() + subject.heapBytes())
+            <= Math.max(pool.remainingBytes(memory.use()), pool.capacityBytes() / MIN_FRACTION);
   }
 
   private void adjust(Subject subject, int before, int after) {

@@ -64,8 +64,8 @@ public final class LocalIndexes implements AutoCloseable {
     this.heap =
         new IndexingHeap(
             shards.heap().bytes(HeapShare.SEARCH_INDEXING) / 2,
-            () -> pool.limitBytes(MemoryUse.SEARCH) / 4,
-            pool.open(MemoryUse.SEARCH)::add);
+            () -> pool.limitBytes(MemoryUse.INDEXING) / 4,
+            pool.open(MemoryUse.INDEXING)::add);
     this.memory = new IndexerMemory(heap);
   }
 

@@ -24,7 +24,6 @@ final class ResultMemory {
     this.pool = pool;
   }
 
-  /** The limit that results share with indexing. */
   long limitBytes() {
     return Math.min(MAX_BYTES, pool.limitBytes(MemoryUse.SEARCH));
   }

@@ -35,8 +35,8 @@ final class LockWaitMemory {
 
   LockWaitMemory(MemoryPool pool) {
     this.pool = pool;
-    this.small = pool.open(MemoryUse.WAITERS);
-    this.large = pool.open(MemoryUse.WAITERS);
+    this.small = pool.open(MemoryUse.LOCK_WAITERS);
+    this.large = pool.open(MemoryUse.LOCK_WAITERS);
   }
 
   /** Sets the node's memory for all requests. */

@@ -34,7 +34,11 @@ final class ReplicaReservations {
   /** Sets the limits for the next entry, which are not replicated. */
   void limit() {
     int replicas = Math.max(1, node.replicaCount());
-    long keptBytes = keptReplies.bytes() + pool.remainingBytes(MemoryUse.KEPT_REPLIES) / replicas;
+    // One replica's excess must not keep the others from keeping any reply.
+    long keptBytes =
+        Math.max(
+            pool.limitBytes(MemoryUse.KEPT_REPLIES) / replicas,
+            keptReplies.bytes() + pool.remainingBytes(MemoryUse.KEPT_REPLIES) / replicas);
     machine.keptReplies().limit(Math.min(node.keptReplyBytesMax, keptBytes));
     machine.transactions().limitMemory(pool.limitBytes(MemoryUse.LOCKS) / replicas);
   }

@@ -83,7 +83,7 @@ final class CoordinatorMemory {
 
   /** The memory of one request, which starts without any. Used by one thread at a time. */
   final class Lease {
-    private final Reservation kept = pool.open(MemoryUse.WAITERS);
+    private final Reservation kept = pool.open(MemoryUse.LOCK_WAITERS);
     private Reservation running = pool.open(MemoryUse.COORDINATION);
     private @Nullable Permits held;
     private long bytes = SMALL_BYTES;
@@ -140,7 +140,7 @@ final class CoordinatorMemory {
      */
     boolean keepForWaiting(long neededBytes) {
       long counted = neededBytes <= UNCOUNTED_BYTES ? 0 : neededBytes;
-      boolean fits = counted == 0 || 2 * counted <= pool.remainingBytes(MemoryUse.WAITERS);
+      boolean fits = counted == 0 || 2 * counted <= pool.remainingBytes(MemoryUse.LOCK_WAITERS);
       if (!fits && hasOversizedWaiter.getAndSet(true)) {
         return false;
       }

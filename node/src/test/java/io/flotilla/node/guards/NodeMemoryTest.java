@@ -196,6 +196,18 @@ final class NodeMemoryTest {
   }
 
   @Test
+  void blockedClientsMustFitTheSmallestFollower() {
+    Node a = new Node('a', 4096);
+    Node b = new Node('b', 1000);
+    b.pool.open(MemoryUse.WAITERS).add(800 * MIB);
+    a.pool.open(MemoryUse.WAITERS).add(800 * MIB);
+
+    advance(TICK.multipliedBy(3));
+
+    assertThat(a.pool.remainingReplicatedBytes(MemoryUse.WAITERS)).isEqualTo(60 * MIB);
+  }
+
+  @Test
   void estimateForReplayIncludesTheRoundingOfRecentData() {
     Node a = new Node('a', 1000);
     a.collectionLeaves(20);

@@ -14,7 +14,8 @@ import org.junit.jupiter.params.provider.CsvSource;
 /** States the sum of the heap's shares, and generates their table in the reference. */
 final class HeapPlanTest {
   private static final Path PAGE = Path.of("..", "docs", "reference", "limits.md");
-  private static final String HEADER = "| Use | Fraction of the heap | With 512 MiB | With 8 GiB |\n";
+  private static final String HEADER =
+      "| Use | Fraction of the heap | With 512 MiB | With 8 GiB |\n";
 
   /** These are outside the pool. Run MemoryRuleTest before you raise the sums. */
   @ParameterizedTest

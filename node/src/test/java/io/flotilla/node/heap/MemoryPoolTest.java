@@ -8,6 +8,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
+import java.util.concurrent.CompletableFuture;
+import java.util.stream.IntStream;
 import net.jqwik.api.ForAll;
 import net.jqwik.api.Property;
 import org.junit.jupiter.api.Test;
@@ -108,6 +110,20 @@ final class MemoryPoolTest {
   }
 
   @Test
+  void waiterThatDoesNotFitNeverLowersTheLimitsOfOtherThreads() {
+    waiting("too large", HEAP_BYTES);
+    long limit = pool.limitBytes(REPLIES);
+
+    CompletableFuture<Void> retries =
+        CompletableFuture.runAsync(
+            () -> IntStream.range(0, 100_000).forEach(i -> pool.resize(HEAP_BYTES)));
+
+    while (!retries.isDone()) {
+      assertThat(pool.limitBytes(REPLIES)).isEqualTo(limit);
+    }
+  }
+
+  @Test
   void deletedDataServesWaiters() {
     pool.addData(200 * MIB);
     waiting("large", 100 * MIB);
@@ -134,7 +150,7 @@ final class MemoryPoolTest {
         next.await(bytes, () -> holders.add(next));
       }
       assertThat(shared.reservedBytes())
-          .isLessThanOrEqualTo(shared.capacityBytes() + uses.length * MIB);
+          .isLessThanOrEqualTo(shared.capacityBytes() + uses.length * 4 * MIB);
       if (!holders.isEmpty() && random.nextBoolean()) {
         holders.remove(random.nextInt(holders.size())).close();
         ended++;

@@ -243,6 +243,20 @@ final class PubSubCommandsTest {
   }
 
   @Test
+  void longMessageIsRefusedWithoutMemoryForItsCopies() {
+    MemoryPool pool = node.heap.pool();
+    String publish = "PUBLISH a " + "x".repeat(200_000);
+    try (RespClient client = node.connect()) {
+      try (Reservation others = pool.open(MemoryUse.APPLYING)) {
+        others.add(2 * pool.capacityBytes());
+        assertThat(client.call(publish)).contains("OOM");
+        client.expect("PUBLISH a short", "0");
+      }
+      client.expect(publish, "0");
+    }
+  }
+
+  @Test
   void disconnectRemovesSubscriptions() {
     try (RespClient other = node.connect()) {
       try (RespClient client = node.connect()) {

@@ -60,7 +60,7 @@ final class CoordinatorMemoryTest {
     pool.addData(500 * MIB);
     Lease oversized = memory.new Lease();
     assertThat(oversized.keepForWaiting(20 * MIB)).isTrue();
-    assertThat(pool.reservedBytes(MemoryUse.WAITERS)).isEqualTo(20 * MIB);
+    assertThat(pool.reservedBytes(MemoryUse.LOCK_WAITERS)).isEqualTo(20 * MIB);
     assertThat(memory.new Lease().keepForWaiting(20 * MIB)).isFalse();
     assertThat(memory.new Lease().keepForWaiting(100)).isTrue();
 

@@ -165,7 +165,7 @@ final class SimulatedNode implements EntryBudgets, Admission, ScriptCallListener
     runtime.assertIdle();
     for (MemoryUse use :
         List.of(
-            MemoryUse.WAITERS,
+            MemoryUse.LOCK_WAITERS,
             MemoryUse.COORDINATION,
             MemoryUse.LARGE_COORDINATION,
             MemoryUse.LOCKS)) {
