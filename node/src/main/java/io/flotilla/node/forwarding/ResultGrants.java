@@ -50,6 +50,8 @@ final class ResultGrants {
     awaited = more;
     if ((wantedBytes > neededBytes && more.tryAdd(wantedBytes)) || more.tryAdd(neededBytes)) {
       onReserved(more);
+    } else if (neededBytes > pool.maxReservationBytes()) {
+      refuse();
     } else {
       more.await(neededBytes, () -> home.execute(() -> onReserved(more)));
       home.schedule(() -> timeOut(more), MAX_WAIT_NANOS);
@@ -66,9 +68,13 @@ final class ResultGrants {
 
   private void timeOut(Reservation more) {
     if (more.cancel()) {
-      awaited = null;
-      link.sendNumbers(FrameKind.FORWARD_CREDIT, REFUSED);
+      refuse();
     }
+  }
+
+  private void refuse() {
+    awaited = null;
+    link.sendNumbers(FrameKind.FORWARD_CREDIT, REFUSED);
   }
 
   private void grant(long bytes) {

@@ -29,6 +29,9 @@ final class ResultWindow {
   /** Above the replies that a run of reads can have while its link is congested. */
   private static final long MAX_FREE_BYTES = 24 << 10;
 
+  /** The result of a write cannot be built again, so it waits for about a minute. */
+  private static final int MAX_REFUSALS = 5;
+
   private record Waiting(Message.Result result, Footprint size, boolean isLogged) {}
 
   private final FrameLink link;
@@ -42,6 +45,7 @@ final class ResultWindow {
 
   private long waitingBytes;
   private int loggedResults;
+  private int refusals;
 
   ResultWindow(FrameLink link) {
     this.link = link;
@@ -67,13 +71,13 @@ final class ResultWindow {
     hasRequested = false;
     if (grantedBytes >= 0) {
       creditBytes += grantedBytes;
-    } else if (!waiting.isEmpty()) {
+    } else if (!waiting.isEmpty() && (!waiting.element().isLogged || ++refusals > MAX_REFUSALS)) {
       link.send(withoutReplies(removeFirst()));
     }
     sendWaiting();
   }
 
-  /** The origin sends a logged run again, and gets the replies if the shard has kept them. */
+  /** A write has run, so its client must not get an error that it retries. */
   private static Message.Result withoutReplies(Waiting refused) {
     Message.Result result = refused.result;
     return refused.isLogged
@@ -112,6 +116,7 @@ final class ResultWindow {
   }
 
   private Waiting removeFirst() {
+    refusals = 0;
     Waiting first = waiting.remove();
     count(-first.size.heapBytes(), first.isLogged ? -1 : 0);
     return first;

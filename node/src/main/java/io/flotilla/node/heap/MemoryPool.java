@@ -7,6 +7,7 @@ import java.util.Map;
 import java.util.SequencedMap;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The part of a node's heap that its data leaves for work in progress. Memory that outlives a task
@@ -18,7 +19,8 @@ import java.util.stream.Stream;
  *
  * <ul>
  *   <li>A reservation may take nearly all free memory while the rest of its use holds little, so
- *       that large requests and replies are served one at a time.
+ *       that large requests and replies are served one at a time. The rest of its use then shares
+ *       what remains.
  *   <li>Each use may hold a small minimum even if nothing is free, so that clients can still read
  *       and delete keys.
  * </ul>
@@ -47,6 +49,14 @@ public final class MemoryPool {
     final SequencedMap<Reservation, Waiter> queue = new LinkedHashMap<>();
 
     volatile int waiters;
+
+    /** The last reservation that was allowed above the limit. */
+    volatile @Nullable Reservation oversized;
+
+    long oversizedBytes() {
+      Reservation last = oversized;
+      return last == null ? 0 : last.bytes();
+    }
   }
 
   private final long heapBytes;
@@ -172,13 +182,17 @@ public final class MemoryPool {
 
   /** An amount that does not fit is never added, because other threads would see a full pool. */
   private boolean addIfFits(Reservation reservation, long bytes) {
-    AtomicLong ofUse = account(reservation.use()).bytes;
+    Account account = account(reservation.use());
+    AtomicLong ofUse = account.bytes;
     while (true) {
       long before = reservedBytes.get();
       long allBytes = before + bytes;
-      long useBytes = ofUse.get() + bytes;
+      long useBytes =
+          ofUse.get()
+              + bytes
+              - (reservation.equals(account.oversized) ? 0 : account.oversizedBytes());
       long limit = limitBytes(reservation.use(), capacityBytes() - (allBytes - useBytes));
-      long restBytes = useBytes - reservation.bytes() - bytes;
+      long restBytes = ofUse.get() - reservation.bytes();
       if (useBytes > limit
           && (restBytes > limit / LITTLE_FRACTION || allBytes > maxReservationBytes())) {
         return false;
@@ -186,6 +200,9 @@ public final class MemoryPool {
       if (reservedBytes.compareAndSet(before, allBytes)) {
         ofUse.addAndGet(bytes);
         reservation.added(bytes);
+        if (useBytes > limit) {
+          account.oversized = reservation;
+        }
         return true;
       }
     }
@@ -193,9 +210,13 @@ public final class MemoryPool {
 
   void add(Reservation reservation, long deltaBytes) {
     reservation.added(deltaBytes);
-    account(reservation.use()).bytes.addAndGet(deltaBytes);
+    Account account = account(reservation.use());
+    account.bytes.addAndGet(deltaBytes);
     reservedBytes.addAndGet(deltaBytes);
     if (deltaBytes < 0) {
+      if (reservation.equals(account.oversized) && reservation.bytes() == 0) {
+        account.oversized = null;
+      }
       serveWaiters();
     }
   }

@@ -26,6 +26,9 @@ public interface ConnectionHandler {
    */
   void malformed(ProtocolException error);
 
+  /** Called while other clients wait for the memory that this idle one retains. */
+  default void releaseMemory() {}
+
   /** Called when all data currently available from the socket has been delivered. */
   void readComplete();
 

@@ -78,6 +78,9 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
 
   private static final int MAX_SLOW_TICKS = 20;
 
+  /** Five seconds: half of the time for which other requests wait in vain. */
+  private static final int MAX_IDLE_TICKS = 50;
+
   /** Connection states. Transitions only go forward. */
   private enum State {
     /** Requests are decoded and replied to. */
@@ -142,6 +145,8 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
   private long progressBytes;
 
   private int slowTicks;
+  private int idleTicks;
+  private long readsAtLastTick;
 
   private long reads;
   private volatile long bytesIn;
@@ -177,6 +182,14 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
     ByteBuf bytes = (ByteBuf) message;
     try {
       if (state != State.OPEN) {
+        return;
+      }
+      // Netty reads to the end of a half-closed socket, even if reading is turned off.
+      if (!socket().config().isAutoRead()
+          && !readAhead.isEmpty()
+          && requestMemory.isInputOverdrawn()) {
+        requestMemory.disconnections().increment();
+        abort();
         return;
       }
       bytesIn += bytes.readableBytes();
@@ -265,6 +278,7 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
     if (state == State.OPEN) {
       memory.tick();
       dropIfSlow();
+      releaseIfIdle();
       checkProgress();
     }
     if (inputEnded
@@ -281,6 +295,18 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
       flush();
     } else if (output().unsentBytes() > 0) {
       handler().tick(); // the limits on unread replies still apply
+    }
+  }
+
+  /** An open transaction must not keep others waiting while its client does nothing. */
+  private void releaseIfIdle() {
+    idleTicks =
+        retained > 0 && inFlight == 0 && mayDecode() && reads == readsAtLastTick
+            ? idleTicks + 1
+            : 0;
+    readsAtLastTick = reads;
+    if (idleTicks >= MAX_IDLE_TICKS && memory.isWantedByOthers()) {
+      handler().releaseMemory();
     }
   }
 

@@ -84,6 +84,11 @@ public final class RequestMemoryLimit {
     return pool.isFull(MemoryUse.PIPELINES);
   }
 
+  /** Whether input that could not be left in its sockets is far above its limit. */
+  boolean isInputOverdrawn() {
+    return input.bytes() > 2 * inputLimitBytes();
+  }
+
   long inputLimitBytes() {
     return pool.limitBytes(MemoryUse.PIPELINES);
   }

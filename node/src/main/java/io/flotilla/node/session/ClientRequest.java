@@ -206,6 +206,11 @@ public final class ClientRequest implements ReplyCallback {
     session.connection().addHeap(bytes);
   }
 
+  /** Its cost and the heap that it holds beyond that. */
+  long heapBytes() {
+    return cost() + extraHeapBytes;
+  }
+
   /** Releases that heap, and returns its size. */
   long releaseHeap() {
     long bytes = extraHeapBytes;

@@ -40,6 +40,9 @@ final class LocalShardAccess extends ShardAccess {
   /** A strand and its replica. The replica is a different object after it has been rebuilt. */
   private record OpenStrand(LocalShard shard, Strand strand) {}
 
+  /** The heap of the requests that still run after the connection has closed. */
+  private long abandonedBytes;
+
   private final ParkedRequests parked;
   private final CrossSlotAccess crossSlot;
 
@@ -374,6 +377,19 @@ final class LocalShardAccess extends ShardAccess {
   void close() {
     parked.close();
     crossSlot.close();
+    for (ClientRequest request : session.replyQueue().requests()) {
+      abandonedBytes += request.reply() == null ? request.heapBytes() : 0;
+    }
+    context.requestMemory().add(abandonedBytes);
+    releaseIfDrained();
+  }
+
+  @Override
+  void releaseIfDrained() {
+    if (abandonedBytes > 0 && strands.values().stream().allMatch(open -> open.strand().isIdle())) {
+      context.requestMemory().add(-abandonedBytes);
+      abandonedBytes = 0;
+    }
   }
 
   /** Whether every request to this shard has completed. */

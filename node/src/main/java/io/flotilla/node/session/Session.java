@@ -132,6 +132,11 @@ public final class Session implements ConnectionHandler, ConnectionListener {
   }
 
   @Override
+  public void releaseMemory() {
+    transactions.abandon();
+  }
+
+  @Override
   public void malformed(ProtocolException error) {
     rejectUnparsed(false, Reply.error(error.reply()));
     closeAfterReply();
@@ -276,6 +281,7 @@ public final class Session implements ConnectionHandler, ConnectionListener {
   public void onRequestsCompleted() {
     if (closed) {
       pipelinedPublish.runReady();
+      shards().releaseIfDrained();
     } else {
       replyQueue.inRun(true);
       drain();

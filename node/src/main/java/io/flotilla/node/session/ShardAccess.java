@@ -85,6 +85,9 @@ abstract sealed class ShardAccess permits LocalShardAccess, ForwardingShardAcces
   /** Called when the connection has closed. */
   void close() {}
 
+  /** Called when requests of a closed connection have completed. */
+  void releaseIfDrained() {}
+
   /** See {@link Session#submitToShard}. */
   void submitRouted(
       ClientRequest request, Route.Local route, @Nullable UnaryOperator<Reply> replyMapper) {

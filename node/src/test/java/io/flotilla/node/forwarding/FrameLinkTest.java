@@ -153,7 +153,9 @@ final class FrameLinkTest {
   @Test
   void smallResultsAndStepsOvertakeAWaitingResult() {
     fillOrigin();
-    sending.sendInTurn(result(Reply.bulk(new byte[20 << 20])), false);
+    for (int i = 0; i < 4; i++) {
+      sending.sendInTurn(result(Reply.bulk(new byte[5 << 20])), false);
+    }
     sending.sendInTurn(result(Reply.OK), true);
     sending.send(result(Reply.bulk(new byte[1 << 20])));
     deliver();
@@ -175,8 +177,11 @@ final class FrameLinkTest {
     fillOrigin();
     sending.sendInTurn(result(Reply.bulk(new byte[1 << 20])), isLogged);
     deliver();
-    loop.expireTimers();
-    deliver();
+    for (int waits = isLogged ? 6 : 1; waits > 0; waits--) {
+      assertThat(received).isEmpty();
+      loop.expireTimers();
+      deliver();
+    }
 
     Message.Result result = (Message.Result) received.getFirst();
     assertThat(result.end()).isEqualTo(end);
@@ -191,6 +196,17 @@ final class FrameLinkTest {
     deliver();
 
     assertThat(received.size()).isOne();
+  }
+
+  @Test
+  void resultThatCanNeverFitIsRefusedAtOnce() {
+    receiving.limitResults();
+    deliver();
+    sending.sendInTurn(result(Reply.bulk(new byte[20 << 20])), false);
+    deliver();
+
+    assertThat(((Message.Result) received.getFirst()).end()).isEqualTo(Message.End.REJECTED);
+    assertThat(pool.isFull(MemoryUse.REPLIES)).isFalse();
   }
 
   private void fillOrigin() {
@@ -281,13 +297,15 @@ final class FrameLinkTest {
 
     other.release(run(3 << 20));
     deliver();
-    assertThat(received).containsExactly(MemoryRejection.SEND_AGAIN.resultOf(GROUP, 1));
+    assertThat(received)
+        .containsExactly(
+            MemoryRejection.SEND_AGAIN.resultOf(GROUP, 1),
+            MemoryRejection.SEND_AGAIN.resultOf(GROUP, 2));
     sendRun(3, 4 << 20);
-    assertThat(received).hasSize(1);
+    assertThat(received).hasSize(2);
 
     sendRun(1, 4 << 20);
-    assertThat(((Message.Execute) received.get(1)).client()).isEqualTo(1);
-    assertThat(received).hasSize(3).endsWith(MemoryRejection.SEND_AGAIN.resultOf(GROUP, 2));
+    assertThat(((Message.Execute) received.get(2)).client()).isEqualTo(1);
   }
 
   @Test

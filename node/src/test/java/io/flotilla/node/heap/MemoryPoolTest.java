@@ -57,7 +57,8 @@ final class MemoryPoolTest {
     pool.resize(160 * MIB);
     Reservation large = reserved(REQUESTS, 100 * MIB);
 
-    assertThat(pool.open(REQUESTS).tryAdd(MIB)).isFalse();
+    assertThat(pool.open(REQUESTS).tryAdd(21 * MIB)).isFalse();
+    reserved(REQUESTS, 20 * MIB).close();
     assertThat(large.tryAdd(50 * MIB)).isTrue();
     assertThat(large.tryAdd(1)).isFalse();
     assertThat(pool.open(REPLIES).tryAdd(3 * MIB)).isTrue();

@@ -245,13 +245,13 @@ final class PubSubCommandsTest {
   @Test
   void longMessageIsRefusedWithoutMemoryForItsCopies() {
     MemoryPool pool = node.heap.pool();
-    String publish = "PUBLISH a " + "x".repeat(200_000);
+    String publish = "PUBLISH a " + "x".repeat(3 << 20);
     try (RespClient client = node.connect()) {
-      try (Reservation others = pool.open(MemoryUse.APPLYING)) {
-        others.add(2 * pool.capacityBytes());
-        assertThat(client.call(publish)).contains("OOM");
-        client.expect("PUBLISH a short", "0");
-      }
+      pool.resize(8 << 20);
+      assertThat(client.call(publish)).contains("OOM");
+      client.expect("PUBLISH a short", "0");
+
+      pool.resize(16 << 20);
       client.expect(publish, "0");
     }
   }

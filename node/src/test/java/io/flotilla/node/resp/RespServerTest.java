@@ -76,6 +76,7 @@ class RespServerTest {
     final Deque<Long> held = new ArrayDeque<>();
     final AtomicInteger ticks = new AtomicInteger();
     volatile int ticksAtExec;
+    long keptBytes;
     boolean repliesMayWait;
     volatile boolean inputEnded;
     volatile boolean closed;
@@ -96,6 +97,12 @@ class RespServerTest {
         held.add(cost);
         return;
       }
+      if (Ascii.equalsIgnoreCase(argv[0], "KEEP")) {
+        keptBytes += cost;
+        connection.retain(cost);
+        connection.releaseRequest(cost);
+        return;
+      }
       if (Ascii.equalsIgnoreCase(argv[0], "STALL")) {
         connection.stall();
       }
@@ -108,6 +115,12 @@ class RespServerTest {
       if (Ascii.equalsIgnoreCase(argv[0], "QUIT")) {
         connection.closeAfterReplies();
       }
+    }
+
+    @Override
+    public void releaseMemory() {
+      connection.retain(-keptBytes);
+      keptBytes = 0;
     }
 
     void release() {
@@ -303,6 +316,43 @@ class RespServerTest {
     for (Socket client : clients) {
       expect(client, bulk(60_000));
       client.close();
+    }
+  }
+
+  @Test
+  void halfClosedSocketsDoNotFillTheHeapWhileTheyWait() throws IOException {
+    List<Socket> clients = new ArrayList<>(List.of(connectToSmallPool()));
+    pool.open(MemoryUse.APPLYING).add(3 << 20);
+    for (int i = 0; i < 100; i++) {
+      clients.add(connectAgain());
+      send(clients.getLast(), "*2\r\n$4\r\nECHO\r\n" + bulk(30_000));
+      clients.getLast().shutdownOutput();
+    }
+
+    await()
+        .until(() ->
+            sessions.stream().filter(each -> each.closed || each.inputEnded).count() == 100
+                || transport != SocketTransport.EPOLL);
+
+    assertThat(pool.reservedBytes(MemoryUse.PIPELINES)).isLessThan(500_000);
+    for (Socket client : clients) {
+      client.close();
+    }
+  }
+
+  @Test
+  void idleClientIsAskedForTheMemoryThatOthersWaitFor() throws IOException {
+    try (Socket idle = connectToSmallPool();
+        Socket waiter = connectAgain()) {
+      send(idle, "*2\r\n$4\r\nKEEP\r\n" + bulk(800_000));
+      await().until(() -> only().seen.get() == 1);
+      tick(100);
+      assertThat(pool.reservedBytes(MemoryUse.LARGE_REQUESTS)).isPositive();
+
+      sendAsync(waiter, "*2\r\n$4\r\nECHO\r\n" + bulk(800_000));
+      tickUntil(() -> sessions.get(1).seen.get() == 1);
+
+      expect(waiter, bulk(800_000));
     }
   }
 

@@ -5,6 +5,8 @@ import static org.awaitility.Awaitility.await;
 
 import io.flotilla.node.consensus.Failure;
 import io.flotilla.node.consensus.ShardLog.LeaderHint;
+import io.flotilla.node.heap.MemoryPool;
+import io.flotilla.node.heap.MemoryUse;
 import io.flotilla.node.resp.SocketTransport;
 import io.flotilla.node.shard.InMemoryShard;
 import io.flotilla.statemachine.reply.Reply;
@@ -52,6 +54,25 @@ class SessionTest {
   }
 
   // ------------------------------------------------------------------ order
+
+  @Test
+  void writeOfAKilledClientStaysReservedUntilItCompletes() {
+    MemoryPool pool = node.heap.pool();
+    node.shards.get(0).hold();
+    try (RespClient client = node.connect();
+        RespClient operator = node.connect()) {
+      client.pipeline("SET a " + "x".repeat(200_000));
+      await().until(() -> node.shards.get(0).held() == 1);
+
+      operator.expect("CLIENT KILL TYPE normal", "1");
+      await().until(() -> pool.reservedBytes(MemoryUse.CONNECTIONS) < 10_000);
+      operator.expect("PING", "PONG");
+      assertThat(pool.reservedBytes(MemoryUse.LARGE_REQUESTS)).isGreaterThan(200_000);
+
+      node.shards.get(0).releaseAll();
+      await().until(() -> pool.reservedBytes(MemoryUse.LARGE_REQUESTS) == 0);
+    }
+  }
 
   @Test
   void rejectedExecReportsThatItsTransactionIsDiscarded() {
