@@ -397,7 +397,11 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
     }
     decoder.releaseInput();
     report();
-    if (wantedBytes > 0 && inFlight == 0 && !memory.isWaiting() && !memory.await(wantedBytes)) {
+    if (state == State.OPEN
+        && wantedBytes > 0
+        && inFlight == 0
+        && !memory.isWaiting()
+        && !memory.await(wantedBytes)) {
       wantedBytes = 0;
       decoder.drop(ConnectionHandler.Drop.OUT_OF_MEMORY);
       loop.execute(this::pumpAndFlush);
