@@ -170,6 +170,7 @@ public final class MemoryPool {
     return account(use).waiters;
   }
 
+  @SuppressWarnings("EnumOrdinal") // the list has one account for each use, in their order
   private Account account(MemoryUse use) {
     return accounts.get(use.ordinal());
   }
