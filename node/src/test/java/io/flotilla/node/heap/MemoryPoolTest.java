@@ -151,7 +151,7 @@ final class MemoryPoolTest {
         next.await(bytes, () -> holders.add(next));
       }
       assertThat(shared.reservedBytes())
-          .isLessThanOrEqualTo(shared.capacityBytes() + uses.length * 4 * MIB);
+          .isLessThanOrEqualTo(shared.capacityBytes() + uses.length * 4L * MIB);
       if (!holders.isEmpty() && random.nextBoolean()) {
         holders.remove(random.nextInt(holders.size())).close();
         ended++;
