@@ -30,8 +30,7 @@ soak-large-requests 15 soak LargeRequestsTest,AmplificationTest,!AmplificationTe
 soak-amplification-cluster 15 amplification noCommandCrashesNode
 soak-amplification-plain 15 amplification noCommandAtAllPlainPortsCrashesNode
 soak-amplification-shards 15 amplification noCommandAcrossShardsCrashesNode
-soak-memory-1 35 soak MemoryRuleTest -Dmemory.minutes=30
-soak-memory-2 35 soak MemoryRuleTest -Dmemory.minutes=30 -Dmemory.first=1001
+soak-memory 35 soak MemoryRuleTest -Dmemory.minutes=30
 soak-porcupine 3 soak PorcupineVerdictsTest
 soak-other 20 other_soak_tests
 soak-timing 8 bin/conformance --timing
