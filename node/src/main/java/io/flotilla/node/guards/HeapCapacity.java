@@ -1,5 +1,8 @@
 package io.flotilla.node.guards;
 
+import io.flotilla.node.heap.HeapPlan;
+import io.flotilla.node.heap.HeapShare;
+
 /**
  * How many bytes of keys fit in a node's heap, depending on the number of its shards.
  *
@@ -35,6 +38,16 @@ public record HeapCapacity(long thresholdBytes, long logBytes) {
   public long admissibleBytes(int shards) {
     long maxReserve = Math.max(logBytes, thresholdBytes / MIN_HEAP_DIVISOR);
     return bytesForKeys(Math.min(logBytes * shards, maxReserve));
+  }
+
+  /**
+   * The heap that the node and its logs can fill. The limit on data leaves more than that on a
+   * small heap, whose log segments are smaller; the rest is for requests.
+   */
+  long baseBytes(HeapPlan heap, int shards) {
+    long logsBytes =
+        heap.bytes(HeapShare.LOG_BLOCK_POOL) + 2L * shards * heap.bytes(HeapShare.LOG_SEGMENT);
+    return Math.min(thresholdBytes - admissibleBytes(shards), NODE_BYTES + logsBytes);
   }
 
   private long bytesForKeys(long reservedBytes) {

@@ -182,8 +182,11 @@ public final class NodeMemory implements HeapGauge {
 
   private synchronized void requestCollections(MemoryReport report, long nowNanos) {
     boolean blocked = guard.isFull() || liveBytes(report) >= guard.ceilingBytes();
+    // Garbage can count against the pool, and work that waits for it causes no collection.
     boolean mayBeFull =
-        blocked || Math.max(usedAfterGcBytes, liveBytes(report)) >= guard.rejectBytes();
+        blocked
+            || heap.pool().hasWaiters()
+            || Math.max(usedAfterGcBytes, liveBytes(report)) >= guard.rejectBytes();
     collections.loaded(bulkLoadedBytes.getAsLong(), nowNanos);
     boolean collect =
         collections.update(
@@ -233,7 +236,7 @@ public final class NodeMemory implements HeapGauge {
 
   /** The logs may be empty now, but can fill their caches at any time. */
   private void resizePool(int shards) {
-    long baseBytes = thresholdBytes - limit.admissibleBytes(thresholdBytes, shards);
+    long baseBytes = limit.capacity().baseBytes(new HeapPlan(heap.maxBytes(), heap.pool()), shards);
     heap.pool()
         .resize(heap.maxBytes() / 100 * POOL_PERCENT - Math.max(baseBytes, overhead.bytes()));
     heap.pool()

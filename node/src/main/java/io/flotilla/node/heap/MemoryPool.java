@@ -165,6 +165,11 @@ public final class MemoryPool {
     return waiters(use) > 0 || (bytes >= minimumBytes(use) && bytes >= limitBytes(use));
   }
 
+  /** Whether any reservation waits. */
+  public boolean hasWaiters() {
+    return hasWaiters;
+  }
+
   /** The number of a use's reservations that wait. */
   public int waiters(MemoryUse use) {
     return account(use).waiters;

@@ -42,8 +42,7 @@ final class ChunkedCommandSender {
   static final Failure LOST =
       new Failure.NotReady("leadership changed while a large command was being replicated");
 
-  private static final Failure NO_MEMORY =
-      new Failure.Overloaded("the shard's leader has no memory for the copies of a large command");
+  private static final Failure NO_MEMORY = new Failure.Overloaded(ShardReplica.LEADER_MEMORY_FULL);
 
   private static final int UNRESERVED_FRACTION = 16;
 

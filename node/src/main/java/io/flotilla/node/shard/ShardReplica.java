@@ -77,6 +77,10 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
   public static final String LOCK_WAITERS_FULL =
       "requests that wait for locked keys hold too much memory";
 
+  /** The reason for refusing a large command that has waited for memory. Origins compare it. */
+  public static final String LEADER_MEMORY_FULL =
+      "in-flight requests hold too much memory on the shard's leader";
+
   /** Bytes that a CHECK digests per task on the loop: about 100 µs. */
   private static final int CHECK_STEP_BYTES = 64 * 1024;
 

@@ -196,6 +196,28 @@ final class NodeMemoryTest {
   }
 
   @Test
+  void smallHeapLeavesTheUnusedPartOfItsLogAllowanceToThePool() {
+    view = MaxmemoryLimitTest.view(3, 0, "noeviction", "a", "a", "a");
+    Node a = new Node('a', 512);
+
+    advance(TICK);
+
+    assertThat(a.pool.capacityBytes() / MIB).isEqualTo(471 - 32 - 8 - 3 * 16);
+  }
+
+  @Test
+  void waitForThePoolRequestsCollections() {
+    Node a = new Node('a', 512);
+    advance(TICK);
+    assertThat(a.collecting).isFalse();
+
+    a.pool.open(MemoryUse.REPLIES).await(500 * MIB, () -> {});
+    advance(TICK);
+
+    assertThat(a.collecting).isTrue();
+  }
+
+  @Test
   void blockedClientsMustFitTheSmallestFollower() {
     Node a = new Node('a', 4096);
     Node b = new Node('b', 1000);
