@@ -8,6 +8,8 @@ import io.flotilla.chaos.cluster.Cluster;
 import io.flotilla.chaos.cluster.NodeProcesses;
 import io.flotilla.chaos.resp.RespConnection;
 import io.flotilla.chaos.resp.RespValue;
+import io.flotilla.proto.admin.ClusterStatus;
+import io.flotilla.proto.admin.NodeStatus;
 import io.flotilla.proto.admin.ShardVerification;
 import io.flotilla.proto.admin.TakeSnapshotRequest;
 import io.flotilla.proto.admin.VerifyRequest;
@@ -288,6 +290,7 @@ final class SmallHeapCluster implements Entrance, AutoCloseable {
   }
 
   void assertAgrees() {
+    step("verify", nodes::awaitHealthy);
     step("verify", this::verify);
   }
 
@@ -295,6 +298,7 @@ final class SmallHeapCluster implements Entrance, AutoCloseable {
   void assertAgreesAndRestarts() {
     assertAgrees();
     assertRestarts();
+    step("the restart", nodes::awaitHealthy);
     plain(0).load(List.of(List.of("SET", "afterwards", "1")));
   }
 
@@ -314,7 +318,10 @@ final class SmallHeapCluster implements Entrance, AutoCloseable {
   }
 
   private List<VerifyVerdict> verify() {
-    nodes.awaitHealthy();
+    Awaitility.await("the cluster is ready")
+        .atMost(Cluster.HEALTH_TIMEOUT)
+        .failFast(() -> !exits().isEmpty())
+        .until(nodes::tryStatus, status -> status.filter(SmallHeapCluster::isReady).isPresent());
     List<VerifyVerdict> verdicts =
         Awaitility.await("every replica reports its digest")
             .atMost(Cluster.HEALTH_TIMEOUT)
@@ -324,6 +331,12 @@ final class SmallHeapCluster implements Entrance, AutoCloseable {
                 all -> !all.isEmpty() && !all.contains(VerifyVerdict.VERIFY_VERDICT_INCOMPLETE));
     assertThat(verdicts).containsOnly(VerifyVerdict.VERIFY_VERDICT_AGREE);
     return verdicts;
+  }
+
+  /** A cluster that rejects writes because it is full is ready, although it is not healthy. */
+  private static boolean isReady(ClusterStatus status) {
+    return status.getNodesList().stream().filter(NodeStatus::getReachable).count() == NODES
+        && status.getMemoryProblemsList().containsAll(status.getProblemsList());
   }
 
   private List<VerifyVerdict> verdicts() {
