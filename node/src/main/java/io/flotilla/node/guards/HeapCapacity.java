@@ -50,6 +50,11 @@ public record HeapCapacity(long thresholdBytes, long logBytes) {
     return Math.min(thresholdBytes - admissibleBytes(shards), NODE_BYTES + logsBytes);
   }
 
+  /** The part of {@link #baseBytes} for the entries in the logs' caches. */
+  long maxCachedLogBytes(HeapPlan heap, int shards) {
+    return Math.max(0, baseBytes(heap, shards) - NODE_BYTES - heap.bytes(HeapShare.LOG_BLOCK_POOL));
+  }
+
   private long bytesForKeys(long reservedBytes) {
     return Math.max(thresholdBytes - NODE_BYTES - reservedBytes, thresholdBytes / MIN_HEAP_DIVISOR);
   }

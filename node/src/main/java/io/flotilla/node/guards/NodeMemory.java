@@ -50,6 +50,9 @@ public final class NodeMemory implements HeapGauge {
   /** The heap that a replica may fill to catch up: more than any leader has allowed. */
   private static final int REPLAY_PERCENT = 94;
 
+  /** The growth of the logs' caches that fits above the level at which writes are rejected. */
+  private static final int LOG_MARGIN_FRACTION = 32;
+
   /** How long a request for collections lasts. */
   private static final Duration COLLECT_FOR = Duration.ofMillis(500);
 
@@ -75,8 +78,10 @@ public final class NodeMemory implements HeapGauge {
   }
 
   private volatile LongSupplier bulkLoadedBytes = () -> 0;
+  private volatile LongSupplier cachedLogBytes = () -> Long.MAX_VALUE;
   private final NodeId self;
   private final Heap heap;
+  private final HeapPlan plan;
   private final long thresholdBytes;
   private final Function<GroupId, @Nullable ShardSize> sizes;
   private final LongSupplier nanoTime;
@@ -126,6 +131,7 @@ public final class NodeMemory implements HeapGauge {
       LongSupplier nanoTime) {
     this.self = self;
     this.heap = heap;
+    this.plan = new HeapPlan(heap.maxBytes(), heap.pool());
     this.thresholdBytes = heap.maxBytes() / 100 * thresholdPercent;
     this.sizes = sizes;
     this.nanoTime = nanoTime;
@@ -143,6 +149,11 @@ public final class NodeMemory implements HeapGauge {
     collectUntilNanos = nanoTime.getAsLong();
     overhead = new HeapOverhead(nanoTime.getAsLong());
     budgets.refresh();
+  }
+
+  /** Sets the source of the heap that the logs' caches use. Without one, they count as full. */
+  public void countLogCaches(LongSupplier bytes) {
+    cachedLogBytes = bytes;
   }
 
   /** Sets the source of the total that bulk loads have added to the data. */
@@ -234,11 +245,12 @@ public final class NodeMemory implements HeapGauge {
     return Math.max(limit.usedBytes(), heap.pool().dataBytes());
   }
 
-  /** The logs may be empty now, but can fill their caches at any time. */
-  private void resizePool(int shards) {
-    long baseBytes = limit.capacity().baseBytes(new HeapPlan(heap.maxBytes(), heap.pool()), shards);
+  private void resizePool(int shards, long logGrowthBytes) {
+    long baseBytes = limit.capacity().baseBytes(plan, shards);
     heap.pool()
-        .resize(heap.maxBytes() / 100 * POOL_PERCENT - Math.max(baseBytes, overhead.bytes()));
+        .resize(
+            heap.maxBytes() / 100 * POOL_PERCENT
+                - Math.max(baseBytes, overhead.bytes() + logGrowthBytes));
     heap.pool()
         .setPeerFreeBytes(
             limit.shardsOn(self).stream()
@@ -303,19 +315,29 @@ public final class NodeMemory implements HeapGauge {
     uncounted.update(heap.usedBytes().getAsLong(), dataBytes);
     overhead.update(
         uncounted.maxBytes(), heap.pool().reservedBytes(), dataBytes, nanoTime.getAsLong());
-    resizePool(shardBytes.size());
+    // Even rejected writes fill the logs' caches, so the measurement must leave room for them.
+    long logGrowthBytes =
+        Math.max(
+            0,
+            limit.capacity().maxCachedLogBytes(plan, shardBytes.size())
+                - cachedLogBytes.getAsLong());
+    resizePool(shardBytes.size(), logGrowthBytes);
     // Chunks become data, for which the budget of their entry must have room.
     long reservedBytes =
         heap.pool().reservedBytes() - heap.pool().reservedBytes(MemoryUse.APPLYING);
     long confirmedBytes = dataBytes + uncounted.confirmedBytes();
-    guard.update(confirmedBytes);
+    guard.update(
+        confirmedBytes + Math.max(0, logGrowthBytes - heap.maxBytes() / LOG_MARGIN_FRACTION));
     usedAfterGcBytes = Math.min(usedAfterGcBytes, confirmedBytes + uncounted.unconfirmedBytes());
     MemoryReport report =
         new MemoryReport(
             heap.maxBytes(),
             thresholdBytes,
             guard.ceilingBytes(),
-            Math.max(uncounted.maxBytes(), overhead.bytes() + reservedBytes) + dataBytes - counted,
+            Math.max(uncounted.maxBytes(), overhead.bytes() + reservedBytes)
+                + logGrowthBytes
+                + dataBytes
+                - counted,
             guard.isFull(),
             shardBytes);
     reports.updateOwn(report);

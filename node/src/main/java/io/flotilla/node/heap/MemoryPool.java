@@ -31,8 +31,8 @@ public final class MemoryPool {
   /** A copy that exists only within one task may use this fraction of the heap above the pool. */
   private static final int MARGIN_FRACTION = 25;
 
-  /** However much data there is, the pool has this fraction of the heap. */
-  private static final int MIN_CAPACITY_FRACTION = 16;
+  /** On a full heap, the pool takes from the margin to have this fraction, or a quarter of it. */
+  private static final int FULL_HEAP_FRACTION = 16;
 
   /** The only reservation of a use leaves this fraction of the capacity. */
   private static final int SPARED_FRACTION = 16;
@@ -60,7 +60,7 @@ public final class MemoryPool {
   }
 
   private final long heapBytes;
-  private final long minCapacityBytes;
+  private final long fullHeapCapacityBytes;
   private final List<Account> accounts =
       Stream.generate(Account::new).limit(MemoryUse.values().length).toList();
   private final AtomicLong reservedBytes = new AtomicLong();
@@ -72,7 +72,7 @@ public final class MemoryPool {
   /** Creates a pool that has the whole heap until it is {@linkplain #resize resized}. */
   public MemoryPool(long heapBytes) {
     this.heapBytes = heapBytes;
-    minCapacityBytes = heapBytes / MIN_CAPACITY_FRACTION;
+    fullHeapCapacityBytes = heapBytes / FULL_HEAP_FRACTION;
     sizeBytes = heapBytes;
   }
 
@@ -102,7 +102,12 @@ public final class MemoryPool {
 
   /** The memory that the data leaves for reservations. */
   public long capacityBytes() {
-    return Math.max(minCapacityBytes, sizeBytes - dataBytes.get());
+    long freeBytes = sizeBytes - dataBytes.get();
+    if (freeBytes >= fullHeapCapacityBytes) {
+      return freeBytes;
+    }
+    return Math.clamp(
+        freeBytes + heapBytes / MARGIN_FRACTION, fullHeapCapacityBytes / 4, fullHeapCapacityBytes);
   }
 
   /** The size of the largest reservation that fits once all others have ended. */

@@ -53,6 +53,7 @@ import io.flotilla.node.raft.RaftSettings;
 import io.flotilla.node.raft.StateMachineFactory;
 import io.flotilla.node.raft.storage.CorruptStorageException;
 import io.flotilla.node.raft.storage.InaccessibleStorageException;
+import io.flotilla.node.raft.storage.PackedEntryCaches;
 import io.flotilla.node.raft.transport.RaftLinks;
 import io.flotilla.node.replicas.DigestResults;
 import io.flotilla.node.replicas.ReplicaRegistry;
@@ -266,6 +267,7 @@ public final class RunningNode implements AutoCloseable {
           ProcessMemory.ofProcess(
               heap, directory.groups().size(), ClientServer.eventLoopCount(config));
       process.warning().ifPresent(warning -> log.warn("{}", warning));
+      memory.countLogCaches(PackedEntryCaches::cachedBytes);
       resources.push(new LiveHeap(memory::collected));
       ExecutorService calls = Executors.newVirtualThreadPerTaskExecutor();
       resources.<AutoCloseable>push(calls::shutdownNow);

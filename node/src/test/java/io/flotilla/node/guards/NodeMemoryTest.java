@@ -206,6 +206,25 @@ final class NodeMemoryTest {
   }
 
   @Test
+  void roundedDataLeavesRoomForLogCachesThatAreStillEmpty() {
+    view = MaxmemoryLimitTest.view(3, 0, "noeviction", "a", "a", "a");
+    Node a = new Node('a', 256);
+    store(0, 94);
+    a.memory.countLogCaches(() -> 48 * MIB);
+    a.collectionLeaves(210);
+    advance(TICK);
+    assertThat(a.memory.isFull()).isFalse();
+    long capacity = a.pool.capacityBytes();
+
+    a.memory.countLogCaches(() -> 0);
+    advance(TICK);
+
+    assertThat(a.memory.isFull()).isTrue();
+    assertThat(a.budget().freeBytes()).isLessThan(2 * MIB);
+    assertThat(a.pool.capacityBytes()).isLessThan(capacity);
+  }
+
+  @Test
   void waitForThePoolRequestsCollections() {
     Node a = new Node('a', 512);
     advance(TICK);

@@ -10,6 +10,7 @@ import java.util.Arrays;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.SequencedMap;
+import java.util.concurrent.atomic.LongAdder;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.apache.ratis.server.raftlog.segmented.EntryCache;
 import org.apache.ratis.thirdparty.com.google.protobuf.CodedInputStream;
@@ -33,6 +34,8 @@ final class PackedEntryCache implements EntryCache {
   /** The memory of an entry's objects, without its data. */
   private static final int OBJECT_BYTES = 512;
 
+  static final LongAdder TOTAL_BYTES = new LongAdder();
+
   private final long startIndex;
   private final BlockPool pool;
   private final SequencedMap<Long, LogEntryProto> recent = new LinkedHashMap<>();
@@ -44,6 +47,7 @@ final class PackedEntryCache implements EntryCache {
 
   private long recentBytes;
   private long packedBytes;
+  private long reportedBytes;
   private int size;
 
   PackedEntryCache(long startIndex, BlockPool pool) {
@@ -64,7 +68,13 @@ final class PackedEntryCache implements EntryCache {
       recentBytes -= memoryOf(oldest);
       pack(oldest);
     }
+    reportBytes();
     return true;
+  }
+
+  private void reportBytes() {
+    TOTAL_BYTES.add(recentBytes + packedBytes - reportedBytes);
+    reportedBytes = recentBytes + packedBytes;
   }
 
   private static int memoryOf(LogEntryProto entry) {
@@ -152,6 +162,7 @@ final class PackedEntryCache implements EntryCache {
     recentBytes = 0;
     packedBytes = 0;
     size = 0;
+    reportBytes();
   }
 
   /** Appends to the blocks, under the cache's monitor. */

@@ -11,6 +11,11 @@ public final class PackedEntryCaches implements EntryCacheFactory {
   private final BlockPool pool =
       new BlockPool(HeapPlan.ofProcess().bytes(HeapShare.LOG_BLOCK_POOL));
 
+  /** The heap that the cached entries of all logs in this process use. */
+  public static long cachedBytes() {
+    return PackedEntryCache.TOTAL_BYTES.sum();
+  }
+
   @Override
   public EntryCache create(long startIndex) {
     return new PackedEntryCache(startIndex, pool);
