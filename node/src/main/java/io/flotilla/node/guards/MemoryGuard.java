@@ -52,9 +52,15 @@ final class MemoryGuard {
     this.isBoundedCache = isBoundedCache;
   }
 
-  /** Records the confirmed size of the live heap. */
-  void update(long liveBytes) {
-    rejecting = liveBytes >= (rejecting ? thresholdBytes() : rejectBytes());
+  /**
+   * Records the confirmed size of the live heap.
+   *
+   * @param expectedBytes memory that will be used later. It counts against the rejection level but
+   *     not the threshold, or writes would not resume after a burst of requests.
+   */
+  void update(long liveBytes, long expectedBytes) {
+    rejecting =
+        liveBytes + expectedBytes >= rejectBytes() || (rejecting && liveBytes >= thresholdBytes());
   }
 
   /** Whether writes must be rejected. */

@@ -327,7 +327,7 @@ public final class NodeMemory implements HeapGauge {
         heap.pool().reservedBytes() - heap.pool().reservedBytes(MemoryUse.APPLYING);
     long confirmedBytes = dataBytes + uncounted.confirmedBytes();
     guard.update(
-        confirmedBytes + Math.max(0, logGrowthBytes - heap.maxBytes() / LOG_MARGIN_FRACTION));
+        confirmedBytes, Math.max(0, logGrowthBytes - heap.maxBytes() / LOG_MARGIN_FRACTION));
     usedAfterGcBytes = Math.min(usedAfterGcBytes, confirmedBytes + uncounted.unconfirmedBytes());
     MemoryReport report =
         new MemoryReport(

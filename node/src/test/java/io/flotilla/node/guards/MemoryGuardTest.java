@@ -9,7 +9,11 @@ final class MemoryGuardTest {
   private MemoryGuard guard = new MemoryGuard(100_000, 80, () -> boundedCache);
 
   private boolean rejectsAt(long liveBytes) {
-    guard.update(liveBytes);
+    return rejectsAt(liveBytes, 0);
+  }
+
+  private boolean rejectsAt(long liveBytes, long expectedBytes) {
+    guard.update(liveBytes, expectedBytes);
     return guard.isFull();
   }
 
@@ -20,6 +24,12 @@ final class MemoryGuardTest {
     assertThat(rejectsAt(80_000)).isTrue();
     assertThat(rejectsAt(79_999)).isFalse();
     assertThat(rejectsAt(84_999)).isFalse();
+  }
+
+  @Test
+  void writesResumeOnceTheExpectedMemoryFits() {
+    assertThat(rejectsAt(73_000, 12_000)).isTrue();
+    assertThat(rejectsAt(70_000, 12_000)).isFalse();
   }
 
   @Test
