@@ -21,7 +21,7 @@ final class CursorsTest {
   private static final long MIB = 1 << 20;
 
   private long nanos;
-  private final MemoryPool pool = new MemoryPool(24 * MIB);
+  private final MemoryPool pool = new MemoryPool(16 * MIB);
   private final ResultMemory memory = new ResultMemory(pool);
   private final Cursors cursors = new Cursors(NODE, memory, () -> nanos);
 
@@ -69,7 +69,7 @@ final class CursorsTest {
 
   @Test
   void fullHeapAllowsOnlySmallResults() {
-    pool.addData(21 * MIB);
+    pool.addData(14 * MIB);
     try (Reservation search = memory.new Reservation()) {
       search.add(MIB / 2);
       assertThatThrownBy(() -> search.add(MIB)).hasMessageStartingWith("OOM");
